@@ -16,6 +16,7 @@ use libmimalloc_sys::{
 };
 use std::alloc::{GlobalAlloc, Layout};
 use std::ffi::c_void;
+use std::ops::RangeInclusive;
 use std::ptr;
 
 /// `MI_MAX_ALIGN_SIZE` from `build.rs`: all block sizes are multiples of it.
@@ -66,8 +67,28 @@ pub fn give_up_empty_pages() {
 /// A page is worth emptying if at most so many percent of its blocks are used.
 const SPARSE_PERCENT: usize = 90;
 
+/// Blocks of these sizes share pages of 4 MiB, which mimalloc never calls sparse once they have been full.
+const IN_LARGE_PAGES: RangeInclusive<usize> = (84 << 10) + 1..=512 << 10;
+
 /// Whether a block that this thread has allocated is in a page that is worth emptying.
 pub fn is_sparse(block: *const u8) -> bool {
+    is_used_at_most(block, SPARSE_PERCENT)
+}
+
+/// Whether such a block may be in a page that has any room.
+pub fn may_be_sparse(block: *const u8) -> bool {
+    // (With Valgrind's padding, mimalloc knows the size only by the address at which a block begins.)
+    let is_in_large_page = || {
+        // SAFETY: both look up the address, the second only one of mimalloc's; the block is alive, so its page is.
+        unsafe {
+            mi_is_in_heap_region(block.cast())
+                && IN_LARGE_PAGES.contains(&libmimalloc_sys::mi_usable_size(block.cast()))
+        }
+    };
+    is_used_at_most(block, 100) || !cfg!(feature = "valgrind") && is_in_large_page()
+}
+
+fn is_used_at_most(block: *const u8, percent: usize) -> bool {
     unsafe extern "C" {
         fn mi_unsafe_heap_page_is_under_utilized(
             heap: *mut c_void,
@@ -77,7 +98,7 @@ pub fn is_sparse(block: *const u8) -> bool {
     }
     // SAFETY: this looks up the address, and reads the counters of its page. Only the engine's thread asks, about
     // blocks that are alive, so their pages are; a counter that another thread changes gives at worst a bad answer.
-    unsafe { mi_unsafe_heap_page_is_under_utilized(ptr::null_mut(), block.cast(), SPARSE_PERCENT) }
+    unsafe { mi_unsafe_heap_page_is_under_utilized(ptr::null_mut(), block.cast(), percent) }
 }
 
 /// How long free memory is kept, in case it is needed again.

@@ -3,7 +3,7 @@
 //! A pass begins when the process holds more memory than its data explains. Another follows as long as each
 //! returns much. Some of that memory cannot be moved, so after a pass that has changed little, the next waits until the
 //! waste has grown again. What a long command holds, such as its reply, looks like waste, too, so a pass waits until
-//! that is gone.
+//! that is gone. Near `maxmemory`, [pressure](crate::pressure) demands passes and sets their pace.
 //!
 //! A pass that empties many pages leaves holes between the others. The kernel would fill them again within minutes, to
 //! make huge pages: so there are no new ones until the data has grown into the holes.
@@ -17,6 +17,9 @@ use std::cell::Cell;
 
 /// The clock is read after so many blocks.
 const BLOCKS: usize = 256;
+
+/// A step does so many of the blocks that a pass owes, which takes about 2 ms, and more only if it owes too many.
+const OWED_IN_STEP: u64 = 1 << 15;
 
 /// To move fewer blocks leaves no holes to speak of.
 const FEW_BLOCKS: u64 = 1000;
@@ -68,6 +71,15 @@ impl Usage {
     }
 }
 
+/// The least share of the thread for a pass that is demanded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Haste {
+    /// As for any other.
+    Usual,
+    /// `active-defrag-cycle-max`.
+    Most,
+}
+
 /// A pass that runs.
 #[derive(Clone, Copy, Debug)]
 struct Pass {
@@ -82,6 +94,13 @@ struct Pass {
     /// Blocks that it has looked at, and those that it has moved.
     blocks: u64,
     moved: u64,
+    /// If it was demanded, it empties all pages that it can.
+    haste: Option<Haste>,
+    /// Work that it has done, and that it has to do regardless of its share, in the blocks of `Engine::defragment`.
+    done: u64,
+    owed: u64,
+    /// The most that it may still owe after a step.
+    most_owed: u64,
 }
 
 impl Pass {
@@ -94,6 +113,17 @@ impl Pass {
             due_us: now_us,
             blocks: 0,
             moved: 0,
+            haste: None,
+            done: 0,
+            owed: 0,
+            most_owed: 0,
+        }
+    }
+
+    fn update_share(&mut self, config: &Config) {
+        self.share = self.latest.share(config).max(self.began.share(config));
+        if self.haste == Some(Haste::Most) {
+            self.share = self.share.max(config.active_defrag_cycle_max);
         }
     }
 }
@@ -116,6 +146,8 @@ enum Phase {
 #[derive(Clone, Copy, Debug)]
 pub struct Defrag {
     phase: Phase,
+    /// The last measurement.
+    usage: Usage,
     /// What the process held beyond its data at the first measurement: its code, stacks and buffers.
     own_bytes: Option<u64>,
     /// There are holes until the data has so many bytes; 0 if there are none.
@@ -128,6 +160,7 @@ impl Defrag {
     /// At the start of the process.
     pub const NEW: Defrag = Defrag {
         phase: Phase::Idle { stuck_waste: 0 },
+        usage: Usage { data: 1, waste: 0 },
         own_bytes: None,
         holes_until: 0,
         long_commands_us: (0, 0),
@@ -136,6 +169,7 @@ impl Defrag {
     /// Takes a new measurement of the process's resident memory.
     pub fn measured(&mut self, now_us: u64, rss_bytes: u64, huge_pages: bool, engine: &Engine) {
         let usage = self.usage(rss_bytes, huge_pages, engine.data_bytes().max(1));
+        self.usage = usage;
         if engine.has_long_command() {
             self.saw_long_command(now_us);
         }
@@ -169,13 +203,10 @@ impl Defrag {
             self.holes_until = 0;
         }
         self.phase = match self.phase {
-            Phase::Running(pass) => {
-                let share = usage.share(config).max(pass.began.share(config));
-                Phase::Running(Pass {
-                    share,
-                    latest: usage,
-                    ..pass
-                })
+            Phase::Running(mut pass) => {
+                pass.latest = usage;
+                pass.update_share(config);
+                Phase::Running(pass)
             }
             _ if !config.activedefrag => Phase::Idle { stuck_waste: 0 },
             idle @ Phase::Idle { .. } if self.waits_for_long_commands(now_us) => idle,
@@ -201,6 +232,34 @@ impl Defrag {
         }
     }
 
+    /// Begins a pass whatever the thresholds say, unless one runs.
+    pub fn demand_pass(&mut self, now_us: u64, haste: Haste, config: &Config) {
+        let mut pass = match self.phase {
+            Phase::Running(pass) => pass,
+            Phase::Idle { .. } | Phase::Ended { .. } => Pass::begin(now_us, self.usage, config),
+        };
+        (pass.haste, pass.due_us) = (pass.haste.max(Some(haste)), now_us);
+        pass.update_share(config);
+        self.phase = Phase::Running(pass);
+    }
+
+    /// Has the running pass do so many more blocks in the next turns; at once, as far as it would owe more than `most`.
+    pub fn owe(&mut self, blocks: u64, most: u64, config: &Config) {
+        if let Phase::Running(pass) = &mut self.phase {
+            (pass.haste, pass.due_us) = (Some(Haste::Most), pass.last_us);
+            (pass.owed, pass.most_owed) = (pass.owed.saturating_add(blocks), most);
+            pass.update_share(config);
+        }
+    }
+
+    /// The blocks that the running pass has done.
+    pub fn blocks_done(&self) -> u64 {
+        match self.phase {
+            Phase::Running(pass) => pass.done,
+            Phase::Idle { .. } | Phase::Ended { .. } => 0,
+        }
+    }
+
     /// Whether huge pages would take back what a pass has returned.
     pub fn has_left_holes(&self) -> bool {
         self.holes_until > 0
@@ -222,7 +281,10 @@ impl Defrag {
         };
         let (blocks, moved) = (Cell::new(pass.blocks), Cell::new(pass.moved));
         let is_sparse = |block| {
-            let moves = allocator::is_sparse(block);
+            let moves = match pass.haste {
+                Some(_) => allocator::may_be_sparse(block),
+                None => allocator::is_sparse(block),
+            };
             blocks.update(|count| count + 1);
             moved.update(|count| count + u64::from(moves));
             moves
@@ -233,12 +295,14 @@ impl Defrag {
             true => start_us,
             false => start_us + step_us(start_us - now_us, pass.share, engine.config()),
         };
-        let mut report = DefragReport::default();
+        let (mut report, mut done) = (DefragReport::default(), 0);
+        let least = (pass.owed.min(OWED_IN_STEP)).max(pass.owed.saturating_sub(pass.most_owed));
         let (is_over, end_us) = loop {
             let is_over =
                 !engine.config().activedefrag || engine.defragment(BLOCKS, &is_sparse, &mut report);
             let end_us = clock.mono_us();
-            if is_over || end_us >= until_us {
+            done += BLOCKS as u64;
+            if is_over || end_us >= until_us && done >= least {
                 break (is_over, end_us);
             }
         };
@@ -249,7 +313,12 @@ impl Defrag {
         });
         let pass = Pass {
             last_us: end_us,
-            due_us: start_us + (end_us - start_us) * 100 / u64::from(pass.share),
+            due_us: match pass.owed {
+                0 => start_us + (end_us - start_us) * 100 / u64::from(pass.share),
+                _ => end_us,
+            },
+            done: pass.done + done,
+            owed: pass.owed.saturating_sub(done),
             blocks: blocks.get(),
             moved: moved.get(),
             ..pass
@@ -265,6 +334,10 @@ impl Defrag {
         let Pass { began, latest, .. } = pass;
         if latest.percent() >= 50 && pass.moved >= FEW_BLOCKS.max(pass.blocks / 16) {
             self.holes_until = self.holes_until.max((latest.data + latest.waste) / 3 * 2);
+        }
+        if pass.haste.is_some() && pass.moved >= FEW_BLOCKS {
+            // The data cannot grow into these holes, unless the limit is raised.
+            self.holes_until = self.holes_until.max((latest.data + latest.waste) / 2 * 3);
         }
         self.phase = Phase::Ended {
             began,

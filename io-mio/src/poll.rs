@@ -16,6 +16,7 @@ use crate::args::Sources;
 use crate::clock::Clock;
 use crate::connect::{self, Resolver};
 use crate::conns::{Conn, ConnectionIds, Stream};
+use crate::container;
 use crate::crash;
 use crate::defrag::Defrag;
 use crate::disk::DiskThread;
@@ -27,8 +28,9 @@ use crate::metrics::Endpoint;
 use crate::oom::OomScore;
 use crate::pages::Pages;
 use crate::prefault;
+use crate::pressure::Pressure;
 use crate::programs::Programs;
-use crate::purge;
+use crate::purge::{self, Purger};
 use crate::report::{INTERVAL_US, Reporter, TurnMeter};
 use crate::signals::Signals;
 use crate::sockets::{Arena, EndedConnection, Sockets};
@@ -126,6 +128,7 @@ pub struct Server {
     /// The process's memory, as last reported.
     rss_bytes: u64,
     defrag: Defrag,
+    pressure: Pressure,
     oom: OomScore,
     reporter: Reporter,
     meter: TurnMeter,
@@ -167,7 +170,7 @@ impl Server {
             certificates: FileWatch::default(),
             handshakes: 0,
             disk: DiskThread::start(Arc::clone(&waker), bio.clone())?,
-            resolver: Resolver::start(Arc::clone(&waker), bio)?,
+            resolver: Resolver::start(Arc::clone(&waker), bio.clone())?,
             metrics: Endpoint::new(Arc::clone(&waker)),
             gateways: Gateways::new(waker),
             environment,
@@ -183,6 +186,7 @@ impl Server {
             leaving: Vec::new(),
             rss_bytes: 0,
             defrag: Defrag::NEW,
+            pressure: Pressure::new(Purger::new(bio)),
             oom: OomScore::default(),
             reporter: Reporter::new(),
             meter: TurnMeter::new(),
@@ -195,7 +199,21 @@ impl Server {
         }
         let _ = server.oom.apply(server.engine.config(), &server.log);
         server.environment.title.show(server.engine.config());
+        server.check_memory();
         Ok(server)
+    }
+
+    /// Tells the engine how much memory there is, before any client can write, and warns if that is too little.
+    fn check_memory(&mut self) {
+        let now_us = self.clock.mono_us();
+        let available = self.reporter.available_bytes(now_us);
+        (self.pressure).report(self.reporter.rss_bytes(), available, &mut self.engine);
+        let (config, headroom) = (self.engine.config(), self.engine.headroom_bytes());
+        if let Some(limit) = self.reporter.container_bytes(now_us)
+            && let Some(text) = container::warning(config, headroom, limit)
+        {
+            self.log.warning(&text);
+        }
     }
 
     /// Serves until the engine exits; returns the exit code. An error becomes the last line of the log.
@@ -251,6 +269,8 @@ impl Server {
                 self.log.line(level, &text);
             }
             self.apply_effects();
+            let rss_bytes = || self.reporter.rss_bytes();
+            (self.pressure).update(now.mono_us, rss_bytes, &mut self.engine, &mut self.defrag);
             self.defrag.step(now.mono_us, &mut self.engine, &self.clock);
             self.programs.update(&mut self.engine, now);
             let unnoticed = self.engine.snapshot_under_way() && self.engine.config().disable_thp;
@@ -340,6 +360,7 @@ impl Server {
             handshake,
             certificates,
             self.defrag.deadline(),
+            self.pressure.deadline(),
             self.engine.recording_deadline(),
         ]
         .into_iter()
@@ -523,6 +544,8 @@ impl Server {
             self.rss_bytes = report.rss_bytes;
             let huge_pages = self.environment.pages.are_huge();
             (self.defrag).measured(now.mono_us, self.rss_bytes, huge_pages, &self.engine);
+            let available = self.reporter.available_bytes(now.mono_us);
+            (self.pressure).report(self.rss_bytes, available, &mut self.engine);
             self.engine.handle(now, Input::Memory(report));
             self.traffic.clients = self.names.taken() as u64;
             let threads = self.threads.measure(now.mono_us, self.traffic);

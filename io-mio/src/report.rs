@@ -1,5 +1,6 @@
 //! Statistics about the process for INFO: memory, CPU time, the longest turn.
 
+use crate::container::Container;
 use crate::sys;
 use reprise_engine::{MemoryReport, TurnReport};
 use std::fs::File;
@@ -10,6 +11,9 @@ const ALLOCATOR: &str = "mimalloc";
 
 /// Minimum interval between two reports.
 pub const INTERVAL_US: u64 = 100_000;
+
+/// A container can be resized: its limit is read again after so many microseconds.
+const CONTAINER_INTERVAL_US: u64 = 5_000_000;
 
 /// Finds the turn with the most CPU time, with few system calls.
 ///
@@ -81,6 +85,10 @@ pub struct Reporter {
     statm: Option<File>,
     page_bytes: u64,
     system_bytes: u64,
+    container: Container,
+    /// Its limit, and when that is read again.
+    container_bytes: Option<u64>,
+    container_due_us: u64,
 }
 
 impl Reporter {
@@ -90,16 +98,37 @@ impl Reporter {
             statm: File::open("/proc/self/statm").ok(),
             page_bytes: sys::page_bytes(),
             system_bytes: sys::system_pages() * sys::page_bytes(),
+            container: Container::own(),
+            container_bytes: None,
+            container_due_us: 0,
         }
+    }
+
+    /// The memory that the container allows, if it has a limit.
+    pub fn container_bytes(&mut self, now_us: u64) -> Option<u64> {
+        if now_us >= self.container_due_us {
+            self.container_due_us = now_us + CONTAINER_INTERVAL_US;
+            self.container_bytes = self.container.limit(self.system_bytes);
+        }
+        self.container_bytes
+    }
+
+    /// That, or else the machine's memory.
+    pub fn available_bytes(&mut self, now_us: u64) -> u64 {
+        self.container_bytes(now_us).unwrap_or(self.system_bytes)
+    }
+
+    /// The process's resident memory; 0 if it is not known.
+    pub fn rss_bytes(&self) -> u64 {
+        let rss_bytes = self.rss_pages().map(|pages| pages * self.page_bytes);
+        rss_bytes.or_else(sys::resident_bytes).unwrap_or(0)
     }
 
     /// The current statistics, with the longest turn since the last report.
     pub fn report(&self, turns: &mut TurnMeter) -> MemoryReport {
-        let rss_bytes = self.rss_pages().map(|pages| pages * self.page_bytes);
-        let rss_bytes = rss_bytes.or_else(sys::resident_bytes).unwrap_or(0);
         let (cpu_user, cpu_sys) = sys::process_cpu();
         MemoryReport {
-            rss_bytes,
+            rss_bytes: self.rss_bytes(),
             system_bytes: self.system_bytes,
             cpu_user,
             cpu_sys,

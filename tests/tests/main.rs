@@ -20,6 +20,7 @@ mod group_forward;
 mod limited_user;
 mod limits;
 mod memcached;
+mod memory_limit;
 mod migrate;
 mod operate;
 mod peer_streams;
