@@ -8,7 +8,7 @@
 //! |---|---|
 //! | T1 | expired keys and fields are deleted within 100 ms |
 //! | T2 | no command is refused for lack of memory, unless nothing may be evicted |
-//! | T3 | the data exceeds `maxmemory` only a little |
+//! | T3 | the data exceeds `maxmemory`, less the reserve for waste, only a little; the reserve is at most half |
 //! | T4 | soon after the load ends, everything is deleted and freed that was due |
 
 use crate::checkers::{Invariant, Violation};
@@ -23,9 +23,13 @@ use crate::resp::{self, Reply};
 use crate::rng::{Concern, Rng};
 use crate::time::{MS, Micros, NodeClock, Queue};
 use crate::world::Outcome;
+use std::collections::VecDeque;
 
 /// How late an expired key may be deleted (T1).
 const MAX_OVERDUE_MS: u64 = 100;
+
+/// Within so many turns, the keys that a larger reserve leaves no room for are evicted (T3).
+const RESERVE_TURNS: usize = 64;
 
 /// The longest time to live of keys and fields.
 const MAX_TTL_MS: u64 = 200;
@@ -244,6 +248,9 @@ struct World<'p> {
     load: Load,
     clients: Vec<Client>,
     maxmemory: u64,
+    /// The reserve for waste after each of the last turns, and whether keys were evicted while there was one.
+    reserves: VecDeque<u64>,
+    has_evicted_for_waste: bool,
     answered: usize,
     refused: usize,
     events: u64,
@@ -308,6 +315,8 @@ impl<'p> World<'p> {
             load: Load::new(seed, maxmemory, directive("maxmemory-policy")),
             clients,
             maxmemory,
+            reserves: VecDeque::from([0; RESERVE_TURNS]),
+            has_evicted_for_waste: false,
             answered: 0,
             refused: 0,
             events: 0,
@@ -433,6 +442,10 @@ impl<'p> World<'p> {
         let Some(backlog) = self.node.backlog(self.now) else {
             return;
         };
+        let reserve = self.node.reserve_bytes();
+        self.has_evicted_for_waste |= reserve > 0 && backlog.evicted > self.last.evicted;
+        self.reserves.pop_front();
+        self.reserves.push_back(reserve);
         self.last = backlog;
         if backlog.overdue_ms > MAX_OVERDUE_MS {
             let text = format!("something is due for {} ms", backlog.overdue_ms);
@@ -440,9 +453,11 @@ impl<'p> World<'p> {
                 .push(Violation::new(Invariant::TimelyExpiry, self.now, text));
         }
         // One command may add a large value. The excess is evicted before the next command, or in steps.
-        let most = self.maxmemory + self.maxmemory / 8 + 8 * self.load.largest;
-        if self.maxmemory > 0 && backlog.used_bytes > most {
-            let text = format!("{} bytes of {}", backlog.used_bytes, self.maxmemory);
+        let budget = self.maxmemory - self.reserves.iter().min().unwrap_or(&0);
+        let most = budget + self.maxmemory / 8 + 8 * self.load.largest;
+        if self.maxmemory > 0 && backlog.used_bytes > most || reserve > self.maxmemory / 2 {
+            let (used, limit) = (backlog.used_bytes, self.maxmemory);
+            let text = format!("{used} bytes of {limit}, with a reserve of {reserve}");
             self.violations
                 .push(Violation::new(Invariant::MemoryLimit, self.now, text));
         }
@@ -471,6 +486,9 @@ impl<'p> World<'p> {
         }
         if self.last.compressed > 0 {
             marks.hit("load.compressed");
+        }
+        if self.has_evicted_for_waste {
+            marks.hit("load.evicted_for_waste");
         }
         Outcome {
             violations: self.violations,

@@ -166,6 +166,7 @@ const COUNTED: &[&str] = &[
     "load.compressed",
     "load.evicted",
     "load.evicted_adaptively",
+    "load.evicted_for_waste",
     "load.expired",
     "memory.refused",
     "promotion.automatic",

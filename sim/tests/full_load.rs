@@ -17,4 +17,5 @@ fn expiry_and_eviction_keep_up_at_full_load() {
         assert!(report.marks.of(mark) > 2, "{mark} was hardly reached");
     }
     assert!(report.marks.of("load.evicted_adaptively") > 0);
+    assert!(report.marks.of("load.evicted_for_waste") > 0);
 }

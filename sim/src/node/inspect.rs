@@ -77,6 +77,14 @@ impl Node {
         }
     }
 
+    /// The bytes of `maxmemory` that it keeps free because of waste.
+    pub fn reserve_bytes(&self) -> u64 {
+        match &self.process {
+            Some(Process::Engine(engine)) => engine.reserve_bytes(),
+            Some(Process::Toy(_)) | None => 0,
+        }
+    }
+
     /// All keys, in order; `None` in the middle of a script or transaction.
     pub fn dump(&self) -> Option<Vec<DumpedKey>> {
         self.whole_data().map(Engine::dump)

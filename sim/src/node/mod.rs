@@ -3,6 +3,7 @@
 //! Only this module calls the engine. Each turn passes in what has happened, reads what the engine has room for, lets it
 //! execute these requests, then runs its timers, applies its effects in order, and sends as much output as the window takes.
 
+mod allocator;
 mod inspect;
 mod process;
 mod program;
@@ -20,6 +21,7 @@ use crate::rng::Rng;
 use crate::small_set::SmallSet;
 use crate::time::{ActiveTime, MS, Micros, NodeClock};
 use crate::toy::Toy;
+use allocator::Allocator;
 use memchr::memmem::Finder;
 use process::Process;
 use reprise_engine::command::table::Index;
@@ -50,7 +52,7 @@ const READ_BYTES: [usize; 2] = [16 << 10, 256 << 10];
 /// A process that sleeps wakes up so much later than it asked to, as on Linux.
 const TIMER_SLACK_US: Micros = 50;
 
-/// One turn in so many has a step of defragmentation.
+/// One turn in so many has a step of defragmentation, and a report on waste.
 const DEFRAG_TURNS: u32 = 8;
 
 /// With a `metrics-port`, the metrics are read in one turn of so many: a multiple of [`DEFRAG_TURNS`]. That takes as long as a
@@ -118,6 +120,7 @@ pub struct Node {
     damaged_links: BTreeMap<EndRef, DamagedBus>,
     /// See [`Node::refuse_room`].
     room_refusals: u64,
+    allocator: Allocator,
     process: Option<Process>,
     seeds: Rng,
     inbox: Vec<Input>,
@@ -202,6 +205,7 @@ impl Node {
             bus_damage: None,
             damaged_links: BTreeMap::new(),
             room_refusals: 0,
+            allocator: Allocator::new(0),
             process: None,
             seeds,
             inbox: Vec::new(),
@@ -267,6 +271,7 @@ impl Node {
         let local = self.clock.now(now);
         let seed = self.seeds.seed32();
         self.boots += 1;
+        self.allocator = Allocator::new(u64::from_le_bytes(std::array::from_fn(|at| seed[8 + at])));
         self.reads_ahead = seed[1].is_multiple_of(4);
         self.read_bytes = READ_BYTES[usize::from(seed[2] % 2)];
         self.process = Some(match &self.program {
@@ -480,6 +485,7 @@ impl Node {
         {
             // Defragmentation must not be noticed, whatever it moves and whenever.
             engine.defragment(1, &|_| true, &mut Default::default());
+            self.allocator.report(engine);
             let period = match engine.is_suspended() {
                 true => SUSPENDED_SCRAPE_TURNS,
                 false => SCRAPE_TURNS,
