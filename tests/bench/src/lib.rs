@@ -11,6 +11,7 @@ mod compression;
 mod data;
 mod files;
 mod hits;
+mod limit;
 mod load;
 mod machine;
 mod memory;
@@ -56,6 +57,8 @@ enum Measurement {
     Hits(hits::Options),
     /// Memory of JSON values with and without value-compression, and the CPU time to read them
     Compression(compression::Options),
+    /// Peak memory of a cache in relation to maxmemory, while the lengths of values change and during a full synchronisation
+    Limit(limit::Options),
     /// Latency, longest turn and peak memory during BGSAVE, BGREWRITEAOF and a full synchronisation
     Snapshot(snapshot::Options),
     /// CPU time of SAVE, of loading, and of SET with each policy of the append-only file
@@ -80,6 +83,7 @@ pub fn run() -> ExitCode {
         Measurement::Memory(options) => memory::run(&options),
         Measurement::Hits(options) => hits::run(&options),
         Measurement::Compression(options) => compression::run(&options),
+        Measurement::Limit(options) => limit::run(&options),
         Measurement::Snapshot(options) => snapshot::run(&options),
         Measurement::Files(options) => files::run(&options),
         Measurement::Replication(options) => replication::run(&options),

@@ -181,6 +181,17 @@ fn compression_is_measured() {
 }
 
 #[test]
+fn the_peak_of_a_cache_is_measured() {
+    let tables = bench("limit", &["--megabytes", "3"]);
+    for row in [
+        "the lengths of new values change",
+        "a replica with data is synchronised",
+    ] {
+        assert!(figures(&tables, row)[0] > 1.0, "{tables}");
+    }
+}
+
+#[test]
 fn stalls_are_measured() {
     let tables = bench("stalls", &["--elements", "1000"]);
     let (waits, turns) = tables.split_once("Longest turn").expect("two tables");
