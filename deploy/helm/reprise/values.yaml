@@ -31,7 +31,7 @@ tls:
   certKeyFilename: tls.key
   certCAFilename: ca.crt
 
-# Lines of redis.conf for all servers. With a memory limit, set maxmemory to about three quarters of it.
+# Lines of redis.conf for all servers. With a memory limit, add `maxmemory 75%`.
 commonConfiguration: |-
   appendonly yes
 
