@@ -39,7 +39,7 @@ pub(crate) fn upkeep(parts: &mut Parts, now: Now) -> bool {
     let others = used(parts) - parts.keyspace.store.bytes() as u64;
     let ceiling = match parts.config.maxmemory {
         0 => usize::MAX,
-        limit => limit.saturating_sub(others) as usize,
+        limit => parts.waste.budget(limit).saturating_sub(others) as usize,
     };
     let store = &mut parts.keyspace.store;
     store.prepare_compression(&parts.config, now);

@@ -173,7 +173,7 @@ pub(crate) fn observe(parts: &mut Parts, now: Now, items: usize) {
     let memory = Memory {
         allowed: match parts.config.maxmemory {
             0 => used,
-            limit => limit,
+            limit => parts.waste.budget(limit),
         },
         used,
         per_key: parts.pool.adaptive.bytes() as u64,
