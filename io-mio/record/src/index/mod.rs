@@ -37,6 +37,8 @@ pub(crate) mod has {
     pub const SOURCE: u8 = 1 << 3;
     /// It may link keys.
     pub const LINK: u8 = 1 << 4;
+    /// It is FLUSHALL or FLUSHDB.
+    pub const FLUSH: u8 = 1 << 5;
 }
 
 /// Changes. The first can be decoded without those before it.
@@ -162,9 +164,9 @@ impl Index {
         (self.changes.last()).map_or(0, |last| last.before.saturating_add(last.count))
     }
 
-    /// Whether a client has changed anything.
-    pub fn has_requests(&self) -> bool {
-        self.changes.iter().any(|it| it.has & has::REQUEST != 0)
+    /// Whether any change [`has`] this bit.
+    pub fn has(&self, bit: u8) -> bool {
+        self.changes.iter().any(|it| it.has & bit != 0)
     }
 
     /// Adds the changes that have no entry.

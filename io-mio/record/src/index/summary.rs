@@ -106,7 +106,8 @@ impl Summary {
             }
         }
         self.segment.has |= match footprint.class {
-            class if class.is_wholesale() => has::WHOLESALE,
+            Class::FlushAll | Class::FlushDatabase => has::WHOLESALE | has::FLUSH,
+            Class::SwapDatabases => has::WHOLESALE,
             Class::Functions | Class::Definitions => has::DEFINITION,
             _ if footprint.may_link() => has::LINK,
             _ => 0,

@@ -141,6 +141,12 @@ impl Past {
             return Err(Error::Unreadable(problems.pop().unwrap_or_else(nothing)));
         }
         problems.extend(spans.iter().filter_map(Span::damage));
+        for (span, next) in spans.iter().zip(&spans[1..]) {
+            let before = next.header.follows.filter(|it| *it != span.number);
+            let path = before.map(|it| file::path(&self.path, it));
+            let missing = path.filter(|it| !it.exists());
+            problems.extend(missing.map(|it| unreadable(&it, "it is missing").to_string()));
+        }
         (self.spans, self.problems) = (spans, problems.into());
         Ok(())
     }

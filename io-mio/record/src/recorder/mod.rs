@@ -86,6 +86,8 @@ pub(crate) struct Recorder {
     /// Those who wait for a snapshot.
     waiting: Vec<Sender<()>>,
     limits: Limits,
+    /// The log has said that these leave no room for `record-keep`.
+    has_told_shortage: bool,
     /// When old files are looked for next.
     prune_us: u64,
     /// No file begins before this time.
@@ -149,6 +151,7 @@ impl Recorder {
         let config = tapped.engine.config();
         (self.retry_us, self.error) = (0, String::new());
         (self.limits, self.prune_us) = (Limits::of(config), 0);
+        self.has_told_shortage = false;
         if !config.record {
             self.stop(tapped);
             return Ok(());
@@ -549,13 +552,12 @@ impl Recorder {
     fn show(&mut self, tapped: &mut Tapped) {
         let number = self.current.map(|file| file.number);
         let is_starting = number.is_none() && tapped.engine.config().record;
+        if let Some(extent) = self.writer.as_ref().and_then(Writer::take_extent) {
+            self.show_extent(tapped, extent);
+        }
         let Some(writer) = &mut self.writer else {
             return;
         };
-        if let Some(extent) = writer.take_extent().filter(|it| *it != self.extent) {
-            self.extent = extent;
-            tapped.show_recording_extent(extent);
-        }
         let is_same_file = std::mem::replace(&mut writer.shown, number) == number
             && number.is_none() == self.shown.file.is_empty();
         if is_same_file && (is_starting, &self.error) == (self.shown.is_starting, &self.shown.error)
@@ -574,6 +576,26 @@ impl Recorder {
             error: self.error.clone(),
         };
         tapped.show_recording(&self.shown);
+    }
+
+    fn show_extent(&mut self, tapped: &mut Tapped, extent: Extent) {
+        let before = std::mem::replace(&mut self.extent, extent);
+        if before != extent {
+            tapped.show_recording_extent(extent);
+        }
+        let has_lost_oldest = (1..extent.since_us).contains(&before.since_us);
+        let reach_us = self.now.unix_us.saturating_sub(extent.since_us);
+        let is_short = self
+            .limits
+            .keep_us
+            .is_some_and(|keep_us| reach_us < keep_us);
+        if has_lost_oldest && is_short && !std::mem::replace(&mut self.has_told_shortage, true) {
+            let text = format!(
+                "The recording reaches back only {} s, less than record-keep: it is at record-max-size or record-files.",
+                reach_us / 1_000_000
+            );
+            self.log.push((LogLevel::Warning, text));
+        }
     }
 }
 

@@ -4,7 +4,7 @@
 //! then the snapshots and inputs of a crash loop, and only then the oldest files. So restarts push nothing out.
 
 use crate::file::{self, Blocks, Content, Header, Kind};
-use crate::index::{Index, IndexedFile};
+use crate::index::{Index, IndexedFile, has};
 use reprise_engine::changes::Extent;
 use reprise_engine::config::Config;
 use std::collections::BTreeMap;
@@ -23,13 +23,16 @@ const FILES_PER_KEEP: u64 = 2;
 /// A run whose changes end within so many microseconds of its start is short.
 const SHORT_RUN_US: u64 = 600_000_000;
 
+/// A file that ended so many microseconds ago is worth less than the values of a crash loop.
+const STALE_US: u64 = 24 * 3600 * 1_000_000;
+
 /// The name under which a file is written that takes the place of another.
 const TEMPORARY: &str = "rewritten.tmp";
 
 /// What the directives allow.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Limits {
-    keep_us: Option<u64>,
+    pub keep_us: Option<u64>,
     most_files: Option<usize>,
     most_bytes: Option<u64>,
     /// `most_bytes` grows with the files.
@@ -78,7 +81,7 @@ struct Kept {
     has_requests: bool,
     /// Its changes end soon after its beginning.
     is_short: bool,
-    /// Nearly all of it is snapshots and inputs.
+    /// Nearly all of it is snapshots and inputs, and it has no flush that they would undo.
     is_bulky: bool,
     snapshot_bytes: u64,
 }
@@ -107,11 +110,11 @@ impl Kept {
             let last_us = index.changes.last().map_or(0, |last| last.max_us);
             let change_bytes =
                 (index.changes.iter()).fold(0, |sum: u64, it| sum.saturating_add(it.len));
-            kept.has_requests = index.has_requests() || index.damage.is_some();
+            kept.has_requests = index.has(has::REQUEST) || index.damage.is_some();
             kept.is_short = last_us.saturating_sub(header.now.unix_us) < SHORT_RUN_US;
             let has_bulk =
                 !index.snapshots.is_empty() || matches!(header.content, Content::Calls { .. });
-            kept.is_bulky = has_bulk && change_bytes < kept.bytes / 4 && index.damage.is_none();
+            kept.is_bulky = has_bulk && change_bytes < kept.bytes / 4 && !index.has(has::FLUSH);
             let last = index.snapshots.last().map_or(&[][..], |it| &it.segments);
             let sizes = last
                 .iter()
@@ -189,7 +192,7 @@ impl Retention {
             .max()
             .unwrap_or(0);
 
-        while let Some(number) = self.outdated(limits, open, now_us) {
+        while let Some(number) = (limits.keep_us).and_then(|us| self.older_than(us, open, now_us)) {
             self.delete(number)?;
         }
         loop {
@@ -204,7 +207,11 @@ impl Retention {
                 return Ok(());
             };
             let idle = self.kept.iter().find(|(_, kept)| !kept.has_requests);
-            match (idle, self.of_crash_loop().filter(|_| !are_too_many)) {
+            let is_stale = self.older_than(STALE_US, open, now_us).is_some();
+            match (
+                idle,
+                self.of_crash_loop().filter(|_| !are_too_many && !is_stale),
+            ) {
                 (Some((&number, _)), _) => self.delete(number)?,
                 (None, Some(number)) => self.strip(number)?,
                 (None, None) => self.delete(oldest)?,
@@ -212,11 +219,11 @@ impl Retention {
         }
     }
 
-    /// The oldest file, if the next one reaches back far enough.
-    fn outdated(&self, limits: &Limits, open: &Open, now_us: u64) -> Option<u64> {
+    /// The oldest file, if the next one reaches back so far.
+    fn older_than(&self, age_us: u64, open: &Open, now_us: u64) -> Option<u64> {
         let (&oldest, _) = self.kept.first_key_value()?;
         let next_us = self.kept.values().skip(1).find_map(|it| it.began_us);
-        (next_us.unwrap_or(open.began_us) <= now_us.checked_sub(limits.keep_us?)?).then_some(oldest)
+        (next_us.unwrap_or(open.began_us) <= now_us.checked_sub(age_us)?).then_some(oldest)
     }
 
     /// The newest bulky file of a short run that came right after another short run. The first of those stays whole: it may

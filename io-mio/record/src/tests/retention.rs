@@ -100,6 +100,7 @@ fn the_past_is_kept_for_record_keep_and_not_much_longer() {
 fn the_files_keep_to_record_max_size() {
     const MOST: u64 = 400 << 10;
     let mut server = Server::start(|config| (config.record, config.record_max_size) = (true, MOST));
+    server.run(0, "CONFIG SET record-keep 1h");
     let mut rng = fastrand::Rng::with_seed(1);
     for round in 0..120 {
         write(&mut server, &mut rng, 10);
@@ -113,6 +114,13 @@ fn the_files_keep_to_record_max_size() {
     server.pass(1000);
     server.settle();
     assert_eq!(info(&mut server, "record_bytes"), bytes(&mut server));
+    let warnings = server.log.concat().matches("less than record-keep").count();
+    assert_eq!(warnings, 1);
+
+    let (dir, second) = (server.recording(), numbers(&mut server)[1]);
+    fs::remove_file(file::path(&dir, second)).unwrap();
+    let past = Past::open(&dir).unwrap();
+    assert!(past.problems().concat().ends_with("it is missing") && past.gaps().len() == 1);
 }
 
 #[test]
@@ -130,12 +138,15 @@ fn restarts_push_nothing_out() {
             limit(config);
         };
         let (mut server, mut rng) = (Server::start(configure), fastrand::Rng::with_seed(1));
-        server.run(0, "SET precious 1 ; FLUSHALL");
-        for _ in 0..12 {
+        server.run(0, "SET first 1");
+        for run in 0..12 {
             server = server.restart(configure);
             let input = String::from_iter((0..60_000).map(|_| rng.alphanumeric()));
             server.run(0, &format!("EXISTS {input}"));
             server.run(0, if has_writes { "INCR n" } else { "GET n" });
+            if run == 7 {
+                server.run(0, "SET precious 1 ; FLUSHALL");
+            }
         }
         assert!(can_undo_flush(&mut server));
         let config = server.engine.config().clone();
