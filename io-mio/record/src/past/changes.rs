@@ -11,6 +11,9 @@ use reprise_engine::value::glob::glob_match;
 use std::collections::HashSet;
 use std::ops::Range;
 
+/// The bytes with a meaning in a pattern.
+const SPECIAL: &[u8] = b"*?[\\";
+
 /// Which changes are wanted. All that is given must hold.
 #[derive(Clone, Debug, Default)]
 pub struct Filter {
@@ -83,11 +86,19 @@ impl Keys {
         }
     }
 
+    /// How all of them begin, as far as a pattern tells.
+    pub(super) fn prefix(&self) -> &[u8] {
+        match self {
+            Keys::Names(_) => &[],
+            Keys::Pattern(it) => it.split(|byte| SPECIAL.contains(byte)).next().unwrap_or(it),
+        }
+    }
+
     /// Their names, if they can be listed.
     pub(crate) fn names(&self) -> Option<Vec<&[u8]>> {
         match self {
             Keys::Names(names) => Some(names.iter().map(Vec::as_slice).collect()),
-            Keys::Pattern(it) if it.iter().any(|byte| b"*?[\\".contains(byte)) => None,
+            Keys::Pattern(it) if it.iter().any(|byte| SPECIAL.contains(byte)) => None,
             Keys::Pattern(name) => Some(vec![name]),
         }
     }
@@ -196,7 +207,10 @@ impl<'a> Search<'a> {
             filter,
             origin: origin.collect(),
             keys: (names.as_ref()).map(|names| names.iter().map(|it| Token::key(it)).collect()),
-            prefilter: Prefilter::new(names),
+            prefilter: match names {
+                Some(names) => Prefilter::new(names, []),
+                None => Prefilter::new([], [filter.keys.as_ref().map_or(&[][..], Keys::prefix)]),
+            },
         }
     }
 
@@ -234,7 +248,7 @@ impl<'a> Search<'a> {
             }
             let (mut found, mut footprint) = (Vec::new(), Footprint::default());
             let takes_all = self.filter.keys.is_none() && self.filter.db.is_none();
-            let read = log.read(segment, &mut bytes, |number, change| {
+            let read = log.read(segment, &self.prefilter, &mut bytes, |number, change| {
                 let is_wanted = numbers.contains(&number)
                     && (takes_all
                         || change.replaces_all()

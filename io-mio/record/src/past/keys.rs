@@ -84,7 +84,7 @@ impl Shares {
             moves: HashMap::new(),
             is_flushed: false,
         };
-        let (log, mut bytes) = (&mut stretch.log, Vec::new());
+        let (log, prefilter, mut bytes) = (&mut stretch.log, selection.prefilter(), Vec::new());
         for segment in stretch.segments {
             if segment.has & has::WHOLESALE == 0
                 && !selection.may_be_in(false, || log.filter(segment))
@@ -92,7 +92,7 @@ impl Shares {
                 continue;
             }
             let mut footprint = Footprint::default();
-            log.read(segment, &mut bytes, |number, change| {
+            log.read(segment, &prefilter, &mut bytes, |number, change| {
                 for effect in change
                     .effects
                     .iter()
@@ -213,8 +213,7 @@ impl Past {
             return Ok(());
         }
 
-        let mut shares =
-            Shares::read(&mut stretch, &Selection::of_group(|it| keys.has(it), until))?;
+        let mut shares = Shares::read(&mut stretch, &Selection::of_group(&keys, |_| true, until))?;
         // Keys that may have been changed through their links.
         let mut linked: HashMap<Vec<u8>, HashSet<usize>> = HashMap::new();
         let goes_on = visit_untouched(&mut stretch, &mut shares, (db, &keys), &mut |engine| {
@@ -231,8 +230,8 @@ impl Past {
         }
         for share in shares.divide() {
             let is_left = |name: &[u8]| shares.is_touched(name) || linked.contains_key(name);
-            let has = |name: &[u8]| share.has(name) && is_left(name) && keys.has(name);
-            let (mut engine, now) = play(&mut stretch, Selection::of_group(has, until))?;
+            let has = |name: &[u8]| share.has(name) && is_left(name);
+            let (mut engine, now) = play(&mut stretch, Selection::of_group(&keys, has, until))?;
             let is_linked =
                 |key: Key<'_>| linked.get(key.name).is_some_and(|it| it.contains(&key.db));
             let mut is_due = |_: &Engine, key: Key<'_>| {

@@ -3,7 +3,7 @@
 //! A pass backwards finds the keys that a selected one got its value from, as by RENAME or SUNIONSTORE, and selects them up to
 //! that command. Links between time series are in the values, so they are found by trial runs.
 
-use super::selection::{Position, Selection};
+use super::selection::{Position, Prefilter, Selection};
 use super::snapshot::{self, Piece};
 use super::span::{Base, Log, Span};
 use super::{Error, EventId, Found, Past};
@@ -93,13 +93,18 @@ impl<'a> Stretch<'a> {
                 continue;
             }
             let mut effects: Vec<(Position, Effect<'_>)> = Vec::new();
-            self.log.read(segment, &mut bytes, |number, change| {
-                if self.numbers.contains(&number) {
-                    let all = change.effects.iter().enumerate();
-                    effects.extend(all.map(|(at, effect)| ((number, at), *effect)));
-                }
-                Ok(true)
-            })?;
+            self.log.read(
+                segment,
+                &Prefilter::default(),
+                &mut bytes,
+                |number, change| {
+                    if self.numbers.contains(&number) {
+                        let all = change.effects.iter().enumerate();
+                        effects.extend(all.map(|(at, effect)| ((number, at), *effect)));
+                    }
+                    Ok(true)
+                },
+            )?;
             let mut footprint = Footprint::default();
             for (position, effect) in effects.into_iter().rev() {
                 footprint.read(&effect, false);
@@ -170,51 +175,52 @@ impl<'a> Stretch<'a> {
                 continue;
             }
             let mut footprint = Footprint::default();
-            let goes_on = self.log.read(segment, &mut bytes, |number, change| {
-                let id = EventId {
-                    file: span.number,
-                    change: number,
-                };
-                let (is_masked, mut has_begun) = (false, false);
-                let found = Found {
-                    id,
-                    change,
-                    is_masked,
-                };
-                let effects = change
-                    .effects
-                    .iter()
-                    .filter(|_| self.numbers.contains(&number));
-                for (at, effect) in effects.enumerate() {
-                    if !prefilter.may_concern(segment, effect) {
-                        continue;
-                    }
-                    footprint.read(effect, false);
-                    let is_needed = |name: &[u8]| selection.needs(name, (number, at));
-                    let is_applied = match footprint.class {
-                        Class::Functions | Class::Definitions => selection.has_definitions,
-                        class => class.is_wholesale() || footprint.written().any(is_needed),
-                    };
-                    if !is_applied {
-                        continue;
-                    }
-                    if !std::mem::replace(&mut has_begun, true)
-                        && !observer(Step::Before, &found, engine)
-                    {
-                        return Ok(false);
-                    }
-                    let restricted = footprint.restricted(is_needed);
-                    let request = restricted.as_deref().unwrap_or(effect.request);
-                    let applied =
-                        engine.apply(span.time(change.unix_us), &Effect { request, ..*effect });
-                    if let (Err(why), false) = (applied, is_trial) {
-                        return Err(
-                            span.unreadable(format!("change {id} cannot be applied: {why}"))
-                        );
-                    }
-                }
-                Ok(!has_begun || observer(Step::After, &found, engine))
-            })?;
+            let goes_on =
+                self.log
+                    .read(segment, &prefilter, &mut bytes, |number, change| {
+                        let id = EventId {
+                            file: span.number,
+                            change: number,
+                        };
+                        let (is_masked, mut has_begun) = (false, false);
+                        let found = Found {
+                            id,
+                            change,
+                            is_masked,
+                        };
+                        let effects = change
+                            .effects
+                            .iter()
+                            .filter(|_| self.numbers.contains(&number));
+                        for (at, effect) in effects.enumerate() {
+                            if !prefilter.may_concern(segment, effect) {
+                                continue;
+                            }
+                            footprint.read(effect, false);
+                            let is_needed = |name: &[u8]| selection.needs(name, (number, at));
+                            let is_applied = match footprint.class {
+                                Class::Functions | Class::Definitions => selection.has_definitions,
+                                class => class.is_wholesale() || footprint.written().any(is_needed),
+                            };
+                            if !is_applied {
+                                continue;
+                            }
+                            if !std::mem::replace(&mut has_begun, true)
+                                && !observer(Step::Before, &found, engine)
+                            {
+                                return Ok(false);
+                            }
+                            let restricted = footprint.restricted(is_needed);
+                            let request = restricted.as_deref().unwrap_or(effect.request);
+                            let applied = engine
+                                .apply(span.time(change.unix_us), &Effect { request, ..*effect });
+                            if let (Err(why), false) = (applied, is_trial) {
+                                return Err(span
+                                    .unreadable(format!("change {id} cannot be applied: {why}")));
+                            }
+                        }
+                        Ok(!has_begun || observer(Step::After, &found, engine))
+                    })?;
             if !goes_on {
                 return Ok(false);
             }

@@ -2,6 +2,7 @@
 //!
 //! A key is selected by its name, in all databases: so commands that move keys between those need no special care.
 
+use super::Keys;
 use crate::index::filter::{Token, may_have};
 use crate::index::{ChangeSegment, has};
 use memchr::memmem::Finder;
@@ -30,14 +31,22 @@ pub(super) struct Selection<'a> {
     /// All keys that begin so.
     prefixes: Vec<(Vec<u8>, Position)>,
     group: Option<(Group<'a>, Position)>,
+    /// How all in the group begin.
+    group_prefix: Vec<u8>,
     /// It has the functions and the definitions of indexes.
     pub has_definitions: bool,
 }
 
 impl<'a> Selection<'a> {
-    pub fn of_group(has: impl Fn(&[u8]) -> bool + 'a, until: Position) -> Selection<'a> {
+    /// Those of some keys that pass a test.
+    pub fn of_group(
+        keys: &'a Keys,
+        test: impl Fn(&[u8]) -> bool + 'a,
+        until: Position,
+    ) -> Selection<'a> {
         Selection {
-            group: Some((Box::new(has), until)),
+            group: Some((Box::new(move |name| keys.has(name) && test(name)), until)),
+            group_prefix: keys.prefix().into(),
             ..Selection::default()
         }
     }
@@ -81,12 +90,15 @@ impl<'a> Selection<'a> {
     }
 
     pub fn prefilter(&self) -> Prefilter {
-        let names = self
-            .names
-            .keys()
-            .take(SEARCHED_NAMES + 1)
-            .map(Vec::as_slice);
-        Prefilter::new((self.is_listed() && !self.has_definitions).then(|| names.collect()))
+        if self.has_definitions {
+            return Prefilter::default();
+        }
+        let prefixes = self.prefixes.iter().map(|(prefix, _)| &prefix[..]);
+        let of_group = self.group.as_ref().map(|_| &self.group_prefix[..]);
+        Prefilter::new(
+            self.names.keys().map(Vec::as_slice),
+            prefixes.chain(of_group),
+        )
     }
 
     fn is_listed(&self) -> bool {
@@ -94,24 +106,41 @@ impl<'a> Selection<'a> {
     }
 }
 
-/// Tells quickly that most commands do not concern a few keys.
+/// Searches bytes for a few keys, which is much quicker than to take commands apart. The default lets all pass.
+#[derive(Default)]
 pub(super) struct Prefilter(Option<Vec<Finder<'static>>>);
 
 impl Prefilter {
-    /// Without names, it lets all pass.
-    pub fn new(names: Option<Vec<&[u8]>>) -> Prefilter {
-        let few = names.filter(|names| names.len() <= SEARCHED_NAMES);
-        Prefilter(few.map(|names| {
-            names
-                .iter()
-                .map(|it| Finder::new(it).into_owned())
-                .collect()
-        }))
+    /// For the keys with these names, and those that begin so.
+    pub fn new<'a>(
+        names: impl IntoIterator<Item = &'a [u8]>,
+        prefixes: impl IntoIterator<Item = &'a [u8]>,
+    ) -> Prefilter {
+        let words = names.into_iter().map(|name| [b"\n", name, b"\r"].concat());
+        let beginnings = prefixes.into_iter().map(|prefix| [b"\n", prefix].concat());
+        let all = Vec::from_iter(words.chain(beginnings).take(SEARCHED_NAMES + 1));
+        let is_useful = all.len() <= SEARCHED_NAMES && all.iter().all(|it| it.len() > 1);
+        Prefilter(is_useful.then(|| all.iter().map(|it| Finder::new(it).into_owned()).collect()))
     }
 
     pub fn may_concern(&self, segment: &ChangeSegment, effect: &Effect<'_>) -> bool {
-        let is_named =
-            |all: &Vec<Finder<'_>>| all.iter().any(|it| it.find(effect.request).is_some());
-        segment.has & has::WHOLESALE != 0 || self.0.as_ref().is_none_or(is_named)
+        (self.finders(segment))
+            .is_none_or(|all| all.iter().any(|it| it.find(effect.request).is_some()))
+    }
+
+    /// Where the keys end in a segment's bytes, in order; `None` if any change may concern them.
+    pub fn positions(&self, segment: &ChangeSegment, bytes: &[u8]) -> Option<Vec<usize>> {
+        let all = self.finders(segment)?.iter();
+        let mut positions = Vec::from_iter(
+            all.flat_map(|it| it.find_iter(bytes).map(|at| at + it.needle().len() - 1)),
+        );
+        positions.sort_unstable();
+        Some(positions)
+    }
+
+    fn finders(&self, segment: &ChangeSegment) -> Option<&[Finder<'static>]> {
+        self.0
+            .as_deref()
+            .filter(|_| segment.has & has::WHOLESALE == 0)
     }
 }

@@ -1,5 +1,6 @@
 //! One file of a recording, up to where the next takes over.
 
+use super::selection::Prefilter;
 use super::{Error, Past, convert, unreadable};
 use crate::file::{Blocks, Content, Header, Kind, ReadError};
 use crate::index::{ChangeSegment, Index, Snapshot};
@@ -183,12 +184,17 @@ impl Span {
             return self.count(past);
         };
         let (mut bytes, mut count) = (Vec::new(), segment.before);
-        (self.log(past)?).read(segment, &mut bytes, |number, change| {
-            if change.unix_us <= unix_us {
-                count = number;
-            }
-            Ok(count == number)
-        })?;
+        (self.log(past)?).read(
+            segment,
+            &Prefilter::default(),
+            &mut bytes,
+            |number, change| {
+                if change.unix_us <= unix_us {
+                    count = number;
+                }
+                Ok(count == number)
+            },
+        )?;
         Ok(count)
     }
 
@@ -307,10 +313,11 @@ impl Log<'_> {
         read_filter(&mut self.blocks, segment.filter)
     }
 
-    /// Visits the changes of a segment with their numbers. False if the visitor has stopped.
+    /// Visits the changes of a segment that pass, with their numbers. False if the visitor has stopped.
     pub fn read<'b>(
         &mut self,
         segment: &ChangeSegment,
+        prefilter: &Prefilter,
         bytes: &'b mut Vec<u8>,
         mut visit: impl FnMut(u64, &Change<'b>) -> Result<bool, Error>,
     ) -> Result<bool, Error> {
@@ -325,8 +332,19 @@ impl Log<'_> {
         let (mut decoder, mut log, mut change) =
             (Decoder::default(), Reader(bytes), Change::default());
         let mut number = segment.before;
-        while (decoder.read_into(&mut log, &mut change)).map_err(|_| damaged())? {
+        let positions = prefilter.positions(segment, bytes);
+        let mut ahead = positions.as_deref();
+        while ahead.is_none_or(|it| !it.is_empty())
+            && (decoder.read_into(&mut log, &mut change)).map_err(|_| damaged())?
+        {
             number = number.saturating_add(1);
+            if let Some(ahead) = &mut ahead {
+                let end = bytes.len() - log.0.len();
+                if ahead[0] >= end {
+                    continue;
+                }
+                *ahead = &ahead[ahead.partition_point(|at| *at < end)..];
+            }
             if !visit(number, &change)? {
                 return Ok(false);
             }

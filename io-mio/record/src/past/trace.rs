@@ -186,7 +186,7 @@ impl Trace<'_> {
     ) -> Result<bool, Error> {
         let keys = self.keys;
         let selection = match keys.names() {
-            None => Selection::of_group(|name| keys.has(name), end_of(to)),
+            None => Selection::of_group(keys, |_| true, end_of(to)),
             Some(names) => {
                 let mut selection = Selection::default();
                 names
