@@ -3,10 +3,12 @@
 use reprise_tests::cluster::Cluster;
 use reprise_tests::compare::Pair;
 use reprise_tests::compare::grammar::Grammar;
+use reprise_tests::compare::pool;
 use reprise_tests::compare::script::{self, Step};
 use reprise_tests::server::{Launch, replay, subject_is_oracle};
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Conn, Server, oracle, sentinel, subject};
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
@@ -70,7 +72,7 @@ fn first_id(list: &str) -> &str {
 }
 
 #[test]
-fn a_wrong_value_leads_to_its_author_and_a_flush_is_undone() {
+fn a_wrong_value_leads_to_its_author_and_the_data_before_a_flush_is_exported() {
     if subject_is_oracle() {
         return;
     }
@@ -187,6 +189,39 @@ fn send_random_commands(server: &Server, grammar: &Grammar, seeds: std::ops::Ran
     }
 }
 
+/// A key's history is made from the changes that it depends on. It must be what comes of all changes.
+fn check_histories(server: &Server) {
+    // Each change, with the values that stand after this text.
+    let values = |list: &str, key: &str| {
+        assert!(!list.starts_with("skipped"), "{list}");
+        let (mut id, mut values) = ("", BTreeSet::new());
+        for line in list.lines() {
+            if !line.starts_with(' ') {
+                id = first_id(line);
+            } else if let Some(value) = line.strip_prefix(&format!("      {key}now ")) {
+                // (The order of a large set's members is not a part of its value.)
+                values.insert(format!("{id} {}", value.split(": ").next().unwrap()));
+            }
+        }
+        values
+    };
+    let (all, mut count) = (played(server, &["--key", "**"]), 0);
+    let keys = pool::keys()
+        .into_iter()
+        .filter_map(|key| String::from_utf8(key).ok());
+    for key in keys.filter(|key| !key.is_empty()) {
+        let alone = values(&played(server, &["--key", &key]), "");
+        let among_all = values(&all, &format!("{key} "));
+        assert_eq!(
+            among_all.difference(&alone).next(),
+            None,
+            "{key}: {alone:?}"
+        );
+        count += among_all.len();
+    }
+    assert!(count > 20, "{all}");
+}
+
 #[test]
 fn all_commands_are_played_again_across_files_and_on_a_replica() {
     if subject_is_oracle() {
@@ -227,10 +262,83 @@ fn all_commands_are_played_again_across_files_and_on_a_replica() {
             "{summary}"
         );
     }
+    check_histories(&primary);
     assert!(
         played(&replica, &["--changes"])
             .contains(&format!("the primary 127.0.0.1:{}", primary.port()))
     );
+}
+
+#[test]
+fn keys_are_chosen_by_patterns_and_times_are_taken_as_typed() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut server = recorded().start();
+    // (In the inline form.)
+    let mut conn = server.conn();
+    conn.send_raw(b"MSET p:1 a \"p:2\" b q c\r\n");
+    conn.reply();
+    for command in ["SET q d", "SET p[1] e", "RENAME q p:1", "FLUSHALL"] {
+        server.ok(command);
+    }
+    server.terminate();
+    let list = |args: &[&str]| {
+        let list = played(&server, args);
+        let lines = list
+            .lines()
+            .map(|line| line.strip_prefix("    ").map_or(first_id(line), str::trim));
+        lines.collect::<Vec<_>>().join("; ")
+    };
+    assert_eq!(
+        list(&["--key", "p:*", "--since", "1-1", "--until", "now"]),
+        "1-4; RENAME q p:1; p:1 was \"a\"; p:1 now \"d\"; \
+         1-5; FLUSHALL; p:1 was \"d\"; p:1 now (no such key); p:2 was \"b\"; p:2 now (no such key)"
+    );
+    assert_eq!(
+        list(&["--since", "1h", "--before", "1-2"]),
+        "1-1; MSET p:1 a p:2 b q c"
+    );
+    assert!(
+        played(&server, &["--changes", "--until", "2 hours ago"]).starts_with("no such change")
+    );
+    let literal = played(&server, &["--key", "p[1]"]);
+    assert!(
+        literal.contains("not taken as a pattern") && literal.contains("now \"e\""),
+        "{literal}"
+    );
+}
+
+#[test]
+fn a_history_goes_across_kills_and_restarts_with_and_without_inputs() {
+    if subject_is_oracle() {
+        return;
+    }
+    for inputs in ["yes", "no"] {
+        let launch = recorded()
+            .set("record-inputs", inputs)
+            .set("record-keep", "24h");
+        let mut server = launch.set("appendonly", "yes").start();
+        let history = |server: &Server| replay(server.dir(), &["recording", "--key", "n"], "").1;
+        for n in 1..=6 {
+            await_recording(&server);
+            server.ok("INCR n");
+            until(SOON, "the change is in the file", || {
+                history(&server).contains(&format!("now \"{n}\""))
+            });
+            server.kill();
+            server.restart();
+        }
+        let history = history(&server);
+        for n in 1..6 {
+            let change = format!("INCR n\n      was \"{n}\"\n      now \"{}\"", n + 1);
+            assert!(history.contains(&change), "{history}");
+        }
+        until(SOON, "INFO counts the files", || {
+            server.conn().info("recording", "record_files") == "7"
+        });
+        assert_eq!(check(&mut server).contains("every input"), inputs == "yes");
+    }
 }
 
 #[test]

@@ -1,9 +1,10 @@
 //! Questions that the index answers, compared with what the server had.
 
-use super::recorded;
 use super::server::Server;
+use super::{ask, play, recorded};
 use crate::file;
 use crate::past::{Error, EventId, Filter, Key, Keys, Order, Past, Point, State};
+use crate::player::{Recording, Stop};
 use std::collections::BTreeMap;
 use std::fs;
 use std::sync::Arc;
@@ -145,6 +146,13 @@ fn every_key_is_at_every_moment_as_the_server_had_it() {
         let (mut wanted, mut expected) = (Vec::new(), Vec::new());
         for (at, data) in &moments {
             assert_eq!(keys_at(&past, None, *at).unwrap(), *data, "{seed} {at:?}");
+            let mut lists = data.clone();
+            lists.retain(|(_, name), _| name[0] == b'l');
+            assert_eq!(
+                keys_at(&past, Some(b"l*"), *at).unwrap(),
+                lists,
+                "{seed} {at:?}"
+            );
             let mut matching = data.clone();
             matching.retain(|(_, name), _| name[1..] == *b"1");
             assert_eq!(
@@ -400,6 +408,43 @@ fn a_cut_or_damaged_file_gives_no_wrong_value() {
     }
     counts.dedup();
     assert_eq!(counts, [0, 1, 2, 3, 4, 5, 6]);
+}
+
+/// Version 0.1.0+6 has recorded this: it loaded a snapshot with keys of many types, a function and an index. The first file has
+/// its inputs, too. These files are never changed.
+#[test]
+fn files_of_the_second_format_answer_in_every_later_release() {
+    let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/src/tests/version-2");
+    let past = Past::open(dir.as_ref()).unwrap();
+    let after = |id: &str| Point::After(id.parse().unwrap());
+    assert_eq!(
+        ids(&past, &of_key("price"), Order::Oldest),
+        ["1-1", "1-2", "1-3", "2-2", "2-3"]
+    );
+    let nightly = Filter {
+        client: Some("nightly".into()),
+        command: Some("copy".into()),
+        ..Filter::default()
+    };
+    assert_eq!(ids(&past, &nightly, Order::Oldest), ["2-1"]);
+    let prices = ["1-1", "1-2", "1-3", "2-2"].map(|id| string_at(&past, "price", after(id)));
+    assert_eq!(prices, ["1", "2", "3", "4"].map(|it| Ok(Some(it.into()))));
+    assert_eq!(keys_at(&past, None, after("2-2")).unwrap().len(), 11);
+    let definitions = past.definitions(after("1-6")).unwrap();
+    assert_eq!(
+        (definitions.libraries.len(), definitions.indexes.len()),
+        (1, 1)
+    );
+    assert_eq!((past.problems(), past.gaps()), (Vec::new(), Vec::new()));
+
+    let recording = Recording::open(dir.as_ref()).unwrap();
+    for (id, digest) in [
+        ("1-6", "+c7d7bf7666b97c6ec58bc4b82534bf99f8cbaec5"),
+        ("2-2", "+9145ee4efd51f167f8ca0b428685eb290f382617"),
+    ] {
+        let mut moment = play(&recording, Stop::After(id.parse().unwrap()));
+        assert_eq!(ask(&mut moment, "DEBUG DIGEST"), digest);
+    }
 }
 
 #[test]
