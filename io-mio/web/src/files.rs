@@ -85,6 +85,7 @@ const FILES: &[(&str, &str)] = files![
     "main.js",
     "now/charts.js",
     "now/clients.js",
+    "now/curve.js",
     "now/figures.js",
     "now/hottest.js",
     "now/latency.js",

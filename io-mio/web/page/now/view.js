@@ -3,6 +3,7 @@
 import { readInfo } from "../client/info.js";
 import { panelView } from "../ui/panel.js";
 import { clientsPanel } from "./clients.js";
+import { curvePanel } from "./curve.js";
 import { hitsPanel, memoryPanel, requestsPanel, serverPanel } from "./figures.js";
 import { hottestPanel } from "./hottest.js";
 import { commandsPanel, latencyPanel } from "./latency.js";
@@ -26,6 +27,7 @@ export function nowView(session) {
     memoryPanel(info),
     persistencePanel(session),
     commandsPanel(session),
+    curvePanel(info),
     typesPanel(session),
     ...prefixPanels(session, info),
     hottestPanel(session, info),
