@@ -6,7 +6,7 @@
 //! little to do with use, the exact order evicts every new key that would be the next to expire, however often it is
 //! read, and a cache had half as many hits (`hit_ratio`).
 //!
-//! The [adaptive policies](crate::state::adaptive) draw no samples, unless their own search finds nothing in its time.
+//! The adaptive policies (`state/adaptive/`) draw no samples, unless their own search finds nothing in its time.
 //!
 //! A recording is played by evicting the same keys again, so no release may draw its samples differently.
 //!

@@ -36,7 +36,9 @@ const LOADED_IDLE_MAX_S: u64 = 21 * 86_400;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub enum Standing {
-    /// The key is not on probation, and has been used so often lately: up to [`Standing::USES_MAX`].
+    /// The key is not on probation, and no use of it is known.
+    Unused,
+    /// It is not on probation, and has been used so often lately: up to [`Standing::USES_MAX`].
     Main(u8),
     /// It is on probation, and has been used there.
     Proven,
@@ -46,16 +48,17 @@ pub enum Standing {
 
 impl Standing {
     /// Uses are counted up to here.
-    pub const USES_MAX: u8 = 5;
+    pub const USES_MAX: u8 = 4;
 
     /// The standing and the idle time in an access field.
     #[inline]
     pub fn of(now: Now, access: u32) -> (Standing, u32) {
         let behind = idle_s(now, access);
         let standing = match (behind >> ADAPTIVE_IDLE_BITS).wrapping_neg() & 7 {
+            0 => Standing::Unused,
             6 => Standing::Proven,
             7 => Standing::Unproven,
-            uses => Standing::Main(uses as u8),
+            number => Standing::Main(number as u8 - 1),
         };
         (standing, behind & ADAPTIVE_IDLE_MASK)
     }
@@ -64,7 +67,8 @@ impl Standing {
     #[inline]
     pub fn access(self, now: Now, idle_s: u32) -> u32 {
         let number = match self {
-            Standing::Main(uses) => u32::from(uses),
+            Standing::Unused => 0,
+            Standing::Main(uses) => u32::from(uses) + 1,
             Standing::Proven => 6,
             Standing::Unproven => 7,
         };
@@ -76,6 +80,7 @@ impl Standing {
 #[inline]
 pub(crate) fn after_adaptive_use(now: Now, access: u32) -> u32 {
     let standing = match Standing::of(now, access).0 {
+        Standing::Unused => Standing::Main(1),
         Standing::Main(uses) => Standing::Main((uses + 1).min(Standing::USES_MAX)),
         Standing::Proven | Standing::Unproven => Standing::Proven,
     };
@@ -119,7 +124,7 @@ pub fn loaded(config: &Config, now: Now, idle_s: Option<u64>, frequency: Option<
         counted(now, frequency.map(u32::from))
     } else if config.evicts_adaptively() {
         let idle_s = idle_s.unwrap_or(0).min(LOADED_IDLE_MAX_S);
-        Standing::Main(0).access(now, idle_s as u32)
+        Standing::Unused.access(now, idle_s as u32)
     } else {
         now.access_clock().wrapping_sub(idle_s.unwrap_or(0) as u32) & 0xFF_FFFF
     }

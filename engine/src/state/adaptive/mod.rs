@@ -12,6 +12,9 @@
 //! ([`hand`]). The share of probation follows the load ([`ghosts`]). And the first uses of a new key, while it is in the
 //! window, do not count: they mostly belong to the piece of work that wrote it.
 //!
+//! Until the main part is full, S3-FIFO's small queue has the rest. Here the queue stays short, and [`unused`] keys outside
+//! of it have the rest.
+//!
 //! Only the [`Standing`] in a key's entry is authoritative. The queue may name keys that are gone, and lack some that
 //! are on probation, so no command has to keep it up to date.
 //!
@@ -21,6 +24,8 @@
 pub(super) mod ghosts;
 mod hand;
 mod probation;
+mod round;
+mod unused;
 
 use crate::config::{Config, MaxmemoryPolicy};
 use crate::data::access::Standing;
@@ -29,6 +34,7 @@ use crate::store::{Arrivals, DEADLINE_BYTES, EntryRef, Place, Store, Table};
 use ghosts::{Ghosts, Part};
 use hand::Hand;
 use probation::Probation;
+use unused::Unused;
 
 /// The window has at most so many keys, and at most one in so many of all.
 pub(super) const WINDOW_KEYS_MAX: usize = 64;
@@ -63,6 +69,7 @@ pub(crate) struct Adaptive {
     probation: Probation,
     ghosts: Ghosts,
     hand: Hand,
+    unused: Unused,
     census: Census,
     /// Bytes evicted since the window was last emptied.
     evicted_bytes: usize,
@@ -169,18 +176,16 @@ impl Adaptive {
             return;
         };
         let entry = store.entry(db, place);
-        let (Standing::Main(uses), idle_s) = Standing::of(now, entry.access()) else {
-            return;
+        let (standing, idle_s) = Standing::of(now, entry.access());
+        let standing = match standing {
+            Standing::Proven | Standing::Unproven => return,
+            _ if returns => Standing::Main(1),
+            Standing::Main(Standing::USES_MAX) => Standing::Proven,
+            _ => Standing::Unproven,
         };
-        let standing = if returns {
-            Standing::Main(1)
-        } else {
+        if !returns {
             self.probation.push(db, hash, weight(entry), now);
-            match uses {
-                Standing::USES_MAX => Standing::Proven,
-                _ => Standing::Unproven,
-            }
-        };
+        }
         store.set_access(db, place, standing.access(now, idle_s));
     }
 
@@ -230,9 +235,15 @@ impl Adaptive {
             self.admit_all_but(1, store, now);
         }
         self.count_keys(store);
-        let (choice, part) = match self.end_probations(store, now) {
-            Some(choice) => (choice, Part::Probation),
-            None => {
+        let released = self.end_probations(store, now);
+        let (choice, part) = match (self.unused.choose(store, now), released) {
+            (Some(older), Some(Choice { db, place, .. })) => {
+                let (_, idle_s) = Standing::of(now, store.entry(db, place).access());
+                store.set_access(db, place, Standing::Unused.access(now, idle_s));
+                (older, Part::Probation)
+            }
+            (Some(choice), None) | (None, Some(choice)) => (choice, Part::Probation),
+            (None, None) => {
                 let on_probation_s = self.probation.longest_stay_s(now);
                 (self.hand.choose(store, now, on_probation_s)?, Part::Main)
             }
@@ -258,10 +269,10 @@ impl Adaptive {
                     let hash = store.hasher().hash(entry.key());
                     return Some(Choice { db, hash, place });
                 }
-                (Standing::Unproven, idle_s) => (Standing::Main(0), idle_s),
+                (Standing::Unproven, idle_s) => (Standing::Unused, idle_s),
                 (Standing::Proven, idle_s) => (Standing::Main(1), idle_s),
                 // It was deleted, and written again.
-                (Standing::Main(_), _) => continue,
+                (Standing::Unused | Standing::Main(_), _) => continue,
             };
             store.set_access(db, place, standing.access(now, idle_s));
         }

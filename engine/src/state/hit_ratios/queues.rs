@@ -1,7 +1,8 @@
 //! The miniature of the [adaptive policies](crate::state::adaptive).
 //!
 //! The server's hand meets keys in an order that has nothing to do with their age, which matters when a load goes through
-//! more keys than fit. So the main part is divided into sectors by hash, and the hand goes through one after the other.
+//! more keys than fit. So the main part and the unused keys are divided into sectors by hash, and a hand goes through one after
+//! the other.
 
 use alloc::vec::Vec;
 
@@ -10,11 +11,17 @@ use crate::data::access::Standing;
 use crate::state::adaptive::ghosts::{Ghosts, Part};
 use crate::state::adaptive::{ROUNDS_MAX, SLACK_PART, WINDOW_PART};
 
-/// The queues: the sectors come first.
 const SECTORS: u8 = 16;
-const WINDOW: u8 = SECTORS;
-const PROBATION: u8 = SECTORS + 1;
-const NOWHERE: u8 = SECTORS + 2;
+
+/// The queues: the first sectors of the main part and of the unused keys, and the others.
+const MAIN: u8 = 0;
+const UNUSED: u8 = SECTORS;
+const WINDOW: u8 = 2 * SECTORS;
+const PROBATION: u8 = WINDOW + 1;
+const NOWHERE: u8 = WINDOW + 2;
+
+/// So many unused keys in a row may be spared for being young.
+const SPARED_MAX: usize = 8;
 
 /// The mean idle time is of about so many keys.
 const MEAN_OF: f32 = 16.0;
@@ -34,20 +41,31 @@ struct Queue {
     len: u16,
 }
 
+/// A way round the sectors of one part.
+#[derive(Clone, Copy, Debug, Default)]
+struct Hand {
+    sector: u8,
+    /// The keys that it has still to pass there.
+    left: u16,
+    /// Of the candidates that it has passed lately.
+    mean_idle_s: f32,
+}
+
 /// See the module's documentation.
 #[derive(Debug, Default)]
 pub(super) struct Queues {
     /// By [`Id`].
     nodes: Vec<Node>,
-    queues: [Queue; NOWHERE as usize],
+    sectors: [[Queue; SECTORS as usize]; 2],
+    window: Queue,
+    probation: Queue,
     ghosts: Ghosts,
     len: usize,
     bytes: u64,
     probation_bytes: u64,
-    /// The sector that the hand is in, and how many keys it has still to pass there.
-    hand: (u8, u16),
-    /// Of the keys without uses that the hand has passed lately.
-    mean_idle_s: f32,
+    unused_len: usize,
+    /// For the main part, and for the unused keys.
+    hands: [Hand; 2],
 }
 
 /// Keys of the sample have some bits of their own hash in common.
@@ -59,17 +77,25 @@ fn sector(key: &SampledKey) -> u8 {
     (mixed_hash(key) >> 8) as u8 % SECTORS
 }
 
+fn is_unused(queue: u8) -> bool {
+    (UNUSED..WINDOW).contains(&queue)
+}
+
 impl Queues {
     fn node(&mut self, id: Id) -> &mut Node {
         &mut self.nodes[usize::from(id)]
     }
 
-    fn queue(&self, queue: u8) -> Queue {
-        self.queues[usize::from(queue)]
+    fn queue(&mut self, queue: u8) -> &mut Queue {
+        match queue {
+            WINDOW => &mut self.window,
+            PROBATION => &mut self.probation,
+            _ => &mut self.sectors[usize::from(queue / SECTORS)][usize::from(queue % SECTORS)],
+        }
     }
 
     fn link(&mut self, queue: u8, id: Id, key: &SampledKey, uses: u8) {
-        let (before, after) = match self.queue(queue) {
+        let (before, after) = match *self.queue(queue) {
             Queue { len: 0, .. } => (id, id),
             Queue { oldest, .. } => (self.node(oldest).before, oldest),
         };
@@ -81,8 +107,9 @@ impl Queues {
         };
         self.node(before).after = id;
         self.node(after).before = id;
-        let ring = &mut self.queues[usize::from(queue)];
+        let ring = self.queue(queue);
         (ring.oldest, ring.len) = (after, ring.len + 1);
+        self.unused_len += usize::from(is_unused(queue));
         if queue == PROBATION {
             self.probation_bytes += u64::from(key.bytes);
         }
@@ -93,11 +120,12 @@ impl Queues {
         self.node(id).queue = NOWHERE;
         self.node(node.before).after = node.after;
         self.node(node.after).before = node.before;
-        let ring = &mut self.queues[usize::from(node.queue)];
+        let ring = self.queue(node.queue);
         ring.len -= 1;
         if ring.oldest == id {
             ring.oldest = node.after;
         }
+        self.unused_len -= usize::from(is_unused(node.queue));
         if node.queue == PROBATION {
             self.probation_bytes -= u64::from(key.bytes);
         }
@@ -115,31 +143,74 @@ impl Queues {
     fn admit(&mut self, id: Id, key: &SampledKey) {
         let uses = self.node(id).uses;
         if self.ghosts.take(key.db as usize, mixed_hash(key), self.len) {
-            self.move_to(sector(key), id, key, 1);
+            self.move_to(MAIN + sector(key), id, key, 1);
         } else if self.probation_bytes > self.probation_share() + self.bytes / SLACK_PART as u64 {
-            self.move_to(sector(key), id, key, uses);
+            let part = if uses == 0 { UNUSED } else { MAIN };
+            self.move_to(part + sector(key), id, key, uses);
         } else {
             self.move_to(PROBATION, id, key, (uses == Standing::USES_MAX).into());
         }
     }
 
-    /// Moves the hand past one key. The main part must have one.
-    fn advance(&mut self) -> Id {
-        while self.hand.1 == 0 || self.queue(self.hand.0).len == 0 {
-            let sector = (self.hand.0 + 1) % SECTORS;
-            self.hand = (sector, self.queue(sector).len);
+    /// Moves the hand of a part past one key. There must be one.
+    fn advance(&mut self, part: u8) -> Id {
+        let mut hand = self.hands[usize::from(part / SECTORS)];
+        while hand.left == 0 || self.queue(part + hand.sector).len == 0 {
+            hand.sector = (hand.sector + 1) % SECTORS;
+            hand.left = self.queue(part + hand.sector).len;
         }
-        self.hand.1 -= 1;
-        let id = self.queue(self.hand.0).oldest;
-        self.queues[usize::from(self.hand.0)].oldest = self.node(id).after;
+        hand.left -= 1;
+        self.hands[usize::from(part / SECTORS)] = hand;
+        let id = self.queue(part + hand.sector).oldest;
+        self.queue(part + hand.sector).oldest = self.node(id).after;
         id
     }
 
-    /// Whether a key without uses is not far younger than the others.
-    fn is_old(&mut self, key: &SampledKey, policy: &Policy) -> bool {
-        let idle_s = policy.now_s.saturating_sub(key.used_s) as f32;
-        self.mean_idle_s += (idle_s - self.mean_idle_s) / MEAN_OF;
-        idle_s as u32 >= (self.mean_idle_s / 2.0) as u32
+    /// Whether a candidate is too old to be spared.
+    fn is_old(&mut self, part: u8, key: &SampledKey, policy: &Policy) -> bool {
+        let idle_s = policy.now_s.saturating_sub(key.used_s);
+        let mean_s = &mut self.hands[usize::from(part / SECTORS)].mean_idle_s;
+        *mean_s += (idle_s as f32 - *mean_s) / MEAN_OF;
+        idle_s >= *mean_s as u32 / if part == MAIN { 2 } else { 1 }
+    }
+
+    /// While probation has more than its share, moves its oldest keys to the main part, up to the first that is unused.
+    fn end_probations(&mut self, keys: &[SampledKey]) -> Option<Id> {
+        let share = self.probation_share();
+        while self.probation.len > 0 && (self.probation_bytes > share || self.is_only_queued()) {
+            let id = self.probation.oldest;
+            let key = &keys[usize::from(id)];
+            match self.node(id).uses {
+                0 => return Some(id),
+                _ => self.move_to(MAIN + sector(key), id, key, 1),
+            }
+        }
+        None
+    }
+
+    fn is_only_queued(&self) -> bool {
+        self.len == usize::from(self.window.len + self.probation.len)
+    }
+
+    fn choose_unused(&mut self, keys: &[SampledKey], policy: &Policy) -> Id {
+        for _ in 0..SPARED_MAX {
+            let id = self.advance(UNUSED);
+            if self.is_old(UNUSED, &keys[usize::from(id)], policy) {
+                return id;
+            }
+        }
+        self.advance(UNUSED)
+    }
+
+    fn choose_in_main(&mut self, keys: &[SampledKey], policy: &Policy) -> Id {
+        loop {
+            let id = self.advance(MAIN);
+            let uses = self.node(id).uses.min(ROUNDS_MAX);
+            if uses == 0 && self.is_old(MAIN, &keys[usize::from(id)], policy) {
+                return id;
+            }
+            self.node(id).uses = uses.saturating_sub(1);
+        }
     }
 }
 
@@ -164,13 +235,16 @@ impl Miniature for Queues {
         self.bytes += u64::from(key.bytes);
         self.ghosts.fit(self.len);
         let window = policy.window.min(self.len / WINDOW_PART).max(1);
-        while usize::from(self.queue(WINDOW).len) > window {
-            let id = self.queue(WINDOW).oldest;
+        while usize::from(self.window.len) > window {
+            let id = self.window.oldest;
             self.admit(id, &keys[usize::from(id)]);
         }
     }
 
-    fn on_use(&mut self, id: Id, _: &SampledKey, _: &Policy) {
+    fn on_use(&mut self, id: Id, key: &SampledKey, _: &Policy) {
+        if is_unused(self.node(id).queue) {
+            self.move_to(MAIN + sector(key), id, key, 0);
+        }
         let node = self.node(id);
         node.uses = (node.uses + 1).min(Standing::USES_MAX);
     }
@@ -190,26 +264,18 @@ impl Miniature for Queues {
     }
 
     fn choose(&mut self, keys: &[SampledKey], policy: &Policy) -> Id {
-        let share = self.probation_share();
-        let (id, part) = loop {
-            let (window, probation) = (self.queue(WINDOW), self.queue(PROBATION));
-            let has_main = self.len > usize::from(window.len + probation.len);
-            if probation.len > 0 && (self.probation_bytes > share || !has_main) {
-                let (id, key) = (probation.oldest, &keys[usize::from(probation.oldest)]);
-                match self.node(id).uses {
-                    0 => break (id, Part::Probation),
-                    _ => self.move_to(sector(key), id, key, 1),
+        let (id, part) = match self.end_probations(keys) {
+            released if self.unused_len > 0 => {
+                let older = self.choose_unused(keys, policy);
+                if let Some(id) = released {
+                    let key = &keys[usize::from(id)];
+                    self.move_to(UNUSED + sector(key), id, key, 0);
                 }
-            } else if has_main {
-                let id = self.advance();
-                let uses = self.node(id).uses.min(ROUNDS_MAX);
-                if uses == 0 && self.is_old(&keys[usize::from(id)], policy) {
-                    break (id, Part::Main);
-                }
-                self.node(id).uses = uses.saturating_sub(1);
-            } else {
-                return window.oldest;
+                (older, Part::Probation)
             }
+            Some(id) => (id, Part::Probation),
+            None if self.is_only_queued() => return self.window.oldest,
+            None => (self.choose_in_main(keys, policy), Part::Main),
         };
         let key = &keys[usize::from(id)];
         self.ghosts.add(key.db as usize, mixed_hash(key), part);
