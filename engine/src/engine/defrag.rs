@@ -110,6 +110,42 @@ mod tests {
         );
     }
 
+    /// The indexes hold the hashes' own memory, and must still do so afterwards.
+    #[test]
+    fn vectors_move_although_indexes_share_them() {
+        const VECTOR_BYTES: usize = 4000;
+        let mut e = engine_with(Config::default());
+        for (name, kind) in [("a", "HNSW"), ("b", "FLAT")] {
+            let schema =
+                format!("SCHEMA v VECTOR {kind} 6 TYPE FLOAT32 DIM 1000 DISTANCE_METRIC L2");
+            assert_eq!(run(&mut e, &format!("FT.CREATE {name} {schema}")), "+OK");
+        }
+        let vector = |n: usize| format!("{n:02}AA").repeat(VECTOR_BYTES / 4);
+        for n in 0..70 {
+            run(&mut e, &format!("HSET k{n} v {}", vector(n)));
+        }
+        let nearest = |e: &mut crate::Engine| {
+            let query = format!(
+                "\"*=>[KNN 3 @v $q]\" PARAMS 2 q {} NOCONTENT DIALECT 2",
+                vector(7)
+            );
+            ["a", "b"].map(|name| run(e, &format!("FT.SEARCH {name} {query}")))
+        };
+        let before = nearest(&mut e);
+        assert!(
+            before.iter().all(|reply| reply.contains("k7")),
+            "{before:?}"
+        );
+        for _ in 0..2 {
+            let (store, mut pass) = (&mut e.parts.keyspace.store, Default::default());
+            let (bytes, mut mover) = (store.bytes(), super::Mover::new(&|_| true));
+            while !store.defrag_step(&mut pass, &mut mover) {}
+            assert_eq!((mover.bytes / VECTOR_BYTES / 70, store.bytes()), (1, bytes));
+            e.invariants();
+            assert_eq!(nearest(&mut e), before);
+        }
+    }
+
     #[test]
     fn only_blocks_in_sparse_pages_move() {
         let mut e = filled();

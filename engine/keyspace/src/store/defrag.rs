@@ -58,6 +58,7 @@ impl Store {
                 let (places, next) = database.table.defrag_buckets(position, mover);
                 for place in places {
                     let hits = mover.hits;
+                    (database.indexes).before_defrag(database.table.entry(place));
                     let mut entry = database.table.defrag_entry(place, mover);
                     if let Some(next) = entry.defrag_value(0, mover) {
                         pass.large.push_back((entry.key().into(), next));

@@ -41,6 +41,10 @@ pub trait Index: Any {
     /// Frees about `budget` allocations of a flushed index; returns whether the rest can be dropped at once.
     fn free_step(&mut self, budget: usize) -> bool;
 
+    /// A key's value is about to be defragmented: lets go of the blocks that it shares with it, which could not move
+    /// otherwise. The next call is [`Index::defrag_key`] for this key.
+    fn before_defrag(&mut self, _key: &[u8], _value: &Object) {}
+
     /// A pass of defragmentation has come to this key: moves what the index has for it. An index may leave that out.
     fn defrag_key(&mut self, _key: &[u8], _value: &Object, _mover: &mut Mover<'_>) {}
 
@@ -118,6 +122,12 @@ impl Indexes {
             }
         }
         next
+    }
+
+    pub fn before_defrag(&mut self, entry: EntryRef<'_>) {
+        if let Some(value) = entry.object().filter(|value| self.follow(value)) {
+            (self.all.iter_mut()).for_each(|index| index.before_defrag(entry.key(), value));
+        }
     }
 
     pub fn defrag_key(&mut self, entry: EntryRef<'_>, mover: &mut Mover<'_>) {

@@ -296,8 +296,15 @@ impl Index for Catalog {
         self.each_covering(key, |entry| entry.set_deadline(key, deadline));
     }
 
-    fn defrag_key(&mut self, key: &[u8], _: &Object, mover: &mut Mover<'_>) {
-        self.each_covering(key, |entry| entry.index.defrag_key(key, mover));
+    fn before_defrag(&mut self, key: &[u8], value: &Object) {
+        self.each_covering(key, |entry| entry.index.release_vectors(key, value));
+    }
+
+    fn defrag_key(&mut self, key: &[u8], value: &Object, mover: &mut Mover<'_>) {
+        self.each_covering(key, |entry| {
+            entry.index.defrag_key(key, mover);
+            entry.index.defrag_vectors(key, value, mover);
+        });
     }
 
     /// A flush is a change like any other, or the other shards would give the definitions back.

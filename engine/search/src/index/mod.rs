@@ -24,9 +24,10 @@ use core::ops::Deref;
 
 use reprise_base::resp::shown;
 use reprise_base::value::copy_on_write::make_mut;
+use reprise_base::value::hash::Hash;
 use reprise_base::value::mover::Mover;
 use reprise_keyspace::data::pace::LOOKUP;
-use reprise_keyspace::store::Object;
+use reprise_keyspace::store::{Collection, Object};
 
 pub use contents::{Contents, SortValue};
 pub use dictionary::{Dictionary, TermId};
@@ -177,6 +178,38 @@ impl SearchIndex {
     pub fn defrag_key(&mut self, key: &[u8], mover: &mut Mover<'_>) {
         if let Some((id, contents)) = self.find(key).zip(Rc::get_mut(&mut self.contents)) {
             contents.defrag(id, mover);
+        }
+    }
+
+    /// Lets go of the vectors that it shares with a key's hash, so that they can move. [`SearchIndex::defrag_vectors`] must
+    /// follow before anything else.
+    pub fn release_vectors(&mut self, key: &[u8], value: &Object) {
+        self.each_vector_field(key, value, VectorIndex::release);
+    }
+
+    /// Takes these vectors again, and moves the key's other vectors and their links.
+    pub fn defrag_vectors(&mut self, key: &[u8], value: &Object, mover: &mut Mover<'_>) {
+        self.each_vector_field(key, value, |index, id, leaf| index.defrag(id, leaf, mover));
+    }
+
+    /// Also passes the leaf of the key's hash that has the field.
+    fn each_vector_field(
+        &mut self,
+        key: &[u8],
+        value: &Object,
+        mut act: impl FnMut(&mut VectorIndex, DocumentId, Option<Rc<[u8]>>),
+    ) {
+        let Some(id) = (!self.vectors.is_empty()).then(|| self.find(key)).flatten() else {
+            return;
+        };
+        let table = Hash::of(value).and_then(Hash::as_table);
+        for (at, index) in &mut self.vectors {
+            let name = &self.contents.definition.fields[*at].locator.text;
+            act(
+                index,
+                id,
+                table.and_then(|table| Some(table.share(name)?.0)),
+            );
         }
     }
 

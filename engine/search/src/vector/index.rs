@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use core::cell::RefCell;
 use core::iter::successors;
 
+use reprise_base::value::mover::Mover;
 use reprise_base::value::stream::tree::Tree;
 use reprise_base::value::vector::Paged;
 use reprise_base::value::vector::graph::{Graph, MAX_LEVEL};
@@ -116,6 +117,32 @@ impl VectorIndex {
             used += Rc::make_mut(&mut self.state).link_next();
         }
         used
+    }
+
+    /// Lets go of a document's vector, if it is in this leaf of a hash. [`VectorIndex::defrag`] must follow.
+    pub fn release(&mut self, doc: u32, leaf: Option<Rc<[u8]>>) {
+        if let Some((state, leaf)) = Rc::get_mut(&mut self.state).zip(leaf)
+            && let Some(number) = { state.numbers_of(doc).next() }
+            && let Some(vector) =
+                (state.vectors).defrag(number as usize, &mut Mover::new(&|_| false))
+        {
+            vector.release(&leaf);
+        }
+    }
+
+    /// Moves the blocks of a document's vectors, unless a clone shares them. One that was released is now in `leaf`.
+    pub fn defrag(&mut self, doc: u32, mut leaf: Option<Rc<[u8]>>, mover: &mut Mover<'_>) {
+        let Some(state) = Rc::get_mut(&mut self.state) else {
+            return;
+        };
+        let numbers: SmallVec<[u32; 1]> = state.numbers_of(doc).collect();
+        for number in numbers {
+            if let Some(vector) = state.vectors.defrag(number as usize, mover) {
+                vector.defrag(leaf.take(), mover);
+            }
+            state.graph.defrag(number as usize, mover);
+            state.by_doc.defrag(&(doc, number), mover, &mut |_, _| {});
+        }
     }
 
     /// Heap memory, without the vectors that hashes account for.

@@ -6,6 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use reprise_base::value::hash::Hash;
+use reprise_base::value::mover::Mover;
 use reprise_base::value::size_class::size_class;
 use reprise_json::{Value, View};
 use smallvec::{SmallVec, smallvec};
@@ -67,6 +68,22 @@ impl Vector {
     /// A hash of its bytes, which is the same on all servers.
     pub(super) fn fingerprint(&self, size: usize) -> u64 {
         xxhash_rust::xxh3::xxh3_64(self.bytes(size))
+    }
+
+    /// Lets go of its block, if that is this leaf. It cannot be used before [`Vector::defrag`].
+    pub(super) fn release(&mut self, leaf: &Rc<[u8]>) {
+        if Rc::ptr_eq(&self.block, leaf) {
+            self.block = Rc::default();
+        }
+    }
+
+    /// Moves a block of its own, or takes the leaf that it has released, wherever that is now.
+    pub(super) fn defrag(&mut self, leaf: Option<Rc<[u8]>>, mover: &mut Mover<'_>) {
+        if self.start == 0 {
+            mover.move_slice(&mut self.block);
+        } else if self.block.is_empty() {
+            self.block = leaf.expect("defragmentation keeps the hash's fields");
+        }
     }
 
     /// The heap memory that no key accounts for. A leaf never begins with a value.

@@ -395,7 +395,8 @@ impl Graph {
     }
 
     /// Moves the links of an element.
-    pub(super) fn defrag(&mut self, element: usize, mover: &mut Mover<'_>) {
+    #[doc(hidden)]
+    pub fn defrag(&mut self, element: usize, mover: &mut Mover<'_>) {
         let Some(Node { ground, above }) = self.nodes.defrag(element, mover) else {
             return;
         };
