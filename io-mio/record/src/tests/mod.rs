@@ -254,6 +254,28 @@ fn changes_name_their_authors() {
 }
 
 #[test]
+fn keys_that_were_evicted_for_waste_are_evicted_again() {
+    let mut server = recorded(true);
+    server.run(
+        0,
+        "CONFIG SET maxmemory 50% maxmemory-policy allkeys-random",
+    );
+    let fill = "for i = 1, 300 do redis.call('set', i, ('v'):rep(1000)) end";
+    server.run(0, &format!("EVAL \"{fill}\" 0"));
+    let limit = server.engine.data_bytes() / 20 * 21;
+    server.engine.report_waste(reprise_engine::WasteReport {
+        available_bytes: 2 * limit,
+        base_bytes: 0,
+        waste_bytes: limit,
+        is_lasting: true,
+    });
+    server.pass(500);
+    assert_ne!(server.run(0, "DBSIZE"), ":300");
+    let expected = server.engine.digest();
+    assert_eq!(digest(&play(&end(&mut server), Stop::End)), expected);
+}
+
+#[test]
 fn a_moment_answers_only_what_reads() {
     let mut server = recorded(true);
     server.run(0, "SET k v PX 50 ; CONFIG SET requirepass secret");
