@@ -81,6 +81,11 @@ pub use face::*;
 pub use reprise_base::{REDIS_VERSION, VALKEY_VERSION};
 pub use turn::{Precision, StepClock, Turn};
 
+/// What a runtime needs to answer HISTORY and UNDO: see [`Engine::poll_history`].
+pub mod undo {
+    pub use crate::state::undo::{Fingerprint, Question, Rights, Task, digest_of_words, is_label};
+}
+
 #[doc(hidden)]
 pub mod value {
     pub use reprise_base::value::*;

@@ -46,6 +46,7 @@ mod sentinel;
 #[cfg(test)]
 mod server_tests;
 pub mod slowlog;
+mod undo;
 
 use alloc::string::String;
 

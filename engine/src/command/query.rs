@@ -84,7 +84,9 @@ pub(super) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                     "TRYAGAIN Another node keeps the definitions",
                 ));
             }
-            run_scoped(s, words)
+            run_scoped(s, words)?;
+            super::undo::steps::note_definition(s, words);
+            Ok(())
         }
         _ => run(s, args),
     }

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use super::{
     acl, client, cluster, cluster_moves, cluster_scan, cluster_stats, cluster_trim, config,
     connection, debug, group, hotkeys, info, introspection, latency, lolwut, memory, memory_scan,
-    module, node_call, persistence, replication, slowlog,
+    module, node_call, persistence, replication, slowlog, undo,
 };
 use crate::data::{
     bitmap, comparison, counter, expire, field_expiry, generic, geo, hash, hyperloglog, lcs, list,
@@ -523,6 +523,8 @@ static OBSERVATION: &[Command] = &commands! {
     "lolwut" -1 [READONLY FAST] [READ FAST] [] [] Data(lolwut::lolwut);
     "latency" -2 [] [SLOW] [] [] Container => LATENCY;
     "hotkeys" -2 [] [SLOW] [] [] Container => HOTKEYS;
+    "history" -2 [] [SLOW] [] [] Container => HISTORY;
+    "undo" -2 [] [SLOW] [] [] Container => UNDO;
     "monitor" 1 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(monitor::monitor);
 };
 
@@ -531,6 +533,25 @@ static SLOWLOG: &[Command] = &commands! {
     "slowlog|reset" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(slowlog::reset);
     "slowlog|len" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output", tip::SHOWS] Server(slowlog::len);
     "slowlog|get" -2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output", tip::SHOWS] Server(slowlog::get);
+};
+
+static HISTORY: &[Command] = &commands! {
+    "history|changes" -2 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
+    "history|help" 2 [LOADING STALE] [SLOW] [] [] Server(undo::history_help);
+    "history|info" 2 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
+    "history|key" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [at(2, RO | ACCESS)] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
+};
+
+static UNDO: &[Command] = &commands! {
+    "undo|define" -7 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS] [] [] Server(undo::steps::define);
+    "undo|end" 3 [NOSCRIPT STALE] [READ SLOW DANGEROUS] [] [tip::READS_RECORDING] Server(undo::end);
+    "undo|function" -5 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS SCRIPTING] [] [] Server(undo::steps::function);
+    "undo|help" 2 [LOADING STALE] [SLOW] [] [] Server(undo::undo_help);
+    "undo|marks" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
+    "undo|next" -4 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::next);
+    "undo|plan" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::plan);
+    "undo|restore" -8 [WRITE DENYOOM NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | UPDATE)] [] Server(undo::steps::restore);
+    "undo|watch" 2 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] [] Server(undo::watch);
 };
 
 static HOTKEYS: &[Command] = &commands! {

@@ -130,12 +130,11 @@ impl Engine {
                     | Blocked::Sentinel { .. },
                 ) => is_patient,
                 Some(Blocked::Forwarded) => is_patient && parts.forwarding.relays.works_for(conn),
+                Some(Blocked::Cluster) => {
+                    is_patient && parts.undo.waiting.contains_key(&session.id)
+                }
                 Some(
-                    Blocked::Cluster
-                    | Blocked::Keys(_)
-                    | Blocked::Script
-                    | Blocked::Shutdown
-                    | Blocked::Wait { .. },
+                    Blocked::Keys(_) | Blocked::Script | Blocked::Shutdown | Blocked::Wait { .. },
                 ) => false,
             }
     }
@@ -261,6 +260,7 @@ impl Engine {
             &mut self.parts.calls,
             session.conn,
         );
+        (self.parts.undo).forget(&mut self.parts.keyspace, session.id);
         crate::exec::pubsub::forget(&mut self.parts, &mut session);
         crate::exec::monitor::forget(&mut self.parts.sessions, &mut session);
         crate::exec::tracking::forget(&mut self.parts.keyspace.watches.tracking, &mut session);

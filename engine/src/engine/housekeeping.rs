@@ -50,6 +50,7 @@ impl Engine {
         self.enforce_limits(now);
         crate::memcached_commands::housekeeping(&mut self.parts, now);
         self.parts.sessions.clients.count_some(now);
+        (self.parts.undo).end_idle_plans(&mut self.parts.keyspace, now);
         crate::forward::redirect_moved(&mut self.parts, now);
         let used = self.parts.process.startup_bytes
             + (self.parts.keyspace.store.bytes() + self.parts.keyspace.journal.bytes_held()) as u64;

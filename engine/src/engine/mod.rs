@@ -20,6 +20,7 @@ mod load;
 mod migrate;
 mod persist;
 mod primary_stream;
+mod questions;
 mod recording;
 mod reload;
 mod replay;
@@ -213,6 +214,7 @@ impl Engine {
             key_imports: Vec::new(),
             restores: VecDeque::new(),
             memcached: Default::default(),
+            undo: Default::default(),
             announced: Default::default(),
             calls: Default::default(),
             sentinel: sentinel::new(&config, seed, now),

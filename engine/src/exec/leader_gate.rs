@@ -20,9 +20,12 @@ enum Need {
 
 fn need(command: &Command, flags: u32) -> Need {
     let tips = [tip::NEEDS_LEADER, tip::CHANGES_SCRIPTS, tip::WATCHES];
+    let reads = [tip::READS_SCRIPTS, tip::READS_RECORDING];
     if changes(flags) || tips.iter().any(|tip| command.has_tip(tip)) {
         Need::Leader
-    } else if flags & (flag::READONLY | flag::SCRIPT) != 0 || command.has_tip(tip::READS_SCRIPTS) {
+    } else if flags & (flag::READONLY | flag::SCRIPT) != 0
+        || reads.iter().any(|tip| command.has_tip(tip))
+    {
         Need::Data
     } else {
         Need::Nothing

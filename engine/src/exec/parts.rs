@@ -89,6 +89,8 @@ pub struct Parts {
     pub(crate) announced: crate::state::announced::Announced,
     /// What is kept for memcached's clients.
     pub(crate) memcached: crate::state::memcached::State,
+    /// What is kept for HISTORY and UNDO.
+    pub(crate) undo: crate::state::undo::Undo,
     /// The state of a sentinel; `None` for a data server.
     pub sentinel: Option<Box<Sentinel>>,
     /// Why commands have to wait: CLIENT PAUSE, a failover, a shutdown.

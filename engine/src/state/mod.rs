@@ -34,6 +34,7 @@ pub mod suspended;
 pub mod transaction;
 pub mod transfers;
 pub(crate) mod unacknowledged;
+pub(crate) mod undo;
 pub mod used_keys;
 pub(crate) mod waste;
 pub(crate) mod witness_feed;

@@ -81,6 +81,8 @@ private_tips! {
 
     /// In a declared group it is for the leader, without being a read or a write.
     NEEDS_LEADER;
+    /// It asks about the recording. In a declared group it is treated like a read.
+    READS_RECORDING;
     /// A member of a declared group sends it to another.
     FROM_MEMBER;
 

@@ -60,6 +60,11 @@ pub struct Keyspace {
 pub trait NoticeReader: Any {
     /// Called for each notice in order, when the command or step that left it has ended.
     fn read(&mut self, notice: Notice<'_>, store: &Store);
+
+    /// Whether it also wants those on what the server has done by itself: expiry, eviction, the keys of a lost slot.
+    fn hears_of_server(&self) -> bool {
+        true
+    }
 }
 
 /// Why the server itself deletes a key.
@@ -140,7 +145,11 @@ impl Keyspace {
     pub(crate) fn deliver_notices_at(&mut self, due_before: u64) {
         self.watches.read_notices(&self.store, due_before);
         for reader in &mut self.readers {
-            (self.store.notices()).for_each(|(notice, _)| reader.read(notice, &self.store));
+            for (notice, signal) in self.store.notices() {
+                if signal != Signal::ByServer || reader.hears_of_server() {
+                    reader.read(notice, &self.store);
+                }
+            }
         }
         self.store.clear_notices();
         self.update_listeners();

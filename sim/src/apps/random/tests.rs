@@ -14,7 +14,7 @@ use reprise_engine::{
 use std::collections::BTreeSet;
 
 /// Scripts of the patterns call the first two. Only operators and the nodes themselves send the others.
-const NOT_SENT: [&str; 11] = [
+const NOT_SENT: [&str; 14] = [
     "flushdb",
     "restore",
     "cluster|flushslot",
@@ -26,6 +26,9 @@ const NOT_SENT: [&str; 11] = [
     "migrate",
     "restore-asking",
     "trimslots",
+    "undo|define",
+    "undo|function",
+    "undo|restore",
 ];
 
 const UNIX_MS: u64 = 1_700_000_000_000;

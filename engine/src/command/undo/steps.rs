@@ -1,0 +1,279 @@
+//! The writes of an undo. Each takes effect only if its key or library is still as the plan has seen it, so a plan may come from
+//! another server, and may be carried out twice. They are journalled as commands that Redis knows.
+
+use alloc::format;
+use alloc::vec::Vec;
+use reprise_keyspace::module::definitions;
+
+use crate::acl::Context;
+use crate::client::alert;
+use crate::command::query;
+use crate::data::error::{CommandError, Outcome};
+use crate::data::generic;
+use crate::data::item::Versions;
+use crate::exec::parts::Server;
+use crate::exec::table::tip;
+use crate::exec::{permission, request};
+use crate::scripting::function;
+use crate::snapshot::restore::restore as restore_key;
+use crate::state::undo::{Fingerprint, Guards, Sighting, digest_of_words, is_label};
+use crate::store::{ItemMeta, Signal};
+use crate::value::number::{ItoaBuffer, parse_i64};
+
+/// The words of `UNDO RESTORE`.
+struct Step<'a> {
+    key: &'a [u8],
+    label: &'a [u8],
+    plan: &'a [u8],
+    /// `None` for `*`: anything that was written before the guard began.
+    expected: Option<Fingerprint>,
+    wanted: Fingerprint,
+    payload: &'a [u8],
+    /// The plan has seen every write up to the beginning of its guard.
+    is_exact: bool,
+    /// Those of an item of memcached.
+    flags: Option<u32>,
+}
+
+impl<'a> Step<'a> {
+    fn parse(args: &[&'a [u8]]) -> Option<Step<'a>> {
+        let &[
+            _,
+            _,
+            key,
+            label,
+            plan,
+            expected,
+            wanted,
+            payload,
+            ref rest @ ..,
+        ] = args
+        else {
+            return None;
+        };
+        let mut step = Step {
+            key,
+            label: checked_label(label).ok()?,
+            plan,
+            expected: match expected {
+                b"*" => None,
+                text => Some(Fingerprint::parse(text)?),
+            },
+            wanted: Fingerprint::parse(wanted)?,
+            payload,
+            is_exact: false,
+            flags: None,
+        };
+        let mut options = rest.iter();
+        while let Some(option) = options.next() {
+            match &option.to_ascii_lowercase()[..] {
+                b"exact" => step.is_exact = true,
+                b"flags" => step.flags = Some(parse_i64(options.next()?)?.try_into().ok()?),
+                _ => return None,
+            }
+        }
+        Some(step)
+    }
+}
+
+/// `UNDO RESTORE key label plan expected wanted payload [EXACT] [FLAGS flags]`.
+pub(in crate::command) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let step = Step::parse(args).ok_or(CommandError::SYNTAX)?;
+    let deadline = ItoaBuffer::new(step.wanted.deadline_ms() as i64);
+    let (words, reply): (&[&[u8]], _) = match step.wanted.at(s.now.unix_ms() + 1) {
+        _ if step.wanted == Fingerprint::ABSENT => (&[b"DEL", step.key], "DELETED"),
+        Fingerprint::ABSENT => (&[b"DEL", step.key], "EXPIRED"),
+        _ => (
+            &[
+                b"RESTORE",
+                step.key,
+                &deadline,
+                step.payload,
+                b"REPLACE",
+                b"ABSTTL",
+            ],
+            "RESTORED",
+        ),
+    };
+    check_permission(s, words)?;
+    if let Some(obstacle) = obstacle(s, &step)? {
+        s.session.out.simple(obstacle);
+        return Ok(());
+    }
+    let start = s.session.out.position();
+    let d = &mut s.parts.data(s.session, s.now, None);
+    match words.len() {
+        2 => generic::del(d, words)?,
+        _ => restore_key(d, words)?,
+    }
+    if d.keyspace.long.begun.is_some() {
+        // The value is built in steps. Then this command comes again, not the RESTORE, and checks the key anew.
+        d.keyspace.long.request = None;
+        return Ok(());
+    }
+    let has_written = d.keyspace.effects.dirty > 0;
+    if has_written {
+        note_write(s, &step, words);
+    }
+    s.session.out.truncate(start);
+    (s.session.out).simple(if has_written || reply == "EXPIRED" {
+        reply
+    } else {
+        "DONE"
+    });
+    Ok(())
+}
+
+/// The reply, if the key has to be left alone.
+fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>, CommandError> {
+    let (client, now) = (s.session.id, s.now);
+    let d = &mut s.parts.data(s.session, now, None);
+    let (db, key) = (d.db, d.key(step.key));
+    let hash = d.keyspace.store.hasher().hash(step.key);
+    let sighting = (d.keyspace.reader_mut::<Guards>()).map_or(Sighting::Unguarded, |guards| {
+        guards.sighting((step.plan, client), (db, hash), now)
+    });
+    let place = d.lookup_no_stats(key);
+    let expected = match (sighting, step.expected) {
+        (Sighting::Overflow, _) => {
+            return Err(CommandError::text(format!(
+                "ERR More than {} keys were written since this undo was planned: run it again",
+                Guards::KEYS_MAX
+            )));
+        }
+        (Sighting::Unguarded, None) => {
+            return Err(CommandError::fixed(
+                "ERR This server has not watched the keys since this undo was planned: run it again",
+            ));
+        }
+        (Sighting::Written, _) => return Ok(Some("CHANGED")),
+        // (So a large value need not be read.)
+        (Sighting::Untouched, _) if step.is_exact => return Ok(None),
+        (_, None) => return Ok(None),
+        (_, Some(expected)) => expected,
+    };
+    let found = Fingerprint::of(place.map(|place| d.keyspace.store.entry(db, place)));
+    Ok(match found {
+        _ if found == expected.at(now.unix_ms()) => None,
+        _ if found == step.wanted.at(now.unix_ms()) => Some("DONE"),
+        _ => Some("CHANGED"),
+    })
+}
+
+/// Journals a step, and keeps it from the guards.
+fn note_write(s: &mut Server<'_>, step: &Step<'_>, words: &[&[u8]]) {
+    let (keyspace, db) = (&mut s.parts.keyspace, s.session.db);
+    if let Some(guards) = keyspace.reader_mut::<Guards>() {
+        guards.note_step(step.plan);
+        guards.is_undoing = true;
+    }
+    keyspace.deliver_notices();
+    keyspace.effects.instead(db, words);
+    if let Some(flags) = step.flags.filter(|_| words.len() > 2) {
+        // A new version: a client may have read the one in between.
+        let item = ItemMeta {
+            cas: Versions::default().next(s.now),
+            flags,
+            ..ItemMeta::default()
+        };
+        keyspace.write(Signal::None, |store| {
+            store.set_item_by_name(db, step.key, item);
+        });
+        (keyspace.effects).also(db, &ItemMeta::command(&item.text(), step.key));
+    }
+    if let Some(guards) = keyspace.reader_mut::<Guards>() {
+        guards.is_undoing = false;
+    }
+    add_label(s, step.label);
+}
+
+/// `UNDO FUNCTION library label expected [code]`: `expected` is the [digest](digest_of_words) of its code.
+pub(in crate::command) fn function(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let (name, label, expected) = (args[2], checked_label(args[3])?, args[4]);
+    let (words, reply): (&[&[u8]], _) = match args[5..] {
+        [] => (&[b"FUNCTION", b"DELETE", name], "DELETED"),
+        [code] => (&[b"FUNCTION", b"LOAD", b"REPLACE", code], "RESTORED"),
+        _ => return Err(CommandError::SYNTAX),
+    };
+    check_permission(s, &[b"FUNCTION", b"LIST"])?;
+    check_permission(s, words)?;
+    let library = s.parts.scripts.libraries.all().get(name);
+    let code = library.map(|library| &library.code[..]);
+    let digest = digest_of_words(code.as_ref().map(core::slice::from_ref));
+    let start = s.session.out.position();
+    let reply = if code == args.get(5).copied() {
+        "DONE"
+    } else if digest.as_bytes() != expected {
+        "CHANGED"
+    } else {
+        match words.len() {
+            3 => function::delete(s, words)?,
+            _ => function::load(s, words)?,
+        }
+        s.parts.keyspace.effects.instead(s.session.db, words);
+        add_label(s, label);
+        reply
+    };
+    s.session.out.truncate(start);
+    s.session.out.simple(reply);
+    Ok(())
+}
+
+/// `UNDO DEFINE label kind name expected command argument …`: `expected` is `*`, or the [digest](digest_of_words) of the
+/// command that makes the definition now, which begins with `kind` and `name`.
+pub(in crate::command) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let (label, head, expected, words) =
+        (checked_label(args[2])?, &args[3..5], args[5], &args[6..]);
+    let (_, command) = request::resolve(words, s.parts.index.find_original(words[0]))?;
+    let (store, db) = (&s.parts.keyspace.store, s.session.db);
+    if !command.has_tip(tip::DEFINES)
+        || definitions::all(store).any(|(_, module)| (module.deletes_keys)(store, db, words))
+    {
+        return Err(CommandError::SYNTAX);
+    }
+    check_permission(s, words)?;
+    if expected != b"*" {
+        let store = &s.parts.keyspace.store;
+        let mut all = definitions::all(store).flat_map(|(_, module)| (module.commands)(store, db));
+        let found = all.find(|made| made.iter().take(2).eq(head));
+        if digest_of_words(found.as_deref()).as_bytes() != expected {
+            s.session.out.simple("CHANGED");
+            return Ok(());
+        }
+    }
+    query::define(s, words)?;
+    add_label(s, label);
+    if s.session.blocked.is_some() {
+        let words = Vec::from_iter(words.iter().map(|word| word.to_vec()));
+        s.parts.undo.defining = Some((label.into(), words));
+    }
+    Ok(())
+}
+
+/// The keeper of a cluster's definitions has executed a command, which may be a step that it has sent itself.
+pub(in crate::command) fn note_definition(s: &mut Server<'_>, words: &[&[u8]]) {
+    if let Some((label, _)) = (s.parts.undo.defining).take_if(|(_, sent)| *sent == words) {
+        add_label(s, &label);
+    }
+}
+
+fn checked_label(label: &[u8]) -> Result<&[u8], CommandError> {
+    (is_label(label).then_some(label)).ok_or(CommandError::fixed("ERR Invalid label"))
+}
+
+fn add_label(s: &mut Server<'_>, label: &[u8]) {
+    if let Some(log) = &mut s.parts.keyspace.effects.log {
+        log.add_script(label);
+    }
+}
+
+/// A step needs the rights of the command that it stands for.
+fn check_permission(s: &mut Server<'_>, words: &[&[u8]]) -> Outcome {
+    if !s.session.is(alert::LIMITED) {
+        return Ok(());
+    }
+    let named = request::resolve(words, s.parts.index.find_original(words[0]))?;
+    let context = Context::TopLevel;
+    permission::check(s.parts, s.session, s.now, named, words, context, None)
+        .map_err(|denied| permission::refusal(&s.parts.acl, s.session.user, denied, named.1))
+}

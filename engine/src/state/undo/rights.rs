@@ -1,0 +1,84 @@
+//! A user's permissions, in a form that can leave the engine's thread.
+
+use alloc::vec::Vec;
+
+use crate::acl::{self, DatabaseUse, KeyUse, READ, User, WRITE};
+
+/// What the user who has asked a question may see and do, as of that moment.
+#[derive(Clone, Debug)]
+pub struct Rights {
+    /// `None` if everything is permitted.
+    pub(crate) user: Option<User>,
+    /// The command that was sent.
+    pub(crate) asked: &'static str,
+    /// The numbers of that command and of [`Rights::COMMANDS`].
+    pub(crate) numbers: Vec<(&'static str, u16)>,
+}
+
+impl Rights {
+    /// The commands that can be asked about.
+    pub(crate) const COMMANDS: &[&str] = &[
+        "del",
+        "ft.aliasadd",
+        "ft.aliasdel",
+        "ft.aliasupdate",
+        "ft.create",
+        "ft.dictadd",
+        "ft.dictdel",
+        "ft.dropindex",
+        "ft.info",
+        "function|delete",
+        "function|list",
+        "function|load",
+        "restore",
+        "undo|define",
+        "undo|function",
+        "undo|restore",
+    ];
+
+    /// Whether the user may see the past of a key.
+    pub fn may_read(&self, db: usize, key: &[u8]) -> bool {
+        self.check(self.asked, Some(db), Some((key, READ)))
+    }
+
+    /// Whether the user may ask about a database at all.
+    pub fn may_use(&self, db: usize) -> bool {
+        self.check(self.asked, Some(db), None)
+    }
+
+    /// Whether the user may undo a change of a key, by a write that this command could make.
+    pub fn may_write(&self, command: &str, db: usize, key: &[u8]) -> bool {
+        let key_for = |needs| Some((key, needs));
+        self.check("undo|restore", Some(db), key_for(READ | WRITE))
+            && self.check(command, Some(db), key_for(WRITE))
+    }
+
+    /// Whether the user may run a command without keys.
+    pub fn may_run(&self, command: &str, db: Option<usize>) -> bool {
+        self.check(command, db, None)
+    }
+
+    fn check(&self, command: &str, db: Option<usize>, key: Option<(&[u8], u8)>) -> bool {
+        let Some(user) = &self.user else {
+            return true;
+        };
+        let mut numbers = self.numbers.iter();
+        let Some(&(_, number)) = numbers.find(|it| it.0.eq_ignore_ascii_case(command)) else {
+            return false;
+        };
+        let database = db.map(|db| DatabaseUse {
+            at: 0,
+            number: Some(db as u32),
+        });
+        let key_use = key.map(|(_, needs)| KeyUse { at: 1, needs });
+        let question = acl::Question {
+            command: number,
+            for_all: false,
+            words: &[command.as_bytes(), key.map_or(&[], |(name, _)| name)],
+            keys: key_use.as_slice(),
+            channels: &[],
+            databases: database.as_slice(),
+        };
+        user.check(&question).is_ok()
+    }
+}
