@@ -97,6 +97,7 @@ fn main() -> ExitCode {
         }
         Tool::Sentinel => perform(program, Task::parse(args, true)),
         Tool::Server => perform(program, Task::parse(args, false)),
+        Tool::Undo => reprise_client::undo::run(args, reprise_record::time::parse),
     }
 }
 

@@ -45,6 +45,7 @@ use reprise_engine::{
     ConnId, DiskRequest, Effect, Input, Listener, Now, Status, ThreadReport, Work,
 };
 use reprise_record::Recorded;
+use reprise_undo::Historian;
 use smallvec::SmallVec;
 use std::io::{self, IoSlice};
 use std::sync::Arc;
@@ -109,6 +110,7 @@ pub struct Server {
     resolver: Resolver,
     signals: Signals,
     programs: Programs,
+    historian: Historian,
     metrics: Endpoint,
     gateways: Gateways,
     environment: Environment,
@@ -139,7 +141,7 @@ pub struct Server {
 impl Server {
     /// Prepares the loop for an engine that was created at a time of this clock.
     pub fn new(
-        engine: Recorded,
+        mut engine: Recorded,
         clock: Clock,
         opened: Vec<(Listener, Open)>,
         tls: Option<Tls>,
@@ -157,6 +159,9 @@ impl Server {
         purge::start(bio.clone())?;
         prefault::start(bio.clone())?;
         let threads = IoThreads::start(config, Arc::clone(&waker))?;
+        let (woken, cpus) = (Arc::clone(&waker), bio.clone());
+        let wake = move || drop(woken.wake());
+        let historian = Historian::new(&mut engine, wake, move || crate::cpus::bind(&cpus));
         let mut server = Server {
             sockets,
             threads,
@@ -176,6 +181,7 @@ impl Server {
             environment,
             signals,
             programs: Programs::default(),
+            historian,
             arena: Arena::new(ARENA),
             gather: Gather::new(),
             yields: Yields::default(),
@@ -268,6 +274,7 @@ impl Server {
             for (level, text) in self.engine.record(self.clock.last()) {
                 self.log.line(level, &text);
             }
+            self.historian.take_questions(&mut self.engine);
             self.apply_effects();
             let rss_bytes = || self.reporter.rss_bytes();
             (self.pressure).update(now.mono_us, rss_bytes, &mut self.engine, &mut self.defrag);
@@ -410,6 +417,7 @@ impl Server {
             let (op, result) = (answered.op, answered.answer);
             self.engine.handle(now, Input::Disk { op, result });
         }
+        self.historian.give_answers(&mut self.engine, now);
         while let Some((conn, tls, found)) = self.resolver.answer() {
             match found {
                 Ok(addresses) => self.connect(conn, &addresses, tls),

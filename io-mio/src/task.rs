@@ -29,10 +29,12 @@ pub enum Tool {
     Sentinel,
     /// `reprise server`.
     Server,
+    /// `reprise undo`.
+    Undo,
 }
 
 /// The subcommand of each tool. With hyphens it ends the tool's own name: `reprise-check-rdb`, `redis-check-rdb`.
-const SUBCOMMANDS: [(Tool, &[&str]); 10] = [
+const SUBCOMMANDS: [(Tool, &[&str]); 11] = [
     (Tool::Benchmark, &["benchmark"]),
     (Tool::CheckAof, &["check", "aof"]),
     (Tool::CheckRdb, &["check", "rdb"]),
@@ -43,6 +45,7 @@ const SUBCOMMANDS: [(Tool, &[&str]); 10] = [
     (Tool::Replay, &["replay"]),
     (Tool::Sentinel, &["sentinel"]),
     (Tool::Server, &["server"]),
+    (Tool::Undo, &["undo"]),
 ];
 
 /// The tool for a program's name and arguments, from which a subcommand is removed. `None` for `reprise` without the

@@ -38,6 +38,7 @@ mod threads;
 mod time_series;
 mod tls;
 mod twemproxy;
+mod undo;
 mod upkeep;
 
 use std::fs;

@@ -1,6 +1,6 @@
 //! The tools that talk to a server, with the options and the output of Redis's: [`cli`] with its cluster manager, and
 //! [`benchmark`]. They do not depend on the engine, and work with Redis and Valkey as well. [`demo`] starts servers
-//! of its own.
+//! of its own, and [`undo`] is for Reprise alone.
 
 pub mod benchmark;
 pub mod cli;
@@ -12,6 +12,7 @@ mod resp;
 mod slot;
 mod target;
 mod tls;
+pub mod undo;
 mod variables;
 
 /// The version of Redis whose tools these replace.

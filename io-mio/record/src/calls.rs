@@ -71,6 +71,9 @@ pub(crate) enum Rare {
     ShowCertificates(CertificatesReport),
     ShowRecordingExtent(Extent),
     Waste(WasteReport),
+    OfferHistory,
+    /// With the id of the client.
+    Answer(Now, u64, Vec<u8>),
 }
 
 /// Adds the next `len` bytes of a connection's output to a checksum. `None` if there are fewer.

@@ -6,6 +6,7 @@ use crate::recorder::Recorder;
 use reprise_engine::changes::Extent;
 use reprise_engine::config::Config;
 use reprise_engine::rdb::Decompressed;
+use reprise_engine::undo::Task;
 use reprise_engine::{
     CertificatesReport, Checkpoint, ConnId, DefragReport, Effect, Engine, Input, LogLevel, Now,
     Precision, ProgramRequest, RecordingReport, Turn, TurnReport, WasteReport,
@@ -202,6 +203,23 @@ impl Recorded {
         let request = self.tapped.engine.poll_program()?;
         self.tapped.rare(Rare::PollProgram);
         Some(request)
+    }
+
+    /// See [`Engine::offer_history`].
+    pub fn offer_history(&mut self) {
+        self.tapped.rare(Rare::OfferHistory).offer_history();
+    }
+
+    /// See [`Engine::poll_history`]. Only the answers are recorded.
+    #[inline]
+    pub fn poll_history(&mut self) -> Option<Task> {
+        self.tapped.engine.poll_history()
+    }
+
+    /// See [`Engine::answer`].
+    pub fn answer(&mut self, now: Now, client: u64, reply: Vec<u8>) {
+        let note = |calls: &mut CallWriter| calls.rare(&Rare::Answer(now, client, reply.clone()));
+        self.tapped.call(note).answer(now, client, reply.into());
     }
 
     /// See [`Engine::defragment`]. It changes only addresses, so it is not recorded.

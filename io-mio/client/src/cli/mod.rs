@@ -14,7 +14,7 @@ mod modes;
 mod options;
 mod output;
 mod prompt;
-mod quoting;
+pub(crate) mod quoting;
 mod session;
 mod single;
 mod words;

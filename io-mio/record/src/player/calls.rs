@@ -283,6 +283,11 @@ impl<'a> Run<'a> {
             Rare::Waste(report) => engine.report_waste(report),
             Rare::ShowRecording(report) => engine.show_recording(report),
             Rare::ShowRecordingExtent(extent) => engine.show_recording_extent(extent),
+            Rare::OfferHistory => engine.offer_history(),
+            Rare::Answer(now, client, reply) => {
+                while engine.poll_history().is_some() {}
+                engine.answer(now, client, reply.into());
+            }
             // (A file has it once.)
             Rare::Allocator(name) => self.allocator = name.leak(),
             Rare::OutputSum(_) if self.stand_in.is_some() => {}

@@ -1,0 +1,236 @@
+//! Sends the steps of the plans to the servers that have their keys.
+
+use super::plan::{Plan, Plans, list, number, text};
+use super::servers::Servers;
+use super::{Failure, Outcome, show};
+use crate::cluster::console;
+use crate::resp::Value;
+use crate::target::Address;
+use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::flag;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+const PROGRESS: Duration = Duration::from_secs(1);
+
+/// The most redirections that a step follows.
+const HOPS: usize = 8;
+
+/// What has become of the items so far.
+pub struct Tally {
+    pub restored: u64,
+    pub deleted: u64,
+    /// They were as wanted already.
+    pub done: u64,
+    /// They were written meanwhile.
+    pub changed: u64,
+    total: u64,
+    is_verbose: bool,
+    shown: Instant,
+}
+
+impl Tally {
+    pub fn new(total: u64, is_verbose: bool) -> Tally {
+        Tally {
+            restored: 0,
+            deleted: 0,
+            done: 0,
+            changed: 0,
+            total,
+            is_verbose,
+            shown: Instant::now(),
+        }
+    }
+
+    fn add(&mut self, item: &Value, reply: &Value) {
+        let count = match reply.bytes().unwrap_or_default() {
+            b"CHANGED" => {
+                if self.is_verbose || self.changed < show::KEPT_SHOWN {
+                    show::item(item, "left alone", b"it was written during the undo");
+                }
+                &mut self.changed
+            }
+            b"DONE" => &mut self.done,
+            b"EXPIRED" => &mut self.deleted,
+            _ if text(item, "action") == b"delete" => &mut self.deleted,
+            _ => &mut self.restored,
+        };
+        *count += 1;
+    }
+
+    fn show_progress(&mut self) {
+        if self.shown.elapsed() >= PROGRESS {
+            self.shown = Instant::now();
+            let so_far = self.restored + self.deleted + self.done + self.changed;
+            console::note(format!(
+                "{so_far} of {} ({}%)",
+                self.total,
+                so_far * 100 / self.total.max(1)
+            ));
+        }
+    }
+}
+
+pub fn run(servers: &mut Servers, plans: &Plans, tally: &mut Tally) -> Outcome {
+    // The first signal lets the steps that are under way end; a second one ends the program.
+    let is_interrupted = Arc::new(AtomicBool::new(false));
+    for signal in [SIGINT, SIGTERM] {
+        let _ = flag::register_conditional_default(signal, Arc::clone(&is_interrupted));
+        let _ = flag::register(signal, Arc::clone(&is_interrupted));
+    }
+    let mut run = Run {
+        tally,
+        is_interrupted,
+        defined: HashSet::new(),
+    };
+    // A key whose slot has moved may have changes on both shards, of which the later ones must be undone first.
+    let mut with_moved = Vec::new();
+    for plan in &plans.all {
+        if run.pass(servers, plan, false)? {
+            with_moved.push(plan);
+        }
+    }
+    (with_moved.into_iter()).try_for_each(|plan| run.pass(servers, plan, true).map(drop))
+}
+
+struct Run<'a> {
+    tally: &'a mut Tally,
+    is_interrupted: Arc<AtomicBool>,
+    /// The definitions that have had their turn. All shards of a cluster have the same.
+    defined: HashSet<(Vec<u8>, u64, Vec<u8>)>,
+}
+
+impl Run<'_> {
+    /// Carries out either the keys that have moved to other shards, or all else. Returns whether it has skipped any.
+    fn pass(&mut self, servers: &mut Servers, plan: &Plan, takes_moved: bool) -> Outcome<bool> {
+        let mut has_skipped = false;
+        plan.pages(servers, &[], |servers, items| {
+            let mut keys: BTreeMap<(usize, u64), Vec<&Value>> = BTreeMap::new();
+            for item in items {
+                let is_key = text(item, "kind") == b"key";
+                let owner = servers
+                    .owner(text(item, "name"))
+                    .filter(|_| is_key)
+                    .unwrap_or(plan.shard);
+                match (owner != plan.shard) == takes_moved {
+                    false => has_skipped = true,
+                    true if is_key => keys
+                        .entry((owner, number(item, "db")))
+                        .or_default()
+                        .push(item),
+                    true => self.define(servers, plan, item)?,
+                }
+            }
+            for ((owner, db), items) in keys {
+                self.restore(
+                    servers,
+                    (&servers.shards[owner].primary.clone(), db),
+                    &items,
+                )?;
+            }
+            self.tally.show_progress();
+            match self.is_interrupted.load(Ordering::Relaxed) {
+                true => Err(Failure::Other("Interrupted".into())),
+                false => Ok(true),
+            }
+        })?;
+        Ok(has_skipped)
+    }
+
+    /// Libraries are each shard's own. Definitions go to the primary with the lowest slot, which keeps them.
+    fn define(&mut self, servers: &mut Servers, plan: &Plan, item: &Value) -> Outcome {
+        let (kind, db) = (text(item, "kind"), number(item, "db"));
+        let is_library = kind == b"library";
+        let primary = servers.shards[if is_library { plan.shard } else { 0 }]
+            .primary
+            .clone();
+        let mut reply = Value::Simple("DONE".into());
+        if is_library
+            || self
+                .defined
+                .insert((kind.into(), db, text(item, "name").into()))
+        {
+            for step in steps(item) {
+                servers.send_all(&primary, db, [&step[..]].into_iter())?;
+                reply = servers.reply(&primary).map_err(|it| about(item, &it))?;
+                if reply.bytes() == Some(b"CHANGED") {
+                    break;
+                }
+            }
+        }
+        self.tally.add(item, &reply);
+        Ok(())
+    }
+
+    fn restore(
+        &mut self,
+        servers: &mut Servers,
+        (primary, db): (&Address, u64),
+        items: &[&Value],
+    ) -> Outcome {
+        let all = Vec::from_iter(
+            items
+                .iter()
+                .map(|item| steps(item).next().unwrap_or_default()),
+        );
+        servers.send_all(primary, db, all.iter().map(Vec::as_slice))?;
+        let replies = Vec::from_iter(items.iter().map(|_| servers.reply(primary)));
+        let mut outcome = Ok(());
+        for ((item, step), reply) in items.iter().zip(&all).zip(replies) {
+            match reply.or_else(|failure| redirect(servers, (primary, db), step, failure)) {
+                Ok(reply) => self.tally.add(item, &reply),
+                Err(failure) => outcome = outcome.and(Err(about(item, &failure))),
+            }
+        }
+        outcome
+    }
+}
+
+fn steps(item: &Value) -> impl Iterator<Item = Vec<&[u8]>> {
+    let all = list(item, "steps").iter().filter_map(Value::items);
+    all.map(|words| words.iter().filter_map(Value::bytes).collect())
+}
+
+fn about(item: &Value, failure: &Failure) -> Failure {
+    Failure::Other(format!("{} (at {})", failure.text(), show::name(item)))
+}
+
+/// Follows MOVED and ASK. Any other failure stays.
+fn redirect(
+    servers: &mut Servers,
+    (from, db): (&Address, u64),
+    step: &[&[u8]],
+    mut failure: Failure,
+) -> Outcome<Value> {
+    for _ in 0..HOPS {
+        let (is_asking, Failure::Refused(reply, _)) = (failure.has_code("ASK"), &failure) else {
+            break;
+        };
+        let named = reply.rsplit(' ').next().and_then(Address::parse);
+        let address = match (
+            named.filter(|_| is_asking || failure.has_code("MOVED")),
+            from,
+        ) {
+            (None, _) => break,
+            (Some(Address::Tcp(host, port)), Address::Tcp(same, _)) if host.is_empty() => {
+                Address::Tcp(same.clone(), port)
+            }
+            (Some(address), _) => address,
+        };
+        let asking: &[&[u8]] = &[b"ASKING"];
+        servers.send_all(
+            &address,
+            db,
+            is_asking.then_some(asking).into_iter().chain([step]),
+        )?;
+        let asked = is_asking.then(|| servers.reply(&address));
+        match (servers.reply(&address), asked.transpose()) {
+            (Ok(reply), _) => return Ok(reply),
+            (_, Err(refusal)) => return Err(refusal),
+            (Err(next), _) => failure = next,
+        }
+    }
+    Err(failure)
+}

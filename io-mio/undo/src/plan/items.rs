@@ -1,0 +1,206 @@
+//! The items of a plan, in files that have no name and so go with it.
+//!
+//! ```text
+//! item := kind db name type action note is-exact count (count word*)*        numbers and bytes as in the change log
+//! ```
+
+use crate::describe::Map;
+use crate::failure::Result;
+use crate::request::Request;
+use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_number};
+use reprise_engine::resp::Output;
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// A reply gets no further item once it has so many bytes.
+const PAGE_BYTES: u64 = 1 << 20;
+
+pub type Words = Vec<Vec<u8>>;
+
+#[derive(Clone, Copy, PartialEq)]
+pub enum Action {
+    Restore,
+    Delete,
+    Keep,
+}
+
+/// What is done with one key or definition.
+pub struct Item<'a> {
+    pub kind: &'static str,
+    pub db: usize,
+    pub name: &'a [u8],
+    /// What TYPE replies for a key.
+    pub value_type: &'static str,
+    pub action: Action,
+    pub note: Option<String>,
+    pub steps: Vec<Words>,
+    /// Its step may have EXACT.
+    pub is_exact: bool,
+}
+
+#[derive(Clone, Copy, Default)]
+pub struct Counts {
+    pub restore: u64,
+    pub delete: u64,
+    pub keep: u64,
+    pub expired: u64,
+    pub unchanged: u64,
+    /// Of those that are restored or deleted: how many only as far as another client's write, and how many over one.
+    pub partial: u64,
+    pub overwritten: u64,
+}
+
+/// A file, and where each item in it ends.
+struct List<F> {
+    file: F,
+    ends: Vec<u64>,
+}
+
+/// A plan that is being made.
+pub struct Draft<'a> {
+    pub label: &'a [u8],
+    pub counts: Counts,
+    /// The recording has all writes up to the beginning of the plan.
+    pub is_exact: bool,
+    /// The items with steps, and those that are kept.
+    lists: [List<BufWriter<File>>; 2],
+    bytes: Vec<u8>,
+}
+
+impl<'a> Draft<'a> {
+    pub fn new(label: &'a [u8], dir: &Path) -> Result<Draft<'a>> {
+        let list = || {
+            let file = BufWriter::new(tempfile::tempfile_in(dir)?);
+            io::Result::Ok(List {
+                file,
+                ends: Vec::new(),
+            })
+        };
+        Ok(Draft {
+            label,
+            counts: Counts::default(),
+            is_exact: false,
+            lists: [list()?, list()?],
+            bytes: Vec::new(),
+        })
+    }
+
+    /// The first words of a step, up to its label.
+    pub fn step(&self, subcommand: &str, name: Option<&[u8]>) -> Words {
+        let words = [
+            Some(&b"UNDO"[..]),
+            Some(subcommand.as_bytes()),
+            name,
+            Some(self.label),
+        ];
+        words.into_iter().flatten().map(Vec::from).collect()
+    }
+
+    pub fn add(&mut self, item: Item<'_>) -> Result {
+        let (count, action) = match item.action {
+            Action::Restore => (&mut self.counts.restore, "restore"),
+            Action::Delete => (&mut self.counts.delete, "delete"),
+            Action::Keep => (&mut self.counts.keep, "keep"),
+        };
+        *count += 1;
+        let bytes = &mut self.bytes;
+        bytes.clear();
+        put_bytes(bytes, item.kind.as_bytes());
+        put_number(bytes, item.db as u64);
+        put_bytes(bytes, item.name);
+        for text in [
+            item.value_type,
+            action,
+            item.note.as_deref().unwrap_or_default(),
+        ] {
+            put_bytes(bytes, text.as_bytes());
+        }
+        put_number(bytes, item.is_exact.into());
+        put_number(bytes, item.steps.len() as u64);
+        for step in &item.steps {
+            put_number(bytes, step.len() as u64);
+            step.iter().for_each(|word| put_bytes(bytes, word));
+        }
+        let list = &mut self.lists[usize::from(item.action == Action::Keep)];
+        list.ends
+            .push(list.ends.last().unwrap_or(&0) + bytes.len() as u64);
+        Ok(list.file.write_all(bytes)?)
+    }
+
+    pub fn finish(self) -> Result<Plan> {
+        let [steps, kept] = self.lists.map(|List { file, ends }| {
+            let file = file.into_inner().map_err(io::IntoInnerError::into_error)?;
+            io::Result::Ok(List { file, ends })
+        });
+        Ok(Plan {
+            lists: [steps?, kept?],
+            is_exact: self.is_exact.into(),
+        })
+    }
+}
+
+pub struct Plan {
+    lists: [List<File>; 2],
+    is_exact: AtomicBool,
+}
+
+impl Plan {
+    /// `UNDO NEXT`.
+    pub fn next(&self, request: &Request<'_>, out: &mut Output) -> Result {
+        // (The server hears a moment later that the disk has not taken what the plan relies on.)
+        let is_recorded = request.question.is_recorded;
+        let is_exact = self.is_exact.fetch_and(is_recorded, Ordering::Relaxed) && is_recorded;
+        let list = &self.lists[usize::from(request.wants_kept)];
+        let (before, rest) =
+            (list.ends.split_at_checked(request.cursor)).ok_or("ERR Invalid CURSOR")?;
+        let start = before.last().copied().unwrap_or(0);
+        let fitting = rest.partition_point(|end| end - start < PAGE_BYTES) + 1;
+        let ends = &rest[..fitting.min(request.count.unwrap_or(100)).min(rest.len())];
+        let mut bytes = vec![0; ends.last().map_or(0, |end| end - start) as usize];
+        list.file.read_exact_at(&mut bytes, start)?;
+
+        let (next, mut map) = (request.cursor + ends.len(), Map::new(out, 2));
+        map.number("next", (next < list.ends.len()).then_some(next as u64));
+        map.field("items").array(ends.len());
+        let mut reader = Reader(&bytes);
+        for _ in ends {
+            let written = write_item(&mut reader, request.is_brief, is_exact, out);
+            written.map_err(io::Error::other)?;
+        }
+        Ok(())
+    }
+}
+
+fn write_item(
+    item: &mut Reader<'_>,
+    is_brief: bool,
+    is_exact: bool,
+    out: &mut Output,
+) -> std::result::Result<(), Malformed> {
+    let mut map = Map::new(out, 7 - usize::from(is_brief));
+    map.text("kind", Some(item.bytes()?));
+    map.number("db", Some(item.number()?));
+    map.text("name", Some(item.bytes()?));
+    for name in ["type", "action", "note"] {
+        map.text(name, Some(item.bytes()?).filter(|it| !it.is_empty()));
+    }
+    let is_exact = item.number::<u8>()? == 1 && is_exact;
+    let mut steps = Vec::new();
+    for _ in 0..item.number::<usize>()? {
+        let words = (0..item.number::<usize>()?).map(|_| item.bytes());
+        let mut words = words.collect::<std::result::Result<Vec<_>, _>>()?;
+        words.extend(is_exact.then_some(&b"EXACT"[..]));
+        steps.push(words);
+    }
+    if !is_brief {
+        map.field("steps").array(steps.len());
+        for words in steps {
+            out.array(words.len());
+            words.iter().for_each(|word| out.bulk(word));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,347 @@
+//! The items for keys. Each key is looked at in three places: where it was right, after the last chosen change, and at the end.
+
+use super::items::{Action, Draft, Item};
+use super::pass::Pass;
+use super::track::{Track, WriteKind};
+use crate::failure::{Failure, Result};
+use crate::select::Selector;
+use reprise_engine::undo::Fingerprint;
+use reprise_record::past::{Key, Keys, Past, Point, State, Target};
+use std::collections::{BTreeMap, HashMap};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// So many named keys are looked up together.
+const BATCH: usize = 1 << 20;
+
+/// How much earlier than by its primary's clock a key may expire by a replica's.
+const SKEW_MS: u64 = 1000;
+
+/// The types whose fingerprint has all that a command can change.
+const PLAIN_TYPES: [&str; 5] = ["string", "list", "set", "zset", "hash"];
+
+type OwnedKey = (usize, Box<[u8]>);
+
+/// Enough of a key's state to compare it.
+#[derive(Clone, Copy, Default, PartialEq)]
+struct Look {
+    fingerprint: Fingerprint,
+    /// Of what the fingerprint leaves out, such as a stream's groups. It may differ although nothing else does.
+    details: u64,
+    kind: &'static str,
+    /// Writes on other keys may change it.
+    is_linked: bool,
+}
+
+impl Look {
+    fn of(state: &mut State<'_>) -> Look {
+        let Some(kind) = state.kind() else {
+            return Look::default();
+        };
+        let (db, name) = (state.key().db, state.key().name.to_vec());
+        Look {
+            fingerprint: Fingerprint::of(state.engine().entry(db, &name)),
+            details: match PLAIN_TYPES.contains(&kind) {
+                true => state.item().map_or(0, |item| item.flags.into()),
+                false => xxh3_64(&state.dump().unwrap_or_default()),
+            },
+            kind,
+            is_linked: !state.links().is_empty(),
+        }
+    }
+
+    fn exists(self) -> bool {
+        self.fingerprint != Fingerprint::ABSENT
+    }
+
+    /// What has become of it by this time.
+    fn at(self, unix_ms: u64) -> Look {
+        match self.fingerprint.at(unix_ms) {
+            Fingerprint::ABSENT => Look::default(),
+            _ => self,
+        }
+    }
+}
+
+/// A key after the last chosen change, and at the end.
+#[derive(Clone, Copy, Default)]
+struct Since {
+    after: Look,
+    end: Look,
+}
+
+pub fn add(past: &Past, selector: &Selector<'_>, pass: &Pass, draft: &mut Draft<'_>) -> Result {
+    let mut planner = Planner {
+        past,
+        selector,
+        pass,
+        draft,
+        linked: BTreeMap::new(),
+    };
+    let mut named = Vec::from_iter(pass.named().filter(|(_, track)| track.before.is_some()));
+    named.sort_unstable_by_key(|(key, _)| *key);
+    named
+        .chunks(BATCH)
+        .try_for_each(|batch| planner.add_named(batch))?;
+    let linked = std::mem::take(&mut planner.linked);
+    let linked = linked
+        .iter()
+        .map(|((db, name), track)| (Key { db: *db, name }, track));
+    planner.add_named(&Vec::from_iter(linked))?;
+
+    // Databases with the same track share a walk through the keys.
+    let mut tracks = Vec::new();
+    for track in pass.databases.values().chain([&pass.rest]) {
+        if !tracks.contains(&track) {
+            tracks.push(track);
+            planner.add_unnamed(track)?;
+        }
+    }
+    Ok(())
+}
+
+struct Planner<'a, 'b> {
+    past: &'a Past,
+    selector: &'a Selector<'a>,
+    pass: &'a Pass,
+    draft: &'a mut Draft<'b>,
+    /// Keys that no change names, but that are linked to one that is named: a time series and its compactions.
+    linked: BTreeMap<OwnedKey, Track>,
+}
+
+impl Planner<'_, '_> {
+    /// Where a key has to be looked at to know it after the last chosen change.
+    fn after(&self, track: &Track) -> Option<Point> {
+        let last = track
+            .last
+            .filter(|it| !it.is_flush && self.selector.request.to.is_none())?;
+        Some(Point::After(last.id))
+    }
+
+    fn add_named(&mut self, keys: &[(Key<'_>, &Track)]) -> Result {
+        let ends = keys
+            .iter()
+            .enumerate()
+            .map(|(at, (key, track))| (at, (*key, track.end())));
+        let afters = keys.iter().enumerate();
+        let afters = afters.filter_map(|(at, (key, track))| Some((at, (*key, self.after(track)?))));
+        let (places, points): (Vec<_>, Vec<_>) = ends.chain(afters).unzip();
+        let mut since = vec![Since::default(); keys.len()];
+        self.past.states(&points, &mut |index, mut state| {
+            let (since, look) = (&mut since[places[index]], Look::of(&mut state));
+            *(if index < keys.len() {
+                &mut since.end
+            } else {
+                &mut since.after
+            }) = look;
+            true
+        })?;
+
+        let overwrites = self.selector.request.overwrites;
+        let points = keys
+            .iter()
+            .map(|(key, track)| (*key, track.wanted(overwrites).expect("it was chosen")));
+        let (past, mut outcome) = (self.past, Ok(()));
+        past.states(&Vec::from_iter(points), &mut |at, mut state| {
+            let (key, track) = keys[at];
+            self.note_links(&state, track);
+            outcome = self.decide(key, track, Some(&mut state), since[at]);
+            outcome.is_ok()
+        })?;
+        outcome
+    }
+
+    fn note_links(&mut self, state: &State<'_>, track: &Track) {
+        let db = state.key().db;
+        for name in state.links() {
+            let key = Key { db, name: &name };
+            let is_covered = self.pass.is_named(key) || self.pass.of_database(db).before.is_some();
+            if !is_covered && self.selector.has_target(Target::Key(key)) {
+                self.linked.insert((db, name.into()), *track);
+            }
+        }
+    }
+
+    /// The keys that only changes of whole databases have met. After a flush they are not held in memory.
+    fn add_unnamed(&mut self, track: &Track) -> Result {
+        let request = self.selector.request;
+        let Some(wanted) = track.wanted(request.overwrites) else {
+            return Ok(());
+        };
+        let (past, selector, pass) = (self.past, self.selector, self.pass);
+        let pattern = match &request.keys[..] {
+            [Keys::Pattern(pattern)] => Some(&pattern[..]),
+            [Keys::Names(names)] if names.len() == 1 => names.iter().next().map(Vec::as_slice),
+            _ => None,
+        };
+        let walk = |at, visit: &mut dyn FnMut(OwnedKey, &mut State<'_>) -> bool| {
+            past.keys(request.db, pattern, at, &mut |mut state| {
+                let key = state.key();
+                let is_own = pass.of_database(key.db) == track && !pass.is_named(key);
+                !(is_own && selector.has_target(Target::Key(key)))
+                    || visit((key.db, key.name.into()), &mut state)
+            })
+        };
+        let is_flushed = track.last.is_some_and(|it| it.is_flush);
+        let is_as_left =
+            track.later.is_none() && !track.has_gap && (is_flushed || request.to.is_none());
+        let mut since: HashMap<OwnedKey, Since> = HashMap::new();
+        if let Some(after) = self.after(track) {
+            walk(after, &mut |key, state| {
+                let after = Look::of(state);
+                let end = if is_as_left { after } else { Look::default() };
+                since.insert(key, Since { after, end });
+                true
+            })?;
+        }
+        if !is_as_left {
+            walk(Point::End, &mut |key, state| {
+                since.entry(key).or_default().end = Look::of(state);
+                true
+            })?;
+        }
+        let mut outcome = Ok(());
+        walk(wanted, &mut |key, state| {
+            let since = since.remove(&key).unwrap_or_default();
+            outcome = self.decide(
+                Key {
+                    db: key.0,
+                    name: &key.1,
+                },
+                track,
+                Some(state),
+                since,
+            );
+            outcome.is_ok()
+        })?;
+        outcome?;
+        (since.iter())
+            .try_for_each(|((db, name), it)| self.decide(Key { db: *db, name }, track, None, *it))
+    }
+
+    /// Adds the item that a key needs, if any. `state` is the key as it should be.
+    fn decide(
+        &mut self,
+        key: Key<'_>,
+        track: &Track,
+        mut state: Option<&mut State<'_>>,
+        since: Since,
+    ) -> Result {
+        let request = self.selector.request;
+        let (rights, now_ms) = (&request.question.rights, request.question.now.unix_ms());
+        let right = state.as_deref_mut().map(Look::of).unwrap_or_default();
+        let after = request.to.is_none().then_some(since.after);
+        if after == Some(right) {
+            return Ok(());
+        }
+        if !rights.may_read(key.db, key.name) {
+            return Err(denied());
+        }
+        let (wanted, end) = (right.at(now_ms), since.end.at(now_ms));
+        let is_plainly_changed = after.is_some_and(|it| it.fingerprint != right.fingerprint);
+        if wanted == end || is_plainly_changed && wanted.fingerprint == end.fingerprint {
+            let counts = &mut self.draft.counts;
+            counts.expired += u64::from(right.exists() && !wanted.exists());
+            counts.unchanged += u64::from(wanted.exists() || !right.exists() && is_plainly_changed);
+            return Ok(());
+        }
+        let obstacle = match after {
+            _ if track.may_have_arrived && !right.exists() => {
+                Some("it may have come with its slot".into())
+            }
+            Some(after) => self.later_write(track, after, end),
+            None => None,
+        };
+        let mut item = Item {
+            kind: "key",
+            db: key.db,
+            name: key.name,
+            value_type: if wanted.exists() {
+                wanted.kind
+            } else {
+                end.kind
+            },
+            action: if wanted.exists() {
+                Action::Restore
+            } else {
+                Action::Delete
+            },
+            note: (right.exists() && !wanted.exists()).then(|| "it would have expired".into()),
+            steps: Vec::new(),
+            is_exact: track.left.is_none(),
+        };
+        if obstacle.is_some() && !request.overwrites {
+            (item.action, item.note) = (Action::Keep, obstacle);
+            return self.draft.add(item);
+        }
+        if !rights.may_write(
+            if wanted.exists() { "restore" } else { "del" },
+            key.db,
+            key.name,
+        ) {
+            return Err(denied());
+        }
+        if let Some(obstacle) = obstacle {
+            self.draft.counts.overwritten += 1;
+            item.note = Some(format!("although {obstacle}"));
+        } else if track.wanted(request.overwrites) != track.wanted(true) {
+            self.draft.counts.partial += 1;
+            item.note = Some("as another client has left it".into());
+        }
+        // (This server has not seen what has become of a key that has left it.)
+        let is_unknown = request.overwrites && track.left.is_some();
+        let expected = if is_unknown {
+            "*".into()
+        } else {
+            since.end.fingerprint.text()
+        };
+        let state = state.filter(|_| wanted.exists());
+        let flags = state
+            .as_ref()
+            .and_then(|it| it.item())
+            .map(|it| it.flags.to_string());
+        let mut step = self.draft.step("RESTORE", Some(key.name));
+        step.extend(
+            [
+                request.question.plan.clone(),
+                expected,
+                wanted.fingerprint.text(),
+            ]
+            .map(Vec::from),
+        );
+        step.push(state.and_then(|it| it.dump()).unwrap_or_default());
+        step.extend(
+            flags
+                .into_iter()
+                .flat_map(|flags| ["FLAGS".into(), flags.into()]),
+        );
+        item.steps.push(step);
+        self.draft.add(item)
+    }
+
+    /// In words, if somebody else has changed the key since it was `after`.
+    fn later_write(&self, track: &Track, after: Look, end: Look) -> Option<String> {
+        let is_different = after.at(self.selector.request.question.now.unix_ms()) != end;
+        let may_be_untraced =
+            track.has_gap || after.is_linked || end.is_linked || !self.draft.is_exact;
+        let Some(write) = track.later else {
+            return (is_different && may_be_untraced).then(|| "it has changed since".into());
+        };
+        let is_in_the_way = match write.kind {
+            WriteKind::Client => true,
+            WriteKind::Undo => is_different,
+            WriteKind::PrimaryDeletion => {
+                !after.exists() || after.at(write.unix_us / 1000 + SKEW_MS).exists()
+            }
+        };
+        is_in_the_way.then(|| {
+            format!(
+                "it was written since, by {}",
+                self.pass.authors[write.author as usize]
+            )
+        })
+    }
+}
+
+fn denied() -> Failure {
+    "NOPERM This undo has keys that the user may not read and restore. Limit it to the user's own keys".into()
+}

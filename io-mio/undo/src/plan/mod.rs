@@ -1,0 +1,134 @@
+//! Works out what takes changes back.
+//!
+//! One pass through the changes, from the first chosen one to the end, gives each key a [`track`]: at which point it was right,
+//! and who has written it since. [`keys`] and [`definitions`] then compare the values at these points, and write [`items`] to a
+//! file. The engine notes all keys that are written after the pass, so none is missed.
+
+mod definitions;
+mod items;
+mod keys;
+mod pass;
+mod track;
+
+pub use items::Plan;
+
+use crate::describe::{self, Map};
+use crate::failure::Result;
+use crate::request::Request;
+use crate::select::Selector;
+use items::Draft;
+use pass::Pass;
+use reprise_engine::resp::Output;
+use reprise_record::past::{Past, Point};
+use reprise_record::time;
+use std::path::Path;
+
+/// `UNDO PLAN`. Its files are in this directory.
+pub fn make(past: &Past, request: &Request<'_>, dir: &Path, out: &mut Output) -> Result<Plan> {
+    let (selector, question) = (Selector::new(request), request.question);
+    let choice = selector.choose(past)?;
+    let pass = Pass::run(past, &choice)?;
+    let label = format!("undo-{}", question.plan);
+    let mut draft = Draft::new(request.label.unwrap_or(label.as_bytes()), dir)?;
+    let problems = past.problems();
+    draft.is_exact = question.is_recorded && problems.is_empty();
+    // An index with SKIPINITIALSCAN finds only the keys that come after it.
+    definitions::add(past, &selector, &pass, &mut draft)?;
+    keys::add(past, &selector, &pass, &mut draft)?;
+
+    let (counts, mut map) = (draft.counts, Map::new(out, 15));
+    map.text("plan", Some(&question.plan));
+    map.text("label", Some(draft.label));
+    map.number("changes", Some(pass.changes));
+    map.number("first", pass.times_us.map(|it| it[0]));
+    map.number("last", pass.times_us.map(|it| it[1]));
+    write_latest(past, request, &pass, map.field("latest"))?;
+    map.number("previous", choice.previous_us);
+    map.number("restore", Some(counts.restore));
+    map.number("delete", Some(counts.delete));
+    map.number("keep", Some(counts.keep));
+    map.number("expired", Some(counts.expired));
+    map.number("unchanged", Some(counts.unchanged));
+    map.number("unbroken-since", Some(unbroken_since_us(past, &pass)));
+    map.number("unattributed", Some(pass.unattributed));
+    map.list("warnings", &warnings(past, request, &draft, problems));
+    draft.finish()
+}
+
+fn write_latest(past: &Past, request: &Request<'_>, pass: &Pass, out: &mut Output) -> Result {
+    let mut fields = None;
+    if let Some(id) = pass.latest {
+        let (from, to, question) = (Point::Before(id), Point::After(id), request.question);
+        past.changes(
+            &Default::default(),
+            from,
+            to,
+            reprise_record::past::Order::Oldest,
+            &mut |found| {
+                fields = Some(describe::change(found, &question.rights, question.resp3));
+                false
+            },
+        )?;
+    }
+    match fields {
+        Some(fields) => {
+            out.map(describe::FIELDS);
+            out.raw(&fields);
+        }
+        None => out.null(),
+    }
+    Ok(())
+}
+
+fn unbroken_since_us(past: &Past, pass: &Pass) -> u64 {
+    let last_gap_us = past.gaps().last().map_or(0, |gap| gap.until_us);
+    past.start_us().max(last_gap_us).max(pass.loaded_us)
+}
+
+fn warnings(
+    past: &Past,
+    request: &Request<'_>,
+    draft: &Draft<'_>,
+    problems: Vec<String>,
+) -> Vec<String> {
+    let mut all = Vec::from_iter(
+        problems
+            .iter()
+            .map(|it| format!("A part of the recording was skipped: {it}.")),
+    );
+    if !request.question.is_recorded {
+        all.push(
+            "Recording has stopped, so the latest changes are not known. INFO recording says why."
+                .into(),
+        );
+    }
+    if request
+        .since_us
+        .is_some_and(|since_us| since_us < past.start_us())
+    {
+        all.push(format!(
+            "The recording goes back only to {}.",
+            time::show(past.start_us())
+        ));
+    }
+    for gap in past.gaps() {
+        if matches!(request.to, Some(Point::Time(to)) if (gap.from_us..gap.until_us).contains(&to))
+        {
+            let (from, until) = (time::show(gap.from_us), time::show(gap.until_us));
+            all.push(format!(
+                "Nothing is recorded between {from} and {until}. The values are those from before."
+            ));
+        }
+    }
+    let counted = [
+        (
+            draft.counts.partial,
+            "Keys that another client has written in between are restored as it has left them",
+        ),
+        (draft.counts.overwritten, "Later writes are overwritten"),
+    ];
+    all.extend(
+        (counted.iter().filter(|it| it.0 > 0)).map(|(count, what)| format!("{what}: {count}.")),
+    );
+    all
+}

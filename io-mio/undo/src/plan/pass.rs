@@ -1,0 +1,196 @@
+//! The pass through the changes, which gives each key its track.
+//!
+//! A flush happens to keys that no change names. These share the track of their database, which a named key begins with.
+
+use super::track::{Chosen, Event, Track, Write, WriteKind};
+use crate::describe;
+use crate::failure::Result;
+use crate::select::{Choice, is_command, is_from_primary, label_of};
+use reprise_engine::changes::{Cause, Effect};
+use reprise_record::past::{EventId, Found, Gap, Key, Order, Past, Point, Target};
+use std::collections::{BTreeMap, HashMap};
+
+/// The keys of a database that changes have named, each with how many of `Pass::wholesale` its track has had.
+type Named = HashMap<Box<[u8]>, (Track, usize)>;
+
+#[derive(Default)]
+pub struct Pass {
+    named: BTreeMap<usize, Named>,
+    /// The tracks of all other keys: in the databases that changes have named, and in the rest.
+    pub databases: BTreeMap<usize, Track>,
+    pub rest: Track,
+    /// What has happened to all keys of a database, or of all.
+    wholesale: Vec<(Option<usize>, Event)>,
+    /// The points before and after each row of chosen changes of definitions that no other change of them interrupts.
+    pub definitions: Vec<(Point, Point)>,
+    is_in_row: bool,
+    /// The last change of definitions is a step of an undo.
+    pub undo_has_defined: bool,
+    /// Who has written later, in words.
+    pub authors: Vec<String>,
+    author_numbers: HashMap<(u64, u64, Vec<u8>), u32>,
+    /// The number of chosen changes, the times of the first and the last, and the id of the last.
+    pub changes: u64,
+    pub times_us: Option<[u64; 2]>,
+    pub latest: Option<EventId>,
+    /// When all data was last replaced, if it was since the first of them.
+    pub loaded_us: u64,
+    /// How many changes came from a primary without a mark, if the request is about a client.
+    pub unattributed: u64,
+}
+
+impl Pass {
+    pub fn run(past: &Past, choice: &Choice<'_>) -> Result<Pass> {
+        let (mut pass, request) = (Pass::default(), choice.selector.request);
+        let is_later = |gap: &Gap| match choice.from {
+            Point::Time(unix_us) => gap.until_us > unix_us,
+            Point::Before(id) | Point::After(id) => gap.before > past.resolve(id),
+            Point::Start => true,
+            Point::End => false,
+        };
+        let mut gaps = past.gaps().into_iter().filter(is_later).peekable();
+        let filter = choice.selector.by_target();
+        past.changes(
+            &filter,
+            choice.from,
+            Point::End,
+            Order::Oldest,
+            &mut |found| {
+                while gaps.next_if(|gap| gap.before <= found.id).is_some() {
+                    pass.add_gap(request.to);
+                }
+                pass.add_change(choice, found);
+                true
+            },
+        )?;
+        gaps.for_each(|_| pass.add_gap(request.to));
+        for (db, keys) in &mut pass.named {
+            (keys.values_mut()).for_each(|key| catch_up(key, *db, &pass.wholesale));
+        }
+        Ok(pass)
+    }
+
+    /// The keys that changes have named, with their tracks.
+    pub fn named(&self) -> impl Iterator<Item = (Key<'_>, &Track)> {
+        let all = self.named.iter();
+        all.flat_map(|(&db, keys)| keys.iter().map(move |(name, it)| (Key { db, name }, &it.0)))
+    }
+
+    pub fn is_named(&self, key: Key<'_>) -> bool {
+        (self.named.get(&key.db)).is_some_and(|keys| keys.contains_key(key.name))
+    }
+
+    /// The track of the keys that no change has named.
+    pub fn of_database(&self, db: usize) -> &Track {
+        self.databases.get(&db).unwrap_or(&self.rest)
+    }
+
+    fn add_gap(&mut self, to: Option<Point>) {
+        self.add_wholesale(None, Event::Gap(to));
+        match to {
+            Some(to) if self.definitions.is_empty() => self.definitions.push((to, Point::End)),
+            _ => self.is_in_row = false,
+        }
+    }
+
+    fn add_change(&mut self, choice: &Choice<'_>, found: &Found<'_>) {
+        let (selector, change) = (choice.selector, found.change);
+        let request = selector.request;
+        if change.replaces_all() {
+            self.loaded_us = change.unix_us;
+            return self.add_gap(request.to);
+        }
+        let is_chosen = choice.has(found);
+        let is_anonymous = is_from_primary(change) && !selector.is_marked(found);
+        self.unattributed += u64::from(is_anonymous && !is_chosen && request.client.is_some());
+        if is_chosen {
+            self.changes += 1;
+            self.times_us.get_or_insert([change.unix_us; 2])[1] = change.unix_us;
+            self.latest = Some(found.id);
+        } else if self.changes == 0 && request.to.is_none() {
+            return;
+        }
+        let is_flush = |it: &Effect<'_>| is_command(it, &["flushall", "flushdb"]);
+        let swaps = change.effects.iter().any(|it| is_command(it, &["swapdb"]));
+        for effect in &change.effects {
+            let chosen = Event::Chosen(Chosen {
+                id: found.id,
+                is_flush: is_flush(effect) && !swaps,
+                may_be_arrival: is_anonymous && request.question.in_cluster,
+            });
+            let deletes = || is_command(effect, &["del", "unlink"]);
+            let event = match effect.cause {
+                Cause::Eviction if request.to.is_some() => chosen,
+                Cause::Expiry | Cause::Eviction => continue,
+                Cause::Migration => Event::Left(found.id),
+                Cause::Request if selector.is_move(change) && deletes() => Event::Left(found.id),
+                Cause::Request if selector.is_move(change) => Event::Arrived,
+                Cause::Request if is_chosen => chosen,
+                Cause::Request => Event::Written(Write {
+                    kind: match label_of(change) {
+                        Some(_) => WriteKind::Undo,
+                        None if is_from_primary(change) && deletes() => WriteKind::PrimaryDeletion,
+                        None => WriteKind::Client,
+                    },
+                    unix_us: change.unix_us,
+                    author: self.author(found),
+                }),
+            };
+            let targets = found.targets_of(effect).into_iter();
+            (targets.filter(|it| selector.has_target(*it)))
+                .for_each(|it| self.add(found, it, event));
+        }
+    }
+
+    fn add(&mut self, found: &Found<'_>, target: Target<'_>, event: Event) {
+        match target {
+            Target::Key(key) => return self.add_to_key(key, event),
+            Target::Database(db) => self.add_wholesale(Some(db), event),
+            Target::AllDatabases => self.add_wholesale(None, event),
+            Target::Functions | Target::Definitions(_) => {}
+        }
+        let (was_in_row, is_chosen) = (self.is_in_row, matches!(event, Event::Chosen(_)));
+        (self.is_in_row, self.undo_has_defined) = (is_chosen, label_of(found.change).is_some());
+        match self.definitions.last_mut() {
+            _ if !is_chosen => {}
+            Some((_, after)) if was_in_row => *after = Point::After(found.id),
+            _ => (self.definitions).push((Point::Before(found.id), Point::After(found.id))),
+        }
+    }
+
+    fn add_to_key(&mut self, key: Key<'_>, event: Event) {
+        let mut track = *self.of_database(key.db);
+        let keys = self.named.entry(key.db).or_default();
+        if let Some(known) = keys.get_mut(key.name) {
+            catch_up(known, key.db, &self.wholesale);
+            known.0.apply(event);
+        } else if track.before.is_some() || !matches!(event, Event::Written(_)) {
+            track.apply(event);
+            keys.insert(key.name.into(), (track, self.wholesale.len()));
+        }
+    }
+
+    fn add_wholesale(&mut self, db: Option<usize>, event: Event) {
+        self.wholesale.push((db, event));
+        match db {
+            Some(db) => self.databases.entry(db).or_insert(self.rest).apply(event),
+            None => {
+                (self.databases.values_mut().chain([&mut self.rest])).for_each(|it| it.apply(event))
+            }
+        }
+    }
+
+    fn author(&mut self, found: &Found<'_>) -> u32 {
+        let client = found.change.author.as_ref().map_or(0, |it| it.id);
+        let known = (found.id.file, client, found.change.command.to_vec());
+        *self.author_numbers.entry(known).or_insert_with(|| {
+            self.authors.push(describe::author(found.change));
+            self.authors.len() as u32 - 1
+        })
+    }
+}
+
+fn catch_up((track, seen): &mut (Track, usize), db: usize, wholesale: &[(Option<usize>, Event)]) {
+    let missed = wholesale[std::mem::replace(seen, wholesale.len())..].iter();
+    (missed.filter(|it| it.0.is_none_or(|it| it == db))).for_each(|(_, event)| track.apply(*event));
+}
