@@ -536,21 +536,21 @@ static SLOWLOG: &[Command] = &commands! {
 };
 
 static HISTORY: &[Command] = &commands! {
-    "history|changes" -2 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
+    "history|changes" -2 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::ask);
     "history|help" 2 [LOADING STALE] [SLOW] [] [] Server(undo::history_help);
-    "history|info" 2 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
-    "history|key" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [at(2, RO | ACCESS)] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
+    "history|info" 2 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::ask);
+    "history|key" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [at(2, RO | ACCESS)] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::ask);
 };
 
 static UNDO: &[Command] = &commands! {
-    "undo|define" -7 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS] [] [] Server(undo::steps::define);
-    "undo|end" 3 [NOSCRIPT STALE] [READ SLOW DANGEROUS] [] [tip::READS_RECORDING] Server(undo::end);
-    "undo|function" -5 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS SCRIPTING] [] [] Server(undo::steps::function);
+    "undo|define" -7 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS] [] [tip::CALLABLE] Server(undo::steps::define);
+    "undo|end" 3 [NOSCRIPT STALE] [READ SLOW DANGEROUS] [] [tip::READS_RECORDING, tip::CALLABLE] Server(undo::end);
+    "undo|function" -5 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS SCRIPTING] [] [tip::CALLABLE] Server(undo::steps::function);
     "undo|help" 2 [LOADING STALE] [SLOW] [] [] Server(undo::undo_help);
     "undo|marks" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
-    "undo|next" -4 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::next);
-    "undo|plan" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::plan);
-    "undo|restore" -8 [WRITE DENYOOM NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | UPDATE)] [] Server(undo::steps::restore);
+    "undo|next" -4 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::next);
+    "undo|plan" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::plan);
+    "undo|restore" -8 [WRITE DENYOOM NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | UPDATE)] [tip::CALLABLE] Server(undo::steps::restore);
     "undo|watch" 2 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] [] Server(undo::watch);
 };
 
