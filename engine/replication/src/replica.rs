@@ -356,6 +356,10 @@ impl Following {
         self.has_dropped_data = true;
     }
 
+    pub fn has_dropped_data(&self) -> bool {
+        self.has_dropped_data
+    }
+
     pub fn loads_without_data(&self) -> bool {
         self.has_dropped_data && self.incoming_history().is_some()
     }

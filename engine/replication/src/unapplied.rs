@@ -118,6 +118,8 @@ impl Replication {
     /// `replica-priority` as sentinels are to see it.
     pub(super) fn shown_priority(&self) -> i64 {
         match self.settings.replica_priority {
+            // Our offset is still that of the deleted data. Once promoted, we would empty all others.
+            _ if (self.following.as_ref()).is_some_and(Following::has_dropped_data) => 0,
             priority if priority != 0 && self.is_incomplete() => LAST_PRIORITY,
             priority => priority,
         }

@@ -125,6 +125,7 @@ fn the_old_data_goes_only_if_both_do_not_fit() {
         assert_eq!(node.run("EXISTS old1 new1 new200"), ":2", "{settings}");
         assert_eq!(node.info("master_replid"), "a".repeat(40));
         assert_eq!(node.info("master_link_status"), "up");
+        assert_eq!(node.info("slave_priority"), "100");
     }
 }
 
@@ -135,6 +136,7 @@ fn after_the_old_data_has_gone_for_lack_of_room_its_history_does_not_go_on() {
     node.advance(1500);
     assert!(asked(&mut node).1.starts_with("PSYNC $1 ? "));
     assert_eq!(node.run("DBSIZE"), ":0");
+    assert_eq!(node.info("slave_priority"), "0", "no sentinel promotes it");
 }
 
 #[test]
