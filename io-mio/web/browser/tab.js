@@ -84,6 +84,15 @@ export class Tab {
     await this.page.keyboard.press("Escape");
   }
 
+  /** Carries out the plan that the dialog shows, expects this outcome, and closes it. */
+  async confirmUndo(outcome) {
+    const dialog = this.settled().locator("dialog");
+    await dialog.locator("button.filled").click();
+    await this.sees(dialog.getByRole("status"), outcome);
+    await dialog.getByRole("button", { name: "Close" }).click();
+    await this.page.locator("dialog").waitFor({ state: "detached" });
+  }
+
   async logIn(user, password) {
     await this.field("User").fill(user);
     await this.field("Password").fill(password);

@@ -4,6 +4,7 @@
 // and then `visit` tells it of each new address.
 
 import { Session } from "./client/session.js";
+import { changesView } from "./history/view.js";
 import { keysView } from "./keys/view.js";
 import { nowView } from "./now/view.js";
 import { promptView } from "./prompt/view.js";
@@ -18,6 +19,7 @@ import { setUpTheme } from "./ui/theme.js";
 const VIEWS = [
   { name: "now", title: "Now", create: nowView },
   { name: "keys", title: "Keys", create: keysView, needsData: true },
+  { name: "changes", title: "Changes", create: changesView, needsData: true },
   { name: "search", title: "Search", create: searchView, needsData: true },
   { name: "topology", title: "Topology", create: topologyView },
   { name: "prompt", title: "Prompt", create: promptView },

@@ -13,8 +13,9 @@ async function startGroup(servers, beforeWitness) {
   const ports = [await freePort(), await freePort(), await freePort()];
   // No member is taken for absent because the machine is slow.
   const lines = [`group ${ports.map((port) => `127.0.0.1:${port}`).join(" ")}`, "group-timeout 3000"];
-  const leader = await servers.start(lines, { port: ports[0] });
-  const follower = await servers.start([...lines, "replica-priority 0"], { port: ports[1] });
+  const recording = [...lines, "record recording"];
+  const leader = await servers.start(recording, { port: ports[0] });
+  const follower = await servers.start([...recording, "replica-priority 0"], { port: ports[1] });
   await beforeWitness?.(leader, ports);
   const witness = await servers.start([...lines, "group-witness yes"], { port: ports[2] });
   await untilEqual(() => Promise.all([leader, follower, witness].map(stateOf)), ["leader", "follower", "witness"]);
@@ -70,5 +71,15 @@ export default {
     }
     await tab.open(follower, "now");
     await tab.sees(tab.panel("Memory by prefix"), "all 2 keys");
+  },
+
+  async "a follower's page undoes a change by the leader's recording"({ servers, tab }) {
+    const { leader, follower } = await startGroup(servers);
+    await until(() => leader.call("MSET", "a", 1, "b", 2));
+    await leader.all([["CLIENT", "SETNAME", "careless"], ["FLUSHALL"]]);
+    await tab.open(follower, "changes?client=careless");
+    await tab.button("Undo").click();
+    await tab.confirmUndo("Done: 2 written.");
+    assert.deepEqual(await leader.call("MGET", "a", "b"), ["1", "2"]);
   },
 };

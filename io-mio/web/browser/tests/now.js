@@ -91,7 +91,12 @@ export default {
     const panel = tab.panel("Persistence");
     await tab.sees(panel, /Nothing is saved by itself.*None since the start, and 2 changes.*fileOff.*RecordingOff/);
     await server.all([["SAVE"], ["CONFIG", "SET", "save", "3600 5", "appendonly", "yes"]]);
-    await tab.sees(panel, /The last one .* ago, and 0 changes.*After 1 h and 5 changes.*B, synced every second\.Recording/);
+    await tab.sees(
+      panel,
+      /The last one .* ago, and 0 changes.*After 1 h and 5 changes.*B, synced every second\.Recording/,
+    );
+    await server.call("CONFIG", "SET", "record", "yes");
+    await tab.sees(panel, /RecordingOn\.It goes back .* and takes \d/);
     // A snapshot cannot be renamed to a folder.
     rmSync(path.join(server.folder, "dump.rdb"));
     mkdirSync(path.join(server.folder, "dump.rdb"));

@@ -5,6 +5,8 @@ import { escapeBytes, plainText, toBinary, toBytes, typedPattern, unescapeBytes 
 import { inLayoutOf, indented } from "../../page/client/json.js";
 import { Decoder, STRING_BYTES_MAX, encode } from "../../page/client/resp.js";
 import { splitWords } from "../../page/client/words.js";
+import { compareLines, withContext } from "../../page/history/compare.js";
+import { parseSince } from "../../page/history/since.js";
 import { replyLines } from "../../page/prompt/reply.js";
 import { shortened } from "../../page/topology/picture.js";
 
@@ -36,6 +38,33 @@ export default {
     for (const [old, edited] of texts.flatMap((a) => texts.map((b) => [a, b])))
       assert.equal(inLayoutOf(old, edited).replaceAll(" ", ""), edited.replaceAll(" ", ""));
     assert.ok(indented("[".repeat(10_000) + "]".repeat(10_000)).length < 2_000_000);
+  },
+
+  "a difference has both sides, and as few changes as it can"() {
+    const texts = ["", "a", "aa", "ab", "ba", "abc", "cab", "abcabba", "cbabac"];
+    const side = (rows, other) => rows.flatMap(([mark, line]) => (mark === other ? [] : line)).join("");
+    for (const [old, now] of texts.flatMap((a) => texts.map((b) => [a, b]))) {
+      const rows = compareLines([...old], [...now]);
+      assert.deepEqual([side(rows, "+"), side(rows, "-")], [old, now]);
+    }
+    assert.equal(compareLines([..."abcabba"], [..."cbabac"]).filter(([mark]) => mark !== " ").length, 5);
+    const rows = withContext(compareLines([..."abcdefg"], [..."abcXefg"]), 1);
+    assert.equal(rows.map((row) => row.join("")).join(), "…2, c,-d,+X, e,…2");
+    const long = (letter) => Array.from({ length: 20_000 }, (_, index) => letter + index);
+    assert.equal(compareLines(long("a"), long("b")).length, 40_000);
+  },
+
+  "times are read as people type them"() {
+    const at = (...parts) => 1000 * new Date(2026, 2, ...parts);
+    const now = at(10, 12, 0);
+    assert.equal(parseSince("10m", now), at(10, 11, 50));
+    assert.equal(parseSince("9:29", now), at(10, 9, 29));
+    assert.equal(parseSince("23:15:07", now), at(9, 23, 15, 7));
+    assert.equal(parseSince("2026-03-01", now), at(1));
+    assert.equal(parseSince("2026-03-01 09:29:30.000250", now), at(1, 9, 29, 30) + 250);
+    assert.equal(parseSince("999999d", now), 0);
+    for (const text of ["", "soon", "10", "24:00", "9:60", "2026-02-30", "0001-01-01"])
+      assert.throws(() => parseSince(text, now), /no time/, text);
   },
 
   "replies are decoded however they are cut"() {

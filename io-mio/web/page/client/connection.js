@@ -18,6 +18,7 @@ export class Connection {
   onLost = () => {};
 
   #socket;
+  #decoder = new Decoder((reply) => this.#receive(reply));
   #waiting = [];
   /** Set once the connection has ended. */
   #failure = null;
@@ -33,13 +34,12 @@ export class Connection {
   }
 
   constructor(socket) {
-    const decoder = new Decoder((reply) => this.#receive(reply));
     this.#socket = socket;
     socket.binaryType = "arraybuffer";
     socket.onclose = () => this.#lose(new Disconnected());
     socket.onmessage = (event) => {
       try {
-        decoder.feed(new Uint8Array(event.data));
+        this.#decoder.feed(new Uint8Array(event.data));
       } catch (error) {
         this.#lose(error);
       }
@@ -48,6 +48,11 @@ export class Connection {
 
   get isOpen() {
     return this.#failure === null;
+  }
+
+  /** From now on no string of a reply is cut. */
+  keepLongStrings() {
+    this.#decoder.stringBytesMax = Infinity;
   }
 
   /** The reply to one command. An error reply is thrown. */

@@ -56,6 +56,8 @@ export const toPairs = (flat) => flat.flatMap((first, index) => (index % 2 ? [] 
 
 /** Its methods are generators that yield when they have used up the input. */
 export class Decoder {
+  stringBytesMax = STRING_BYTES_MAX;
+
   #input = new Uint8Array();
   #at = 0;
   #steps;
@@ -118,7 +120,7 @@ export class Decoder {
   }
 
   *#string(count) {
-    const bytes = yield* this.#take(count, Math.min(count, STRING_BYTES_MAX));
+    const bytes = yield* this.#take(count, Math.min(count, this.stringBytesMax));
     yield* this.#take(LINE_END.length, 0);
     if (bytes.length < count) bytes.fullLength = count;
     return bytes;

@@ -151,7 +151,9 @@ export class KeyBrowser {
   #progress({ scanned, isScanning }, prefix) {
     if (scanned === 0) return !this.#problem && note("Loading…");
     const text = `About ${count(scanned)} keys of the database have been scanned`;
-    return isScanning ? note(`${text}…`) : [note(`${text}. The rest may hold more.`), action("scan", prefix, "Scan on")];
+    return isScanning
+      ? note(`${text}…`)
+      : [note(`${text}. The rest may hold more.`), action("scan", prefix, "Scan on")];
   }
 
   #folder({ name, keys, bytes }, prefix, isComplete) {

@@ -107,7 +107,7 @@ export class CollectionEditor {
       expectUnchanged(await this.#type.isUnchanged(connection, this.#key.name, row));
       return this.#type.remove(this.#key.name, row);
     };
-    const content = h("p", "Delete ", h("code", this.#type.title(row)), "? This cannot be undone.");
+    const content = h("p", "Delete ", h("code", this.#type.title(row)), "? Only a recording can bring it back.");
     this.#askAndChange({ title: `Delete ${this.#type.element}`, action: "Delete", dangerous: true, content }, plan);
   }
 

@@ -1,7 +1,8 @@
-// One key: what is known of it, what can be done with it as a whole, and the editor of its type.
+// One key: what is known of it, what can be done with it as a whole, and the editor of its type or its history.
 
 import { ownerOf } from "../client/nodes.js";
 import { ReplyError } from "../client/resp.js";
+import { KeyHistory } from "../history/key.js";
 import { keyAddress } from "../ui/address.js";
 import { button, facts, h, note, patch, replaceKeepingFocus } from "../ui/dom.js";
 import { count, duration, explain, keyName, size } from "../ui/format.js";
@@ -18,6 +19,8 @@ export class KeyDetail {
   #editor = null;
   #facts = h("div");
   #value = h("div", { class: "value", tabindex: -1 }, note("Loading…"));
+  #history;
+  #parts = h("div", { class: "parts" });
   #problem = h("p", { class: "problem", role: "alert" });
   #actions = [
     button("Rename", () => this.#rename()),
@@ -25,7 +28,7 @@ export class KeyDetail {
     button("Delete", () => this.#delete(), { class: "danger" }),
   ];
 
-  /** The listener has `onRead(facts)` and `onRenamed(name)`. */
+  /** The listener has `onRead(facts)` and `onRenamed(name)`, and `addressOf(part)` for the part that is shown. */
   constructor(key, listener) {
     this.#key = key;
     this.#listener = listener;
@@ -37,12 +40,29 @@ export class KeyDetail {
     );
     const name = h("a", { href: keyAddress(key.database, key.name), title: "The link to this key" }, keyName(key.name));
     const title = h("div", { class: "title" }, h("h2", { class: "name" }, name), buttons);
-    this.element = h("div", title, this.#facts, this.#problem, this.#value);
+    this.#history = new KeyHistory(key, () => this.#reload());
+    this.#history.element.hidden = true;
+    this.element = h("div", title, this.#facts, this.#problem, this.#parts, this.#value, this.#history.element);
     this.#reload();
+  }
+
+  /** "history", or null for the value. The editor keeps what was typed while it is hidden. */
+  show(part) {
+    const [showsHistory, history] = [part === "history", this.#history.element];
+    const link = (text, to, isCurrent) =>
+      h("a", { href: this.#listener.addressOf(to), "aria-current": isCurrent && "true" }, text);
+    patch(this.#parts, link("Value", null, !showsHistory), link("History", "history", showsHistory));
+    if (showsHistory && history.hidden) this.#history.load();
+    [this.#value.hidden, history.hidden] = [showsHistory, !showsHistory];
+  }
+
+  close() {
+    this.#history.close();
   }
 
   async #reload({ value = true } = {}) {
     this.element.ariaBusy = "true";
+    if (!this.#history.element.hidden) this.#history.load();
     await this.#attempt(async () => {
       await this.#readFacts();
       if (value) await this.#editor?.load();

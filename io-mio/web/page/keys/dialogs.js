@@ -46,7 +46,7 @@ export function expireKey(key, ttlMs) {
 }
 
 export function deleteKey(key) {
-  const content = h("p", "Delete ", h("code", keyName(key.name)), "? This cannot be undone.");
+  const content = h("p", "Delete ", h("code", keyName(key.name)), "? Only a recording can bring it back.");
   return ask({
     title: "Delete key",
     action: "Delete",

@@ -17,7 +17,7 @@ export const keysView = (session) => new KeysView(session);
 
 class KeysView {
   #session;
-  /** `{ db, find, key, folder }` from the address; null before the first visit. */
+  /** `{ db, find, key, folder, show }` from the address; null before the first visit. */
   #place = null;
   #link = new Link(() => this.#open());
   /** The latest listing. It is settled when the browser has begun with it. */
@@ -31,6 +31,8 @@ class KeysView {
     () => this.#link.get(),
     (key) => this.#address({ key }),
   );
+  /** The `KeyDetail` of the key in the address. */
+  #chosen = null;
   #detail = h("section", { class: "panel detail", "aria-label": "Key", tabindex: -1 });
 
   constructor(session) {
@@ -60,22 +62,25 @@ class KeysView {
     const old = this.#place;
     const [db, find] = [address.number("db"), address.text("find")];
     const [key, folder] = [address.bytes("key"), address.bytes("folder")];
-    this.#place = { db, find, key, folder };
+    this.#place = { db, find, key, folder, show: address.text("show") || null };
     if (db !== old?.db) this.#link.close();
     if (db !== old?.db || find !== old.find) this.#list();
-    if (db !== old?.db || !sameBytes(key, old.key)) this.#choose(key);
-    else if (!folder || sameBytes(folder, old.folder)) return;
-    if (key ?? folder) this.#listing.then(() => this.#browser.reveal(key ?? folder));
+    const isOtherKey = db !== old?.db || !sameBytes(key, old.key);
+    if (isOtherKey) this.#choose(key);
+    else this.#showPart();
+    const isOtherPlace = isOtherKey || (folder && !sameBytes(folder, old.folder));
+    if (isOtherPlace && (key ?? folder)) this.#listing.then(() => this.#browser.reveal(key ?? folder));
   }
 
   close() {
+    this.#chosen?.close();
     this.#browser.stop();
     this.#link.close();
   }
 
   #address(changes) {
-    const { db, find, key } = { ...this.#place, ...changes };
-    return addressOf("keys", { db, key, find: find || null });
+    const { db, find, key, show } = { ...this.#place, ...changes };
+    return addressOf("keys", { db, key, find: find || null, show });
   }
 
   #go(changes) {
@@ -126,23 +131,33 @@ class KeysView {
 
   #choose(name) {
     this.#browser.mark(name);
+    this.#chosen?.close();
+    this.#chosen = null;
     if (!name) return setChildren(this.#detail, note("Choose a key to see its value."));
     const key = this.#key(name);
-    const detail = new KeyDetail(key, {
+    this.#chosen = new KeyDetail(key, {
+      addressOf: (show) => this.#address({ show }),
       onRead: (facts) => key.database === this.#place.db && this.#browser.update(name, facts),
       onRenamed: (newName) => {
         this.#browser.update(name, { type: "none" });
         this.#showNew(newName);
       },
     });
-    setChildren(this.#detail, detail.element);
+    this.#chosen.show(this.#place.show);
+    setChildren(this.#detail, this.#chosen.element);
     this.#detail.focus();
+  }
+
+  /** The links of the tree lead to the same part of other keys. */
+  #showPart() {
+    this.#chosen?.show(this.#place.show);
+    this.#browser.mark(this.#place.key);
   }
 
   #showNew(name) {
     // So that its folders count it when it is read.
     this.#browser.update(name, { type: "none" });
-    this.#go({ key: name });
+    this.#go({ key: name, show: null });
   }
 
   async #create() {

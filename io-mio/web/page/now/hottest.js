@@ -38,7 +38,9 @@ export function hottestPanel(session, readInfo) {
         ? table("Keys that are used most", [wide("Key"), numeric("Time"), numeric("Traffic")], rows)
         : note("No key was used."),
       note(
-        isCounting ? `Counting, for ${span} so far.` : `In ${span} from ${dateTime(result["collection-start-time-unix-ms"])}.`,
+        isCounting
+          ? `Counting, for ${span} so far.`
+          : `In ${span} from ${dateTime(result["collection-start-time-unix-ms"])}.`,
         ratio > 1 && ` One of ${ratio} commands counts.`,
       ),
     ];

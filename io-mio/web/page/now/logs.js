@@ -2,12 +2,11 @@
 
 import { toText } from "../client/bytes.js";
 import { note, numeric, table, wide } from "../ui/dom.js";
-import { dateTime, microseconds, preview, size } from "../ui/format.js";
+import { dateTime, microseconds, shortWord, size } from "../ui/format.js";
 import { Panel } from "../ui/panel.js";
 
 const ENTRIES = 20;
 const WORDS_SHOWN = 8;
-const WORD_BYTES_SHOWN = 32;
 
 export function slowPanel(session) {
   return new Panel({ title: "Slow commands", everyMs: 3000 }, async () => {
@@ -39,10 +38,7 @@ function entryTable(title, rows) {
   const cells = ({ entry: [, time, , words, address, name], amount }) => [
     [dateTime(1000 * time).slice("2000-".length), note(toText(name) || toText(address))],
     amount,
-    words
-      .slice(0, WORDS_SHOWN)
-      .map((word) => preview(word.subarray(0, WORD_BYTES_SHOWN)) + (word.length > WORD_BYTES_SHOWN ? "…" : ""))
-      .join(" ") + (words.length > WORDS_SHOWN ? " …" : ""),
+    words.slice(0, WORDS_SHOWN).map(shortWord).join(" ") + (words.length > WORDS_SHOWN ? " …" : ""),
   ];
   return table("Latest commands", ["When, who", numeric(title), wide("Command")], rows.map(cells));
 }

@@ -12,6 +12,13 @@ const SYNCS = {
   no: "synced when the system sees fit",
 };
 
+const RECORDING = {
+  recording: "On.",
+  starting: "Starting.",
+  failed: "Failed.",
+  off: "Off: changes have no history, and cannot be undone.",
+};
+
 export function persistencePanel(session) {
   let mayReadConfig = true;
   const readConfig = () =>
@@ -29,7 +36,11 @@ export function persistencePanel(session) {
       info.loading === "1" && h("p", `Loading the data: ${Math.floor(info.loading_loaded_perc ?? 0)} %.`),
       config.save === "" &&
         info.aof_enabled === "0" &&
-        h("p", { class: "doubtful" }, "Nothing is saved by itself: a restart loses all changes since the last snapshot."),
+        h(
+          "p",
+          { class: "doubtful" },
+          "Nothing is saved by itself: a restart loses all changes since the last snapshot.",
+        ),
       h(
         "dl",
         { class: "states" },
@@ -75,6 +86,9 @@ function appendOnlyFile(info, { appendfsync }) {
 }
 
 function recording(info) {
-  const texts = { recording: "On.", starting: "Starting.", failed: "Failed.", off: "Off: there is no history, and no undo." };
-  return [texts[info.record_status]];
+  const reach = duration(1000 * info.record_reach_seconds);
+  return [
+    RECORDING[info.record_status],
+    info.record_bytes > 0 && `It goes back ${reach}, and takes ${size(info.record_bytes)}.`,
+  ];
 }

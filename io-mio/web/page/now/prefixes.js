@@ -108,7 +108,9 @@ class Pass {
 }
 
 function drawPrefixes(pass) {
-  const all = [...pass.surveys].flatMap(([db, { folders }]) => [...folders].map(([name, sum]) => ({ db, name, ...sum })));
+  const all = [...pass.surveys].flatMap(([db, { folders }]) =>
+    [...folders].map(([name, sum]) => ({ db, name, ...sum })),
+  );
   all.sort((a, b) => b.bytes - a.bytes);
   const [shown, others] = [all.slice(0, ROWS), all.slice(ROWS)];
   const sum = (rows, figure) => rows.reduce((total, row) => total + row[figure], 0);

@@ -12,6 +12,7 @@ export function addressOf(view, parameters = {}) {
 }
 
 export const keyAddress = (db, key) => addressOf("keys", { db, key });
+export const historyAddress = (db, key) => addressOf("keys", { db, key, show: "history" });
 
 /** `bytes(name)` is null for a parameter that is missing, `text(name)` empty, and `number(name)` 0. */
 export function readAddress() {

@@ -38,12 +38,17 @@ export function ask({ title, content, action, dangerous = false, submit }) {
       submitted = true;
       dialog.close();
     });
-    const onclose = () => {
-      dialog.remove();
-      resolve(submitted);
-    };
-    const dialog = h("dialog", { "aria-label": title, onclose }, h("h2", title), body);
-    document.body.append(dialog);
-    dialog.showModal();
+    const dialog = showDialog(title, body, () => resolve(submitted));
   });
+}
+
+export function showDialog(title, body, onClosed) {
+  const onclose = () => {
+    dialog.remove();
+    onClosed();
+  };
+  const dialog = h("dialog", { "aria-label": title, onclose }, h("h2", title), body);
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
 }

@@ -3,6 +3,7 @@
 import { escapeBytes, plainText } from "../client/bytes.js";
 
 const PREVIEW_BYTES = 200;
+const WORD_CHARACTERS = 32;
 
 export const count = (number) => number.toLocaleString("en-US", { maximumFractionDigits: 0 });
 export const counted = (number, one, many = `${one}s`) => `${count(number)} ${number === 1 ? one : many}`;
@@ -35,6 +36,9 @@ export function dateTime(milliseconds) {
   return Number.isNaN(date.getTime()) ? "" : date.toLocaleString("sv-SE");
 }
 
+/** To the microsecond, in local time. */
+export const exactTime = (micros) => `${dateTime(micros / 1000)}.${String(micros % 1e6).padStart(6, "0")}`;
+
 /** The beginning of a value. */
 export function preview(bytes) {
   if (bytes.length === 0) return '""';
@@ -43,6 +47,13 @@ export function preview(bytes) {
   while (!whole && end > PREVIEW_BYTES - 3 && (bytes[end] & 0xc0) === 0x80) end--;
   const start = bytes.subarray(0, end);
   return (plainText(start) ?? escapeBytes(start)) + (whole ? "" : `… (${size(bytes.fullLength ?? bytes.length)})`);
+}
+
+/** The beginning of a command's argument: on one line, and in quotes if it would look like none or like several. */
+export function shortWord(word) {
+  const characters = [...escapeBytes(word.subarray(0, 4 * WORD_CHARACTERS + 4))];
+  const text = characters.slice(0, WORD_CHARACTERS).join("") + (characters.length > WORD_CHARACTERS ? "…" : "");
+  return /^$|\s/.test(text) ? `"${text}"` : text;
 }
 
 /** The name of a key, always with escapes, so that no two look the same. */
@@ -56,7 +67,7 @@ export function explain(error) {
   if (error.code === "MOVED" || error.code === "ASK") {
     return `This key belongs to the node at ${error.message.split(" ")[2]}. Use that node's page.`;
   }
-  return error.message;
+  return error.message.replace(/^NOHISTORY /, "");
 }
 
 function scaled(amount, step, units) {

@@ -1,0 +1,147 @@
+// An undo: a plan on each of its servers, and the steps that carry them out.
+
+import { toText } from "../client/bytes.js";
+import { ReplyError, toObject } from "../client/resp.js";
+import { explainFor, openRecordings } from "./recordings.js";
+
+const ITEMS_AT_ONCE = 200;
+
+export class Plan {
+  /** For each server that has a plan: its reply, with the `source`. */
+  parts = [];
+  /** Sentences for the user. */
+  warnings = [];
+  /** How many items `carryOut` has undone, and those that it had to leave, each with a `note`. */
+  undone = 0;
+  left = [];
+
+  #session;
+  #connection = null;
+  #hasEnded = false;
+
+  constructor(session) {
+    this.#session = session;
+  }
+
+  /** `options` are those of UNDO PLAN. A server that does not record is left out, with a warning. */
+  async make(sources, options) {
+    this.#connection = await openRecordings(this.#session);
+    if (this.#hasEnded) this.#connection.close();
+    // Steps carry whole values.
+    this.#connection.keepLongStrings();
+    for (const source of sources) {
+      const label = this.parts.length > 0 ? ["LABEL", this.label] : [];
+      try {
+        const part = toObject(await this.#call(source, "UNDO", "PLAN", ...options, ...label));
+        this.parts.push(Object.assign(part, { source }));
+        this.warnings.push(...part.warnings.map((text) => explainFor(source, { message: toText(text) })));
+      } catch (error) {
+        if (error.code !== "NOHISTORY" || sources.length === 1) throw error;
+        this.warnings.push(`Left out is ${explainFor(source, error)}`);
+      }
+    }
+  }
+
+  /** What its writes are recorded with. */
+  get label() {
+    return this.parts[0].label;
+  }
+
+  sum(figure) {
+    return this.parts.reduce((sum, part) => sum + part[figure], 0);
+  }
+
+  /** The first items, without their steps. With "KEPT", those that it leaves alone. */
+  async firstItems(count, ...which) {
+    const items = [];
+    for (const part of this.parts) {
+      for (let cursor = 0; cursor !== null && items.length < count;) {
+        const batch = await this.#next(part, cursor, count - items.length, "BRIEF", ...which);
+        items.push(...batch.items);
+        cursor = batch.next;
+      }
+    }
+    return items;
+  }
+
+  /** Goes on for as long as `goesOn` says so, and returns whether it has finished. It stops at an error. */
+  async carryOut(goesOn) {
+    for (const part of this.parts) {
+      for (let cursor = 0; cursor !== null;) {
+        if (!goesOn()) return false;
+        const { items, next } = await this.#next(part, cursor, ITEMS_AT_ONCE);
+        for (const run of runsOf(items)) {
+          // Not in the pipeline: if it were refused, the steps would go to another database.
+          await this.#connection.call("SELECT", run[0].db);
+          await (run[0].kind === "key" ? this.#undoKeys(part.source, run) : this.#undoOther(part.source, run[0]));
+        }
+        cursor = next;
+      }
+    }
+    return true;
+  }
+
+  /** Gives up whatever it is doing. A plan that cannot be ended now ends by itself later. */
+  async end() {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#connection?.close();
+    if (this.parts.length === 0) return;
+    const connection = await openRecordings(this.#session).catch(() => null);
+    const commands = this.parts.map(({ source, plan }) => [...source.words, "UNDO", "END", plan]);
+    await connection?.attempt(commands).catch(() => {});
+    connection?.close();
+  }
+
+  #call(source, ...command) {
+    return this.#connection.call(...source.words, ...command);
+  }
+
+  async #next({ source, plan }, cursor, count, ...options) {
+    const reply = await this.#call(source, "UNDO", "NEXT", plan, cursor, "COUNT", count, ...options);
+    const { items, next } = toObject(reply);
+    const toItem = (item) => ({ ...item, kind: toText(item.kind), action: toText(item.action) });
+    return { items: items.map(toObject).map(toItem), next };
+  }
+
+  async #undoKeys(source, items) {
+    const replies = await this.#connection.attempt(
+      items.flatMap(({ steps }) => steps.map((step) => [...source.words, ...step])),
+    );
+    const errors = items.map((item) => this.#count(item, replies.splice(0, item.steps.length)));
+    if (errors.some(Boolean)) throw errors.find(Boolean);
+  }
+
+  async #undoOther(source, item) {
+    const replies = [];
+    for (const step of item.steps) {
+      replies.push(await this.#call(source, ...step));
+      if (isChanged(replies.at(-1))) break;
+    }
+    this.#count(item, replies);
+  }
+
+  /** Returns the error, if there is one at which the undo has to stop. */
+  #count(item, replies) {
+    const error = replies.find((reply) => reply instanceof ReplyError);
+    const hasMoved = error?.code === "MOVED" || error?.code === "ASK";
+    if (error && !hasMoved) return error;
+    const note = hasMoved ? "its slot has moved: use reprise undo" : replies.some(isChanged) && "written meanwhile";
+    if (note) this.left.push({ ...item, steps: null, action: "keep", note });
+    else this.undone++;
+    return null;
+  }
+}
+
+const isChanged = (reply) => toText(reply) === "CHANGED";
+
+/** Keys of one database that follow each other are one run. Any other item is a run of its own. */
+function runsOf(items) {
+  const runs = [];
+  for (const item of items) {
+    const before = runs.at(-1)?.[0];
+    if (item.kind === "key" && before?.kind === "key" && before.db === item.db) runs.at(-1).push(item);
+    else runs.push([item]);
+  }
+  return runs;
+}
