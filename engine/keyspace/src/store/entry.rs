@@ -80,7 +80,7 @@ struct Header {
 ///
 /// Invariant: the pointer owns an allocation of [`EntryRef::size`] bytes, aligned to 8, that begins with an
 /// initialised `Header`, followed by the initialised parts that the header announces. The `Entry` also owns the
-/// object or the [`Cold`] in it.
+/// object or the cold value in it.
 pub struct Entry(NonNull<Header>);
 
 #[inline]
