@@ -312,6 +312,29 @@ fn no_write_of_a_busy_client_is_lost() {
 }
 
 #[test]
+fn what_would_have_expired_stays_gone() {
+    let Some((server, mut conn)) = start() else {
+        return;
+    };
+    let mut job = named(&server, "job");
+    run(&mut conn, "SET cut 1");
+    // At once, so that no deadline can pass before the mistake.
+    let keys = "SET short 1 PX 300; SET kept 1 PX 300; HSET h a 1 b 2; HSETEX all PX 300 FIELDS 1 a 1; HPEXPIRE h 300 FIELDS 1 a";
+    run(
+        &mut conn,
+        &format!("MULTI; {keys}; SET clock 1 PX 400; EXEC"),
+    );
+    run(&mut job, "DEL short h all; SET kept 2; PEXPIRE cut 1");
+    until(SOON, "they would have expired", || {
+        values(&mut conn, "clock cut") == "- -"
+    });
+    undo(&server, "--client job --since 1m", "Done");
+    assert_eq!(values(&mut conn, "short kept cut"), "- - 1");
+    assert_eq!(conn.ok("HKEYS h").items(), [Value::bulk("b")]);
+    assert_eq!(conn.ok("EXISTS all"), Value::Int(0));
+}
+
+#[test]
 fn all_encodings_and_functions_come_back() {
     if subject_is_oracle() {
         return;
@@ -407,6 +430,47 @@ fn a_change_of_any_type_is_undone() {
 }
 
 #[test]
+fn definitions_of_indexes_come_back() {
+    let Some((server, mut conn)) = start() else {
+        return;
+    };
+    run(
+        &mut conn,
+        "FT.CREATE i PREFIX 1 k SCHEMA t TEXT; FT.ALIASADD a i; FT.SYNUPDATE i g cat feline; FT.DICTADD d x y",
+    );
+    run(&mut conn, "CONFIG SET long-command-step 8");
+    (0..50).for_each(|n| run(&mut conn, &format!("HSET k{n} t cat u dog")));
+    let is_back = |conn: &mut Conn| {
+        until(SOON, "all are found", || {
+            conn.ok("FT.SEARCH a feline LIMIT 0 0").items() == [Value::Int(50)]
+        });
+        assert_eq!(conn.ok("FT.SEARCH a dog").items(), [Value::Int(0)]);
+        assert_eq!(conn.ok("FT.DICTDUMP d").items().len(), 2);
+    };
+    for mistake in [
+        "FLUSHALL",
+        "FT.DROPINDEX i DD",
+        "FT.ALTER i SCHEMA ADD u TEXT",
+        "FT.DICTDEL d x",
+        "FT.ALIASDEL a",
+    ] {
+        conn.ok(mistake);
+        undo(
+            &server,
+            &format!("--command {}", mistake.split(' ').next().unwrap()),
+            "Left alone: 0",
+        );
+        is_back(&mut conn);
+    }
+    conn.ok("FT.DROPINDEX i");
+    let tool = Tool::asking(&server, "--command ft.dropindex");
+    conn.ok("FT.CREATE i SCHEMA new TAG");
+    tool.answer("y")
+        .ends_with(0, "i (index): it was written during the undo");
+    undo(&server, "--command ft.dropindex", "leave alone i (index)");
+}
+
+#[test]
 fn restarts_between_the_mistake_and_the_undo_do_no_harm() {
     if subject_is_oracle() {
         return;
@@ -472,6 +536,21 @@ fn an_undo_that_has_stopped_goes_on_when_it_is_run_again() {
     assert!((1..2500).contains(&conn.ok("DBSIZE").int().unwrap()));
     undo(&server, "--command flushall", "Left alone: 0");
     assert_eq!(conn.ok("DEBUG DIGEST"), digest);
+}
+
+#[test]
+fn a_job_that_has_filled_the_memory_is_undone() {
+    let Some((server, mut conn)) = start() else {
+        return;
+    };
+    conn.ok("SET a 1");
+    run(
+        &mut named(&server, "job"),
+        "SET a 2; SETRANGE junk 3000000 x",
+    );
+    conn.ok("CONFIG SET maxmemory 1");
+    Tool::start(&server, "--client job --since 1m --yes").ends_with(1, "Deleted: 1");
+    assert_eq!(values(&mut conn, "a junk"), "2 -");
 }
 
 #[test]

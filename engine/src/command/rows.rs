@@ -544,6 +544,7 @@ static HISTORY: &[Command] = &commands! {
 
 static UNDO: &[Command] = &commands! {
     "undo|define" -7 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS] [] [tip::CALLABLE] Server(undo::steps::define);
+    "undo|delete" -6 [WRITE NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | DELETE)] [tip::CALLABLE] Server(undo::steps::delete);
     "undo|end" 3 [NOSCRIPT STALE] [READ SLOW DANGEROUS] [] [tip::READS_RECORDING, tip::CALLABLE] Server(undo::end);
     "undo|function" -5 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS SCRIPTING] [] [tip::CALLABLE] Server(undo::steps::function);
     "undo|help" 2 [LOADING STALE] [SLOW] [] [] Server(undo::undo_help);

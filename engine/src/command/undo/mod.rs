@@ -111,6 +111,7 @@ fn put_question(s: &mut Server<'_>, args: &[&[u8]], plan: String, makes_plan: bo
     let found = s.parts.index.find_original(args[0]);
     let (_, command) = request::resolve(args, found).expect("it is running");
     let waiting = (Caller::of(s.session), makes_plan.then(|| plan.clone()));
+    let report = &s.parts.logs.recording;
     let question = Question {
         client: s.session.id,
         command: command.name,
@@ -121,7 +122,7 @@ fn put_question(s: &mut Server<'_>, args: &[&[u8]], plan: String, makes_plan: bo
         rights: rights(s, command),
         now: s.now,
         in_cluster: s.parts.cluster.is_some(),
-        is_recorded: !s.parts.logs.recording.file.is_empty(),
+        is_recorded: !report.file.is_empty() || report.is_starting && report.error.is_empty(),
     };
     s.parts.undo.waiting.insert(s.session.id, waiting);
     s.parts.undo.tasks.push_back(Task::Ask(Box::new(question)));
@@ -172,7 +173,7 @@ pub(super) fn undo_help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         "    Note written keys from now on, for steps of another server's plan.",
         "MARKS [<filter> ...]",
         "    Name these changes so that a plan of a former replica recognises them.",
-        "RESTORE, FUNCTION, DEFINE",
+        "RESTORE, DELETE, FUNCTION, DEFINE",
         "    The steps of a plan, as NEXT returns them.",
     ];
     write_help(&mut s.session.out, "UNDO", &lines);

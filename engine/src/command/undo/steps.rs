@@ -124,6 +124,12 @@ pub(in crate::command) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome
     Ok(())
 }
 
+/// `UNDO DELETE key label plan expected [EXACT]`. It is a command of its own so that it works at `maxmemory`.
+pub(in crate::command) fn delete(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let nothing: [&[u8]; 2] = [b"none", b""];
+    restore(s, &[&args[..6], &nothing, &args[6..]].concat())
+}
+
 /// The reply, if the key has to be left alone.
 fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>, CommandError> {
     let (client, now) = (s.session.id, s.now);

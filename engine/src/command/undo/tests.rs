@@ -219,8 +219,8 @@ fn steps_need_the_rights_of_what_they_do() {
     run(engine, "ACL SETUSER default resetkeys ~a* %R~b* -del");
     let rights = question(engine, "HISTORY CHANGES").rights;
     assert!(rights.may_read(0, b"b") && !rights.may_read(0, b"c"));
-    assert!(rights.may_write("restore", 0, b"a") && !rights.may_write("restore", 0, b"b"));
-    assert!(!rights.may_write("del", 0, b"a"));
+    assert!(rights.may_restore(0, b"a") && !rights.may_restore(0, b"b"));
+    assert!(!rights.may_delete(0, b"a"));
 }
 
 #[test]

@@ -32,6 +32,7 @@ impl Rights {
         "function|load",
         "restore",
         "undo|define",
+        "undo|delete",
         "undo|function",
         "undo|restore",
     ];
@@ -46,11 +47,19 @@ impl Rights {
         self.check(self.asked, Some(db), None)
     }
 
-    /// Whether the user may undo a change of a key, by a write that this command could make.
-    pub fn may_write(&self, command: &str, db: usize, key: &[u8]) -> bool {
-        let key_for = |needs| Some((key, needs));
-        self.check("undo|restore", Some(db), key_for(READ | WRITE))
-            && self.check(command, Some(db), key_for(WRITE))
+    /// Whether the user may undo a change of a key, by restoring it.
+    pub fn may_restore(&self, db: usize, key: &[u8]) -> bool {
+        self.may_write(["undo|restore", "restore"], db, key)
+    }
+
+    /// The same by deleting it.
+    pub fn may_delete(&self, db: usize, key: &[u8]) -> bool {
+        self.may_write(["undo|delete", "del"], db, key)
+    }
+
+    fn may_write(&self, [step, command]: [&str; 2], db: usize, key: &[u8]) -> bool {
+        self.check(step, Some(db), Some((key, READ | WRITE)))
+            && self.check(command, Some(db), Some((key, WRITE)))
     }
 
     /// Whether the user may run a command without keys.

@@ -215,7 +215,7 @@ impl Servers {
         let reply = loop {
             match connection.receive_within(PATIENCE) {
                 Ok(None) => console::note(format!(
-                    "Waiting for {address} ({} s)",
+                    "Still waiting for {address} ({} s)",
                     start.elapsed().as_secs()
                 )),
                 Ok(Some(Value::Error(text))) => {

@@ -65,8 +65,8 @@ pub struct Draft<'a> {
     pub counts: Counts,
     /// The recording has all writes up to the beginning of the plan.
     pub is_exact: bool,
-    /// The items with steps, and those that are kept.
-    lists: [List<BufWriter<File>>; 2],
+    /// Definitions and deletions, which may make room; keys that are restored; and the items that are kept.
+    lists: [List<BufWriter<File>>; 3],
     bytes: Vec<u8>,
 }
 
@@ -83,7 +83,7 @@ impl<'a> Draft<'a> {
             label,
             counts: Counts::default(),
             is_exact: false,
-            lists: [list()?, list()?],
+            lists: [list()?, list()?, list()?],
             bytes: Vec::new(),
         })
     }
@@ -124,26 +124,30 @@ impl<'a> Draft<'a> {
             put_number(bytes, step.len() as u64);
             step.iter().for_each(|word| put_bytes(bytes, word));
         }
-        let list = &mut self.lists[usize::from(item.action == Action::Keep)];
+        let list = &mut self.lists[match (item.action, item.kind) {
+            (Action::Keep, _) => 2,
+            (Action::Restore, "key") => 1,
+            _ => 0,
+        }];
         list.ends
             .push(list.ends.last().unwrap_or(&0) + bytes.len() as u64);
         Ok(list.file.write_all(bytes)?)
     }
 
     pub fn finish(self) -> Result<Plan> {
-        let [steps, kept] = self.lists.map(|List { file, ends }| {
+        let [first, restored, kept] = self.lists.map(|List { file, ends }| {
             let file = file.into_inner().map_err(io::IntoInnerError::into_error)?;
             io::Result::Ok(List { file, ends })
         });
         Ok(Plan {
-            lists: [steps?, kept?],
+            lists: [first?, restored?, kept?],
             is_exact: self.is_exact.into(),
         })
     }
 }
 
 pub struct Plan {
-    lists: [List<File>; 2],
+    lists: [List<File>; 3],
     is_exact: AtomicBool,
 }
 
@@ -153,9 +157,14 @@ impl Plan {
         // (The server hears a moment later that the disk has not taken what the plan relies on.)
         let is_recorded = request.question.is_recorded;
         let is_exact = self.is_exact.fetch_and(is_recorded, Ordering::Relaxed) && is_recorded;
-        let list = &self.lists[usize::from(request.wants_kept)];
-        let (before, rest) =
-            (list.ends.split_at_checked(request.cursor)).ok_or("ERR Invalid CURSOR")?;
+        let [first, restored, kept] = &self.lists;
+        let steps = first.ends.len() + restored.ends.len();
+        let (list, at, len) = match request.cursor.checked_sub(first.ends.len()) {
+            _ if request.wants_kept => (kept, request.cursor, kept.ends.len()),
+            None => (first, request.cursor, steps),
+            Some(at) => (restored, at, steps),
+        };
+        let (before, rest) = list.ends.split_at_checked(at).ok_or("ERR Invalid CURSOR")?;
         let start = before.last().copied().unwrap_or(0);
         let fitting = rest.partition_point(|end| end - start < PAGE_BYTES) + 1;
         let ends = &rest[..fitting.min(request.count.unwrap_or(100)).min(rest.len())];
@@ -163,7 +172,7 @@ impl Plan {
         list.file.read_exact_at(&mut bytes, start)?;
 
         let (next, mut map) = (request.cursor + ends.len(), Map::new(out, 2));
-        map.number("next", (next < list.ends.len()).then_some(next as u64));
+        map.number("next", (next < len).then_some(next as u64));
         map.field("items").array(ends.len());
         let mut reader = Reader(&bytes);
         for _ in ends {

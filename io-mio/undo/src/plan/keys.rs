@@ -5,6 +5,7 @@ use super::pass::Pass;
 use super::track::{Track, WriteKind};
 use crate::failure::{Failure, Result};
 use crate::select::Selector;
+use reprise_engine::store::{EntryRef, Object, ValueRef};
 use reprise_engine::undo::Fingerprint;
 use reprise_record::past::{Key, Keys, Past, Point, State, Target};
 use std::collections::{BTreeMap, HashMap};
@@ -30,6 +31,8 @@ struct Look {
     kind: &'static str,
     /// Writes on other keys may change it.
     is_linked: bool,
+    /// When the last field of a hash expires, if all of them do.
+    empty_ms: Option<u64>,
 }
 
 impl Look {
@@ -45,6 +48,7 @@ impl Look {
                 false => xxh3_64(&state.dump().unwrap_or_default()),
             },
             kind,
+            empty_ms: state.engine().entry(db, &name).and_then(last_deadline),
             is_linked: !state.links().is_empty(),
         }
     }
@@ -57,9 +61,18 @@ impl Look {
     fn at(self, unix_ms: u64) -> Look {
         match self.fingerprint.at(unix_ms) {
             Fingerprint::ABSENT => Look::default(),
+            _ if self.empty_ms.is_some_and(|empty_ms| empty_ms < unix_ms) => Look::default(),
             _ => self,
         }
     }
+}
+
+fn last_deadline(entry: EntryRef<'_>) -> Option<u64> {
+    let ValueRef::Object(Object::Hash(hash)) = entry.value() else {
+        return None;
+    };
+    let mut deadlines = hash.iter().map(|(field, _)| hash.time(&field.text()));
+    deadlines.try_fold(0, |last, deadline| Some(deadline?.max(last)))
 }
 
 /// A key after the last chosen change, and at the end.
@@ -273,11 +286,11 @@ impl Planner<'_, '_> {
             (item.action, item.note) = (Action::Keep, obstacle);
             return self.draft.add(item);
         }
-        if !rights.may_write(
-            if wanted.exists() { "restore" } else { "del" },
-            key.db,
-            key.name,
-        ) {
+        let is_allowed = match wanted.exists() {
+            true => rights.may_restore(key.db, key.name),
+            false => rights.may_delete(key.db, key.name),
+        };
+        if !is_allowed {
             return Err(denied());
         }
         if let Some(obstacle) = obstacle {
@@ -295,25 +308,17 @@ impl Planner<'_, '_> {
             since.end.fingerprint.text()
         };
         let state = state.filter(|_| wanted.exists());
-        let flags = state
-            .as_ref()
-            .and_then(|it| it.item())
-            .map(|it| it.flags.to_string());
-        let mut step = self.draft.step("RESTORE", Some(key.name));
-        step.extend(
-            [
-                request.question.plan.clone(),
-                expected,
-                wanted.fingerprint.text(),
-            ]
-            .map(Vec::from),
-        );
-        step.push(state.and_then(|it| it.dump()).unwrap_or_default());
-        step.extend(
-            flags
-                .into_iter()
-                .flat_map(|flags| ["FLAGS".into(), flags.into()]),
-        );
+        let subcommand = if state.is_some() { "RESTORE" } else { "DELETE" };
+        let mut step = self.draft.step(subcommand, Some(key.name));
+        step.extend([request.question.plan.clone(), expected].map(Vec::from));
+        if let Some(state) = state {
+            step.extend([
+                wanted.fingerprint.text().into(),
+                state.dump().unwrap_or_default(),
+            ]);
+            let flags = state.item().map(|item| item.flags.to_string());
+            step.extend(flags.into_iter().flat_map(|it| ["FLAGS".into(), it.into()]));
+        }
         item.steps.push(step);
         self.draft.add(item)
     }
