@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 /// How often the members are looked at.
 const TICK: Duration = Duration::from_millis(100);
 
-/// How long the group may take to elect its first leader.
+/// How long the group may take to elect a leader and take the data.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Run a group of three servers with sample data, some load and the web page, until Ctrl-C
@@ -66,21 +66,26 @@ fn show(options: &Options, stop: &Arc<AtomicBool>) -> Result<(), String> {
     let is_stopped = || stop.load(Ordering::Relaxed);
     let mut members = Members::start(options.port, options.http_port)?;
     let began = Instant::now();
-    let mut leader = loop {
-        members.check_start()?;
-        match members.leader() {
-            Some(leader) => break leader,
-            None if is_stopped() => return Ok(()),
-            None if began.elapsed() > START_TIMEOUT => {
-                return Err(format!("the group has no leader\n{}", members.log(0)));
-            }
-            None => thread::sleep(TICK),
-        }
-    };
     let ports = members.ports();
-    let keys = connect(ports[leader], "demo-setup")
-        .and_then(|mut connection| sample::write(&mut connection))
-        .map_err(|error| format!("cannot write the sample data: {error}"))?;
+    let mut failure = None;
+    // On a busy machine the first leader may lose its majority while it takes the data.
+    let (mut leader, keys) = loop {
+        members.check_start()?;
+        if let Some(leader) = members.leader() {
+            match fill(ports[leader], failure.is_some()) {
+                Ok(keys) => break (leader, keys),
+                Err(error) => failure = Some(format!("cannot write the sample data: {error}")),
+            }
+        }
+        if is_stopped() {
+            return Ok(());
+        }
+        if began.elapsed() > START_TIMEOUT {
+            let why = failure.unwrap_or_else(|| "the group has no leader".into());
+            return Err(format!("{why}\n{}", members.log(0)));
+        }
+        thread::sleep(TICK);
+    };
     introduce(&members, leader, keys);
 
     let load_stop = Arc::clone(stop);
@@ -95,6 +100,15 @@ fn show(options: &Options, stop: &Arc<AtomicBool>) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+/// Returns the number of keys.
+fn fill(port: u16, has_failed_before: bool) -> Result<i64, Error> {
+    let mut connection = connect(port, "demo-setup")?;
+    if has_failed_before {
+        sample::clear(&mut connection)?;
+    }
+    sample::write(&mut connection)
 }
 
 fn introduce(members: &Members, leader: usize, keys: i64) {

@@ -44,6 +44,12 @@ impl Writer<'_> {
     }
 }
 
+/// Removes what a [`write()`] that has failed may have left.
+pub fn clear(connection: &mut Connection) -> Result<(), Error> {
+    connection.query(&["FLUSHALL"])?;
+    connection.query(&["FUNCTION", "FLUSH"]).map(drop)
+}
+
 /// Writes it all, and returns the number of keys.
 pub fn write(connection: &mut Connection) -> Result<i64, Error> {
     let mut out = Writer {
@@ -55,9 +61,11 @@ pub fn write(connection: &mut Connection) -> Result<i64, Error> {
     products(&mut out, &mut random);
     customers(&mut out, &mut random);
     orders(&mut out, &mut random);
-    for _ in 0..out.sent {
-        connection.result()?;
-    }
+    // All replies are awaited, so that no command is still to come when the caller tries again.
+    let results = Vec::from_iter((0..out.sent).map(|_| connection.result()));
+    results
+        .into_iter()
+        .try_for_each(|result| result.map(drop))?;
     Ok(connection.query(&["DBSIZE"])?.integer().unwrap_or(0))
 }
 
