@@ -258,6 +258,18 @@ fn a_cache_compresses_before_it_evicts_or_refuses() {
 }
 
 #[test]
+fn a_tiny_cache_spends_no_memory_on_dictionaries() {
+    let [plain, compressed] = ["", ON].map(|on| {
+        let mut node = start(&format!(
+            "{on}maxmemory 130kb\nmaxmemory-policy allkeys-lru"
+        ));
+        fill(&mut node, 0, 0..300);
+        node.engine.parts.keyspace.store.database(0).len()
+    });
+    assert!(compressed + 5 >= plain, "{compressed} keys, not {plain}");
+}
+
+#[test]
 fn a_lower_limit_is_reached_by_compression() {
     let mut node = start("maxmemory-policy allkeys-lru");
     fill(&mut node, 0, 0..2500);

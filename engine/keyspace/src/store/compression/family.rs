@@ -89,16 +89,19 @@ pub struct Family {
 }
 
 impl Family {
-    /// Its first training takes `sample_bytes`.
+    /// Its first training takes `sample_bytes`; with `None` there is none.
     pub fn new(
         form: Option<&'static FlatForm>,
         expander: &Rc<Expander>,
-        sample_bytes: usize,
+        sample_bytes: Option<usize>,
     ) -> Family {
         Family {
             current: Encoder::new(form, &[], expander),
             old: Vec::new(),
-            renewal: Renewal::Training(Training::new(sample_bytes)),
+            renewal: match sample_bytes {
+                Some(bytes) => Renewal::Training(Training::new(bytes)),
+                None => Renewal::watching(None),
+            },
             pause: 1,
             wants_sweep: false,
             failures: (0, 0),
@@ -145,12 +148,13 @@ impl Family {
         };
     }
 
-    /// The frame for a value, with the current dictionary. A training that this begins takes `sample_bytes`.
+    /// The frame for a value, with the current dictionary. A training that this begins takes `sample_bytes`; with `None` it
+    /// begins none.
     pub fn compress(
         &mut self,
         context: &mut Context,
         value: &[u8],
-        sample_bytes: usize,
+        sample_bytes: Option<usize>,
     ) -> Vec<u8> {
         let frame = context.compress(&self.current, value);
         match &mut self.renewal {
@@ -160,7 +164,9 @@ impl Family {
                 expected,
             } => {
                 window.add(value.len(), frame.len());
-                if window.plain >= sample_bytes {
+                if let Some(sample_bytes) = sample_bytes
+                    && window.plain >= sample_bytes
+                {
                     let found = core::mem::take(window);
                     let expected = expected.get_or_insert(found).per_mille();
                     let has_changed = found.per_mille().abs_diff(expected) > expected / CHANGE;

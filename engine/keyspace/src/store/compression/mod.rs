@@ -66,6 +66,8 @@ struct Settings {
     min_bytes: usize,
     /// Where room is short, about so many bytes of the values that were used last stay expanded.
     spared_bytes: usize,
+    /// Whether `maxmemory` has room for dictionaries.
+    may_train: bool,
 }
 
 /// What has happened since the start, or since statistics were reset.

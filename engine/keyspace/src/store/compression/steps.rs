@@ -31,6 +31,9 @@ const DATA_PER_SAMPLES: usize = 64;
 const SAMPLE_BYTES_MIN: usize = 32 << 10;
 const SAMPLE_BYTES_MAX: usize = 1 << 20;
 
+/// Under a lower `maxmemory`, samples and dictionaries would take more than they save.
+const TRAINING_LIMIT_MIN: u64 = 1 << 20;
+
 /// A group from the queue has about so many bytes at most.
 const GROUP_BYTES: usize = 16 << 10;
 
@@ -117,6 +120,7 @@ impl Compression {
         }
         let sample_bytes =
             (data_bytes / DATA_PER_SAMPLES).clamp(SAMPLE_BYTES_MIN, SAMPLE_BYTES_MAX);
+        let sample_bytes = self.settings.may_train.then_some(sample_bytes);
         let (family, context) = self.family(form, sample_bytes);
         let len = bytes.len();
         if !entry.is_cold() && family.passes_over(len) {
@@ -136,7 +140,7 @@ impl Compression {
     fn family(
         &mut self,
         form: Option<&'static FlatForm>,
-        sample_bytes: usize,
+        sample_bytes: Option<usize>,
     ) -> (&mut Family, &mut Context) {
         let codec = self.codec.get_or_insert_with(|| Codec {
             context: Context::new(),
@@ -192,6 +196,7 @@ impl Store {
                 MaxmemoryPolicy::NoEviction => 0,
                 _ => (config.maxmemory / SPARED_SHARE) as usize,
             },
+            may_train: config.maxmemory == 0 || config.maxmemory >= TRAINING_LIMIT_MIN,
         };
         let state = &mut self.compression;
         let before = core::mem::replace(&mut state.settings, settings);
