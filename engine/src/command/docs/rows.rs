@@ -408,7 +408,7 @@ pub(super) const CORE: &[Doc] = &[
     doc("TTL", "1.0.0", "generic", "O(1)", "Tells for how many seconds a key will live.", "key"),
     doc("TYPE", "1.0.0", "generic", "O(1)", "Tells the type of a value.", "key"),
     doc("UNDO", "0.1.0", "server", "O(1) or O(N), by subcommand.", "Holds the commands that take recorded changes back.", ""),
-    doc("UNDO DEFINE", "0.1.0", "server", "That of the command.", "A step of a plan: changes an index, alias or dictionary unless it has changed.", "label kind name expected command argument [argument ...]").system(),
+    doc("UNDO DEFINE", "0.1.0", "server", "O(N) with N definitions, and that of the command.", "A step of a plan: changes an index, alias or dictionary unless it has changed.", "label kind name expected command argument [argument ...]").system(),
     doc("UNDO DELETE", "0.1.0", "server", "O(N) with N elements.", "A step of a plan: deletes a key unless it has changed.", "key label plan expected [EXACT]").system(),
     doc("UNDO END", "0.1.0", "server", "O(1)", "Drops a plan.", "plan"),
     doc("UNDO FUNCTION", "0.1.0", "server", "O(1), and compiling the library.", "A step of a plan: restores a library unless it has changed.", "library label expected [code]").system(),
