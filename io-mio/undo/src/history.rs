@@ -8,6 +8,12 @@ use crate::value::Value;
 use reprise_engine::resp::Output;
 use reprise_record::past::{self, EventId, Found, Key, Past, Point, Target};
 
+/// The most elements that the values before the changes of one reply have together, and so those after them.
+const ELEMENTS_MAX: usize = 20_000;
+
+/// A longer word is not looked up as an element.
+const NAME_BYTES: usize = 1 << 10;
+
 /// `HISTORY INFO`.
 pub fn info(past: &Past, request: &Request<'_>, out: &mut Output) {
     let (gaps, mut map) = (past.gaps(), Map::new(out, 3));
@@ -62,6 +68,7 @@ pub fn key(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
         name: &question.args[0],
     };
     let (count, elements) = (request.count.unwrap_or(20), request.elements.unwrap_or(100));
+    let elements = elements.min(ELEMENTS_MAX / count);
     let mut take = |found: &Found<'_>| {
         let effects = found.change.effects.iter();
         let own =
@@ -72,7 +79,11 @@ pub fn key(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
         selector.lists(found).then(|| Entry {
             fields: describe::change(found, &question.rights, question.resp3),
             is_named: !own.is_empty(),
-            words: words.take(2 * elements).map(Vec::from).collect(),
+            words: words
+                .filter(|it| it.len() <= NAME_BYTES)
+                .take(2 * elements)
+                .map(Vec::from)
+                .collect(),
         })
     };
     let before = request.before.map_or(Point::End, Point::Before);

@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use std::str::FromStr;
 
 /// The most changes or items in one reply, and the most elements of a value.
-const COUNT_MAX: usize = 10_000;
+const COUNT_MAX: usize = 1000;
 
 const FILTERS: [&str; 8] = [
     "key", "name", "db", "client", "command", "since", "until", "change",
@@ -135,7 +135,7 @@ impl<'a> Request<'a> {
         if [self.client, self.command]
             .iter()
             .flatten()
-            .any(|it| it.trim_ascii().is_empty())
+            .any(|it| it.iter().all(|byte| b" |".contains(byte)))
         {
             return Err("ERR CLIENT and COMMAND must not be empty".into());
         }

@@ -189,6 +189,11 @@ pub fn preview(
             time(previous, selection.now_us)
         ));
     }
+    if selection.has_client && plans.sum("changes") + plans.sum("unattributed") == 0 {
+        say(
+            "After a failover, only the former primary knows its clients: start it, or use --command or --to.",
+        );
+    }
     warn(plans, selection);
     Ok(())
 }
