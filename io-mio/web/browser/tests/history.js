@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { startCluster } from "../cluster.js";
 import { fill, range } from "../dataset.js";
 import { untilEqual } from "../until.js";
 
@@ -218,5 +219,56 @@ export default {
     await tab.act("Log in", { User: "plain", Password: "any" });
     await tab.sees(".changes", "You have no right");
     assert.equal(await rows(tab).count(), 0);
+  },
+
+  async "a cluster's page shows and undoes the changes of all shards"({ servers, tab }) {
+    const [first, second, third] = await startCluster(servers, [...RECORD, "cluster-forward yes"]);
+    // These are in slots of the first, the second and the third node.
+    const keys = ["b", "c", "a"];
+    await first.call("SET", "a", "old");
+    await first.call("MSET", ...keys.flatMap((key) => [key, "kept"]));
+    for (const node of [first, second, third]) await as(node, "careless", ["CLIENT", "FORWARD", "OFF"], ["FLUSHALL"]);
+    await tab.open(first, "changes?client=careless");
+    const places = () => rows(tab).locator("td:first-child .note").allTextContents();
+    await untilEqual(
+      places,
+      [third, second, first].map((node) => `on ${node.address}`),
+    );
+    await tab.look("cluster-changes");
+    await tab.button("Undo all that match").click();
+    await tab.confirmUndo("Done: 3 written.");
+    assert.deepEqual(await first.call("MGET", ...keys), ["kept", "kept", "kept"]);
+    await tab.page.goto(`${first.url}#keys?key=a&show=history`);
+    await entries(tab).last().getByRole("button", { name: "Restore this value" }).click();
+    await tab.confirmUndo("Done: 1 written.");
+    assert.equal(await third.call("GET", "a"), "old");
+  },
+
+  async "a cluster's page keeps to the user's rights on other nodes, and names those that it lacks"({ servers, tab }) {
+    const lines = [...RECORD, "cluster-require-full-coverage no", "user app on nopass ~{a}app* +@all"];
+    const [first, second, third] = await startCluster(servers, lines);
+    await third.all([
+      ["SET", "{a}app", "open"],
+      ["SET", "{a}secret", "hidden"],
+    ]);
+    await second.kill();
+    await tab.open(first, "changes");
+    await tab.sees(rows(tab), "hidden");
+    await tab.act("Log in", { User: "app", Password: "any" });
+    await untilEqual(() => writes(tab), ["SET {a}app open"]);
+    await tab.sees(".changes", `Left out is ${second.address}`);
+  },
+
+  async "an index that was dropped in a cluster comes back on all shards"({ servers, tab }) {
+    const nodes = (await startCluster(servers, [...RECORD, "cluster-forward yes"])).slice(0, 3);
+    const indexes = () => Promise.all(nodes.map((node) => node.call("FT._LIST")));
+    await nodes[1].call("FT.CREATE", "people", "SCHEMA", "name", "TEXT");
+    await untilEqual(indexes, [["people"], ["people"], ["people"]]);
+    await nodes[1].call("FT.DROPINDEX", "people");
+    await untilEqual(indexes, [[], [], []]);
+    await tab.open(nodes[2], "changes?command=ft.dropindex");
+    await tab.button("Undo all that match").click();
+    await tab.confirmUndo("Done: 3 written.");
+    await untilEqual(indexes, [["people"], ["people"], ["people"]]);
   },
 };

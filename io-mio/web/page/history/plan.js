@@ -1,6 +1,6 @@
 // An undo: a plan on each of its servers, and the steps that carry them out.
 
-import { toText } from "../client/bytes.js";
+import { toBinary, toText } from "../client/bytes.js";
 import { ReplyError, toObject } from "../client/resp.js";
 import { explainFor, openRecordings } from "./recordings.js";
 
@@ -18,6 +18,8 @@ export class Plan {
   #session;
   #connection = null;
   #hasEnded = false;
+  /** For each item that is no key, the `source` that got its steps, and the `replies`. */
+  #definitions = new Map();
 
   constructor(session) {
     this.#session = session;
@@ -113,11 +115,16 @@ export class Plan {
   }
 
   async #undoOther(source, item) {
+    // A cluster passes the definitions of search on to all shards, though each has them in its own plan.
+    const name = `${item.kind} ${item.db} ${toBinary(item.name)}`;
+    const earlier = item.kind !== "library" && this.#definitions.get(name);
+    if (earlier && earlier.source !== source) return this.#count(item, earlier.replies);
     const replies = [];
     for (const step of item.steps) {
       replies.push(await this.#call(source, ...step));
       if (isChanged(replies.at(-1))) break;
     }
+    this.#definitions.set(name, { source, replies });
     this.#count(item, replies);
   }
 
