@@ -66,7 +66,7 @@ fn signal(pid: u32, signal: &str) {
 }
 
 #[test]
-fn the_demo_has_every_type_survives_its_leader_and_cleans_up() {
+fn the_demo_has_every_type_survives_its_leader_and_a_flush_and_cleans_up() {
     let mut demo = Demo::start(17379);
     let port = demo.number_after("reprise cli -p ") as u16;
     let leader = demo.number_after("kill -9 ");
@@ -85,6 +85,18 @@ fn the_demo_has_every_type_survives_its_leader_and_cleans_up() {
     demo.line("The leader is now");
     until(SOON, "the data is there", || {
         conn.run("ZCARD loyalty") == Value::Int(200)
+    });
+
+    until(SOON, "all is deleted", || !conn.run("FLUSHALL").is_error());
+    // As a user would, if an election comes in between.
+    until(SOON, "the flush is undone", || {
+        let mut undo = Command::new(link("reprise"));
+        undo.args(["undo", "-p", &port.to_string(), "--yes"]);
+        undo.args(["--command", "flushall", "--since", "10m"]);
+        undo.output().unwrap().status.success()
+    });
+    until(SOON, "the data is back", || {
+        conn.run("SCARD material:oak") == Value::Int(30)
     });
 
     signal(demo.process.id(), "-TERM");

@@ -25,10 +25,14 @@ redis.register_function('discount', function(keys, args)
     return redis.call('SET', keys[1], math.floor(redis.call('GET', keys[1]) * (100 - args[1]) / 100))
 end)";
 
-/// Queues commands, and counts them.
+/// So many commands are sent at once. On a slow machine, all of them would outlast `group-command-timeout`.
+const BATCH: usize = 50;
+
+/// Sends commands in batches, and none after a batch has failed.
 struct Writer<'a> {
     connection: &'a mut Connection,
-    sent: usize,
+    unanswered: usize,
+    error: Option<Error>,
 }
 
 impl Writer<'_> {
@@ -38,9 +42,24 @@ impl Writer<'_> {
 
     /// `rest` has arguments that may contain spaces.
     fn put_with(&mut self, line: &str, rest: &[&str]) {
+        if self.error.is_some() {
+            return;
+        }
         let words = line.split(' ').chain(rest.iter().copied());
         self.connection.send(&Vec::from_iter(words));
-        self.sent += 1;
+        self.unanswered += 1;
+        if self.unanswered == BATCH {
+            self.await_replies();
+        }
+    }
+
+    /// Also those after an error, so that no command is still to come when the caller tries again.
+    fn await_replies(&mut self) {
+        for _ in 0..std::mem::take(&mut self.unanswered) {
+            if let Err(error) = self.connection.result() {
+                self.error.get_or_insert(error);
+            }
+        }
     }
 }
 
@@ -54,18 +73,16 @@ pub fn clear(connection: &mut Connection) -> Result<(), Error> {
 pub fn write(connection: &mut Connection) -> Result<i64, Error> {
     let mut out = Writer {
         connection,
-        sent: 0,
+        unanswered: 0,
+        error: None,
     };
     let mut random = fastrand::Rng::with_seed(1);
     out.put_with("FUNCTION LOAD", &[FUNCTIONS]);
     products(&mut out, &mut random);
     customers(&mut out, &mut random);
     orders(&mut out, &mut random);
-    // All replies are awaited, so that no command is still to come when the caller tries again.
-    let results = Vec::from_iter((0..out.sent).map(|_| connection.result()));
-    results
-        .into_iter()
-        .try_for_each(|result| result.map(drop))?;
+    out.await_replies();
+    out.error.map_or(Ok(()), Err)?;
     Ok(connection.query(&["DBSIZE"])?.integer().unwrap_or(0))
 }
 
