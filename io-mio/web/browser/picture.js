@@ -5,8 +5,8 @@ import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { launchBrowser } from "./tab.js";
 
-/** For the charts to fill. */
-const WATCH_MS = 60_000;
+/** For a key to get a history, and for the page to show it. */
+const WATCH_MS = 10_000;
 
 async function addressOf(demo) {
   for await (const line of createInterface(demo.stdout)) if (line.includes("http://")) return line.trim();
@@ -18,7 +18,9 @@ const demo = spawn(server, ["demo"], { argv0: "reprise", stdio: ["ignore", "pipe
 process.on("exit", () => demo.kill());
 const browser = await launchBrowser();
 const page = await browser.newPage({ viewport: { width: 1280, height: 720 } });
-await page.goto(await addressOf(demo));
+const address = await addressOf(demo);
+await setTimeout(WATCH_MS);
+await page.goto(`${address}/#keys?key=live:session:1&show=history`);
 await setTimeout(WATCH_MS);
 await page.screenshot({ path });
 await browser.close();
