@@ -174,7 +174,6 @@ pub const EXCUSED: &[(&str, &str)] = &[
     ("memory|doctor", "prose of our own"),
     ("memory|malloc-stats", "another allocator"),
     ("memory|purge", "another allocator"),
-    ("memory|scan", "our own"),
     ("memory|stats", "another memory layout"),
     ("migrate", "needs a third server"),
     ("module|", "the real server comes with fewer modules"),
