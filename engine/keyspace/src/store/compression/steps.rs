@@ -290,8 +290,8 @@ impl Store {
         while spent < units
             && let Some((db, hash)) =
                 (self.compression.codec.as_mut()).and_then(|it| it.heat.hot.pop())
-            && let table = &self.databases[db].table
         {
+            let table = &self.databases[db].table;
             let Some(place) = table.find_by(hash, |it| {
                 it.is_cold() && self.hasher.hash(it.key()) == hash
             }) else {
