@@ -1,6 +1,6 @@
 //! Answers questions about the past from the files of a recording: who has changed what, and what a key was at any point.
 //!
-//! Nothing is played as a whole. The [index](crate::index) leads to the changes that concern a question, and a key's value
+//! Nothing is played as a whole. The index (`index/`) leads to the changes that concern a question, and a key's value
 //! comes from its record in a snapshot and those changes that it depends on, in a scratch engine. That needs no particular
 //! release. Files of the first format are converted when a question reaches them, which takes as long as playing them.
 //!
