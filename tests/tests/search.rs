@@ -115,7 +115,10 @@ fn definitions_reach_nodes_that_were_down_or_are_new() {
     cluster.nodes[0].restart();
     cluster.settle(3);
     fill(&cluster.nodes[0]);
-    assert_eq!(documents(&cluster.nodes[0], "i"), Some(100));
+    // If the definition comes after the keys, they are indexed in the background.
+    until(SOON, "all are found", || {
+        documents(&cluster.nodes[0], "i") == Some(100)
+    });
     assert!(cluster.nodes.iter().all(|node| indexes(node) == ["i"]));
 
     // The new node has a longer history of its own.
