@@ -1,6 +1,6 @@
 //! `reprise demo`: a group of three with sample data, some load and the web page, for a first try.
 //!
-//! [`members`] runs the servers and cleans up after them, [`sample`] has the data, and [`load`] is the application.
+//! `members` runs the servers and cleans up after them, `sample` has the data, and `load` is the application.
 
 mod load;
 mod members;
