@@ -166,7 +166,13 @@ impl RandomClient {
                 table => table,
             };
             let pattern = *grammar.rng.pick(table);
-            grammar.draw(pattern)
+            let mut words = grammar.draw(pattern);
+            // Indexes of their own: another client's `FT.DROPINDEX … DD` would delete sealed keys.
+            if !expires && words[0].starts_with("FT.") {
+                let indexes = words.iter_mut().filter(|word| word.starts_with("ix"));
+                indexes.for_each(|name| name.replace_range(..1, "s"));
+            }
+            words
         };
         (0..count).map(draw).collect()
     }

@@ -63,6 +63,8 @@ while at <= #ARGV do
     redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
     at = at + 1 + ARGV[at]
 end
+-- `FT.DROPINDEX ... DD` may have deleted them, too.
+seals = call('HMGET', unpack(KEYS))
 for n = 2, #KEYS do
     local new = seal(KEYS[n])
     if new ~= seals[n - 1] then
