@@ -417,7 +417,8 @@ impl Server {
             let (op, result) = (answered.op, answered.answer);
             self.engine.handle(now, Input::Disk { op, result });
         }
-        self.historian.give_answers(&mut self.engine, now);
+        let warn = |line: &str| self.log.warning(line);
+        self.historian.give_answers(&mut self.engine, now, warn);
         while let Some((conn, tls, found)) = self.resolver.answer() {
             match found {
                 Ok(addresses) => self.connect(conn, &addresses, tls),

@@ -3,6 +3,7 @@
 use crate::failure::{Failure, Result};
 use crate::plan::{self, Plan};
 use crate::request::Request;
+use crate::workers::{Job, Workers};
 use crate::{history, marks};
 use reprise_engine::Now;
 use reprise_engine::resp::Output;
@@ -11,17 +12,10 @@ use reprise_record::past::{self, Past};
 use reprise_record::{Recorded, Written};
 use std::collections::HashMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::thread;
 use std::time::Duration;
-
-/// The most questions that are worked on at once.
-const THREADS: usize = 4;
-
-/// As much as the main thread has: a scratch engine recurses as deeply as the server's.
-const STACK_BYTES: usize = 8 << 20;
 
 /// A question waits so many times so long for the recording to be written.
 const WAITS: usize = 1200;
@@ -30,14 +24,8 @@ const WAIT: Duration = Duration::from_millis(100);
 const NOT_RECORDING: &str = "NOHISTORY This server does not record. Only changes that are made after --record DIR or \
     CONFIG SET record yes can be shown and undone";
 
-type Callback = Arc<dyn Fn() + Send + Sync>;
-
-/// What a thread is to do.
-enum Job {
-    Answer(Box<Question>, Source, Arc<AtomicBool>),
-    /// Deleting a large file takes time.
-    Delete(Arc<Plan>),
-}
+/// The recording that a thread has read last, whose index it need not read again.
+type Opened = Option<(PathBuf, Past)>;
 
 /// Where an answer comes from.
 enum Source {
@@ -50,15 +38,15 @@ struct Answer {
     client: u64,
     reply: Vec<u8>,
     plan: Option<(String, Plan)>,
+    /// A line for the log.
+    warning: Option<String>,
 }
 
 /// Answers an engine's HISTORY and UNDO. It has no threads until the first question.
 pub struct Historian {
-    jobs: Sender<Job>,
+    workers: Workers<Opened>,
+    outbox: Outbox,
     answers: Receiver<Answer>,
-    worker: Worker,
-    threads: usize,
-    bind_thread: Callback,
     /// The flags that cancel the open questions, by client.
     open: HashMap<u64, Arc<AtomicBool>>,
     /// By their ids; `None` while one is being made.
@@ -73,17 +61,12 @@ impl Historian {
         bind_thread: impl Fn() + Send + Sync + 'static,
     ) -> Historian {
         engine.offer_history();
-        let ((jobs, inbox), (outbox, answers)) = (channel(), channel());
+        let (sender, answers) = channel();
+        let wake = Arc::new(wake);
         Historian {
-            jobs,
+            workers: Workers::new(bind_thread),
+            outbox: Outbox { sender, wake },
             answers,
-            worker: Worker {
-                inbox: Arc::new(Mutex::new(inbox)),
-                outbox,
-                wake: Arc::new(wake),
-            },
-            threads: 0,
-            bind_thread: Arc::new(bind_thread),
             open: HashMap::new(),
             plans: HashMap::new(),
         }
@@ -97,17 +80,18 @@ impl Historian {
         }
     }
 
-    /// To be called in each turn, before its requests.
+    /// To be called in each turn, before its requests. `warn` gets lines for the log.
     #[inline]
-    pub fn give_answers(&mut self, engine: &mut Recorded, now: Now) {
+    pub fn give_answers(&mut self, engine: &mut Recorded, now: Now, warn: impl Fn(&str)) {
         while !self.open.is_empty()
             && let Ok(answer) = self.answers.try_recv()
         {
             self.open.remove(&answer.client);
+            answer.warning.iter().for_each(|line| warn(line));
             if let Some((id, plan)) = answer.plan {
                 match self.plans.get_mut(&id) {
                     Some(place) => *place = Some(Arc::new(plan)),
-                    None => self.send(Job::Delete(Arc::new(plan))),
+                    None => self.delete(Arc::new(plan)),
                 }
             }
             engine.answer(now, answer.client, answer.reply);
@@ -124,7 +108,7 @@ impl Historian {
             }
             Task::EndPlan(id) => {
                 if let Some(plan) = self.plans.remove(&id).flatten() {
-                    self.send(Job::Delete(plan));
+                    self.delete(plan);
                 }
             }
             _ => {}
@@ -144,68 +128,66 @@ impl Historian {
             self.plans.insert(question.plan.clone(), None);
         }
         let is_cancelled = self.open.entry(question.client).or_default().clone();
-        if self.threads < self.open.len().min(THREADS) {
-            let (worker, bind) = (self.worker.clone(), Arc::clone(&self.bind_thread));
-            let thread = thread::Builder::new().name("history".into());
-            let started = thread.stack_size(STACK_BYTES).spawn(move || {
-                bind();
-                worker.run();
+        let (client, resp3, command) = (question.client, question.resp3, question.command);
+        let (done, failed) = (self.outbox.clone(), self.outbox.clone());
+        let work = Box::new(move |opened: &mut Opened| {
+            let mut out = Output::default();
+            out.resp3 = resp3;
+            done.send(
+                match answer(&question, source, opened, is_cancelled, &mut out) {
+                    Ok(plan) => Answer {
+                        client,
+                        reply: out.take_back(0),
+                        plan: plan.map(|plan| (question.plan.clone(), plan)),
+                        warning: None,
+                    },
+                    Err(Failure(text)) => Answer::error(client, text),
+                },
+            );
+        });
+        let rescue = Box::new(move |why: &str| {
+            let text =
+                format!("The recording cannot be read for {command}: {why}. No data is changed");
+            failed.send(Answer {
+                warning: Some(format!("{text}. Please report this.")),
+                ..Answer::error(client, format!("ERR {text}"))
             });
-            self.threads += usize::from(started.is_ok());
-        }
-        match self.threads {
-            0 => (self.worker).reply(&question, |_| Err("ERR No thread can be started".into())),
-            _ => self.send(Job::Answer(question, source, is_cancelled)),
-        }
+        });
+        self.workers.send(Job { work, rescue }, self.open.len());
     }
 
-    fn send(&self, job: Job) {
-        self.jobs.send(job).expect("it has a receiver itself");
+    /// Deleting a large file takes time.
+    fn delete(&self, plan: Arc<Plan>) {
+        let work = Box::new(move |_: &mut Opened| drop(plan));
+        let rescue = Box::new(|_: &str| ());
+        self.workers.send(Job { work, rescue }, 1);
     }
 }
 
-#[derive(Clone)]
-struct Worker {
-    inbox: Arc<Mutex<Receiver<Job>>>,
-    outbox: Sender<Answer>,
-    wake: Callback,
-}
-
-/// The recording that a thread has read last, whose index it need not read again.
-type Opened = Option<(PathBuf, Past)>;
-
-impl Worker {
-    fn run(&self) {
-        let mut opened = None;
-        while let Some(job) = self.next_job() {
-            match job {
-                Job::Answer(question, source, is_cancelled) => self.reply(&question, |out| {
-                    answer(&question, source, &mut opened, is_cancelled, out)
-                }),
-                Job::Delete(plan) => drop(plan),
-            }
-        }
-    }
-
-    fn next_job(&self) -> Option<Job> {
-        let inbox = self.inbox.lock().unwrap_or_else(PoisonError::into_inner);
-        inbox.recv().ok()
-    }
-
-    fn reply(&self, question: &Question, answer: impl FnOnce(&mut Output) -> Result<Option<Plan>>) {
+impl Answer {
+    fn error(client: u64, text: String) -> Answer {
         let mut out = Output::default();
-        out.resp3 = question.resp3;
-        let plan = answer(&mut out).unwrap_or_else(|Failure(text)| {
-            out.truncate(0);
-            out.error(text);
-            None
-        });
-        // (The server may have ended.)
-        let _ = self.outbox.send(Answer {
-            client: question.client,
+        out.error(text);
+        Answer {
+            client,
             reply: out.take_back(0),
-            plan: plan.map(|plan| (question.plan.clone(), plan)),
-        });
+            plan: None,
+            warning: None,
+        }
+    }
+}
+
+/// Takes answers to the engine's thread.
+#[derive(Clone)]
+struct Outbox {
+    sender: Sender<Answer>,
+    wake: Arc<dyn Fn() + Send + Sync>,
+}
+
+impl Outbox {
+    fn send(&self, answer: Answer) {
+        // (The server may have ended.)
+        let _ = self.sender.send(answer);
         (self.wake)();
     }
 }

@@ -15,5 +15,6 @@ mod plan;
 mod request;
 mod select;
 mod value;
+mod workers;
 
 pub use historian::Historian;
