@@ -200,9 +200,14 @@ impl<Own> Executor<'_, Own> {
         self.0.data(session, now, None)
     }
 
-    /// See [`authors::sign`].
-    pub fn sign(&mut self, session: &Session, command: &str) {
-        authors::sign(self.0, session, command);
+    /// See [`authors::close`].
+    pub fn close_effects(&mut self, session: &Session, command: &str) {
+        authors::close(self.0, session, command);
+    }
+
+    /// See [`authors::end_late`].
+    pub fn end_late_effects(&mut self, session: &Session, command: &str, db: usize) {
+        authors::end_late(self.0, session, command, db);
     }
 
     /// Answers and unblocks a session that was taken out. As after any write, the reply may wait for the disk and for

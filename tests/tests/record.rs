@@ -263,10 +263,9 @@ fn all_commands_are_played_again_across_files_and_on_a_replica() {
         );
     }
     check_histories(&primary);
-    assert!(
-        played(&replica, &["--changes"])
-            .contains(&format!("the primary 127.0.0.1:{}", primary.port()))
-    );
+    // The primary has told it who its clients are.
+    let changes = played(&replica, &["--changes"]);
+    assert!(changes.contains("user=default, by"), "{changes}");
 }
 
 #[test]

@@ -128,6 +128,15 @@ fn redis_replicates_from_reprise() {
     replicates(subject(), oracle);
 }
 
+/// It names its clients in the stream.
+#[test]
+fn redis_replicates_from_a_server_that_records() {
+    let Some(oracle) = oracle().filter(|_| !subject_is_oracle()) else {
+        return;
+    };
+    replicates(subject().set("record", "yes"), oracle);
+}
+
 #[test]
 fn reprise_replicates_from_redis() {
     let Some(oracle) = oracle() else { return };

@@ -4,13 +4,14 @@ use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 
+use crate::changes::byline_text;
 use crate::client::{Blocked, WaitCondition, alert};
 use crate::cluster::Cluster;
 use crate::cluster::ledger;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::exec::parts::Server;
-use crate::exec::{demotion, own_keys, slot_ledger};
+use crate::exec::{authors, demotion, own_keys, slot_ledger};
 use crate::face::{Effect, LogLevel};
 use crate::persistence::Persistence;
 use crate::replication::{
@@ -160,6 +161,13 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `REPLCONF option value [option value …]`, sent by replicas and primaries. <https://redis.io/commands/replconf/>
 pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (parts, conn) = (&mut *s.parts, s.session.conn);
+    if let Some(text) = byline_text(args).filter(|_| s.session.is(alert::TRUSTED)) {
+        // (In a file it says nothing about the changes to come.)
+        if s.session.id != 0 {
+            authors::hear_byline(parts, text);
+        }
+        return Ok(());
+    }
     if let Some(text) = mark_text(args).filter(|_| s.session.is(alert::TRUSTED)) {
         // (An incomplete replica does not have the data that the mark stands for.)
         if !parts.replication.has_unapplied() {

@@ -543,12 +543,12 @@ static HISTORY: &[Command] = &commands! {
 };
 
 static UNDO: &[Command] = &commands! {
+    "undo|count" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
     "undo|define" -7 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS] [] [tip::CALLABLE] Server(undo::steps::define);
     "undo|delete" -6 [WRITE NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | DELETE)] [tip::CALLABLE] Server(undo::steps::delete);
     "undo|end" 3 [NOSCRIPT STALE] [READ SLOW DANGEROUS] [] [tip::READS_RECORDING, tip::CALLABLE] Server(undo::end);
     "undo|function" -5 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS SCRIPTING] [] [tip::CALLABLE] Server(undo::steps::function);
     "undo|help" 2 [LOADING STALE] [SLOW] [] [] Server(undo::undo_help);
-    "undo|marks" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
     "undo|next" -4 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::next);
     "undo|plan" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::plan);
     "undo|restore" -8 [WRITE DENYOOM NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | UPDATE)] [tip::CALLABLE] Server(undo::steps::restore);

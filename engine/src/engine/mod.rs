@@ -521,6 +521,7 @@ impl Engine {
             && !parts.is(Conditions::LOADING)
             && (parts.replication.wants_journal() || others.is_some());
         parts.keyspace.effects.want(is_read);
+        self.update_bylines();
     }
 
     /// Updates the condition that makes commands wait.

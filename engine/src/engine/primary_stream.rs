@@ -16,7 +16,7 @@ use crate::exec::request::Request;
 use crate::exec::selection::MissingDb;
 use crate::exec::slot_keys;
 use crate::exec::table::{Handler, flag, tip};
-use crate::exec::{execute, replies, rest, transaction};
+use crate::exec::{authors, execute, replies, rest, transaction};
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
 use crate::resp::{Arg, Decoded, Limits, Partial, decode};
 use crate::value::number::parse_i64;
@@ -90,6 +90,7 @@ impl Engine {
             long::forget(&mut self.parts, session.conn);
         }
         self.primary_stream = None;
+        authors::hear_byline(&mut self.parts, b"");
     }
 
     /// Whether commands were held back that may be applied now.

@@ -11,13 +11,27 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 impl Engine {
-    /// Begins or ends the change log. The engine does the same with and without it. If it begins within a transaction or
-    /// script, its first change is incomplete.
+    /// Begins or ends the change log. Apart from [bylines](Engine::allow_bylines), the engine does the same with and without it.
+    /// If it begins within a transaction or script, its first change is incomplete.
     pub fn log_changes(&mut self, on: bool) {
         let log = &mut self.parts.keyspace.effects.log;
         if on != log.is_some() {
             *log = on.then(|| Box::new(ChangeLog::new(self.now.unix_us)));
+            self.update_bylines();
         }
+    }
+
+    /// From now on, while there is a change log, replicas are told who makes the changes, so that their logs name the same
+    /// authors. That makes the replication stream longer.
+    pub fn allow_bylines(&mut self) {
+        self.parts.logs.allows_bylines = true;
+        self.update_bylines();
+    }
+
+    pub(super) fn update_bylines(&mut self) {
+        let parts = &mut self.parts;
+        let is_wanted = parts.logs.allows_bylines && parts.replication.wants_journal();
+        parts.keyspace.effects.want_bylines(is_wanted);
     }
 
     /// Moves the whole changes in the log to `out`. True if the data was replaced meanwhile, so that only a new checkpoint

@@ -2,6 +2,7 @@
 
 mod acknowledge;
 mod adaptive;
+mod bylines;
 mod cache;
 mod cluster_orders;
 mod compression;

@@ -451,6 +451,9 @@ fn after_handler(
     }
     parts.keyspace.deliver_notices();
     parts.keyspace.store.unload();
+    if parts.keyspace.effects.bylines.is_some() {
+        authors::before_end(parts, session, command.name, command.may_write());
+    }
     (parts.keyspace).end_command(db, command.may_write(), request.args, request.raw);
     // (Also for reads: a WAIT after them waits until replicas have what they returned.)
     session.last_offset = parts.keyspace.journal.end();

@@ -342,8 +342,7 @@ pub(crate) fn depends_on_data(session: &mut Session) {
 
 /// Journals the transaction's writes.
 fn close(parts: &mut Parts, session: &mut Session) {
-    parts.keyspace.effects.close(&mut parts.keyspace.journal);
-    super::authors::sign(parts, session, "exec");
+    super::authors::close(parts, session, "exec");
     session.last_offset = parts.keyspace.journal.end();
     // EXEC itself has changed nothing.
     parts.keyspace.effects.begin();

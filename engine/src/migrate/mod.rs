@@ -350,10 +350,9 @@ fn delete_and_journal(
     keyspace.changes += over.moved.len() as u64;
     keyspace.effects.begin();
     keyspace.effects.also(over.db, &del(&over.moved));
-    (keyspace.effects).end(&mut keyspace.journal, over.db, false, &[], None);
     match author {
-        Some(session) => executor.sign(session, "migrate"),
-        None => keyspace.effects.sign_by_server(&keyspace.journal),
+        Some(session) => executor.end_late_effects(session, "migrate", over.db),
+        None => (keyspace.effects).end_by_server(&mut keyspace.journal, over.db),
     }
 }
 

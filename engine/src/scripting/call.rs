@@ -194,10 +194,8 @@ pub(super) fn journal_writes(executor: &mut Executor<'_>, running: &Running, cal
     }
     executor.suspended_mut().admission.writes |= running.in_transaction && running.wrote;
     if running.own_transaction {
-        let keyspace = executor.keyspace_mut();
-        keyspace.effects.close(&mut keyspace.journal);
         let name = (running.number).map_or("eval", |number| executor.commands().all()[number].name);
-        executor.sign(caller, name);
+        executor.close_effects(caller, name);
     }
     // EVAL itself has changed nothing.
     executor.keyspace_mut().effects.begin();

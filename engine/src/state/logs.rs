@@ -29,6 +29,8 @@ pub struct Logs {
     pub(crate) recording: crate::face::RecordingReport,
     /// What its files have.
     pub(crate) recording_extent: crate::changes::Extent,
+    /// See [`crate::Engine::allow_bylines`].
+    pub(crate) allows_bylines: bool,
     /// When the certificates expire.
     pub(crate) certificates: crate::CertificatesReport,
 }

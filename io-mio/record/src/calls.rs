@@ -74,6 +74,7 @@ pub(crate) enum Rare {
     OfferHistory,
     /// With the id of the client.
     Answer(Now, u64, Vec<u8>),
+    AllowBylines,
 }
 
 /// Adds the next `len` bytes of a connection's output to a checksum. `None` if there are fewer.

@@ -89,7 +89,8 @@ impl Recorded {
         let has_log = calls.is_some() && !config.sentinel_mode;
         let mut engine = Engine::new(config, seed, now);
         engine.log_changes(has_log);
-        let tapped = Tapped { engine, calls };
+        let mut tapped = Tapped { engine, calls };
+        tapped.rare(Rare::AllowBylines).allow_bylines();
         Ok(Recorded { tapped, recorder })
     }
 

@@ -4,7 +4,7 @@ use crate::failure::{Failure, Result};
 use crate::plan::{self, Plan};
 use crate::request::Request;
 use crate::workers::{Job, Workers};
-use crate::{history, marks};
+use crate::{count, history};
 use reprise_engine::Now;
 use reprise_engine::resp::Output;
 use reprise_engine::undo::{Question, Task};
@@ -215,7 +215,7 @@ fn answer(
         "history|changes" => history::changes(past, &request, out)?,
         "history|info" => history::info(past, &request, out),
         "history|key" => history::key(past, &request, out)?,
-        "undo|marks" => marks::answer(past, &request, out)?,
+        "undo|count" => count::answer(past, &request, out)?,
         _ => return plan::make(past, &request, &dir, out).map(Some),
     }
     Ok(None)

@@ -6,11 +6,11 @@
 //! `request` reads a question's words, and `select` finds the changes that they mean. `history` lists them, and `plan` works out
 //! what takes them back.
 
+mod count;
 mod describe;
 mod failure;
 mod historian;
 mod history;
-mod marks;
 mod plan;
 mod request;
 mod select;

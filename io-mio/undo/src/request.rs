@@ -1,7 +1,6 @@
 //! The words of a question.
 
 use crate::failure::{Failure, Result};
-use crate::marks::Marks;
 use reprise_engine::undo::{Question, is_label};
 use reprise_record::past::{EventId, Keys, Point};
 use std::collections::HashSet;
@@ -26,7 +25,6 @@ pub struct Request<'a> {
     pub until_us: Option<u64>,
     pub change: Option<EventId>,
     pub to: Option<Point>,
-    pub marks: Marks,
     pub overwrites: bool,
     pub label: Option<&'a [u8]>,
     pub before: Option<EventId>,
@@ -49,7 +47,6 @@ impl<'a> Request<'a> {
             until_us: None,
             change: None,
             to: None,
-            marks: Marks::default(),
             overwrites: false,
             label: None,
             before: None,
@@ -72,8 +69,8 @@ impl<'a> Request<'a> {
                     (words, &[], &["count", "brief", "kept"])
                 }
                 ("history|changes", words) => (words, &FILTERS, &["before", "count"]),
-                ("undo|marks", words) => (words, &FILTERS, &["to"]),
-                (_, words) => (words, &FILTERS, &["to", "overwrite", "label", "marks"]),
+                ("undo|count", words) => (words, &FILTERS, &["to"]),
+                (_, words) => (words, &FILTERS, &["to", "overwrite", "label"]),
             };
         let mut words = words.iter();
         while let Some(word) = words.next() {
@@ -98,7 +95,6 @@ impl<'a> Request<'a> {
                 self.keys.push(Keys::Pattern(word.into()));
                 false
             }
-            "marks" => self.marks.add(word).map(|()| false)?,
             "db" => self.db.replace(value(name, word)?).is_some(),
             "client" => self.client.replace(word).is_some(),
             "command" => self.command.replace(word).is_some(),
@@ -140,7 +136,7 @@ impl<'a> Request<'a> {
             return Err("ERR CLIENT and COMMAND must not be empty".into());
         }
         let says_which = has_origin || self.since_us.is_some() || !self.keys.is_empty();
-        let is_undo = matches!(self.question.command, "undo|plan" | "undo|marks");
+        let is_undo = matches!(self.question.command, "undo|plan" | "undo|count");
         if is_undo && !says_which && self.to.is_none() && self.change.is_none() {
             return Err(
                 "ERR Say what is to be undone: CLIENT, COMMAND, KEY, NAME, SINCE, TO or CHANGE"

@@ -11,15 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The name of the tool's connections. As a client, it stands for all undos.
 const TOOL: &[u8] = b"reprise-undo";
 
-/// How much earlier than on its primary a change may be by a replica's clock.
-const SKEW_US: u64 = 60_000_000;
-
 /// The label of the undo that a change is a part of.
 pub fn label_of<'a>(change: &Change<'a>) -> Option<&'a [u8]> {
     let mut scripts = change.scripts.split(|byte| *byte == b' ');
     scripts.find(|name| is_label(name))
 }
 
+/// Whether a change came from a primary that has not told who made it.
 pub fn is_from_primary(change: &Change<'_>) -> bool {
     (change.author.as_ref()).is_some_and(|author| author.protocol == Protocol::Replication)
 }
@@ -138,10 +136,6 @@ impl<'a> Selector<'a> {
             && (change.author.is_none() || matches!(change.command, b"migrate" | b"restore-asking"))
     }
 
-    pub fn is_marked(&self, found: &Found<'_>) -> bool {
-        is_from_primary(found.change) && self.request.marks.has(found)
-    }
-
     /// Whether a change is one to undo, if it is not too early or too late.
     fn undoes(&self, found: &Found<'_>) -> bool {
         let (request, change) = (self.request, found.change);
@@ -150,10 +144,10 @@ impl<'a> Selector<'a> {
                 || request.to.is_some()
                 || [Some(label), Some(TOOL)].contains(&request.client)
         };
-        let is_own = self.has_time(change)
+        self.has_time(change)
             && self.has_origin(change)
-            && label_of(change).is_none_or(is_meant);
-        (is_own || self.is_marked(found)) && self.has_request(found)
+            && label_of(change).is_none_or(is_meant)
+            && self.has_request(found)
     }
 
     /// Whether somebody has asked for a write that the request is about.
@@ -185,12 +179,8 @@ impl<'a> Selector<'a> {
                 ..client
             });
         let from = since(self.request.since_us);
-        let marked =
-            (self.request.marks.first_us()).map(|it| since(Some(it.saturating_sub(SKEW_US))));
-        let searches =
-            (by_origin.map(|it| (it, from))).chain(marked.map(|it| (self.by_target(), it)));
         let mut all = BTreeMap::new();
-        for (filter, from) in searches {
+        for filter in by_origin {
             past.changes(&filter, from, before, Order::Newest, &mut |found| {
                 let is_too_old = |oldest: &EventId| found.id <= *oldest;
                 if all.len() == count && all.keys().next().is_some_and(is_too_old) {
@@ -218,12 +208,8 @@ impl<'a> Selector<'a> {
         if let Some(to) = request.to {
             check_reach(past, to, request.question.now.unix_us)?;
             choice.from = to;
-        } else if let Some(since_us) = request.since_us {
-            let marked_us = request
-                .marks
-                .first_us()
-                .map(|it| it.saturating_sub(SKEW_US));
-            choice.from = since(Some(since_us.min(marked_us.unwrap_or(u64::MAX))));
+        } else if request.since_us.is_some() {
+            choice.from = since(request.since_us);
         } else if let Some(id) = request.change {
             choice.take_with_its_parts(past, past.resolve(id))?;
         } else {
@@ -297,29 +283,16 @@ impl Choice<'_> {
             Point::After(id),
             Order::Oldest,
             &mut |found| {
-                let (change, is_marked) = (found.change, self.selector.is_marked(found));
+                let change = found.change;
                 if found.id == id && self.selector.is_visible(found) {
-                    seen = Some((
-                        label_of(change).map(Vec::from),
-                        change.command.to_vec(),
-                        is_marked,
-                    ));
+                    seen = Some((label_of(change).map(Vec::from), change.command.to_vec()));
                 }
                 false
             },
         )?;
-        let (label, command, is_marked) =
-            seen.ok_or("NOHISTORY The recording has no such change")?;
+        let (label, command) = seen.ok_or("NOHISTORY The recording has no such change")?;
         let mut ids = BTreeSet::from([id]);
-        if is_marked {
-            // The former primary has marked only the last, with its parts.
-            let first_us = self.selector.request.marks.first_us().unwrap_or(0);
-            let from = since(Some(first_us.saturating_sub(SKEW_US)));
-            past.changes(&all, from, Point::After(id), Order::Oldest, &mut |found| {
-                ids.extend(self.selector.is_marked(found).then_some(found.id));
-                true
-            })?;
-        } else if label.is_some() {
+        if label.is_some() {
             let filter = Filter {
                 function: label.clone(),
                 ..all

@@ -281,8 +281,13 @@ impl Node {
                 self.rename_group_file(&config);
                 let rng = || Rng::from_state(self.seeds.next_u64());
                 self.recording = config.record.then(rng).map(Recording::new).map(Box::new);
+                // Without bylines a run must not depend on whether there is a change log.
+                let has_bylines = config.record && !seed[4].is_multiple_of(4);
                 let mut engine = Box::new(Engine::new(config, seed, local));
-                engine.log_changes(self.replays);
+                match has_bylines {
+                    true => engine.allow_bylines(),
+                    false => engine.log_changes(self.replays),
+                }
                 // Only some: a mirror always listens, and the store also has to begin and stop giving notices.
                 if seed[3].is_multiple_of(2) {
                     engine.keep_mirror();

@@ -134,7 +134,7 @@ fn a_client_restores_one_value_by_the_steps_of_a_plan() {
         "UNDO PLAN OVERWRITE",
         "UNDO PLAN KEY",
         "UNDO PLAN KEY k LABEL x",
-        "UNDO PLAN KEY k MARKS ab",
+        "UNDO COUNT KEY k OVERWRITE",
         "UNDO PLAN TO 1-999",
         "UNDO PLAN TO 18446744073709551615-18446744073709551615",
         "UNDO PLAN CHANGE 1-0",

@@ -3,7 +3,7 @@
 use super::{Tool, moment, named, recorded, run, undo, values};
 use crate::declared_group::{address, group_of, is_whole, leader};
 use reprise_tests::cluster::Cluster;
-use reprise_tests::server::subject_is_oracle;
+use reprise_tests::server::{replay, subject_is_oracle};
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, Value};
 
@@ -39,10 +39,6 @@ fn a_group_undoes_what_was_done_under_a_former_leader() {
         "--command flushdb",
         "Restored: 1. Deleted: 0. Left alone: 1",
     );
-    Tool::start(&servers[follower], "--client nightly --since 10m --dry-run")
-        .ends_with(0, "under a former primary");
-    servers[first].restart();
-    is_whole(&servers);
     undo(
         &servers[follower],
         "--client nightly --since 10m",
@@ -53,6 +49,8 @@ fn a_group_undoes_what_was_done_under_a_former_leader() {
     conn.ok("SELECT 1");
     assert_eq!(values(&mut conn, "x y"), "1 new");
 
+    servers[first].restart();
+    is_whole(&servers);
     let last = leader(&servers);
     servers[last].ok("GROUP HANDOVER");
     is_whole(&servers);
@@ -87,6 +85,27 @@ fn a_primary_that_has_not_seen_the_mistake_is_helped_by_its_replica() {
     tool.answer("y").ends_with(0, "Restored: 1");
     assert_eq!(values(&mut new.conn(), "a b c other"), "1 new - 1");
     catches_up(&old, &new);
+}
+
+#[test]
+fn the_clients_of_a_primary_that_did_not_record_are_said_to_be_unknown() {
+    if subject_is_oracle() {
+        return;
+    }
+    let [old, new] = [(); 2].map(|()| recorded().set("repl-diskless-sync-delay", "0").start());
+    new.ok(&format!("REPLICAOF 127.0.0.1 {}", old.port()));
+    catches_up(&new, &old);
+    let mut job = named(&old, "nightly");
+    run(&mut job, "SET a 1");
+    old.ok("CONFIG SET record no");
+    run(&mut old.conn(), "SET b 1; SET c 1");
+    catches_up(&new, &old);
+    new.ok("REPLICAOF NO ONE");
+    Tool::start(&new, "--client nightly --since 10m --yes").ends_with(0, "are not known: 2.");
+    assert_eq!(values(&mut new.conn(), "a b c"), "- 1 1");
+    let (_, history) = replay(new.dir(), &["recording", "--key", "b"], "");
+    let author = format!("the primary 127.0.0.1:{}", old.port());
+    assert!(history.contains(&author), "{history}");
 }
 
 fn cluster() -> Option<Cluster> {

@@ -1,8 +1,8 @@
 //! The change log: each change of the data with its time and its author, for recordings.
 //!
 //! A change consists of commands with a fixed result, as in the journal. But the log is also written where the journal is
-//! not: on replicas, without readers, for scripts that switch replication off. Nothing in the engine reads it, so a run is
-//! the same with and without it.
+//! not: on replicas, without readers, for scripts that switch replication off. Unless a primary is told to write [`Bylines`],
+//! nothing in the engine reads it, so a run is the same with and without it.
 //!
 //! ```text
 //! log      := entry*                                    numbers, differences and bytes: see wire.rs
@@ -13,9 +13,11 @@
 //!           | 4 Δtime                                   all data was replaced, by what the log does not have
 //! ```
 
+mod byline;
 mod read;
 pub mod wire;
 
+pub use byline::{Bylines, byline_text};
 pub use read::{Change, Decoder, Effect, rewrite, stands_alone};
 
 use crate::resp::write_command;
@@ -53,18 +55,18 @@ pub enum Cause {
 }
 
 /// How an author talks to the server.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Protocol {
     /// A client with RESP.
     Resp = 0,
     /// A client of memcached.
     Memcached = 1,
-    /// The server's primary.
+    /// The server's primary, which has not told who made the change.
     Replication = 2,
 }
 
 /// A connection that has changed data.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Author {
     /// Its CLIENT ID.
     pub id: u64,
@@ -97,8 +99,11 @@ pub struct ChangeLog {
     whole: usize,
     /// There are commands that wait for their signature.
     is_unsigned: bool,
-    /// The scripts that have issued them.
+    /// The scripts that have issued them, and their cause if all have the same.
     scripts: Vec<u8>,
+    cause: Cause,
+    /// The text of the primary's last byline.
+    byline: Vec<u8>,
     /// The ids of the authors that the reader knows.
     authors: Box<[u64]>,
     /// The time, in Unix microseconds, and the offset from which the next differences count.
@@ -129,6 +134,8 @@ impl ChangeLog {
             whole: 1,
             is_unsigned: false,
             scripts: Vec::new(),
+            cause: Cause::Request,
+            byline: Vec::new(),
             authors: alloc::vec![0; AUTHOR_PLACES].into(),
             last: (0, 0),
             now_us,
@@ -142,7 +149,8 @@ impl ChangeLog {
     /// Adds a command, which `raw` has in RESP if that is at hand.
     #[inline(never)]
     pub fn add(&mut self, db: usize, cause: Cause, words: &[&[u8]], raw: Option<&[u8]>) {
-        self.is_unsigned = true;
+        let is_mixed = core::mem::replace(&mut self.is_unsigned, true) && self.cause != cause;
+        self.cause = if is_mixed { Cause::Request } else { cause };
         put_numbers(&mut self.bytes, [COMMAND.into(), db as u64, cause as u64]);
         match raw {
             Some(raw) => put_bytes(&mut self.bytes, raw),
@@ -186,30 +194,25 @@ impl ChangeLog {
     /// Tells the reader about an author.
     pub fn introduce(&mut self, author: &Author) {
         self.authors[place(author.id)] = author.id;
-        self.bytes.push(AUTHOR);
-        put_number(&mut self.bytes, author.id);
-        self.bytes.push(author.protocol as u8);
-        for text in [&author.address, &author.name, &author.user] {
-            put_bytes(&mut self.bytes, text);
-        }
+        put_author(&mut self.bytes, author);
     }
 
     /// Ends a change, if there is one: the client with this id has made it with this command.
     #[inline]
     pub fn sign(&mut self, offset: u64, id: u64, command: &str) {
         if core::mem::take(&mut self.is_unsigned) {
-            self.add_signature(offset, id, command);
+            self.add_signature(offset, id, command.as_bytes());
         }
     }
 
     #[inline(never)]
-    fn add_signature(&mut self, offset: u64, id: u64, command: &str) {
+    fn add_signature(&mut self, offset: u64, id: u64, command: &[u8]) {
         let unix_us = self.now_us.max(core::mem::take(&mut self.not_before_us));
         let elapsed = difference(&mut self.last.0, unix_us);
         let advanced = difference(&mut self.last.1, offset);
         put_numbers(&mut self.bytes, [SIGNATURE.into(), elapsed, advanced]);
         put_number(&mut self.bytes, id);
-        put_bytes(&mut self.bytes, command.as_bytes());
+        put_bytes(&mut self.bytes, command);
         put_bytes(&mut self.bytes, &self.scripts);
         self.scripts.clear();
         self.whole = self.bytes.len();
@@ -232,7 +235,7 @@ impl ChangeLog {
         self.not_before_us = self.now_us;
         if let Some(Unsigned { bytes, scripts }) = self.suspended.take() {
             self.bytes.extend(bytes);
-            (self.is_unsigned, self.scripts) = (true, scripts);
+            (self.is_unsigned, self.scripts, self.cause) = (true, scripts, Cause::Request);
             self.authors.fill(0);
         }
     }
@@ -272,6 +275,15 @@ impl ChangeLog {
             self.bytes.shrink_to(KEPT_BYTES);
         }
         core::mem::take(&mut self.has_gap)
+    }
+}
+
+fn put_author(out: &mut Vec<u8>, author: &Author) {
+    out.push(AUTHOR);
+    put_number(out, author.id);
+    out.push(author.protocol as u8);
+    for text in [&author.address, &author.name, &author.user] {
+        put_bytes(out, text);
     }
 }
 

@@ -133,48 +133,86 @@ pub fn rewrite(
 ) -> Result<Vec<u8>, Malformed> {
     let (mut log, mut out, mut request) = (Reader(piece), Vec::new(), Vec::new());
     loop {
-        let entry = log.0;
-        match log.tag() {
+        let rest = log.0;
+        match entry(&mut log)? {
             None => return Ok(out),
-            Some(COMMAND) => {
-                let mut head = log;
-                let _: (u64, u64) = (head.number()?, head.number()?);
-                out.extend_from_slice(&entry[..entry.len() - head.0.len()]);
+            Some(Entry::Command { head_len, effect }) => {
+                out.extend_from_slice(&rest[..head_len]);
                 request.clear();
-                command(&effect(&mut log)?.words()?, &mut request);
+                command(&effect.words()?, &mut request);
                 put_bytes(&mut out, &request);
-                continue;
             }
-            Some(SIGNATURE) => {
-                let _: [u64; 3] = [log.number()?, log.number()?, log.number()?];
-                let _ = [log.bytes()?, log.bytes()?];
-            }
-            Some(AUTHOR) => drop(author(&mut log)?),
-            Some(RESTART) => {}
-            Some(REPLACED) => drop(log.number::<u64>()?),
-            Some(_) => return Err(Malformed),
+            Some(_) => out.extend_from_slice(&rest[..rest.len() - log.0.len()]),
         }
-        out.extend_from_slice(&entry[..entry.len() - log.0.len()]);
     }
+}
+
+/// An entry of the log, as far as it can be understood by itself.
+pub(super) enum Entry<'a> {
+    /// Its first `head_len` bytes end with its cause.
+    Command {
+        head_len: usize,
+        effect: Effect<'a>,
+    },
+    /// With the author's id.
+    Author(u64),
+    Other,
+}
+
+/// Checks and skips the next entry; `None` at the end.
+pub(super) fn entry<'a>(log: &mut Reader<'a>) -> Result<Option<Entry<'a>>, Malformed> {
+    let len = log.0.len();
+    let Some(tag) = log.tag() else {
+        return Ok(None);
+    };
+    match tag {
+        COMMAND => {
+            let mut head = *log;
+            let _: [u64; 2] = [head.number()?, head.number()?];
+            let (head_len, effect) = (len - head.0.len(), effect(log)?);
+            return Ok(Some(Entry::Command { head_len, effect }));
+        }
+        AUTHOR => {
+            let (id, _) = (log.number()?, protocol(log)?);
+            let _ = [log.bytes()?, log.bytes()?, log.bytes()?];
+            return Ok(Some(Entry::Author(id)));
+        }
+        SIGNATURE => {
+            let _: [u64; 3] = [log.number()?, log.number()?, log.number()?];
+            let _ = [log.bytes()?, log.bytes()?];
+        }
+        RESTART => {}
+        REPLACED => drop(log.number::<u64>()?),
+        _ => return Err(Malformed),
+    }
+    Ok(Some(Entry::Other))
 }
 
 #[inline]
 fn effect<'a>(log: &mut Reader<'a>) -> Result<Effect<'a>, Malformed> {
-    use Cause::{Eviction, Expiry, Migration, Request};
-    let (db, cause) = (log.number()?, log.number::<usize>()?);
     Ok(Effect {
-        db,
-        cause: *([Request, Expiry, Eviction, Migration].get(cause)).ok_or(Malformed)?,
+        db: log.number()?,
+        cause: cause(log)?,
         request: log.bytes()?,
     })
 }
 
+#[inline]
+pub(super) fn cause(log: &mut Reader<'_>) -> Result<Cause, Malformed> {
+    use Cause::{Eviction, Expiry, Migration, Request};
+    let all = [Request, Expiry, Eviction, Migration];
+    all.get(log.number::<usize>()?).copied().ok_or(Malformed)
+}
+
+fn protocol(log: &mut Reader<'_>) -> Result<Protocol, Malformed> {
+    let all = [Protocol::Resp, Protocol::Memcached, Protocol::Replication];
+    all.get(log.number::<usize>()?).copied().ok_or(Malformed)
+}
+
 fn author(log: &mut Reader<'_>) -> Result<Author, Malformed> {
-    use Protocol::{Memcached, Replication, Resp};
-    let (id, protocol) = (log.number()?, log.number::<usize>()?);
     Ok(Author {
-        id,
-        protocol: *([Resp, Memcached, Replication].get(protocol)).ok_or(Malformed)?,
+        id: log.number()?,
+        protocol: protocol(log)?,
         address: log.bytes()?.into(),
         name: log.bytes()?.into(),
         user: log.bytes()?.into(),

@@ -8,7 +8,7 @@ mod pending;
 
 use alloc::boxed::Box;
 
-use crate::changes::{Cause, ChangeLog};
+use crate::changes::{Bylines, Cause, ChangeLog};
 use crate::journal::{Audience, Journal};
 use crate::resp::RawReply;
 use pending::Pending;
@@ -29,6 +29,8 @@ pub struct Effects {
     pub audience: Audience,
     /// The change log, if there is one: it gets all effects, whether the journal does or not.
     pub log: Option<Box<ChangeLog>>,
+    /// There are some while replicas are told who makes the changes, and until they are told that this has ended.
+    pub bylines: Option<Box<Bylines>>,
     commands: Pending,
     /// For the effects of a [draft](super::draft): the journal had a reader when that began.
     was_wanted: bool,
@@ -112,8 +114,55 @@ impl Effects {
     pub fn by_server(&mut self, journal: &mut Journal, cause: Cause, db: usize, args: &[&[u8]]) {
         self.begin();
         self.also_because(cause, db, args);
+        self.end_by_server(journal, db);
+    }
+
+    /// Journals and signs the effects so far as the server's own.
+    pub fn end_by_server(&mut self, journal: &mut Journal, db: usize) {
+        if let Some(bylines) = self.bylines_before_end(false) {
+            bylines.forget_author();
+            self.write_byline(journal, "", false);
+        }
         self.end(journal, db, false, &[], None);
         self.sign_by_server(journal);
+    }
+
+    /// Says whether there may be replicas that are to be told who makes the changes. Only with a change log is that known.
+    pub fn want_bylines(&mut self, wanted: bool) {
+        match &mut self.bylines {
+            _ if wanted && self.log.is_some() => _ = self.bylines.get_or_insert_default(),
+            Some(bylines) if wanted && bylines.is_in_force() => bylines.forget_author(),
+            _ => self.bylines = None,
+        }
+    }
+
+    /// The bylines, if there are any and [`Effects::end`] is going to journal something.
+    #[inline]
+    pub fn bylines_before_end(&mut self, write: bool) -> Option<&mut Bylines> {
+        let journals =
+            self.wanted && !self.nested && (self.is_verbatim(write) || !self.commands.is_empty());
+        self.bylines.as_deref_mut().filter(|_| journals)
+    }
+
+    /// The same for [`Effects::close`].
+    pub fn bylines_before_close(&mut self) -> Option<&mut Bylines> {
+        (self.bylines.as_deref_mut()).filter(|_| !self.commands.is_empty())
+    }
+
+    /// Journals a byline for the author that the bylines have, who has sent `command`. `write`: as for [`Effects::end`].
+    pub fn write_byline(&mut self, journal: &mut Journal, command: &str, write: bool) {
+        let has_request = self.is_verbatim(write);
+        match (&mut self.bylines, &self.log) {
+            (Some(bylines), Some(log)) => bylines.write(journal, log, command, has_request),
+            (Some(bylines), None) => bylines.revoke(journal),
+            (None, _) => {}
+        }
+    }
+
+    /// Whether the running command is journalled as it is.
+    #[inline]
+    fn is_verbatim(&self, write: bool) -> bool {
+        write && self.dirty > 0 && !self.replaced
     }
 
     /// Ends a change in the change log that no client has made.
@@ -243,17 +292,13 @@ impl Effects {
         args: &[&[u8]],
         raw: Option<&[u8]>,
     ) {
-        if let Some(log) = &mut self.log
-            && write
-            && self.dirty > 0
-            && !self.replaced
-        {
+        let verbatim = self.is_verbatim(write);
+        if verbatim && let Some(log) = &mut self.log {
             log.add(db, Cause::Request, args, raw);
         }
         if !self.wanted {
             return;
         }
-        let verbatim = write && self.dirty > 0 && !self.replaced;
         if self.nested {
             if verbatim {
                 self.commands.push(db, self.audience, args, raw);

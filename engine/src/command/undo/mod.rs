@@ -162,7 +162,7 @@ pub(super) fn history_help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// `UNDO HELP`.
 pub(super) fn undo_help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let lines = [
-        "PLAN [<filter> ...] [TO (<unix-us>|<id>)] [OVERWRITE] [LABEL <label>] [MARKS <marks>]",
+        "PLAN [<filter> ...] [TO (<unix-us>|<id>)] [OVERWRITE] [LABEL <label>]",
         "    Work out what undoes the changes; filters as in HISTORY CHANGES. Changes nothing.",
         "    The tool `reprise undo` makes plans and carries them out.",
         "NEXT <plan> <cursor> [COUNT <count>] [BRIEF] [KEPT]",
@@ -171,8 +171,8 @@ pub(super) fn undo_help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         "    Drop a plan.",
         "WATCH",
         "    Note written keys from now on, for steps of another server's plan.",
-        "MARKS [<filter> ...]",
-        "    Name these changes so that a plan of a former replica recognises them.",
+        "COUNT [<filter> ...] [TO (<unix-us>|<id>)]",
+        "    Count the changes that a plan would undo.",
         "RESTORE, DELETE, FUNCTION, DEFINE",
         "    The steps of a plan, as NEXT returns them.",
     ];

@@ -5,7 +5,6 @@ use super::servers::{Servers, Shard};
 use super::{Failure, Outcome, show};
 use crate::resp::Value;
 use crate::target::Address;
-use std::cmp::Reverse;
 
 /// How far the times of one change may be apart on a primary and its replica.
 const LAG_US: u64 = 1_000_000;
@@ -33,10 +32,6 @@ pub struct Plan {
     /// The server that has it.
     pub planner: Address,
     pub reply: Value,
-    /// The label of the undo that it takes back, if it is one.
-    pub undoes: Vec<u8>,
-    /// A former primary has pointed changes out.
-    pub has_marks: bool,
 }
 
 impl Plan {
@@ -73,6 +68,11 @@ impl Plan {
         }
     }
 
+    /// The label of the undo that it takes back, if it is one.
+    pub fn undoes(&self) -> &[u8] {
+        text(self.latest(), "undo")
+    }
+
     /// Whether its change is of a kind that clients send to all shards.
     fn is_for_all_shards(&self) -> bool {
         text(self.latest(), "scope") != b"keys"
@@ -81,8 +81,8 @@ impl Plan {
 
     /// Whether its change is a part of the newest one, which is another shard's.
     fn belongs_to(&self, newest: &Plan) -> bool {
-        if !newest.undoes.is_empty() {
-            return self.undoes == newest.undoes;
+        if !newest.undoes().is_empty() {
+            return self.undoes() == newest.undoes();
         }
         let distance = |name| newest.number(name).abs_diff(self.number("last"));
         self.is_for_all_shards()
@@ -134,7 +134,7 @@ impl Plans {
     }
 }
 
-/// What the other servers of a shard know of the changes: their replies to UNDO MARKS.
+/// What the other servers of a shard know of the changes: their replies to UNDO COUNT.
 type Known = Vec<(Address, Value)>;
 
 pub fn make(servers: &mut Servers, selection: &Selection) -> Outcome<Plans> {
@@ -161,13 +161,13 @@ pub fn make(servers: &mut Servers, selection: &Selection) -> Outcome<Plans> {
                 ask(servers, &shard.others, selection, &mut plans.warnings),
             ),
         };
-        let sent = watched.and_then(|_| planning.send(servers, planner, &known));
+        let sent = watched.and_then(|_| planning.send(servers, planner));
         begun.push((index, planner, known, sent));
     }
     let mut failures = Vec::new();
     for (index, planner, known, sent) in begun {
-        let plan = sent.and_then(|()| receive(servers, index, planner, &known));
-        match planning.improve(servers, (index, &shards[index]), known, plan) {
+        let plan = sent.and_then(|()| receive(servers, index, planner));
+        match planning.improve(servers, (index, &shards[index]), &known, plan) {
             Ok(plan) => plans.all.push(plan),
             Err(failure) => failures.push(failure),
         }
@@ -194,7 +194,7 @@ fn ask(
     selection: &Selection,
     warnings: &mut Vec<String>,
 ) -> Known {
-    let words = selection.command(&["UNDO", "MARKS"]);
+    let words = selection.command(&["UNDO", "COUNT"]);
     let sent = Vec::from_iter(others.iter().map(|other| servers.send(other, &words)));
     let mut known = Vec::new();
     for (other, sent) in others.iter().zip(sent) {
@@ -208,26 +208,12 @@ fn ask(
     known
 }
 
-fn receive(servers: &mut Servers, shard: usize, planner: &Address, known: &Known) -> Outcome<Plan> {
-    let mut plan = Plan {
+fn receive(servers: &mut Servers, shard: usize, planner: &Address) -> Outcome<Plan> {
+    Ok(Plan {
         shard,
         planner: planner.clone(),
         reply: servers.reply(planner)?,
-        undoes: Vec::new(),
-        has_marks: known.iter().any(|(_, it)| !text(it, "marks").is_empty()),
-    };
-    // (A replica does not know the label.)
-    let is_same = |it: &&Value| number(it, "last").abs_diff(plan.number("last")) < LAG_US;
-    let mut tellers = Vec::from([plan.latest()]);
-    if text(plan.latest(), "origin") == b"primary" {
-        tellers.extend(known.iter().map(|it| &it.1).filter(is_same));
-    }
-    let label = tellers
-        .iter()
-        .map(|it| text(it, "undo"))
-        .find(|it| !it.is_empty());
-    plan.undoes = label.unwrap_or_default().into();
-    Ok(plan)
+    })
 }
 
 struct Planning<'a> {
@@ -236,21 +222,11 @@ struct Planning<'a> {
 }
 
 impl Planning<'_> {
-    fn send(&self, servers: &mut Servers, planner: &Address, known: &Known) -> Outcome {
+    fn send(&self, servers: &mut Servers, planner: &Address) -> Outcome {
         let mut words = self
             .selection
             .command(&["UNDO", "PLAN", "LABEL", &self.label]);
         words.extend(self.selection.overwrites.then(|| "OVERWRITE".into()));
-        let others = known.iter().filter(|it| it.0 != *planner).map(|it| &it.1);
-        let mut marking = Vec::from_iter(others.filter(|it| !text(it, "marks").is_empty()));
-        // Each former primary has marked its own last change.
-        marking.sort_by_key(|it| Reverse(number(it, "last")));
-        if self.selection.is_last() {
-            marking.truncate(1);
-        }
-        for reply in marking {
-            words.extend(["MARKS".into(), text(reply, "marks").into()]);
-        }
         servers.send(planner, &words)
     }
 
@@ -259,7 +235,7 @@ impl Planning<'_> {
         &self,
         servers: &mut Servers,
         (index, shard): (usize, &Shard),
-        mut known: Known,
+        known: &Known,
         plan: Outcome<Plan>,
     ) -> Outcome<Plan> {
         let own = match &plan {
@@ -285,12 +261,10 @@ impl Planning<'_> {
         if plan.is_err() {
             servers.query(&shard.primary, &["UNDO", "WATCH"])?;
         }
-        let primary = std::slice::from_ref(&shard.primary);
-        known.extend(ask(servers, primary, self.selection, &mut Vec::new()));
         let sent = servers
             .query(&planner, &["UNDO", "WATCH"])
-            .and_then(|_| self.send(servers, &planner, &known));
-        match sent.and_then(|()| receive(servers, index, &planner, &known)) {
+            .and_then(|_| self.send(servers, &planner));
+        match sent.and_then(|()| receive(servers, index, &planner)) {
             Ok(better) if has_more(&better.reply) => Ok(better),
             _ => plan,
         }

@@ -189,11 +189,6 @@ pub fn preview(
             time(previous, selection.now_us)
         ));
     }
-    if selection.has_client && plans.sum("changes") + plans.sum("unattributed") == 0 {
-        say(
-            "After a failover, only the former primary knows its clients: start it, or use --command or --to.",
-        );
-    }
     warn(plans, selection);
     Ok(())
 }
@@ -287,10 +282,10 @@ fn warn(plans: &Plans, selection: &Selection) {
             .iter()
             .filter_map(Value::bytes);
         warnings.extend(own.map(|it| format!("{server}{}", printable(it))));
-        if selection.has_client && plan.number("unattributed") > 0 && !plan.has_marks {
+        if selection.has_client && plan.number("unattributed") > 0 {
             warnings.push(format!(
-                "{server}Changes under a former primary, which alone knows their clients: {}. If it is not running, \
-                 start it, or use --command or --to.",
+                "{server}Changes under a former primary that did not record, and whose clients are not known: {}. \
+                 --command and --to find them.",
                 plan.number("unattributed")
             ));
         }
@@ -329,7 +324,7 @@ pub fn result(
                 .map(|(name, it)| format!(" --{name} {}", timestamp(*it)));
             let undo = plans
                 .newest()
-                .map(|it| &it.undoes)
+                .map(|it| it.undoes())
                 .filter(|it| selection.is_last() && !it.is_empty());
             let pinned = String::from_iter(
                 times.chain(undo.map(|it| format!(" --client {}", printable(it)))),

@@ -283,6 +283,7 @@ impl<'a> Run<'a> {
             Rare::Waste(report) => engine.report_waste(report),
             Rare::ShowRecording(report) => engine.show_recording(report),
             Rare::ShowRecordingExtent(extent) => engine.show_recording_extent(extent),
+            Rare::AllowBylines => engine.allow_bylines(),
             Rare::OfferHistory => engine.offer_history(),
             Rare::Answer(now, client, reply) => {
                 while engine.poll_history().is_some() {}

@@ -6,9 +6,10 @@ use super::track::{Chosen, Event, Track, Write, WriteKind};
 use crate::describe;
 use crate::failure::Result;
 use crate::select::{Choice, is_command, is_from_primary, label_of};
-use reprise_engine::changes::{Cause, Effect};
+use reprise_engine::changes::{Author, Cause, Effect};
 use reprise_record::past::{EventId, Found, Gap, Key, Order, Past, Point, Target};
 use std::collections::{BTreeMap, HashMap};
+use std::rc::Rc;
 
 /// The keys of a database that changes have named, each with how many of `Pass::wholesale` its track has had.
 type Named = HashMap<Box<[u8]>, (Track, usize)>;
@@ -28,14 +29,14 @@ pub struct Pass {
     pub undo_has_defined: bool,
     /// Who has written later, in words.
     pub authors: Vec<String>,
-    author_numbers: HashMap<(u64, u64, Vec<u8>), u32>,
+    author_numbers: HashMap<(Option<Rc<Author>>, Vec<u8>), u32>,
     /// The number of chosen changes, the times of the first and the last, and the id of the last.
     pub changes: u64,
     pub times_us: Option<[u64; 2]>,
     pub latest: Option<EventId>,
     /// When all data was last replaced, if it was since the first of them.
     pub loaded_us: u64,
-    /// How many changes came from a primary without a mark, if the request is about a client.
+    /// How many changes came from a primary that has not told their authors, if the request is about a client.
     pub unattributed: u64,
 }
 
@@ -101,7 +102,7 @@ impl Pass {
             return self.add_gap(request.to);
         }
         let is_chosen = choice.has(found);
-        let is_anonymous = is_from_primary(change) && !selector.is_marked(found);
+        let is_anonymous = is_from_primary(change);
         self.unattributed += u64::from(is_anonymous && !is_chosen && request.client.is_some());
         if is_chosen {
             self.changes += 1;
@@ -129,7 +130,7 @@ impl Pass {
                 Cause::Request => Event::Written(Write {
                     kind: match label_of(change) {
                         Some(_) => WriteKind::Undo,
-                        None if is_from_primary(change) && deletes() => WriteKind::PrimaryDeletion,
+                        None if is_anonymous && deletes() => WriteKind::PrimaryDeletion,
                         None => WriteKind::Client,
                     },
                     unix_us: change.unix_us,
@@ -181,8 +182,7 @@ impl Pass {
     }
 
     fn author(&mut self, found: &Found<'_>) -> u32 {
-        let client = found.change.author.as_ref().map_or(0, |it| it.id);
-        let known = (found.id.file, client, found.change.command.to_vec());
+        let known = (found.change.author.clone(), found.change.command.to_vec());
         *self.author_numbers.entry(known).or_insert_with(|| {
             self.authors.push(describe::author(found.change));
             self.authors.len() as u32 - 1

@@ -22,7 +22,7 @@ pub struct Chosen {
     pub id: EventId,
     /// It has left no key in the database.
     pub is_flush: bool,
-    /// It came from a cluster's former primary, and may be the key's arrival there.
+    /// It came without an author from a cluster's former primary, and may be the key's arrival there.
     pub may_be_arrival: bool,
 }
 
@@ -39,7 +39,7 @@ pub enum WriteKind {
     Client,
     /// A step of an undo. It may have put back what was there, so the key's value decides.
     Undo,
-    /// A primary's DEL, which is also how a replica hears of expiry.
+    /// A primary's DEL without an author, which is also how a replica hears of expiry.
     PrimaryDeletion,
 }
 
