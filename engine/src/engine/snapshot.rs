@@ -244,7 +244,8 @@ impl Engine {
         }
         let config = &parts.config;
         let mut encoder = Encoder::new(Options {
-            compress: config.rdbcompression,
+            // (A recorder compresses on its own thread, and several times as fast.)
+            compress: config.rdbcompression && reader != Reader::Checkpoint,
             checksum: config.rdbchecksum,
         });
         let info = parts.replication.rdb_info(&parts.keyspace.journal);
