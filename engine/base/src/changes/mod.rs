@@ -112,7 +112,6 @@ pub struct ChangeLog {
     pub now_us: u64,
     /// The data was replaced since the log was drained.
     has_gap: bool,
-    encoded: Vec<u8>,
     /// The unsigned change of a transaction or script, while other clients are served in its middle.
     suspended: Option<Unsigned>,
     /// The next change has ended after this time, although its commands have the time at which it began.
@@ -140,30 +139,26 @@ impl ChangeLog {
             last: (0, 0),
             now_us,
             has_gap: false,
-            encoded: Vec::new(),
             suspended: None,
             not_before_us: 0,
         }
     }
 
-    /// Adds a command, which `raw` has in RESP if that is at hand.
+    /// Adds a command, which `raw` has in RESP if that is at hand. Returns it in RESP.
     #[inline(never)]
-    pub fn add(&mut self, db: usize, cause: Cause, words: &[&[u8]], raw: Option<&[u8]>) {
+    pub fn add(&mut self, db: usize, cause: Cause, words: &[&[u8]], raw: Option<&[u8]>) -> &[u8] {
         let is_mixed = core::mem::replace(&mut self.is_unsigned, true) && self.cause != cause;
         self.cause = if is_mixed { Cause::Request } else { cause };
+        let len = raw.map_or_else(|| encoded_len(words), <[u8]>::len);
         put_numbers(&mut self.bytes, [COMMAND.into(), db as u64, cause as u64]);
+        put_number(&mut self.bytes, len as u64);
+        let start = self.bytes.len();
         match raw {
-            Some(raw) => put_bytes(&mut self.bytes, raw),
-            None => self.put_words(words),
+            Some(raw) => self.bytes.extend_from_slice(raw),
+            None => write_command(&mut self.bytes, words),
         }
-    }
-
-    #[inline(never)]
-    fn put_words(&mut self, words: &[&[u8]]) {
-        write_command(&mut self.encoded, words);
-        put_bytes(&mut self.bytes, &self.encoded);
-        self.encoded.clear();
-        self.encoded.shrink_to(KEPT_BYTES);
+        debug_assert_eq!(self.bytes.len() - start, len);
+        &self.bytes[start..]
     }
 
     /// Whether there are commands that wait for their signature.
@@ -210,7 +205,8 @@ impl ChangeLog {
         let unix_us = self.now_us.max(core::mem::take(&mut self.not_before_us));
         let elapsed = difference(&mut self.last.0, unix_us);
         let advanced = difference(&mut self.last.1, offset);
-        put_numbers(&mut self.bytes, [SIGNATURE.into(), elapsed, advanced]);
+        put_numbers(&mut self.bytes, [SIGNATURE.into(), elapsed]);
+        put_number(&mut self.bytes, advanced);
         put_number(&mut self.bytes, id);
         put_bytes(&mut self.bytes, command);
         put_bytes(&mut self.bytes, &self.scripts);
@@ -276,6 +272,13 @@ impl ChangeLog {
         }
         core::mem::take(&mut self.has_gap)
     }
+}
+
+/// How many bytes [`write_command`] appends.
+fn encoded_len(words: &[&[u8]]) -> usize {
+    let line = |number: usize| number.checked_ilog10().unwrap_or(0) as usize + 4;
+    let each = words.iter().map(|word| line(word.len()) + word.len() + 2);
+    line(words.len()) + each.sum::<usize>()
 }
 
 fn put_author(out: &mut Vec<u8>, author: &Author) {

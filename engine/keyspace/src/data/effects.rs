@@ -61,11 +61,9 @@ impl Effects {
 
     /// Like [`Effects::also`], for what nobody has asked for.
     pub(crate) fn also_because(&mut self, cause: Cause, db: usize, args: &[&[u8]]) {
-        if let Some(log) = &mut self.log {
-            log.add(db, cause, args, None);
-        }
+        let raw = self.log.as_mut().map(|log| log.add(db, cause, args, None));
         if self.wanted {
-            self.commands.push(db, self.audience, args, None);
+            self.commands.push(db, self.audience, args, raw);
         }
     }
 
@@ -255,17 +253,10 @@ impl Effects {
         self.nested = false;
         self.wanted = self.wanted_after_close.take().unwrap_or(self.wanted);
         let wrap = self.commands.len() > 1;
-        self.write_list(journal, wrap);
+        write_list(&mut self.commands, journal, wrap);
         if wrap {
             journal.append_raw(EXEC);
         }
-    }
-
-    fn write_list(&mut self, journal: &mut Journal, wrap: bool) {
-        if wrap {
-            journal.append_raw(MULTI);
-        }
-        self.commands.drain_into(journal);
     }
 
     /// Called after each command: journals its effects. `write`: whether the command itself may be journalled; `raw`:
@@ -293,9 +284,10 @@ impl Effects {
         raw: Option<&[u8]>,
     ) {
         let verbatim = self.is_verbatim(write);
-        if verbatim && let Some(log) = &mut self.log {
-            log.add(db, Cause::Request, args, raw);
-        }
+        let raw = match &mut self.log {
+            Some(log) if verbatim => Some(log.add(db, Cause::Request, args, raw)),
+            _ => raw,
+        };
         if !self.wanted {
             return;
         }
@@ -309,7 +301,7 @@ impl Effects {
             return;
         }
         let wrap = self.commands.len() + usize::from(verbatim) > 1 && !self.apart;
-        self.write_list(journal, wrap);
+        write_list(&mut self.commands, journal, wrap);
         if verbatim {
             journal.select(db as u32);
             match raw {
@@ -321,6 +313,13 @@ impl Effects {
             journal.append_raw(EXEC);
         }
     }
+}
+
+fn write_list(commands: &mut Pending, journal: &mut Journal, wrap: bool) {
+    if wrap {
+        journal.append_raw(MULTI);
+    }
+    commands.drain_into(journal);
 }
 
 #[cfg(test)]
