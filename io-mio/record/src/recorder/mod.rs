@@ -21,9 +21,10 @@ use std::path::Path;
 use std::sync::mpsc::Sender;
 use writer::{Fill, Job, Writer};
 
-/// What was recorded is passed on when it has so many bytes, or has waited for so long. Without a free CPU the writer's thread
-/// takes another's, whose peers soon run out of work: so each of its turns has to be short.
-const BLOCK_BYTES: usize = 32 << 10;
+/// What was recorded is passed on when it has so many bytes, or has waited for so long. Each turn of the writer's thread costs
+/// as much as some 10 KB, for waking it and for cold caches; and it should stay well below a millisecond, since without a free
+/// CPU it takes another thread's.
+const BLOCK_BYTES: usize = 256 << 10;
 const LINGER_US: u64 = 10_000;
 
 /// The snapshot pauses while so many bytes wait for the disk; with more than the second number, recording stops.
