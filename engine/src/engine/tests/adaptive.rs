@@ -2,6 +2,7 @@
 
 use alloc::format;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use reprise_test_disk::{Disk, Loss};
 
@@ -31,6 +32,18 @@ fn keys_that_were_popular_give_way_to_those_that_are() {
     cache.read((0..6).flat_map(|_| 1000..1800));
     let ratio = cache.read(1000..1800);
     assert!(ratio > 0.95, "{ratio}");
+}
+
+#[test]
+fn keys_that_nobody_has_used_go_in_the_order_of_their_age() {
+    let mut cache = Cache::new("allkeys-adaptive", 3000);
+    cache.batch_ms = 200;
+    cache.read((0..4).flat_map(|_| 0..100));
+    cache.read(1000..10_000);
+    // (Few at a time: a client's buffers take memory from the keys.)
+    let sampled = |keys: Range<u64>| cache.holds(keys.step_by(10));
+    let kept = [0..100, 1000..3000, 9000..10_000].map(sampled);
+    assert!(kept[0] == 10 && kept[1] < 5 && kept[2] > 90, "{kept:?}");
 }
 
 #[test]
