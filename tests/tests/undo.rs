@@ -3,7 +3,8 @@
 mod commands;
 mod servers;
 
-use reprise_tests::server::{Launch, replay, subject_is_oracle, subject_path};
+use reprise_tests::server::{Launch, free_port, replay, subject_is_oracle, subject_path};
+use reprise_tests::tls::Authority;
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::zoo::{self, Kept, Zoo};
 use reprise_tests::{Conn, Server, Value, subject};
@@ -30,10 +31,14 @@ struct Tool {
 
 impl Tool {
     fn start(server: &Server, args: &str) -> Tool {
+        Tool::at(server.port(), args)
+    }
+
+    fn at(port: u16, args: &str) -> Tool {
         let mut command = Command::new(subject_path());
         command
             .arg0("reprise")
-            .args(["undo", "-p", &server.port().to_string()]);
+            .args(["undo", "-p", &port.to_string()]);
         command
             .args(args.split_whitespace())
             .env_remove("REDISCLI_AUTH");
@@ -139,6 +144,24 @@ fn moment(conn: &mut Conn) -> String {
 fn fill(conn: &mut Conn, count: usize) {
     (0..count).for_each(|n| conn.send(&["SET", &format!("k{n}"), &n.to_string()]));
     (0..count).for_each(|_| assert!(conn.reply().is_ok()));
+}
+
+#[test]
+fn the_tool_works_over_tls_with_a_client_certificate() {
+    if subject_is_oracle() {
+        return;
+    }
+    let (authority, port) = (Authority::new(), free_port());
+    authority.issue("server");
+    authority.issue("client");
+    let launch = authority.serve(recorded(), "server", port);
+    let server = launch.set("tls-auth-clients", "yes").start();
+    let mut conn = server.conn();
+    run(&mut conn, "MSET a 1 b 2; FLUSHALL");
+    let tls = authority.cli_options("client").join(" ");
+    let tls = tls.replace("--key ", "--tls-key ");
+    Tool::at(port, &format!("{tls} --command flushall --key a --yes")).ends_with(0, "Restored: 1");
+    assert_eq!(values(&mut conn, "a b"), "1 -");
 }
 
 #[test]
