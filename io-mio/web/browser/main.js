@@ -25,9 +25,12 @@ const tests = modules
 const browser = await launchBrowser();
 // A new tab takes longer than most tests. Each test has other ports, and so finds nothing of the one before.
 const page = await browser.newPage();
-let failed = 0;
-for (const [name, test] of tests) if (!(await run(name, test))) failed++;
+const failures = [];
+for (const [name, test] of tests) await run(name, test);
 await browser.close();
+// Once more at the end, where a long log is read first.
+for (const failure of failures) console.log(failure);
+const failed = failures.length;
 console.log(`test result: ${failed ? "FAILED" : "ok"}. ${tests.length - failed} passed; ${failed} failed`);
 process.exit(failed > 0 || tests.length === 0 ? 1 : 0);
 
@@ -39,10 +42,10 @@ async function run(name, test) {
     await test({ servers, tab });
     tab.expectNoComplaints();
     console.log(`test ${name} ... ok (${((performance.now() - start) / 1000).toFixed(1)} s)`);
-    return true;
   } catch (error) {
     console.log(`test ${name} ... FAILED\n${error.stack}\n${await tab.describe()}`);
-    return false;
+    const place = error.stack.split("\n").find((line) => line.includes("/browser/tests/")) ?? "";
+    failures.push(`failed: ${name}\n${error.message.split("\n").slice(0, 10).join("\n")}\n${place}`);
   } finally {
     await tab.close();
     await servers.close();
