@@ -27,6 +27,10 @@ export async function startCluster(servers, lines = []) {
     await server.all(nodes.slice(0, index).map((other) => ["CLUSTER", "MEET", "127.0.0.1", other.port, other.busPort]));
   }
   await until(() => nodes[3].call("CLUSTER", "REPLICATE", nodes[0].id));
-  for (const server of nodes) await until(async () => /state:ok/.test(await server.call("CLUSTER", "INFO")));
+  for (const server of nodes) {
+    // Without full coverage, the state is "ok" before the others' slots are known.
+    await until(async () => /state:ok.*slots_ok:16384/s.test(await server.call("CLUSTER", "INFO")));
+    await until(async () => /slave /.test(await server.call("CLUSTER", "NODES")));
+  }
   return nodes;
 }
