@@ -66,7 +66,7 @@ pub struct Options {
     /// List all keys, not only the first
     #[arg(long)]
     pub verbose: bool,
-    /// Also ask this former primary, which no longer follows the present one
+    /// Also ask the recording of this server, such as a former primary
     #[arg(long, value_name = "HOST:PORT")]
     pub ask: Vec<String>,
     /// Print this help
