@@ -9,6 +9,9 @@ use crate::client::{Session, alert};
 use crate::data::effects::Effects;
 use crate::face::Now;
 
+/// No more of a client's name, or its user's, is noted: they may be repeated with each write.
+const NAME_BYTES: usize = 256;
+
 /// Before the effects of a command are journalled, if there are bylines. `write`: whether the command itself may be.
 #[inline(never)]
 pub(crate) fn before_end(parts: &mut Parts, session: &Session, command: &str, write: bool) {
@@ -109,6 +112,7 @@ fn introduce(effects: &mut Effects, acl: &Acl, session: &Session) {
 }
 
 fn author(acl: &Acl, session: &Session) -> Author {
+    let cut = |name: &[u8]| name[..name.len().min(NAME_BYTES)].into();
     Author {
         id: session.id,
         protocol: match session.is(alert::MEMCACHED) {
@@ -117,7 +121,7 @@ fn author(acl: &Acl, session: &Session) -> Author {
             false => Protocol::Resp,
         },
         address: describe::address(&session.peer).into(),
-        name: session.name.to_vec(),
-        user: acl.name(session.user).into(),
+        name: cut(&session.name),
+        user: cut(acl.name(session.user)),
     }
 }

@@ -131,6 +131,16 @@ fn a_pipeline_has_one_byline_and_a_server_without_replicas_none() {
 }
 
 #[test]
+fn a_long_name_does_not_make_each_write_long() {
+    let (mut primary, name) = (primary(""), "n".repeat(10_000));
+    primary.run(&format!("ACL SETUSER {name} on nopass ~* +@all"));
+    primary.run(&format!("HELLO 2 AUTH {name} any SETNAME {name}"));
+    primary.run("SET a 1");
+    let len = primary.sent(client(REPLICA)).len();
+    assert!((512..700).contains(&len), "{len}");
+}
+
+#[test]
 fn a_byline_ends_with_the_primarys_log_and_with_the_link() {
     let (mut primary, (mut replica, link)) = (primary(""), replica(""));
     let is_told = |replica: &mut Node| -> Vec<bool> {
