@@ -54,11 +54,13 @@ impl Allocator {
                 _ => Waste::Erratic,
             };
         }
+        // (An operator may set any limit.)
+        let share = |bytes: u64, percent: u64| bytes.saturating_mul(percent) / 100;
         let waste_bytes = match self.waste {
             Waste::None => 0,
-            Waste::Constant(percent) => limit * percent / 100,
-            Waste::Proportional(percent) => data * percent / 100,
-            Waste::Stuck(percent) => (limit * percent / 100).saturating_sub(data),
+            Waste::Constant(percent) => share(limit, percent),
+            Waste::Proportional(percent) => share(data, percent),
+            Waste::Stuck(percent) => share(limit, percent).saturating_sub(data),
             Waste::Erratic => rng.next_u64() >> rng.below(64),
         };
         engine.report_waste(WasteReport {
