@@ -30,7 +30,7 @@ export async function startCluster(servers, lines = []) {
   for (const server of nodes) {
     // Without full coverage, the state is "ok" before the others' slots are known.
     await until(async () => /state:ok.*slots_ok:16384/s.test(await server.call("CLUSTER", "INFO")));
-    await until(async () => /slave /.test(await server.call("CLUSTER", "NODES")));
+    await until(async () => /\bslave\b/.test(await server.call("CLUSTER", "NODES")));
   }
   return nodes;
 }
