@@ -41,6 +41,9 @@ fn node_behind(primary: &Server, launch: Launch) -> Server {
         node.run(&replicate).text() == "OK"
     });
     until(SOON, "the link is up", || is_linked(&node));
+    until(SOON, "it knows the other primaries", || {
+        node.run("CLUSTER INFO").text().contains("cluster_state:ok")
+    });
     node
 }
 
@@ -61,7 +64,11 @@ fn slot_moves_away_and_back(peer: fn() -> Option<Launch>, order: fn(&Server, &Se
     else {
         return;
     };
-    let with_file = |node: Launch| at_once(node).set("appendonly", "yes");
+    // With `always`, the file of a running server has all that it has acknowledged.
+    let with_file = |node: Launch| {
+        let node = at_once(node).set("appendonly", "yes");
+        node.set("appendfsync", "always")
+    };
     let cluster = Cluster::create(nodes.into_iter().map(with_file).collect(), 0);
     let (home, away) = (&cluster.nodes[0], &cluster.nodes[1]);
     let (node, outsider) = (node_behind(home, subject()), replica_of(home, subject()));
@@ -96,7 +103,13 @@ fn slot_moves_away_and_back(peer: fn() -> Option<Launch>, order: fn(&Server, &Se
     assert_eq!(expected.len(), 7);
     catch_up(home, &node);
     catch_up(home, &outsider);
-    assert_eq!(content_of_node(&mut node.conn()), expected);
+    // The owners of slots come over the bus, which can be later than the keys.
+    let mut reader = node.conn();
+    reader.ok("READONLY");
+    until(SOON, "the replica serves the slot", || {
+        !reader.run("EXISTS {b}text").is_error()
+    });
+    assert_eq!(content_of_node(&mut reader), expected);
     assert_eq!(content(&mut outsider.conn()), expected);
     let from_file = subject().set("appendonly", "yes").start_with(|dir| {
         copy(&home.path("appendonlydir"), &dir.join("appendonlydir"));
