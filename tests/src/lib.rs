@@ -14,6 +14,7 @@ pub mod commands;
 pub mod compare;
 pub mod conn;
 pub mod content;
+mod failures;
 pub mod files;
 pub mod peers;
 pub mod proxy;

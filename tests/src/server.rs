@@ -92,6 +92,7 @@ pub struct Server {
 impl Launch {
     /// Settings for a server with this program.
     pub fn of(binary: impl Into<PathBuf>) -> Launch {
+        crate::failures::report_at_once();
         let settings = [
             ("bind", "127.0.0.1"),
             ("logfile", "server.log"),
