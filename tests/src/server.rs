@@ -398,8 +398,10 @@ impl Drop for Server {
 /// A free port whose cluster bus port, 10,000 above it, is free, too.
 pub fn free_port() -> u16 {
     static NEXT: AtomicU32 = AtomicU32::new(0);
-    const FIRST: u32 = 20_000;
-    const SPAN: u32 = 12_000; // The highest port stays below 32768, where the ports of outgoing connections begin.
+    // A server must find its ports free after a restart. So no port is another server's bus port, and all are below
+    // 32768, where the ports of outgoing connections begin.
+    const FIRST: u32 = 12_000;
+    const SPAN: u32 = 10_000;
     loop {
         // Start at another port than other test processes.
         let n = NEXT
