@@ -12,16 +12,13 @@ public class Sentinel {
         var sentinels = Arrays.stream(ports).map(port -> "127.0.0.1:" + port).collect(Collectors.toSet());
         try (var pool = new JedisSentinelPool("mymaster", sentinels)) {
             var first = pool.getCurrentHostMaster();
-            try (Jedis primary = pool.getResource()) {
-                primary.set("ready:jedis", "1");
-            }
             long deadline = System.currentTimeMillis() + 60_000;
             while (pool.getCurrentHostMaster().equals(first)) {
                 if (System.currentTimeMillis() > deadline) {
                     throw new AssertionError("the primary is still the same");
                 }
                 try (Jedis primary = pool.getResource()) {
-                    primary.rpush("jedis", "1");
+                    primary.set("ready:jedis", "1");
                 } catch (JedisException duringTheFailover) {
                     Thread.sleep(50);
                 }

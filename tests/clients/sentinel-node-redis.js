@@ -19,10 +19,9 @@ async function follow() {
   const first = client.getMasterNode().port;
   assert.strictEqual(client.getReplicaNodes().size, 2);
   assert.strictEqual(await client.get('nothing'), null);
-  await client.set('ready:node-redis', '1');
   while ([first, undefined].includes(client.getMasterNode()?.port)) {
     assert(Date.now() < deadline, 'the primary is still the same');
-    await client.rPush('node-redis', '1');
+    await client.set('ready:node-redis', '1');
     await sleep(10);
   }
   await client.set('followed:node-redis', '1');

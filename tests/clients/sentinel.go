@@ -24,15 +24,15 @@ func main() {
 	})
 	port := func() string { return regexp.MustCompile(`tcp_port:\d+`).FindString(client.Info("server").Val()) }
 	first := port()
-	if err := client.Set("ready:go", 1, 0).Err(); err != nil {
-		log.Fatal(err)
+	if first == "" {
+		log.Fatal("there is no primary")
 	}
 	deadline := time.Now().Add(time.Minute)
 	for now := first; now == first || now == ""; now = port() {
 		if time.Now().After(deadline) {
 			log.Fatal("the primary is still the same")
 		}
-		client.RPush("go", 1)
+		client.Set("ready:go", 1, 0)
 		time.Sleep(time.Duration(rand.Intn(120)) * time.Millisecond)
 	}
 	if err := client.Set("followed:go", 1, 0).Err(); err != nil {

@@ -22,10 +22,9 @@ const port = async () => (await client.info('server')).match(/tcp_port:(\d+)/)[1
 async function follow() {
   await new Promise((resolve) => client.once('failoverSubscribed', resolve));
   const first = await port();
-  await client.set('ready:ioredis', 1);
   while ((await port()) === first) {
     assert(Date.now() < deadline, 'the primary is still the same');
-    await client.rpush('ioredis', 1);
+    await client.set('ready:ioredis', 1);
   }
   await client.set('followed:ioredis', 1);
   console.log('all is well');

@@ -16,13 +16,12 @@ first = sentinels.discover_master("mymaster")
 assert len(sentinels.discover_slaves("mymaster")) > 0
 assert replica.info("replication")["role"] == "slave"
 assert replica.get("nothing") is None
-primary.set("ready:python", "1")
 
 deadline = time.monotonic() + 60
 while True:
     assert time.monotonic() < deadline, "the primary is still the same"
     try:
-        primary.rpush("python", "1")
+        primary.set("ready:python", "1")
         if sentinels.discover_master("mymaster") != first:
             break
     except redis.RedisError:

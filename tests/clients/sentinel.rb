@@ -17,13 +17,12 @@ end
 primary = connect(:master)
 first = primary_port
 abort 'a replica has other data' unless connect(:slave).get('nothing').nil?
-primary.set('ready:ruby', '1')
 
 deadline = Time.now + 60
 loop do
   abort 'the primary is still the same' if Time.now > deadline
   sleep 0.02
-  primary.rpush('ruby', '1')
+  primary.set('ready:ruby', '1')
   break if primary_port != first
 rescue Redis::BaseConnectionError
   next

@@ -309,6 +309,7 @@ fn libraries_follow_the_leader(password: Option<&str>) {
             with.envs(password.map(|password| ("REPRISE_PASSWORD", password)));
             programs.push((Program::start(with, file, &ports), name));
         }
+        // Each writes its key in the loop that expects a failure: the leader may die before it has replied.
         for (_, name) in &programs {
             until(SOON * 3, &format!("{name} is ready"), || {
                 servers[first].run(&format!("EXISTS ready:{name}")) == Value::Int(1)
