@@ -478,6 +478,15 @@ mod tests {
         shown.trim_end().into()
     }
 
+    /// Nothing has listened on it: a program that another test is starting would keep that socket open for a moment.
+    fn free_port() -> u16 {
+        let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+        socket.set_reuse_address(true).unwrap();
+        let any = SocketAddr::from(([127, 0, 0, 1], 0));
+        socket.bind(&any.into()).unwrap();
+        socket.local_addr().unwrap().as_socket().unwrap().port()
+    }
+
     #[test]
     fn port_in_use_is_reported() {
         let dir = tempfile::tempdir().unwrap();
@@ -500,11 +509,7 @@ mod tests {
     fn optional_addresses_may_be_unavailable() {
         let dir = tempfile::tempdir().unwrap();
         let log = quiet(&dir);
-        let free = std::net::TcpListener::bind("127.0.0.1:0")
-            .unwrap()
-            .local_addr()
-            .unwrap()
-            .port();
+        let free = free_port();
         // 192.0.2.0/24 is reserved for documentation: no machine has such an address.
         assert_eq!(
             open_all(&config(&["127.0.0.1", "-192.0.2.1"], free), &log)
@@ -545,17 +550,14 @@ mod tests {
             ["127.0.0.1:1", "[::1]:1", "127.0.0.2:1"].map(|text| text.parse().unwrap());
         let found = in_order([six, four, six, other].into_iter());
         assert_eq!(found, [four, other, six]);
-        let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = free.local_addr().unwrap().port();
-        drop(free);
+        let port = free_port();
         let config = Config::default();
         let open = sockets("localhost", port, &config).unwrap();
         assert!(!open.is_empty());
         std::net::TcpStream::connect(("127.0.0.1", port)).unwrap();
         // An address in use is an error, unlike one that the machine lacks.
         assert!(sockets("localhost", port, &config).is_err());
-        drop(open);
-        let one = socket("localhost", port, &config).unwrap();
+        let one = socket("localhost", free_port(), &config).unwrap();
         assert!(one.local_addr().unwrap().is_ipv4());
     }
 
