@@ -138,14 +138,9 @@ fn metrics_are_served_to_prometheus() {
     server.ok("CONFIG SET metrics-port 0");
     assert!(TcpStream::connect(("127.0.0.1", port)).is_err());
     let taken = std::net::TcpListener::bind(("127.0.0.1", 0)).expect("a port");
-    let taken = taken.local_addr().expect("its address").port().to_string();
-    let busy = std::net::TcpListener::bind(format!("127.0.0.1:{taken}"));
-    assert!(
-        busy.is_err()
-            || server
-                .run(&format!("CONFIG SET metrics-port {taken}"))
-                .is_error()
-    );
+    let busy = taken.local_addr().expect("its address").port();
+    let refusal = server.run(&format!("CONFIG SET metrics-port {busy}"));
+    assert!(refusal.is_error(), "{refusal:?}");
 }
 
 #[cfg(target_os = "linux")]
