@@ -392,8 +392,12 @@ fn watch_and_discard_work() {
         "one failure does not undo the rest: {results:?}"
     );
     // A watched key that expires counts as changed.
-    one.ok("SET brief v PX 30");
-    one.ok("WATCH brief");
+    until(SOON, "it is watched before it expires", || {
+        one.ok("UNWATCH");
+        one.ok("SET brief v PX 30");
+        one.ok("WATCH brief");
+        one.run("EXISTS brief") == Value::Int(1)
+    });
     until(SOON, "it expires", || {
         two.run("EXISTS brief") == Value::Int(0)
     });
