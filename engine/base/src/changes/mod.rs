@@ -144,9 +144,9 @@ impl ChangeLog {
         }
     }
 
-    /// Adds a command, which `raw` has in RESP if that is at hand. Returns it in RESP.
+    /// Adds a command, which `raw` has in RESP if that is at hand.
     #[inline(never)]
-    pub fn add(&mut self, db: usize, cause: Cause, words: &[&[u8]], raw: Option<&[u8]>) -> &[u8] {
+    pub fn add(&mut self, db: usize, cause: Cause, words: &[&[u8]], raw: Option<&[u8]>) {
         let is_mixed = core::mem::replace(&mut self.is_unsigned, true) && self.cause != cause;
         self.cause = if is_mixed { Cause::Request } else { cause };
         let len = raw.map_or_else(|| encoded_len(words), <[u8]>::len);
@@ -158,7 +158,6 @@ impl ChangeLog {
             None => write_command(&mut self.bytes, words),
         }
         debug_assert_eq!(self.bytes.len() - start, len);
-        &self.bytes[start..]
     }
 
     /// Whether there are commands that wait for their signature.

@@ -61,9 +61,18 @@ impl Effects {
 
     /// Like [`Effects::also`], for what nobody has asked for.
     pub(crate) fn also_because(&mut self, cause: Cause, db: usize, args: &[&[u8]]) {
-        let raw = self.log.as_mut().map(|log| log.add(db, cause, args, None));
-        if self.wanted {
-            self.commands.push(db, self.audience, args, raw);
+        self.collect(cause, db, args, None);
+    }
+
+    /// The change log gets the journal's encoding, never the reverse: the journal's chunks must not depend on the log.
+    #[inline]
+    fn collect(&mut self, cause: Cause, db: usize, args: &[&[u8]], raw: Option<&[u8]>) {
+        let raw = match self.wanted {
+            true => Some(self.commands.push(db, self.audience, args, raw)),
+            false => raw,
+        };
+        if let Some(log) = &mut self.log {
+            log.add(db, cause, args, raw);
         }
     }
 
@@ -284,20 +293,16 @@ impl Effects {
         raw: Option<&[u8]>,
     ) {
         let verbatim = self.is_verbatim(write);
-        let raw = match &mut self.log {
-            Some(log) if verbatim => Some(log.add(db, Cause::Request, args, raw)),
-            _ => raw,
-        };
-        if !self.wanted {
-            return;
-        }
         if self.nested {
             if verbatim {
-                self.commands.push(db, self.audience, args, raw);
+                self.collect(Cause::Request, db, args, raw);
             }
             return;
         }
-        if self.commands.is_empty() && !verbatim {
+        if verbatim && let Some(log) = &mut self.log {
+            log.add(db, Cause::Request, args, raw);
+        }
+        if !self.wanted || self.commands.is_empty() && !verbatim {
             return;
         }
         let wrap = self.commands.len() + usize::from(verbatim) > 1 && !self.apart;
@@ -372,6 +377,37 @@ mod tests {
                 (file, Vec::from_iter(journal.read(0, u64::MAX)).concat())
             });
             prop_assert!(ours == expected);
+        }
+    }
+
+    /// The chunks are what is sent and what counts as memory, so a replay needs the same ones.
+    #[test]
+    fn the_journal_has_the_same_chunks_with_and_without_a_change_log() {
+        let chunks = |is_nested: bool, len: usize, has_log: bool| {
+            let mut journal = Journal::new(0);
+            let mut effects = Effects {
+                wanted: true,
+                log: has_log.then(|| Box::new(ChangeLog::new(0))),
+                ..Effects::default()
+            };
+            if is_nested {
+                effects.open();
+            }
+            for _ in 0..8 {
+                effects.begin();
+                effects.dirty = 1;
+                let words = [&b"SET"[..], b"key", &alloc::vec![7; len]];
+                effects.end(&mut journal, 0, true, &words, None);
+            }
+            effects.close(&mut journal);
+            journal.seal();
+            Vec::from_iter(journal.read(0, u64::MAX).map(|chunk| chunk.len()))
+        };
+        for is_nested in [false, true] {
+            for len in [10, 8_160, 20_000, 32_730, 70_000] {
+                let [without, with] = [false, true].map(|log| chunks(is_nested, len, log));
+                assert_eq!(with, without, "{is_nested} {len}");
+            }
         }
     }
 

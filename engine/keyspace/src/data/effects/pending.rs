@@ -42,15 +42,23 @@ impl Pending {
         self.commands == 0
     }
 
-    /// Adds a command; `raw` is its encoding, if that is known.
-    pub fn push(&mut self, db: usize, audience: Audience, args: &[&[u8]], raw: Option<&[u8]>) {
+    /// Adds a command; `raw` is its encoding, if that is known. Returns the encoding.
+    pub fn push(
+        &mut self,
+        db: usize,
+        audience: Audience,
+        args: &[&[u8]],
+        raw: Option<&[u8]>,
+    ) -> &[u8] {
+        self.commands += 1;
         let encoded = || LINE_BYTES + args.iter().map(|a| a.len() + LINE_BYTES).sum::<usize>();
         let run = self.run_with_room(db, audience, raw.map_or_else(encoded, <[u8]>::len));
+        let start = run.len();
         match raw {
             Some(raw) => run.extend_from_slice(raw),
             None => write_command(run, args),
         }
-        self.commands += 1;
+        &run[start..]
     }
 
     /// The run to which a command of at most so many bytes is appended.
