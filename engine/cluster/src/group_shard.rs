@@ -257,7 +257,7 @@ impl Cluster {
                 slots.len()
             );
             self.log(LogLevel::Warning, text);
-            self.take_slots(now, &slots);
+            self.inherit_slots(now, &slots);
         }
     }
 

@@ -63,8 +63,20 @@ impl Cluster {
 
     /// The same for a source only. (A target imports the slots again whose keys it has.)
     pub fn reopen_migrating_slots(&mut self, now: Now) {
+        self.reopen_migrating_among(now, &self.nodes.me().slots.clone());
+    }
+
+    /// Takes slots from another primary of our replication group. Those whose keys were moving away go on with that.
+    pub fn inherit_slots(&mut self, now: Now, slots: &SlotSet) {
+        self.take_slots(now, slots);
+        self.reopen_migrating_among(now, slots);
+        self.settle(now);
+    }
+
+    fn reopen_migrating_among(&mut self, now: Now, slots: &SlotSet) {
         let mut marks = self.moves.ledger.marks().to_vec();
         marks.retain(|mark| mark.step == Step::Migrating);
+        (marks.iter_mut()).for_each(|mark| mark.slots.intersect(slots));
         self.reopen(now, marks);
     }
 

@@ -96,7 +96,7 @@ impl Rival {
             slots.len()
         );
         cx.log(LogLevel::Warning, text);
-        cx.cluster.take_slots(now, &slots);
+        cx.cluster.inherit_slots(now, &slots);
     }
 
     fn end_question(&mut self, cx: &mut Context<'_>, now: Now) {

@@ -5,6 +5,7 @@ use super::candidates::led_by;
 use super::claims::claim;
 use super::*;
 use crate::bus::Extension;
+use crate::marks::Step;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
@@ -78,6 +79,20 @@ fn a_leader_claims_the_slots_of_a_member_but_not_those_that_have_left_the_shard(
     let mut bench = Bench::new(0);
     led_by(&mut bench, 0);
     assert_eq!(bench.epoch(), 1);
+}
+
+/// Otherwise it would answer that the keys which have moved do not exist, and take new ones.
+#[test]
+fn a_leader_goes_on_moving_the_slots_that_it_claims_from_a_member() {
+    let mut bench = Bench::new(0);
+    claim(&mut bench, REPLICA, 4, "0-9");
+    bench.c.ledger_mut().mark(7, Step::Migrating, id(1));
+    bench.node(REPLICA).lease = Some(bench.now.mono_ms());
+    bench.run(Cluster::update_state);
+    led_by(&mut bench, 0);
+    assert!(bench.owns(0, 7));
+    let target = bench.key(1);
+    assert_eq!(bench.c.nodes.slots.migrating, [(7, target)].into());
 }
 
 #[test]
