@@ -22,7 +22,7 @@ impl Descent {
         }
     }
 
-    /// Checks a replica that has been elected to own these slots.
+    /// Checks a replica that has been elected to own these slots. It gets none if they have just left its shard.
     pub fn judge(
         &self,
         node: u16,
@@ -39,7 +39,7 @@ impl Descent {
                 .iter()
                 .any(|(first, last)| from <= last && first <= to)
         };
-        (!owned.iter().any(is_taken)).then(|| {
+        (!slots.is_empty() && !owned.iter().any(is_taken)).then(|| {
             let origin = match owned.is_empty() {
                 true => "which no owner of slots ever had".into(),
                 false => format!("which is that of the slots {owned:?}"),
@@ -77,6 +77,7 @@ mod tests {
         assert!(may_take(standing(false, b'a')));
         assert!(!may_take(standing(false, b'b')));
         assert!(!may_take(standing(false, b'c')));
+        assert!(descent.judge(3, 0, &standing(false, b'a'), &[]).is_none());
         assert!(may_take(Standing {
             previous: Some(([b'a'; 40], 7)),
             ..standing(false, b'd')
