@@ -24,8 +24,7 @@ fn saving(parts: &Parts) -> bool {
 /// Whether Redis would be suspended by a snapshot now: that of SAVE or FLUSHALL. If so, the client is blocked, and its
 /// request is executed after the snapshot.
 fn block_during_save(s: &mut Server<'_>) -> bool {
-    let waits =
-        s.parts.persistence.saving_in_foreground() && !s.session.is(alert::MULTI | alert::TRUSTED);
+    let waits = s.parts.is_in_foreground_save() && !s.session.is(alert::MULTI | alert::TRUSTED);
     if waits {
         s.session.blocked = Some(Box::new(Blocked::Paused));
         s.parts.sessions.blocked.push(s.session.conn);

@@ -120,7 +120,9 @@ impl Engine {
                 None => is_patient && session.out.waits_for().is_some(),
                 Some(Blocked::Migrate | Blocked::Reload | Blocked::Save | Blocked::Steps) => true,
                 Some(Blocked::Paused) => {
-                    parts.persistence.saving_in_foreground() || session.memcached.cursor.is_some()
+                    parts.is_in_foreground_save()
+                        || self.save_wanted
+                        || session.memcached.cursor.is_some()
                 }
                 Some(
                     Blocked::AclFile

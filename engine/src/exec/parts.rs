@@ -387,6 +387,12 @@ impl Parts {
             || self.debug.reloading
             || self.suspended.owns_data()
     }
+
+    /// Whether a snapshot like SAVE's is being written, or a SAVE of this turn is about to begin one.
+    pub(crate) fn is_in_foreground_save(&self) -> bool {
+        self.persistence.saving_in_foreground()
+            || self.pending.requests.contains(&DeferredRequest::Save)
+    }
 }
 
 /// The context for a command on the server or on its connection.

@@ -107,6 +107,46 @@ fn save_replies_after_its_own_snapshot() {
     assert!(saved > 0);
 }
 
+/// Redis executes no commands during SAVE, so they never find it in progress.
+#[test]
+fn snapshots_wait_for_a_save_of_the_same_turn() {
+    for (command, reply) in [
+        ("SAVE\r\n", "+OK"),
+        ("BGSAVE\r\n", "+Background saving started"),
+        (
+            "BGREWRITEAOF\r\n",
+            "+Background append only file rewriting started",
+        ),
+    ] {
+        let mut node = Node::start(config(""), Disk::default());
+        node.join(1);
+        node.feed(0, b"SAVE\r\n", 0);
+        node.feed(1, command.as_bytes(), 0);
+        node.advance(1000);
+        assert_eq!([node.heard(0), node.heard(1)], ["+OK", reply]);
+    }
+}
+
+/// Else the request of a client that has finished sending would be dropped with its connection.
+#[test]
+fn the_engine_works_for_a_client_behind_a_save_that_has_to_wait() {
+    let mut node = Node::start(config(""), Disk::default());
+    node.run("DEBUG POPULATE 50000");
+    node.join(1);
+    node.hold = true;
+    node.run("BGSAVE");
+    node.run("BGSAVE CANCEL");
+    node.feed(0, b"SAVE\r\n", 0);
+    node.feed(1, b"SAVE\r\n", 0);
+    assert!(node.engine.works_for(client(1)));
+    node.settle();
+    assert!(!node.engine.parts.persistence.saving());
+    assert!(node.engine.works_for(client(1)));
+    node.hold = false;
+    node.advance(10_000);
+    assert_eq!([node.heard(0), node.heard(1)], ["+OK", "+OK"]);
+}
+
 /// What a client sends in one piece, and what it then hears.
 fn pipeline(node: &mut Node, requests: &str) -> String {
     node.receive(client(0), requests.as_bytes());
