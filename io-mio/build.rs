@@ -18,7 +18,7 @@ fn edits() -> [(&'static str, &'static str, String); 6] {
     let sizes = sizes.chain((136..=256).step_by(8).chain((272..=512).step_by(16)));
     [
         (
-            "src/init.c",
+            "src/heap/process.c",
             "QNULL(    40), QNULL(    48), QNULL(    56), QNULL(    64), QNULL(    80), QNULL(    96), \
              QNULL(   112), QNULL(   128), /* 24 */ \\\n    \
              QNULL(   160), QNULL(   192), QNULL(   224), QNULL(   256), QNULL(   320), QNULL(   384), \
@@ -26,7 +26,7 @@ fn edits() -> [(&'static str, &'static str, String); 6] {
             Vec::from_iter(sizes.map(|words| format!("QNULL({words}),"))).concat(),
         ),
         (
-            "src/page-queue.c",
+            "src/alloc/page-queue.c",
             "    wsize--;\n",
             "if (wsize > 32 && wsize <= 128) return 8 + (wsize + 3) / 4;
              if (wsize > 128 && wsize <= 256) return 24 + (wsize + 7) / 8;
@@ -35,25 +35,25 @@ fn edits() -> [(&'static str, &'static str, String); 6] {
                 .into(),
         ),
         (
-            "src/page-queue.c",
+            "src/alloc/page-queue.c",
             "& 0x03)) - 3;",
             "& 0x03)) - 3 + (wsize >= 512 ? 40 : 0);".into(),
         ),
-        // A thread's state has a queue for each size, and so has more than 8 KiB now.
-        (
-            "src/arena-meta.c",
-            "(MI_BCHUNK_SIZE * MI_META_BLOCK_SIZE)",
-            "(2 * MI_BCHUNK_SIZE * MI_META_BLOCK_SIZE)".into(),
-        ),
         (
             "include/mimalloc-stats.h",
-            "MI_BIN_HUGE             (73U)",
-            "MI_BIN_HUGE (113U)".into(),
+            "MI_BIN_SINGLETON        (73U)",
+            "MI_BIN_SINGLETON (113U)".into(),
         ),
         (
-            "include/mimalloc/types.h",
-            "MI_BIN_HUGE != 73U",
-            "MI_BIN_HUGE != 113U".into(),
+            "include/mimalloc/config.h",
+            "MI_BIN_SINGLETON != 73U",
+            "MI_BIN_SINGLETON != 113U".into(),
+        ),
+        // The number of the largest size that shares pages, 512 KiB.
+        (
+            "include/mimalloc/config.h",
+            "MI_MAX_SINGLETON_BIN   (60)",
+            "MI_MAX_SINGLETON_BIN (100)".into(),
         ),
     ]
 }
@@ -90,7 +90,14 @@ fn main() -> std::io::Result<()> {
         .file(copy.join("src/static.c"))
         .include(copy.join("include"))
         .define("MI_MAX_ALIGN_SIZE", "8")
+        // Blocks of up to 512 KiB share pages. Otherwise each above 80 KiB would take a multiple of 64 KiB.
+        .define("MI_ENABLE_LARGE_PAGES", "1")
+        // Free memory goes back to the system also where it is only a part of a huge page.
+        .define("MI_DEFAULT_ALLOW_THP", "1")
         .define("MI_DEBUG", "0")
+        .define("MI_STATS", "0")
+        .define("MI_PROFILE", "0")
+        .define("MI_NO_CXX_NEW_HANDLER", "1")
         .flag_if_supported("-ftls-model=initial-exec")
         .warnings(false)
         .compile("reprise-mimalloc");

@@ -11,11 +11,11 @@
 use crate::mapped::{self, Mapped};
 use crate::prefault;
 use libmimalloc_sys::{
-    mi_free, mi_is_in_heap_region, mi_malloc, mi_malloc_aligned, mi_option_t, mi_realloc,
-    mi_realloc_aligned, mi_zalloc, mi_zalloc_aligned,
+    mi_any_heap_contains, mi_free, mi_malloc, mi_malloc_aligned, mi_option_arena_purge_mult,
+    mi_option_purge_delay, mi_option_set_default, mi_realloc, mi_realloc_aligned,
+    mi_unsafe_heap_page_is_under_utilized, mi_zalloc, mi_zalloc_aligned,
 };
 use std::alloc::{GlobalAlloc, Layout};
-use std::ffi::c_void;
 use std::ops::RangeInclusive;
 use std::ptr;
 
@@ -30,14 +30,14 @@ static MAPPED: Mapped = Mapped::new();
 /// See the module's documentation.
 pub struct Allocator;
 
-/// `mi_option_purge_delay`, which the bindings do not name.
-const PURGE_DELAY: mi_option_t = 15;
-
 /// Makes other threads leave it to [`purge_in_round`] to return memory, unless that is not called for five times as long as
 /// it should be. Otherwise whoever allocates or frees at the right moment does it. To be called before there are other threads.
 pub fn leave_purging_to_one_thread() {
-    // SAFETY: this sets a number, which no other thread reads meanwhile.
-    unsafe { libmimalloc_sys::mi_option_set_default(PURGE_DELAY, (5 * KEEP_FREE_MS).into()) };
+    // SAFETY: this sets numbers, which no other thread reads meanwhile.
+    unsafe {
+        mi_option_set_default(mi_option_purge_delay, (5 * KEEP_FREE_MS).into());
+        mi_option_set_default(mi_option_arena_purge_mult, 1);
+    }
 }
 
 /// Returns memory to the system that has been free for long enough. To be called every `round_ms` milliseconds, with the
@@ -81,7 +81,7 @@ pub fn may_be_sparse(block: *const u8) -> bool {
     let is_in_large_page = || {
         // SAFETY: both look up the address, the second only one of mimalloc's; the block is alive, so its page is.
         unsafe {
-            mi_is_in_heap_region(block.cast())
+            mi_any_heap_contains(block.cast())
                 && IN_LARGE_PAGES.contains(&libmimalloc_sys::mi_usable_size(block.cast()))
         }
     };
@@ -89,16 +89,10 @@ pub fn may_be_sparse(block: *const u8) -> bool {
 }
 
 fn is_used_at_most(block: *const u8, percent: usize) -> bool {
-    unsafe extern "C" {
-        fn mi_unsafe_heap_page_is_under_utilized(
-            heap: *mut c_void,
-            block: *const c_void,
-            percent: usize,
-        ) -> bool;
-    }
+    let block = block.cast_mut().cast();
     // SAFETY: this looks up the address, and reads the counters of its page. Only the engine's thread asks, about
     // blocks that are alive, so their pages are; a counter that another thread changes gives at worst a bad answer.
-    unsafe { mi_unsafe_heap_page_is_under_utilized(ptr::null_mut(), block.cast(), percent) }
+    unsafe { mi_unsafe_heap_page_is_under_utilized(ptr::null_mut(), block, percent) }
 }
 
 /// How long free memory is kept, in case it is needed again.
@@ -114,7 +108,7 @@ const fn is_large(layout: Layout) -> bool {
 #[inline]
 fn is_mapped(block: *mut u8, layout: Layout) -> bool {
     // SAFETY: this looks up the address and does not read the block.
-    is_large(layout) && !unsafe { mi_is_in_heap_region(block.cast()) }
+    is_large(layout) && !unsafe { mi_any_heap_contains(block.cast()) }
 }
 
 /// `realloc` if the old or the new size is large.
@@ -318,13 +312,6 @@ mod tests {
                 }
             }
         }
-    }
-
-    /// Its neighbours have other defaults.
-    #[test]
-    fn the_delay_of_purging_has_this_number() {
-        // SAFETY: this only reads a number.
-        assert_eq!(unsafe { libmimalloc_sys::mi_option_get(PURGE_DELAY) }, 1000);
     }
 
     /// Large blocks come from mimalloc when the limit for mappings is reached.

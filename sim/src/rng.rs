@@ -4,7 +4,7 @@
 //! does not change the others. The shrinker relies on this: a fault can be removed from a failing run while the rest of
 //! the world stays the same.
 
-use rand_xoshiro::rand_core::{RngCore, SeedableRng};
+use rand_xoshiro::rand_core::{Rng as _, SeedableRng};
 use rand_xoshiro::{SplitMix64, Xoshiro256PlusPlus};
 
 /// A stream of pseudo-random numbers: xoshiro256++, seeded through SplitMix64.

@@ -200,7 +200,8 @@ fn redis_crate_pipelines_scans_and_transactions_work() -> RedisResult<()> {
         pipe.set(format!("key:{n}"), n).ignore();
     }
     pipe.exec(&mut conn)?;
-    let found: BTreeSet<String> = conn.scan_match::<_, String>("key:*")?.collect();
+    let found = conn.scan_match::<_, String>("key:*")?;
+    let found = found.collect::<Result<BTreeSet<_>, _>>()?;
     assert_eq!(found.len(), 1_000);
     let (a, b): (i64, i64) = redis::pipe()
         .atomic()

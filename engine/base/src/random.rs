@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng as _, SeedableRng};
 
 use crate::siphash::siphash;
 

@@ -505,7 +505,7 @@ impl Cluster {
             LogLevel::Warning,
             "configEpoch set to 0 via CLUSTER RESET HARD".into(),
         );
-        let id = NodeId::random(&mut self.rng);
+        let id = NodeId::draw(&mut self.rng);
         self.nodes.rename(self.nodes.my_key(), id);
         self.log(LogLevel::Notice, format!("Node hard reset, now I'm {id}"));
     }

@@ -5,7 +5,7 @@ use super::bus::Kind;
 use super::node::{Flags, NodeKey};
 use super::state::State;
 use alloc::vec::Vec;
-use rand_core::RngCore;
+use rand_core::Rng as _;
 use reprise_base::Now;
 
 /// Milliseconds between two runs.

@@ -9,7 +9,7 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use rand_core::RngCore;
+use rand_core::Rng as _;
 use reprise_base::{ConnId, LogLevel, Now};
 
 /// The longest time, in seconds, for which other nodes can ban a node; longer than any operator wants.
@@ -527,7 +527,7 @@ impl Cluster {
         if under_way {
             return None;
         }
-        let id = NodeId::random(&mut self.rng);
+        let id = NodeId::draw(&mut self.rng);
         let mut node = Node::new(
             id,
             if meet {

@@ -95,7 +95,7 @@ use link::{Link, Links};
 use node::{Flags, Node, NodeId, NodeKey};
 use nodes::Nodes;
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng as _, SeedableRng};
 use reprise_base::saver::{Progress, Saver};
 use reprise_base::{ConnId, DiskError, DiskReply, FileId, LogLevel, Now};
 
@@ -187,13 +187,13 @@ impl Cluster {
     pub fn new(settings: Settings, seed: [u8; 32], first_link: u64, now: Now) -> Cluster {
         let mut rng = ChaCha8Rng::from_seed(seed);
         let mut me = Node::new(
-            NodeId::random(&mut rng),
+            NodeId::draw(&mut rng),
             Flags::MYSELF.with(Flags::PRIMARY),
             now,
         );
         let mut of_shards = ChaCha8Rng::from_seed(seed);
         of_shards.set_stream(1);
-        me.shard = Some(NodeId::random(&mut of_shards));
+        me.shard = Some(NodeId::draw(&mut of_shards));
         let mut cluster = Cluster {
             saver: Saver::new(CONF_FILE, &settings.config_file),
             settings,

@@ -6,7 +6,7 @@ use super::slots::SlotSet;
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
-use rand_core::RngCore;
+use rand_core::Rng;
 use reprise_base::{ConnId, Now};
 
 /// A node's name: 40 characters of `0-9a-z`, usually hexadecimal digits. Only CLUSTER RESET HARD changes it.
@@ -25,10 +25,19 @@ impl NodeId {
         name.iter().fold(true, is_valid).then_some(NodeId(name))
     }
 
+    /// A new random name, from a generator of `rand_core` 0.9.
+    pub fn random(rng: &mut impl rand_core_0_9::RngCore) -> NodeId {
+        NodeId::of_bytes(|raw| rng.fill_bytes(raw))
+    }
+
     /// A new random name.
-    pub fn random(rng: &mut impl RngCore) -> NodeId {
+    pub(crate) fn draw(rng: &mut impl Rng) -> NodeId {
+        NodeId::of_bytes(|raw| rng.fill_bytes(raw))
+    }
+
+    fn of_bytes(fill: impl FnOnce(&mut [u8])) -> NodeId {
         let mut raw = [0u8; 20];
-        rng.fill_bytes(&mut raw);
+        fill(&mut raw);
         let mut name = [0u8; 40];
         for (pair, byte) in name.chunks_exact_mut(2).zip(raw) {
             pair[0] = b"0123456789abcdef"[usize::from(byte >> 4)];

@@ -124,7 +124,7 @@ impl Cluster {
 
     /// Takes a new shard name, because we left our shard.
     pub(super) fn leave_shard(&mut self) {
-        let shard = NodeId::random(&mut self.rng);
+        let shard = NodeId::draw(&mut self.rng);
         self.nodes.me_mut().shard = Some(shard);
         self.touch(true);
     }

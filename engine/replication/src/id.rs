@@ -25,7 +25,7 @@ use alloc::collections::VecDeque;
 use core::fmt;
 use core::str;
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng as _, SeedableRng};
 
 /// A replication ID: 40 characters, usually hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]

@@ -306,7 +306,7 @@ fn set_repl(process: &Process<'_>, lua: &Lua, args: &MultiValue) -> mlua::Result
 }
 
 /// `redis.sha1hex`.
-fn sha(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::String> {
+fn sha(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::LuaString> {
     if args.len() != 1 {
         return Err(reply("wrong number of arguments"));
     }
@@ -382,7 +382,7 @@ fn strings(lua: &Lua) -> mlua::Result<Table> {
 }
 
 /// `string.rep`.
-fn repeat(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::String> {
+fn repeat(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::LuaString> {
     let Some(text) = args.front().and_then(convert::text_of) else {
         return Err(wrong_type(lua, 1, "rep", "string", args.front()));
     };

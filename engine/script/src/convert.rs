@@ -409,7 +409,7 @@ pub(super) fn text_of(value: &Value) -> Option<Vec<u8>> {
 }
 
 /// Like [`text_of`], without a copy: for functions that may read only a part.
-pub(super) fn string_of(lua: &Lua, value: Option<&Value>) -> mlua::Result<Option<mlua::String>> {
+pub(super) fn string_of(lua: &Lua, value: Option<&Value>) -> mlua::Result<Option<mlua::LuaString>> {
     match value {
         Some(Value::String(text)) => Ok(Some(text.clone())),
         other => other

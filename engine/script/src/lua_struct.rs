@@ -143,7 +143,7 @@ impl<'a> Format<'a> {
     }
 }
 
-fn text(lua: &Lua, args: &MultiValue, n: usize, function: &str) -> mlua::Result<mlua::String> {
+fn text(lua: &Lua, args: &MultiValue, n: usize, function: &str) -> mlua::Result<mlua::LuaString> {
     let value = args.get(n - 1);
     let shown = || {
         if n > 1 && function == "pack" {
@@ -166,7 +166,7 @@ fn missing(args: &MultiValue, n: usize) -> Option<&Value> {
         .or((n == args.len() + 1).then_some(&Value::Nil))
 }
 
-fn pack(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::String> {
+fn pack(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::LuaString> {
     let format = text(lua, &args, 1, "pack")?;
     let format = format.as_bytes();
     let mut format = Format::new(lua, &format, "pack");

@@ -1,4 +1,4 @@
-//! Guards the host functions that scripts can call, and implements `unpack`.
+//! Guards the host functions that scripts can call, implements `unpack`, and has what `mlua` lacks.
 //!
 //! `mlua` keeps each non-numeric argument of a call on an internal stack, and panics if that cannot grow. A script
 //! can pass any number of arguments: `f(...)` can add to its own arguments repeatedly. So every host function
@@ -32,7 +32,7 @@ const WHY: c_int = 2;
 /// Out of memory.
 pub(super) fn guard(
     lua: &Lua,
-    (f, why): (Function, Option<mlua::String>),
+    (f, why): (Function, Option<mlua::LuaString>),
 ) -> mlua::Result<Function> {
     let why = why.map_or_else(|| lua.create_string(TOO_MANY), Ok)?;
     let is_native = |f| ptr::fn_addr_eq(f, native::enter as ffi::lua_CFunction);
@@ -44,6 +44,19 @@ pub(super) fn guard(
             } else {
                 ffi::lua_pushcclosure(state, enter, 2);
             }
+        })
+    }
+}
+
+/// Does as much garbage collection as allocating `kbytes` would. `mlua` has only the smallest step.
+///
+/// # Errors
+/// A finalizer has failed.
+pub(super) fn collect(lua: &Lua, kbytes: i32) -> mlua::Result<()> {
+    // SAFETY: the call is protected, and leaves the stack as it is.
+    unsafe {
+        lua.exec_raw((), |state| {
+            ffi::lua_gc(state, ffi::LUA_GCSTEP, kbytes);
         })
     }
 }

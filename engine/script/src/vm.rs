@@ -12,12 +12,13 @@ use core::cell::{Cell, RefCell};
 
 use corosensei::stack::DefaultStack;
 use corosensei::{Coroutine, CoroutineResult, Yielder};
-use mlua::{ChunkMode, Function, HookTriggers, Lua, LuaOptions, StdLib, Table, Value, VmState};
+use mlua::chunk::ChunkMode;
+use mlua::{Function, HookTriggers, Lua, LuaOptions, StdLib, Table, Value, VmState};
 
 use super::debug::Debugger;
 use super::random::Lrand48;
 use super::words::Words;
-use super::{MEMORY_LIMIT, SLICE, api, convert, sandbox};
+use super::{MEMORY_LIMIT, SLICE, api, convert, sandbox, shim};
 use reprise_base::face::LogLevel;
 
 /// Size of the coroutine's stack in bytes: Lua nests up to 200 C calls, each with buffers of up to 8 KiB, and a
@@ -452,7 +453,7 @@ impl Interpreter<'_> {
     fn load(&mut self, io: &Io, code: &[u8]) -> Result<Vec<Declared>, Vec<u8>> {
         // Loading leaves several times more garbage than it keeps, and is rare enough to pay for collecting it.
         const GC_STEP_KBYTES: i32 = 16;
-        let _ = self.lua.gc_step_kbytes(GC_STEP_KBYTES);
+        let _ = shim::collect(self.lua, GC_STEP_KBYTES);
         io.ended.set(None);
         let body = self
             .compile(code, "@user_function")

@@ -192,8 +192,7 @@ impl CallWriter {
     }
 
     fn value(&mut self, value: &impl Serialize) {
-        let bytes = std::mem::take(&mut self.bytes);
-        self.bytes = postcard::to_extend(value, bytes).expect("inputs are plain data");
+        postcard::to_extend(value, &mut self.bytes).expect("inputs are plain data");
     }
 }
 

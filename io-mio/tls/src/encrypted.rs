@@ -3,10 +3,10 @@
 use crate::asn1::{self, Element};
 use aes::{Aes128, Aes192, Aes256};
 use cbc::cipher::block_padding::Pkcs7;
-use cbc::cipher::{BlockCipher, BlockDecryptMut, KeyInit, KeyIvInit};
+use cbc::cipher::{BlockCipherDecrypt, BlockModeDecrypt, KeyInit, KeyIvInit};
 use des::TdesEde3;
 use md5::{Digest, Md5};
-use pkcs8::EncryptedPrivateKeyInfo;
+use pkcs8::EncryptedPrivateKeyInfoRef;
 use sha1::Sha1;
 
 /// pbeWithSHAAnd3-KeyTripleDES-CBC, 1.2.840.113549.1.12.1.3.
@@ -18,7 +18,7 @@ pub fn pkcs8(der: &[u8], password: &[u8]) -> Result<Vec<u8>, String> {
         let derive = |purpose| pkcs12_derive(purpose, password, salt, rounds);
         return checked(decrypt::<TdesEde3>(&derive(1), &derive(2)[..8], data));
     }
-    let sealed = EncryptedPrivateKeyInfo::try_from(der)
+    let sealed = EncryptedPrivateKeyInfoRef::try_from(der)
         .ok()
         .filter(|sealed| sealed.encryption_algorithm.pbes2().is_some())
         .ok_or_else(|| unsupported("its cipher"))?;
@@ -56,11 +56,11 @@ fn checked(open: Option<Vec<u8>>) -> Result<Vec<u8>, String> {
 /// Decrypts with as many of the first bytes of `key` as the cipher takes.
 fn decrypt<C>(key: &[u8], vector: &[u8], data: &[u8]) -> Option<Vec<u8>>
 where
-    C: BlockCipher + BlockDecryptMut + KeyInit,
+    C: BlockCipherDecrypt + KeyInit,
 {
     let cipher = cbc::Decryptor::<C>::new_from_slices(&key[..C::key_size()], vector).ok()?;
     let mut data = data.to_vec();
-    Some(cipher.decrypt_padded_mut::<Pkcs7>(&mut data).ok()?.to_vec())
+    Some(cipher.decrypt_padded::<Pkcs7>(&mut data).ok()?.to_vec())
 }
 
 /// Salt, rounds and data of a key that is encrypted as in PKCS #12, which Java and older tools write.

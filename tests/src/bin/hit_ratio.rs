@@ -8,7 +8,7 @@
 //! as many keys as Redis: that compares the choice of evicted keys alone, and not how many fit into memory.
 
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng as _, SeedableRng};
 use reprise_tests::conn::Conn;
 use reprise_tests::resp::Value;
 use reprise_tests::{oracle, subject};

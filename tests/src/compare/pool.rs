@@ -1,7 +1,7 @@
 //! The values for arguments: few keys, and numbers and strings close to the limits.
 
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng as _, SeedableRng};
 
 /// Random choices from one seed.
 pub struct Draw(ChaCha8Rng);

@@ -2,7 +2,7 @@
 
 use super::{Client, Memcached, both};
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng as _, SeedableRng};
 use reprise_tests::server::subject_is_oracle;
 use reprise_tests::subject;
 use reprise_tests::wait::SOON;

@@ -7,7 +7,7 @@ mod options;
 mod rights;
 
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng as _, SeedableRng};
 use reprise_tests::server::{Launch, free_port, subject_is_oracle, subject_path};
 use reprise_tests::skip::installed;
 use reprise_tests::wait::{SOON, until};

@@ -140,7 +140,7 @@ fn slots_for_a_replica_that_has_left_its_shard_are_no_failover() {
 #[test]
 fn a_node_that_has_failed_when_it_becomes_known_is_published_as_failed() {
     let mut world = quiet_world(7);
-    let id = NodeId::random(&mut ChaCha8Rng::seed_from_u64(1));
+    let id = NodeId::draw(&mut ChaCha8Rng::seed_from_u64(1));
     world.order(1, |c, now| {
         let mut node = Node::new(id, Flags::PRIMARY, now);
         (node.ip, node.port) = ("10.0.0.9".into(), 6379);

@@ -102,7 +102,7 @@ impl World {
     /// The same with any number of nodes, and a node timeout.
     pub fn formed_with(primaries: usize, nodes: usize, timeout_ms: u64, seed: u64) -> World {
         let mut world = World::without_processes(nodes, seed);
-        let names: Vec<NodeId> = (0..nodes).map(|_| NodeId::random(&mut world.rng)).collect();
+        let names: Vec<NodeId> = (0..nodes).map(|_| NodeId::draw(&mut world.rng)).collect();
         let line = |host: usize, flag: &str| {
             let shard = host % primaries;
             let (first, next) = (shard * 16384 / primaries, (shard + 1) * 16384 / primaries);

@@ -74,6 +74,7 @@ impl<T: Clone> Slots<T> {
     }
 
     /// The same, and moves the page if it is its first item.
+    #[expect(clippy::drain_collect, reason = "the new block is the purpose")]
     pub fn defrag(&mut self, number: u32, mover: &mut Mover<'_>) -> Option<&mut T> {
         let (page, at) = (
             Rc::get_mut(&mut self.pages[number as usize / PAGE])?,

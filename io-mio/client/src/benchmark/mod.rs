@@ -41,6 +41,7 @@ use server::Server;
 use std::ffi::OsString;
 use std::io::ErrorKind;
 use std::process::ExitCode;
+use std::sync::atomic::AtomicBool;
 use suite::Suite;
 
 #[doc(hidden)]
@@ -80,7 +81,8 @@ fn execute(options: &Options) -> Result<(), Error> {
     let (target, second) = (options.target()?, options.second_target()?);
     let suite = Suite::new(options)?;
     // As with redis-benchmark, a run outlives the session that started it.
-    let _ = signal_hook::flag::register(signal_hook::consts::SIGHUP, Default::default());
+    static IGNORED: AtomicBool = AtomicBool::new(false);
+    let _ = signal_hook::flag::register(signal_hook::consts::SIGHUP, &IGNORED);
 
     let server = Server::discover(target, options)?;
     allow_descriptors(options, &server)?;

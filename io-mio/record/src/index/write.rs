@@ -41,7 +41,7 @@ impl IndexedFile {
     pub fn new(mut file: File, header: &Header) -> io::Result<IndexedFile> {
         let beginning = [MAGIC, &file::pointer(0)].concat();
         file.write_all(&beginning)?;
-        let (mut encoder, encoded) = (Encoder::default(), postcard::to_allocvec(header));
+        let (mut encoder, encoded) = (Encoder::default(), postcard::to_vec(header));
         let size = encoder.write(&file, Kind::Header, &encoded.map_err(io::Error::other)?)?;
         let bytes = beginning.len() as u64 + size;
         Ok(IndexedFile {
@@ -160,7 +160,7 @@ impl IndexedFile {
     }
 
     fn append_entry(&mut self, entry: &Entry) -> io::Result<()> {
-        let block = postcard::to_allocvec(&(self.last_index, entry)).map_err(io::Error::other)?;
+        let block = postcard::to_vec(&(self.last_index, entry)).map_err(io::Error::other)?;
         self.last_index = self.append(Kind::Index, &block)?;
         (self.file).write_all_at(&file::pointer(self.last_index), MAGIC.len() as u64)
     }

@@ -521,7 +521,7 @@ impl Recorder {
             self.changes = changes;
         }
         if !self.notes.is_empty() {
-            let bytes = postcard::to_allocvec(&take(&mut self.notes)).expect("plain data");
+            let bytes = postcard::to_vec(&take(&mut self.notes)).expect("plain data");
             blocks.push((files, Kind::Notes, bytes));
         }
         if !blocks.is_empty() {

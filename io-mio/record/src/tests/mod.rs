@@ -459,7 +459,7 @@ fn configurations_are_stored_exactly() {
     let mut nothing = Config::default();
     nothing.save.0.clear();
     for config in [config, nothing] {
-        let stored = postcard::to_allocvec(&config).unwrap();
+        let stored = postcard::to_vec(&config).unwrap();
         assert_eq!(postcard::from_bytes::<Config>(&stored).unwrap(), config);
         assert!(!format!("{:?}", config.for_data_only()).contains("a b"));
     }

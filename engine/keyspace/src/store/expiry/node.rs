@@ -246,6 +246,7 @@ impl Node {
     }
 
     /// Moves the leaf for `from`, and the nodes that begin with it; returns where the next leaf begins.
+    #[expect(clippy::drain_collect, reason = "the new block is the purpose")]
     pub fn defrag(self: &mut Box<Node>, from: u128, mover: &mut Mover<'_>) -> Option<u128> {
         if self.is_leaf() || from == self.items[0] {
             if mover.wants(&self.children[..]) {
