@@ -19,7 +19,7 @@ pub fn start(cpus: String) -> io::Result<()> {
     thread::Builder::new().name("purge".into()).spawn(move || {
         cpus::bind(&cpus);
         sys::yield_to_others();
-        for round in 1.. {
+        for round in 1..=u64::MAX {
             thread::sleep(Duration::from_millis(EVERY_MS.into()));
             if let Ok(_alone) = PURGING.try_lock() {
                 allocator::purge_in_round(round, EVERY_MS);

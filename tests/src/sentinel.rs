@@ -281,8 +281,10 @@ fn named_on(conn: &mut Conn) -> Option<u16> {
 /// One instance in a reply of SENTINEL, by field.
 pub fn fields(reply: &Value) -> BTreeMap<String, String> {
     let items = reply.items();
-    let pairs = items.chunks_exact(2);
-    pairs.map(|pair| (pair[0].text(), pair[1].text())).collect()
+    let pairs = items.as_chunks().0.iter();
+    pairs
+        .map(|[name, value]| (name.text(), value.text()))
+        .collect()
 }
 
 /// A list of instances.

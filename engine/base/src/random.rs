@@ -34,8 +34,8 @@ impl Random {
     /// Like [`Random::new`], with a seed made of text.
     pub fn of_text(text: &str, part: &str) -> Random {
         let mut seed = [0; 32];
-        for (n, bytes) in seed.chunks_exact_mut(8).enumerate() {
-            bytes.copy_from_slice(&siphash((n as u64, 0), text.as_bytes()).to_le_bytes());
+        for (n, bytes) in seed.as_chunks_mut::<8>().0.iter_mut().enumerate() {
+            *bytes = siphash((n as u64, 0), text.as_bytes()).to_le_bytes();
         }
         Random::new(seed, part)
     }
@@ -80,8 +80,8 @@ impl Random {
     /// A seed for a part that has its own generator.
     pub fn seed(&mut self) -> [u8; 32] {
         let mut seed = [0; 32];
-        for bytes in seed.chunks_exact_mut(8) {
-            bytes.copy_from_slice(&self.word().to_le_bytes());
+        for bytes in seed.as_chunks_mut::<8>().0 {
+            *bytes = self.word().to_le_bytes();
         }
         seed
     }

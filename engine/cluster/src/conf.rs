@@ -91,12 +91,12 @@ pub fn parse(text: &str) -> Result<Conf, Corrupt> {
                 if words.len().is_multiple_of(2) {
                     return Err(corrupt());
                 }
-                for pair in words[1..].chunks_exact(2) {
-                    let number = pair[1].parse().map_err(|_| corrupt());
-                    match pair[0].to_ascii_lowercase().as_str() {
+                for [name, value] in words[1..].as_chunks().0 {
+                    let number = value.parse().map_err(|_| corrupt());
+                    match name.to_ascii_lowercase().as_str() {
                         "currentepoch" => conf.current_epoch = number?,
                         "lastvoteepoch" => conf.last_vote_epoch = number?,
-                        "shardid" => conf.shard = NodeId::parse(pair[1].as_bytes()),
+                        "shardid" => conf.shard = NodeId::parse(value.as_bytes()),
                         _ => {} // from a later version
                     }
                 }

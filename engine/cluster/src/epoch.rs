@@ -293,7 +293,7 @@ impl Cluster {
                 self.leave_for(claim.node, ours);
                 return false;
             }
-            self.possible_successor = Some(claim.node).filter(|_| may_replace && !leaves);
+            self.possible_successor = (may_replace && !leaves).then_some(claim.node);
         }
         if !ours.is_empty() {
             self.decide(Decision::DropShardChannels { slots: ours });

@@ -101,10 +101,10 @@ impl Cluster {
     pub(super) fn load_imported(&mut self, now: Now, text: &str) {
         for line in text.lines().filter_map(|line| line.strip_prefix("vars ")) {
             let words: Vec<&str> = line.split_ascii_whitespace().collect();
-            for pair in words.chunks_exact(2) {
-                let from = (pair[0].strip_prefix(VARIABLE))
+            for [variable, value] in words.as_chunks().0 {
+                let from = (variable.strip_prefix(VARIABLE))
                     .and_then(|name| self.nodes.find(&NodeId::parse(name.as_bytes())?));
-                let slots = SlotSet::parse(pair[1].replace(',', " ").as_bytes());
+                let slots = SlotSet::parse(value.replace(',', " ").as_bytes());
                 if let (Some(from), Some(slots)) = (from, slots) {
                     (slots.iter()).for_each(|slot| self.note_import(now, slot, from));
                 }

@@ -39,7 +39,7 @@ impl NodeId {
         let mut raw = [0u8; 20];
         fill(&mut raw);
         let mut name = [0u8; 40];
-        for (pair, byte) in name.chunks_exact_mut(2).zip(raw) {
+        for (pair, byte) in name.as_chunks_mut::<2>().0.iter_mut().zip(raw) {
             pair[0] = b"0123456789abcdef"[usize::from(byte >> 4)];
             pair[1] = b"0123456789abcdef"[usize::from(byte & 15)];
         }

@@ -125,7 +125,7 @@ impl Manifest {
             return Err(INVALID);
         }
         let (mut name, mut seq, mut kind, mut bytes) = (None, 0, None, None);
-        for pair in words.chunks_exact(2) {
+        for pair in words.as_chunks::<2>().0 {
             let value = &pair[1];
             if pair[0].eq_ignore_ascii_case(b"file") {
                 if value.iter().any(|byte| matches!(byte, b'/' | b'\\')) {

@@ -49,7 +49,7 @@ pub const OTHER_NODE: &str = "NOMASTERLINK Another node has this address now";
 
 /// The name of the cluster's node that a replica's REPLCONF is meant for, if it says so.
 pub fn meant_node<'a>(args: &[&'a [u8]]) -> Option<&'a [u8]> {
-    (args.get(1..)?.chunks_exact(2))
+    (args.get(1..)?.as_chunks::<2>().0.iter())
         .filter(|pair| pair[0].eq_ignore_ascii_case(b"capa"))
         .find_map(|pair| pair[1].strip_prefix(MEANS_NODE.as_bytes()))
 }
@@ -81,12 +81,12 @@ impl Serving {
         if args.len().is_multiple_of(2) {
             return Next::Reply(Error(b"ERR syntax error".to_vec()));
         }
-        for pair in args[1..].chunks_exact(2) {
+        for pair in args[1..].as_chunks::<2>().0 {
             let (option, value) = (pair[0], pair[1]);
             if option.eq_ignore_ascii_case(b"ack") {
                 let offset = |value| parse_i64(value).and_then(|n| u64::try_from(n).ok());
                 let appended = |name: &[u8]| {
-                    let mut pairs = args[3..].chunks_exact(2);
+                    let mut pairs = args[3..].as_chunks::<2>().0.iter();
                     pairs.find_map(|pair| pair[0].eq_ignore_ascii_case(name).then_some(pair[1]))
                 };
                 if let Some(report) = appended(GROUP).and_then(|text| group::parse(text).ok())

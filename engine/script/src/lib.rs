@@ -61,7 +61,7 @@ pub type Sha = [u8; 40];
 pub fn sha1hex(body: &[u8]) -> Sha {
     let digest = Sha1::digest(body);
     let mut hex = [0; 40];
-    for (pair, byte) in hex.chunks_exact_mut(2).zip(digest) {
+    for (pair, byte) in hex.as_chunks_mut::<2>().0.iter_mut().zip(digest) {
         pair[0] = b"0123456789abcdef"[usize::from(byte >> 4)];
         pair[1] = b"0123456789abcdef"[usize::from(byte & 15)];
     }

@@ -72,7 +72,9 @@ fn keyspace_notifications_are_published() {
         let text = collect(&mut engine, a);
         let words: alloc::vec::Vec<&str> = text.split(' ').collect();
         let pairs = words
-            .chunks_exact(9)
+            .as_chunks::<9>()
+            .0
+            .iter()
             .map(|m| alloc::format!("{} {}", m[6], m[8]));
         pairs.collect::<alloc::vec::Vec<_>>().join(", ")
     };

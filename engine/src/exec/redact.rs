@@ -21,7 +21,7 @@ pub fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8]> {
         "acl|setuser" | "acl|getuser" | "acl|deluser" => shown[2..].fill(b"(redacted)"),
         "auth" => shown[1..].fill(b"(redacted)"),
         "config|set" => {
-            for pair in shown[2..].chunks_exact_mut(2) {
+            for pair in shown[2..].as_chunks_mut::<2>().0 {
                 if Directive::find(pair[0]).is_some_and(Directive::is_sensitive) {
                     pair[1] = b"(redacted)";
                 }

@@ -73,7 +73,7 @@ impl Value {
 
     /// The value of a key in a map, or in an array of keys and values.
     pub fn field(&self, name: &str) -> Option<&Value> {
-        let mut pairs = self.items()?.chunks_exact(2);
+        let mut pairs = self.items()?.as_chunks::<2>().0.iter();
         let found = pairs.find(|pair| pair[0].bytes() == Some(name.as_bytes()))?;
         Some(&found[1])
     }

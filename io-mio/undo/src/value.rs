@@ -149,7 +149,9 @@ fn single(reply: Vec<u8>) -> Vec<Element> {
 fn pairs(reply: &[u8]) -> Vec<Element> {
     let texts = texts(RawReply(reply));
     (texts
-        .chunks_exact(2)
+        .as_chunks::<2>()
+        .0
+        .iter()
         .map(|it| (it[0].clone(), Some(it[1].clone()))))
     .collect()
 }

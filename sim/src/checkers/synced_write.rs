@@ -55,7 +55,9 @@ fn log_parts(files: &BTreeMap<String, Vec<u8>>) -> impl Iterator<Item = &[u8]> {
         let words: Vec<&str> = line.split(' ').collect();
         let field = |name| {
             words
-                .chunks_exact(2)
+                .as_chunks::<2>()
+                .0
+                .iter()
                 .find(|pair| pair[0] == name)
                 .map(|pair| pair[1])
         };

@@ -134,7 +134,7 @@ impl<'a> Reader<'a> {
                 let (entries, rest) = body.split_at(entries);
                 Body::Ping {
                     kind: self.kind,
-                    gossip: entries.chunks_exact(GOSSIP).filter_map(gossip).collect(),
+                    gossip: entries.as_chunks().0.iter().filter_map(gossip).collect(),
                     extensions: self.extensions(rest, extensions)?,
                 }
             }
@@ -237,7 +237,7 @@ impl<'a> Reader<'a> {
 }
 
 /// An entry with an invalid name is ignored; an invalid address becomes empty.
-fn gossip(entry: &[u8]) -> Option<Gossip<'_>> {
+fn gossip(entry: &[u8; GOSSIP]) -> Option<Gossip<'_>> {
     Some(Gossip {
         node: NodeId::parse(&entry[..40])?,
         ping_sent: u32_at(entry, 40),

@@ -17,8 +17,7 @@ pub(crate) fn find<'a>(
     if is_root(path) {
         return Some(value);
     }
-    let mut rest =
-        Some(&path[usize::from(!is_legacy(path))..]).filter(|_| path.len() <= SIMPLE_MAX)?;
+    let mut rest = (path.len() <= SIMPLE_MAX).then(|| &path[usize::from(!is_legacy(path))..])?;
     let mut needs_dot = rest.len() < path.len();
     let scratch = &mut Scratch::new();
     loop {
@@ -39,7 +38,7 @@ pub(crate) fn find<'a>(
             _ => {
                 let start = rest.strip_prefix(b".").or((!needs_dot).then_some(rest))?;
                 let len = start.iter().take_while(|it| is_name_byte(**it)).count();
-                let (name, after) = Some(start.split_at(len)).filter(|_| len > 0)?;
+                let (name, after) = (len > 0).then(|| start.split_at(len))?;
                 (Step::Name(Text::of(name, scratch)), after)
             }
         };

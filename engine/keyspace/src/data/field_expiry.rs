@@ -379,7 +379,7 @@ pub fn hsetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let past = matches!(time, NewExpiry::At(at) if is_past(d, at));
     collection::edit(d, key, found, |hash: &mut Hash| {
         hash.make_room_for(o.fields.len() / 2, longest, &limits);
-        for pair in o.fields.chunks_exact(2) {
+        for pair in o.fields.as_chunks::<2>().0 {
             hash.set(pair[0], pair[1], &limits);
             match time {
                 NewExpiry::At(_) if past => {

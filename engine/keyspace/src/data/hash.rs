@@ -84,12 +84,12 @@ fn set_all(d: &mut Data<'_>, args: &[&[u8]], command: &str) -> Result<usize, Com
     let found = delete_expired_fields(d, key, found, pairs.iter().step_by(2).copied());
     let created = edit(d, key, found, |hash, limits| {
         hash.make_room_for(pairs.len() / 2, longest, limits);
-        let set = |pair: &&[&[u8]]| {
-            let created = hash.set(pair[0], pair[1], limits);
-            hash.set_time(pair[0], None, limits.hash_key);
+        let set = |[field, value]: &&[&[u8]; 2]| {
+            let created = hash.set(field, value, limits);
+            hash.set_time(field, None, limits.hash_key);
             created
         };
-        pairs.chunks_exact(2).filter(set).count()
+        pairs.as_chunks().0.iter().filter(set).count()
     });
     d.notify_fields("hset", key, pairs.iter().step_by(2));
     d.count_as(pairs.len() / 2);

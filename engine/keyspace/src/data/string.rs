@@ -301,8 +301,8 @@ fn put_all(d: &mut Data<'_>, args: &[&[u8]]) {
         let keys: smallvec::SmallVec<[Key<'_>; 16]> =
             run.iter().step_by(2).map(|k| d.key(k)).collect();
         d.prefetch(&keys);
-        for (key, pair) in keys.into_iter().zip(run.chunks_exact(2)) {
-            put(d, key, pair[1], Deadline::Clear);
+        for (key, [_, value]) in keys.into_iter().zip(run.as_chunks().0) {
+            put(d, key, value, Deadline::Clear);
         }
     }
 }
@@ -333,7 +333,7 @@ pub fn msetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             return Ok(());
         }
     }
-    for pair in pairs.chunks_exact(2) {
+    for pair in pairs.as_chunks::<2>().0 {
         let key = d.key(pair[0]);
         write(d, key, pair[1], deadline);
         if let Deadline::At(_) = deadline {

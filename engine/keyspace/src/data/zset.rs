@@ -266,7 +266,7 @@ fn add(d: &mut Data<'_>, args: &[&[u8]], conditions: Conditions) -> Outcome {
     }
     c.check(pairs.len() / 2)?;
     let mut scores = smallvec::SmallVec::<[f64; 8]>::with_capacity(pairs.len() / 2);
-    for pair in pairs.chunks_exact(2) {
+    for pair in pairs.as_chunks::<2>().0 {
         scores.push(parse_f64(pair[0]).ok_or(CommandError::NOT_FLOAT)?);
     }
     if pairs.iter().any(|word| word.len() > MAX_MEMBER_LEN) {
@@ -286,7 +286,7 @@ fn add(d: &mut Data<'_>, args: &[&[u8]], conditions: Conditions) -> Outcome {
     let mut result = None;
     edit(d, key, found, |set, limits| {
         set.expect(scores.len(), limits);
-        for (pair, score) in pairs.chunks_exact(2).zip(&scores) {
+        for (pair, score) in pairs.as_chunks::<2>().0.iter().zip(&scores) {
             let updated = set.update(pair[1], limits, |old| {
                 result = c.decide(old, *score);
                 result.filter(|score| !score.is_nan())

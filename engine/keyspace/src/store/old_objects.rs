@@ -63,7 +63,7 @@ impl OldObjects {
 
     /// To be called before the database loses its table.
     pub(super) fn complete(&mut self, table: &Table) {
-        let mut position = Some(0).filter(|_| !self.is_complete);
+        let mut position = (!self.is_complete).then_some(0);
         while let Some(at) = position {
             position = table.walk(at, |_, entry| self.settle(entry));
         }

@@ -138,7 +138,10 @@ impl Sizes {
     pub fn by_type(
         &self,
     ) -> impl Iterator<Item = (&'static str, impl Iterator<Item = (u64, u64)>)> {
-        let counts = self.0.iter().flat_map(|counts| counts.chunks_exact(BINS));
+        let counts = self
+            .0
+            .iter()
+            .flat_map(|counts| counts.as_chunks::<BINS>().0);
         let types = TYPES.into_iter().zip(counts);
         types.filter_map(|(name, bins)| {
             let least = |bin: usize| match bin {

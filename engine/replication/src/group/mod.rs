@@ -590,7 +590,7 @@ impl Replication {
         }
         let offer = self.offer();
         let options = self.serving.replconf.entry(conn).or_default();
-        options.report = Some(report.clone()).filter(|_| offer != Offer::None);
+        options.report = (offer != Offer::None).then(|| report.clone());
         let options = options.clone();
         match offer {
             Offer::None => Ok(None),

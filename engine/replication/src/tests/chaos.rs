@@ -114,8 +114,8 @@ fn heal(world: &mut World) {
     world.write(0, 2, "the end");
     world.run(10, usize::MAX);
     world.assert_same(&[0, 1, 2, 3, 4]);
-    for n in 1..NODES as usize {
-        assert!(world.nodes[n].repl.link_up());
+    for node in &world.nodes[1..NODES as usize] {
+        assert!(node.repl.link_up());
     }
 }
 

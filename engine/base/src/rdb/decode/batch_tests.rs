@@ -240,7 +240,7 @@ fn strings_that_were_decompressed_ahead_are_not_decompressed_again() {
         (200_000, Way::Events),
     ] {
         // The decoder gets other bytes than the helper, so the result shows who has decompressed them.
-        let [ours, theirs] = [b'a', b'b'].map(|byte| {
+        let [ours, theirs] = b"ab".map(|byte| {
             let mut encoder = Encoder::new(Options::default());
             let (meta, value) = (KeyMeta::default(), vec![byte; length]);
             encoder.key(b"key", &meta, ValueView::Str(&value));

@@ -101,7 +101,7 @@ impl Block {
     /// An empty block for entries with these fields. The first entry must be added immediately.
     pub fn new(pairs: &[&[u8]]) -> Block {
         let mut list = Listpack::new();
-        let fields = pairs.chunks_exact(2).map(|pair| pair[0]);
+        let fields = pairs.as_chunks::<2>().0.iter().map(|pair| pair[0]);
         // Reserves space for the first entry.
         let room = 64 + pairs.iter().map(|text| text.len() + 4).sum::<usize>();
         list.append_with(room, |w| {

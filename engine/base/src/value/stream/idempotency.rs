@@ -92,7 +92,7 @@ impl Idempotency {
     /// The name of a message whose producer gave it none: a hash of its fields and values, in any order.
     pub fn name_of(pairs: &[&[u8]]) -> [u8; 16] {
         let mut sum = 0u128;
-        for pair in pairs.chunks_exact(2) {
+        for pair in pairs.as_chunks::<2>().0 {
             let mut hasher = Xxh3::new();
             for text in pair {
                 hasher.update(&(text.len() as u64).to_le_bytes());

@@ -85,7 +85,7 @@ pub fn geoadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::SYNTAX);
     }
     let mut scores = Vec::new();
-    for triple in members.chunks_exact(3) {
+    for triple in members.as_chunks::<3>().0 {
         let score = encode(parse_position(triple)?);
         scores.push((ItoaBuffer::new(score as i64), triple[2]));
     }

@@ -58,7 +58,12 @@ fn parse_polygon(args: &[&[u8]]) -> Result<(Polygon, usize), CommandError> {
     let count = usize::try_from(count).ok().filter(|count| *count >= 3);
     let used = count.ok_or(TOO_FEW)? * 2 + 1;
     let vertices = args.get(1..used).ok_or(TOO_FEW)?;
-    let vertices: Result<_, _> = vertices.chunks_exact(2).map(parse_position).collect();
+    let vertices: Result<_, _> = vertices
+        .as_chunks::<2>()
+        .0
+        .iter()
+        .map(|pair| parse_position(pair))
+        .collect();
     Ok((Polygon::new(vertices?).ok_or(TOO_FEW)?, used))
 }
 

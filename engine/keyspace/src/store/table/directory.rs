@@ -55,8 +55,8 @@ impl Directory {
     }
 
     fn count_exclusive(&self) -> u32 {
-        let pairs = self.places.chunks_exact(2);
-        let alone = pairs.filter(|pair| pair[0] != pair[1]).count() * 2;
+        let pairs = self.places.as_chunks().0.iter();
+        let alone = pairs.filter(|[even, odd]| even != odd).count() * 2;
         alone as u32
     }
 }

@@ -130,7 +130,7 @@ impl Member {
     pub fn shard_role(&self, now: Now) -> ShardRole {
         let seats = self.seats().into_iter().flat_map(|seats| &seats.all);
         let leader = match self.leadership {
-            Some(_) => Some(self.voter.name()).filter(|_| self.serves_for_us(now) > 0),
+            Some(_) => (self.serves_for_us(now) > 0).then(|| self.voter.name()),
             None => (self.other_leader())
                 .filter(|status| self.voter.is_kin(&status.ballot))
                 .map(Status::member),

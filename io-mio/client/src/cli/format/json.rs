@@ -26,7 +26,7 @@ pub fn write(out: &mut Vec<u8>, reply: &Value, quoted: bool) {
         }
         Value::Map(items) => {
             out.push(b'{');
-            join(out, items.chunks_exact(2), b",", |out, pair| {
+            join(out, items.as_chunks::<2>().0.iter(), b",", |out, pair| {
                 write_key(out, &pair[0], quoted);
                 out.push(b':');
                 write(out, &pair[1], quoted);

@@ -89,10 +89,10 @@ fn of_aggregate(command: &[Word], reply: &Value, items: &[Value]) -> Option<Cell
             .is_multiple_of(2)
             .then(|| of_pairs(headings, items.chunks(2).map(row))),
         (None, Some(maps)) if items.iter().all(is_map) || begins_with_any(command, RECORDS) => {
-            let field = |pair: &[Value]| (cell(&pair[0]), cell(&pair[1]));
+            let field = |[name, value]: &[Value; 2]| (cell(name), cell(value));
             of_records(
                 maps.iter()
-                    .map(|map| map.chunks_exact(2).map(field).collect()),
+                    .map(|map| map.as_chunks().0.iter().map(field).collect()),
             )
         }
         (None, Some(rows)) => Some(Cells(Vec::new(), rows.into_iter().map(row).collect())),
@@ -170,8 +170,8 @@ fn cell(value: &Value) -> String {
         Value::Boolean(truth) => format!("({truth})"),
         Value::Error(text) => format!("(error) {}", printable(text)),
         Value::Map(items) => {
-            let entry = |pair: &[Value]| format!("{}: {}", inner(&pair[0]), inner(&pair[1]));
-            let entries: Row = items.chunks_exact(2).map(entry).collect();
+            let entry = |[key, value]: &[Value; 2]| format!("{}: {}", inner(key), inner(value));
+            let entries: Row = items.as_chunks().0.iter().map(entry).collect();
             entries.join(", ")
         }
         Value::Array(items) | Value::Set(items) | Value::Push(items) => {

@@ -128,7 +128,7 @@ impl Docs {
     }
 
     fn add(&mut self, commands: &Value) {
-        for pair in commands.items().unwrap_or_default().chunks_exact(2) {
+        for pair in commands.items().unwrap_or_default().as_chunks::<2>().0 {
             let (name, facts) = (printable(pair[0].bytes().unwrap_or_default()), &pair[1]);
             let text = |field| {
                 printable(
