@@ -398,10 +398,7 @@ mod tests {
             other => panic!("{other:?}"),
         }
         let endless = write("endless.conf", &format!("include {here}/endless.conf\n"));
-        assert!(matches!(
-            load(line(&[&endless])),
-            Err(LoadError::Invalid { .. })
-        ));
+        std::assert_matches!(load(line(&[&endless])), Err(LoadError::Invalid { .. }));
     }
 
     #[test]

@@ -345,7 +345,7 @@ fn migrate_errors_reach_the_transaction_or_script() {
         assert!(engine.deadline().is_some_and(|at| at <= late.mono_us));
         engine.handle(late, Input::Tick);
         let effects: Vec<Effect> = core::iter::from_fn(|| engine.poll_effect()).collect();
-        assert!(matches!(&effects[..], [Effect::Close { conn }] if *conn == link));
+        core::assert_matches!(&effects[..], [Effect::Close { conn }] if *conn == link);
         assert_eq!(read_last(&mut engine), [before, cut, after].concat());
     }
 }

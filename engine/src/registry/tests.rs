@@ -354,7 +354,7 @@ fn the_decoder_of_a_released_program_refuses_newer_types_by_name() {
     let mut decoder = rdb::Decoder::new(None, false);
     decoder.feed(&[&b"REDIS0010"[..], &encoder.take()].concat());
     let error = decoder.next_event().unwrap_err().kind;
-    assert!(matches!(error, rdb::RdbErrorKind::Unsupported { .. }));
+    core::assert_matches!(error, rdb::RdbErrorKind::Unsupported { .. });
     assert!(decoder.explain(&error).contains(value.info().name));
 }
 

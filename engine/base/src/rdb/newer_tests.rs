@@ -180,5 +180,5 @@ fn slot_imports_are_reported() {
         value: b" 0-5 10-100".to_vec(),
     };
     assert_eq!(decoder.next_event(), Ok(aux));
-    assert!(matches!(decoder.next_event(), Ok(Event::Key { .. })));
+    core::assert_matches!(decoder.next_event(), Ok(Event::Key { .. }));
 }

@@ -231,24 +231,24 @@ fn redis_snapshots_are_decoded() {
 fn idle_times_and_frequencies_are_decoded() {
     let events = read(LRU, LRU.len(), None).unwrap();
     for event in keys(&events).values() {
-        assert!(matches!(
+        core::assert_matches!(
             event,
             Event::Key {
                 idle_s: Some(0..100),
                 frequency: None,
                 ..
             }
-        ));
+        );
     }
     let events = read(LFU, LFU.len(), None).unwrap();
-    assert!(matches!(
+    core::assert_matches!(
         keys(&events)[&(0, "a".into())],
         Event::Key {
             idle_s: None,
             frequency: Some(1..10),
             ..
         }
-    ));
+    );
 }
 
 #[test]

@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn line_ends_and_control_characters_are_escaped() {
-        assert!(matches!(one_line("a\tb ü"), Cow::Borrowed("a\tb ü")));
+        core::assert_matches!(one_line("a\tb ü"), Cow::Borrowed("a\tb ü"));
         assert_eq!(
             one_line("a\r\nb\0\u{1b}[1m\u{85}\u{2028}"),
             "a\\r\\nb\\x00\\x1b[1m\\u0085\\u2028"

@@ -254,13 +254,13 @@ mod tests {
     #[test]
     fn exponents_saturate() {
         let text = FloatText::parse(b"1e99999999999999999999999").unwrap();
-        assert!(matches!(
+        core::assert_matches!(
             text.magnitude,
             Magnitude::Decimal {
                 exponent: EXPONENT_LIMIT,
                 ..
             }
-        ));
+        );
     }
 
     #[test]

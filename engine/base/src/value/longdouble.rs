@@ -757,7 +757,7 @@ mod tests {
             LongDouble::Infinite { negative: true }
         );
         let sum = infinite + LongDouble::Infinite { negative: false };
-        assert!(matches!(sum, LongDouble::Nan));
+        core::assert_matches!(sum, LongDouble::Nan);
     }
 
     /// Converts LLVM's 80-bit number: sign, exponent, mantissa.

@@ -96,10 +96,10 @@ fn with(packet: &[u8], at: usize, bytes: &[u8]) -> Vec<u8> {
 #[test]
 fn invalid_lengths_are_refused() {
     // More gossip entries than fit into the packet.
-    assert!(matches!(
+    core::assert_matches!(
         decode(&with(PING, 14, &[0xff, 0xff])),
         Err(FrameError::Length { .. })
-    ));
+    );
     // An extension that is longer than the packet, not padded, or empty; and a wrong number of extensions.
     let extension = HEADER + GOSSIP;
     for (len, padded) in [(0xffff_fff8u32, true), (33, false), (0, false), (4, false)] {
@@ -110,13 +110,13 @@ fn invalid_lengths_are_refused() {
             "{refused}"
         );
     }
-    assert!(matches!(
+    core::assert_matches!(
         decode(&with(PING, 2214, &[0xff, 0xff])),
         Err(FrameError::Extension { .. })
-    ));
+    );
     // A PUBLISH whose two lengths overflow when added.
     let lens = with(PUBLISH, HEADER, &[0xff; 8]);
-    assert!(matches!(decode(&lens), Err(FrameError::Length { .. })));
+    core::assert_matches!(decode(&lens), Err(FrameError::Length { .. }));
     // A length shorter than the header, a wrong signature, another version.
     assert_eq!(frame_len(b"RCmb\0\0\0\x10"), Err(FrameError::Signature));
     assert_eq!(frame_len(b"GET "), Err(FrameError::Signature));

@@ -66,7 +66,7 @@ fn a_vote_is_not_sent_to_whoever_has_the_candidates_address() {
             c.defer(0, Deferred::Vote { candidate, packet });
             c.run_deferred(now);
             let sent = c.poll_action();
-            assert!(matches!(sent, Some(Action::Send { conn, .. }) if conn == expected));
+            core::assert_matches!(sent, Some(Action::Send { conn, .. }) if conn == expected);
         }
     });
 }

@@ -109,10 +109,7 @@ fn require_full_coverage_no_serves_the_remaining_slots() {
     });
     // Slots of the failed primary still belong to it: clients are redirected there.
     let gone = RouteRequest { slot: 6000, ..read };
-    assert!(matches!(
-        world.c(0).route(world.now(), &gone),
-        Route::Moved(_)
-    ));
+    core::assert_matches!(world.c(0).route(world.now(), &gone), Route::Moved(_));
 }
 
 #[test]

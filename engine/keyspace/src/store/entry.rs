@@ -861,7 +861,7 @@ mod tests {
             assert!(memory < (16 + len) * 17 / 16, "{len}: {memory}");
             for other in [INLINE_MAX, len - 1, len + 1].map(|len| vec![8; len]) {
                 if entry.overwrite(&Value::Bytes(&other)) {
-                    assert!(matches!(entry.value(), ValueRef::Inline(bytes) if bytes == other));
+                    core::assert_matches!(entry.value(), ValueRef::Inline(bytes) if bytes == other);
                 }
                 assert_eq!(entry.memory(), memory);
             }
@@ -888,7 +888,7 @@ mod tests {
         let mut e = e.view_mut();
         let size = e.size();
         assert!(e.overwrite(&Value::Bytes(b"1")));
-        assert!(matches!(e.value(), ValueRef::Inline(b"1")));
+        core::assert_matches!(e.value(), ValueRef::Inline(b"1"));
         assert!(!e.overwrite(&Value::Bytes(&[0; 64])) && !e.overwrite(&Value::Int(1)));
         assert!(e.size() <= size && e.overwrite_deadline(Some(9)) && !e.overwrite_deadline(None));
         assert_eq!(e.deadline(), Some(9));

@@ -469,7 +469,7 @@ mod tests {
             let before = seen;
             done = store.walk_step(|item| {
                 let value = &item.value;
-                assert!(matches!(value, SnapshotValue::Plain(ValueRef::Int(1))));
+                core::assert_matches!(value, SnapshotValue::Plain(ValueRef::Int(1)));
                 seen += 1;
             });
             assert!(seen - before <= SAVED_PER_STEP);
@@ -479,10 +479,10 @@ mod tests {
 
     #[test]
     fn owned_values_equal_those_of_the_entry() {
-        assert!(matches!(OwnedValue::Int(3).view(), ValueRef::Int(3)));
-        assert!(matches!(
+        core::assert_matches!(OwnedValue::Int(3).view(), ValueRef::Int(3));
+        core::assert_matches!(
             OwnedValue::Bytes(Vec::from(*b"x")).view(),
             ValueRef::Inline(b"x")
-        ));
+        );
     }
 }

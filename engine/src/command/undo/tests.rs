@@ -106,8 +106,8 @@ fn plans_end_with_an_error_their_client_or_time() {
             reason,
         },
     );
-    assert!(matches!(engine.poll_history(), Some(Task::Cancel(id)) if id == left.client));
-    assert!(matches!(engine.poll_history(), Some(Task::EndPlan(id)) if id == left.plan));
+    core::assert_matches!(engine.poll_history(), Some(Task::Cancel(id)) if id == left.client);
+    core::assert_matches!(engine.poll_history(), Some(Task::EndPlan(id)) if id == left.plan);
     assert!(!is_noting(engine));
 }
 

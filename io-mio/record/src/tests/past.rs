@@ -350,10 +350,7 @@ fn a_restart_is_a_gap_and_what_was_before_it_stays() {
     let values = points.map(|at| string_at(&past, "k", at).unwrap());
     assert_eq!(values, [Some("old".into()), None, Some("new".into())]);
     for outside in [Point::Time(1), Point::After(EventId { file: 2, change: 2 })] {
-        assert!(matches!(
-            string_at(&past, "k", outside),
-            Err(Error::NotRecorded(_))
-        ));
+        std::assert_matches!(string_at(&past, "k", outside), Err(Error::NotRecorded(_)));
     }
     past.cancel_on(Arc::new(true.into()));
     assert_eq!(string_at(&past, "k", Point::End), Err(Error::Cancelled));
@@ -365,10 +362,7 @@ fn masked_changes_are_found_and_have_no_values() {
     server.run(0, "SET a 1 ; MSET b 1 a 2 ; SET b a");
     let past = open(&mut server);
     assert_eq!(ids(&past, &of_key("a"), Order::Oldest), ["1-1", "1-2"]);
-    assert!(matches!(
-        string_at(&past, "a", Point::End),
-        Err(Error::NoValues(_))
-    ));
+    std::assert_matches!(string_at(&past, "a", Point::End), Err(Error::NoValues(_)));
 }
 
 #[test]

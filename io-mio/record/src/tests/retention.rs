@@ -93,7 +93,7 @@ fn the_past_is_kept_for_record_keep_and_not_much_longer() {
         server.pass(12 * HOUR_MS);
         server.settle();
     }
-    assert!(matches!(numbers(&mut server)[..], [7 | 8]));
+    std::assert_matches!(numbers(&mut server)[..], [7 | 8]);
 }
 
 #[test]

@@ -31,14 +31,8 @@ fn only_certificates_in_force_from_an_authority_are_accepted() {
     for peer in [der(PEER), der(AUTHORITY)] {
         let verify = |trusted, now| verify(&trusting(trusted), &peer, now);
         assert_eq!(verify(AUTHORITY, IN_FORCE), Ok(()));
-        assert!(matches!(
-            verify(AUTHORITY, 1),
-            Err(NotValidYetContext { .. })
-        ));
-        assert!(matches!(
-            verify(AUTHORITY, 1 << 40),
-            Err(ExpiredContext { .. })
-        ));
+        std::assert_matches!(verify(AUTHORITY, 1), Err(NotValidYetContext { .. }));
+        std::assert_matches!(verify(AUTHORITY, 1 << 40), Err(ExpiredContext { .. }));
         assert_eq!(verify(NAMESAKE, IN_FORCE), Err(BadSignature));
         assert_eq!(verify(STRANGER, IN_FORCE), Err(UnknownIssuer));
     }

@@ -255,6 +255,6 @@ fn strings_that_were_decompressed_ahead_are_not_decompressed_again() {
             _ => decoder.next_event().ok(),
         };
         let expected = Value::Str(vec![b'b'; length]);
-        assert!(matches!(event, Some(Event::Key { value, .. }) if value == expected));
+        core::assert_matches!(event, Some(Event::Key { value, .. }) if value == expected);
     }
 }
