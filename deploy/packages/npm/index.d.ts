@@ -1,7 +1,10 @@
+/// <reference lib="esnext.disposable" />
+
 /** The path of the program. */
 export const program: string;
 
-export interface Server {
+/** `await using` closes it at the end of the block. */
+export interface Server extends AsyncDisposable {
   url: string;
   port: number;
   /** Stops the server, and deletes its directory. */

@@ -52,7 +52,8 @@ async function start(directives) {
     child.kill();
     await ended;
   };
-  return { url: `redis://${login}127.0.0.1:${chosen.port}`, port: Number(chosen.port), close };
+  const url = `redis://${login}127.0.0.1:${chosen.port}`;
+  return { url, port: Number(chosen.port), close, [Symbol.asyncDispose]: close };
 }
 
 function ready(child, ended) {
