@@ -1,7 +1,7 @@
 # docker build -f deploy/Dockerfile -t reprise .
 # docker run -p 127.0.0.1:6379:6379 -v reprise-data:/data -e REPRISE_PASSWORD=secret reprise
 # The manual is docs/reference/containers.md.
-FROM rust:1-bookworm AS build
+FROM rust:1.100-bookworm AS build
 # For profile-guided optimisation.
 RUN rustup component add llvm-tools
 WORKDIR /src
