@@ -449,13 +449,10 @@ pub fn link(name: &str) -> PathBuf {
 /// Builds a program in the profile of these tests, because cargo does not build another package's programs for tests.
 fn build(name: &str) -> PathBuf {
     let this = env::current_exe().expect("the path of this test");
-    // target/PROFILE/deps/TEST, or target/PROFILE/compare
-    let beside = this.parent().expect("a directory");
-    let profile_dir = if beside.ends_with("deps") {
-        beside.parent().expect("target/PROFILE")
-    } else {
-        beside
-    };
+    // target/PROFILE/build/PACKAGE/HASH/out/TEST, or target/PROFILE/compare
+    let profile_dir = (this.ancestors())
+        .find(|dir| dir.join("build").is_dir())
+        .expect("target/PROFILE");
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     let profile = match profile_dir.file_name().and_then(|name| name.to_str()) {
         Some("debug") | None => "test",
