@@ -13,6 +13,7 @@
 //!
 //! A file that begins with `REPRISE-RECORDING-1` has neither pointer nor index, and either calls or changes, never both.
 
+use lz4_flex::block::DecompressError;
 use reprise_engine::config::Config;
 use reprise_engine::{LogLevel, Now};
 use serde::{Deserialize, Serialize};
@@ -294,6 +295,23 @@ struct Head {
     sum: u64,
 }
 
+impl Head {
+    /// Whether these bytes can be a first part of the content. If not, `stored` is damaged, and the file goes on after the block.
+    fn may_begin_with(&self, part: &[u8]) -> bool {
+        let len = self.len as usize;
+        if self.code & PLAIN != 0 {
+            return self.stored == len;
+        }
+        match lz4_flex::block::decompress_into(part, &mut vec![0; len]) {
+            Ok(written) => written < len,
+            Err(error) => matches!(
+                error,
+                DecompressError::ExpectedAnotherByte | DecompressError::LiteralOutOfBounds
+            ),
+        }
+    }
+}
+
 /// Reads the blocks of a file. It goes on working when the file is deleted.
 pub(crate) struct Blocks {
     file: Rc<File>,
@@ -435,6 +453,9 @@ impl Blocks {
         let damaged = ReadError::Damaged(self.position);
         let stored = self.read(self.position + HEAD_BYTES as u64, head.stored)?;
         if stored.len() < head.stored {
+            if !head.may_begin_with(stored) {
+                return Err(damaged);
+            }
             self.is_cut_short = true;
             return Ok(false);
         }

@@ -379,7 +379,7 @@ fn a_cut_or_damaged_file_gives_no_wrong_value() {
     let path = file::path(&server.recording(), 1);
     let whole = fs::read(&path).unwrap();
     let mut counts = Vec::new();
-    for at in (0..whole.len()).step_by(11) {
+    for at in 0..whole.len() {
         let mut damaged = whole.clone();
         damaged[at] ^= 0x10;
         for (bytes, is_cut) in [(&whole[..at], true), (&damaged, false)] {
@@ -390,6 +390,7 @@ fn a_cut_or_damaged_file_gives_no_wrong_value() {
             let found = ids(&past, &of_key("n"), Order::Oldest);
             let is_told = !past.problems().is_empty();
             assert!(found.len() == 6 || is_cut || is_told, "{at}: {found:?}");
+            assert!(!(is_cut && is_told), "{at}: {:?}", past.problems());
             counts.extend(is_cut.then_some(found.len()));
             let Some(last) = found.last().map(|id| id.parse::<EventId>().unwrap()) else {
                 continue;
