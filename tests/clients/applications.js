@@ -1,9 +1,14 @@
 // Tests Node packages that use Redis with the server on the given port: queues, locks, sessions, caches.
 // Each test has the name of the package that it gets.
 const assert = require('assert');
+const { existsSync } = require('fs');
+const { join } = require('path');
 const port = Number(process.argv[2]);
 const url = `redis://127.0.0.1:${port}`;
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+
+// By its directory: `import` does not look into NODE_PATH, and some packages have no name for `require`.
+const load = (name) => require(require.resolve.paths(name).map((dir) => join(dir, name)).find(existsSync));
 
 const parts = {
   async ioredis(Redis) {
@@ -100,7 +105,7 @@ const parts = {
 (async () => {
   for (const [name, part] of Object.entries(parts)) {
     console.log(name);
-    await part(require(name));
+    await part(load(name));
   }
   console.log('all is well');
   process.exit(0);

@@ -68,7 +68,10 @@ pub fn python_in(variable: &str, modules: &[&str]) -> Option<Command> {
 pub fn node(packages: &[&str]) -> Option<Command> {
     let probe = [
         "-e",
-        &format!("{packages:?}.forEach((name) => require.resolve(name))"),
+        &format!(
+            "const has = (name) => require.resolve.paths(name).some((dir) => fs.existsSync(path.join(dir, name)));
+             assert({packages:?}.every(has))"
+        ),
     ];
     interpreter("node", &format!("npm's {}", packages.join(", ")), &probe)
 }
