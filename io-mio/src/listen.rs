@@ -132,11 +132,14 @@ pub fn open_clients(
         Listener::Memcached => return memcached(config, log),
         _ => config.port,
     };
-    if port == 0 {
-        Ok(Vec::new())
-    } else {
-        tcp(config, (&config.bind.0, port), kind, log)
+    let has_sentinel_port = (kind == Listener::Tls) == config.tls_replication;
+    let sentinel_port = has_sentinel_port.then_some(config.group_sentinel_port);
+    let ports = [Some(port), sentinel_port].into_iter().flatten();
+    let mut open = Vec::new();
+    for port in ports.filter(|port| *port != 0) {
+        open.extend(tcp(config, (&config.bind.0, port), kind, log)?);
     }
+    Ok(open)
 }
 
 /// Opens the TCP listeners for memcached's clients, if that protocol can be spoken at all.

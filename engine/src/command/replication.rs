@@ -266,6 +266,9 @@ pub(crate) fn sync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `ROLE`. <https://redis.io/commands/role/>
 pub(crate) fn role(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    if super::group_sentinel::is_on_its_port(s) {
+        return super::group_sentinel::role(s);
+    }
     let out = &mut s.session.out;
     match s.parts.replication.role(&s.parts.keyspace.journal) {
         Role::Primary { offset, replicas } => {

@@ -31,11 +31,21 @@ impl Server {
         }
         for &name in names {
             match name {
-                "port" | "tls-port" | "memcached-port" | "memcached-tls-port"
-                | "memcached-udp-port" | "bind" => {
+                "tls-replication" if self.engine.config().group_sentinel_port == 0 => {}
+                "port"
+                | "tls-port"
+                | "memcached-port"
+                | "memcached-tls-port"
+                | "memcached-udp-port"
+                | "bind"
+                | "group-sentinel-port"
+                | "tls-replication" => {
                     let kinds: &[Listener] = match name {
                         "port" => &[Listener::Tcp],
                         "tls-port" => &[Listener::Tls],
+                        "group-sentinel-port" | "tls-replication" => {
+                            &[Listener::Tcp, Listener::Tls]
+                        }
                         "bind" => &[Listener::Tcp, Listener::Tls, Listener::Memcached],
                         _ => &[Listener::Memcached],
                     };

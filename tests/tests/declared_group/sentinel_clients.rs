@@ -5,6 +5,8 @@ use redis::Commands;
 use redis::sentinel::{SentinelClient, SentinelServerType};
 use reprise_tests::clients::{Program, go, interpreter, java_with_jedis, node, python};
 use reprise_tests::sentinel::{Group, Setup, data_servers, entries, fields};
+use reprise_tests::server::free_port;
+use reprise_tests::tls::Authority;
 use reprise_tests::wait::{SOON, eventually, until};
 use reprise_tests::{Conn, Server, Value, peers, subject};
 
@@ -343,8 +345,12 @@ fn the_redis_crate_finds_the_leader_and_a_replica_also_after_a_failure() {
     let Some(mut servers) = group_of(subject) else {
         return;
     };
-    let urls = servers.iter().map(|s| format!("redis://{}", address(s)));
-    let urls: Vec<String> = urls.collect();
+    // It insists that a sentinel has this role.
+    let urls = Vec::from_iter(servers.iter().map(|server| {
+        let port = free_port();
+        server.ok(&format!("CONFIG SET group-sentinel-port {port}"));
+        format!("redis://127.0.0.1:{port}")
+    }));
     let connect = |kind| {
         let mut client =
             SentinelClient::build(urls.clone(), "mymaster".into(), None, kind).unwrap();
@@ -359,4 +365,38 @@ fn the_redis_crate_finds_the_leader_and_a_replica_also_after_a_failure() {
             .unwrap();
         assert_eq!(connect(SentinelServerType::Replica).get("key"), Ok(value));
     }
+}
+
+#[test]
+fn a_member_has_the_role_of_a_sentinel_on_that_port_alone() {
+    let authority = Authority::new();
+    authority.issue("server");
+    let port = free_port();
+    let launch = || {
+        let launch = authority.serve(subject(), "server", free_port());
+        (launch.set("group-sentinel-port", &port.to_string())).set("group-name", "shop")
+    };
+    let Some(mut servers) = plain::<1>(launch) else {
+        return;
+    };
+    let role = || Conn::open(port).unwrap().run("ROLE");
+    assert_eq!(role().items()[0].text(), "master");
+
+    declare(&mut servers);
+    leader(&servers);
+    let [server] = &servers;
+    let names = Value::Array(vec![Value::bulk("shop")]);
+    let sentinel = Value::Array(vec![Value::bulk("sentinel"), names]);
+    assert_eq!(role(), sentinel);
+    assert_eq!(server.run("ROLE").items()[0].text(), "master");
+
+    let in_use = format!("CONFIG SET group-sentinel-port {}", server.port());
+    let refusal = server.run(&in_use);
+    assert!(format!("{refusal:?}").contains("Unable to listen"));
+    assert_eq!(role(), sentinel);
+
+    server.ok("CONFIG SET tls-replication yes");
+    assert_eq!(authority.connect(port, None).unwrap().run("ROLE"), sentinel);
+    server.ok("CONFIG SET group-sentinel-port 0");
+    assert!(Conn::open(port).is_err());
 }

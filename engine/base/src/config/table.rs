@@ -763,6 +763,9 @@ directives! {
     group_command_timeout: u32 = 3000, "group-command-timeout" => Rule::range(100, INT_MAX), [UNLISTED];
     /// The name by which Sentinel's clients ask the members for the leader.
     group_name: String = text("mymaster"), "group-name" => MAY_BE_EMPTY.with_check(checks::group_name), [UNLISTED];
+    /// A further port for clients, on which a member answers `ROLE` as a sentinel; 0 for none. It speaks TLS with
+    /// `tls-replication`.
+    group_sentinel_port: u16 = 0, "group-sentinel-port" => PORT, [UNLISTED | APPLIED_BY_RUNTIME];
     /// Whether this member only votes, and holds no data.
     group_witness: bool = false, "group-witness", [IMMUTABLE | UNLISTED];
     /// In a cluster: whether this node's shard is a group. It changes the same defaults as `group`.
