@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicI32, AtomicPtr, Ordering};
 static ARGC: AtomicI32 = AtomicI32::new(0);
 static ARGV: AtomicPtr<*mut c_char> = AtomicPtr::new(std::ptr::null_mut());
 
-/// The C library calls this before `main` with pointers to the arguments.
+/// On Linux the C library calls this before `main` with pointers to the arguments. Elsewhere there is no title.
 #[used]
-#[unsafe(link_section = ".init_array")]
+#[cfg_attr(target_os = "linux", unsafe(link_section = ".init_array"))]
 static NOTE_ARGUMENTS: extern "C" fn(c_int, *mut *mut c_char, *mut *mut c_char) = note_arguments;
 
 extern "C" fn note_arguments(argc: c_int, argv: *mut *mut c_char, _: *mut *mut c_char) {
