@@ -14,7 +14,7 @@ use crate::config::{Config, Endpoint};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::exec::parts::Server;
-use crate::face::{Address, Now};
+use crate::face::Now;
 use crate::replication::{GroupOrder, GroupView, MemberView};
 use crate::sentinel::Field;
 use crate::state::announced::{Leader, is_replica, sentinel_id, sentinel_name};
@@ -31,23 +31,6 @@ pub(crate) fn get_master_addr_by_name(s: &mut Server<'_>, args: &[&[u8]]) -> Out
             out.bulk_int(address.port.into());
         }
     }
-    Ok(())
-}
-
-/// Whether the client has come to a member by `group-sentinel-port`.
-pub(super) fn is_on_its_port(s: &Server<'_>) -> bool {
-    let (config, local) = (&s.parts.config, &s.session.local);
-    let port = config.group_sentinel_port;
-    port != 0 && config.declares_group() && matches!(local, Address::Ip(at) if at.port() == port)
-}
-
-/// `ROLE` on that port. Some clients ask a sentinel for its role as they ask the primary, so one port cannot be both for them.
-pub(super) fn role(s: &mut Server<'_>) -> Outcome {
-    let out = &mut s.session.out;
-    out.array(2);
-    out.bulk(b"sentinel");
-    out.array(1);
-    out.bulk(s.parts.config.group_name.as_bytes());
     Ok(())
 }
 

@@ -12,7 +12,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::exec::parts::Server;
 use crate::exec::{authors, demotion, own_keys, slot_ledger};
-use crate::face::{Effect, LogLevel};
+use crate::face::{Address, Effect, LogLevel};
 use crate::persistence::Persistence;
 use crate::replication::{
     FailoverRequest, OTHER_NODE, ReplconfReply, Replication, Role, SyncReply, SyncRequest,
@@ -266,10 +266,18 @@ pub(crate) fn sync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `ROLE`. <https://redis.io/commands/role/>
 pub(crate) fn role(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    if super::group_sentinel::is_on_its_port(s) {
-        return super::group_sentinel::role(s);
+    let (config, out) = (&s.parts.config, &mut s.session.out);
+    // Some clients ask a sentinel for its role as they ask the primary, so only the port can tell what they expect.
+    if config.group_sentinel_port != 0
+        && config.declares_group()
+        && matches!(&s.session.local, Address::Ip(at) if at.port() == config.group_sentinel_port)
+    {
+        out.array(2);
+        out.bulk(b"sentinel");
+        out.array(1);
+        out.bulk(config.group_name.as_bytes());
+        return Ok(());
     }
-    let out = &mut s.session.out;
     match s.parts.replication.role(&s.parts.keyspace.journal) {
         Role::Primary { offset, replicas } => {
             out.array(3);
