@@ -180,3 +180,29 @@ fn redis_loads_the_keys_of_a_snapshot_with_indexes() {
     assert_eq!(redis.run("DEBUG DIGEST"), ours.run("DEBUG DIGEST"));
     assert_eq!(redis.run("DBSIZE").int(), Some(100));
 }
+
+#[test]
+fn a_masteruser_that_may_not_read_all_keys_gives_an_error_and_no_part_of_the_hits() {
+    let Some(cluster) = cluster(3, 0) else {
+        return;
+    };
+    let nodes = &cluster.nodes;
+    for node in nodes {
+        node.ok("ACL SETUSER peer on >secret ~* &* +@all");
+        node.ok("ACL SETUSER few on >secret ~d1 +@all");
+        node.ok("CONFIG SET masteruser peer masterauth secret cluster-forward-timeout 1000");
+    }
+    fill(&nodes[0]);
+    nodes[0].ok(CREATE);
+    let count = "FT.SEARCH i * LIMIT 0 0";
+    assert_eq!(nodes[0].ok(count).items()[0].int(), Some(100));
+    let mut few = nodes[0].conn();
+    few.ok("AUTH few secret");
+    assert_eq!(few.ok(count).items()[0].int(), Some(1));
+
+    nodes[1].ok("ACL SETUSER peer resetkeys");
+    let reply = format!("{:?}", nodes[0].run(count));
+    assert!(reply.contains("masteruser needs all rights"), "{reply}");
+    nodes[1].ok("ACL SETUSER peer ~*");
+    assert_eq!(nodes[0].ok(count).items()[0].int(), Some(100));
+}

@@ -518,6 +518,7 @@ pub(super) fn act_for(s: &mut Server<'_>, user: &[u8], role: &str) -> Outcome {
         ])
     };
     s.session.user = s.parts.acl.find_enabled(user).ok_or_else(unknown)?;
+    s.session.acts_for_client = true;
     permission::update_session(&s.parts.acl, s.session);
     Ok(())
 }

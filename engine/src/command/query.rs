@@ -37,6 +37,11 @@ pub(super) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if let Some((words, assignment)) = Assignment::split(args)
         && (command.arity_ok(words.len()) || is_check(command, words))
     {
+        if hides_keys_from_node(s) {
+            return Err(CommandError::fixed(
+                "NOPERM A node may not read all keys of another: masteruser needs all rights",
+            ));
+        }
         let mut coverage = coverage(cluster, s.now, slots, &assignment);
         let (module, _) = registry::find_command(command.name).expect("it is a module's");
         if let Some(definitions) = module.across_keys.definitions {
@@ -90,6 +95,14 @@ pub(super) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
         _ => run(s, args),
     }
+}
+
+/// Whether a node that asks for a client with all rights has fewer itself. That client would get only some of the keys.
+fn hides_keys_from_node(s: &Server<'_>) -> bool {
+    let user = s.parts.acl.user(s.session.user);
+    s.session.is(alert::LIMITED)
+        && !s.session.acts_for_client
+        && user.is_some_and(|user| !user.root().reads_all_keys())
 }
 
 /// Whether a node is only asked for the version of its definitions.

@@ -335,6 +335,7 @@ pub(crate) fn authenticate(
         subscriptions.hand_over(s.session.user);
     }
     s.session.user = user;
+    s.session.acts_for_client = false;
     s.session.authenticated = true;
     update_session(&s.parts.acl, s.session);
     Ok(())
@@ -371,6 +372,7 @@ pub(crate) fn authenticate_by_certificate(
 /// Sets the user of a new or reset session to `default`; authenticated, if that needs no password.
 pub(crate) fn begin(acl: &Acl, session: &mut Session) {
     session.user = UserId::DEFAULT;
+    session.acts_for_client = false;
     session.authenticated = !acl.wants_authentication();
     update_session(acl, session);
 }

@@ -284,6 +284,9 @@ pub struct Session {
     pub reply_wait: ReplyWait,
     /// CLIENT FORWARD; `None`: as `cluster-forward` says.
     pub forwards: Option<bool>,
+    /// It is another node, which has taken on the user of its client.
+    #[doc(hidden)]
+    pub acts_for_client: bool,
     /// It has sent writes that were forwarded, since its last WAIT.
     pub has_forwarded_writes: bool,
     /// All flags of the commands in the last transaction; for a script's session, of its commands so far.
@@ -363,6 +366,7 @@ impl Session {
             dirty_reads: false,
             reply_wait: ReplyWait::Unknown,
             forwards: None,
+            acts_for_client: false,
             has_forwarded_writes: false,
             transaction_flags: 0,
             is_held_up: false,
