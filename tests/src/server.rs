@@ -20,6 +20,7 @@ use tempfile::TempDir;
 /// Settings for starting a server.
 pub struct Launch {
     binary: PathBuf,
+    port: Option<u16>,
     settings: Vec<(String, String)>,
     arguments: Vec<String>,
     environment: Vec<(String, OsString)>,
@@ -105,6 +106,7 @@ impl Launch {
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned()));
         Launch {
             binary: binary.into(),
+            port: None,
             settings: settings.to_vec(),
             arguments: Vec::new(),
             environment: Vec::new(),
@@ -122,6 +124,20 @@ impl Launch {
     pub fn set(mut self, name: &str, value: &str) -> Launch {
         self.settings.retain(|(known, _)| known != name);
         self.settings.push((name.to_owned(), value.to_owned()));
+        self
+    }
+
+    /// Takes a directive out of the configuration file, so that it has the server's default.
+    #[must_use]
+    pub fn unset(mut self, name: &str) -> Launch {
+        self.settings.retain(|(known, _)| known != name);
+        self
+    }
+
+    /// Uses this port instead of a free one, for files that name it.
+    #[must_use]
+    pub fn on_port(mut self, port: u16) -> Launch {
+        self.port = Some(port);
         self
     }
 
@@ -184,7 +200,7 @@ impl Launch {
                 .prefix("reprise-test-")
                 .tempdir()
                 .expect("a directory for the server");
-            let port = free_port();
+            let port = self.port.unwrap_or_else(free_port);
             prepare(dir.path(), port);
             let mut server = Server {
                 binary: self.binary.clone(),
@@ -395,6 +411,9 @@ impl Drop for Server {
     }
 }
 
+/// The ports of the group in `tests/released/`, whose data names them. No other server gets them.
+pub const RELEASED_GROUP_PORTS: [u16; 3] = [13310, 13311, 13312];
+
 /// A free port whose cluster bus port, 10,000 above it, is free, too.
 pub fn free_port() -> u16 {
     static NEXT: AtomicU32 = AtomicU32::new(0);
@@ -408,7 +427,8 @@ pub fn free_port() -> u16 {
             .fetch_add(1, Ordering::Relaxed)
             .wrapping_add(process::id().wrapping_mul(97));
         let port = (FIRST + n % SPAN) as u16;
-        if TcpListener::bind(("127.0.0.1", port)).is_ok()
+        if !RELEASED_GROUP_PORTS.contains(&port)
+            && TcpListener::bind(("127.0.0.1", port)).is_ok()
             && TcpListener::bind(("127.0.0.1", port + 10_000)).is_ok()
         {
             return port;

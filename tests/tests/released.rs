@@ -3,7 +3,7 @@
 
 use reprise_tests::cluster::Cluster;
 use reprise_tests::files::{settle, with_aof};
-use reprise_tests::server::{Launch, free_port, replay, subject_is_oracle};
+use reprise_tests::server::{Launch, RELEASED_GROUP_PORTS, free_port, replay, subject_is_oracle};
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, subject};
 use std::fs;
@@ -28,6 +28,11 @@ const NODES: [(u16, DataSet); 3] = [
 
 /// What `5ca9813f` stored: all of [`MIXED`], a vector set, a stream with a producer, an item of memcached.
 const SECOND_DIGEST: &str = "766de739fb3f6f90c43106eaf1ad70c5626d86ca";
+
+/// What `1fabe974` stored: every type, and a search index.
+const THIRD_DIGEST: &str = "8b3a386f858750dcd89d116e2aae7c400f041f4d";
+/// The data of the members of a group, in the archives that have one.
+const GROUP_DIGEST: &str = "e7b30a44f569e68646adeb6c108d91805552539c";
 
 /// Unpacks one folder of an archive, as in `ea066ce/c/n1`, into a directory.
 fn unpack(folder: &str, into: &Path) {
@@ -102,17 +107,13 @@ fn released_append_only_directory_of_commands_is_loaded() {
     check(&server, COMMANDS);
 }
 
-/// Starts the three nodes of a cluster from their folders, with new ports in place of the old ones.
-fn start_cluster(folders: [(u16, String); 3]) -> Cluster {
-    let node = || {
-        subject()
-            .set("appendonly", "yes")
-            .set("cluster-enabled", "yes")
-    };
-    let mut nodes = Vec::from([(); 3].map(|()| node().start()));
+/// Starts the nodes of a cluster from their folders, with new ports in place of the old ones.
+fn start_nodes(folders: &[(u16, String)], launch: impl Fn() -> Launch) -> Cluster {
+    let node = || launch().set("cluster-enabled", "yes").start();
+    let mut nodes = Vec::from_iter(folders.iter().map(|_| node()));
     let ports: Vec<u16> = nodes.iter().map(Server::port).collect();
     nodes.iter_mut().for_each(Server::kill);
-    for (node, (_, folder)) in nodes.iter_mut().zip(&folders) {
+    for (node, (_, folder)) in nodes.iter_mut().zip(folders) {
         fs::remove_dir_all(node.path("appendonlydir")).expect("the files of an empty node");
         unpack(folder, node.dir());
         let conf = node.path("nodes.conf");
@@ -124,7 +125,11 @@ fn start_cluster(folders: [(u16, String); 3]) -> Cluster {
         fs::write(conf, text).expect("nodes.conf");
         node.restart();
     }
-    let cluster = Cluster { nodes };
+    Cluster { nodes }
+}
+
+fn start_cluster(folders: [(u16, String); 3]) -> Cluster {
+    let cluster = start_nodes(&folders, || subject().set("appendonly", "yes"));
     cluster.settle(3);
     cluster
 }
@@ -201,12 +206,82 @@ fn a_released_replication_group_goes_on() {
     });
     for server in replicas.iter().chain([&primary]) {
         until(SOON, "it has the data", || {
-            server.run("DEBUG DIGEST").text() == "e7b30a44f569e68646adeb6c108d91805552539c"
+            server.run("DEBUG DIGEST").text() == GROUP_DIGEST
         });
     }
     until(SOON, "a write is accepted", || {
         primary.run("SET new 1").is_ok()
     });
+}
+
+#[test]
+fn released_types_and_indexes_are_loaded() {
+    if subject_is_oracle() {
+        return;
+    }
+    for appendonly in ["yes", "no"] {
+        let mut server = start(subject().set("appendonly", appendonly), "1fabe974/single");
+        for _ in 0..2 {
+            assert_eq!(server.ok("DEBUG DIGEST").text(), THIRD_DIGEST);
+            let hits = server.ok("FT.SEARCH shelf cooking NOCONTENT");
+            assert_eq!(hits.items()[0].int(), Some(50));
+            rewrite(&mut server);
+        }
+    }
+}
+
+#[test]
+fn released_data_is_loaded_without_options() {
+    if subject_is_oracle() {
+        return;
+    }
+    for (folder, digest) in [
+        ("ea066ce/d", MIXED.1),
+        ("ea066ce/b", COMMANDS.1),
+        ("5ca9813f/single", SECOND_DIGEST),
+        ("1fabe974/single", THIRD_DIGEST),
+    ] {
+        let launch = subject().unset("save").unset("appendonly");
+        let server = start(launch, folder);
+        assert_eq!(server.ok("DEBUG DIGEST").text(), digest, "{folder}");
+    }
+}
+
+/// The members' addresses are a part of their data, so these servers need the ports that they had.
+#[test]
+fn a_released_group_goes_on() {
+    if subject_is_oracle() {
+        return;
+    }
+    let members = RELEASED_GROUP_PORTS.map(|port| {
+        let group = "127.0.0.1:13310 127.0.0.1:13311 127.0.0.1:13312";
+        let launch = subject().unset("appendonly").set("group", group);
+        start(launch.on_port(port), &format!("1fabe974/group/{port}"))
+    });
+    for member in &members {
+        until(SOON * 3, "it has the data", || {
+            member.run("DEBUG DIGEST").text() == GROUP_DIGEST
+        });
+    }
+    until(SOON * 3, "a write is accepted", || {
+        members[0].run("SET new 1").is_ok()
+    });
+}
+
+#[test]
+fn a_released_cluster_of_groups_goes_on() {
+    if subject_is_oracle() {
+        return;
+    }
+    let folders = (13320..13326).map(|port| (port, format!("1fabe974/shards/{port}")));
+    let launch = || subject().unset("appendonly").set("group-shards", "yes");
+    let cluster = start_nodes(&Vec::from_iter(folders), launch);
+    for (node, keys) in cluster.nodes.iter().zip([100, 101, 99, 100, 101, 99]) {
+        until(SOON * 3, "the node serves its keys", || {
+            node.run("CLUSTER INFO").text().contains("cluster_state:ok")
+                && node.run("DBSIZE").int() == Some(keys)
+        });
+    }
 }
 
 /// What `reprise replay` prints for the recording in a folder, with these options. It must succeed.
@@ -249,6 +324,17 @@ fn a_released_recording_of_changes_gives_its_changes_and_data() {
         history.ends_with("was \"1\"\n      now \"2\"\n"),
         "{history}"
     );
+}
+
+#[test]
+fn a_released_recording_with_an_index_gives_its_changes_and_data() {
+    if subject_is_oracle() {
+        return;
+    }
+    let summary = play("1fabe974/single", &[]);
+    assert!(summary.contains(THIRD_DIGEST), "{summary}");
+    let history = play("1fabe974/single", &["--key", "price"]);
+    assert_eq!(history.matches("by SET").count(), 2, "{history}");
 }
 
 /// The numbers are those that `5ca9813f` itself prints.
