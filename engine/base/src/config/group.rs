@@ -148,13 +148,13 @@ impl Config {
         }
     }
 
-    /// Gives a member of a group its own defaults for the directives that are not `named`.
+    /// Sets the defaults that depend on which directives are `named`. A server whose configuration says nothing of
+    /// persistence keeps an append-only file. So does a member of a group, which also syncs each write.
     pub(super) fn apply_group_defaults(&mut self, named: &[&str]) {
-        if self.is_group_member() {
-            self.appendonly |= !named.contains(&"appendonly");
-            if !named.contains(&"appendfsync") {
-                self.appendfsync = AppendFsync::Always;
-            }
+        let needs_log = self.is_group_member() || !named.contains(&"save") && !self.sentinel_mode;
+        self.appendonly |= needs_log && !named.contains(&"appendonly");
+        if self.is_group_member() && !named.contains(&"appendfsync") {
+            self.appendfsync = AppendFsync::Always;
         }
     }
 
@@ -197,6 +197,7 @@ impl Config {
 mod tests {
     use super::*;
     use crate::config::file::Loader;
+    use crate::config::rewrite::rewrite;
 
     fn load(lines: &[&str]) -> Result<Config, Reason> {
         let mut loader = Loader::default();
@@ -224,6 +225,29 @@ mod tests {
             assert!(wrong.parse::<Endpoint>().is_err(), "{wrong}");
         }
         assert_eq!(load(&["group a:1 A:1"]).unwrap_err(), "a:1 is named twice");
+    }
+
+    #[test]
+    fn writes_are_logged_unless_the_configuration_speaks_of_persistence() {
+        for (lines, is_logged) in [
+            (&[][..], true),
+            (&["appendfsync no", "maxmemory 1gb"], true),
+            (&["save \"\"", "appendonly yes"], true),
+            (&["save \"\"", "group a:1"], true),
+            (&["save \"\""], false),
+            (&["save 60 1"], false),
+            (&["appendonly no"], false),
+        ] {
+            let mut config = load(lines).unwrap();
+            assert_eq!(config.appendonly, is_logged, "{lines:?}");
+            // A rewritten file means the same, also after CONFIG SET.
+            for is_on in [true, config.declares_group()] {
+                config.appendonly = is_on;
+                let file = rewrite(lines.join("\n").as_bytes(), &config, None, false);
+                let file = Vec::from_iter(str::from_utf8(&file).unwrap().lines());
+                assert_eq!(load(&file).unwrap().appendonly, is_on, "{file:?}");
+            }
+        }
     }
 
     #[test]

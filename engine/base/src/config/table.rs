@@ -657,7 +657,8 @@ directives! {
         => Rule::range(1024, INT_MAX), [HIDDEN];
 
     ["Append-only file"]
-    /// Whether every write is logged in the append-only file, which is loaded at the next start.
+    /// Whether every write is logged in the append-only file, which is loaded at the next start. It is `yes` if the
+    /// configuration has neither `appendonly` nor `save`.
     appendonly: bool = false, "appendonly", [APPLIED_BY_RUNTIME];
     /// When that file is synced to disk: before each reply, about once a second, or when the kernel decides.
     appendfsync: AppendFsync = AppendFsync::EverySec, "appendfsync";
