@@ -504,15 +504,13 @@ pub struct OpId(pub u64);
 pub struct FileId(pub u32);
 
 impl FileId {
-    const SECRET: u32 = 1 << 31;
-
     /// The increment of the append-only file that is in use, and the next one, take turns with these.
     pub const INCREMENTS: [FileId; 2] = [FileId(5), FileId(6)];
 
     /// The configuration file.
-    pub const CONFIG: FileId = FileId::secret(0x2_0001);
+    pub const CONFIG: FileId = FileId(0x2_0001);
     /// The ACL file.
-    pub const USERS: FileId = FileId::secret(0x2_0002);
+    pub const USERS: FileId = FileId(0x2_0002);
     /// nodes.conf.
     pub const NODES: FileId = FileId(0x1_0000);
     /// nodes.conf.lock.
@@ -525,20 +523,9 @@ impl FileId {
         [Self::CONFIG, Self::USERS, Self::NODES, Self::NODES_LOCK].contains(&self)
     }
 
-    /// The ID of a file that contains passwords.
-    pub(crate) const fn secret(n: u32) -> FileId {
-        FileId(n | Self::SECRET)
-    }
-
     /// Whether this is an increment of the append-only file.
     pub fn is_increment(self) -> bool {
         self == Self::INCREMENTS[0] || self == Self::INCREMENTS[1]
-    }
-
-    /// Whether the file contains passwords. A new one must only be accessible to its owner; if it replaces another by
-    /// [`DiskRequest::Rename`], it gets that file's owner and mode.
-    pub fn is_secret(self) -> bool {
-        self.0 & Self::SECRET != 0
     }
 }
 
@@ -555,6 +542,9 @@ pub enum OpenMode {
 
 /// A disk operation. Requests are performed one after the other, in order, on the runtime's disk thread; only an
 /// [append](DiskRequest::is_append) may overtake others. Paths are relative to the working directory unless they start with `/`.
+///
+/// New files and directories must be accessible to their owner only. A file that replaces another gets that file's owner
+/// and mode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskRequest {
     /// Opens a file → [`DiskReply::Opened`].
@@ -622,6 +612,11 @@ pub enum DiskRequest {
         /// The directory's path.
         path: String,
     },
+    /// Asks when a file was last written to → [`DiskReply::Modified`].
+    Modified {
+        /// The file's path.
+        path: String,
+    },
     /// Takes an exclusive lock and keeps it until the file is closed or the process exits → [`DiskReply::Done`], or
     /// [`DiskErrorKind::Locked`]. Releases the lock that `file` had before.
     Lock {
@@ -661,6 +656,11 @@ pub enum DiskReply {
     Data(Vec<u8>),
     /// File names, in no particular order.
     Names(Vec<String>),
+    /// When a file was last written to.
+    Modified {
+        /// Unix time in microseconds.
+        unix_us: u64,
+    },
 }
 
 /// Why a disk request failed.

@@ -51,6 +51,8 @@ pub struct Disk {
     pub operations: u64,
     /// Files locked by other processes.
     pub locked: Vec<String>,
+    /// When files were last written to, in Unix microseconds; 0 for all others.
+    pub modified: BTreeMap<String, u64>,
     /// Operation number → fault.
     pub faults: BTreeMap<u64, Fault>,
 }
@@ -286,7 +288,16 @@ impl Disk {
                 });
             }
             DiskRequest::Lock { .. } => {}
+            DiskRequest::Modified { path } => {
+                self.names.get(path).ok_or_else(missing)?;
+                let unix_us = self.modified.get(path).copied().unwrap_or(0);
+                return Ok(DiskReply::Modified { unix_us });
+            }
             DiskRequest::MakeDir { path } => self.dirs.push(path.clone()),
+            DiskRequest::List { path } if path == "." => {
+                let names = self.names.keys().filter(|name| !name.contains('/'));
+                return Ok(DiskReply::Names(names.cloned().collect()));
+            }
             DiskRequest::List { path } => {
                 self.dirs
                     .iter()

@@ -1,6 +1,7 @@
 //! Executes disk requests: the open files and the system calls.
 
 mod in_place;
+mod modes;
 
 use super::Answer;
 use crate::log::words;
@@ -9,13 +10,13 @@ use in_place::Drafts;
 use reprise_engine::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, OpenMode};
 use smallvec::SmallVec;
 use std::collections::{BTreeMap, HashMap};
-use std::fs::{self, File, OpenOptions, TryLockError};
+use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind, IoSlice, Write};
-use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, chown};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 /// Interval between two attempts to get a lock.
 const LOCK_RETRY: Duration = Duration::from_millis(20);
@@ -28,8 +29,6 @@ const LARGE_FILE_BYTES: u64 = 4 << 20;
 pub(super) struct Disk {
     files: HashMap<FileId, File>,
     pub increments: Increments,
-    /// Files with passwords that were created and not yet renamed.
-    secrets: Vec<String>,
     /// New files of configuration.
     drafts: Drafts,
     /// A file of configuration that is locked itself, besides its lock file.
@@ -83,12 +82,13 @@ impl Disk {
                 Ok(DiskReply::Done)
             }
             DiskRequest::Rename { from, to } => {
-                let renamed = self.rename(&from, &to);
+                let renamed = rename(&from, &to);
                 done(self.drafts.end(&from, &to, renamed))
             }
             DiskRequest::Remove { path } => done(unlinking(&path, || fs::remove_file(&path))),
             DiskRequest::MakeDir { path } => done(make_dir(&path)),
             DiskRequest::List { path } => list(&path).map(DiskReply::Names),
+            DiskRequest::Modified { path } => modified(&path),
             DiskRequest::Lock {
                 file,
                 path,
@@ -125,12 +125,11 @@ impl Disk {
             }
             OpenMode::Append => options.append(true).create(true),
         };
-        let secret = file.is_secret();
-        let opened = options
-            .mode(if secret { 0o600 } else { 0o644 })
-            .open(path)?;
-        if secret && mode == OpenMode::Create && !self.secrets.iter().any(|known| known == path) {
-            self.secrets.push(path.into());
+        let is_new = mode != OpenMode::Read && !Path::new(path).exists();
+        let model = is_new.then(|| modes::predecessor(path)).flatten();
+        let opened = options.mode(modes::FILE).open(path)?;
+        if let Some(model) = model {
+            modes::take_over(path, &model);
         }
         let len = opened.metadata()?.len();
         if file.is_increment() {
@@ -139,23 +138,6 @@ impl Disk {
         }
         self.files.insert(file, opened);
         Ok(DiskReply::Opened { len })
-    }
-
-    /// Renames a file. A file with passwords takes over the owner and mode of the file that it replaces.
-    fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
-        if let Some(at) = self.secrets.iter().position(|path| path == from) {
-            self.secrets.swap_remove(at);
-            if let Ok(old) = fs::metadata(to) {
-                // (Only root may change a file's owner, but the owner may choose one of his groups.)
-                let group = Some(old.gid());
-                let same_group = chown(from, Some(old.uid()), group)
-                    .or_else(|_| chown(from, None, group))
-                    .is_ok();
-                let mode = old.mode() & if same_group { 0o777 } else { 0o707 };
-                fs::set_permissions(from, fs::Permissions::from_mode(mode))?;
-            }
-        }
-        unlinking(to, || fs::rename(from, to))
     }
 
     fn read(&self, file: FileId, offset: u64, len: u32) -> io::Result<DiskReply> {
@@ -185,7 +167,7 @@ impl Disk {
                 .write(true)
                 .create(true)
                 .truncate(false)
-                .mode(0o644)
+                .mode(modes::FILE)
                 .open(path)
         };
         let lock = opened.map_err(|error| disk_error(&error, 0))?;
@@ -262,6 +244,21 @@ fn write(file: Option<&File>, data: &[Bytes]) -> Answer {
         offset += n;
     }
     Ok(DiskReply::Done)
+}
+
+/// Renames a file. It takes over the owner and mode of the file that it replaces.
+fn rename(from: &str, to: &str) -> io::Result<()> {
+    let replaced = fs::metadata(to).ok().filter(fs::Metadata::is_file);
+    if let Some(model) = replaced.or_else(|| modes::predecessor(to)) {
+        modes::take_over(from, &model);
+    }
+    unlinking(to, || fs::rename(from, to))
+}
+
+fn modified(path: &str) -> io::Result<DiskReply> {
+    let since_epoch = fs::metadata(path)?.modified()?.duration_since(UNIX_EPOCH);
+    let unix_us = since_epoch.unwrap_or_default().as_micros() as u64;
+    Ok(DiskReply::Modified { unix_us })
 }
 
 fn not_open() -> io::Error {
@@ -347,7 +344,7 @@ fn tolerate_unsyncable(synced: io::Result<()>) -> io::Result<()> {
 }
 
 fn make_dir(path: &str) -> io::Result<()> {
-    match fs::create_dir(path) {
+    match DirBuilder::new().mode(modes::DIRECTORY).create(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists && Path::new(path).is_dir() => {
             Ok(())
         }
@@ -384,6 +381,7 @@ fn disk_error(error: &io::Error, written: u64) -> DiskError {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::os::unix::fs::PermissionsExt;
 
     const FILE: FileId = FileId(1);
 
@@ -456,7 +454,7 @@ mod tests {
         assert_eq!(f.read(8, u32::MAX), Ok(DiskReply::Data(b"three".to_vec())));
         assert_eq!(f.read(99, 5), Ok(DiskReply::Data(Vec::new())));
         let mode = fs::metadata(f.path("a")).unwrap().permissions().mode();
-        assert_eq!(mode & 0o133, 0, "no more than 0644: {mode:o}");
+        assert_eq!(mode & 0o177, 0, "no more than 0600: {mode:o}");
         assert_eq!(
             f.open("a", OpenMode::Create),
             Ok(DiskReply::Opened { len: 0 })
@@ -464,10 +462,9 @@ mod tests {
     }
 
     #[test]
-    fn files_with_passwords_are_private() {
+    fn files_are_private_unless_they_replace_one_that_is_not() {
         let mut f = Fixture::new();
-        let file = FileId(1 << 31);
-        assert!(file.is_secret() && !FILE.is_secret());
+        let file = FILE;
         let (temporary, path) = (f.path("a.tmp"), f.path("a"));
         let mode = |path: &str| fs::metadata(path).unwrap().permissions().mode() & 0o777;
         let open = |disk: &mut Disk| {

@@ -537,6 +537,10 @@ impl Disk {
             DiskRequest::Remove { path } => self.files.remove(&path),
             DiskRequest::MakeDir { path } => self.files.make_dir(&path),
             DiskRequest::List { path } => self.files.list(&path),
+            // Files have no times here, so no choice between them can rest on one.
+            DiskRequest::Modified { path } => {
+                (self.files.find(&path)).map(|_| DiskReply::Modified { unix_us: 0 })
+            }
             DiskRequest::SyncDir { path } => {
                 if self.rng.chance(self.faults.sync_eio) {
                     self.failed_syncs += 1;

@@ -12,6 +12,9 @@ use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
+/// The mode of a new backup: for its owner only.
+const PRIVATE: u32 = 0o600;
+
 /// What a snapshot contains.
 #[derive(PartialEq, Eq)]
 pub enum Content {
@@ -96,7 +99,9 @@ impl Destination {
             }
         }
         Ok(Destination {
-            file: File::create(path)?,
+            file: (File::options().write(true).create(true).truncate(true))
+                .mode(PRIVATE)
+                .open(path)?,
             path: path.into(),
             temporary: None,
         })
@@ -106,7 +111,7 @@ impl Destination {
     fn beside(path: &Path, existing: Option<&fs::Metadata>) -> io::Result<Destination> {
         let path = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
         let temporary = path.with_file_name(format!("temp-{:016x}.rdb.part", fastrand::u64(..)));
-        let mode = existing.map_or(0o644, MetadataExt::mode);
+        let mode = existing.map_or(PRIVATE, MetadataExt::mode);
         let file = (File::options().write(true).create_new(true).mode(mode)).open(&temporary)?;
         let destination = Destination {
             file,
