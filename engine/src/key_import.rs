@@ -248,11 +248,8 @@ impl KeyImport {
         } else if let Some((_, entry)) = found.filter(|_| !self.replaces) {
             // (SCAN may name a key twice, and an import may be repeated.)
             let is_same = deadline.is_some() == (ttl_ms > 0)
-                && holds(
-                    &Limits::new(executor.config(), store),
-                    entry.value(),
-                    payload,
-                );
+                && entry
+                    .read(|value| holds(&Limits::new(executor.config(), store), value, payload));
             if !is_same && self.conflicts == 0 {
                 let shown = &key[..key.len().min(SHOWN_KEY_BYTES)];
                 self.first_conflict = shown.escape_ascii().to_string();

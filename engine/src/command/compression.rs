@@ -14,6 +14,7 @@ pub(super) fn info(parts: &Parts, out: &mut String) -> Result {
         dictionaries,
         overhead_bytes,
         counts,
+        ..
     } = parts.keyspace.store.compression_report();
     let ratio = match totals.compressed_bytes {
         0 => 1.0,

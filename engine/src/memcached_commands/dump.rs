@@ -90,6 +90,7 @@ impl Call<'_> {
             for place in found {
                 if cursor.left > 0 && !d.is_due(item::deadline_at(d, place)) {
                     cursor.left -= u64::from(write_line(d, format, place));
+                    d.keyspace.store.unload();
                 }
             }
         });
@@ -118,12 +119,12 @@ impl Call<'_> {
             cursor.position = table.walk_once(position, hash_of, |place, entry| {
                 let key = entry.key();
                 spent += KEY_UNITS + key.len() / 16;
-                if let Some(text) = Text::of(entry.value())
+                if let Some(len) = entry.read(|value| Text::of(value).map(|text| text.len()))
                     && (1..=KEY_MAX).contains(&key.len())
                     && may_see(key)
                 {
                     // (Its version may have to be computed.)
-                    spent += entry.item().map_or(text.len() / BYTES_PER_UNIT, |_| 0);
+                    spent += entry.item().map_or(len / BYTES_PER_UNIT, |_| 0);
                     found.push(place);
                 }
             });

@@ -409,7 +409,8 @@ impl Turn<'_> {
                 _ => {
                     let bytes = word(shape.key);
                     let store = &self.engine.parts.keyspace.store;
-                    let object = store.object(item.db, Key { bytes, hash });
+                    let found = store.find_entry(item.db, Key { bytes, hash });
+                    let object = found.and_then(|(_, entry)| entry.resident_object());
                     last = Some(((item.db, hash), object));
                     object
                 }

@@ -97,8 +97,8 @@ impl Index for LabelIndex {
         self.postings.free_step(budget / LEAF_POSTINGS)
     }
 
-    fn defrag_key(&mut self, key: &[u8], value: &Object, mover: &mut Mover<'_>) {
-        let Some(Series { labels, .. }) = Series::of(value) else {
+    fn defrag_key(&mut self, key: &[u8], value: Option<&Object>, mover: &mut Mover<'_>) {
+        let Some(Series { labels, .. }) = value.and_then(Series::of) else {
             return;
         };
         // What all its postings are to share.

@@ -78,7 +78,7 @@ pub fn touch(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 pub fn kind(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     let name = match d.lookup_no_touch(key) {
-        Some(place) => d.value(place).type_name(),
+        Some(place) => d.keyspace.store.entry(d.db, place).type_name(),
         None => "none",
     };
     d.out.simple(name);

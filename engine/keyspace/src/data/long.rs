@@ -361,6 +361,11 @@ pub fn build<C: Collection + 'static>(
 ) -> Result<Option<C>, CommandError> {
     let (units, at) = (d.write_units(), (d.db, d.due_before()));
     let is_first = units < usize::MAX && d.keyspace.long.prepared.is_none();
+    // (No collection that is built from others can be compressed, and such a value must not be expanded to find that out.)
+    let is_cold = |key: &&[u8]| {
+        (d.keyspace.store.find_entry(d.db, d.key(key))).is_some_and(|(_, it)| it.cold_len() > 0)
+    };
+    let is_first = is_first && !(d.keyspace.store.has_compression() && keys.iter().any(is_cold));
     let large = (is_first.then(|| values_of(&d.keyspace.store, at, keys).ok()))
         .flatten()
         .filter(|values| are_large(units, values) && values.iter().flatten().all(|v| accepts(v)))

@@ -111,8 +111,8 @@ impl Lookups {
         key: Key<'_>,
         pattern: usize,
     ) -> Option<Found> {
-        if let Some(settled) = old.settled(key.bytes) {
-            return Some(settled?[pattern].clone());
+        if let Some(settled) = old.settled(key.bytes, pattern) {
+            return settled;
         }
         let (place, entry) = d.keyspace.store.find_entry(d.db, key)?;
         let deadlines = [entry.deadline(), entry.next_time()].into_iter().flatten();

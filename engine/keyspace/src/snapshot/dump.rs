@@ -30,7 +30,7 @@ pub fn payload(entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
 
 fn payload_for(purpose: Purpose, entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
     let compress = config.rdbcompression;
-    match entry.value() {
+    entry.read(|value| match value {
         ValueRef::Inline(bytes) => rdb::dump::dump(ValueView::Str(bytes), compress),
         ValueRef::Int(n) => rdb::dump::dump(ValueView::Int(n), compress),
         ValueRef::Object(Object::Str(bytes)) => rdb::dump::dump(ValueView::Str(bytes), compress),
@@ -66,7 +66,7 @@ fn payload_for(purpose: Purpose, entry: EntryRef<'_>, config: &Config) -> Vec<u8
                 rdb::dump::dump_zset(set.len() as u64, members, compress)
             }
         },
-    }
+    })
 }
 
 /// `DUMP key`. <https://redis.io/commands/dump/>

@@ -76,7 +76,7 @@ impl Queue {
             let words: [&[u8]; 5] = [b"SET", key, value, b"PXAT", &at];
             write_command(out, &words[..if deadline.is_some() { 5 } else { 3 }]);
         };
-        match entry.value() {
+        entry.read(|value| match value {
             ValueRef::Inline(bytes) => self.write(db, |out| set(out, bytes)),
             ValueRef::Int(n) => self.write(db, |out| set(out, &ItoaBuffer::new(n))),
             ValueRef::Object(object) if object.content_bytes() > LARGE_BYTES => {
@@ -91,7 +91,7 @@ impl Queue {
                     write_command(out, &[b"RESTORE", key, &at, &payload, b"ABSTTL"]);
                 });
             }
-        }
+        });
     }
 }
 

@@ -551,14 +551,14 @@ impl<'a> EntryRef<'a> {
 
     /// The value, if it is an [`Object`] and not compressed.
     #[inline(always)]
-    pub(super) fn resident_object(self) -> Option<&'a Object> {
+    pub fn resident_object(self) -> Option<&'a Object> {
         match self.resident() {
             Ok(ValueRef::Object(object)) => Some(object),
             Ok(ValueRef::Inline(_) | ValueRef::Int(_)) | Err(_) => None,
         }
     }
 
-    /// The value, if it is an [`Object`].
+    /// The value, if it is an [`Object`]. A compressed one is expanded as by [`EntryRef::value`].
     #[doc(hidden)]
     #[inline(always)]
     pub fn object(self) -> Option<&'a Object> {

@@ -46,7 +46,8 @@ pub trait Index: Any {
     fn before_defrag(&mut self, _key: &[u8], _value: &Object) {}
 
     /// A pass of defragmentation has come to this key: moves what the index has for it. An index may leave that out.
-    fn defrag_key(&mut self, _key: &[u8], _value: &Object, _mover: &mut Mover<'_>) {}
+    /// A compressed value is not expanded for this, and is `None`.
+    fn defrag_key(&mut self, _key: &[u8], _value: Option<&Object>, _mover: &mut Mover<'_>) {}
 
     /// Panics if it does not agree with the keys of its database.
     fn invariants(&self, table: &Table);
@@ -125,17 +126,15 @@ impl Indexes {
     }
 
     pub fn before_defrag(&mut self, entry: EntryRef<'_>) {
-        if let Some(value) = entry.object().filter(|value| self.follow(value)) {
+        if let Some(value) = entry.resident_object().filter(|value| self.follow(value)) {
             (self.all.iter_mut()).for_each(|index| index.before_defrag(entry.key(), value));
         }
     }
 
     pub fn defrag_key(&mut self, entry: EntryRef<'_>, mover: &mut Mover<'_>) {
-        // (Only search, which follows core types, has anything for values that can be compressed.)
-        if self.follow_core_types || !entry.is_cold() && self.follow_entry(entry) {
-            entry.read_collection(|value| {
-                (self.all.iter_mut()).for_each(|index| index.defrag_key(entry.key(), value, mover));
-            });
+        if self.follow_entry(entry) {
+            let value = entry.resident_object();
+            (self.all.iter_mut()).for_each(|index| index.defrag_key(entry.key(), value, mover));
         }
     }
 

@@ -7,8 +7,16 @@
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 
-use super::entry::{EntryRef, Object};
+use super::entry::{Entry, EntryRef, Object};
 use super::table::Table;
+
+/// What is kept of a value.
+enum Settled {
+    /// `None` for a key that had expired.
+    Object(Option<Object>),
+    /// It is expanded only if it is looked up.
+    Cold(Entry),
+}
 
 /// See the module's documentation.
 pub(crate) struct OldObjects {
@@ -16,8 +24,7 @@ pub(crate) struct OldObjects {
     /// Keys that expire before this time, in Unix milliseconds, do not exist.
     due_before: u64,
     is_wanted: fn(&Object) -> bool,
-    /// `None` for a key that had expired.
-    settled: BTreeMap<Box<[u8]>, Option<Object>>,
+    settled: BTreeMap<Box<[u8]>, Settled>,
     /// The table is gone: keys that are not settled did not exist.
     is_complete: bool,
 }
@@ -48,15 +55,24 @@ impl OldObjects {
 
     /// A key's old value, or `Some(None)` if it had none. `None` if the table still has it as it was.
     pub fn settled(&self, key: &[u8]) -> Option<Option<Object>> {
-        (self.settled.get(key).cloned()).or(self.is_complete.then_some(None))
+        let value = |settled: &Settled| match settled {
+            Settled::Object(value) => value.clone(),
+            Settled::Cold(entry) => self.shown(entry.view()),
+        };
+        (self.settled.get(key).map(value)).or(self.is_complete.then_some(None))
     }
 
     /// To be called before an entry is changed or removed.
     pub(super) fn settle(&mut self, entry: EntryRef<'_>) {
-        if !self.is_complete
-            && !self.settled.contains_key(entry.key())
-            && let Some(value) = self.wanted(entry)
-        {
+        if self.is_complete || self.settled.contains_key(entry.key()) {
+            return;
+        }
+        let value = match entry.resident() {
+            Ok(_) => self.wanted(entry).map(Settled::Object),
+            Err(cold) if cold.is_string() => None,
+            Err(_) => entry.cold_copy().map(Settled::Cold),
+        };
+        if let Some(value) = value {
             self.settled.insert(entry.key().into(), value);
         }
     }
@@ -73,6 +89,9 @@ impl OldObjects {
     /// Takes out one of the settled values, to be freed. No further ones are kept.
     pub fn take(&mut self) -> Option<Option<Object>> {
         self.is_complete = true;
-        Some(self.settled.pop_first()?.1)
+        Some(match self.settled.pop_first()?.1 {
+            Settled::Object(value) => value,
+            Settled::Cold(_) => None,
+        })
     }
 }

@@ -7,7 +7,7 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use super::entry::{EntryRef, Object, ValueRef};
+use super::entry::{Entry, EntryRef, Object, ValueRef};
 use super::table::Table;
 use crate::value::number::ItoaBuffer;
 
@@ -49,14 +49,22 @@ impl KeyPattern {
     }
 }
 
+/// What is kept of a key that existed.
+enum Settled {
+    /// What each pattern finds in it.
+    Found(Vec<Found>),
+    /// It is expanded only if it is looked up.
+    Cold(Entry),
+}
+
 /// See the module's documentation.
 pub(crate) struct OldValues {
     pub db: usize,
     /// Keys and fields that expire before this time, in Unix milliseconds, do not exist.
     pub due_before: u64,
     pub patterns: Vec<KeyPattern>,
-    /// For each pattern, what it finds in the key; `None` if the key did not exist.
-    settled: BTreeMap<Box<[u8]>, Option<Vec<Found>>>,
+    /// `None` if the key did not exist.
+    settled: BTreeMap<Box<[u8]>, Option<Settled>>,
     /// The table is gone: keys that are not settled did not exist.
     is_complete: bool,
 }
@@ -87,19 +95,27 @@ impl OldValues {
         entry.deadline().is_none_or(|at| at >= self.due_before)
     }
 
-    /// What each pattern finds in a key, or `Some(None)` if it did not exist. `None` if the table still has it as it was.
-    pub fn settled(&self, key: &[u8]) -> Option<Option<&[Found]>> {
-        (self.settled.get(key).map(Option::as_deref)).or(self.is_complete.then_some(None))
+    /// What the pattern with this index finds in a key, or `Some(None)` if the key did not exist. `None` if the table still
+    /// has it as it was.
+    pub fn settled(&self, key: &[u8], pattern: usize) -> Option<Option<Found>> {
+        let find = |value: ValueRef<'_>| self.patterns[pattern].find(value, self.due_before);
+        let found = |settled: &Settled| match settled {
+            Settled::Found(all) => all[pattern].clone(),
+            Settled::Cold(entry) => entry.view().read(find),
+        };
+        (self.settled.get(key).map(|it| it.as_ref().map(found)))
+            .or(self.is_complete.then_some(None))
     }
 
     /// To be called before a key is changed or removed, with its entry, and before one is created.
     pub(super) fn settle(&mut self, key: &[u8], entry: Option<EntryRef<'_>>) {
-        if self.matches(key) && self.settled(key).is_none() {
-            let found = |entry: EntryRef<'_>| {
-                entry.read(|value| {
-                    let find = |pattern: &KeyPattern| pattern.find(value, self.due_before);
-                    self.patterns.iter().map(find).collect()
-                })
+        if !self.is_complete && self.matches(key) && !self.settled.contains_key(key) {
+            let found = |entry: EntryRef<'_>| match entry.cold_copy() {
+                Some(copy) => Settled::Cold(copy),
+                None => {
+                    let find = |pattern: &KeyPattern| pattern.find(entry.value(), self.due_before);
+                    Settled::Found(self.patterns.iter().map(find).collect())
+                }
             };
             let found = entry.filter(|entry| self.shows(*entry)).map(found);
             self.settled.insert(key.into(), found);

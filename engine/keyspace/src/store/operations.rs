@@ -264,6 +264,7 @@ impl Store {
         access: impl FnOnce(EntryRef<'_>) -> u32,
     ) -> Option<(Place, EntryRef<'_>)> {
         self.note_lookup(key);
+        self.limit_copies();
         let (place, mut entry) =
             self.databases[db]
                 .table
@@ -298,6 +299,7 @@ impl Store {
     /// Sets the access clock of an entry.
     #[inline]
     pub fn touch(&mut self, db: usize, place: Place, access: u32) {
+        self.limit_copies();
         let mut entry = self.databases[db].table.entry_mut(place);
         entry.touch(access);
         if entry.is_cold() {

@@ -14,7 +14,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::Store;
-use super::entry::{EntryRef, Object, OwnedValue, ValueRef};
+use super::entry::{Entry, EntryRef, Object, OwnedValue, ValueRef};
 use super::item::ItemMeta;
 use super::key::Hasher;
 use super::table::{Place, Table};
@@ -63,7 +63,6 @@ const HOLD_MIN_BYTES: usize = 256 << 10;
 /// How many saved entries one step returns.
 const SAVED_PER_STEP: usize = 8;
 
-#[derive(Debug)]
 struct Saved {
     db: usize,
     key: Vec<u8>,
@@ -73,9 +72,10 @@ struct Saved {
     item: Option<ItemMeta>,
 }
 
-#[derive(Debug)]
 enum SavedValue {
     Plain(OwnedValue),
+    /// It is expanded only when it is written.
+    Cold(Entry),
     Held(Held),
 }
 
@@ -132,10 +132,11 @@ impl Walk {
         self.saved.push_back(Saved {
             db: number,
             key: entry.key().to_vec(),
-            value: entry.read(|value| match hold_long_string(value) {
-                Some(held) => SavedValue::Held(held),
-                None => SavedValue::Plain(value.to_owned()),
-            }),
+            value: match entry.resident() {
+                Ok(value) => hold_long_string(value)
+                    .map_or_else(|| SavedValue::Plain(value.to_owned()), SavedValue::Held),
+                Err(_) => SavedValue::Cold(entry.rebuilt(None, None)),
+            },
             deadline: entry.deadline(),
             access: entry.access(),
             item: entry.item(),
@@ -262,6 +263,10 @@ impl Store {
                 SavedValue::Held(held) => SnapshotValue::Held(held),
                 SavedValue::Plain(value) => {
                     owned = value;
+                    SnapshotValue::Plain(owned.view())
+                }
+                SavedValue::Cold(entry) => {
+                    owned = entry.into_parts().value;
                     SnapshotValue::Plain(owned.view())
                 }
             };

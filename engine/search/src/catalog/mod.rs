@@ -300,7 +300,7 @@ impl Index for Catalog {
         self.each_covering(key, |entry| entry.index.release_vectors(key, value));
     }
 
-    fn defrag_key(&mut self, key: &[u8], value: &Object, mover: &mut Mover<'_>) {
+    fn defrag_key(&mut self, key: &[u8], value: Option<&Object>, mover: &mut Mover<'_>) {
         self.each_covering(key, |entry| {
             entry.index.defrag_key(key, mover);
             entry.index.defrag_vectors(key, value, mover);

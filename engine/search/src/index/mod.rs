@@ -184,11 +184,11 @@ impl SearchIndex {
     /// Lets go of the vectors that it shares with a key's hash, so that they can move. [`SearchIndex::defrag_vectors`] must
     /// follow before anything else.
     pub fn release_vectors(&mut self, key: &[u8], value: &Object) {
-        self.each_vector_field(key, value, VectorIndex::release);
+        self.each_vector_field(key, Some(value), VectorIndex::release);
     }
 
     /// Takes these vectors again, and moves the key's other vectors and their links.
-    pub fn defrag_vectors(&mut self, key: &[u8], value: &Object, mover: &mut Mover<'_>) {
+    pub fn defrag_vectors(&mut self, key: &[u8], value: Option<&Object>, mover: &mut Mover<'_>) {
         self.each_vector_field(key, value, |index, id, leaf| index.defrag(id, leaf, mover));
     }
 
@@ -196,13 +196,13 @@ impl SearchIndex {
     fn each_vector_field(
         &mut self,
         key: &[u8],
-        value: &Object,
+        value: Option<&Object>,
         mut act: impl FnMut(&mut VectorIndex, DocumentId, Option<Rc<[u8]>>),
     ) {
         let Some(id) = (!self.vectors.is_empty()).then(|| self.find(key)).flatten() else {
             return;
         };
-        let table = Hash::of(value).and_then(Hash::as_table);
+        let table = value.and_then(Hash::of).and_then(Hash::as_table);
         for (at, index) in &mut self.vectors {
             let name = &self.contents.definition.fields[*at].locator.text;
             act(

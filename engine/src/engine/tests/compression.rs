@@ -310,3 +310,59 @@ fn data_that_fits_only_compressed_is_loaded_within_the_limit() {
     assert_eq!(replica.run("DEBUG DIGEST"), digest);
     assert!(used(&replica.engine.parts) <= 1 << 20);
 }
+
+/// 200 compressed strings `k…`, short and long, and as many documents `j…` with an index.
+fn with_cold_values() -> Node {
+    let mut node = start(&format!("{ON}value-compression-idle-time 0"));
+    node.run("FT.CREATE idx ON JSON SCHEMA $.n AS n NUMERIC");
+    for n in 0..200 {
+        let text = record(0, n).repeat(if n % 10 == 0 { 8 } else { 1 });
+        node.run(&format!("SET k{n} '{text}'"));
+        node.run(&format!(
+            "JSON.SET j{n} $ '{{\"n\":{n},\"t\":\"{}\"}}'",
+            "Ab ".repeat(200)
+        ));
+        node.run(&format!("RPUSH names {n}"));
+    }
+    node.advance(1000);
+    assert_eq!(report(&node).totals.values, 400);
+    node
+}
+
+/// Without the check of the invariants, which reads all values.
+fn figures(node: &Node) -> CompressionReport {
+    node.engine.parts.keyspace.store.compression_report()
+}
+
+#[test]
+fn defragmentation_expands_no_value() {
+    let mut node = with_cold_values();
+    let (before, mut done) = (figures(&node).decompressions, Default::default());
+    while !node.engine.defragment(100, &|_| true, &mut done) {}
+    assert_eq!((figures(&node).decompressions, done.keys.0), (before, 401));
+    assert!(node.run("FT.SEARCH idx @n:[7,7] NOCONTENT").ends_with("j7"));
+}
+
+#[test]
+fn commands_over_many_keys_keep_few_expanded_copies() {
+    let mut node = with_cold_values();
+    let keys = String::from_iter((0..200).map(|n| format!(" k{n}")));
+    let long = String::from_iter((0..20).map(|n| format!(" k{n}0 j{n}")));
+    for command in [
+        &format!("MGET{keys}"),
+        &format!("SUNIONSTORE d{long}"),
+        &format!("DEBUG DIGEST-VALUE{keys}"),
+        "SORT names BY k* ALPHA GET k*",
+        "SORT names GET k* STORE copies",
+        "FT.SEARCH idx * LIMIT 0 200",
+        "FT.CREATE late ON JSON SCHEMA $.t AS t TEXT",
+        "SCAN 0 COUNT 1000 TYPE string",
+        "MEMORY SCAN 0 COUNT 1000",
+        "DEBUG DIGEST",
+        "SAVE",
+    ] {
+        node.run(command);
+        node.advance(10);
+        assert!(figures(&node).most_copies <= 5, "{command:.30}");
+    }
+}

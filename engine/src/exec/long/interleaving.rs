@@ -157,7 +157,7 @@ fn is_free(
 ) -> bool {
     // A command on it may use keys that it does not name, and so may the suspended request.
     let store = &parts.keyspace.store;
-    if store.object(db, key).is_some()
+    if (store.find_entry(db, key)).is_some_and(|(_, entry)| entry.resident_object().is_some())
         && !linked_keys(store, &parts.config, db, key.bytes).is_empty()
     {
         return false;

@@ -6,7 +6,7 @@ use alloc::string::String;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::snapshot::digest;
-use crate::store::{EntryRef, Object, ValueRef};
+use crate::store::{EntryRef, Object};
 
 /// The contents and the deadline of a key, however it is encoded. As text: `none`, or `digest@deadline`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -57,7 +57,7 @@ impl Fingerprint {
 
 /// The value's digest only tells which fields have one.
 fn deadlines_of_fields(entry: EntryRef<'_>) -> u128 {
-    let ValueRef::Object(Object::Hash(hash)) = entry.value() else {
+    let Some(Object::Hash(hash)) = entry.resident_object() else {
         return 0;
     };
     let digests = hash.iter().filter_map(|(field, _)| {

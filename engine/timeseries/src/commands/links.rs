@@ -29,7 +29,7 @@ fn of_key(store: &Store, config: &Config, db: usize, key: &[u8]) -> Vec<Vec<u8>>
             .map(|(name, _)| name)
             .collect();
     };
-    let series = entry.object().and_then(Series::of);
+    let series = entry.resident_object().and_then(Series::of);
     (series.into_iter().flat_map(names))
         .map(|name| name.to_vec())
         .collect()

@@ -53,7 +53,7 @@ fn series_at<'d>(d: &'d Data<'_>, place: Place) -> &'d Series {
 /// The series at a key, without the side effects of a lookup.
 fn peek<'d>(d: &'d Data<'_>, key: &[u8]) -> Option<&'d Series> {
     let (_, entry) = d.keyspace.store.find_entry(d.db, d.key(key))?;
-    Series::of(entry.object()?).filter(|_| !d.is_due(entry.deadline()))
+    Series::of(entry.resident_object()?).filter(|_| !d.is_due(entry.deadline()))
 }
 
 fn notify(d: &mut Data<'_>, event: &'static str, key: &[u8]) {

@@ -25,6 +25,9 @@ pub struct Expander {
     context: RefCell<DCtx<'static>>,
     /// The keys of the entries that keep an expanded copy of their value.
     pub loaded: RefCell<Vec<Box<[u8]>>>,
+    /// The greatest length of `loaded`.
+    pub most_loaded: Cell<usize>,
+    pub decompressions: Cell<u64>,
 }
 
 impl Expander {
@@ -35,6 +38,8 @@ impl Expander {
         Rc::new(Expander {
             context: RefCell::new(context),
             loaded: RefCell::default(),
+            most_loaded: Cell::new(0),
+            decompressions: Cell::new(0),
         })
     }
 }
@@ -54,6 +59,7 @@ pub struct Dictionary {
 impl Dictionary {
     /// The `len` bytes that were compressed to `frame`.
     pub fn expand(&self, frame: &[u8], len: usize) -> Vec<u8> {
+        self.expander.decompressions.update(|count| count + 1);
         let mut context = self.expander.context.borrow_mut();
         let mut bytes = Vec::with_capacity(len);
         let written = match &self.decoder {
@@ -66,7 +72,9 @@ impl Dictionary {
 
     /// The entry of this key keeps an expanded copy of its value.
     pub fn note_loaded(&self, key: &[u8]) {
-        self.expander.loaded.borrow_mut().push(key.into());
+        let mut loaded = self.expander.loaded.borrow_mut();
+        loaded.push(key.into());
+        (self.expander.most_loaded).update(|most| most.max(loaded.len()));
     }
 
     pub(super) fn is_empty(&self) -> bool {

@@ -40,6 +40,9 @@ use steps::Sweep;
 /// Longer values are not compressed: that takes more than a millisecond, and cannot be done in steps when they are read.
 pub(super) const VALUE_BYTES_MAX: usize = 256 << 10;
 
+/// A command that uses many compressed values keeps the expanded copies of so many.
+const COPIES_MAX: usize = 4;
+
 /// Units of work, of about a nanosecond.
 mod work {
     /// To find an entry and look at it.
@@ -109,6 +112,10 @@ pub struct CompressionReport {
     pub overhead_bytes: usize,
     /// Events.
     pub counts: CompressionCounts,
+    /// How often a value was decompressed for any purpose. INFO does not show it.
+    pub decompressions: u64,
+    /// The most expanded copies that entries have kept at a time. INFO does not show it.
+    pub most_copies: usize,
 }
 
 /// A database's part of the state.
@@ -194,6 +201,8 @@ pub(super) struct Compression {
     is_desperate: bool,
     /// Where the last loaded value was.
     loaded_db: usize,
+    /// Uses of compressed values since the expanded copies were last dropped.
+    uses_since_unload: usize,
     counts: CompressionCounts,
 }
 
@@ -228,6 +237,7 @@ impl Compression {
     #[cold]
     pub fn count_use(&mut self, db: usize, hash: u64) {
         self.counts.hits += 1;
+        self.uses_since_unload += 1;
         if let Some(codec) = &mut self.codec {
             (codec.heat).count(db, hash, self.now_ms, self.settings.idle_s);
         }
@@ -281,9 +291,18 @@ impl Store {
         }
     }
 
+    /// To be called before a key is used: drops the expanded copies if they may be many.
+    #[inline(always)]
+    pub(super) fn limit_copies(&mut self) {
+        if self.compression.uses_since_unload >= COPIES_MAX {
+            self.unload_all();
+        }
+    }
+
     #[cold]
     fn unload_all(&mut self) {
         let state = &mut self.compression;
+        state.uses_since_unload = 0;
         let Some(codec) = &state.codec else {
             return;
         };
@@ -308,7 +327,10 @@ impl Store {
     pub fn compression_report(&self) -> CompressionReport {
         let state = &self.compression;
         let families = state.codec.iter().flat_map(|codec| &codec.families);
+        let expander = state.codec.as_ref().map(|codec| &codec.expander);
         let mut report = CompressionReport {
+            decompressions: expander.map_or(0, |it| it.decompressions.get()),
+            most_copies: expander.map_or(0, |it| it.most_loaded.get()),
             dictionaries: families.map(Family::len).sum(),
             overhead_bytes: state.memory,
             counts: state.counts,

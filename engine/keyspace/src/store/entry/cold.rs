@@ -14,7 +14,7 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 use core::cell::OnceCell;
 
-use super::{EntryRef, Object, OwnedValue, Registered, ValueRef};
+use super::{Entry, EntryRef, Object, OwnedValue, Registered, ValueRef};
 use crate::store::compression::Dictionary;
 
 /// The slot of a cold value.
@@ -125,5 +125,17 @@ impl<'a> ColdRef<'a> {
             ValueRef::Object(object) => Some(object),
             ValueRef::Inline(_) | ValueRef::Int(_) => None,
         }
+    }
+}
+
+impl EntryRef<'_> {
+    /// The length of a cold value when it is loaded; 0 for any other.
+    pub fn cold_len(self) -> usize {
+        self.resident().err().map_or(0, |cold| cold.shape().len)
+    }
+
+    /// A copy of a cold entry that is cold, too: for those who keep old values, which must not grow by that.
+    pub(in crate::store) fn cold_copy(self) -> Option<Entry> {
+        (self.is_cold()).then(|| self.rebuilt(self.deadline(), self.item()))
     }
 }
