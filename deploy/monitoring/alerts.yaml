@@ -52,6 +52,11 @@ groups:
         expr: increase(redis_aof_delayed_fsync{job!=""}[10m]) > 3
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has syncs that take more than two seconds"}
+      - alert: RepriseRecordingStopped
+        expr: redis_record_running{job!=""} == 0 and on (job, instance) redis_record_enabled{job!=""} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} is not recording, so its changes cannot be undone: INFO recording says why"}
       - alert: RepriseReplicaDisconnected
         expr: redis_master_link_up{job!=""} == 0 unless on (job, instance) redis_replication_group_has_leader{job!=""} == 0
         for: 5m

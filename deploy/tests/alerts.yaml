@@ -23,6 +23,10 @@ tests:
       - {series: 'redis_aof_last_write_status{job="r",instance="sick"}', values: "0x30"}
       - {series: 'redis_aof_last_bgrewrite_status{job="r",instance="sick"}', values: "0x30"}
       - {series: 'redis_aof_delayed_fsync{job="r",instance="sick"}', values: "0+1x30"}
+      - {series: 'redis_record_enabled{job="r",instance="sick"}', values: "1x30"}
+      - {series: 'redis_record_running{job="r",instance="sick"}', values: "0x30"}
+      - {series: 'redis_record_enabled{job="r",instance="well"}', values: "0x30"}
+      - {series: 'redis_record_running{job="r",instance="well"}', values: "0x30"}
       - {series: 'redis_master_link_up{job="r",instance="sick"}', values: "0x30"}
       - {series: 'redis_master_link_up{job="r",instance="well"}', values: "1x18 0x12"}
       - {series: 'redis_replica_incomplete{job="r",instance="sick"}', values: "1x30"}
@@ -53,6 +57,7 @@ tests:
           - {labels: '{alertname="RepriseAppendOnlyFileFailed",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseRewriteFailed",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseDiskSlow",instance="sick"}', value: 1}
+          - {labels: '{alertname="RepriseRecordingStopped",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseReplicaDisconnected",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseReplicaIncomplete",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseReplicaLagging",instance="sick"}', value: 1}

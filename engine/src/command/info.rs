@@ -587,11 +587,16 @@ fn recording(s: &Report<'_>, out: &mut String) -> Result {
     };
     let status = match report.file.is_empty() {
         false => "recording",
-        true if !report.error.is_empty() => "failed",
-        true if report.is_starting => "starting",
-        true => "off",
+        true => match (report.is_starting, report.error.is_empty()) {
+            (true, true) => "starting",
+            (true, false) => "paused",
+            (false, true) => "off",
+            (false, false) => "failed",
+        },
     };
     info_lines!(out;
+        "record_enabled:{}", u8::from(s.parts.config.record);
+        "record_running:{}", u8::from(!report.file.is_empty());
         "record_status:{status}";
         "record_file:{}", one_line(&report.file);
         "record_last_error:{}", one_line(&report.error);

@@ -275,6 +275,13 @@ pub static METRICS: &[(&str, &[Metric])] = &[
         plain("total_forks", "forks_total", Counter, "Snapshots of any kind, for which Redis would have forked."),
         plain("latest_fork_seconds", "latest_fork_seconds", Gauge, "Always 0: snapshots need no fork."),
     ]),
+    ("Recording", &[
+        plain("record_enabled", "record_enabled", Gauge, "1 if the server is set to record, 0 if not."),
+        plain("record_running", "record_running", Gauge, "1 while changes are recorded; 0 while recording is off, starting, paused or failed."),
+        plain("record_reach_seconds", "record_reach_seconds", Gauge, "How far back the recording reaches."),
+        plain("record_files", "record_files", Gauge, "Files of the recording."),
+        plain("record_bytes", "record_bytes", Gauge, "The size of those files."),
+    ]),
     ("Replication", &[
         computed("connected_slave_offset_bytes", Gauge, &["slave_ip", "slave_port", "slave_state"], "The offset that a replica has acknowledged. Replicas with equal labels are told apart by the label slave."),
         computed("connected_slave_lag_seconds", Gauge, &["slave_ip", "slave_port", "slave_state"], "Seconds since a replica last acknowledged."),

@@ -15,6 +15,7 @@ const SYNCS = {
 const RECORDING = {
   recording: "On.",
   starting: "Starting.",
+  paused: "Paused.",
   failed: "Failed.",
   off: "Off: changes have no history, and cannot be undone.",
 };
@@ -58,6 +59,7 @@ export function persistenceProblems(info) {
     info.rdb_last_bgsave_status === "err" && "The last snapshot has failed.",
     info.aof_last_write_status === "err" && "The append-only file cannot be written.",
     info.aof_last_bgrewrite_status === "err" && "The last rewrite of the append-only file has failed.",
+    info.record_status === "paused" && `The recording is paused: ${info.record_last_error}.`,
     info.record_status === "failed" && `The recording has failed: ${info.record_last_error}.`,
   ].filter(Boolean);
 }
