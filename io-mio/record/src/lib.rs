@@ -16,8 +16,10 @@ pub mod player;
 mod recorded;
 mod recorder;
 pub mod replay;
+mod space;
 #[cfg(test)]
 mod tests;
 pub mod time;
 
 pub use recorded::{Recorded, RecordedTurn, Written};
+pub use space::Directory;

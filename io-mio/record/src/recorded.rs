@@ -3,6 +3,7 @@
 use crate::calls::{self, CallWriter, Rare};
 use crate::file::Noted;
 use crate::recorder::Recorder;
+use crate::space::Directory;
 use reprise_engine::changes::Extent;
 use reprise_engine::config::Config;
 use reprise_engine::rdb::Decompressed;
@@ -12,7 +13,7 @@ use reprise_engine::{
     Precision, ProgramRequest, RecordingReport, Turn, TurnReport, WasteReport,
 };
 use std::ops::Deref;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
 
@@ -116,9 +117,8 @@ impl Recorded {
     }
 
     /// The recording's directory, if recording is on.
-    pub fn recording_dir(&self) -> Option<PathBuf> {
-        let dir = self.recorder.directory().filter(|_| self.config().record);
-        dir.map(Into::into)
+    pub fn recording_dir(&self) -> Option<Directory> {
+        self.recorder.directory().filter(|_| self.config().record)
     }
 
     /// Passes on all that was recorded so far, for a thread that is going to [read it](crate::past).

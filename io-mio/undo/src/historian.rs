@@ -9,7 +9,7 @@ use reprise_engine::Now;
 use reprise_engine::resp::Output;
 use reprise_engine::undo::{Question, Task};
 use reprise_record::past::{self, Past};
-use reprise_record::{Recorded, Written};
+use reprise_record::{Directory, Recorded, Written};
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ type Opened = Option<(PathBuf, Past)>;
 /// Where an answer comes from.
 enum Source {
     Nothing(&'static str),
-    Recording(PathBuf, Written),
+    Recording(Directory, Written),
     Plan(Arc<Plan>),
 }
 
@@ -209,7 +209,7 @@ fn answer(
     if !waits.any(|_| written.wait(WAIT)) {
         return Err("TRYAGAIN The recording is still being written".into());
     }
-    let past = open(opened, &dir)?;
+    let past = open(opened, &dir.path)?;
     past.cancel_on(is_cancelled);
     match question.command {
         "history|changes" => history::changes(past, &request, out)?,

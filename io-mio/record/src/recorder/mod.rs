@@ -1,5 +1,6 @@
 //! Decides when files begin and end, and passes what was recorded to the [`writer`]'s thread. It never waits for the disk:
-//! if that fails or falls behind, recording stops, and begins again with a new snapshot.
+//! if that fails or falls behind, recording stops, and begins again with a new snapshot. It pauses in the same way while the
+//! disk has no [room](crate::space) for it.
 //!
 //! A new file can be played only when its snapshot is complete. Until then the file before it goes on. The file that begins
 //! with the process has its inputs, so it needs no other before it: it gets a snapshot whenever the data has been loaded.
@@ -12,6 +13,7 @@ use crate::calls::CallWriter;
 use crate::file::{self, Content, Header, Kind, Note, Noted};
 use crate::index::SEGMENT_BYTES;
 use crate::recorded::Tapped;
+use crate::space::{Demand, Directory, SnapshotSize};
 use reprise_engine::changes::Extent;
 use reprise_engine::config::Config;
 use reprise_engine::{Checkpoint, LogLevel, Now, RecordingReport};
@@ -19,7 +21,7 @@ use retention::Limits;
 use std::mem::take;
 use std::path::Path;
 use std::sync::mpsc::Sender;
-use writer::{Fill, Job, Writer};
+use writer::{Fill, Halt, Job, Writer};
 
 /// What was recorded is passed on when it has so many bytes, or has waited for so long. Each turn of the writer's thread costs
 /// as much as some 10 KB, for waking it and for cold caches; and it should stay well below a millisecond, since without a free
@@ -37,6 +39,11 @@ const STALL_US: u64 = 10_000_000;
 /// How long after an error recording begins again.
 const RETRY_US: u64 = 10_000_000;
 
+/// A first file begins only if the disk has room for so many snapshots: its own, as much in changes, and that of its
+/// successor. And for so many bytes besides.
+const SNAPSHOTS_PER_BUDGET: u64 = 3;
+const BUDGET_BYTES_MIN: u64 = 256 << 10;
+
 /// How soon it is tried again if the disk is still busy with the last file.
 const BUSY_RETRY_US: u64 = 100_000;
 
@@ -45,6 +52,9 @@ const PRUNE_US: u64 = 1_000_000;
 
 /// So many other bytes count as one of a segment of changes, which a reader has to pick out of them.
 const OTHER_BYTES: usize = 16;
+
+/// Why recording is paused.
+const NO_ROOM: &str = "the rest of the disk is kept for the data's own files";
 
 /// A file that is being written.
 #[derive(Clone, Copy)]
@@ -96,7 +106,9 @@ pub(crate) struct Recorder {
     /// The time of the last update or input.
     pub now: Now,
     role: char,
-    error: String,
+    /// Why recording has stopped, until it goes on.
+    halt: Option<Halt>,
+    snapshot_size: SnapshotSize,
     /// What INFO shows.
     shown: RecordingReport,
     extent: Extent,
@@ -150,7 +162,7 @@ impl Recorder {
     /// Applies changed directives.
     pub fn configure(&mut self, tapped: &mut Tapped) -> Result<(), String> {
         let config = tapped.engine.config();
-        (self.retry_us, self.error) = (0, String::new());
+        (self.retry_us, self.halt) = (0, None);
         (self.limits, self.prune_us) = (Limits::of(config), 0);
         self.has_told_shortage = false;
         if !config.record {
@@ -216,8 +228,11 @@ impl Recorder {
                 self.send(Job::Confirm(waiting));
             }
         }
-        if now.mono_us >= self.prune_us && self.current.is_some() {
-            self.prune();
+        if now.mono_us >= self.prune_us && tapped.engine.config().record {
+            self.prune(tapped);
+        }
+        if let Some(extent) = self.writer.as_ref().and_then(Writer::take_extent) {
+            self.show_extent(tapped, extent);
         }
         self.show(tapped);
         take(&mut self.log)
@@ -241,8 +256,11 @@ impl Recorder {
         }
     }
 
-    pub fn directory(&self) -> Option<&Path> {
-        Some(&self.writer.as_ref()?.dir)
+    pub fn directory(&self) -> Option<Directory> {
+        self.writer.as_ref().map(|writer| Directory {
+            path: writer.dir.clone(),
+            reserve_bytes: writer.reserve_bytes(),
+        })
     }
 
     /// Whether the files cannot tell the present data before a snapshot is complete.
@@ -251,7 +269,7 @@ impl Recorder {
         let config = tapped.engine.config();
         match self.current {
             Some(file) => file.lacks_snapshot,
-            None => config.record && !config.sentinel_mode && self.error.is_empty(),
+            None => config.record && !config.sentinel_mode && self.halt.is_none(),
         }
     }
 
@@ -312,29 +330,35 @@ impl Recorder {
         }
     }
 
-    fn failure(&self) -> Option<String> {
+    fn failure(&self) -> Option<Halt> {
         let writer = self.writer.as_ref()?;
         // (The process may have been paused.)
         let is_late = (self.next).is_some_and(|(_, at)| self.now.mono_us > at + STALL_US);
         let is_stalled = is_late && self.is_disk_busy();
         let is_behind = is_stalled || writer.backlog_without_largest() > BACKLOG_BYTES;
-        let why = (writer.take_error())
-            .or_else(|| is_behind.then(|| "the disk does not keep up".into()))?;
+        let why = (writer.take_halt())
+            .or_else(|| is_behind.then(|| Halt::Failed("the disk does not keep up".into())))?;
         self.is_recording().then_some(why)
     }
 
-    fn fail(&mut self, tapped: &mut Tapped, why: String) {
+    fn fail(&mut self, tapped: &mut Tapped, why: Halt) {
         self.stop(tapped);
         self.retry_us = self.now.mono_us + RETRY_US;
-        let again = match tapped.engine.config().sentinel_mode {
-            true => "",
-            false => " It is tried again every 10 s.",
+        let text = match (&why, tapped.engine.config().sentinel_mode) {
+            (Halt::NoRoom, true) => format!("Recording has stopped: {NO_ROOM}."),
+            (Halt::NoRoom, false) => format!(
+                "Recording is paused: {NO_ROOM}. Changes cannot be undone until it resumes, which it does when there is \
+                 room. Free some space, or put record-dir on another disk."
+            ),
+            (Halt::Failed(why), true) => format!("Recording has stopped: {why}."),
+            (Halt::Failed(why), false) => {
+                format!("Recording has stopped: {why}. It is tried again every 10 s.")
+            }
         };
-        if self.error != why {
-            let text = format!("Recording has stopped: {why}.{again}");
+        if self.halt.as_ref() != Some(&why) {
             self.log.push((LogLevel::Warning, text));
         }
-        self.error = why;
+        self.halt = Some(why);
     }
 
     /// Ends all files.
@@ -369,10 +393,14 @@ impl Recorder {
         let (Some(file), Some(writer)) = (self.current, &self.writer) else {
             return config.record && !config.sentinel_mode && self.next.is_none();
         };
-        let fill = writer.fill(file.number, self.limits.file_bytes);
+        let file_bytes = match config.sentinel_mode {
+            true => self.limits.file_bytes,
+            false => self.limits.file_bytes_within(writer.budget_bytes()),
+        };
+        let fill = writer.fill(file.number, file_bytes);
         if config.sentinel_mode && fill != Fill::Room {
             let why = "a sentinel has only one file, which has reached record-file-size";
-            self.fail(tapped, why.into());
+            self.fail(tapped, Halt::Failed(why.into()));
             return false;
         }
         if fill == Fill::Overfull && self.next.is_none_or(|(number, _)| number != file.number) {
@@ -399,6 +427,7 @@ impl Recorder {
 
     fn begin_snapshot(&mut self, tapped: &mut Tapped, number: u64) {
         self.send(Job::BeginSnapshot(number));
+        self.snapshot_size.begin(tapped.engine.data_bytes());
         tapped.begin_checkpoint(self.now);
         self.next = Some((number, self.now.mono_us));
     }
@@ -408,6 +437,16 @@ impl Recorder {
         config.record && !config.sentinel_mode && self.current.is_none() && can_begin(tapped)
     }
 
+    /// Whether the disk has room for a first file.
+    fn has_room(&self, tapped: &Tapped) -> bool {
+        let snapshot_bytes = match tapped.engine.config().record_values {
+            true => self.snapshot_size.estimate(tapped.engine.data_bytes()),
+            false => 0,
+        };
+        let needed = SNAPSHOTS_PER_BUDGET * snapshot_bytes + BUDGET_BYTES_MIN;
+        (self.writer.as_ref()).is_some_and(|writer| writer.budget_bytes() >= needed)
+    }
+
     fn begin_file(&mut self, tapped: &mut Tapped) {
         if !can_begin(tapped) {
             return;
@@ -415,6 +454,9 @@ impl Recorder {
         if self.current.is_none() && self.is_disk_busy() {
             self.retry_us = self.now.mono_us + BUSY_RETRY_US;
             return;
+        }
+        if self.current.is_none() && !self.has_room(tapped) {
+            return self.fail(tapped, Halt::NoRoom);
         }
         self.flush(tapped);
         tapped.engine.log_changes(true);
@@ -457,13 +499,16 @@ impl Recorder {
             form,
             lacks_snapshot: form == Form::Calls && !config.sentinel_mode,
         });
-        self.error.clear();
-        self.prune();
+        (self.halt, self.prune_us) = (None, 0);
     }
 
-    fn prune(&mut self) {
+    /// The limits apply only while a file can be played; the data's demand always does.
+    fn prune(&mut self, tapped: &Tapped) {
         self.prune_us = self.now.mono_us + PRUNE_US;
-        self.send(Job::Prune(self.limits, self.now.unix_us));
+        let limits = self.current.map_or(Limits::default(), |_| self.limits);
+        let snapshot_bytes = self.snapshot_size.estimate(tapped.engine.data_bytes());
+        let demand = Demand::of(&tapped.engine, snapshot_bytes);
+        self.send(Job::Prune(limits, demand, self.now.unix_us));
     }
 
     fn continue_snapshot(&mut self, tapped: &mut Tapped) {
@@ -476,9 +521,12 @@ impl Recorder {
             Checkpoint::Part(bytes) if bytes.is_empty() => {}
             Checkpoint::Part(bytes) => {
                 self.segment_bytes += bytes.len() / OTHER_BYTES;
+                self.snapshot_size.add(bytes.len());
                 self.send(Job::Snapshot(number, bytes, starts));
             }
             Checkpoint::Last(bytes) => {
+                self.snapshot_size.add(bytes.len());
+                self.snapshot_size.end();
                 self.flush(tapped);
                 self.send(Job::Snapshot(number, bytes, starts));
                 self.send(Job::EndSnapshot(number));
@@ -552,17 +600,18 @@ impl Recorder {
     /// Tells INFO and the log what has changed.
     fn show(&mut self, tapped: &mut Tapped) {
         let number = self.current.map(|file| file.number);
-        let is_starting = number.is_none() && tapped.engine.config().record;
-        if let Some(extent) = self.writer.as_ref().and_then(Writer::take_extent) {
-            self.show_extent(tapped, extent);
-        }
+        let (is_waiting, error) = match &self.halt {
+            None => (true, ""),
+            Some(Halt::NoRoom) => (true, NO_ROOM),
+            Some(Halt::Failed(why)) => (false, why.as_str()),
+        };
+        let is_starting = is_waiting && number.is_none() && tapped.engine.config().record;
         let Some(writer) = &mut self.writer else {
             return;
         };
         let is_same_file = std::mem::replace(&mut writer.shown, number) == number
             && number.is_none() == self.shown.file.is_empty();
-        if is_same_file && (is_starting, &self.error) == (self.shown.is_starting, &self.shown.error)
-        {
+        if is_same_file && (is_starting, error) == (self.shown.is_starting, &self.shown.error) {
             return;
         }
         let path = number.map(|number| file::path(&writer.dir, number));
@@ -574,7 +623,7 @@ impl Recorder {
         self.shown = RecordingReport {
             file,
             is_starting,
-            error: self.error.clone(),
+            error: error.into(),
         };
         tapped.show_recording(&self.shown);
     }
@@ -592,7 +641,7 @@ impl Recorder {
             .is_some_and(|keep_us| reach_us < keep_us);
         if has_lost_oldest && is_short && !std::mem::replace(&mut self.has_told_shortage, true) {
             let text = format!(
-                "The recording reaches back only {} s, less than record-keep: it is at record-max-size or record-files.",
+                "The recording reaches back only {} s, less than record-keep: it is at record-max-size or record-files, or the disk has no more room.",
                 reach_us / 1_000_000
             );
             self.log.push((LogLevel::Warning, text));

@@ -20,6 +20,9 @@ const AUTO_FILES: u64 = 4;
 const FILES_PER_MAX_SIZE: u64 = 4;
 const FILES_PER_KEEP: u64 = 2;
 
+/// No limit makes a file full with fewer bytes.
+const FILE_BYTES_MIN: u64 = 16 << 10;
+
 /// A run whose changes end within so many microseconds of its start is short.
 const SHORT_RUN_US: u64 = 600_000_000;
 
@@ -47,14 +50,18 @@ impl Limits {
         let most_files = (config.record_files > 0).then_some(config.record_files.max(2) as usize);
         let keep_us = Some(u64::from(config.record_keep.0) * 1_000_000).filter(|us| *us > 0);
         let set_bytes = (config.record_max_size > 0).then_some(config.record_max_size);
-        let share = set_bytes.map_or(u64::MAX, |bytes| bytes / FILES_PER_MAX_SIZE);
         Limits {
             keep_us,
             most_files,
             most_bytes: set_bytes.or(most_files.is_none().then_some(AUTO_BYTES)),
             is_size_automatic: set_bytes.is_none(),
-            file_bytes: config.record_file_size.min(share.max(16 << 10)),
+            file_bytes: (config.record_file_size).min(file_share(set_bytes.unwrap_or(u64::MAX))),
         }
+    }
+
+    /// [`Limits::file_bytes`], if the disk has room for a recording of only this size.
+    pub fn file_bytes_within(&self, budget_bytes: u64) -> u64 {
+        self.file_bytes.min(file_share(budget_bytes))
     }
 
     /// For how long a file with changes goes on, in microseconds.
@@ -68,6 +75,10 @@ impl Limits {
         let least = full_file.saturating_mul(AUTO_FILES) * u64::from(self.is_size_automatic);
         self.most_bytes.map_or(u64::MAX, |most| most.max(least))
     }
+}
+
+fn file_share(all_bytes: u64) -> u64 {
+    (all_bytes / FILES_PER_MAX_SIZE).max(FILE_BYTES_MIN)
 }
 
 /// A file that is not being written.
@@ -125,11 +136,11 @@ impl Kept {
     }
 }
 
-/// The files that are being written, which stay in any case.
-#[derive(Clone, Copy, Debug)]
+/// The files that are being written, which stay in any case. By default there are none.
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Open {
     /// The number of the oldest, and when it begins.
-    pub first: u64,
+    pub first: Option<u64>,
     pub began_us: u64,
     pub files: usize,
     pub bytes: u64,
@@ -171,16 +182,17 @@ impl Retention {
         }
     }
 
-    /// Deletes what the limits have no room for at this time.
-    pub fn prune(&mut self, limits: &Limits, open: &Open, now_us: u64) -> io::Result<()> {
+    /// Takes in which files there are.
+    pub fn scan(&mut self, open: &Open) -> io::Result<()> {
         let numbers = file::numbers(&self.dir)?;
-        if !numbers.contains(&open.first) {
+        if open.first.is_some_and(|first| !numbers.contains(&first)) {
             return Err(io::Error::other(
                 "the file that was being written was deleted",
             ));
         }
         let mut known = std::mem::take(&mut self.kept);
-        for number in numbers.into_iter().filter(|n| *n < open.first) {
+        let is_closed = |number: &u64| open.first.is_none_or(|first| *number < first);
+        for number in numbers.into_iter().filter(is_closed) {
             let read = || Kept::read(&file::path(&self.dir, number));
             (self.kept).insert(number, known.remove(&number).unwrap_or_else(read));
         }
@@ -191,7 +203,28 @@ impl Retention {
             .map(|it| it.snapshot_bytes)
             .max()
             .unwrap_or(0);
+        Ok(())
+    }
 
+    /// Deletes files until so many bytes are gone, or all files. Returns how many are gone.
+    pub fn free(&mut self, bytes: u64) -> io::Result<u64> {
+        let before = self.bytes;
+        while before - self.bytes < bytes
+            && let Some(number) = self.idle().or(self.kept.keys().next().copied())
+        {
+            self.delete(number)?;
+        }
+        Ok(before - self.bytes)
+    }
+
+    /// The oldest file in which no client has changed anything.
+    fn idle(&self) -> Option<u64> {
+        let found = self.kept.iter().find(|(_, kept)| !kept.has_requests);
+        found.map(|(number, _)| *number)
+    }
+
+    /// Deletes what the limits have no room for at this time.
+    pub fn prune(&mut self, limits: &Limits, open: &Open, now_us: u64) -> io::Result<()> {
         while let Some(number) = (limits.keep_us).and_then(|us| self.older_than(us, open, now_us)) {
             self.delete(number)?;
         }
@@ -206,13 +239,12 @@ impl Retention {
             let Some(&oldest) = oldest else {
                 return Ok(());
             };
-            let idle = self.kept.iter().find(|(_, kept)| !kept.has_requests);
             let is_stale = self.older_than(STALE_US, open, now_us).is_some();
             match (
-                idle,
+                self.idle(),
                 self.of_crash_loop().filter(|_| !are_too_many && !is_stale),
             ) {
-                (Some((&number, _)), _) => self.delete(number)?,
+                (Some(number), _) => self.delete(number)?,
                 (None, Some(number)) => self.strip(number)?,
                 (None, None) => self.delete(oldest)?,
             }

@@ -4,6 +4,7 @@ use super::mask::Mask;
 use super::retention::{Limits, Open, Retention};
 use crate::file::{self, Header, Kind};
 use crate::index::IndexedFile;
+use crate::space::{Demand, Space};
 use bytes::Bytes;
 use reprise_engine::changes::Extent;
 use std::collections::BTreeMap;
@@ -23,6 +24,20 @@ const FINISH_PATIENCE: Duration = Duration::from_secs(5);
 const SPARE_BUFFERS: usize = 8;
 const SPARE_BYTES: usize = 2 << 20;
 
+/// The space of a deleted file is taken to be free for so long, in microseconds, even if the file system does not say so yet: a
+/// reader may still have the file open, and some file systems free space later.
+const FREEING_US: u64 = 10_000_000;
+
+/// Why the thread has closed a file by itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) enum Halt {
+    /// The rest of the disk is kept for the data.
+    #[default]
+    NoRoom,
+    /// The reason, in words.
+    Failed(String),
+}
+
 /// What the thread is asked to do. Files are named by their numbers.
 pub(super) enum Job {
     Create(u64, Box<Header>),
@@ -37,8 +52,8 @@ pub(super) enum Job {
     Close(u64),
     /// Close and delete.
     Discard(u64),
-    /// Delete what the limits have no room for at this Unix time, and keep to their size from now on.
-    Prune(Limits, u64),
+    /// Delete what the limits and the data's demand leave no room for at this Unix time, and keep to them from now on.
+    Prune(Limits, Demand, u64),
     /// Answer when all before this is done.
     Confirm(Sender<()>),
 }
@@ -72,8 +87,11 @@ struct Shared {
     number: AtomicU64,
     snapshot_bytes: AtomicU64,
     other_bytes: AtomicU64,
-    has_error: AtomicBool,
-    error: Mutex<String>,
+    /// See [`crate::space`].
+    budget_bytes: AtomicU64,
+    reserve_bytes: AtomicU64,
+    has_halt: AtomicBool,
+    halt: Mutex<Halt>,
     has_extent: AtomicBool,
     extent: Mutex<Extent>,
 }
@@ -93,7 +111,7 @@ pub(super) struct Writer {
 
 impl Writer {
     /// Creates and locks the directory, and starts the thread, which first calls `prepare`. Only the owner may read the
-    /// files: they have passwords.
+    /// files: they have all data.
     pub fn start(dir: &Path, prepare: impl FnOnce() + Send + 'static) -> Result<Writer, String> {
         let failed = |error: io::Error| format!("{}: {error}", dir.display());
         let lock = lock(dir).map_err(|error| match error.kind() {
@@ -104,6 +122,7 @@ impl Writer {
         let (jobs, inbox) = mpsc::channel();
         let (done, spare) = mpsc::sync_channel(SPARE_BUFFERS);
         let shared = Arc::new(Shared::default());
+        shared.budget_bytes.store(u64::MAX, Relaxed);
         let (own_dir, own_shared) = (dir.to_owned(), Arc::clone(&shared));
         let run = move || {
             prepare();
@@ -113,6 +132,8 @@ impl Writer {
                 lock,
                 open: BTreeMap::new(),
                 limits: (Limits::default(), 0),
+                demand: Demand::default(),
+                freeing: (0, 0),
                 mask: Mask::new(),
                 done,
                 shared: own_shared,
@@ -175,9 +196,19 @@ impl Writer {
         }
     }
 
-    /// Why a file could not be written, once.
-    pub fn take_error(&self) -> Option<String> {
-        take(&self.shared.has_error, &self.shared.error)
+    /// How many bytes the disk has for all files, as of the last job.
+    pub fn budget_bytes(&self) -> u64 {
+        self.shared.budget_bytes.load(Relaxed)
+    }
+
+    /// How many bytes of the disk have to stay free.
+    pub fn reserve_bytes(&self) -> u64 {
+        self.shared.reserve_bytes.load(Relaxed)
+    }
+
+    /// Why a file is no longer written, once.
+    pub fn take_halt(&self) -> Option<Halt> {
+        take(&self.shared.has_halt, &self.shared.halt)
     }
 
     /// What the files had when they were last pruned, once.
@@ -228,6 +259,9 @@ struct Thread {
     retention: Retention,
     /// Those of the last [`Job::Prune`].
     limits: (Limits, u64),
+    demand: Demand,
+    /// Bytes that were deleted and are not free yet, and the Unix time until which they count as free.
+    freeing: (u64, u64),
     mask: Mask,
     done: SyncSender<Vec<u8>>,
     shared: Arc<Shared>,
@@ -237,10 +271,12 @@ impl Thread {
     fn run(mut self, inbox: &Receiver<Job>) {
         for job in inbox {
             let bytes = job.bytes();
+            if bytes > 0 && !self.open.is_empty() {
+                self.make_room(bytes as u64);
+            }
             self.perform(job);
             self.shared.backlog.fetch_sub(bytes, Relaxed);
-            if (self.summary())
-                .is_some_and(|open| self.retention.is_too_large(&self.limits.0, &open))
+            if !self.open.is_empty() && self.retention.is_too_large(&self.limits.0, &self.summary())
             {
                 self.prune();
             }
@@ -283,8 +319,8 @@ impl Thread {
                 // (The player skips a file without a whole snapshot.)
                 let _ = fs::remove_file(file::path(&self.dir, number));
             }
-            Job::Prune(limits, now_us) => {
-                self.limits = (limits, now_us);
+            Job::Prune(limits, demand, now_us) => {
+                (self.limits, self.demand) = ((limits, now_us), demand.beside(&self.dir));
                 self.prune();
             }
             Job::Confirm(confirm) => drop(confirm.send(())),
@@ -321,38 +357,68 @@ impl Thread {
         self.check(number, outcome.unwrap_or(Ok(())));
     }
 
-    fn summary(&self) -> Option<Open> {
-        let (&first, &(_, began_us)) = self.open.first_key_value()?;
+    fn summary(&self) -> Open {
+        let first = self.open.first_key_value();
         let files = || self.open.values().map(|(file, _)| file);
-        Some(Open {
-            first,
-            began_us,
+        Open {
+            first: first.map(|(number, _)| *number),
+            began_us: first.map_or(0, |(_, (_, began_us))| *began_us),
             files: self.open.len(),
             bytes: files().map(|file| file.bytes).sum(),
-            snapshot_bytes: files().map(|file| file.snapshot_bytes).max()?,
-        })
+            snapshot_bytes: files().map(|file| file.snapshot_bytes).max().unwrap_or(0),
+        }
     }
 
-    /// Old files go only while there is a new one.
+    /// For the limits, old files go only while there is a new one.
     fn prune(&mut self) {
-        let (Some(open), (limits, now_us)) = (self.summary(), self.limits) else {
+        let (open, (limits, now_us)) = (self.summary(), self.limits);
+        let scanned = self.retention.scan(&open);
+        if let Some(first) = open.first {
+            let pruned = scanned.and_then(|()| self.retention.prune(&limits, &open, now_us));
+            self.check(first, pruned);
+        }
+        self.make_room(0);
+        let extent = self.retention.extent(&self.summary());
+        put(&self.shared.has_extent, &self.shared.extent, extent);
+    }
+
+    /// Deletes old files so that the reserve stays free when so many bytes are written. If that is not enough, closes the open
+    /// files, which the next call may delete, too.
+    fn make_room(&mut self, bytes: u64) {
+        let Some(space) = Space::of(&self.dir) else {
             return;
         };
-        let pruned = self.retention.prune(&limits, &open, now_us);
-        self.check(open.first, pruned);
-        let shared = &self.shared;
-        put(
-            &shared.has_extent,
-            &shared.extent,
-            self.retention.extent(&open),
-        );
+        let (open, now_us) = (self.summary(), self.limits.1);
+        let freeing = if now_us < self.freeing.1 {
+            self.freeing.0
+        } else {
+            0
+        };
+        let (free, reserve) = (space.free_bytes + freeing, self.demand.reserve_bytes(space));
+        let own = self.retention.extent(&open).bytes;
+        let budget = (space.free_bytes + own).saturating_sub(reserve);
+        self.shared.budget_bytes.store(budget, Relaxed);
+        self.shared.reserve_bytes.store(reserve, Relaxed);
+        let missing = (reserve + bytes).saturating_sub(free);
+        if missing == 0 {
+            return;
+        }
+        let deleted = (self.retention.scan(&open)).and_then(|()| self.retention.free(missing));
+        let deleted = deleted.unwrap_or(0);
+        if deleted > 0 && Space::of(&self.dir).is_some_and(|it| it.free_bytes <= space.free_bytes) {
+            self.freeing = (freeing + deleted, now_us + FREEING_US);
+        }
+        if deleted < missing && !self.open.is_empty() {
+            self.open.clear();
+            put(&self.shared.has_halt, &self.shared.halt, Halt::NoRoom);
+        }
     }
 
     fn check(&mut self, number: u64, outcome: io::Result<()>) {
         if let Err(error) = outcome {
             self.open.remove(&number);
             let text = format!("{}: {error}", self.dir.display());
-            put(&self.shared.has_error, &self.shared.error, text);
+            put(&self.shared.has_halt, &self.shared.halt, Halt::Failed(text));
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Recordings of an engine without a runtime. `tests/tests/record.rs` has those of real servers.
 
+mod disk;
 mod past;
 mod retention;
 mod server;
@@ -11,6 +12,8 @@ use reprise_engine::config::file::{Loader, lines};
 use reprise_engine::config::{Config, Included};
 use server::Server;
 use std::fs;
+
+pub(crate) use disk::simulated_space;
 
 /// Requests whose effects depend on chance, time and other clients; each makes at most one change.
 const REQUESTS: &[(u32, &str)] = &[

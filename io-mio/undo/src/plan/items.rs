@@ -9,14 +9,17 @@ use crate::failure::Result;
 use crate::request::Request;
 use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_number};
 use reprise_engine::resp::Output;
+use reprise_record::Directory;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::FileExt;
-use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// A reply gets no further item once it has so many bytes.
 const PAGE_BYTES: u64 = 1 << 20;
+
+/// The disk's free space is looked at once for so many bytes.
+const GRANT_BYTES: u64 = 64 << 10;
 
 pub type Words = Vec<Vec<u8>>;
 
@@ -68,12 +71,15 @@ pub struct Draft<'a> {
     /// Definitions and deletions, which may make room; keys that are restored; and the items that are kept.
     lists: [List<BufWriter<File>>; 3],
     bytes: Vec<u8>,
+    dir: &'a Directory,
+    /// What may be written before the disk's free space is looked at again.
+    granted_bytes: u64,
 }
 
 impl<'a> Draft<'a> {
-    pub fn new(label: &'a [u8], dir: &Path) -> Result<Draft<'a>> {
+    pub fn new(label: &'a [u8], dir: &'a Directory) -> Result<Draft<'a>> {
         let list = || {
-            let file = BufWriter::new(tempfile::tempfile_in(dir)?);
+            let file = BufWriter::new(tempfile::tempfile_in(&dir.path)?);
             io::Result::Ok(List {
                 file,
                 ends: Vec::new(),
@@ -85,6 +91,8 @@ impl<'a> Draft<'a> {
             is_exact: false,
             lists: [list()?, list()?, list()?],
             bytes: Vec::new(),
+            dir,
+            granted_bytes: 0,
         })
     }
 
@@ -124,13 +132,18 @@ impl<'a> Draft<'a> {
             put_number(bytes, step.len() as u64);
             step.iter().for_each(|word| put_bytes(bytes, word));
         }
+        let len = bytes.len() as u64;
+        if len > self.granted_bytes {
+            self.granted_bytes = len + GRANT_BYTES;
+            self.dir.check_room(self.granted_bytes)?;
+        }
+        self.granted_bytes -= len;
         let list = &mut self.lists[match (item.action, item.kind) {
             (Action::Keep, _) => 2,
             (Action::Restore, "key") => 1,
             _ => 0,
         }];
-        list.ends
-            .push(list.ends.last().unwrap_or(&0) + bytes.len() as u64);
+        list.ends.push(list.ends.last().unwrap_or(&0) + len);
         Ok(list.file.write_all(bytes)?)
     }
 

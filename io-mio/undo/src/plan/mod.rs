@@ -20,11 +20,10 @@ use items::Draft;
 use pass::Pass;
 use reprise_engine::resp::Output;
 use reprise_record::past::{Past, Point};
-use reprise_record::time;
-use std::path::Path;
+use reprise_record::{Directory, time};
 
 /// `UNDO PLAN`. Its files are in this directory.
-pub fn make(past: &Past, request: &Request<'_>, dir: &Path, out: &mut Output) -> Result<Plan> {
+pub fn make(past: &Past, request: &Request<'_>, dir: &Directory, out: &mut Output) -> Result<Plan> {
     let (selector, question) = (Selector::new(request), request.question);
     let choice = selector.choose(past)?;
     let pass = Pass::run(past, &choice)?;
