@@ -341,6 +341,46 @@ fn a_history_goes_across_kills_and_restarts_with_and_without_inputs() {
 }
 
 #[test]
+fn a_time_without_a_recording_is_refused_and_an_idle_one_is_not() {
+    if subject_is_oracle() {
+        return;
+    }
+    let now = || {
+        let today_us = std::time::UNIX_EPOCH.elapsed().unwrap().as_micros() % 86_400_000_000;
+        let (seconds, us) = (today_us / 1_000_000, today_us % 1_000_000);
+        let (hour, minute) = (seconds / 3600, seconds / 60 % 60);
+        format!("{hour:02}:{minute:02}:{:02}.{us:06}Z", seconds % 60)
+    };
+    for inputs in ["yes", "no"] {
+        let mut server = recorded().set("record-inputs", inputs).start();
+        await_recording(&server);
+        server.ok("SET k old");
+        server.ok("PING");
+        let idle = now();
+        server.ok("CONFIG SET record no");
+        server.ok("SET k new");
+        let off = now();
+        server.ok("CONFIG SET record yes");
+        await_recording(&server);
+        server.kill();
+        let down = now();
+        server.restart();
+        await_recording(&server);
+        let value = played(&server, &["--until", &idle, "--", "GET", "k"]);
+        assert_eq!(value, "\"old\"\n");
+        for stop in [&off[..], &down, "2999-01-01"] {
+            let args = ["recording", "--until", stop, "--export", "stale.rdb"];
+            let (succeeded, output) = replay(server.dir(), &args, "");
+            assert!(
+                !succeeded && output.contains("nothing is recorded from"),
+                "{stop}: {output}"
+            );
+            assert!(!server.path("stale.rdb").exists());
+        }
+    }
+}
+
+#[test]
 fn an_offset_is_the_same_moment_on_a_primary_and_its_replica() {
     if subject_is_oracle() {
         return;

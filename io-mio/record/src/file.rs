@@ -1,17 +1,20 @@
 //! The files of a recording: `00000001.rec`, `00000002.rec`, …
 //!
 //! ```text
-//! file     := "REPRISE-RECORDING-2\n" pointer block*  the first block is the header
+//! file     := "REPRISE-RECORDING-3\n" pointer reach block*    the first block is the header
 //! pointer  := position:u64 sum:u64                    of the last index block, or 0; sum: XXH3 of the position
+//! reach    := time:u64 size:u64 sum:u64               the first `size` bytes have all changes up to this Unix time in
+//!                                                     microseconds; sum: XXH3 of both
 //! block    := kind:u8 len:u32 stored:u32 sum:u64 lz4  little-endian; len before compression, stored after;
 //!                                                     sum: XXH3 of the lz4 block, seeded with the kind and len
 //! ```
 //!
-//! With the bit 0x80 in its kind, a block is not compressed. Apart from the pointer, a file is only appended to. One that was
+//! With the bit 0x80 in its kind, a block is not compressed. Apart from pointer and reach, a file is only appended to. One that was
 //! cut short ends with its last whole block. Headers and notes are in postcard's encoding; calls are described in `calls.rs`,
 //! changes in [`reprise_engine::changes`], the index in `index/mod.rs`.
 //!
-//! A file that begins with `REPRISE-RECORDING-1` has neither pointer nor index, and either calls or changes, never both.
+//! A file that begins with `REPRISE-RECORDING-2` has no reach. One that begins with `REPRISE-RECORDING-1` has no pointer and no
+//! index either, and either calls or changes, never both.
 
 use lz4_flex::block::DecompressError;
 use reprise_engine::config::Config;
@@ -25,16 +28,18 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// How each file begins, and how those of the first format did.
-pub(crate) const MAGIC: &[u8] = b"REPRISE-RECORDING-2\n";
+/// How each file begins, and how those of the earlier formats did.
+pub(crate) const MAGIC: &[u8] = b"REPRISE-RECORDING-3\n";
+const SECOND_MAGIC: &[u8] = b"REPRISE-RECORDING-2\n";
 const FIRST_MAGIC: &[u8] = b"REPRISE-RECORDING-1\n";
 
 pub(crate) const POINTER_BYTES: usize = 16;
+pub(crate) const REACH_BYTES: usize = 24;
 
 /// The version in the headers that this program writes. A file of calls with this version is played exactly; any other from
 /// its changes, or else with a stand-in for the runtime. So the number after the `+` rises when, between releases, the engine
 /// comes to ask other things of the disk or to reply differently.
-pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+8");
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+9");
 
 /// The versions that are played with [`Engine::keep_earlier_pace`](reprise_engine::Engine::keep_earlier_pace).
 pub(crate) const EARLIER_PACE: [&str; 4] = ["0.1.0", "0.1.0+1", "0.1.0+2", "0.1.0+3"];
@@ -197,6 +202,12 @@ pub(crate) fn pointer(position: u64) -> Vec<u8> {
     [position, xxh3_64(&position).to_le_bytes()].concat()
 }
 
+/// The bytes of the reach, which follow the pointer.
+pub(crate) fn reach(unix_us: u64, size: u64) -> Vec<u8> {
+    let both = [unix_us, size].map(u64::to_le_bytes).concat();
+    [&both[..], &xxh3_64(&both).to_le_bytes()].concat()
+}
+
 /// Makes blocks, all in one buffer: for buffers of many sizes the allocator would keep some 12 MB.
 #[derive(Default)]
 pub(crate) struct Encoder {
@@ -322,10 +333,12 @@ pub(crate) struct Blocks {
     pub position: u64,
     /// The file ends within a block.
     pub is_cut_short: bool,
-    /// The file has the second format.
+    /// The file has the second format or a later one.
     pub is_indexed: bool,
     /// What its pointer says; 0 if that is damaged.
     pub last_index: u64,
+    /// The time of its reach; 0 if it has none, or no longer has all that belongs to it.
+    pub reach_us: u64,
 }
 
 impl Blocks {
@@ -345,26 +358,34 @@ impl Blocks {
             is_cut_short: false,
             is_indexed: false,
             last_index: 0,
+            reach_us: 0,
         }
     }
 
     /// Reads the header, and goes to the block after it.
     pub fn read_header(&mut self) -> Result<Header, ReadError> {
-        let beginning = self.read(0, MAGIC.len() + POINTER_BYTES)?.to_vec();
+        let fixed_bytes = MAGIC.len() + POINTER_BYTES + REACH_BYTES;
+        let beginning = self.read(0, fixed_bytes)?.to_vec();
         let (magic, rest) = beginning.split_at(beginning.len().min(MAGIC.len()));
-        self.is_indexed = MAGIC.starts_with(magic);
+        let has_reach = MAGIC.starts_with(magic);
+        self.is_indexed = has_reach || SECOND_MAGIC.starts_with(magic);
         if !self.is_indexed && !FIRST_MAGIC.starts_with(magic) {
             return Err(ReadError::Foreign);
         }
         self.position = MAGIC.len() as u64;
+        let numbers = rest.as_chunks().0;
+        let number = |at: usize| numbers.get(at).map_or(0, |it| u64::from_le_bytes(*it));
         if self.is_indexed {
             self.position += POINTER_BYTES as u64;
-            let position = rest.first_chunk().map_or(0, |it| u64::from_le_bytes(*it));
-            self.last_index = if pointer(position) == rest {
-                position
-            } else {
-                0
-            };
+            let is_valid = rest.starts_with(&pointer(number(0)));
+            self.last_index = if is_valid { number(0) } else { 0 };
+        }
+        if has_reach {
+            self.position += REACH_BYTES as u64;
+            let (unix_us, size) = (number(2), number(3));
+            let is_valid =
+                rest.ends_with(&reach(unix_us, size)) && size <= self.file.metadata()?.len();
+            self.reach_us = if is_valid { unix_us } else { 0 };
         }
         let (_, header) = (self.next(&[Kind::Header])?).ok_or(ReadError::Empty)?;
         postcard::from_bytes(&header).map_err(|_| ReadError::Foreign)

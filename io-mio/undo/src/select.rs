@@ -3,7 +3,7 @@
 use crate::failure::{Failure, Result};
 use crate::request::Request;
 use reprise_engine::changes::{Cause, Change, Effect, Protocol};
-use reprise_engine::undo::{Rights, is_label};
+use reprise_engine::undo::{Question, Rights, is_label};
 use reprise_record::past::{EventId, Filter, Found, Order, Past, Point, Target};
 use reprise_record::time;
 use std::collections::{BTreeMap, BTreeSet};
@@ -206,7 +206,7 @@ impl<'a> Selector<'a> {
             previous_us: None,
         };
         if let Some(to) = request.to {
-            check_reach(past, to, request.question.now.unix_us)?;
+            check_reach(past, to, request.question)?;
             choice.from = to;
         } else if request.since_us.is_some() {
             choice.from = since(request.since_us);
@@ -235,13 +235,26 @@ fn since(unix_us: Option<u64>) -> Point {
     (unix_us.and_then(|it| it.checked_sub(1))).map_or(Point::Start, Point::Time)
 }
 
-fn check_reach(past: &Past, to: Point, now_us: u64) -> Result {
+fn check_reach(past: &Past, to: Point, question: &Question) -> Result {
     match to {
-        Point::Time(unix_us) if unix_us > now_us => Err("ERR That time is in the future".into()),
+        Point::Time(unix_us) if unix_us > question.now.unix_us => {
+            Err("ERR That time is in the future".into())
+        }
         Point::Time(unix_us) if unix_us < past.start_us() => Err(Failure(format!(
             "NOHISTORY The recording goes back only to {}",
             time::show(past.start_us())
         ))),
+        Point::Time(unix_us) => {
+            let open = (!question.is_recorded).then(|| past.open_gap());
+            let mut gaps = past.gaps().into_iter().chain(open);
+            gaps.find(|gap| gap.hides(unix_us)).map_or(Ok(()), |gap| {
+                Err(Failure(format!(
+                    "NOHISTORY Nothing is recorded at that time: the server was down, or did not record. The last time before \
+                     it with known data is {}",
+                    time::show(gap.from_us)
+                )))
+            })
+        }
         Point::After(_) => Ok(past.definitions(to).map(drop)?),
         _ => Ok(()),
     }

@@ -39,7 +39,7 @@ struct Keys {
 impl IndexedFile {
     /// Writes the header to an empty file.
     pub fn new(mut file: File, header: &Header) -> io::Result<IndexedFile> {
-        let beginning = [MAGIC, &file::pointer(0)].concat();
+        let beginning = [MAGIC, &file::pointer(0), &file::reach(0, 0)].concat();
         file.write_all(&beginning)?;
         let (mut encoder, encoded) = (Encoder::default(), postcard::to_vec(header));
         let size = encoder.write(&file, Kind::Header, &encoded.map_err(io::Error::other)?)?;
@@ -121,6 +121,12 @@ impl IndexedFile {
         self.end_keys()?;
         self.append(Kind::SnapshotEnd, &[])?;
         self.append_entry(&Entry::SnapshotEnd)
+    }
+
+    /// Says that it has all changes up to this Unix time.
+    pub fn reach(&mut self, unix_us: u64) -> io::Result<()> {
+        let position = (MAGIC.len() + file::POINTER_BYTES) as u64;
+        (self.file).write_all_at(&file::reach(unix_us, self.bytes), position)
     }
 
     /// Completes the index.

@@ -22,6 +22,7 @@ pub use states::{Definitions, State};
 pub(crate) use trace::Difference;
 
 use crate::file::{self, ReadError};
+use crate::recorder::PRUNE_US;
 use span::Span;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -65,6 +66,14 @@ pub struct Gap {
     pub from_us: u64,
     /// When it ends.
     pub until_us: u64,
+}
+
+impl Gap {
+    /// Whether the data of this time is unknown. A server that is killed has recorded for a little longer than its file says,
+    /// and has had the same data until then.
+    pub fn hides(&self, unix_us: u64) -> bool {
+        (self.from_us.saturating_add(2 * PRUNE_US)..self.until_us).contains(&unix_us)
+    }
 }
 
 /// Why a question has no answer.
@@ -201,6 +210,19 @@ impl Past {
             from_us: span.last_known_us().min(next.header.now.unix_us),
             until_us: next.header.now.unix_us,
         }))
+    }
+
+    /// The gap after the last file, if nothing has been recorded from there until now.
+    pub fn open_gap(&self) -> Gap {
+        let last = &self.spans[self.spans.len() - 1];
+        Gap {
+            before: EventId {
+                file: last.number.saturating_add(1),
+                change: 0,
+            },
+            from_us: last.last_known_us(),
+            until_us: u64::MAX,
+        }
     }
 
     /// The files and blocks that had to be skipped since the last refresh, in words.

@@ -15,6 +15,7 @@ use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::SystemTime;
 
 /// An index, and the temporary file that it is of, if that is not the span's own.
 pub(super) struct Indexed {
@@ -25,8 +26,9 @@ pub(super) struct Indexed {
 /// What was read of a file, for as long as that does not change.
 pub(super) struct Contents {
     pub header: Header,
-    /// The file's inode and length.
-    stamp: (u64, u64),
+    /// The file's inode, length and time of modification.
+    stamp: (u64, u64, SystemTime),
+    reach_us: u64,
     /// Its own index, from the second format on.
     own: Option<Rc<Indexed>>,
     has_snapshot: bool,
@@ -82,7 +84,7 @@ impl Span {
     /// Reads the header and the index, unless the file is still as it is known.
     pub fn open(number: u64, path: &Path, known: Option<&Span>) -> Result<Span, ReadError> {
         let metadata = fs::metadata(path)?;
-        let stamp = (metadata.ino(), metadata.len());
+        let stamp = (metadata.ino(), metadata.len(), metadata.modified()?);
         let contents = match known.filter(|known| known.stamp == stamp) {
             Some(known) => Rc::clone(&known.contents),
             None => Rc::new(Contents::read(path, stamp)?),
@@ -135,10 +137,11 @@ impl Span {
         self.successor == Some(next.number) && is_whole
     }
 
-    /// The last time of which the header or the index tells.
+    /// The last time up to which it is known to have all changes.
     pub fn last_known_us(&self) -> u64 {
         let last = self.own.as_ref().and_then(|own| own.index.changes.last());
-        last.map_or(self.header.now.unix_us, |last| last.max_us)
+        let last_us = last.map_or(self.header.now.unix_us, |last| last.max_us);
+        last_us.max(self.damage().map_or(self.reach_us, |_| 0))
     }
 
     /// The time on both clocks, for a time on the wall.
@@ -285,7 +288,7 @@ impl Span {
 }
 
 impl Contents {
-    fn read(path: &Path, stamp: (u64, u64)) -> Result<Contents, ReadError> {
+    fn read(path: &Path, stamp: (u64, u64, SystemTime)) -> Result<Contents, ReadError> {
         let (header, mut blocks) = Blocks::open(path)?;
         let own = blocks.is_indexed.then(|| Indexed {
             index: Index::read(&mut blocks),
@@ -299,6 +302,7 @@ impl Contents {
         Ok(Contents {
             header,
             stamp,
+            reach_us: blocks.reach_us,
             own: own.map(Rc::new),
             has_snapshot,
             converted: RefCell::default(),

@@ -338,6 +338,11 @@ impl Part {
         Ok(notes)
     }
 
+    /// The Unix time up to which the file says that it has all changes, in microseconds; 0 if it does not say.
+    pub fn reach_us(&self) -> u64 {
+        self.blocks().map_or(0, |blocks| blocks.reach_us)
+    }
+
     fn error(&self, why: Failure) -> Error {
         let path = self.path.clone();
         Error { path, why }

@@ -47,8 +47,8 @@ const BUDGET_BYTES_MIN: u64 = 256 << 10;
 /// How soon it is tried again if the disk is still busy with the last file.
 const BUSY_RETRY_US: u64 = 100_000;
 
-/// How often old files are looked for, and INFO is told what the files have.
-const PRUNE_US: u64 = 1_000_000;
+/// How often the current file is marked as complete up to now, old files are looked for, and INFO is told what the files have.
+pub(crate) const PRUNE_US: u64 = 1_000_000;
 
 /// So many other bytes count as one of a segment of changes, which a reader has to pick out of them.
 const OTHER_BYTES: usize = 16;
@@ -294,6 +294,7 @@ impl Recorder {
             writer.send(Job::Discard(number));
         }
         if let Some(file) = self.current {
+            writer.send(Job::Reach(file.number, self.now.unix_us));
             writer.send(Job::Close(file.number));
         }
         (self.next, self.waiting) = (None, Vec::new());
@@ -373,6 +374,7 @@ impl Recorder {
     fn close_current(&mut self, tapped: &mut Tapped) {
         tapped.calls = None;
         if let Some(file) = self.current.take() {
+            self.send(Job::Reach(file.number, self.now.unix_us));
             self.send(Job::Close(file.number));
         }
     }
@@ -503,8 +505,12 @@ impl Recorder {
     }
 
     /// The limits apply only while a file can be played; the data's demand always does.
-    fn prune(&mut self, tapped: &Tapped) {
+    fn prune(&mut self, tapped: &mut Tapped) {
         self.prune_us = self.now.mono_us + PRUNE_US;
+        if let Some(file) = self.current {
+            self.flush(tapped);
+            self.send(Job::Reach(file.number, self.now.unix_us));
+        }
         let limits = self.current.map_or(Limits::default(), |_| self.limits);
         let snapshot_bytes = self.snapshot_size.estimate(tapped.engine.data_bytes());
         let demand = Demand::of(&tapped.engine, snapshot_bytes);

@@ -312,5 +312,6 @@ fn copy_changes(from: &Path, to: &Path) -> io::Result<()> {
         (blocks.gather(&segment.range, Kind::Changes, &mut piece)).map_err(io::Error::other)?;
         copy.append_changes(&piece)?;
     }
+    copy.reach(blocks.reach_us)?;
     copy.finish().map(drop)
 }

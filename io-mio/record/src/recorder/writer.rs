@@ -49,6 +49,8 @@ pub(super) enum Job {
     /// A part of it, and where keys begin in that.
     Snapshot(u64, Bytes, Vec<usize>),
     EndSnapshot(u64),
+    /// The file has all changes up to this Unix time.
+    Reach(u64, u64),
     Close(u64),
     /// Close and delete.
     Discard(u64),
@@ -312,6 +314,7 @@ impl Thread {
                 self.write(number, |file| file.append_snapshot(&part, &starts));
             }
             Job::EndSnapshot(number) => self.write(number, IndexedFile::end_snapshot),
+            Job::Reach(number, unix_us) => self.write(number, |file| file.reach(unix_us)),
             // (Without its last entry the index is only slower.)
             Job::Close(number) => drop(self.open.remove(&number).map(|(file, _)| file.finish())),
             Job::Discard(number) => {

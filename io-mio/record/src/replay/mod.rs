@@ -7,7 +7,9 @@ mod prompt;
 mod summary;
 mod words;
 
-use crate::player::{self, End, Moment, Needs, Observer, Recording, Stop};
+use crate::file::Content;
+use crate::player::{self, End, Moment, Needs, Observer, Part, Recording, Seen, Stop};
+use crate::recorder::PRUNE_US;
 use clap::{CommandFactory, Parser};
 use history::Filter;
 use options::Options;
@@ -17,6 +19,7 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::{Duration, UNIX_EPOCH};
 
 /// Why the tool cannot do what it was asked for.
 #[derive(Debug, thiserror::Error)]
@@ -122,9 +125,19 @@ fn seek(recording: &Recording, stop: Stop, observer: Observer<'_>) -> Result<Mom
             words::time(first.header.now.unix_us)
         )));
     };
-    let moment = part.play(stop, Needs::Data, observer)?;
+    let reach_us = await_reach(recording, part, stop);
+    let (mut last_offset, mut last_us) = (None, part.header.now.unix_us);
+    let moment = part.play(stop, Needs::Data, &mut |seen| {
+        if let Seen::Change(_, change, _) = seen {
+            (last_offset, last_us) = (Some(change.offset), change.unix_us);
+        }
+        observer(seen)
+    })?;
     if moment.engine.is_none() {
-        let why = "has no values: it was recorded with record-values no";
+        let why = match part.header.content {
+            Content::Masked => "has no values: it was recorded with record-values no",
+            _ => "has no complete snapshot of the data at that point",
+        };
         return Err(Error::Other(format!("{} {why}", part.path.display())));
     }
     let is_beyond = match stop {
@@ -139,14 +152,58 @@ fn seek(recording: &Recording, stop: Stop, observer: Observer<'_>) -> Result<Mom
         )));
     }
     words::warn(part, &moment);
-    let is_gap = matches!(moment.end, End::File | End::CutShort | End::Replaced);
-    if is_gap && part.successor.is_none() && matches!(stop, Stop::Time(_)) {
-        eprintln!(
-            "nothing is recorded from the end of {} to that time",
+    let until_us = match moment.end {
+        End::Stopped | End::Handover => return Ok(moment),
+        End::Replaced => last_us.saturating_sub(1),
+        End::Unreadable(_) => last_us,
+        // A file of an earlier format has no reach, but the log's last line if its server was stopped.
+        End::File | End::CutShort if reach_us == 0 => {
+            last_us.max(part.notes()?.last().map_or(0, |note| note.unix_us))
+        }
+        End::File | End::CutShort => last_us.max(reach_us),
+    };
+    match (stop, last_offset) {
+        (Stop::Time(unix_us), _) if unix_us > until_us => {
+            let next = recording.parts.iter().find(|it| it.number > part.number);
+            Err(gap(until_us, next))
+        }
+        (Stop::Offset(offset), Some(last)) if offset > last => Err(Error::Other(format!(
+            "the last change in {} is at offset {last}, and what follows it is not recorded: stop there, with --until {last}",
             part.path.display()
-        );
+        ))),
+        (Stop::End, _) if matches!(moment.end, End::Unreadable(_)) => Err(Error::Other(format!(
+            "the end of the recording cannot be read: stop before the damage, with --until {}",
+            moment.last
+        ))),
+        _ => Ok(moment),
     }
-    Ok(moment)
+}
+
+/// [`Part::reach_us`]. A server that is still recording marks its file only now and then, so a recent time is waited for.
+fn await_reach(recording: &Recording, part: &Part, stop: Stop) -> u64 {
+    let is_last = (recording.parts.last()).is_some_and(|last| last.number == part.number);
+    loop {
+        let reach_us = part.reach_us();
+        let now_us = UNIX_EPOCH.elapsed().map_or(0, |it| it.as_micros() as u64);
+        let may_follow =
+            |unix_us| (now_us.checked_sub(unix_us)).is_some_and(|us| us < 3 * PRUNE_US);
+        match stop {
+            Stop::Time(unix_us) if is_last && unix_us > reach_us && may_follow(unix_us) => {
+                std::thread::sleep(Duration::from_millis(50));
+            }
+            _ => return reach_us,
+        }
+    }
+}
+
+/// For a time after the end of a file, and before the beginning of the next, if there is one.
+fn gap(from_us: u64, next: Option<&Part>) -> Error {
+    let from = words::time(from_us);
+    let until = next.map(|it| format!(" until {}", words::time(it.header.now.unix_us)));
+    Error::Other(format!(
+        "nothing is recorded from {from}{}: the server was down, or did not record. For its data before that, use --until {from}",
+        until.unwrap_or(" on".into())
+    ))
 }
 
 /// Writes the data as a snapshot.

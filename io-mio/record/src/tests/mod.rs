@@ -332,8 +332,9 @@ fn a_file_that_is_cut_or_damaged_plays_as_far_as_it_is_whole() {
             let cut = count(&whole[..at]).map(|(n, _)| n);
             let mut damaged = whole.clone();
             damaged[at] ^= 0x10;
-            // The pointer to the index only saves time.
-            if (file::MAGIC.len()..file::MAGIC.len() + file::POINTER_BYTES).contains(&at) {
+            // Neither the pointer to the index nor the reach is needed for the data.
+            let optional = file::POINTER_BYTES + file::REACH_BYTES;
+            if (file::MAGIC.len()..file::MAGIC.len() + optional).contains(&at) {
                 assert!(matches!(count(&damaged), Some((3, End::File))), "{at}");
             } else if let Some((n, end)) = count(&damaged) {
                 assert!(

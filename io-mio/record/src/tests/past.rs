@@ -455,3 +455,18 @@ fn files_of_the_first_format_answer_too() {
     assert_eq!(string_at(&inputs, "n", Point::End), Ok(Some("5".into())));
     assert_eq!(keys_at(&inputs, None, Point::Start).unwrap().len(), 2000);
 }
+
+#[test]
+fn a_gap_begins_when_recording_ends_and_not_at_the_last_change() {
+    let mut server = Server::start(|config| config.record = true);
+    server.run(0, "SET k 1");
+    server.pass(60_000);
+    let idle_us = server.now.unix_us;
+    server.run(0, "CONFIG SET record no");
+    server.pass(60_000);
+    server.run(0, "CONFIG SET record yes");
+    server.settle();
+    let gaps = Past::open(&server.recording()).unwrap().gaps();
+    assert!(gaps.len() == 1 && gaps[0].from_us >= idle_us, "{gaps:?}");
+    assert!(!gaps[0].hides(idle_us) && gaps[0].hides(idle_us + 30_000_000));
+}

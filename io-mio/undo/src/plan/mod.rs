@@ -110,15 +110,6 @@ fn warnings(
             time::show(past.start_us())
         ));
     }
-    for gap in past.gaps() {
-        if matches!(request.to, Some(Point::Time(to)) if (gap.from_us..gap.until_us).contains(&to))
-        {
-            let (from, until) = (time::show(gap.from_us), time::show(gap.until_us));
-            all.push(format!(
-                "Nothing is recorded between {from} and {until}. The values are those from before."
-            ));
-        }
-    }
     let counted = [
         (
             draft.counts.partial,
