@@ -5,6 +5,7 @@ use super::snapshot::Reader;
 use crate::changes::{ChangeLog, Extent};
 use crate::exec::parts::Conditions;
 use crate::face::{Checkpoint, Now, RecordingReport};
+use crate::random::Random;
 use crate::rdb::Origin;
 use crate::replication::Filter;
 use alloc::boxed::Box;
@@ -98,6 +99,17 @@ impl Engine {
     pub fn abort_checkpoint(&mut self) {
         self.cancel_snapshot(Reader::Checkpoint);
         self.settled = false;
+    }
+
+    /// Two seeds, neither of which tells the other.
+    pub fn split_seed(seed: [u8; 32]) -> [[u8; 32]; 2] {
+        ["first", "second"].map(|part| Random::new(seed, part).seed())
+    }
+
+    /// Gives commands a new source of random numbers, so that the engine's seed, which a recording has, does not tell what
+    /// ACL GENPASS replies from now on.
+    pub fn reseed_commands(&mut self, seed: [u8; 32]) {
+        self.parts.keyspace.random = Random::new(seed, "commands");
     }
 
     /// Tells INFO how recording goes. Like [`Engine::count_turns`], this causes nothing.

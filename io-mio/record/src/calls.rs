@@ -15,6 +15,7 @@
 //!
 //! Numbers, differences and bytes are those of [`reprise_engine::changes::wire`].
 
+use crate::passwords::Lookout;
 use reprise_engine::changes::Extent;
 use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_difference, put_number};
 use reprise_engine::{
@@ -105,6 +106,8 @@ fn add_piece(sum: u64, piece: &[u8]) -> u64 {
 #[derive(Default)]
 pub(crate) struct CallWriter {
     pub bytes: Vec<u8>,
+    /// Inputs must pass it before they are written.
+    pub lookout: Lookout,
     /// The time of the last call: monotonic, and how far Unix time was ahead.
     last: (u64, u64),
     allocator: &'static str,

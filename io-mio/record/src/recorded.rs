@@ -2,6 +2,7 @@
 
 use crate::calls::{self, CallWriter, Rare};
 use crate::file::Noted;
+use crate::passwords::Lookout;
 use crate::recorder::Recorder;
 use crate::space::Directory;
 use reprise_engine::changes::Extent;
@@ -22,6 +23,8 @@ pub(crate) struct Tapped {
     /// Only for what changes nothing that the engine does; else see the methods.
     pub engine: Engine,
     pub calls: Option<CallWriter>,
+    /// What commands draw their random numbers from once the calls have ended. No file has it.
+    secret_seed: [u8; 32],
 }
 
 impl Tapped {
@@ -35,6 +38,13 @@ impl Tapped {
 
     fn rare(&mut self, call: Rare) -> &mut Engine {
         self.call(|calls| calls.rare(&call))
+    }
+
+    /// No more calls are noted. The recorded seed must not tell the passwords that are generated afterwards.
+    pub fn end_calls(&mut self) {
+        if self.calls.take().is_some() {
+            self.engine.reseed_commands(self.secret_seed);
+        }
     }
 
     pub fn begin_checkpoint(&mut self, now: Now) {
@@ -86,11 +96,16 @@ impl Recorded {
         now: Now,
         bind_thread: fn(&str),
     ) -> Result<Recorded, String> {
+        let [seed, secret_seed] = Engine::split_seed(seed);
         let (recorder, calls) = Recorder::at_start(&config, seed, now, bind_thread)?;
         let has_log = calls.is_some() && !config.sentinel_mode;
         let mut engine = Engine::new(config, seed, now);
         engine.log_changes(has_log);
-        let mut tapped = Tapped { engine, calls };
+        let mut tapped = Tapped {
+            engine,
+            calls,
+            secret_seed,
+        };
         tapped.rare(Rare::AllowBylines).allow_bylines();
         Ok(Recorded { tapped, recorder })
     }
@@ -133,16 +148,28 @@ impl Recorded {
         self.recorder.finish(&mut self.tapped)
     }
 
+    /// Ends the recording of inputs if the next one may have a password.
+    #[inline]
+    fn look_for_password(&mut self, finds: impl FnOnce(&mut Lookout) -> bool) {
+        if (self.tapped.calls.as_mut()).is_some_and(|calls| finds(&mut calls.lookout)) {
+            self.recorder.end_inputs(&mut self.tapped);
+        }
+    }
+
     /// See [`Engine::handle`].
     pub fn handle(&mut self, now: Now, input: Input) {
         self.recorder.now = now;
+        self.look_for_password(|lookout| lookout.finds_in_input(&input));
         (self.tapped.call(|calls| calls.handle(now, &input))).handle(now, input);
     }
 
     /// See [`Engine::receive`].
     pub fn receive<'a>(&'a mut self, reads: &'a [(ConnId, &'a [u8])]) -> RecordedTurn<'a> {
         self.recorder.before_turn(&mut self.tapped);
-        let Tapped { engine, calls } = &mut self.tapped;
+        self.look_for_password(|lookout| {
+            (reads.iter()).any(|(conn, bytes)| lookout.finds_in_read(*conn, bytes))
+        });
+        let Tapped { engine, calls, .. } = &mut self.tapped;
         if let Some(calls) = calls {
             calls.receive(reads);
         }
@@ -156,6 +183,9 @@ impl Recorded {
     #[inline]
     pub fn poll_effect(&mut self) -> Option<Effect> {
         let effect = (self.tapped.call(|calls| calls.tag(calls::POLL_EFFECT))).poll_effect()?;
+        if let Some(calls) = &mut self.tapped.calls {
+            calls.lookout.on_effect(&effect);
+        }
         match &effect {
             Effect::Log { level, text } if *level >= LogLevel::Notice => {
                 self.recorder.note(Noted::Log(*level, text.clone()));
@@ -176,7 +206,7 @@ impl Recorded {
     /// See [`Engine::sent`].
     #[inline]
     pub fn sent(&mut self, conn: ConnId, len: usize) {
-        let Tapped { engine, calls } = &mut self.tapped;
+        let Tapped { engine, calls, .. } = &mut self.tapped;
         if let Some(calls) = calls {
             calls.sent(engine, conn, len);
         }

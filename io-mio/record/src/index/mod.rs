@@ -88,6 +88,17 @@ enum Entry {
         after: u64,
         number: u64,
     },
+    /// From the third format on.
+    InputsEnd(InputsEnd),
+}
+
+/// Where a file's calls end, if the file goes on without them.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct InputsEnd {
+    /// After so many changes.
+    pub after: u64,
+    /// The Unix time in microseconds.
+    pub unix_us: u64,
 }
 
 /// A complete snapshot.
@@ -106,6 +117,7 @@ pub(crate) struct Index {
     pub snapshots: Vec<Snapshot>,
     /// The numbers of files that were begun to continue this one, and after how many changes.
     pub handovers: Vec<(u64, u64)>,
+    pub inputs_end: Option<InputsEnd>,
     /// Why the file cannot be read to its end.
     pub damage: Option<ReadError>,
 }
@@ -151,6 +163,7 @@ impl Index {
                     .for_each(|s| s.segments.push(keys.clone())),
                 Entry::SnapshotEnd => index.snapshots.extend(snapshot.take()),
                 Entry::Handover { after, number } => index.handovers.push((number, after)),
+                Entry::InputsEnd(end) => index.inputs_end = Some(end),
             }
         }
         if let Err(error) = index.add_tail(blocks, tail) {

@@ -2,7 +2,7 @@
 
 use super::filter::{Builder, Token};
 use super::summary::Summary;
-use super::{Entry, KeySegment, SEGMENT_BYTES};
+use super::{Entry, InputsEnd, KeySegment, SEGMENT_BYTES};
 use crate::file::{self, Content, Encoder, Header, Kind, MAGIC};
 use reprise_engine::changes::{self, wire};
 use reprise_engine::rdb::record;
@@ -79,6 +79,12 @@ impl IndexedFile {
         self.append(Kind::Handover, &number.to_le_bytes())?;
         let after = self.changes.count();
         self.append_entry(&Entry::Handover { after, number })
+    }
+
+    /// Says that no calls follow, although changes may.
+    pub fn end_inputs(&mut self, unix_us: u64) -> io::Result<()> {
+        let after = self.changes.count();
+        self.append_entry(&Entry::InputsEnd(InputsEnd { after, unix_us }))
     }
 
     /// Begins a snapshot of the data after the last change.

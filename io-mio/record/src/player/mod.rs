@@ -6,6 +6,7 @@ mod sends;
 mod stand_in;
 
 use crate::file::{self, Blocks, Content, Header, Kind, Note, ReadError};
+use crate::index::{Index, InputsEnd};
 use reprise_engine::changes::Change;
 use reprise_engine::changes::wire::Malformed;
 use reprise_engine::{Engine, Now};
@@ -57,6 +58,16 @@ pub enum Stop {
 }
 
 impl Stop {
+    /// Whether the inputs of the file with this number reach the stop.
+    fn is_before(self, file: u64, end: InputsEnd) -> bool {
+        let change = end.after;
+        match self {
+            Stop::End | Stop::Offset(_) => false,
+            Stop::Time(unix_us) => unix_us < end.unix_us,
+            Stop::After(id) | Stop::Before(id) => id <= EventId { file, change },
+        }
+    }
+
     /// Whether a change comes before the stop.
     fn includes(self, id: EventId, change: &Change<'_>) -> bool {
         match self {
@@ -281,6 +292,10 @@ impl Part {
             }
             _ => return changes::play(self, None, stop, observer),
         };
+        if (self.inputs_end()).is_some_and(|end| !stop.is_before(self.number, end)) {
+            let has_data = needs == Needs::Data && !config.sentinel_mode;
+            return changes::play(self, has_data.then_some(&**config), stop, observer);
+        }
         if self.blocks()?.is_indexed && !config.sentinel_mode {
             if needs == Needs::Changes {
                 return changes::play(self, None, stop, observer);
@@ -341,6 +356,11 @@ impl Part {
     /// The Unix time up to which the file says that it has all changes, in microseconds; 0 if it does not say.
     pub fn reach_us(&self) -> u64 {
         self.blocks().map_or(0, |blocks| blocks.reach_us)
+    }
+
+    /// Where its inputs end, if it goes on without them.
+    pub(crate) fn inputs_end(&self) -> Option<InputsEnd> {
+        Index::read(&mut self.blocks().ok()?).inputs_end
     }
 
     fn error(&self, why: Failure) -> Error {

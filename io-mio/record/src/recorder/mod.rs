@@ -12,6 +12,7 @@ mod writer;
 use crate::calls::CallWriter;
 use crate::file::{self, Content, Header, Kind, Note, Noted};
 use crate::index::SEGMENT_BYTES;
+use crate::passwords;
 use crate::recorded::Tapped;
 use crate::space::{Demand, Directory, SnapshotSize};
 use reprise_engine::changes::Extent;
@@ -141,6 +142,10 @@ impl Recorder {
         if !config.record_values || !config.record_inputs && !config.sentinel_mode {
             return Ok((recorder, None));
         }
+        if passwords::are_in(config) {
+            recorder.begin_without_inputs(config);
+            return Ok((recorder, None));
+        }
         let content = Content::Calls {
             config: Box::new(config.clone()),
             seed,
@@ -148,6 +153,45 @@ impl Recorder {
         let number = recorder.create(config, content);
         recorder.make_current(config, number, Form::Calls);
         Ok((recorder, Some(CallWriter::default())))
+    }
+
+    /// For a server that has passwords from its start. Of a sentinel, only the log is left to record.
+    fn begin_without_inputs(&mut self, config: &Config) {
+        self.tell_end_of_inputs(config, "This server has passwords");
+        if config.sentinel_mode {
+            let mut blank = Box::new(Config::default());
+            blank.sentinel_mode = true;
+            let number = self.create(
+                config,
+                Content::Calls {
+                    config: blank,
+                    seed: [0; 32],
+                },
+            );
+            self.send(Job::EndInputs(number, self.now.unix_us));
+            self.make_current(config, number, Form::Calls);
+        }
+    }
+
+    /// The next input may have a password. The file goes on without inputs.
+    #[cold]
+    pub fn end_inputs(&mut self, tapped: &mut Tapped) {
+        self.collect(tapped);
+        self.flush(tapped);
+        tapped.end_calls();
+        if let Some(file) = self.current {
+            self.send(Job::EndInputs(file.number, self.now.unix_us));
+        }
+        self.tell_end_of_inputs(tapped.engine.config(), "An input may have a password");
+    }
+
+    fn tell_end_of_inputs(&mut self, config: &Config, why: &str) {
+        let rest = match config.sentinel_mode {
+            true => "only the log is",
+            false => "the data and all changes are",
+        };
+        let text = format!("{why}, so inputs are not recorded from now on; {rest}");
+        self.log.push((LogLevel::Notice, text));
     }
 
     fn start_writer(&self, dir: &Path, config: &Config) -> Result<Writer, String> {
@@ -372,7 +416,7 @@ impl Recorder {
     }
 
     fn close_current(&mut self, tapped: &mut Tapped) {
-        tapped.calls = None;
+        tapped.end_calls();
         if let Some(file) = self.current.take() {
             self.send(Job::Reach(file.number, self.now.unix_us));
             self.send(Job::Close(file.number));

@@ -45,6 +45,8 @@ pub(super) enum Job {
     Append(Vec<([Option<u64>; 2], Kind, Vec<u8>)>),
     /// The second file begins, and will continue the first.
     Handover(u64, u64),
+    /// The file gets no more calls after this Unix time.
+    EndInputs(u64, u64),
     BeginSnapshot(u64),
     /// A part of it, and where keys begin in that.
     Snapshot(u64, Bytes, Vec<usize>),
@@ -309,6 +311,7 @@ impl Thread {
                 }
             }
             Job::Handover(number, next) => self.write(number, |file| file.hand_over(next)),
+            Job::EndInputs(number, unix_us) => self.write(number, |file| file.end_inputs(unix_us)),
             Job::BeginSnapshot(number) => self.write(number, IndexedFile::begin_snapshot),
             Job::Snapshot(number, part, starts) => {
                 self.write(number, |file| file.append_snapshot(&part, &starts));

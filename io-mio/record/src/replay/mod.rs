@@ -136,6 +136,9 @@ fn seek(recording: &Recording, stop: Stop, observer: Observer<'_>) -> Result<Mom
     if moment.engine.is_none() {
         let why = match part.header.content {
             Content::Masked => "has no values: it was recorded with record-values no",
+            Content::Calls { ref config, .. } if config.sentinel_mode => {
+                "has only a sentinel's log at that point, because its inputs may have had passwords"
+            }
             _ => "has no complete snapshot of the data at that point",
         };
         return Err(Error::Other(format!("{} {why}", part.path.display())));

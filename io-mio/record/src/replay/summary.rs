@@ -10,6 +10,9 @@ pub(super) fn print(recording: &Recording, out: &mut dyn Write) -> Result<(), Er
     let (mut handed_over, mut is_whole) = (None, true);
     for part in &recording.parts {
         let content = match part.header.content {
+            Content::Calls { .. } if part.inputs_end().is_some() => {
+                "every input up to the first password, and every change"
+            }
             Content::Calls { .. } => "every input since the start",
             Content::Changes { .. } => "a snapshot and every change",
             Content::Masked => "every change, without values",

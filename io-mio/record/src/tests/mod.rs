@@ -1,6 +1,7 @@
 //! Recordings of an engine without a runtime. `tests/tests/record.rs` has those of real servers.
 
 mod disk;
+mod passwords;
 mod past;
 mod retention;
 mod server;
@@ -281,7 +282,7 @@ fn keys_that_were_evicted_for_waste_are_evicted_again() {
 #[test]
 fn a_moment_answers_only_what_reads() {
     let mut server = recorded(true);
-    server.run(0, "SET k v PX 50 ; CONFIG SET requirepass secret");
+    server.run(0, "SET k v PX 50");
     let recording = end(&mut server);
     let mut moment = play(&recording, Stop::End);
     assert_eq!(ask(&mut moment, "GET k"), "$1 v");
