@@ -79,8 +79,8 @@ pub struct Sources {
     stdin: Vec<u8>,
     /// The working directory at the start of the process.
     dir: PathBuf,
-    /// The directives that were set when the configuration was last read.
-    named: Vec<&'static str>,
+    /// The directives that were set after the files, when the configuration was last read.
+    overridden: Vec<&'static str>,
 }
 
 impl Sources {
@@ -104,7 +104,7 @@ impl Sources {
             command_line,
             stdin,
             dir: std::env::current_dir().unwrap_or_default(),
-            named: Vec::new(),
+            overridden: Vec::new(),
         })
     }
 
@@ -141,6 +141,7 @@ impl Sources {
         if let Some(file) = &self.command_line.file {
             load_files(&mut loader, file, 0)?;
         }
+        let in_files = loader.named().len();
         load_text(&mut loader, "standard input", &self.stdin, 0)?;
         loader.begin_options();
         load_text(
@@ -149,7 +150,7 @@ impl Sources {
             &self.command_line.options,
             0,
         )?;
-        self.named = loader.named().to_vec();
+        self.overridden = loader.named()[in_files..].to_vec();
         let finished = loader.finish().and_then(|config| {
             sentinel::check(&config)?;
             check_programs(&config)?;
@@ -161,16 +162,11 @@ impl Sources {
         })
     }
 
-    /// Reads everything again. Also returns the directives that are set now or were set before.
+    /// Reads everything again. Also returns the directives that only the files decide.
     pub fn reload(&mut self) -> Result<(Config, Vec<&'static str>), LoadError> {
-        let mut names = self.named.clone();
         let config = self.load()?;
-        for name in &self.named {
-            if !names.contains(name) {
-                names.push(name);
-            }
-        }
-        Ok((config, names))
+        let names = Config::names().filter(|name| !self.overridden.contains(name));
+        Ok((config, names.collect()))
     }
 }
 
@@ -486,19 +482,6 @@ mod tests {
         let expected = format!("at line 3 of {}\n>>> 'max-memory 1gb'\n", path("part.conf"));
         assert!(text.contains(&expected), "{text}");
         assert!(text.ends_with("did you mean 'maxmemory'?\n"), "{text}");
-    }
-
-    #[test]
-    fn reload_reports_removed_directives() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("a.conf");
-        fs::write(&path, "hz 20\ntimeout 5\n").unwrap();
-        let mut sources = Sources::new(line(&[path.to_str().unwrap()]), false, &quiet()).unwrap();
-        assert_eq!(sources.load().unwrap().hz, 20);
-        fs::write(&path, "timeout 6\nport 1\n").unwrap();
-        let (config, names) = sources.reload().unwrap();
-        assert_eq!((config.hz, config.timeout), (10, 6));
-        assert_eq!(names, ["hz", "timeout", "port"]);
     }
 
     #[test]

@@ -1,5 +1,8 @@
 //! Files of configuration as people have them: with comments, in several parts, mounted alone, or read-only.
 
+mod passwords;
+mod reload;
+
 use reprise_tests::sentinel::{Group, NAME, Setup, data_servers, fields};
 use reprise_tests::server::{Launch, subject_is_oracle, subject_path};
 use reprise_tests::skip::have;

@@ -53,11 +53,23 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             .protected_configs_allowed(is_local(&s.session.peer)),
         loading: parts.is(Conditions::LOADING),
     };
-    let changed = parts
+    let mut changed = parts
         .config
         .set_many(&pairs, access)
         .map_err(|error| CommandError::text(error.reply()))?;
+    // ACL SETUSER may have replaced a password that is now set again.
+    let password = &parts.config.requirepass;
+    let is_restored = (pairs.iter()).any(|(name, _)| name.eq_ignore_ascii_case(b"requirepass"))
+        && !password.is_empty()
+        && !parts.acl.default_user().has_password(password);
+    if is_restored && !changed.contains(&"requirepass") {
+        changed.push("requirepass");
+    }
     let waits = before.is_some() && !changed.is_empty();
+    // The old passwords could not be restored after a refusal, so with `before` the new one waits for the runtime.
+    if before.is_none() && changed.contains(&"requirepass") {
+        set_password(parts, Some(&mut *s.session));
+    }
     apply_changes(parts, Some(&mut *s.session), changed, before);
     if !waits || s.session.is(alert::TRUSTED) {
         s.session.out.ok();
@@ -73,6 +85,12 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         client::block(s, Blocked::ConfigSet);
     }
     Ok(())
+}
+
+/// Makes `requirepass` the only password of the user `default`.
+fn set_password(parts: &mut Parts, current: Option<&mut Session>) {
+    parts.acl.set_default_password(&parts.config.requirepass);
+    permission::settle_all(parts, current);
 }
 
 /// The runtime has answered a CONFIG SET of a transaction. If it refused the change, the error replaces the reply in
@@ -120,6 +138,9 @@ pub(crate) fn reconfigured(parts: &mut Parts, refused: Option<Refusal>) {
         session.is_some_and(|s| s.blocked.as_deref() == Some(&Blocked::ConfigSet))
     });
     let Some(Refusal { name, reason }) = refused else {
+        if told.conn.is_some() && told.before.is_some() && told.names.contains(&"requirepass") {
+            set_password(parts, None);
+        }
         if let Some((conn, at)) = amended {
             replace_reply(parts, conn, at, None);
         }
@@ -175,7 +196,7 @@ pub(crate) fn reconfigured(parts: &mut Parts, refused: Option<Refusal>) {
     }
 }
 
-/// Applies changed directives, here and in the runtime.
+/// Applies changed directives, here and in the runtime. The caller applies `requirepass` to the users.
 pub(crate) fn apply_changes(
     parts: &mut Parts,
     current: Option<&mut Session>,
@@ -216,10 +237,6 @@ pub(crate) fn apply_changes(
                 ),
             );
         }
-    }
-    if changed.contains(&"requirepass") {
-        parts.acl.set_default_password(&parts.config.requirepass);
-        permission::settle_all(parts, current);
     }
     parts.pending.config_changes.push_back(PendingConfigChange {
         conn,

@@ -1,5 +1,5 @@
-//! Reloads the configuration file after a SIGHUP. Directives that can change at run time are changed as by CONFIG SET;
-//! the log names the others.
+//! Applies the directives that were edited before a SIGHUP. Those that can change at run time are changed as by
+//! CONFIG SET; the log names the others.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -12,34 +12,37 @@ use crate::exec::parts::{Conditions, Parts};
 use crate::face::{Effect, LogLevel};
 use crate::state::requests::PendingConfigChange;
 
-/// Applies the directives in `names` with their values in `fresh`.
-pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str]) {
+/// Gives the `edited` directives their values in `fresh`, and reads certificates again. Returns the directives that
+/// cannot be changed now.
+pub(crate) fn reload(
+    parts: &mut Parts,
+    fresh: &Config,
+    edited: &[&Directive],
+) -> Vec<&'static str> {
     // The primary can change without CONFIG SET, so take its address from the replication state.
     let primary = parts.replication.primary();
     parts.config.replicaof = ReplicaOf(primary.map(|(host, port)| (host.into(), port)));
     let mut groups: BTreeMap<&str, Vec<&'static str>> = BTreeMap::new();
-    for directive in names
-        .iter()
-        .filter_map(|name| Directive::find(name.as_bytes()))
-    {
+    let mut refused = Vec::new();
+    for directive in edited {
         let name = directive.name;
-        // Certificate files may have new contents under the same names.
-        let renewed = name.starts_with("tls-") && directive.is_volatile();
-        let same = directive.is_same(&parts.config, &fresh);
         let fixed = match name {
-            "replicaof" if parts.config.declares_group() => continue,
+            _ if directive.is_same(&parts.config, fresh) => continue,
+            "replicaof" if parts.config.declares_group() || parts.config.cluster_enabled => {
+                continue;
+            }
             "replicaof" => Some("REPLICAOF changes it"),
             _ if directive.is_immutable() => Some("the new value counts from the next start"),
             _ if directive.is_fixed_while_loading() && parts.is(Conditions::LOADING) => {
                 Some("data is being loaded: try again")
             }
-            _ => refusal_by_group(name, &parts.config, &fresh),
+            _ => refusal_by_group(name, &parts.config, fresh),
         };
         match fixed {
-            _ if same && !renewed => {}
             Some(why) => {
                 let text = format!("Directive {name} cannot be reloaded: {why}.");
                 parts.log(LogLevel::Warning, text);
+                refused.push(name);
             }
             None => groups.entry(group(directive)).or_default().push(name),
         }
@@ -48,20 +51,18 @@ pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str
         let text = "Lines with rename-command cannot be reloaded: they count from the next start.";
         parts.log(LogLevel::Warning, text);
     }
-    let users = parts.acl.lines();
-    let declared = (parts.acl).declared_lines(&fresh.requirepass, &fresh.users);
-    if declared.iter().any(|user| !users.contains(user)) {
-        let text = "Users are not reloaded: ACL SETUSER changes them, and their lines count from the next start.";
-        parts.log(LogLevel::Warning, text);
-    }
-    parts.config.included = fresh.included.take();
+    parts.config.included.clone_from(&fresh.included);
     let changed: Vec<&str> = groups.values().flatten().copied().collect();
     let text = match changed[..] {
         [] => "Configuration reloaded: nothing to change".into(),
         _ => format!("Configuration reloaded: {}", changed.join(", ")),
     };
     parts.log(LogLevel::Notice, text);
-    if groups.is_empty() {
+    // Certificate files may have new contents under the same names.
+    if !parts.config.tls_cert_file.is_empty() && !groups.contains_key("tls") {
+        let before = Box::new(parts.config.clone());
+        apply_changes(parts, None, Vec::from(["tls-cert-file"]), Some(before));
+    } else if groups.is_empty() {
         // The runtime expects an answer even if nothing changes.
         let names = Vec::new();
         parts
@@ -77,9 +78,10 @@ pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str
     }
     for names in groups.into_values() {
         let before = Box::new(parts.config.clone());
-        parts.config.restore(&fresh, &names);
+        parts.config.restore(fresh, &names);
         apply_changes(parts, None, names, Some(before));
     }
+    refused
 }
 
 /// Why a server that is a member of a group, or is to become one, keeps its value of a directive.

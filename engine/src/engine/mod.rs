@@ -3,6 +3,7 @@
 mod applier;
 mod calls;
 mod clustering;
+mod config_files;
 mod connections;
 mod declared_group;
 mod defrag;
@@ -128,6 +129,7 @@ pub struct Engine {
     reconfigured: VecDeque<Option<Refusal>>,
     /// Pending CONFIG REWRITE commands.
     rewrites: Rewrites,
+    config_files: config_files::ConfigFiles,
     /// Pending reads and writes of the ACL file.
     acl_file: AclFile,
     /// The shutdown in progress.
@@ -255,6 +257,7 @@ impl Engine {
         parts.update_conditions();
         crate::exec::evict::configure(&mut parts);
         let mut engine = Engine {
+            config_files: config_files::ConfigFiles::new(&parts.config),
             parts,
             scratch: Scratch::default(),
             next_round_us: now.mono_us,
@@ -355,9 +358,7 @@ impl Engine {
                 self.reconfigured.push_back(refused);
                 self.answer_reconfigured();
             }
-            Input::Reload { config, names } => {
-                crate::command::reload_config(&mut self.parts, *config, &names);
-            }
+            Input::Reload { config, names } => self.reload_files(config, &names),
             Input::Tick => {
                 self.last_upkeep = UpkeepWork::default();
                 scripting::advance(&mut self.parts, now);
@@ -594,6 +595,9 @@ impl Engine {
             && let Some(refused) = self.reconfigured.pop_front()
         {
             let refused = refused.or_else(|| persist::refused(&mut self.parts));
+            if let (Some(_), Some(change)) = (&refused, self.parts.pending.config_changes.front()) {
+                self.config_files.on_refusal(change, &self.parts.config);
+            }
             crate::command::reconfigured(&mut self.parts, refused);
         }
     }

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::{DiskOwner, Engine};
+use crate::acl::Acl;
 use crate::client::Blocked;
 use crate::config::{Config, ReplicaOf, file, rewrite};
 use crate::face::{
@@ -145,6 +146,8 @@ impl Engine {
                 self.config_step(Step::Rename, rename);
             }
             (Step::Rename, Ok(_)) => {
+                self.config_files.end_rewrite(true);
+                self.warn_of_password_conflict();
                 self.config_step(Step::SyncDir, sync_name(&path));
             }
             (Step::SyncDir, Ok(_)) => self.config_rewritten(None),
@@ -166,27 +169,24 @@ impl Engine {
         let all = matches!(requester, Some(Requester::Client { all: true, .. }));
         let sentinel = self.parts.sentinel.as_mut().map(|s| s.begin_save());
         let parts = &self.parts;
-        let config = Config {
+        let mut config = Config {
             replicaof: ReplicaOf(parts.replication.primary().map(|(h, p)| (h.into(), p))),
             ..parts.config.clone()
         };
-        let users = config.aclfile.is_empty().then(|| {
-            let mut users = parts.acl.lines();
-            if let Some(included) = &config.included {
-                let theirs =
-                    (parts.acl).declared_lines(&config.requirepass, &included.config.users);
-                users.retain(|user| !theirs.contains(user));
-                // A deleted user cannot be taken out of its file, but it must not get its rights back.
-                let names = included.config.users.iter().filter_map(|user| user.first());
-                let deleted = names.filter(|name| parts.acl.find(name).is_none());
-                users.extend(deleted.map(|name| [b"user ", &name[..], b" reset"].concat()));
-            }
-            users
-        });
+        // ACL SETUSER has revoked this password, and the next start must not bring it back. (With an ACL file, the
+        // lack of the line could leave `default` without a password.)
+        let (default, has_users) = (parts.acl.default_user(), config.aclfile.is_empty());
+        let is_revoked = default.is_enabled() && !default.has_password(&config.requirepass);
+        if is_revoked && (has_users || !self.stored_users().require_password(&config.requirepass)) {
+            config.requirepass.clear();
+        }
+        let users = has_users.then(|| user_lines(&parts.acl, &config));
         let included = config.included.as_ref().map(|i| &i.config.sentinel[..]);
         let sentinel = beside_included(sentinel.unwrap_or_default(), included.unwrap_or_default());
-        let users = users.as_deref();
-        let text = rewrite::rewrite_with_state(&old, &config, users, all, &sentinel);
+        let (users, stored) = (users.as_deref(), self.config_files.stored());
+        let text = rewrite::rewrite_with_state(&old, &config, stored, users, all, &sentinel);
+        config.users = declarations(&config, users.unwrap_or_default());
+        self.config_files.begin_rewrite(config);
         let open = DiskRequest::Open {
             file: FILE,
             path,
@@ -198,6 +198,7 @@ impl Engine {
     /// A rewrite has ended: answers its client and begins the next.
     fn config_rewritten(&mut self, error: Option<String>) {
         let now = self.now;
+        self.config_files.end_rewrite(false);
         let conn = match self.rewrites.waiting.pop_front() {
             None => return,
             Some(Requester::Client { conn, .. }) => conn,
@@ -228,4 +229,44 @@ impl Engine {
         }
         self.begin_config_rewrite();
     }
+}
+
+/// The `user` lines of included files, as the words after `user`.
+fn included_users(config: &Config) -> &[Vec<Vec<u8>>] {
+    (config.included.as_ref()).map_or(&[], |included| &included.config.users)
+}
+
+/// The `user` lines of the main file: for the users that differ from what included files and `requirepass` give.
+fn user_lines(acl: &Acl, config: &Config) -> Vec<Vec<u8>> {
+    let mut implied = acl.initial();
+    // After an error or a conflict the user differs, and gets a line.
+    let _ = implied.declare(included_users(config));
+    let _ = implied.require_password(&config.requirepass);
+    let (implied, mut written) = (implied.lines(), acl.clone());
+    written.omit_password(&config.requirepass);
+    let all = acl.lines().into_iter().zip(written.lines());
+    let differing = all.filter_map(|(whole, line)| (!implied.contains(&whole)).then_some(line));
+    // A deleted user cannot be taken out of its file, but it must not get its rights back.
+    let names = included_users(config)
+        .iter()
+        .filter_map(|user| user.first());
+    let deleted = names.filter(|name| acl.find(name).is_none());
+    let deleted = deleted.map(|name| [b"user ", &name[..], b" reset"].concat());
+    differing.chain(deleted).collect()
+}
+
+/// The users that the files declare if the main one has these lines. A later declaration replaces an earlier one.
+fn declarations(config: &Config, lines: &[Vec<u8>]) -> Vec<Vec<Vec<u8>>> {
+    let words = lines.iter().map(|line| {
+        let words = line.split(|&byte| byte == b' ').skip(1);
+        words
+            .filter(|word| !word.is_empty())
+            .map(Vec::from)
+            .collect()
+    });
+    included_users(config)
+        .iter()
+        .cloned()
+        .chain(words)
+        .collect()
 }

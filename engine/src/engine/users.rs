@@ -1,5 +1,6 @@
-//! Users: from the configuration, or from the ACL file. The file is read at start-up and by ACL LOAD. ACL SAVE writes
-//! a new file, syncs it and renames it over the old one. One operation at a time; the client of each is blocked.
+//! Users: from the configuration, or from the ACL file. The file is read at start-up, by ACL LOAD and after SIGHUP.
+//! ACL SAVE writes a new file, syncs it and renames it over the old one. One operation at a time; the client of each
+//! is blocked.
 
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -8,7 +9,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::{DiskOwner, Engine};
-use crate::acl::{Acl, UserId};
+use crate::acl::{Acl, PASSWORD_CONFLICT, User, UserId};
 use crate::client::{Blocked, alert, limits};
 use crate::command::acl::{all_channels, warn_of_first_arg_rules};
 use crate::exec::{permission, revocation};
@@ -33,6 +34,11 @@ enum Job {
     Load(ConnId),
     /// ACL SAVE.
     Save(ConnId),
+    /// Apply what was edited in it, after SIGHUP.
+    Reload {
+        /// Whether `requirepass` was edited, too.
+        is_password_edited: bool,
+    },
 }
 
 /// The operation that the next disk reply belongs to.
@@ -57,6 +63,10 @@ enum Step {
 pub(super) struct AclFile {
     jobs: VecDeque<Job>,
     step: Option<Step>,
+    /// The file as it was last read or saved.
+    stored: Vec<u8>,
+    /// The text that ACL SAVE is writing.
+    saving: Vec<u8>,
 }
 
 impl Engine {
@@ -65,7 +75,6 @@ impl Engine {
     pub(super) fn begin_users(&mut self) -> bool {
         let parts = &mut self.parts;
         let acl = &mut parts.acl;
-        acl.set_default_password(&parts.config.requirepass);
         let in_file = !parts.config.aclfile.is_empty();
         if in_file && !parts.config.users.is_empty() {
             parts.log(
@@ -78,6 +87,8 @@ impl Engine {
             return true;
         }
         let declared = acl.declare(&parts.config.users);
+        // The loader of the configuration has refused a conflict.
+        let _ = acl.require_password(&parts.config.requirepass);
         let users = parts.config.users.clone();
         warn_of_first_arg_rules(parts, users.iter().flatten().map(Vec::as_slice));
         match declared {
@@ -109,6 +120,110 @@ impl Engine {
         });
     }
 
+    /// Queues the reading of the ACL file after SIGHUP.
+    pub(super) fn reload_acl_file(&mut self, is_password_edited: bool) {
+        self.queue_acl_job(Job::Reload { is_password_edited });
+    }
+
+    /// Changes the users that were edited in the files: see [`Acl::apply_edits`].
+    pub(super) fn apply_user_edits(
+        &mut self,
+        known: &[Acl],
+        fresh: &Acl,
+        is_password_edited: bool,
+    ) {
+        let parts = &mut self.parts;
+        let (before, password) = (copy_users(&parts.acl), &parts.config.requirepass);
+        let edits = (parts.acl).apply_edits(known, fresh, password, is_password_edited);
+        for (id, before) in &before {
+            revocation::after_change(parts, None, *id, before);
+        }
+        revocation::after_removal(parts, None, &edits.gone);
+        permission::settle_all(parts, None);
+        if !edits.names.is_empty() {
+            let names = user_data(Vec::from_iter(edits.names).join(&b", "[..]));
+            parts.log(LogLevel::Notice, format!("Users reloaded: {names}"));
+        }
+    }
+
+    /// The users cannot be reloaded. A new `requirepass` counts all the same, but its removal does not: the password
+    /// may have moved to the users.
+    pub(super) fn keep_users(&mut self, is_password_edited: bool) {
+        let parts = &mut self.parts;
+        if is_password_edited && !parts.config.requirepass.is_empty() {
+            parts.acl.set_default_password(&parts.config.requirepass);
+            permission::settle_all(parts, None);
+        }
+    }
+
+    /// Logs if the next start would refuse the files as they are now.
+    pub(super) fn warn_of_password_conflict(&mut self) {
+        let password = &self.config_files.stored().requirepass;
+        if !self.stored_users().require_password(password) {
+            let text = "The server would not start with its files as they are now: 'requirepass' is not a password of \
+                        the user 'default' in the ACL file. Send ACL SAVE, and then CONFIG REWRITE.";
+            self.parts.log(LogLevel::Warning, text);
+        }
+    }
+
+    /// The users of the ACL file as it was last read or saved.
+    pub(super) fn stored_users(&self) -> Acl {
+        let mut acl = self.parts.acl.initial();
+        // The text was loaded or written before, so it is valid.
+        let _ = acl.load(&self.acl_file.stored, "");
+        acl
+    }
+
+    /// What ACL SAVE writes. It does not copy `requirepass` from the configuration file.
+    fn acl_file_text(&self) -> Vec<u8> {
+        let (mut acl, password) = (
+            self.parts.acl.clone(),
+            &self.config_files.stored().requirepass,
+        );
+        if !self.stored_users().default_user().has_password(password) {
+            acl.omit_password(password);
+        }
+        acl.text()
+    }
+
+    /// Applies the text of the ACL file as the first job asks. Returns the deleted users whose clients are still connected.
+    fn load_acl_text(&mut self, text: &[u8]) -> Result<Vec<UserId>, Vec<u8>> {
+        let parts = &mut self.parts;
+        let path = &parts.config.aclfile;
+        let conflict = || format!("{path}: {PASSWORD_CONFLICT}").into_bytes();
+        parts.acl.all_channels = all_channels(&parts.config);
+        let mut fresh = parts.acl.clone();
+        let gone = fresh.load(text, path)?;
+        let job = self.acl_file.jobs.front().copied();
+        if let Some(Job::Reload { is_password_edited }) = job {
+            let stored = &self.config_files.stored().requirepass;
+            if !fresh.clone().require_password(stored) {
+                return Err(conflict());
+            }
+            self.apply_user_edits(&[self.stored_users()], &fresh, is_password_edited);
+            return Ok(Vec::new());
+        }
+        // A password that ACL SETUSER has revoked conflicts with nothing.
+        let password = &parts.config.requirepass;
+        let is_valid = job == Some(Job::Boot) || parts.acl.default_user().has_password(password);
+        if !fresh.require_password(password) && is_valid {
+            return Err(conflict());
+        }
+        let before = copy_users(&core::mem::replace(&mut parts.acl, fresh));
+        // The client that asked for it gets its answer before its connection is closed.
+        let mut asking = match job {
+            Some(Job::Load(conn)) => parts.sessions.clients.take(conn),
+            _ => None,
+        };
+        for (id, before) in &before {
+            revocation::after_change(parts, asking.as_deref_mut(), *id, before);
+        }
+        if let Some(asking) = asking {
+            parts.sessions.clients.put(asking);
+        }
+        Ok(gone)
+    }
+
     fn queue_acl_job(&mut self, job: Job) {
         self.acl_file.jobs.push_back(job);
         if self.acl_file.step.is_none() {
@@ -121,7 +236,7 @@ impl Engine {
         let (step, path, mode) = match self.acl_file.jobs.front() {
             None => return,
             Some(Job::Save(_)) => (Step::OpenNew, temporary(&path), OpenMode::Create),
-            Some(Job::Boot | Job::Load(_)) => (Step::OpenOld, path, OpenMode::Read),
+            Some(_) => (Step::OpenOld, path, OpenMode::Read),
         };
         let file = FILE;
         self.acl_step(step, DiskRequest::Open { file, path, mode });
@@ -160,26 +275,15 @@ impl Engine {
                 self.read_acl(text);
             }
             (Step::CloseOld(text), _) => {
-                let parts = &mut self.parts;
-                parts.acl.all_channels = all_channels(&parts.config);
-                let before = parts.acl.by_id().map(|(id, user)| (id, user.clone()));
-                let before: Vec<_> = before.collect();
-                let loaded = parts.acl.load(&text, &path);
-                // The client that asked for it gets its answer before its connection is closed.
-                let mut asking = match self.acl_file.jobs.front() {
-                    Some(Job::Load(conn)) => parts.sessions.clients.take(*conn),
-                    _ => None,
-                };
-                for (id, before) in &before {
-                    revocation::after_change(parts, asking.as_deref_mut(), *id, before);
-                }
-                if let Some(asking) = asking {
-                    parts.sessions.clients.put(asking);
+                let loaded = self.load_acl_text(&text);
+                if loaded.is_ok() {
+                    self.acl_file.stored = text;
                 }
                 self.acl_file_loaded(now, loaded);
             }
             (Step::OpenNew, Ok(_)) => {
-                let data = Vec::from([Bytes::from(self.parts.acl.text())]);
+                self.acl_file.saving = self.acl_file_text();
+                let data = Vec::from([Bytes::from(self.acl_file.saving.clone())]);
                 self.acl_step(Step::Write, DiskRequest::Write { file: FILE, data });
             }
             (Step::Write, Ok(_)) => self.acl_step(Step::Sync, DiskRequest::Sync { file: FILE }),
@@ -189,6 +293,8 @@ impl Engine {
                 self.acl_step(Step::Rename, DiskRequest::Rename { from, to: path });
             }
             (Step::Rename, Ok(_)) => {
+                self.acl_file.stored = core::mem::take(&mut self.acl_file.saving);
+                self.warn_of_password_conflict();
                 self.acl_step(Step::SyncDir, sync_name(&path));
             }
             (Step::SyncDir, Ok(_)) => self.acl_file_saved(None),
@@ -257,7 +363,12 @@ impl Engine {
             (Some(Job::Load(conn)), Err(why)) => {
                 self.answer_acl_client(conn, Some([b"ERR ", &*why].concat()));
             }
-            (Some(Job::Save(_)) | None, _) => {}
+            (Some(Job::Reload { is_password_edited }), Err(why)) => {
+                let text = format!("The users stay as they are: {}", user_data(why));
+                parts.log(LogLevel::Warning, text);
+                self.keep_users(is_password_edited);
+            }
+            (Some(Job::Reload { .. } | Job::Save(_)) | None, _) => {}
         }
         self.begin_acl_job();
     }
@@ -324,6 +435,10 @@ pub(super) fn new(config: &crate::config::Config, index: &crate::exec::table::In
         false => crate::command::catalogue(),
     };
     Acl::new(catalogue, all_channels(config))
+}
+
+fn copy_users(acl: &Acl) -> Vec<(UserId, User)> {
+    acl.by_id().map(|(id, user)| (id, user.clone())).collect()
 }
 
 fn temporary(path: &str) -> String {

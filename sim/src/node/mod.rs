@@ -25,7 +25,7 @@ use allocator::Allocator;
 use memchr::memmem::Finder;
 use process::Process;
 use reprise_engine::command::table::Index;
-use reprise_engine::config::{Config, Directive};
+use reprise_engine::config::Config;
 use reprise_engine::{
     Address, CertificateNames, ConnId, Effect, Engine, Input, Listener, LogLevel, Status, Timer,
 };
@@ -365,22 +365,31 @@ impl Node {
         self.inbox.push(Input::Shutdown { signal: "SIGTERM" });
     }
 
-    /// Sends SIGHUP: the directives that it starts with get the values that a new process would have.
+    /// Edits the file and sends SIGHUP: the directives that it starts with get the values that a new process would have.
     pub fn reload(&mut self) {
-        if let Program::Engine(directives) | Program::Sentinel(directives) = &self.program
-            && self.running()
-        {
-            let names = directives.iter().map(|(name, _)| *name).collect();
-            let config = Box::new(self.config(0));
-            self.inbox.push(Input::Reload { config, names });
+        if let Program::Engine(directives) | Program::Sentinel(directives) = &self.program {
+            self.reload_directives(&Vec::from_iter(directives.iter().map(|(name, _)| *name)));
         }
     }
 
     /// Gives all directives the values that a new process would have.
     pub fn restore_settings(&mut self) {
-        if self.running() {
-            let names = Directive::all().iter().map(|one| one.name).collect();
-            let config = Box::new(self.config(0));
+        self.reload_directives(&Vec::from_iter(Config::names()));
+    }
+
+    /// SIGHUP applies only what was edited, so the file first gets the running values of these directives.
+    fn reload_directives(&mut self, edited: &[&'static str]) {
+        let (Some(Process::Engine(engine)), true) = (&self.process, self.running()) else {
+            return;
+        };
+        let mut last = self.config(0);
+        if !edited.contains(&"long-command-step") {
+            last.long_command_step = engine.config().long_command_step;
+        }
+        let mut first = last.clone();
+        first.restore(engine.config(), edited);
+        for config in [first, last].map(Box::new) {
+            let names = Config::names().collect();
             self.inbox.push(Input::Reload { config, names });
         }
     }

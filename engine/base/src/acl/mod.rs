@@ -18,6 +18,7 @@
 mod catalogue;
 mod command_rules;
 mod databases;
+mod declared;
 mod describe;
 mod file;
 mod log;
@@ -34,6 +35,7 @@ use alloc::vec::Vec;
 
 pub use catalogue::{Bits, Catalogue, Category, Row};
 pub use databases::{DatabaseUse, Databases};
+pub use declared::{Edits, PASSWORD_CONFLICT, has_other_passwords};
 pub use log::{Context, Entry, Log, Reason};
 pub use rule::{RuleError, has_spaces};
 pub use selector::channel_fits;
@@ -149,20 +151,6 @@ impl Acl {
     pub fn lines(&self) -> Vec<Vec<u8>> {
         self.iter()
             .map(|(name, user)| [b"user ", name, b" ", &user.describe()].concat())
-            .collect()
-    }
-
-    /// What [`Acl::lines`] returns for users declared in a configuration file as long as nobody changes them.
-    /// `password` is that file's `requirepass`.
-    pub fn declared_lines(&self, password: &[u8], users: &[Vec<Vec<u8>>]) -> Vec<Vec<u8>> {
-        let mut declared_only = Acl::new(self.catalogue.clone(), self.all_channels);
-        declared_only.set_default_password(password);
-        // Invalid declarations produce no line.
-        let _ = declared_only.declare(users);
-        let declared =
-            |name: &[u8]| (users.iter()).any(|words| words.first().is_some_and(|n| n == name));
-        let all = declared_only.iter().zip(declared_only.lines());
-        all.filter_map(|((name, _), line)| declared(name).then_some(line))
             .collect()
     }
 

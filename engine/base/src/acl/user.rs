@@ -133,6 +133,28 @@ impl User {
         }
     }
 
+    /// Whether this is one of its passwords, also if it is disabled.
+    pub fn has_password(&self, password: &[u8]) -> bool {
+        self.passwords.contains(&hash(password))
+    }
+
+    /// Sets `requirepass` as the password of a user that has none. False if the user is enabled and has only others.
+    pub(super) fn require_password(&mut self, password: &[u8]) -> bool {
+        if !password.is_empty() && self.passwords.is_empty() {
+            self.set_password(password);
+        }
+        password.is_empty() || self.has_password(password) || !self.enabled
+    }
+
+    pub(super) fn has_same_passwords(&self, other: &User) -> bool {
+        self.no_password == other.no_password && self.passwords == other.passwords
+    }
+
+    pub(super) fn copy_passwords(&mut self, other: &User) {
+        self.no_password = other.no_password;
+        self.passwords.clone_from(&other.passwords);
+    }
+
     /// Checks the permission for a command.
     ///
     /// # Errors

@@ -118,8 +118,10 @@ pub struct Loader {
     users: BTreeMap<Vec<u8>, Source>,
     /// The source of each `sentinel` line read so far.
     sentinel_lines: Vec<Source>,
-    /// Names of the directives set so far.
+    /// Names of the directives set so far, one for each line.
     named: Vec<&'static str>,
+    /// Where the last `requirepass` line comes from.
+    password_source: Source,
     /// The command table; without it, command names in lines are not checked.
     commands: Option<Catalogue>,
     /// The first line that renames a command which only members of a group have. `group` may yet follow.
@@ -158,7 +160,7 @@ impl Loader {
         &self.config
     }
 
-    /// Names of the directives set by the lines so far.
+    /// Names of the directives set by the lines so far, one for each line.
     pub fn named(&self) -> &[&'static str] {
         &self.named
     }
@@ -214,6 +216,7 @@ impl Loader {
             let reason = "replicaof directive not allowed in cluster mode".into();
             return Err(FileError { line: None, reason });
         }
+        self.check_password()?;
         if let Some(error) = self.needs_group.filter(|_| !self.config.declares_group()) {
             return Err(error);
         }
@@ -230,6 +233,24 @@ impl Loader {
         self.config.sentinel = sentinel_lines::merge(lines, &self.sentinel_lines);
         self.config.clamp();
         Ok(self.config)
+    }
+
+    /// Refuses a `requirepass` that is not among the passwords of a line `user default`: either may be the outdated
+    /// one. As an option it overrides the passwords of a file, like any other.
+    fn check_password(&mut self) -> Result<(), FileError> {
+        let config = &mut self.config;
+        let line = (config.users.iter_mut()).find(|words| words[0] == acl::DEFAULT);
+        let Some(words) = line.filter(|it| acl::has_other_passwords(&it[1..], &config.requirepass))
+        else {
+            return Ok(());
+        };
+        let is_in_file = (self.users.get(acl::DEFAULT)).is_some_and(|source| source.is_file);
+        if self.password_source.is_file || !is_in_file {
+            let reason = acl::PASSWORD_CONFLICT.into();
+            return Err(FileError { line: None, reason });
+        }
+        words.push(b"resetpass".to_vec());
+        Ok(())
     }
 
     fn source(&self) -> Source {
@@ -301,8 +322,9 @@ impl Loader {
             self.save_seen = true;
         }
         directive.set(&mut self.config, &words, origin)?;
-        if !self.named.contains(&directive.name) {
-            self.named.push(directive.name);
+        self.named.push(directive.name);
+        if directive.name == "requirepass" {
+            self.password_source = self.source();
         }
         if self.depth > 0 {
             let dir = self.config.dir.clone();

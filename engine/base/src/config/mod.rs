@@ -297,6 +297,11 @@ impl Config {
             .iter()
             .filter_map(|name| Directive::find(name.as_bytes()))
         {
+            // The empty value of this directive, for no primary, cannot be set.
+            if directive.name == "replicaof" {
+                self.replicaof = before.replicaof.clone();
+                continue;
+            }
             let restored = directive.replace(self, &directive.value(before));
             debug_assert!(restored.is_ok(), "a value that was there is allowed");
         }

@@ -42,14 +42,15 @@ struct Rewriter {
 /// as ACL LIST shows them, without users unchanged from included files; `None` if an ACL file stores them. `force_all`
 /// writes defaults, too (DEBUG CONFIG-REWRITE-FORCE-ALL).
 pub fn rewrite(old: &[u8], config: &Config, users: Option<&[Vec<u8>]>, force_all: bool) -> Vec<u8> {
-    rewrite_with_state(old, config, users, force_all, &[])
+    rewrite_with_state(old, config, config, users, force_all, &[])
 }
 
-/// The same for a sentinel, whose file also contains its state. Lines of its options that are not among `sentinel` are
-/// removed.
+/// The same for a running server, which knows that its files gave the values of `stored`. The file of a sentinel also
+/// contains its state: lines of its options that are not among `sentinel` are removed.
 pub fn rewrite_with_state(
     old: &[u8],
     config: &Config,
+    stored: &Config,
     users: Option<&[Vec<u8>]>,
     force_all: bool,
     sentinel: &[OptionLine],
@@ -58,6 +59,12 @@ pub fn rewrite_with_state(
     rewriter.force_all = force_all;
     let defaults = Config::default();
     for directive in DIRECTIVES {
+        let is_changed = !directive.is_same(config, stored);
+        // A sentinel rewrites its file at any time, which must not undo an edit that waits for a reload or a restart.
+        let has_line = (rewriter.line_numbers).contains_key(directive.name.as_bytes());
+        if config.sentinel_mode && has_line && !is_changed {
+            continue;
+        }
         let rewritten = directive.rewritten(config, &directive.value(&defaults));
         // In cluster mode, `nodes.conf` stores which primary a replica follows, and a group elects its own. A sentinel has
         // no data to save.
@@ -71,7 +78,9 @@ pub fn rewrite_with_state(
             _ => Vec::new(),
         };
         // In a group, the lack of this line means `always`; with an argument of a module, it means that one's value.
+        // The lack of any line may mean the stored value, as with `protected-mode` in the image.
         if directive.name == "appendfsync" && config.is_group_member()
+            || is_changed
             || config.is_module_argument(directive.name)
         {
             lines.iter_mut().for_each(|line| line.forced = true);
