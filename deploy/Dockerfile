@@ -17,6 +17,8 @@ COPY deploy/image /usr/local/lib/reprise/image
 RUN /usr/local/lib/reprise/image/install
 # Defaults, which a configuration file, other variables and options override.
 ENV REPRISE_DEFAULT_METRICS_PORT=9121 REPRISE_DEFAULT_PROTECTED_MODE=no
+# Servers that are started without the entrypoint get the password and other limits of access from this script.
+ENV REPRISE_ACCESS_SCRIPT=/usr/local/lib/reprise/image/access
 USER 999:999
 WORKDIR /data
 VOLUME /data

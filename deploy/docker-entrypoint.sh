@@ -43,6 +43,7 @@ trap 'exit 143' TERM INT
 . "$lib/common.sh"
 . "$lib/environment.sh"
 . "$lib/configure.sh"
+unset REPRISE_ACCESS_SCRIPT
 
 for word; do
     if [ "$word" = --sentinel ]; then mode=sentinel; fi

@@ -49,8 +49,9 @@ ask_server() (
 
 # ask_sentinel HOST:PORT COMMAND...
 ask_sentinel() (
-    get SENTINEL_PASSWORD || value=
-    call_peer "$value" "$@"
+    get_sentinel_password || value=
+    # The sentinels need not have the password of the servers. If they want another, they also say NOAUTH.
+    call_peer "$value" "$@" | sed '/^AUTH failed/d'
 )
 
 # ask_here COMMAND...: asks the server or sentinel in this container, at `own_address`.

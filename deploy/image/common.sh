@@ -33,14 +33,27 @@ get() {
     return 1
 }
 
+# is_empty NAME: whether one of the variables that `get` reads is there without a value. Sets $variable to its name.
+is_empty() {
+    for prefix in REPRISE VALKEY REDIS; do
+        for variable in "${prefix}_$1" "${prefix}_$1_FILE"; do
+            if eval "[ -z \"\${$variable-unset}\" ]"; then return 0; fi
+        done
+    done
+    return 1
+}
+
+# Sets $value to the sentinels' password: their own, or else that of the servers. An empty SENTINEL_PASSWORD means none.
+get_sentinel_password() { get SENTINEL_PASSWORD || { ! is_empty SENTINEL_PASSWORD && get PASSWORD; }; }
+
 quote() {
     case $1 in '' | *[!A-Za-z0-9_./-]*) printf %s "$1" | reprise image-config quote ;; *) printf '%s\n' "$1" ;; esac
 }
 
-# read_config FILE: sets $conf to its lines and those that it includes, and such a variable for each directive.
+# read_config FILE, or read_config - LINES: sets $conf to its lines and those that it includes, and such a variable for each directive.
 conf='' conf_appenddirname='' conf_appendonly='' conf_dbfilename='' conf_dir='' conf_group='' conf_port='' conf_replica_announce_ip=''
 conf_replica_announce_port='' conf_tls_key_file_pass='' conf_tls_port='' conf_tls_replication=''
-read_config() { eval "$(reprise image-config variables "$1" </dev/null || echo exit 1)"; }
+read_config() { eval "$(printf %s "${2-}" | reprise image-config variables "$1" || echo exit 1)"; }
 
 # is_set DIRECTIVE: whether $conf has a line for it.
 is_set() { case $newline$conf in *"$newline$1 "*) ;; *) false ;; esac; }

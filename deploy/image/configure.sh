@@ -63,8 +63,8 @@ configure_in_place() {
     default_options=$(defaults | while read -r name default; do is_set "$name" || echo "--$name $default"; done)
     printf 'include %s\n%s\n' "$(quote "$file")" "$options" | store running.conf
     read_config "$config_dir/running.conf"
-    check_password
     cd "$data_dir" || exit
+    check_password
 }
 
 configure_on_volume() {
@@ -73,7 +73,6 @@ configure_on_volume() {
     printf '%s\n' "$lines" | store "$mode-given.conf"
     read_config "$given"
     check_password
-    check_acl_file
 
     found=
     if get SENTINEL_HOST && [ "$mode" = server ]; then
@@ -108,21 +107,3 @@ given_lines() {
     printf '%s\n' "$settings" "$options"
     if [ -n "$file" ]; then printf '%s\n' "$settings" "$options" | reprise image-config default-user "$file"; fi
 }
-
-check_password() {
-    variable=ALLOW_EMPTY_PASSWORD
-    case ${ALLOW_EMPTY_PASSWORD-} in
-        '' | [Yy]es | YES | [Tt]rue | TRUE | 1) return ;;
-        [Nn]o | NO | [Ff]alse | FALSE | 0) ;;
-        *) value=$ALLOW_EMPTY_PASSWORD && wrong 'yes or no' ;;
-    esac
-    [ -n "$conf_requirepass$conf_aclfile" ] || is_set user ||
-        fail "ALLOW_EMPTY_PASSWORD is $ALLOW_EMPTY_PASSWORD, but no password is set"
-}
-
-# With an ACL file the server ignores `requirepass`, and would let everybody in.
-check_acl_file() (
-    if ! get PASSWORD || [ -z "$conf_aclfile" ]; then exit 0; fi
-    (cd "$conf_dir" && grep -Eq '^[[:space:]]*user[[:space:]]+default[[:space:]]' "$conf_aclfile") ||
-        fail "$variable has no effect beside the ACL file $conf_aclfile: declare the user 'default' in that file"
-)

@@ -90,17 +90,51 @@ creates_cluster() {
     fi
 }
 
-server_environment() {
+# Ends the container if the configuration in $conf lets everybody in, although the environment asks for a password.
+check_password() {
+    case ${ALLOW_EMPTY_PASSWORD-} in
+        [Yy]es | YES | [Tt]rue | TRUE | 1) return ;;
+        [Nn]o | NO | [Ff]alse | FALSE | 0) reason="ALLOW_EMPTY_PASSWORD is $ALLOW_EMPTY_PASSWORD" ;;
+        # A secret that is missing often becomes an empty variable.
+        '') if { [ "$mode" = sentinel ] && is_empty SENTINEL_PASSWORD; } || is_empty PASSWORD; then reason="$variable is empty"; else return 0; fi ;;
+        *) variable=ALLOW_EMPTY_PASSWORD value=$ALLOW_EMPTY_PASSWORD && wrong 'yes or no' ;;
+    esac
+    [ "$(printf %s "$conf" | reprise image-config is-open)" = no ] ||
+        fail "$reason, and no password is set for the user 'default': set REPRISE_PASSWORD, or ALLOW_EMPTY_PASSWORD=yes to let everybody in"
+}
+
+# The directives that limit who may use a server. They also count without the entrypoint: see `access`.
+server_access() {
     from PASSWORD text requirepass
     from ACLFILE path aclfile
+    if checked flag ALLOW_REMOTE_CONNECTIONS && [ "$value" = no ]; then echo 'bind 127.0.0.1 -::1'; fi
+    shared_access '' 6379
+}
+
+sentinel_access() {
+    if get_sentinel_password; then printf 'requirepass %s\n' "$(quote "$value")"; fi
+    shared_access SENTINEL_ 26379
+}
+
+# shared_access PREFIX DEFAULT-PORT
+shared_access() {
+    if is_on "${1}TLS_ENABLED"; then tls_environment "$@"; fi
+    if get "${1}DISABLE_COMMANDS"; then
+        case $value in *[!A-Za-z_,\ -]*) wrong 'names of commands, with commas between them' ;; esac
+        for command in $(echo "$value" | tr , ' '); do echo "rename-command $command \"\""; done
+    fi
+}
+
+server_environment() {
+    from PORT_NUMBER port port
+    server_access
     from IO_THREADS threads io-threads
     from IO_THREADS_DO_READS flag io-threads-do-reads
-    if checked flag ALLOW_REMOTE_CONNECTIONS && [ "$value" = no ]; then echo 'bind 127.0.0.1 -::1'; fi
     persistence_environment
     if get GROUP_MEMBERS; then group_environment; fi
     replication_environment
     if get NODES; then cluster_environment; fi
-    shared_environment '' 6379
+    shared_environment
 }
 
 persistence_environment() {
@@ -168,12 +202,14 @@ cluster_environment() {
 
 sentinel_environment() {
     group=$(group_name)
-    from SENTINEL_PASSWORD text requirepass
+    from SENTINEL_PORT_NUMBER port port
+    sentinel_access
     if checked host MASTER_HOST || { [ -z "$file$options" ] && value=redis; }; then
         primary=$value
         checked port MASTER_PORT_NUMBER || value=6379
         from SENTINEL_QUORUM number "sentinel monitor $group $primary $value" 2
         from SENTINEL_RESOLVE_HOSTNAMES flag 'sentinel resolve-hostnames' yes
+        get MASTER_PASSWORD || from PASSWORD text "sentinel auth-pass $group"
     else
         from SENTINEL_RESOLVE_HOSTNAMES flag 'sentinel resolve-hostnames'
     fi
@@ -186,18 +222,12 @@ sentinel_environment() {
     from SENTINEL_ANNOUNCE_HOSTNAMES flag 'sentinel announce-hostnames'
     from SENTINEL_ANNOUNCE_IP host 'sentinel announce-ip'
     from SENTINEL_ANNOUNCE_PORT port 'sentinel announce-port'
-    shared_environment SENTINEL_ 26379
+    shared_environment
 }
 
-# shared_environment PREFIX DEFAULT-PORT: what servers and sentinels both have.
+# What servers and sentinels both have.
 shared_environment() {
-    from "${1}PORT_NUMBER" port port
     from METRICS_PORT port metrics-port
-    if is_on "${1}TLS_ENABLED"; then tls_environment "$@"; fi
-    if get "${1}DISABLE_COMMANDS"; then
-        case $value in *[!A-Za-z_,\ -]*) wrong 'names of commands, with commas between them' ;; esac
-        for command in $(echo "$value" | tr , ' '); do echo "rename-command $command \"\""; done
-    fi
     if checked path OVERRIDES_FILE || { value=$(bitnami_file overrides) && [ -n "$value" ]; }; then
         printf 'include %s\n' "$(quote "$value")"
     fi

@@ -85,6 +85,25 @@ class Arguments(Case):
         closed = serve("sh", "-c", "exec redis-server --protected-mode yes")
         self.assertRaisesRegex(resp.Error, "DENIED", closed.client(), "PING")
 
+    def test_servers_that_a_shell_starts_ask_for_the_password(self) -> None:
+        command = "echo 'user default on >old +@all' >redis.conf && exec redis-server redis.conf"
+        server = serve("sh", "-c", command, REPRISE_PASSWORD=PASSWORD, REDIS_DISABLE_COMMANDS="KEYS")
+        self.assertRaisesRegex(resp.Error, "NOAUTH", server.client(), "PING")
+        assert_config(server.client(PASSWORD), {"masterauth": PASSWORD})
+        self.assertRaisesRegex(resp.Error, "unknown command", server.client(PASSWORD), "KEYS", "*")
+        server = serve("sh", "-c", "exec reprise server --requirepass option", REDIS_PASSWORD="variable")
+        self.assertEqual(server.client("option")("PING"), "PONG")
+        sentinel = serve("sh", "-c", "touch s.conf && exec redis-sentinel s.conf", REPRISE_PASSWORD="a")
+        self.assertRaisesRegex(resp.Error, "NOAUTH", sentinel.client(port=26379), "PING")
+
+    def test_an_empty_password_starts_no_open_server(self) -> None:
+        for args in [[], ["redis-sentinel"], ["sh", "-c", "exec redis-server"]]:
+            container = start(*args, REPRISE_PASSWORD="")
+            self.assertEqual(container.wait(), 1)
+            self.assertIn("REPRISE_PASSWORD is empty", container.log())
+        serve("sh", "-c", "exec redis-server --requirepass a", REDIS_PASSWORD="")
+        serve("sh", "-c", "exec redis-server", REDIS_PASSWORD="", ALLOW_EMPTY_PASSWORD="yes")
+
     def test_commands_of_other_images(self) -> None:
         mounts = {"/redis-stack.conf:ro": directory({"f": "timeout 4\n"}) / "f"}
         for program in [["/run.sh"], ["/entrypoint.sh"], ["redis-stack-server"], ["redis-server", ""]]:
@@ -123,7 +142,6 @@ class Arguments(Case):
         self.assertIn("timeout 7", (files / "redis.conf").read_text())
         serve("/etc/redis/sentinel.conf", "--sentinel", mounts={"/etc/redis": files})
         eventually("it saves its state", lambda: "sentinel myid" in (files / "sentinel.conf").read_text())
-        # The file now says `user default … nopass`.
         server.restart(REDIS_PASSWORD=PASSWORD)
         self.assertRaisesRegex(resp.Error, "NOAUTH", server.client(port=7000), "PING")
         self.assertEqual(server.client(PASSWORD, 7000)("PING"), "PONG")
@@ -170,6 +188,18 @@ class Environment(Case):
         self.assertEqual(sorted(client("ACL", "USERS")), ["app", "default"])
         self.assertRaisesRegex(resp.Error, "unknown command", client, "FLUSHDB")
 
+    def test_one_password_for_servers_and_sentinels(self) -> None:
+        primary = serve(mounts={"/acl:ro": directory({"users": "user app on >c\n"})}, REDIS_ACLFILE="/acl/users", REPRISE_PASSWORD=PASSWORD)
+        self.assertRaisesRegex(resp.Error, "NOAUTH", primary.client(), "PING")
+        env: dict[str, Any] = {"REPRISE_MASTER_HOST": primary.host.name, "REPRISE_PASSWORD": PASSWORD}
+        closed = serve("redis-sentinel", **env)
+        self.assertRaisesRegex(resp.Error, "NOAUTH", closed.client(port=26379), "PING")
+        eventually("it logs in", lambda: closed.client(PASSWORD, 26379).pairs("SENTINEL", "MASTER", "mymaster")["runid"])
+        opened = serve("redis-sentinel", REPRISE_SENTINEL_PASSWORD="", ALLOW_EMPTY_PASSWORD="yes", **env)
+        self.assertEqual(opened.client(port=26379)("PING"), "PONG")
+        replica = serve(REPRISE_SENTINEL_HOST=f"{closed.host.name} {opened.host.name}", REPRISE_PASSWORD=PASSWORD)
+        self.assertEqual(replica.client(PASSWORD).info()["master_host"], primary.host.address)
+
     def test_paths_of_bitnami(self) -> None:
         files, data = directory({"redis.conf": "timeout 1\ndatabases 2\n", "overrides.conf": "timeout 2\n"}), volume()
         mounts = {"/bitnami/redis/data": data, "/opt/bitnami/redis/mounted-etc:ro": files}
@@ -200,7 +230,7 @@ class Environment(Case):
             ({"REDIS_REPLICATION_MODE": "slave", "REDIS_MASTER_HOST": "a\nport 1"}, "REDIS_MASTER_HOST must be a host"),
             ({"REDIS_PASSWORD_FILE": "/missing"}, "REDIS_PASSWORD_FILE: cannot read"),
             ({"REDIS_PASSWORD_FILE": "/acl/empty"}, "is empty"),
-            ({"REDIS_PASSWORD": "a", "REDIS_ACLFILE": "/acl/users"}, "REDIS_PASSWORD has no effect"),
+            ({"ALLOW_EMPTY_PASSWORD": "no", "REDIS_ACLFILE": "/acl/users"}, "no password is set"),
             ({"ALLOW_EMPTY_PASSWORD": "no"}, "no password is set"),
             ({"REDIS_TLS_ENABLED": "yes"}, "TLS needs"),
             ({"REDIS_ARGS": "--save '"}, "REDIS_ARGS: a quote is not closed"),
@@ -255,7 +285,7 @@ class Restarts(Case):
         self.assertRaisesRegex(resp.Error, "WRONGPASS", server.client("old"), "PING")
         client("CONFIG", "REWRITE")
         self.assertEqual(server.restart().client(PASSWORD)("PING"), "PONG")
-        self.assertEqual(server.restart(REDIS_PASSWORD="").client()("PING"), "PONG")
+        self.assertEqual(server.restart(REDIS_PASSWORD="", ALLOW_EMPTY_PASSWORD="yes").client()("PING"), "PONG")
 
     def test_password_changes_in_an_included_file(self) -> None:
         files = directory({"redis.conf": "include /etc/redis/secret\n", "secret": "requirepass old\n"})

@@ -4,12 +4,14 @@ use crate::log::{Logger, words};
 use crate::sys;
 use reprise_engine::config::Config;
 use reprise_engine::config::file::{CommandLine, FileError, Loader, Step, check_encoding, lines};
+use reprise_engine::resp::word;
 use reprise_engine::sentinel;
 use std::ffi::{CStr, CString, OsStr};
 use std::fs;
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 
 /// The port of a sentinel that does not set one.
 const SENTINEL_PORT: u16 = 26379;
@@ -17,6 +19,10 @@ const SENTINEL_PORT: u16 = 26379;
 /// The image sets this to `no`, for servers that a shell starts in place of its entrypoint. Redis's image has that default
 /// compiled in.
 const PROTECTED_MODE_VARIABLE: &str = "REPRISE_DEFAULT_PROTECTED_MODE";
+
+/// The image names a script here, which prints the password and the other limits of access that its variables set. The
+/// entrypoint sets them itself, but a shell or a `command` of Kubernetes may start the server without it.
+const ACCESS_SCRIPT_VARIABLE: &str = "REPRISE_ACCESS_SCRIPT";
 
 /// Why the configuration could not be loaded. At the start, both end the process with code 1.
 #[derive(Debug)]
@@ -77,6 +83,8 @@ pub struct Sources {
     command_line: CommandLine,
     /// The content of standard input.
     stdin: Vec<u8>,
+    /// The lines of the image's script.
+    access: Vec<u8>,
     /// The working directory at the start of the process.
     dir: PathBuf,
     /// The directives that were set after the files, when the configuration was last read.
@@ -99,7 +107,17 @@ impl Sources {
                 LoadError::Unreadable(format!("Fatal error, can't read stdin: {}", words(&error)))
             })?;
         }
+        let access = match std::env::var_os(ACCESS_SCRIPT_VARIABLE).filter(|it| !it.is_empty()) {
+            Some(script) => {
+                run_access_script(&script, sentinel, &command_line, &stdin).map_err(|error| {
+                    let (script, why) = (script.display(), words(&error));
+                    LoadError::Unreadable(format!("Fatal error, {script} has failed: {why}"))
+                })?
+            }
+            None => Vec::new(),
+        };
         Ok(Sources {
+            access,
             sentinel,
             command_line,
             stdin,
@@ -113,8 +131,8 @@ impl Sources {
         self.command_line == CommandLine::default()
     }
 
-    /// Reads files, standard input and options, in this order. As in Redis, paths of included files are relative to the
-    /// `dir` directive before them; the process does not change its directory yet.
+    /// Reads files, standard input, the image's variables and options, in this order. As in Redis, paths of included
+    /// files are relative to the `dir` directive before them; the process does not change its directory yet.
     pub fn load(&mut self) -> Result<Config, LoadError> {
         let mut defaults = Config::default();
         defaults.dir.0 = self.dir.to_string_lossy().into_owned();
@@ -144,6 +162,7 @@ impl Sources {
         let in_files = loader.named().len();
         load_text(&mut loader, "standard input", &self.stdin, 0)?;
         loader.begin_options();
+        load_text(&mut loader, "the environment", &self.access, 0)?;
         load_text(
             &mut loader,
             "the command line",
@@ -167,6 +186,30 @@ impl Sources {
         let config = self.load()?;
         let names = Config::names().filter(|name| !self.overridden.contains(name));
         Ok((config, names.collect()))
+    }
+}
+
+/// Runs the image's script with the server's own configuration on standard input, and returns its lines.
+fn run_access_script(
+    script: &OsStr,
+    sentinel: bool,
+    line: &CommandLine,
+    stdin: &[u8],
+) -> io::Result<Vec<u8>> {
+    let include = |file: &String| [b"include ", &*word(file.as_bytes())].concat();
+    let file = line.file.as_ref().map(include).unwrap_or_default();
+    let mut child = Command::new(script)
+        .arg(if sentinel { "sentinel" } else { "server" })
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()?;
+    let mut pipe = child.stdin.take().expect("it is piped");
+    pipe.write_all(&[&file, stdin, &line.options].join(&b'\n'))?;
+    drop(pipe);
+    let output = child.wait_with_output()?;
+    match output.status.success() {
+        true => Ok(output.stdout),
+        false => Err(io::Error::other(output.status.to_string())),
     }
 }
 

@@ -35,7 +35,7 @@ fn merge(parts: [&[String]; 4], is_sentinel: bool) -> Vec<String> {
             }
             // The server refuses `user` lines beside an ACL file.
             _ if changed(key) || (words[0] == "user" && changed("aclfile")) => anew,
-            // CONFIG REWRITE has saved the old password in this line, too, and it wins over `requirepass`.
+            // The saved line may have another password, which the server would refuse beside the new one.
             (["user", "default"], [line]) if changed("requirepass") && given(key).is_empty() => {
                 vec![with_password(line, &password(&given("requirepass")))]
             }
@@ -47,7 +47,7 @@ fn merge(parts: [&[String]; 4], is_sentinel: bool) -> Vec<String> {
     keys.flat_map(merged).collect()
 }
 
-/// A file that a server has once rewritten declares the default user, which would cancel a password that is given
+/// A file that a server has once rewritten declares the default user, which may conflict with a password that is given
 /// `beside` it. Returns that line with the password.
 pub fn default_user(file: &[String], beside: &[String]) -> Vec<String> {
     let password = password(&by_key(beside)("requirepass"));

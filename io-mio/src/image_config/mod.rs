@@ -7,9 +7,11 @@ mod merge;
 mod tests;
 
 use lines::{Flat, parse, quoted, read};
+use reprise_engine::acl::{Acl, DEFAULT};
 use reprise_engine::config::{Config, file::CommandLine};
 use reprise_engine::resp::split_words;
 use std::io::{self, Read, Write};
+use std::path::Path;
 use std::process::ExitCode;
 
 /// An error is a line for the container's log.
@@ -29,9 +31,18 @@ fn answer(args: &[&str], input: &[u8]) -> Result<Vec<u8>> {
     let flatten = |file| Flat::new(&read(file)?);
     let lines = match *args {
         ["default-user", file] => merge::default_user(&flatten(file)?.lines, &parse(input)),
+        ["is-open"] => vec![
+            if is_open(&Flat::new(&parse(input))?) {
+                "yes"
+            } else {
+                "no"
+            }
+            .into(),
+        ],
         ["merge", mode, dir, found] => merge::in_directory(dir, mode, input, found)?,
         ["options", source] => options(input).map_err(|why| format!("{source}: {why}"))?,
         ["quote"] => vec![quoted(input)],
+        ["variables", "-"] => return Ok(variables(&Flat::new(&parse(input))?)),
         ["variables", file] => return Ok(variables(&flatten(file)?)),
         _ => return Err("image-config is for the scripts of the container image".into()),
     };
@@ -56,6 +67,22 @@ fn options(text: &[u8]) -> Result<Vec<String>> {
     }
     let lines = parse(&parsed.options).into_iter();
     Ok(lines.filter(|line| line != "sentinel").collect())
+}
+
+/// Whether a server with this configuration would serve clients without a password. Not if its users are invalid: it
+/// will say so itself, and end.
+fn is_open(flat: &Flat) -> bool {
+    let config = flat.loader.config();
+    let mut acl = Acl::new(reprise_engine::command::catalogue(), false);
+    let is_valid = if config.aclfile.is_empty() {
+        // Only this user matters, and the others may name the commands of a sentinel.
+        let default = config.users.iter().filter(|words| words[0] == DEFAULT);
+        acl.declare(&Vec::from_iter(default.cloned())).is_ok()
+    } else {
+        let text = std::fs::read(Path::new(&config.dir.0).join(&config.aclfile));
+        text.is_ok_and(|text| acl.load(&text, "").is_ok())
+    };
+    is_valid && config.requirepass.is_empty() && !acl.wants_authentication()
 }
 
 /// Assignments for a shell: the lines in `conf`, and each directive as CONFIG GET shows it, as in `conf_tls_port`.

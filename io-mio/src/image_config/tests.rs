@@ -107,6 +107,23 @@ fn files_that_cannot_be_read_are_errors() {
 }
 
 #[test]
+fn only_a_password_of_the_default_user_closes_a_server() {
+    let (_dir, path) = directory(&[("app", "user app on >a"), ("off", "user default off")]);
+    for (lines, expected) in [
+        ("", "yes"),
+        ("user app on >a", "yes"),
+        ("user default on nopass", "yes"),
+        ("aclfile app", "yes"),
+        ("aclfile app\nrequirepass a", "no"),
+        ("aclfile off", "no"),
+        ("user default on >a", "no"),
+    ] {
+        let answer = ask(&["is-open"], &format!("dir {path}\n{lines}")).unwrap();
+        assert_eq!(answer.trim_end(), expected, "{lines}");
+    }
+}
+
+#[test]
 fn a_password_beside_a_file_replaces_that_of_its_default_user() {
     let (_dir, path) = directory(&[("a", "user default on nopass"), ("b", "user app on")]);
     let line = |name, beside| ask(&["default-user", &format!("{path}/{name}")], beside).unwrap();
