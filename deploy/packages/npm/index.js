@@ -10,6 +10,9 @@ const path = require("node:path");
 const program = path.join(__dirname, "reprise");
 const ATTEMPTS = 5;
 
+// The server splits the values of directives into words itself, but these only if they are in the option's own argument.
+const LINES = new Set(["loadmodule", "rename-command", "user"]);
+
 // Reads the server's process id, then a line when the server has ended. If the pipe closes before that, its owner is gone:
 // a process that was killed, or a worker thread that was terminated.
 const WATCH = 'read -r pid && ! read -r _ && { kill -9 "$pid"; rm -rf "$1"; }';
@@ -29,7 +32,8 @@ async function start(directives) {
   // The log says when it is ready.
   const chosen = { ...directives, logfile: "", loglevel: "notice", daemonize: "no" };
   const text = (value) => (typeof value === "boolean" ? (value ? "yes" : "no") : String(value));
-  const args = Object.entries(chosen).flatMap(([name, value]) => [`--${name}`, text(value)]);
+  const option = (name, value) => (LINES.has(name) ? [`--${name} ${value}`] : [`--${name}`, text(value)]);
+  const args = Object.entries(chosen).flatMap(([name, values]) => [values].flat().flatMap((value) => option(name, value)));
   const cwd = fs.mkdtempSync(path.join(os.tmpdir(), "reprise-"));
   const watcher = spawn("/bin/sh", ["-c", WATCH, "sh", cwd], { detached: true, stdio: ["pipe", "ignore", "ignore"] });
   // The server also works without a watcher.

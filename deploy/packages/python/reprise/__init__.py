@@ -25,6 +25,9 @@ PROGRAM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "reprise")
 _START_SECONDS = 60
 _ATTEMPTS = 5
 
+# The server splits the values of directives into words itself, but these only if they are in the option's own argument.
+_LINES = {"loadmodule", "rename-command", "user"}
+
 # Reads the server's process id, then a line when the server has ended. If the pipe closes before that, this process was
 # killed. (PR_SET_PDEATHSIG would end the server with the thread that has started it.)
 _WATCH = 'read -r pid && ! read -r _ && { kill -9 "$pid"; rm -rf "$1"; }'
@@ -38,14 +41,15 @@ def server(**directives: object) -> Iterator[str]:
     """Runs a server on a free port of 127.0.0.1 and in a temporary directory, and yields its URL.
 
     Arguments are directives, with `_` for `-`: `server(maxmemory="64mb", maxmemory_policy="allkeys-lru")`.
+    A list stands for several lines: `server(user=["app on >secret ~app:* +@all", "guest on nopass +ping"])`.
     Raises RuntimeError with the server's log if it does not start.
     """
-    options = {name.replace("_", "-"): _text(value) for name, value in directives.items()}
-    password = urllib.parse.quote(options.get("requirepass", ""), safe="")
+    options = {name.replace("_", "-").lower(): value for name, value in directives.items()}
+    password = urllib.parse.quote(_text(options.get("requirepass", "")), safe="")
     with tempfile.TemporaryDirectory(prefix="reprise-") as directory:
         log = os.path.join(directory, "server.log")
         for _ in range(_ATTEMPTS):
-            chosen = {"bind": "127.0.0.1", "port": str(_free_port()), "save": "", **options}
+            chosen: dict[str, object] = {"bind": "127.0.0.1", "port": str(_free_port()), "save": "", **options}
             # The log says when it is ready.
             chosen.update(logfile="", loglevel="notice", daemonize="no")
             with _running(chosen, directory, log) as process:
@@ -67,9 +71,15 @@ def _text(value: object) -> str:
     return ("yes" if value else "no") if isinstance(value, bool) else str(value)
 
 
+def _arguments(options: dict[str, object]) -> Iterator[str]:
+    for name, values in options.items():
+        for value in values if isinstance(values, (list, tuple)) else [values]:
+            yield from [f"--{name} {value}"] if name in _LINES else [f"--{name}", _text(value)]
+
+
 @contextlib.contextmanager
-def _running(options: dict[str, str], directory: str, log: str) -> Iterator[subprocess.Popen[bytes]]:
-    args = [word for name, value in options.items() for word in (f"--{name}", value)]
+def _running(options: dict[str, object], directory: str, log: str) -> Iterator[subprocess.Popen[bytes]]:
+    args = list(_arguments(options))
     with _watcher(directory) as pipe:
         with open(log, "wb") as file:
             process = subprocess.Popen(
