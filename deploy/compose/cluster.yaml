@@ -1,4 +1,4 @@
-# A cluster of three primaries and three replicas, which forms itself.
+# A cluster of three primaries and three replicas, which forms itself and loses no acknowledged write in a failover.
 #   docker build -f deploy/Dockerfile -t reprise .
 #   REPRISE_PASSWORD=secret docker compose -f deploy/compose/cluster.yaml up -d
 # Cluster clients in this network begin at node-1:6379. The host cannot resolve the names that they are told, so the nodes
@@ -8,7 +8,7 @@ name: reprise-cluster
 x-node: &node
   image: ${REPRISE_IMAGE:-reprise}
   restart: unless-stopped
-  command: [--cluster-forward, "yes", --cluster-node-timeout, "${NODE_TIMEOUT:-5000}"]
+  command: [--group-shards, "${GROUP_SHARDS:-yes}", --cluster-forward, "yes", --cluster-node-timeout, "${NODE_TIMEOUT:-5000}"]
   # A maximum: the last snapshot must fit in.
   stop_grace_period: 10m
   healthcheck:

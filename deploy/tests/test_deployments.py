@@ -188,6 +188,7 @@ def assert_cluster_has_keys(nodes: Sequence[Member]) -> None:
 def check_cluster(nodes: list[M]) -> None:
     ready(nodes)
     whole(nodes)
+    eventually("each shard can spare a node", lambda: all(node.client().info()["group_spare_members"] == "1" for node in nodes))
     for key in KEYS:
         eventually("a write", lambda: routed(nodes, "SET", key, "kept"))
     eventually("replicas have all", lambda: in_step(nodes))

@@ -87,13 +87,17 @@ class Linters(Case):
 
 
 class KubernetesApi(http.server.BaseHTTPRequestHandler):
-    """As much as `helm template` needs to look up an installed secret."""
+    """As much as `helm template` needs to look up installed objects."""
 
     KINDS = {
         group: [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True, "verbs": ["get"]} for kind in kinds]
         for group, kinds in {"v1": ["Secret", "ConfigMap", "Service"], "apps/v1": ["StatefulSet"]}.items()
     }
-    REPLIES = {
+    OWNED = {
+        "labels": {"app.kubernetes.io/managed-by": "Helm"},
+        "annotations": {"meta.helm.sh/release-name": "r", "meta.helm.sh/release-namespace": "default"},
+    }
+    REPLIES: dict[str, Spec] = {
         "/version": {"major": "1", "minor": "30", "gitVersion": "v1.30.0"},
         "/api": {"kind": "APIVersions", "versions": ["v1"]},
         "/apis": {"kind": "APIGroupList", "groups": [{"name": "apps", "versions": [{"groupVersion": "apps/v1", "version": "v1"}]}]},
@@ -102,10 +106,7 @@ class KubernetesApi(http.server.BaseHTTPRequestHandler):
         "/api/v1/namespaces/default/secrets/r-reprise": {
             "apiVersion": "v1",
             "kind": "Secret",
-            "metadata": {
-                "labels": {"app.kubernetes.io/managed-by": "Helm"},
-                "annotations": {"meta.helm.sh/release-name": "r", "meta.helm.sh/release-namespace": "default"},
-            },
+            "metadata": OWNED,
             "data": {"redis-password": base64.b64encode(b"old").decode()},
         },
     }
@@ -123,6 +124,16 @@ class KubernetesApi(http.server.BaseHTTPRequestHandler):
 
 @needs("helm")
 class Chart(Case):
+    def online(self) -> list[str]:
+        """Starts the API, and returns the options with which helm asks it."""
+        bridge()
+        api = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), KubernetesApi))
+        threading.Thread(target=api.serve_forever, daemon=True).start()
+        self.addCleanup(api.shutdown)
+        home = directory({"config": ""})
+        os.environ["KUBECACHEDIR"] = str(home)
+        return ["--dry-run=server", "--disable-openapi-validation", f"--kubeconfig={home}/config", f"--kube-apiserver=http://127.0.0.1:{api.server_port}"]
+
     def test_lint(self) -> None:
         for values in ARCHITECTURES:
             run("helm", "lint", "--strict", CHART, "--values", directory({"values": json.dumps(values)}) / "values")
@@ -165,15 +176,38 @@ class Chart(Case):
             return base64.b64decode(objects["Secret", "r-reprise"]["data"]["redis-password"])
 
         self.assertEqual(len(password({})), 32)
-        bridge()
-        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), KubernetesApi) as api:
-            threading.Thread(target=api.serve_forever, daemon=True).start()
-            self.addCleanup(api.shutdown)
-            home = directory({"config": ""})
-            os.environ["KUBECACHEDIR"] = str(home)
-            online = ["--dry-run=server", "--disable-openapi-validation", f"--kubeconfig={home}/config", f"--kube-apiserver=http://127.0.0.1:{api.server_port}"]
-            self.assertEqual(password({}, *online), b"old")
-            self.assertEqual(password({"auth": {"password": "new"}}, *online), b"new")
+        online = self.online()
+        self.assertEqual(password({}, *online), b"old")
+        self.assertEqual(password({"auth": {"password": "new"}}, *online), b"new")
+
+    def test_values_add_to_the_safe_defaults(self) -> None:
+        objects = parse(template({"commonConfiguration": "maxmemory 75%", "affinity": {"nodeAffinity": {}}}))
+        self.assertEqual(objects["ConfigMap", "r-reprise"]["data"]["master.conf"].split(), ["appendonly", "yes", "maxmemory", "75%"])
+        pod = objects["StatefulSet", "r-reprise-master"]["spec"]["template"]["spec"]
+        self.assertEqual(sorted(pod["affinity"]), ["nodeAffinity", "podAntiAffinity"])
+
+    def test_new_clusters_have_groups_and_upgrades_keep_what_is_installed(self) -> None:
+        def data(values: Spec, *options: str) -> Spec:
+            objects = parse(template(values | {"architecture": "cluster", "pdb": {"create": False}}, *options))
+            return dict(objects["ConfigMap", "r-reprise"]["data"])
+
+        def has_groups(values: Spec, *options: str) -> bool:
+            return "group-shards yes" in data(values, *options)["cluster.conf"]
+
+        without: list[Spec] = [
+            {"cluster": {"groupShards": False}},
+            {"persistence": {"enabled": False}},
+            {"commonConfiguration": "maxmemory 1gb\nappendonly no"},
+            {"extraFlags": ["--appendonly", "no"]},
+            {"extraEnvVars": [{"name": "REPRISE_AOF_ENABLED", "value": "no"}]},
+        ]
+        self.assertEqual([values for values in [{}, *without] if has_groups(values)], [{}])
+        online, path = self.online(), "/api/v1/namespaces/default/configmaps/r-reprise"
+        self.addCleanup(KubernetesApi.REPLIES.pop, path)
+        for installed, expected in [(without[0], False), ({}, True)]:
+            KubernetesApi.REPLIES[path] = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": KubernetesApi.OWNED, "data": data(installed)}
+            self.assertEqual(has_groups({}, *online), expected)
+            self.assertTrue(has_groups({"cluster": {"groupShards": True}}, *online))
 
     @needs("promtool")
     def test_rules_are_limited_to_the_release(self) -> None:

@@ -31,9 +31,8 @@ tls:
   certKeyFilename: tls.key
   certCAFilename: ca.crt
 
-# Lines of redis.conf for all servers. With a memory limit, add `maxmemory 75%`.
-commonConfiguration: |-
-  appendonly yes
+# Lines of redis.conf for all servers. With a memory limit, set `maxmemory 75%`. For a cache without an append-only file, `appendonly no`.
+commonConfiguration: ""
 
 # The values from here to `podSecurityContext` apply to all servers. `master`, `replica` and `witness` may have each of
 # them, too, for their own pods. With sentinels all pods are those of `replica`.
@@ -57,7 +56,7 @@ persistence:
 resources: {}
 nodeSelector: {}
 tolerations: []
-# Wins over podAntiAffinityPreset.
+# Its podAntiAffinity wins over podAntiAffinityPreset.
 affinity: {}
 # soft: pods prefer different nodes. hard: they demand them. "": neither.
 podAntiAffinityPreset: soft
@@ -116,6 +115,9 @@ cluster:
   replicas: 1
   # How nodes that are added get their share: slots, memory, load, or "no".
   rebalance: slots
+  # Whether each shard is a group, which loses no acknowledged write in a failover. auto: a new release has that if it
+  # has `persistence` and an append-only file, and an upgrade keeps what is installed.
+  groupShards: auto
 
 service:
   type: ClusterIP

@@ -79,8 +79,27 @@ groups:
 {{ mergeOverwrite (deepCopy .root.Values) (get .root.Values .overrides | default dict | deepCopy) | toYaml }}
 {{- end -}}
 
+{{/* Prints "yes" if the shards of a cluster are groups. */}}
+{{- define "reprise.groupShards" -}}
+{{- $values := .root.Values -}}
+{{- $installed := dig "data" "cluster.conf" "" (lookup "v1" "ConfigMap" .root.Release.Namespace (include "reprise.fullname" .root)) -}}
+{{- if kindIs "bool" $values.cluster.groupShards -}}
+  {{- if $values.cluster.groupShards }}yes{{ end -}}
+{{- else if $installed -}}
+  {{- if regexMatch `(?m)^group-shards yes$` $installed }}yes{{ end -}}
+{{- else if $values.persistence.enabled -}}
+  {{- $own := list $values.commonConfiguration $values.configuration $values.extraFlags $values.extraEnvVars | toYaml -}}
+  {{- if not (regexMatch `(?i)(appendonly|AOF_ENABLED\s+value:)[\s"'\\-]+(no|false|0)\b` $own) }}yes{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The chart's lines come first, so that each stays until the user sets that very directive. */}}
 {{- define "reprise.configuration" -}}
-{{- if eq .component "cluster" -}}
+appendonly yes
+{{ if eq .component "cluster" -}}
+{{ if include "reprise.groupShards" . -}}
+group-shards yes
+{{ end -}}
 cluster-node-timeout 5000
 cluster-rebalance {{ .root.Values.cluster.rebalance }}
 cluster-rebalance-replicas {{ .root.Values.cluster.replicas }}

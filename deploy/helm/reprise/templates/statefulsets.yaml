@@ -42,19 +42,17 @@ spec:
         - name: {{ quote . }}
         {{- end }}
       {{- end }}
-      {{- range $key := list "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" }}
+      {{- range $key := list "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
       {{- with get $values $key }}{{ dict $key . | toYaml | nindent 6 }}{{ end }}
       {{- end }}
-      {{- if and (not $values.affinity) $values.podAntiAffinityPreset }}
+      {{- $affinity := $values.affinity | default dict }}
+      {{- if and (not (hasKey $affinity "podAntiAffinity")) $values.podAntiAffinityPreset }}
       {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "reprise.selector" $ | fromYaml)) }}
-      affinity:
-        podAntiAffinity:
-          {{- if eq $values.podAntiAffinityPreset "hard" }}
-          requiredDuringSchedulingIgnoredDuringExecution: [{{ toJson $term }}]
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ toJson $term }}}]
-          {{- end }}
+      {{- $hard := dict "requiredDuringSchedulingIgnoredDuringExecution" (list $term) }}
+      {{- $soft := dict "preferredDuringSchedulingIgnoredDuringExecution" (list (dict "weight" 100 "podAffinityTerm" $term)) }}
+      {{- $_ := set $affinity "podAntiAffinity" (eq $values.podAntiAffinityPreset "hard" | ternary $hard $soft) }}
       {{- end }}
+      {{- with $affinity }}{{ dict "affinity" . | toYaml | nindent 6 }}{{ end }}
       containers:
         - {{ include "reprise.server" . | indent 10 | trim }}
         {{- if $values.sentinel.enabled }}
