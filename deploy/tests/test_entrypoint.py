@@ -31,7 +31,7 @@ def assert_config(client: resp.Client, expected: dict[str, str]) -> None:
 class Arguments(Case):
     def test_defaults(self) -> None:
         server = serve()
-        assert_config(server.client(), {"dir": "/data", "appendonly": "no", "protected-mode": "no"})
+        assert_config(server.client(), {"dir": "/data", "appendonly": "yes", "protected-mode": "no"})
         self.assertIn("redis_up 1", server.metrics())
         self.assertEqual(server.exec("id", "-un").stdout, "reprise\n")
         server.client()("SET", "key", "kept")
