@@ -120,6 +120,7 @@ impl Engine {
             | self.expire_fields(now, items)
             | own_keys::expire(&mut self.parts, now, items)
             | crate::moves::trim_step(&mut self.parts)
+            | crate::memcached_commands::upkeep(&mut self.parts, now)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
             | self.keep_up_indexes(now, items)
             | self.compress_values(now)

@@ -1,14 +1,10 @@
-//! Requests that concern the server: authentication, `flush_all`, `cache_memlimit`, `shutdown`.
+//! Requests that concern the server: authentication, `cache_memlimit`, `shutdown`.
 
 use alloc::format;
 
-use super::call::{Call, Executor, Stop};
-use crate::client::Session;
-use crate::data::item;
+use super::call::{Call, Stop};
 use crate::exec::execute::Gated;
-use crate::exec::parts::Conditions;
 use crate::exec::request::Request as Command;
-use crate::face::Now;
 use crate::memcached::{Mode, Request};
 
 /// The least `cache_memlimit`, as in memcached.
@@ -50,21 +46,6 @@ impl Call<'_> {
         self.executor.acl().wants_authentication() || self.executor.acl().len() > 1
     }
 
-    /// `flush_all`: empties the database, at once or at a time. A success has no reply yet.
-    pub(super) fn flush(&mut self, time: i64) -> Result<(), Stop> {
-        if self.executor.commands().find(b"flushdb").is_none() {
-            return self.refuse("CLIENT_ERROR flush_all not allowed");
-        }
-        let later = item::deadline(self.now, time).filter(|at| *at > self.now.unix_ms());
-        match later {
-            Some(_) => _ = self.admit(&[b"flushdb"])?,
-            None => self.as_redis(&[b"flushdb", b"async"])?,
-        }
-        self.executor.own_mut().flush_at_ms = later;
-        self.executor.stats_mut().items.flushes += 1;
-        Ok(())
-    }
-
     /// `cache_memlimit`.
     pub(super) fn limit_memory(&mut self, megabytes: u32) -> Result<(), Stop> {
         if megabytes < LIMIT_MIN_MB {
@@ -94,23 +75,5 @@ impl Call<'_> {
             [b'-', error @ ..] => Err(self.translate_error(error.trim_ascii_end())),
             _ => Ok(()),
         }
-    }
-}
-
-/// Carries out a `flush_all` whose time has come, as soon as the data may be changed. A replica forgets it.
-pub(super) fn flush_if_due(executor: &mut Executor<'_>, now: Now) {
-    if executor.is(Conditions::PAUSED | Conditions::LOADING) {
-        return;
-    }
-    let due = executor
-        .own_mut()
-        .flush_at_ms
-        .take_if(|at| *at <= now.unix_ms());
-    if due.is_some() && !executor.is(Conditions::REPLICA) {
-        let command = Command::new(
-            &[b"flushdb", b"async"],
-            executor.commands().find_original(b"flushdb"),
-        );
-        executor.process(&mut Session::trusted(now), now, command);
     }
 }

@@ -103,10 +103,10 @@ impl Call<'_> {
                     count(d, packet, (delta, up), initial, cas);
                 })
             }
-            Operation::Flush { time } => {
-                self.flush(time.into())?;
-                self.succeed(packet, b"")
-            }
+            Operation::Flush { time } => match self.flush(time.into())? {
+                true => self.succeed(packet, b""),
+                false => Ok(()),
+            },
             Operation::Stats => self.binary_stats(packet),
             // By this, clients that have a password know that none is needed.
             Operation::Mechanisms | Operation::Login if !self.has_logins() => {

@@ -8,6 +8,7 @@ mod admin;
 mod binary;
 mod call;
 mod dump;
+mod flush;
 mod meta;
 mod rights;
 mod stats;
@@ -31,12 +32,16 @@ use call::{Call, Executor, Stop, reply};
 const START_US: u64 = 1_000_000;
 
 /// Periodic work.
-pub(crate) fn housekeeping(parts: &mut Parts, now: Now) {
+pub(crate) fn housekeeping(parts: &mut Parts, _: Now) {
     let executor = &mut Executor::of(parts);
     if core::mem::take(&mut executor.own_mut().has_waiting) {
         executor.retry_commands();
     }
-    admin::flush_if_due(executor, now);
+}
+
+/// Does a step of a `flush_all` whose time has come. True if the next step is due at once.
+pub(crate) fn upkeep(parts: &mut Parts, now: Now) -> bool {
+    flush::step_if_due(&mut Executor::of(parts), now)
 }
 
 /// What is left to do for a request.
@@ -240,7 +245,10 @@ impl Call<'_> {
             Request::Count { key, delta, up } => self.count(key, *delta, *up),
             Request::Touch { key, time } => self.touch(key, *time),
             Request::Meta(meta) => self.meta(meta, value),
-            Request::Flush { time } => self.flush((*time).into()).and_then(|()| self.answer("OK")),
+            Request::Flush { time } => match self.flush((*time).into())? {
+                true => self.answer("OK"),
+                false => Ok(()),
+            },
             Request::Stats(which) => self.text_stats(which),
             Request::Dump { format, limit } => self.dump(*format, *limit),
             Request::Shutdown => self.shut_down(),

@@ -184,6 +184,42 @@ fn writes_wait_for_the_end_of_a_pause() {
     );
 }
 
+/// A server with keys of Redis's clients, and more items than one step of `flush_all` deletes.
+fn with_keys_and_items() -> Engine {
+    let mut e = connect(engine());
+    run(&mut e, "HSET hash f v");
+    run(&mut e, "SET string v");
+    let items = (0..3000).map(|n| format!("ms item{n} 1 q|v|"));
+    assert_eq!(ask(&mut e, &String::from_iter(items)), "");
+    e
+}
+
+#[test]
+fn a_flush_deletes_only_items_and_in_steps() {
+    for (request, at_once) in [("flush_all|", ""), ("flush_all 1|", "OK|")] {
+        let e = &mut with_keys_and_items();
+        let mut replies = ask(e, request);
+        assert_eq!(replies, at_once);
+        for ms in 1100..1116 {
+            replies += &ask_at(e, after_ms(ms), "");
+        }
+        assert_eq!(replies, "OK|");
+        assert_eq!(run(e, "EXISTS hash string"), ":2");
+        assert_eq!(run(e, "DBSIZE"), ":2");
+    }
+}
+
+#[test]
+fn a_value_that_is_too_large_deletes_no_key_of_another_type() {
+    let e = &mut with_keys_and_items();
+    run(e, "CONFIG SET memcached-max-item-size 1024");
+    for (key, exists) in [("hash", ":1"), ("item1", ":0"), ("string", ":0")] {
+        let request = format!("set {key} 0 0 2000|{}|", "x".repeat(2000));
+        assert_eq!(ask(e, &request), "SERVER_ERROR object too large for cache|");
+        assert_eq!(run(e, &format!("EXISTS {key}")), exists, "{key}");
+    }
+}
+
 #[test]
 fn a_flush_with_a_time_waits_for_it() {
     let e = &mut connect(engine());

@@ -120,13 +120,18 @@ impl Call<'_> {
     }
 
     /// A value that could not be stored was to replace another one, which is out of date therefore: deletes that, as
-    /// memcached does. Adds nothing to the reply.
+    /// memcached does. A key of another type stays, since no client reads it as an item. Adds nothing to the reply.
     pub(super) fn forget_replaced(&mut self, key: Option<&[u8]>) -> Result<(), Stop> {
         let Some(key) = key else {
             return Ok(());
         };
         let end = self.session.out.position();
-        let outcome = self.delete(key);
+        let outcome = self.run(&[b"del", key], None, |d| {
+            let key = d.key(key);
+            if let Ok(place) = item::find(d, key, None) {
+                item::delete(d, key, place);
+            }
+        });
         self.session.out.truncate(end);
         outcome.or_else(|stop| {
             if stop == Stop::Later {
