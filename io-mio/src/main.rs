@@ -155,6 +155,11 @@ fn serve(program: String, line: CommandLine, sentinel: bool, user: Option<&str>)
             return 1;
         }
     };
+    let read = |file: &str| std::fs::read_to_string(file).ok();
+    if let Some(why) = reprise_engine::replication::forgotten_membership(&config, read) {
+        early.warning(&why);
+        return 1;
+    }
     let supervisor = Supervisor::find(&mut config, &early);
     if config.daemonize
         && config.supervised == Supervised::No

@@ -382,6 +382,28 @@ fn a_backup_is_restored_into_a_running_group() {
     is_whole(&servers);
 }
 
+/// It would serve stale data, and acknowledge writes that the group drops.
+#[test]
+fn a_member_does_not_start_without_its_directive() {
+    let Some(mut servers) = group_of(subject) else {
+        return;
+    };
+    let (line, name) = (
+        format!("group {}", addresses(&servers)),
+        info(&servers[0], "group_myid"),
+    );
+    configure(&mut servers[0], "group \"\"");
+    let log = servers[0].restart_fails();
+    assert!(
+        log.contains("'group HOST:PORT ...' is missing") && log.contains("/group.conf"),
+        "{log}"
+    );
+    configure(&mut servers[0], &line);
+    servers[0].restart();
+    is_whole(&servers);
+    assert_eq!(info(&servers[0], "group_myid"), name);
+}
+
 #[test]
 fn a_member_that_has_served_alone_does_not_return_with_its_writes() {
     let Some(mut servers) = group_of(subject) else {
@@ -389,6 +411,7 @@ fn a_member_that_has_served_alone_does_not_return_with_its_writes() {
     };
     let line = format!("group {}", addresses(&servers));
     configure(&mut servers[0], "group \"\"");
+    fs::remove_file(servers[0].path("group.conf")).unwrap();
     servers[0].restart();
     servers[0].ok("SET own 1");
     configure(&mut servers[0], &line);

@@ -66,7 +66,7 @@ pub use group::declared::GroupProbe;
 #[doc(hidden)]
 pub use group::declared::{
     Declared, Facts, GroupEvent, GroupOrder, GroupSettings, GroupView, MemberView, NOT_LEADER,
-    Shard, ShardRole,
+    Shard, ShardRole, forgotten_membership,
 };
 #[cfg(feature = "verify")]
 pub use group::fuzz::round_trips;

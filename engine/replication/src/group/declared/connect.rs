@@ -269,7 +269,8 @@ impl Replication {
         }
     }
 
-    /// A primary without the directive must not pass for a member later. A replica's data stays a true copy.
+    /// The data is a backup of a group, or of a member that has left. As a primary it must not pass for a member later.
+    /// A replica's data stays a true copy.
     fn leave_declared_group(&mut self, journal: &mut Journal) {
         if !self.following() && self.group.declared.stamp.take().is_some() {
             let text = "The data is of a group, but the directive is not set: this server is on its own from now on";

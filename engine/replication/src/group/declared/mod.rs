@@ -142,6 +142,38 @@ pub struct Declared {
     obstacle: Option<(String, Option<u64>)>,
 }
 
+/// The name of a member's file. Nodes of a cluster may share a directory.
+fn member_file(config: &Config, is_shard: bool) -> String {
+    match is_shard {
+        true => [&config.cluster_config_file, ".group"].concat(),
+        false => "group.conf".into(),
+    }
+}
+
+/// Why a server must not start with this configuration: its directory is a member's, and the directive for that is missing.
+/// It would serve old data, and acknowledge writes that the group drops later. `read` gives the text of a file in `dir`.
+pub fn forgotten_membership(
+    config: &Config,
+    read: impl Fn(&str) -> Option<String>,
+) -> Option<String> {
+    let directives = [
+        ("group HOST:PORT ...", false, config.declares_group()),
+        ("group-shards yes", true, config.group_shards),
+    ];
+    let mut missing = directives
+        .into_iter()
+        .filter(|(.., is_set)| !is_set && !config.sentinel_mode);
+    missing.find_map(|(directive, is_shard, _)| {
+        let file = member_file(config, is_shard);
+        witnesses::read_file(&read(&file)?).0.ok()?;
+        let path = [config.dir.0.trim_end_matches('/'), "/", &file].concat();
+        Some(alloc::format!(
+            "This server is a member of a group, but the directive '{directive}' is missing. Nothing was changed. \
+             Add it to go on as a member. To leave the group for good and keep the data, delete {path}"
+        ))
+    })
+}
+
 impl GroupSettings {
     /// Those of a configuration.
     pub fn of(config: &Config) -> GroupSettings {
@@ -149,11 +181,7 @@ impl GroupSettings {
         GroupSettings {
             addresses: addresses.into(),
             is_shard: config.group_shards,
-            // Nodes of a cluster may share a directory.
-            path: match config.group_shards {
-                true => [&config.cluster_config_file, ".group"].concat(),
-                false => "group.conf".into(),
-            },
+            path: member_file(config, config.group_shards),
             digest: founding::digest(addresses),
             timeout_us: u64::from(config.group_timeout) * 1000,
             command_timeout_us: u64::from(config.group_command_timeout) * 1000,
