@@ -295,8 +295,9 @@ fn ordered_failovers(
     sentinels: Range<u16>,
     during: Range<Micros>,
 ) -> Vec<(Micros, Fault)> {
-    const LINES: [Line; 2] = [
+    const LINES: [Line; 3] = [
         "SENTINEL FAILOVER mymaster",
+        "SENTINEL FAILOVER mymaster FORCE",
         "SENTINEL FAILOVER mymaster COORDINATED",
     ];
     let rng = &mut Rng::new(seed, Concern::OrderedFailovers);

@@ -141,6 +141,21 @@ fn nothing_that_one_replica_acknowledged_is_lost() {
     assert_eq!(writer.lost(&group.servers[new]), 0);
 }
 
+/// Writes that the old primary takes after the replica's promotion would be lost.
+#[test]
+fn an_ordered_failover_loses_no_write() {
+    let group = group(1, 2).start();
+    let writer = Writer::start(&group, "list", 0);
+    writer.goes_on();
+    let new = order_failover(&group, 0);
+    group.settle();
+    writer.goes_on();
+    // Redis's sentinels do not coordinate.
+    if !reprise_tests::server::subject_is_oracle() {
+        assert_eq!(writer.lost(&group.servers[new]), 0);
+    }
+}
+
 /// `SENTINEL FAILOVER`, and the events that a subscriber of the leader gets.
 #[test]
 fn an_operator_can_order_a_failover() {

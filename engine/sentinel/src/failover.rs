@@ -22,10 +22,21 @@ use reprise_base::{LogLevel, Now};
 pub enum Mode {
     /// The primary is down: needs votes.
     Automatic,
-    /// SENTINEL FAILOVER: needs nobody.
+    /// SENTINEL FAILOVER: needs no votes.
     Forced,
     /// SENTINEL FAILOVER COORDINATED: needs votes, and the primary itself hands over.
     Coordinated,
+}
+
+/// The option of `SENTINEL FAILOVER`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Order {
+    /// No option: the primary hands over if it answers.
+    Plain,
+    /// `COORDINATED`: the sentinel is elected first, and the primary hands over.
+    Coordinated,
+    /// `FORCE`: a replica is promoted at once. Writes that it lacks are lost.
+    Force,
 }
 
 /// The step of a failover.
@@ -68,6 +79,10 @@ pub struct Failover {
     pub version: u64,
     /// Why it is done.
     pub mode: Mode,
+    /// Whether the primary is to hand over, so that the replica gets all its writes first.
+    pub by_handover: bool,
+    /// When the primary last refused to hand over.
+    pub refused_ms: Option<u64>,
     /// The current step.
     pub step: Step,
     /// When that began.
@@ -103,7 +118,7 @@ impl Sentinel {
         let pause_ms = group.failover_timeout_ms.min(LONGEST_MS) * 2;
         let next_ms = group.attempted_ms.map_or(0, |at| at + pause_ms);
         if self.now_ms >= next_ms {
-            return self.start_failover(id, Mode::Automatic);
+            return self.start_failover(id, Mode::Automatic, false);
         }
         if !core::mem::replace(&mut group.delay_logged, true) {
             let seconds = (next_ms - self.now_ms).div_ceil(1000);
@@ -115,7 +130,7 @@ impl Sentinel {
         }
     }
 
-    fn start_failover(&mut self, id: GroupId, mode: Mode) {
+    fn start_failover(&mut self, id: GroupId, mode: Mode, by_handover: bool) {
         let epoch = self.take_epoch(id);
         let primary = self.groups.get(&id).map(|group| group.primary);
         self.event(LogLevel::Warning, "+try-failover", primary, "");
@@ -130,6 +145,8 @@ impl Sentinel {
                 epoch,
                 version,
                 mode,
+                by_handover,
+                refused_ms: None,
                 step: Step::WaitStart,
                 since_ms: now_ms,
                 started_ms,
@@ -168,7 +185,7 @@ impl Sentinel {
     }
 
     /// SENTINEL FAILOVER.
-    pub fn fail_over(&mut self, now: Now, name: &[u8], coordinated: bool) -> Result<(), Refused> {
+    pub fn fail_over(&mut self, now: Now, name: &[u8], order: Order) -> Result<(), Refused> {
         self.begin(now);
         let id = self.named_group(name)?;
         let in_progress = (self.groups.get(&id)).is_some_and(|group| group.failover.is_some());
@@ -181,11 +198,13 @@ impl Sentinel {
         let shown = alloc::string::String::from_utf8_lossy(name);
         let text = format!("Executing user requested FAILOVER of '{shown}'");
         self.log(LogLevel::Notice, text);
-        let mode = match coordinated {
-            true => Mode::Coordinated,
-            false => Mode::Forced,
-        };
-        self.start_failover(id, mode);
+        let answers = |primary: &Instance| !primary.down && primary.server.role == Kind::Primary;
+        let can_hand_over = self.watched_primary(id).is_some_and(answers);
+        match order {
+            Order::Plain => self.start_failover(id, Mode::Forced, can_hand_over),
+            Order::Coordinated => self.start_failover(id, Mode::Coordinated, true),
+            Order::Force => self.start_failover(id, Mode::Forced, false),
+        }
         self.settle();
         Ok(())
     }
@@ -204,6 +223,9 @@ impl Sentinel {
 
     fn run_step(&mut self, id: GroupId, failover: &Failover) {
         match failover.step {
+            Step::Promote | Step::WaitPromotion if self.handover_lost_primary(id, failover) => {
+                self.promote_without_handover(id);
+            }
             Step::WaitStart => self.wait_for_votes(id, failover),
             // A replica that does not answer is waited for as long as for a ping.
             Step::SelectReplica
@@ -273,9 +295,9 @@ impl Sentinel {
         let Some(replica) = failover.promoted else {
             return self.give_up(id, "-failover-abort-no-good-slave");
         };
-        let sent = match failover.mode {
-            Mode::Coordinated => self.begin_handover(id, failover),
-            _ => self.is_connected(replica) && self.send_replicaof(replica, None),
+        let sent = match failover.by_handover {
+            true => self.begin_handover(id, failover),
+            false => self.is_connected(replica) && self.send_replicaof(replica, None),
         };
         if !sent {
             return self.give_up_after_timeout(id, failover);
@@ -283,8 +305,19 @@ impl Sentinel {
         let kind = "+failover-state-wait-promotion";
         self.event(LogLevel::Notice, kind, Some(replica), "");
         self.enter_step(id, Step::WaitPromotion);
+        if let Some(now) = self.groups.get_mut(&id).and_then(|g| g.failover.as_mut())
+            && now.by_handover
+        {
+            // The attempts to hand over share one time-out, which is also that of the primary's pause.
+            now.since_ms = failover.since_ms;
+        }
         // The new role shows in INFO at once, unless the primary has to hand over first.
         self.ask(replica, Question::Info, &[b"INFO"]);
+    }
+
+    /// The primary that a group watches. During a failover it is the old one.
+    pub(super) fn watched_primary(&self, id: GroupId) -> Option<&Instance> {
+        self.instances.get(&self.groups.get(&id)?.primary)
     }
 
     fn give_up_after_timeout(&mut self, id: GroupId, failover: &Failover) {

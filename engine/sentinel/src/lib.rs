@@ -32,6 +32,7 @@ mod election;
 mod events;
 pub mod failover;
 pub mod group;
+mod handover;
 mod hello;
 mod included;
 pub mod info;
@@ -53,6 +54,7 @@ pub use address::Address;
 pub use conf::{check, program_error};
 pub use describe::{Field, Summary};
 pub use election::Opinion;
+pub use failover::Order;
 pub use included::beside_included;
 pub use settings::{Options, Periods, Settings};
 

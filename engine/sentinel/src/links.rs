@@ -12,7 +12,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
-use reprise_base::resp::{InvalidReply, RawReply};
+use reprise_base::resp::{InvalidReply, RawReply, write_command};
 use reprise_base::{ConnId, LogLevel, Now};
 
 /// Identifies a link.
@@ -35,6 +35,8 @@ pub enum Channel {
 pub enum Question {
     /// Nothing: the effect shows in INFO.
     Nothing,
+    /// Whether the primary has begun to hand over.
+    Handover,
     /// INFO.
     Info,
     /// Whether the primary is down, and for a vote.
@@ -142,16 +144,6 @@ impl Link {
     pub fn local_ip(&self) -> Option<&str> {
         let commands = self.commands.as_ref()?;
         (!commands.local_ip.is_empty()).then_some(&commands.local_ip)
-    }
-}
-
-/// A request in RESP.
-fn encode(out: &mut Vec<u8>, words: &[&[u8]]) {
-    out.extend(format!("*{}\r\n", words.len()).bytes());
-    for word in words {
-        out.extend(format!("${}\r\n", word.len()).bytes());
-        out.extend_from_slice(word);
-        out.extend(b"\r\n");
     }
 }
 
@@ -319,11 +311,11 @@ impl Sentinel {
         };
         connection.asked.push_back((id, question));
         if !connection.open {
-            return encode(&mut connection.waiting, &words);
+            return write_command(&mut connection.waiting, &words);
         }
         let conn = connection.conn;
         let mut request = Vec::new();
-        encode(&mut request, &words);
+        write_command(&mut request, &words);
         let bytes = Bytes::from(request);
         self.act(Action::Send { conn, bytes });
     }
@@ -468,6 +460,7 @@ impl Sentinel {
                     self.on_info(id, text.to_vec());
                 }
             }
+            Question::Handover => self.on_handover_reply(id, reply),
             Question::IsDown => self.on_opinion(id, reply),
             Question::Publish => {
                 if let (Some(_), Some(instance)) = (reply.error(), self.instances.get_mut(&id)) {

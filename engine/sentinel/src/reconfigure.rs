@@ -21,13 +21,18 @@ impl Sentinel {
             .is_some_and(|(kind, link)| link.is_connected(kind))
     }
 
-    /// Sends commands as a transaction. False if there is no connection.
-    fn send_transaction(&mut self, id: InstanceId, commands: &[&[&[u8]]]) -> bool {
+    /// Sends commands as a transaction. `question` gets the reply to EXEC. False if there is no connection.
+    pub(super) fn send_transaction(
+        &mut self,
+        id: InstanceId,
+        question: Question,
+        commands: &[&[&[u8]]],
+    ) -> bool {
         let mut sent = self.ask(id, Question::Nothing, &[b"MULTI"]);
         for command in commands {
             sent &= self.ask(id, Question::Nothing, command);
         }
-        sent & self.ask(id, Question::Nothing, &[b"EXEC"])
+        sent & self.ask(id, question, &[b"EXEC"])
     }
 
     /// Tells a server to follow the server at this address, or to be a primary. False if there is no connection.
@@ -38,6 +43,7 @@ impl Sentinel {
         };
         self.send_transaction(
             id,
+            Question::Nothing,
             &[
                 &[b"SLAVEOF", host.as_bytes(), port.as_bytes()],
                 &[b"CONFIG", b"REWRITE"],
@@ -45,37 +51,6 @@ impl Sentinel {
                 &[b"CLIENT", b"KILL", b"TYPE", b"pubsub"],
             ],
         )
-    }
-
-    /// Has the primary hand over to the chosen replica, with clients' writes paused.
-    pub(super) fn begin_handover(&mut self, group: GroupId, failover: &Failover) -> bool {
-        let Some(group) = self.groups.get(&group) else {
-            return false;
-        };
-        let Some(replica) = failover.promoted.and_then(|id| self.instances.get(&id)) else {
-            return false;
-        };
-        let left_ms = (group.failover_timeout_ms).saturating_sub(self.elapsed(failover.since_ms));
-        let left = left_ms.max(1).to_string();
-        let host = self.shown(&replica.address).to_string();
-        let port = replica.address.port.to_string();
-        let to = [b"FAILOVER", b"TO".as_slice(), host.as_bytes()];
-        let to = [&to[..], &[port.as_bytes(), b"TIMEOUT", left.as_bytes()]].concat();
-        let pause: [&[u8]; 4] = [b"CLIENT", b"PAUSE", left.as_bytes(), b"WRITE"];
-        self.send_transaction(group.primary, &[&pause, &to])
-    }
-
-    /// After a handover: has a server save its new role, and its clients look for the primary.
-    pub(super) fn end_handover(&mut self, id: InstanceId) {
-        self.send_transaction(
-            id,
-            &[
-                &[b"CONFIG", b"REWRITE"],
-                &[b"CLIENT", b"KILL", b"TYPE", b"normal"],
-                &[b"CLIENT", b"KILL", b"TYPE", b"pubsub"],
-                &[b"CLIENT", b"UNPAUSE"],
-            ],
-        );
     }
 
     /// Has the replicas follow the new primary, `parallel-syncs` at a time, since each may have to load all data and

@@ -1,7 +1,7 @@
 //! What follows from a server's INFO: new replicas, changed roles, and servers that must be corrected.
 
 use super::Sentinel;
-use super::failover::{Mode, Step};
+use super::failover::Step;
 use super::info::{self, Report};
 use super::instance::{InstanceId, Kind, Progress};
 use alloc::format;
@@ -255,7 +255,7 @@ impl Sentinel {
         failover.step = Step::ReconfigureReplicas;
         failover.since_ms = now_ms;
         group.config_epoch = failover.epoch;
-        let coordinated = failover.mode == Mode::Coordinated;
+        let by_handover = failover.by_handover;
         self.touch();
         self.event(LogLevel::Warning, "+promoted-slave", Some(id), "");
         if self.simulated.after_promotion {
@@ -267,7 +267,7 @@ impl Sentinel {
         if let (Some(from), Some(to)) = (address(old), address(id)) {
             self.tell_clients(group_id, "leader", &from, &to);
         }
-        if coordinated {
+        if by_handover {
             self.end_handover(old);
             self.end_handover(id);
         }

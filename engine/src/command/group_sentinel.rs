@@ -9,7 +9,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::group;
-use super::sentinel::{enough_votes, is_coordinated, write_fields, write_instances};
+use super::sentinel::{enough_votes, failover_order, write_fields, write_instances};
 use crate::config::{Config, Endpoint};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
@@ -96,9 +96,9 @@ pub(crate) fn myid(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// `SENTINEL FAILOVER name [COORDINATED]`: a handover, which is always coordinated. The reply comes when it is done.
+/// `SENTINEL FAILOVER name [COORDINATED | FORCE]`: always a handover. The reply comes when it is done.
 pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    is_coordinated(args)?;
+    failover_order(args)?;
     check_name(s, args)?;
     group::order(s, GroupOrder::HandOver(None))
 }

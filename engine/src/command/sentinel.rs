@@ -18,7 +18,7 @@ use crate::data::string::integer;
 use crate::exec::parts::{Parts, Server};
 use crate::face::Now;
 use crate::resp::{Output, one_line};
-use crate::sentinel::{Field, Sentinel, Simulated};
+use crate::sentinel::{Field, Order, Sentinel, Simulated};
 use crate::value::number::parse_i64;
 use reprise_base::info_lines;
 
@@ -167,20 +167,21 @@ pub(crate) fn reset(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// `SENTINEL FAILOVER name [COORDINATED]`. COORDINATED is Valkey's.
+/// `SENTINEL FAILOVER name [COORDINATED | FORCE]`. COORDINATED is Valkey's, FORCE is Reprise's.
 pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let now = s.now;
-    let coordinated = is_coordinated(args)?;
-    sentinel(s)?.fail_over(now, args[2], coordinated)?;
+    let order = failover_order(args)?;
+    sentinel(s)?.fail_over(now, args[2], order)?;
     s.session.out.ok();
     Ok(())
 }
 
 /// Parses the option of `SENTINEL FAILOVER`.
-pub(super) fn is_coordinated(args: &[&[u8]]) -> Result<bool, CommandError> {
+pub(super) fn failover_order(args: &[&[u8]]) -> Result<Order, CommandError> {
     match args {
-        [_, _, _] => Ok(false),
-        [_, _, _, word] if word.eq_ignore_ascii_case(b"coordinated") => Ok(true),
+        [_, _, _] => Ok(Order::Plain),
+        [_, _, _, word] if word.eq_ignore_ascii_case(b"coordinated") => Ok(Order::Coordinated),
+        [_, _, _, word] if word.eq_ignore_ascii_case(b"force") => Ok(Order::Force),
         [_, _, _, _] => Err(CommandError::SYNTAX),
         _ => Err(CommandError::fixed(
             "ERR wrong number of arguments for 'sentinel|failover' command",

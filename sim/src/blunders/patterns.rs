@@ -128,7 +128,7 @@ pub const SENTINEL: &[&str] = &[
     "SENTINEL (CKQUORUM|GET-MASTER-ADDR-BY-NAME|INFO-CACHE|MASTER|REPLICAS|SENTINELS) $name",
     "SENTINEL CONFIG SET (announce-ip $host|announce-port (0|1|6379)|resolve-hostnames (yes|no)|announce-hostnames (yes|no)|sentinel-pass x)",
     "SENTINEL DEBUG ((INFO|PING|ASK|PUBLISH|TILT|MIN-LINK-RECONNECT)-PERIOD|TILT-TRIGGER|(ELECTION|SLAVE-RECONF)-TIMEOUT|DEFAULT-DOWN-AFTER) $ms",
-    "SENTINEL FAILOVER $name (COORDINATED|)",
+    "SENTINEL FAILOVER $name (COORDINATED|FORCE|)",
     "SENTINEL FLUSHCONFIG",
     "SENTINEL IS-MASTER-DOWN-BY-ADDR $address $epoch (*|$node)",
     "SENTINEL MONITOR $name $address (<1..3>|$number)",

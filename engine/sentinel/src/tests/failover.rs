@@ -1,6 +1,7 @@
 //! Failovers, and what happens to the other servers.
 
 use super::world::{Node, TIMEOUT, World, line};
+use crate::Order;
 use alloc::vec::Vec;
 
 /// The primary has died: exactly one failover follows.
@@ -196,8 +197,8 @@ fn a_failover_can_be_requested() {
     world.run(5000);
     let now = world.now();
     let sentinel = world.hosts[1].sentinel.as_mut().unwrap();
-    sentinel.fail_over(now, b"main", false).unwrap();
-    let again = sentinel.fail_over(now, b"main", false).unwrap_err();
+    sentinel.fail_over(now, b"main", Order::Force).unwrap();
+    let again = sentinel.fail_over(now, b"main", Order::Force).unwrap_err();
     assert_eq!(again.0, "INPROG Failover already in progress");
     world.until(10_000, |world| world.agree_on(1) || world.agree_on(2));
     world.until(40_000, |world| world.servers[0].primary.is_some());
@@ -210,12 +211,59 @@ fn a_coordinated_failover_is_elected_and_handed_over() {
     world.run(5000);
     let now = world.now();
     let sentinel = world.hosts[2].sentinel.as_mut().unwrap();
-    sentinel.fail_over(now, b"main", true).unwrap();
+    sentinel
+        .fail_over(now, b"main", Order::Coordinated)
+        .unwrap();
     world.until(5000, |world| world.agree_on(1));
     assert!(world.servers[0].primary.is_some());
     assert_eq!(world.leaders.len(), 1);
     world.run(30_000);
     assert_eq!(world.servers[0].orders.len(), 1, "{}", world.logs());
+}
+
+/// A primary and its replica, and a sentinel that has just got a plain `SENTINEL FAILOVER`.
+fn ordered_plainly(prepare: impl FnOnce(&mut World)) -> World {
+    let mut world = World::new(1, 2);
+    world.run(5000);
+    prepare(&mut world);
+    let now = world.now();
+    let sentinel = world.hosts[0].sentinel.as_mut().unwrap();
+    sentinel.fail_over(now, b"main", Order::Plain).unwrap();
+    world
+}
+
+/// A replica that is promoted beside a working primary lacks that primary's last writes.
+#[test]
+fn a_primary_that_answers_hands_over() {
+    let mut world = ordered_plainly(|_| {});
+    world.until(5000, |world| world.agree_on(1));
+    assert!(world.servers[0].primary.is_some() && !world.servers[0].is_paused);
+}
+
+#[test]
+fn a_refused_handover_ends_the_pause_and_is_tried_again() {
+    let mut world = ordered_plainly(|world| world.servers[0].refuses_failover = true);
+    world.run(2500);
+    assert!(world.agree_on(0) && !world.servers[0].is_paused);
+    assert_eq!(world.servers[1].promotions, 0);
+    assert_eq!(world.count("The primary does not hand over"), 1);
+    world.servers[0].refuses_failover = false;
+    world.until(3000, |world| world.agree_on(1));
+}
+
+#[test]
+fn a_handover_that_is_always_refused_is_given_up() {
+    let mut world = ordered_plainly(|world| world.servers[0].refuses_failover = true);
+    world.run(TIMEOUT + 3000);
+    assert_eq!(world.count("-failover-abort-slave-timeout"), 1);
+    assert!(world.agree_on(0) && !world.servers[0].is_paused);
+}
+
+#[test]
+fn a_primary_that_stops_answering_is_replaced_without_a_handover() {
+    let mut world = ordered_plainly(|world| world.servers[0].frozen = true);
+    world.until(TIMEOUT / 2, |world| world.agree_on(1));
+    assert_eq!(world.count("+try-failover"), 1);
 }
 
 /// The leader dies after it was elected: another one goes on after the time-out.
@@ -280,7 +328,7 @@ fn failing_over() -> World {
     world.run(5000);
     let now = world.now();
     let sentinel = world.hosts[0].sentinel.as_mut().unwrap();
-    sentinel.fail_over(now, b"main", false).unwrap();
+    sentinel.fail_over(now, b"main", Order::Force).unwrap();
     world
 }
 

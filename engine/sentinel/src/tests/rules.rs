@@ -1,6 +1,7 @@
 //! The rules of elections and failovers, one by one: a test changes what one sentinel knows, and calls it.
 
 use super::world::{DOWN_AFTER, TIMEOUT, World};
+use crate::Order;
 use crate::failover::Step;
 use crate::group::{Group, GroupId};
 use crate::instance::{Instance, InstanceId, Kind};
@@ -216,9 +217,13 @@ fn after_a_vote_or_an_attempt_the_next_attempt_waits_for_two_timeouts() {
 
 #[test]
 fn of_ordered_failovers_only_a_coordinated_one_needs_votes() {
-    for (is_coordinated, step) in [(false, Step::SelectReplica), (true, Step::WaitStart)] {
+    for (order, step) in [
+        (Order::Plain, Step::SelectReplica),
+        (Order::Force, Step::SelectReplica),
+        (Order::Coordinated, Step::WaitStart),
+    ] {
         let mut bench = Bench::new(3);
-        (bench.s.fail_over(bench.now(), b"main", is_coordinated)).unwrap();
+        (bench.s.fail_over(bench.now(), b"main", order)).unwrap();
         bench.save();
         assert_eq!(bench.pass(0), Some(step));
     }
@@ -355,7 +360,10 @@ fn the_choice_waits_a_second_for_the_offsets_of_replicas_that_work() {
     assert_eq!(bench.pass(0), None);
 
     let mut bench = Bench::new(1);
-    bench.s.fail_over(bench.now(), b"main", false).unwrap();
+    bench
+        .s
+        .fail_over(bench.now(), b"main", Order::Force)
+        .unwrap();
     bench.s.disconnect(bench.s.instances[&bench.replica].link);
     bench.save();
     assert_eq!(bench.pass(0), None);

@@ -19,6 +19,10 @@ pub struct Server {
     pub running: bool,
     /// It accepts connections but does not answer.
     pub frozen: bool,
+    /// `CLIENT PAUSE` is in force.
+    pub is_paused: bool,
+    /// It answers `FAILOVER` with an error.
+    pub refuses_failover: bool,
     /// How often it was promoted.
     pub promotions: usize,
     /// All commands that changed its role, with their times.
@@ -51,6 +55,8 @@ impl Server {
             priority: 100,
             running: true,
             frozen: false,
+            is_paused: false,
+            refuses_failover: false,
             promotions: 0,
             orders: Vec::new(),
         }
@@ -120,6 +126,16 @@ impl Server {
             }
             ["PUBLISH", _, message] => return (":1\r\n", Effect::Publish(message.into())),
             ["CLIENT", "KILL", ..] => Effect::Kill,
+            ["CLIENT", verb @ ("PAUSE" | "UNPAUSE"), ..] => {
+                self.is_paused = verb == "PAUSE";
+                Effect::None
+            }
+            ["FAILOVER", ..] if self.refuses_failover => {
+                return (
+                    "-ERR FAILOVER target replica is not online.\r\n",
+                    Effect::None,
+                );
+            }
             ["FAILOVER", "TO", host, ..] => Effect::HandOver(host.into()),
             ["CLIENT" | "CONFIG" | "AUTH", ..] => Effect::None,
             _ => panic!("{words:?}"),

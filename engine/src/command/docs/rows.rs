@@ -344,7 +344,7 @@ pub(super) const CORE: &[Doc] = &[
     doc("SENTINEL CKQUORUM", "2.8.4", "sentinel", "O(N) with N sentinels of the group.", "Tells whether enough sentinels can be reached for a failover.", "master-name"),
     doc("SENTINEL CONFIG", "6.2.0", "sentinel", "O(N) with N settings given.", "Shows or changes the settings of all groups.", "<action: <set: SET parameter value> | <get: GET parameter>>"),
     doc("SENTINEL DEBUG", "7.0.0", "sentinel", "O(N) with N periods given.", "Shows or changes how often the sentinel does what.", "[data: parameter value [parameter value ...]]"),
-    doc("SENTINEL FAILOVER", "2.8.4", "sentinel", "O(N) with N replicas.", "Replaces the primary by one of its replicas.", "master-name [COORDINATED@9.0.0]"),
+    doc("SENTINEL FAILOVER", "2.8.4", "sentinel", "O(N) with N replicas.", "Replaces the primary by one of its replicas.", "master-name [mode: COORDINATED@9.0.0 | FORCE]"),
     doc("SENTINEL FLUSHCONFIG", "2.8.4", "sentinel", "O(N) with N servers and sentinels known.", "Writes the configuration file again.", ""),
     doc("SENTINEL GET-MASTER-ADDR-BY-NAME", "2.8.4", "sentinel", "O(N) with N groups.", "Tells clients where the primary is.", "master-name"),
     doc("SENTINEL GET-PRIMARY-ADDR-BY-NAME", "8.0.0", "sentinel", "O(N) with N groups.", "Tells clients where the primary is.", "primary-name"),
