@@ -64,13 +64,16 @@ pub fn written(conn: &mut Conn) -> u64 {
     count
 }
 
-/// The files of an append-only directory, sorted by name.
+/// The manifest and the data files of an append-only directory, sorted by name.
 pub fn aof_files(dir: &Path) -> Vec<PathBuf> {
     let mut files: Vec<PathBuf> = fs::read_dir(dir)
         .expect("appendonlydir")
         .flatten()
         .map(|entry| entry.path())
-        .filter(|path| path.extension().is_none_or(|end| end != "lock"))
+        .filter(|path| {
+            path.extension()
+                .is_none_or(|end| end != "lock" && end != "snapshot")
+        })
         .collect();
     files.sort();
     files

@@ -23,6 +23,7 @@ mod memcached;
 mod memory_limit;
 mod migrate;
 mod operate;
+mod own_files;
 mod peer_streams;
 mod persistence;
 mod protocol;

@@ -31,6 +31,7 @@ use super::aof_sum::{self, RunningChecksum};
 use super::appender::{Appender, Conditions, Verdict};
 use super::chain::Chain;
 use super::manifest::Manifest;
+use super::order::Order;
 use super::outbox::{Action, Outbox};
 use super::stream::{Stream, StreamWait};
 use super::{Fsync, Settings, file, lock};
@@ -92,6 +93,8 @@ struct Rewrite {
     base: Option<Stream>,
     base_path: String,
     base_len: u64,
+    /// The lowest number that the base may get.
+    min_seq: u64,
     /// For a base made of commands: the checksum of the bytes since the last checksum note.
     commands: Option<RunningChecksum>,
     stage: Stage,
@@ -145,6 +148,9 @@ pub(super) struct Figures {
 pub(super) struct Aof {
     pub state: State,
     pub manifest: Manifest,
+    pub order: Order,
+    /// A snapshot waits until the journal is synced up to here.
+    snapshot_needs: u64,
     /// Names of increments that an interrupted or failed switch has left, and the manifest did not list.
     pub strays: BTreeSet<String>,
     /// Files that a rewrite has replaced are not deleted.
@@ -206,6 +212,8 @@ impl Aof {
         Aof {
             state: if enabled { State::Starting } else { State::Off },
             manifest: Manifest::default(),
+            order: Order::default(),
+            snapshot_needs: 0,
             strays: BTreeSet::new(),
             keeps_history: false,
             figures: Figures::default(),
@@ -364,6 +372,40 @@ impl Aof {
         append.into_iter().chain(retry).min()
     }
 
+    // ---- snapshots
+
+    /// For a snapshot that begins now: the number of the first base that will have all of its data (see `order`).
+    pub fn place_snapshot(&mut self) -> u64 {
+        // (After a failed sync, loading stops at the last good one.)
+        if self.state == State::On && !self.has_failed_sync() {
+            return 0;
+        }
+        let is_continued =
+            self.rewrite.is_some() && matches!(self.state, State::On | State::Waiting);
+        let earlier_base_is_coming = !is_continued && (self.rewrite.is_some() || self.switching());
+        let next = (self.manifest.base_seq + 1).max(self.order.next_base_seq);
+        self.order.next_base_seq = next + u64::from(earlier_base_is_coming);
+        self.order.next_base_seq
+    }
+
+    /// Whether a start could find an append-only file of ours beside a snapshot that is saved now.
+    pub fn may_exist(&self) -> bool {
+        self.state != State::Off
+            || self.rewriting()
+            || self.switching()
+            || !self.manifest.is_empty() && !self.order.log_is_foreign
+    }
+
+    /// Has everything so far synced without delay: the file is to count as later than a snapshot, also after a power failure.
+    pub fn catch_up_with_snapshot(&mut self) {
+        self.snapshot_needs = self.sealed;
+    }
+
+    /// Whether that sync is still to come.
+    pub fn lags_behind_snapshot(&self) -> bool {
+        self.synced().is_some_and(|at| at < self.snapshot_needs) && self.error().is_none()
+    }
+
     // ---- every turn
 
     /// Sends new journal bytes to the disk and advances whatever is running.
@@ -409,6 +451,7 @@ impl Aof {
             hold_sync: settings.no_fsync_on_rewrite && (snapshotting || self.rewrite.is_some()),
             hurry: self.flush_to.is_some()
                 || self.urgent_to > 0 && self.synced().is_some_and(|at| at < self.urgent_to)
+                || self.lags_behind_snapshot()
                 || self.state == State::Closing
                 || draining
                 || self.completing(),

@@ -14,7 +14,7 @@
 //! Before writing each piece of a snapshot ask [`Persistence::wants_base`] or [`Persistence::wants_save`], so that
 //! the disk sets the pace.
 //!
-//! Only one server can write to an append-only file: see `lock`.
+//! Only one server can write to a snapshot or an append-only file: see `lock`. Which of the two is loaded: see `order`.
 //!
 //! The file formats are those of Redis 7: a snapshot `dump.rdb`, and a multi-part append-only file in its own
 //! directory (see `manifest`). Durability guarantees are documented in `aof`, the handling of disk errors in
@@ -32,6 +32,7 @@ mod info;
 mod load;
 mod lock;
 pub mod manifest;
+mod order;
 mod outbox;
 mod policy;
 mod save;
@@ -80,11 +81,21 @@ pub(crate) mod file {
     pub const INCREMENT_B: FileId = FileId::INCREMENTS[1];
     pub const DIR_LOCK: FileId = FileId(7);
     pub const AOF_LOCK: FileId = FileId(8);
+    /// The lock on the snapshot with which the process has started, and on one that it saves under another name.
+    pub const SNAPSHOT_LOCK: FileId = FileId(0x30);
+    pub const OTHER_SNAPSHOT_LOCK: FileId = FileId(0x31);
+    /// The snapshot, while it is identified at startup.
+    pub const SURVEY: FileId = FileId(0x32);
+    /// Markers that a new base, and a new snapshot, create.
+    pub const BASE_MARKER: FileId = FileId(0x33);
+    pub const SNAPSHOT_MARKER: FileId = FileId(0x34);
 }
 
 /// How long to wait before repeating [`Action::WantSave`] or [`Action::WantRewrite`], if the engine could not start
 /// it because another snapshot was running.
 const REQUEST_RETRY_MS: u64 = 1000;
+
+const DEFAULT_DB_FILENAME: &str = "dump.rdb";
 
 /// When the append-only file is synced (`appendfsync`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -170,7 +181,7 @@ impl Default for Settings {
             aof_use_rdb_preamble: true,
             aof_timestamps: false,
             aof_rewrite_incremental_fsync: true,
-            db_filename: "dump.rdb".into(),
+            db_filename: DEFAULT_DB_FILENAME.into(),
             rdb_save_incremental_fsync: true,
             rdb_checksum: true,
             any_rdb_version: false,
@@ -214,6 +225,20 @@ impl Settings {
             "" => format!("{name}.{suffix}"),
             token => format!("{name}-{token}.{suffix}"),
         }
+    }
+
+    /// Whether the server writes no file unless it is told to.
+    fn is_cache(&self) -> bool {
+        !self.append_only && self.save_points.is_empty()
+    }
+
+    /// What to type if the files cannot be written at startup.
+    fn unwritable_advice(&self) -> String {
+        format!(
+            "The server cannot keep its data in {}. Give it a directory that it may write to, with --dir DIRECTORY. \
+             Or run a cache that keeps nothing, with --save \"\" --appendonly no.",
+            self.dir
+        )
     }
 
     /// The lock file of the append-only file.
@@ -272,7 +297,7 @@ impl Persistence {
     pub fn new(settings: Settings, now: Now) -> Persistence {
         Persistence {
             aof: Aof::new(settings.append_only),
-            save: Save::new(now),
+            save: Save::new(now, &settings),
             outbox: Outbox::default(),
             load: None,
             last_load: load::Figures::default(),
@@ -324,9 +349,13 @@ impl Persistence {
                     load.on_disk(now, wait, result, settings, outbox);
                 }
             }
-            Ticket::Save(wait) => self.save.on_disk(now, wait, result, settings, outbox),
+            Ticket::Save(wait) => {
+                let order = &mut self.aof.order;
+                (self.save).on_disk(now, wait, result, order, settings, outbox)
+            }
             Ticket::Nobody => {}
         }
+        (self.save).commit(&mut self.aof, &self.settings, &mut self.outbox);
     }
 
     /// Checks the offsets of the append-only file.
@@ -384,6 +413,9 @@ impl Persistence {
             &self.settings,
             &mut self.outbox,
         ));
+        if self.save.is_unmarked {
+            self.keep_earlier_files();
+        }
     }
 
     /// The next item to apply; `None` while waiting for the disk. Call it after each
@@ -434,6 +466,28 @@ impl Persistence {
     pub fn limit_read_ahead(&mut self, pieces: usize) {
         if let Some(load) = &mut self.load {
             load.read_ahead = pieces;
+        }
+    }
+
+    /// Makes a new instance load and save as releases up to `0.1.0+8` did, for the player of their recordings: without
+    /// markers, and without a lock on the snapshot.
+    #[doc(hidden)]
+    pub fn keep_earlier_files(&mut self) {
+        self.save.is_unmarked = true;
+        if let Some(load) = &mut self.load {
+            load.chooses = false;
+        }
+    }
+
+    /// Whether the data that is being loaded only serves for a comparison, and is dropped at [`Action::WantDigest`].
+    pub fn loads_on_trial(&self) -> bool {
+        self.load.as_ref().is_some_and(Load::is_trial)
+    }
+
+    /// Answers [`Action::WantDigest`] with a hash of the loaded data.
+    pub fn on_digest(&mut self, digest: [u8; 20]) {
+        if let Some(load) = &mut self.load {
+            load.on_digest(digest, &self.settings, &mut self.outbox);
         }
     }
 
@@ -506,6 +560,7 @@ impl Persistence {
         self.aof.strays = load.stray_increments(&self.settings);
         self.replication = load.facts.replication;
         self.aof.manifest = load.manifest;
+        self.aof.order = load.order;
         if from_snapshot {
             return self
                 .aof
@@ -536,6 +591,7 @@ impl Persistence {
         let snapshotting = self.snapshotting();
         self.aof
             .pump(now, journal, &self.settings, snapshotting, &mut self.outbox);
+        (self.save).commit(&mut self.aof, &self.settings, &mut self.outbox);
     }
 
     /// Sets the progress of the current snapshot, for INFO.
@@ -795,8 +851,12 @@ impl Persistence {
     /// of changes that the snapshot contains. False if one is being written already.
     pub fn begin_save(&mut self, now: Now, background: bool, changes: u64) -> bool {
         self.requested_ms = None;
-        self.save
-            .begin(now, background, changes, &self.settings, &mut self.outbox)
+        if self.saving() {
+            return false;
+        }
+        let (seq, outbox) = (self.aof.place_snapshot(), &mut self.outbox);
+        (self.save).begin(now, background, changes, seq, &self.settings, outbox);
+        true
     }
 
     /// Whether the snapshot file accepts data now.

@@ -1,8 +1,8 @@
 //! Loading at startup: finds the files that contain the data, and reads them in order.
 //!
 //! ```text
-//! locks ─ list directory ─ manifest ─┬─ append-only off ──────────────────────────────▶ snapshot file
-//!                                    └─ on: upgrade an old-style file ─ file sizes ───▶ base, increments
+//! locks ─ list directory ─ manifest ─ `choose` ─┬───────────────────────────────────────────▶ snapshot file
+//!                                               └─ upgrade an old-style file ─ file sizes ──▶ base, increments
 //! ```
 //!
 //! Files are read in pieces of 1 MiB, some pieces ahead of the parser. The engine pulls items ([`Load::poll`]) as fast
@@ -22,6 +22,7 @@
 //!
 //! A refusal changes nothing on disk.
 
+mod choose;
 mod find;
 mod read;
 mod refuse;
@@ -30,14 +31,16 @@ mod tail;
 use super::aof_reader::{Command, CommandReader};
 use super::chain::Chain;
 use super::manifest::{Manifest, ManifestError};
+use super::order::Order;
 use super::outbox::{Action, Outbox, Ticket};
 use super::{Settings, aof, file, lock};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
+use choose::{Comparison, Survey};
 use reprise_base::data_type::Types;
-use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now, OpenMode};
+use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, Now, OpenMode};
 use reprise_base::rdb::{Decoder, Decompressed, Event, Facts};
 use tail::Tail;
 
@@ -67,7 +70,7 @@ pub(super) enum Wait {
 /// Which files to load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
-    /// The append-only file if it is on, else the snapshot file: used at startup.
+    /// Whichever has the later data: used at startup.
     Configured,
     /// The snapshot file (DEBUG RELOAD).
     Snapshot,
@@ -122,13 +125,27 @@ pub(super) struct Load {
     pub backup: Option<String>,
     /// Most pieces that are asked for or wait.
     pub read_ahead: usize,
+    /// The snapshot and the markers on disk. The owner takes them when loading ends.
+    pub order: Order,
+    /// The file with the later data is loaded, and not simply the configured one.
+    pub chooses: bool,
+    comparison: Option<Comparison>,
+    /// What an operator can do if the comparison fails.
+    ways_on: String,
+    /// With `appendonly no`: whether the append-only file is locked until loading ends; `None` before the attempt.
+    borrows_log: Option<bool>,
+    /// With `appendonly no`: another server has locked the append-only file.
+    log_is_in_use: bool,
+    /// A cache runs in a directory that it may not read.
+    dir_is_forbidden: bool,
     stage: Stage,
     started: Now,
     /// File names in the append-only directory; `None` if the directory does not exist.
     names: Option<Vec<String>>,
+    /// The append-only file is being loaded.
     append_only: bool,
     source: Source,
-    /// The append-only file is on but has no files yet: the snapshot file is loaded instead, if it exists.
+    /// The append-only file is on, but has no files yet or older data: the snapshot file is loaded instead, if it exists.
     snapshot_fallback: bool,
     files: Vec<File>,
     current: usize,
@@ -140,10 +157,13 @@ enum Stage {
     LockDir,
     MakeDir,
     Lock,
+    LockSnapshot,
+    BorrowLog,
     ListDir,
     OpenManifest,
     ReadManifest,
     CloseManifest(Vec<u8>),
+    Survey(Survey),
     OpenOldStyle,
     CloseOldStyle,
     Upgrade(Chain<Upgrade>),
@@ -158,6 +178,8 @@ enum Stage {
         /// The directive that permits it.
         allowed_by: &'static str,
     },
+    /// Waiting for the digest of the loaded data.
+    Digest,
     Done,
     Failed,
     /// While a disk answer is being processed.
@@ -254,6 +276,13 @@ impl Load {
             offered: Decompressed::default(),
             backup: None,
             read_ahead: READ_AHEAD,
+            order: Order::default(),
+            chooses: source == Source::Configured,
+            comparison: None,
+            ways_on: String::new(),
+            borrows_log: None,
+            log_is_in_use: false,
+            dir_is_forbidden: false,
             stage: Stage::LockDir,
             started: now,
             names: None,
@@ -308,10 +337,15 @@ impl Load {
         match core::mem::replace(&mut self.stage, Stage::Deciding) {
             Stage::LockDir => {
                 self.dir_locked = result.is_ok();
+                self.dir_is_forbidden = settings.is_cache()
+                    && result.is_err_and(|error| error.kind == DiskErrorKind::Denied);
                 self.lock(settings, outbox);
             }
             Stage::MakeDir => self.on_dir_made(result, settings, outbox),
             Stage::Lock => self.on_lock(result, settings, outbox),
+            Stage::LockSnapshot => self.on_snapshot_lock(result, settings, outbox),
+            Stage::BorrowLog => self.on_log_borrowed(result, settings, outbox),
+            Stage::Survey(survey) => self.on_survey(survey, result, settings, outbox),
             Stage::ListDir => self.on_listed(result, settings, outbox),
             Stage::OpenManifest => self.on_manifest_open(result, settings, outbox),
             Stage::ReadManifest => match result {
@@ -350,9 +384,11 @@ impl Load {
             Stage::Truncating { len, allowed_by } => {
                 self.on_truncated(now, (len, allowed_by), result, outbox);
             }
-            stage @ (Stage::Reading | Stage::Done | Stage::Failed | Stage::Deciding) => {
-                self.stage = stage
-            }
+            stage @ (Stage::Reading
+            | Stage::Digest
+            | Stage::Done
+            | Stage::Failed
+            | Stage::Deciding) => self.stage = stage,
         }
     }
 
@@ -370,6 +406,13 @@ impl Load {
     }
 
     fn finish(&mut self, outbox: &mut Outbox) {
+        if self.comparison.is_some() {
+            return self.ask_for_digest(outbox);
+        }
+        if self.borrows_log.take() == Some(true) {
+            let file = file::AOF_LOCK;
+            outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
+        }
         self.sizes = aof::Sizes::default();
         self.drop_empty_increments();
         let sizes = &mut self.sizes;

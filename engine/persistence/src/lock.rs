@@ -3,11 +3,12 @@
 //! ```text
 //! dir                                      locked at startup if possible: the owner's temporary files have fixed
 //!                                          names, so that it overwrites those left by a crash
+//! <dbfilename>.lock                        must be locked before the snapshot is replaced
 //! appenddirname/<appendfilename>.lock      must be locked before the append-only file is read or written
 //! ```
 //!
-//! * **Snapshots**: with Redis, servers often share one `dir`, even one `dbfilename`, although that is unwise. So
-//!   nothing is refused: each server writes its own temporary file, and the last to rename it wins.
+//! * **Snapshot**: a server with save points locks it at startup, and does not start if another has it. Any other server
+//!   locks it at its first save, which fails otherwise. The lock is kept until the process ends.
 //! * **Append-only file**: a second server refuses to start, and CONFIG SET fails, after a short wait for a process
 //!   that may be shutting down. Servers with the same `appenddirname` but different `appendfilename`s do not
 //!   conflict. The lock is kept until the process ends.
@@ -21,7 +22,7 @@ use super::outbox::Outbox;
 use super::policy::LOCK_TIMEOUT_MS;
 use alloc::format;
 use alloc::string::{String, ToString};
-use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest};
+use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId};
 
 /// The lock on the working directory.
 pub(super) fn lock_dir() -> DiskRequest {
@@ -41,10 +42,29 @@ pub(super) fn lock_aof(settings: &Settings) -> DiskRequest {
     }
 }
 
+/// The lock on the snapshot of this name.
+pub(super) fn lock_snapshot(file: FileId, name: &str, patience_ms: u64) -> DiskRequest {
+    DiskRequest::Lock {
+        file,
+        path: format!("{name}.lock"),
+        patience_ms,
+    }
+}
+
+/// The log message if another server has locked the snapshot.
+pub(super) fn snapshot_refusal(name: &str, settings: &Settings, why: &str) -> String {
+    format!(
+        "Can't use the snapshot {name} in {}: {why}. {OWN_DIRECTORY}",
+        settings.dir
+    )
+}
+
+const OWN_DIRECTORY: &str = "Give each server a directory of its own, with --dir DIRECTORY.";
+
 /// The log message if another server has locked the append-only file.
 pub(super) fn refusal(settings: &Settings, why: &str) -> String {
     format!(
-        "Can't use the append-only file {} in dir {}: {why}",
+        "Can't use the append-only file {} in dir {}: {why}. {OWN_DIRECTORY}",
         settings.append_filename, settings.append_dirname
     )
 }

@@ -29,6 +29,9 @@ pub enum Action {
     /// The files cannot be loaded, or the append-only file cannot be opened: exit with code 1. Nothing was
     /// overwritten, and the reasons are in the log.
     LoadFailed,
+    /// The snapshot and the append-only file are being compared, and one of them is loaded: call
+    /// [`super::Persistence::on_digest`].
+    WantDigest,
     /// A rewrite is due: call [`super::Persistence::begin_rewrite`] at the next command boundary outside MULTI, and
     /// write a snapshot of that moment.
     WantRewrite,

@@ -1,22 +1,26 @@
 //! The snapshot file: when a save is due, and how the new file replaces the old one.
 //!
 //! ```text
-//! temp file: open ─ writes ─ (a sync each 4 MB) ─ sync ─ close ─ rename over dbfilename ─ sync directory ─ done
+//! temp file: open ─ writes ─ (a sync each 4 MB) ─ sync ─ close
+//! commit:    lock ─ marker (see `order`) ─ rename over dbfilename ─ sync directory ─ done
 //! ```
 //!
 //! The old snapshot is untouched until the rename, and the new one survives a power failure after the directory's
 //! sync. Only then do the changes count as saved. After an error the temporary file is removed.
 
-use super::Settings;
+use super::aof::Aof;
 use super::chain::{Chain, Progress};
 use super::file;
+use super::order::{Fingerprint, Order, SnapshotId};
 use super::outbox::{Action, Outbox, Ticket};
 use super::policy::SAVE_RETRY_MS;
 use super::stream::{Stream, StreamOp, StreamProgress, StreamWait};
+use super::{Settings, lock};
 use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use bytes::Bytes;
-use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now};
+use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, Now};
 
 /// Which operation of a save a disk answer belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,6 +31,8 @@ pub(super) enum Wait {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
+    Lock,
+    Mark,
     Rename,
     SyncDir,
 }
@@ -61,6 +67,10 @@ pub(super) struct Save {
     last_try_ms: Option<u64>,
     running: Option<Running>,
     number: u32,
+    /// `dbfilename` at startup.
+    usual_name: String,
+    /// See [`Persistence::keep_earlier_files`](crate::Persistence::keep_earlier_files).
+    pub is_unmarked: bool,
 }
 
 #[derive(Debug)]
@@ -71,10 +81,25 @@ struct Running {
     stream: Option<Stream>,
     chain: Option<Chain<Step>>,
     target: String,
+    fingerprint: Fingerprint,
+    /// The number of the first base that has all of its data.
+    seq: u64,
+    /// The temporary file is complete, and waits for the commit.
+    complete: Option<String>,
+    /// The append-only file was asked to catch up with it.
+    has_asked_log: bool,
+    /// The snapshot on the disk has other content.
+    is_new: bool,
+}
+
+impl Running {
+    fn id(&self) -> SnapshotId {
+        SnapshotId::new(&self.target, Some(&self.fingerprint))
+    }
 }
 
 impl Save {
-    pub fn new(now: Now) -> Save {
+    pub fn new(now: Now, settings: &Settings) -> Save {
         Save {
             figures: Figures {
                 last_save_s: now.unix_us / 1_000_000,
@@ -86,6 +111,8 @@ impl Save {
             last_try_ms: None,
             running: None,
             number: 0,
+            usual_name: settings.db_filename.clone(),
+            is_unmarked: false,
         }
     }
 
@@ -154,18 +181,16 @@ impl Save {
             && !settings.save_points.is_empty()
     }
 
-    /// Opens the file. `changes`: the number of changes that the snapshot contains.
+    /// Opens the file. `changes`: the number of changes that the snapshot contains. `seq`: its place among the bases.
     pub fn begin(
         &mut self,
         now: Now,
         background: bool,
         changes: u64,
+        seq: u64,
         settings: &Settings,
         outbox: &mut Outbox,
-    ) -> bool {
-        if self.running() {
-            return false;
-        }
+    ) {
         // (INFO does not show a foreground save, so it cannot stand for a promised one.)
         self.next
             .take_if(|next| background || *next == Next::Scheduled);
@@ -188,18 +213,58 @@ impl Save {
             stream: Some(stream),
             chain: None,
             target: settings.db_filename.clone(),
+            fingerprint: Fingerprint::default(),
+            seq,
+            complete: None,
+            has_asked_log: false,
+            is_new: false,
         });
-        true
     }
 
     pub fn push(&mut self, piece: Bytes, outbox: &mut Outbox) {
-        if let Some(stream) = self
-            .running
-            .as_mut()
-            .and_then(|running| running.stream.as_mut())
+        if let Some(running) = &mut self.running
+            && let Some(stream) = &mut running.stream
         {
+            running.fingerprint.update(&piece);
             stream.push(piece, outbox);
         }
+    }
+
+    /// Gives a complete snapshot its name, once an append-only file that counts as later has synced the same data.
+    pub fn commit(&mut self, aof: &mut Aof, settings: &Settings, outbox: &mut Outbox) {
+        let Some(running) = self.running.as_mut().filter(|it| it.complete.is_some()) else {
+            return;
+        };
+        if running.seq == 0 && !self.is_unmarked {
+            if !core::mem::replace(&mut running.has_asked_log, true) {
+                aof.catch_up_with_snapshot();
+            }
+            if aof.lags_behind_snapshot() {
+                return;
+            }
+        }
+        let mut steps = Vec::new();
+        if !self.is_unmarked {
+            let lock = match running.target == self.usual_name {
+                true => file::SNAPSHOT_LOCK,
+                false => file::OTHER_SNAPSHOT_LOCK,
+            };
+            steps.push((Step::Lock, lock::lock_snapshot(lock, &running.target, 0)));
+            running.is_new = aof.order.add_snapshot(running.id());
+        }
+        if !self.is_unmarked && aof.may_exist() {
+            let marker = aof.order.mark(running.id(), running.seq);
+            let dir = || settings.append_dirname.clone();
+            steps.push((Step::Mark, DiskRequest::MakeDir { path: dir() }));
+            let create = marker.create(file::SNAPSHOT_MARKER, settings);
+            steps.extend(create.map(|request| (Step::Mark, request)));
+            steps.push((Step::Mark, DiskRequest::SyncDir { path: dir() }));
+        }
+        let from = running.complete.take().unwrap_or_default();
+        let (to, path) = (running.target.clone(), ".".to_string());
+        steps.push((Step::Rename, DiskRequest::Rename { from, to }));
+        steps.push((Step::SyncDir, DiskRequest::SyncDir { path }));
+        running.chain = Some(Chain::start(steps, Ticket::Save(Wait::Chain), outbox));
     }
 
     pub fn end(&mut self, outbox: &mut Outbox) {
@@ -212,12 +277,12 @@ impl Save {
         }
     }
 
-    /// Aborts the save on request, without counting a failure. If the rename was already sent, the save completes.
+    /// Aborts the save on request, without counting a failure. If its file is complete, the save goes on.
     pub fn call_off(&mut self, outbox: &mut Outbox) {
         if self
             .running
             .as_ref()
-            .is_some_and(|running| running.chain.is_none())
+            .is_some_and(|running| running.stream.is_some())
         {
             self.drop_running(outbox);
             outbox.warn("Background saving terminated by signal 10".into());
@@ -229,6 +294,7 @@ impl Save {
         now: Now,
         wait: Wait,
         result: Result<DiskReply, DiskError>,
+        order: &mut Order,
         settings: &Settings,
         outbox: &mut Outbox,
     ) {
@@ -239,18 +305,8 @@ impl Save {
             (Wait::Stream(wait), Some(stream), _) => match stream.on_disk(wait, result) {
                 StreamProgress::Going => {}
                 StreamProgress::Finished => {
-                    let (from, to) = (stream.path.clone(), running.target.clone());
+                    running.complete = Some(stream.path.clone());
                     running.stream = None;
-                    let steps = [
-                        (Step::Rename, DiskRequest::Rename { from, to }),
-                        (
-                            Step::SyncDir,
-                            DiskRequest::SyncDir {
-                                path: ".".to_string(),
-                            },
-                        ),
-                    ];
-                    running.chain = Some(Chain::start(steps, Ticket::Save(Wait::Chain), outbox));
                 }
                 StreamProgress::Failed(op, error) => {
                     let path = &stream.path;
@@ -268,10 +324,24 @@ impl Save {
                 }
             },
             (Wait::Chain, _, Some(chain)) => {
+                // Where no lock can be made, the save goes on without one.
+                let result = result.or_else(|error| {
+                    match chain.current() == Some(Step::Lock) && error.kind != DiskErrorKind::Locked
+                    {
+                        true => Ok(DiskReply::Done),
+                        false => Err(error),
+                    }
+                });
                 match chain.on_disk(&result, Ticket::Save(Wait::Chain), outbox) {
                     Progress::Going => {}
-                    Progress::Done => self.succeed(now, outbox),
+                    Progress::Done => {
+                        order.on_saved(running.id(), settings, outbox);
+                        self.succeed(now, outbox);
+                    }
                     Progress::Failed(step, error) => {
+                        if running.is_new && step != Step::SyncDir {
+                            order.on_not_saved(running.id(), settings, outbox);
+                        }
                         let (temp, target, dir) = (
                             settings.temp_snapshot_path(),
                             &running.target,
@@ -279,6 +349,11 @@ impl Save {
                         );
                         let why = &error.message;
                         outbox.warn(match step {
+                        Step::Lock => lock::snapshot_refusal(target, settings, why),
+                        Step::Mark => format!(
+                            "Error recording in {} that {target} is saved: {why}",
+                            settings.append_dirname
+                        ),
                         Step::Rename => format!(
                             "Error moving temp DB file {temp} on the final destination {target} (in server root \
                              dir {dir}): {why}"

@@ -39,6 +39,12 @@ impl Engine {
         self.parts.keyspace.store.keep_earlier_sizes();
     }
 
+    /// Makes a new engine ask the disk what releases up to `0.1.0+8` did when they loaded and saved.
+    #[doc(hidden)]
+    pub fn keep_earlier_files(&mut self) {
+        self.parts.persistence.keep_earlier_files();
+    }
+
     /// A step of loading that ends after the same item as it did then; true if there is more.
     pub(super) fn load_at_earlier_pace(&mut self, now: Now, mut left: usize) -> bool {
         let takes_many = left > 1;

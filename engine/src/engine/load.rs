@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use super::Engine;
 use super::applier::{Applier, LoadRules, batch_cost, event_cost};
 use super::reload::Reload;
+use crate::client::Session;
 use crate::cluster::ledger;
 use crate::config::Config;
 use crate::exec::parts::Conditions;
@@ -17,6 +18,7 @@ use crate::face::{LogLevel, Now};
 use crate::persistence::LoadItem;
 use crate::rdb::{Decompressed, Event, LEDGER_AUX, UNAPPLIED_AUX};
 use crate::replication::{mark_text, note_text};
+use crate::snapshot::digest;
 use crate::store::Signal;
 
 /// Items of a file that are applied in one step.
@@ -162,23 +164,46 @@ impl Engine {
         }
     }
 
+    /// One of two files that are compared at the start is loaded: reports its digest, and makes room for the second.
+    pub(super) fn compare_loaded_data(&mut self, now: Now) {
+        let parts = &mut self.parts;
+        let digest = digest::as_saved(&parts.keyspace.store);
+        if parts.persistence.loads_on_trial() {
+            core::mem::take(&mut self.applier).discard(&mut parts.keyspace.store);
+            parts.keyspace.write(Signal::None, |store| {
+                store.replace(store.blank());
+                store.free_all();
+            });
+            crate::scripting::libraries::refresh(parts);
+            self.loader = Some(Session::trusted(now));
+            self.loader_db = Default::default();
+        }
+        parts.persistence.on_digest(digest);
+    }
+
+    /// Whether what a file says about the server, beside its data, counts: not in a reload, nor in a file that is only
+    /// compared with another.
+    fn loads_server_state(&self) -> bool {
+        self.reload.is_none() && !self.parts.persistence.loads_on_trial()
+    }
+
     /// Handles the stamp or a mark of a replication group. A reload changes nothing of the server's place in it.
     fn load_mark(&mut self, text: &[u8]) {
-        if self.reload.is_none() && !self.parts.replication.has_unapplied() {
+        if self.loads_server_state() && !self.parts.replication.has_unapplied() {
             self.parts.replication.apply_mark(text, true);
         }
     }
 
     /// Handles the note of an incomplete replica, which still knows it after a reload.
     fn load_unapplied(&mut self, note: &[u8]) {
-        if self.reload.is_none() {
+        if self.loads_server_state() {
             self.parts.replication.set_unapplied_note(Some(note));
         }
     }
 
     /// Handles the ledger of a cluster's shard, which a reload does not change, either.
     fn load_ledger(&mut self, text: &[u8]) {
-        if self.reload.is_none() {
+        if self.loads_server_state() {
             slot_ledger::load_ledger(&mut self.parts, text);
         }
     }

@@ -92,6 +92,7 @@ impl Engine {
             Action::Log { level, text } => parts.log(level, text),
             Action::Loaded if self.reload.is_some() => self.reloaded(),
             Action::Loaded => self.loaded(now),
+            Action::WantDigest => self.compare_loaded_data(now),
             Action::Ready => self.ready(now),
             Action::LoadFailed if self.reload.is_some() => self.reload_failed(),
             Action::LoadFailed | Action::Exit => {

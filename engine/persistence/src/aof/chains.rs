@@ -193,6 +193,7 @@ impl Aof {
             self.strays.clear();
         }
         self.manifest = target;
+        self.order.log_is_foreign = false;
         (self.old_sync_error, self.first_base_error) = (None, None);
         self.settled_bytes = base_len;
         let rewrite = self.rewrite.take();
@@ -228,6 +229,11 @@ impl Aof {
             self.lock_refusal = Some(failure_text(step, &purpose, settings, &error.message));
             self.scheduled = false;
             return Verdict::Fine;
+        }
+        if error.kind == DiskErrorKind::Denied
+            && (self.state == State::Starting || self.first_base_from_snapshot)
+        {
+            outbox.warn(settings.unwritable_advice());
         }
         if let Purpose::Start { .. } = purpose {
             self.appender = None;
@@ -288,7 +294,10 @@ impl Aof {
                     (self.strays).extend(target.increments.pop().map(|entry| entry.name));
                 }
                 // Until the strays have been moved, a base of that name is the one that they came with.
-                let may_have_strays = matches!(step, Step::MakeDir | Step::MoveStray | Step::Lock);
+                let may_have_strays = matches!(
+                    step,
+                    Step::MakeDir | Step::Mark | Step::MoveStray | Step::Lock
+                );
                 let renamed = increment_path.or((!may_have_strays).then_some(base_path));
                 for path in [settings.temp_base_path()].into_iter().chain(renamed) {
                     outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);

@@ -73,6 +73,10 @@ impl Aof {
             steps.push((Step::SyncIncrement, DiskRequest::Sync { file }));
             path
         };
+        if self.order.lacks_marker() {
+            let seq = target.base.as_ref().map_or(0, |base| base.seq);
+            steps.extend(self.marker_steps(seq, settings));
+        }
         // Sync the directory even if nothing changed: a crashed process may have left names that are not durable yet.
         steps.push((
             Step::SyncFiles,
@@ -196,6 +200,7 @@ impl Aof {
         let error = self.error().map(String::from);
         self.cancel_rewrite(outbox);
         (self.sealed, self.durable) = (offset, offset);
+        self.snapshot_needs = 0;
         self.close_prepared(outbox);
         if self.state == State::Waiting {
             self.remove_first_increment(outbox);

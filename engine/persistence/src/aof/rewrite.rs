@@ -58,10 +58,12 @@ impl Aof {
 
     /// Whether a successful rewrite would clear an error, and so let writes through again.
     fn clears_error(&self) -> bool {
+        self.has_failed_sync() || self.first_base_error.is_some()
+    }
+
+    pub(super) fn has_failed_sync(&self) -> bool {
         let present = self.appender.as_ref();
-        self.old_sync_error.is_some()
-            || self.first_base_error.is_some()
-            || present.is_some_and(|file| file.sync_error.is_some())
+        self.old_sync_error.is_some() || present.is_some_and(|file| file.sync_error.is_some())
     }
 
     /// Whether the next rewrite must wait because several failed in a row: seconds while writes are refused or go to
@@ -155,6 +157,7 @@ impl Aof {
             base: Some(base),
             base_path,
             base_len: 0,
+            min_seq: self.order.next_base_seq,
             commands: (!settings.aof_use_rdb_preamble).then(RunningChecksum::default),
             stage,
             base_error: None,
@@ -393,6 +396,17 @@ impl Aof {
         steps
     }
 
+    /// Marks the snapshot as older than the base with this number. A sync of the directory must follow.
+    pub(super) fn marker_steps(
+        &mut self,
+        seq: u64,
+        settings: &Settings,
+    ) -> Vec<(Step, DiskRequest)> {
+        let markers = self.order.mark_for_base(seq).into_iter();
+        let requests = markers.flat_map(|marker| marker.create(file::BASE_MARKER, settings));
+        requests.map(|request| (Step::Mark, request)).collect()
+    }
+
     pub(super) fn switch(&mut self, settings: &Settings, outbox: &mut Outbox) {
         let Some(rewrite) = &mut self.rewrite else {
             return;
@@ -401,6 +415,7 @@ impl Aof {
         let (from, base_len) = (rewrite.base_path.clone(), rewrite.base_len);
         outbox.notice("Background AOF rewrite terminated with success".into());
         let mut target = self.manifest.clone();
+        target.base_seq = target.base_seq.max(rewrite.min_seq.saturating_sub(1));
         let base = match rewrite.commands {
             None => target.add_base(&settings.append_filename, "rdb", None),
             // Only a base made of commands needs its length: a snapshot marks its own end.
@@ -408,6 +423,7 @@ impl Aof {
         };
         let base_path = settings.aof_path(&base.name);
         let mut steps = self.dir_steps(settings);
+        steps.extend(self.marker_steps(target.base_seq, settings));
         if self.state != State::On {
             steps.extend(self.stray_steps(settings, outbox));
         }

@@ -17,6 +17,7 @@ pub(super) enum Step {
     OpenIncrement,
     SyncIncrement,
     Base,
+    Mark,
     MoveStray,
     RenameBase,
     RenameIncrement,
@@ -184,6 +185,7 @@ pub(super) fn failure_text(
         Step::OpenIncrement => format!("Can't open the append-only file {increment}: {why}"),
         Step::SyncIncrement => format!("Fail to fsync the AOF file: {why}"),
         Step::Base => format!("Write error writing append only file on disk: {why}"),
+        Step::Mark => format!("Can't create a file in the append-only dir {dir}: {why}"),
         Step::MoveStray => {
             format!("Can't rename a file that the AOF manifest does not name: {why}")
         }

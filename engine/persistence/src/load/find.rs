@@ -2,7 +2,9 @@
 
 use super::super::chain::{Chain, Progress};
 use super::super::manifest::{Entry, ManifestError};
+use super::super::order::Order;
 use super::super::outbox::{Outbox, Ticket};
+use super::super::policy::LOCK_TIMEOUT_MS;
 use super::super::{Settings, aof, file, lock};
 use super::refuse::remedies;
 use super::{File, Kind, Load, MAX_MANIFEST, Source, Stage, Upgrade, Wait};
@@ -16,8 +18,12 @@ use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, LogLe
 impl Load {
     /// Locks the files before reading them: another server may be writing to them.
     pub(super) fn lock(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        if settings.is_cache() && settings.db_filename.is_empty() {
+            self.order.log_is_foreign = true;
+            return self.finish(outbox);
+        }
         if !self.append_only {
-            return self.list_dir(settings, outbox);
+            return self.lock_snapshot(settings, outbox);
         }
         self.stage = Stage::MakeDir;
         let path = settings.append_dirname.clone();
@@ -33,7 +39,7 @@ impl Load {
         if let Err(error) = result {
             let (dir, why) = (&settings.append_dirname, error.message);
             let text = format!("Can't open or create append-only dir {dir}: {why}");
-            return self.refuse([text], outbox);
+            return self.refuse([text, settings.unwritable_advice()], outbox);
         }
         self.stage = Stage::Lock;
         self.send(lock::lock_aof(settings), outbox);
@@ -48,10 +54,39 @@ impl Load {
         match lock::judge(result, settings, outbox) {
             Ok(_) => {
                 self.locked = true;
-                self.list_dir(settings, outbox);
+                self.lock_snapshot(settings, outbox);
             }
             Err(error) => self.refuse([lock::refusal(settings, &error.message)], outbox),
         }
+    }
+
+    fn lock_snapshot(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        if settings.save_points.is_empty() || !self.chooses {
+            return self.list_dir(settings, outbox);
+        }
+        self.stage = Stage::LockSnapshot;
+        let name = &settings.db_filename;
+        let request = lock::lock_snapshot(file::SNAPSHOT_LOCK, name, LOCK_TIMEOUT_MS);
+        self.send(request, outbox);
+    }
+
+    pub(super) fn on_snapshot_lock(
+        &mut self,
+        result: Result<DiskReply, DiskError>,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        if let Err(error) = result {
+            let (name, why) = (&settings.db_filename, error.message);
+            if error.kind == DiskErrorKind::Locked {
+                return self.refuse([lock::snapshot_refusal(name, settings, &why)], outbox);
+            }
+            outbox.warn(format!(
+                "Can't lock {name}.lock: {why}. Make sure that this server can write to {}, and that no other uses {name}.",
+                settings.dir
+            ));
+        }
+        self.list_dir(settings, outbox);
     }
 
     pub(super) fn list_dir(&mut self, settings: &Settings, outbox: &mut Outbox) {
@@ -69,6 +104,8 @@ impl Load {
         let dir = &settings.append_dirname;
         self.names = match result {
             Ok(DiskReply::Names(names)) => Some(names),
+            // (A cache needs none of the files, and another user's are not for it.)
+            Err(error) if error.kind == DiskErrorKind::Denied && settings.is_cache() => None,
             Err(error) if error.kind != DiskErrorKind::NotFound => {
                 return self.refuse(
                     [format!(
@@ -81,11 +118,22 @@ impl Load {
             _ => None,
         };
         let manifest = format!("{}.manifest", settings.append_filename);
-        if self
-            .names
-            .as_ref()
-            .is_some_and(|names| names.contains(&manifest))
-        {
+        let names = self.names.as_deref().unwrap_or_default();
+        let has_manifest = names.contains(&manifest);
+        if self.chooses {
+            self.order = Order::read(names, settings);
+        }
+        if self.chooses && !self.append_only {
+            self.order.log_is_foreign = self.log_is_in_use || !self.may_own_log(settings);
+            if has_manifest && self.order.log_is_foreign {
+                outbox.notice(format!(
+                    "The append-only file in {dir} belongs to another server, and is not loaded"
+                ));
+            } else if has_manifest && self.borrows_log.is_none() {
+                return self.borrow_log(settings, outbox);
+            }
+        }
+        if has_manifest {
             self.stage = Stage::OpenManifest;
             return self.open(&settings.manifest_path(), outbox);
         }
@@ -133,6 +181,14 @@ impl Load {
     }
 
     pub(super) fn manifest_known(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        match self.chooses {
+            true => self.begin_survey(settings, outbox),
+            false => self.load_configured(settings, outbox),
+        }
+    }
+
+    /// Loads the append-only file if `self.append_only` is set, else the snapshot.
+    pub(super) fn load_configured(&mut self, settings: &Settings, outbox: &mut Outbox) {
         if self.append_only {
             self.stage = Stage::OpenOldStyle;
             return self.open(&settings.append_filename, outbox);
@@ -142,6 +198,11 @@ impl Load {
 
     fn find_snapshot(&mut self, settings: &Settings, outbox: &mut Outbox) {
         let name = self.backup.take().unwrap_or(settings.db_filename.clone());
+        self.find_file(name, outbox);
+    }
+
+    /// Loads a single file in `dir`.
+    fn find_file(&mut self, name: String, outbox: &mut Outbox) {
         self.files = vec![File {
             path: name.clone(),
             name: name.clone(),
@@ -171,7 +232,7 @@ impl Load {
 
     /// Whether an append-only file from before Redis 7 could hold the data: there is no manifest yet, or an upgrade
     /// was interrupted.
-    fn wants_old_style(&self, settings: &Settings) -> bool {
+    pub(super) fn wants_old_style(&self, settings: &Settings) -> bool {
         let name = &settings.append_filename;
         let inside = self
             .names
@@ -193,6 +254,10 @@ impl Load {
             return self.list_files(settings, outbox);
         }
         let name = &settings.append_filename;
+        if self.chooses && !settings.append_only {
+            // This server will not write to it, so it stays where it is.
+            return self.find_file(name.clone(), outbox);
+        }
         self.manifest.base = Some(Entry {
             name: name.clone(),
             seq: 1,
@@ -278,7 +343,7 @@ impl Load {
             None if self.source == Source::Configured => {
                 // `appendonly` was switched on in the configuration file. Starting empty would be dangerous, since
                 // the next save would overwrite the existing snapshot.
-                (self.append_only, self.snapshot_fallback) = (false, true);
+                (self.append_only, self.snapshot_fallback) = (false, settings.append_only);
                 self.find_snapshot(settings, outbox);
             }
             None => self.finish(outbox),
@@ -359,7 +424,8 @@ impl Load {
             Err(error)
                 if !self.append_only
                     && self.source != Source::Snapshot
-                    && error.kind == DiskErrorKind::NotFound =>
+                    && (error.kind == DiskErrorKind::NotFound
+                        || error.kind == DiskErrorKind::Denied && self.dir_is_forbidden) =>
             {
                 self.files.clear();
                 self.finish(outbox);
@@ -419,7 +485,11 @@ impl Load {
         self.files.retain(|file| file.kind != Kind::Unlisted);
         if self.snapshot_fallback {
             outbox.notice(format!(
-                "There is no append-only file yet: it will begin with the data of {}",
+                "{}: it will begin with the data of {}",
+                match self.manifest.is_empty() {
+                    true => "There is no append-only file yet",
+                    false => "The append-only file is older than the snapshot",
+                },
                 self.files.first().map_or("", |file| file.name.as_str())
             ));
         }

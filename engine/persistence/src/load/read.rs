@@ -162,9 +162,9 @@ impl Load {
         None
     }
 
-    /// Whether the snapshot being read is the base of an append-only file.
+    /// Whether the snapshot being read is the base of an append-only file, or is compared with one.
     pub fn is_base(&self) -> bool {
-        self.append_only
+        self.append_only || self.comparison.is_some()
     }
 
     /// The next batch, if a snapshot is being read.
@@ -526,7 +526,7 @@ impl Load {
                 self.figures.keys += u64::from(matches!(event, Event::Key { .. }));
                 Found::Item(LoadItem::Snapshot {
                     event,
-                    base: self.append_only,
+                    base: self.is_base(),
                 })
             }
         }

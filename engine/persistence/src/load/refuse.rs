@@ -50,6 +50,9 @@ impl Load {
         for line in lines {
             outbox.warn(line);
         }
+        if self.comparison.is_some() {
+            outbox.warn(core::mem::take(&mut self.ways_on));
+        }
         self.stage = super::Stage::Failed;
         if self.reading.take().is_some() {
             outbox.disk(DiskRequest::Close { file: file::LOAD }, Ticket::Nobody);

@@ -490,7 +490,10 @@ fn a_new_server_creates_an_empty_aof() {
         "appendonlydir/appendonly.aof.2.incr.aof",
         MANIFEST,
     ];
-    assert_eq!(world.disk.paths(), files, "the old ones are gone");
+    let (markers, parts): (Vec<_>, Vec<_>) =
+        (world.disk.paths().into_iter()).partition(|path| path.ends_with(".snapshot"));
+    assert_eq!(parts, files, "the old ones are gone");
+    assert_eq!(markers.len(), 1);
 }
 
 #[test]

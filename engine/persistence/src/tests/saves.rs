@@ -100,7 +100,8 @@ fn a_failed_save_is_reported_and_retried_after_five_seconds() {
         world.advance_ms(2100);
         (0..12).for_each(|_| world.turn());
         if world.saves_done == 1 {
-            assert!(at > 8, "{at}");
+            // (The eighth operation is the lock, without which a save goes on.)
+            assert!(at == 8 || at > 10, "{at}");
             continue;
         }
         assert_eq!(world.saves_aborted, 1, "{at}");

@@ -331,6 +331,14 @@ impl World {
                 self.persistence
                     .open(self.now, self.journal.sealed(), self.executed())
             }
+            Action::WantDigest => {
+                let mut digest = [0; 20];
+                digest[..8].copy_from_slice(&self.executed().to_le_bytes());
+                if self.persistence.loads_on_trial() {
+                    self.state.clear();
+                }
+                self.persistence.on_digest(digest);
+            }
             Action::Ready => self.ready = true,
             Action::LoadFailed => self.failed = true,
             Action::WantRewrite => self.try_rewrite(),

@@ -127,6 +127,9 @@ impl<'a> Run<'a> {
         let start = self.part.header.now;
         let mut engine = Engine::new(config.clone(), seed, start);
         engine.log_changes(true);
+        if self.stand_in.is_some() {
+            engine.keep_earlier_files();
+        }
         let version = self.part.header.version.as_str();
         if file::EARLIER_PACE.contains(&version) || file::EARLIER_SIZES.contains(&version) {
             engine.keep_earlier_sizes();

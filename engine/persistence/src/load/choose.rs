@@ -1,0 +1,323 @@
+//! Chooses between the snapshot and the append-only file at startup, whatever `appendonly` says.
+//!
+//! ```text
+//! only one exists                         load it
+//! the snapshot has a marker (`order`)     load the later one
+//! no marker at all: the files are from    if their times say that the kind which `appendonly` names is the later,
+//!   Redis, Valkey or an earlier release     load it; otherwise compare
+//! the snapshot is not the marked one      compare
+//! ```
+//!
+//! To *compare* is to load both, the configured kind last. If the data is equal the server goes on. If not it refuses,
+//! since either may be the only copy of something.
+
+use super::super::order::{Fingerprint, HEAD_BYTES, SnapshotId, TAIL_BYTES};
+use super::super::outbox::{Action, Outbox};
+use super::super::{DEFAULT_DB_FILENAME, Settings, file, lock};
+use super::{Figures, Load, Stage};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, OpenMode};
+use reprise_base::rdb::{Decoder, Event, Facts};
+
+/// What is known about the files so far.
+#[derive(Debug, Default)]
+pub(super) struct Survey {
+    step: Step,
+    snapshot: Option<Fingerprint>,
+    /// The snapshot exists, but cannot be read.
+    error: Option<String>,
+    /// The files whose times are still to be asked for; the snapshot is the first.
+    paths: Vec<String>,
+    /// When the snapshot, and any part of the append-only file, was last written to, in Unix microseconds.
+    snapshot_us: u64,
+    log_us: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+enum Step {
+    #[default]
+    Open,
+    Head,
+    Tail,
+    Close,
+    Time,
+}
+
+/// The state of a comparison.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Comparison {
+    /// The kind that is not configured is being loaded.
+    First,
+    /// The configured kind is being loaded; the digest of the other.
+    Second([u8; 20]),
+}
+
+/// When a snapshot was begun, in Unix seconds.
+fn creation_time(snapshot: &Fingerprint) -> Option<u64> {
+    let mut decoder = Decoder::new(Some(snapshot.len), false).any_version(true);
+    decoder.feed(&snapshot.head);
+    loop {
+        let Ok(Event::Aux { name, value }) = decoder.next_event() else {
+            return None;
+        };
+        if name == b"ctime" {
+            return str::from_utf8(&value).ok()?.parse().ok();
+        }
+    }
+}
+
+/// What an operator can do if the server cannot choose.
+fn ways_on(log: &str, settings: &Settings) -> String {
+    let (dir, snapshot) = (&settings.dir, &settings.db_filename);
+    format!(
+        "To go on with the snapshot, run: mv {dir}/{log} {dir}/{log}.old  \
+         To go on with the append-only file, run: mv {dir}/{snapshot} {dir}/{snapshot}.old"
+    )
+}
+
+impl Load {
+    /// With `appendonly no`: whether the append-only file is ours, and not that of a server which shares `dir` and has
+    /// another `dbfilename`.
+    pub(super) fn may_own_log(&self, settings: &Settings) -> bool {
+        match self.order.has_markers() {
+            true => self.order.knows_name(&settings.db_filename),
+            false => settings.db_filename == DEFAULT_DB_FILENAME,
+        }
+    }
+
+    /// The name in `dir` under which the append-only file is.
+    fn log_name<'a>(&self, settings: &'a Settings) -> &'a str {
+        match self.manifest.is_empty() {
+            true => &settings.append_filename,
+            false => &settings.append_dirname,
+        }
+    }
+
+    /// Identifies the snapshot, and then chooses. The manifest is known.
+    pub(super) fn begin_survey(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        self.stage = Stage::Survey(Survey::default());
+        let request = DiskRequest::Open {
+            file: file::SURVEY,
+            path: settings.db_filename.clone(),
+            mode: OpenMode::Read,
+        };
+        self.send(request, outbox);
+    }
+
+    pub(super) fn on_survey(
+        &mut self,
+        mut survey: Survey,
+        result: Result<DiskReply, DiskError>,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        let file = file::SURVEY;
+        let read = |offset, len: usize| DiskRequest::Read {
+            file,
+            offset,
+            len: len as u32,
+        };
+        let (step, request) = match (survey.step, result, &mut survey.snapshot) {
+            (Step::Open, Ok(DiskReply::Opened { len }), snapshot) => {
+                snapshot.get_or_insert_default().len = len;
+                (Step::Head, read(0, HEAD_BYTES))
+            }
+            (Step::Open, result, _) => {
+                let error = result.err().filter(|it| it.kind != DiskErrorKind::NotFound);
+                survey.error = error.map(|error| error.message);
+                return self.on_identified(survey, settings, outbox);
+            }
+            (Step::Head, Ok(DiskReply::Data(head)), Some(snapshot)) => {
+                snapshot.head = head;
+                let offset = snapshot.len.saturating_sub(TAIL_BYTES as u64);
+                (Step::Tail, read(offset, TAIL_BYTES))
+            }
+            (Step::Tail, Ok(DiskReply::Data(tail)), Some(snapshot)) => {
+                snapshot.tail = tail;
+                (Step::Close, DiskRequest::Close { file })
+            }
+            (Step::Head | Step::Tail, result, _) => {
+                survey.error = result.err().map(|error| error.message);
+                (Step::Close, DiskRequest::Close { file })
+            }
+            (Step::Close, ..) => return self.on_identified(survey, settings, outbox),
+            (Step::Time, result, _) => {
+                // (Loading reports a part that is missing.)
+                let time = match result {
+                    Ok(DiskReply::Modified { unix_us }) => Some(unix_us),
+                    _ => None,
+                };
+                survey.paths.pop();
+                if survey.paths.is_empty() {
+                    survey.snapshot_us = time.unwrap_or(0);
+                    return self.choose_by_times(&survey, settings, outbox);
+                }
+                survey.log_us = survey.log_us.max(time);
+                return self.ask_time(survey, outbox);
+            }
+        };
+        self.stage = Stage::Survey(Survey { step, ..survey });
+        self.send(request, outbox);
+    }
+
+    fn on_identified(&mut self, mut survey: Survey, settings: &Settings, outbox: &mut Outbox) {
+        let name = &settings.db_filename;
+        let id = SnapshotId::new(name, survey.snapshot.as_ref());
+        self.order.add_snapshot(id);
+        let has_log = !self.manifest.is_empty();
+        if self.order.log_is_foreign {
+            return self.load_configured(settings, outbox);
+        }
+        match (&survey.error, &survey.snapshot) {
+            (Some(why), _) if has_log => {
+                let ways = ways_on(self.log_name(settings), settings);
+                let text = format!(
+                    "Can't read {name}, which may have later data than the append-only file: {why}"
+                );
+                return self.refuse([text, ways], outbox);
+            }
+            (Some(_), _) => return self.load_configured(settings, outbox),
+            (None, None) if has_log => return self.load_log(settings, outbox),
+            (None, None) if self.append_only => return self.load_configured(settings, outbox),
+            (None, Some(_)) if has_log && self.order.has_markers() => {
+                let base_seq = self.manifest.base.as_ref().map_or(0, |base| base.seq);
+                return match self.order.place_of(id) {
+                    Some(seq) if seq <= base_seq => self.load_log(settings, outbox),
+                    Some(_) => self.load_later_snapshot(settings, outbox),
+                    None => self.begin_comparison(settings, outbox),
+                };
+            }
+            (None, _) => {}
+        }
+        survey.paths.push(name.clone());
+        let parts = self.manifest.files();
+        (survey.paths).extend(parts.map(|entry| settings.aof_path(&entry.name)));
+        if self.wants_old_style(settings) {
+            survey.paths.push(settings.append_filename.clone());
+        }
+        self.ask_time(survey, outbox);
+    }
+
+    fn ask_time(&mut self, survey: Survey, outbox: &mut Outbox) {
+        let path = survey.paths.last().cloned().unwrap_or_default();
+        let step = Step::Time;
+        self.stage = Stage::Survey(Survey { step, ..survey });
+        self.send(DiskRequest::Modified { path }, outbox);
+    }
+
+    /// Times do not survive every copy, so they can only confirm the configuration.
+    fn choose_by_times(&mut self, survey: &Survey, settings: &Settings, outbox: &mut Outbox) {
+        let Some(log_us) = survey.log_us else {
+            return self.load_configured(settings, outbox);
+        };
+        let Some(snapshot) = &survey.snapshot else {
+            return self.load_log(settings, outbox);
+        };
+        let log_has_grown = log_us > survey.snapshot_us
+            || creation_time(snapshot).is_some_and(|begun_s| log_us / 1_000_000 > begun_s);
+        let is_confirmed = match self.append_only {
+            true => log_has_grown || log_us == survey.snapshot_us,
+            false => !log_has_grown,
+        };
+        match is_confirmed {
+            true => self.load_configured(settings, outbox),
+            false => self.begin_comparison(settings, outbox),
+        }
+    }
+
+    fn load_log(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        if !self.append_only {
+            let text =
+                "Loading the append-only file although appendonly is no: it has the latest data";
+            outbox.notice(text.into());
+        }
+        self.append_only = true;
+        self.load_configured(settings, outbox);
+    }
+
+    fn load_later_snapshot(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        (self.snapshot_fallback, self.append_only) = (self.append_only, false);
+        self.load_configured(settings, outbox);
+    }
+
+    fn begin_comparison(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        outbox.notice(format!(
+            "It is not known whether {} or the append-only file has the later data: loading both to compare them",
+            settings.db_filename
+        ));
+        self.comparison = Some(Comparison::First);
+        // (A file from before Redis 7 is in the directory by then, if it is going to be used.)
+        let log = match settings.append_only {
+            true => &settings.append_dirname,
+            false => self.log_name(settings),
+        };
+        self.ways_on = ways_on(log, settings);
+        self.append_only = !self.append_only;
+        self.load_configured(settings, outbox);
+    }
+
+    /// Whether the data that is being loaded only serves for a comparison.
+    pub fn is_trial(&self) -> bool {
+        self.comparison == Some(Comparison::First)
+    }
+
+    /// One side of a comparison is loaded.
+    pub(super) fn ask_for_digest(&mut self, outbox: &mut Outbox) {
+        self.stage = Stage::Digest;
+        outbox.push(Action::WantDigest);
+    }
+
+    /// Takes the digest of the data that was just loaded.
+    pub fn on_digest(&mut self, digest: [u8; 20], settings: &Settings, outbox: &mut Outbox) {
+        // (The engine may have rejected the last item.)
+        let (Stage::Digest, Some(comparison)) = (&self.stage, self.comparison) else {
+            return;
+        };
+        match comparison {
+            Comparison::First => {
+                self.comparison = Some(Comparison::Second(digest));
+                self.append_only = !self.append_only;
+                (self.current, self.ends_in_history_note) = (0, false);
+                self.facts = Facts::default();
+                self.figures = Figures {
+                    started_s: self.figures.started_s,
+                    ..Figures::default()
+                };
+                self.load_configured(settings, outbox);
+            }
+            Comparison::Second(other) if other == digest => {
+                outbox.notice("The snapshot and the append-only file have the same data".into());
+                self.comparison = None;
+                self.finish(outbox);
+            }
+            Comparison::Second(_) => {
+                let text = format!(
+                    "{} and the append-only file have different data, and it cannot be told which is the later. One of \
+                     them may have been copied here. The server does not start, so that neither is overwritten.",
+                    settings.db_filename
+                );
+                self.refuse([text], outbox);
+            }
+        }
+    }
+
+    /// With `appendonly no`: locks the append-only file while it may be read. If another server has it, it is not ours.
+    pub(super) fn borrow_log(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        self.stage = Stage::BorrowLog;
+        self.send(lock::lock_aof(settings), outbox);
+    }
+
+    pub(super) fn on_log_borrowed(
+        &mut self,
+        result: Result<DiskReply, DiskError>,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        self.borrows_log = Some(result.is_ok());
+        // (Its last owner may have rewritten it meanwhile.)
+        self.list_dir(settings, outbox);
+        self.log_is_in_use = result.is_err_and(|error| error.kind == DiskErrorKind::Locked);
+    }
+}

@@ -1,0 +1,221 @@
+//! Which has the later data: the snapshot, or the append-only file.
+//!
+//! The bases of an append-only file are numbered in the order of their data, and a snapshot has a place in that order. A
+//! *marker* records the place. It is an empty file beside the manifest, so it moves and is copied with the append-only file:
+//!
+//! ```text
+//! <appendfilename>.<name>-<content>-<seq>.snapshot
+//!
+//! name      8 hex digits: a hash of `dbfilename`
+//! content   16 hex digits: a hash of the snapshot's length, its first bytes and its checksum; 0 if there is no snapshot
+//! seq       the append-only file has all of the snapshot's data if its base has this number or a higher one.
+//!           0 for a snapshot that was taken while writes were logged
+//! ```
+//!
+//! A snapshot's marker is durable before the snapshot gets its name, and the marker of the one before is removed
+//! afterwards. A new base marks the snapshot that it finds. So whenever a process ends, the snapshot beside an append-only
+//! file has a marker; one without has been put there by somebody else (see `load::choose`).
+//!
+//! Redis, Valkey and earlier releases ignore markers.
+
+use super::Settings;
+use super::outbox::{Outbox, Ticket};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use reprise_base::face::{DiskRequest, FileId, OpenMode};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// So many bytes at the start of a snapshot identify it: they have the time at which it was taken.
+pub(super) const HEAD_BYTES: usize = 256;
+/// So many at its end: its checksum.
+pub(super) const TAIL_BYTES: usize = 8;
+
+/// What identifies a snapshot's content.
+#[derive(Debug, Default)]
+pub(super) struct Fingerprint {
+    pub head: Vec<u8>,
+    pub tail: Vec<u8>,
+    pub len: u64,
+}
+
+impl Fingerprint {
+    /// Adds the next piece of a snapshot that is being written.
+    pub fn update(&mut self, piece: &[u8]) {
+        let room = HEAD_BYTES - self.head.len();
+        self.head.extend(&piece[..piece.len().min(room)]);
+        (self.tail).extend(&piece[piece.len().saturating_sub(TAIL_BYTES)..]);
+        self.tail
+            .drain(..self.tail.len().saturating_sub(TAIL_BYTES));
+        self.len += piece.len() as u64;
+    }
+}
+
+/// A snapshot file, or the lack of one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct SnapshotId {
+    name: u32,
+    content: u64,
+}
+
+impl SnapshotId {
+    pub fn new(name: &str, content: Option<&Fingerprint>) -> SnapshotId {
+        let hash =
+            |it: &Fingerprint| xxh3_64(&[&it.head, &it.tail, &it.len.to_le_bytes()[..]].concat());
+        SnapshotId {
+            name: name_hash(name),
+            content: content.map_or(0, hash),
+        }
+    }
+}
+
+fn name_hash(name: &str) -> u32 {
+    xxh3_64(name.as_bytes()) as u32
+}
+
+/// The place of a snapshot among the bases.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Marker {
+    snapshot: SnapshotId,
+    seq: u64,
+}
+
+impl Marker {
+    fn parse(file_name: &str, settings: &Settings) -> Option<Marker> {
+        let rest = file_name.strip_prefix(&settings.append_filename)?;
+        let fields = rest.strip_prefix('.')?.strip_suffix(".snapshot")?;
+        let (name, rest) = fields.split_once('-')?;
+        let (content, seq) = rest.split_once('-')?;
+        Some(Marker {
+            snapshot: SnapshotId {
+                name: u32::from_str_radix(name, 16).ok()?,
+                content: u64::from_str_radix(content, 16).ok()?,
+            },
+            seq: seq.parse().ok().filter(|seq| *seq < i64::MAX as u64)?,
+        })
+    }
+
+    fn path(&self, settings: &Settings) -> String {
+        let (SnapshotId { name, content }, seq) = (self.snapshot, self.seq);
+        let log = &settings.append_filename;
+        settings.aof_path(&format!("{log}.{name:08x}-{content:016x}-{seq}.snapshot"))
+    }
+
+    /// Creates the file. It is durable after the next sync of its directory.
+    pub fn create(&self, file: FileId, settings: &Settings) -> [DiskRequest; 2] {
+        let (path, mode) = (self.path(settings), OpenMode::Append);
+        [
+            DiskRequest::Open { file, path, mode },
+            DiskRequest::Close { file },
+        ]
+    }
+}
+
+/// The snapshots and markers in `dir`.
+#[derive(Debug, Default)]
+pub(super) struct Order {
+    /// The snapshots that a start may find. The first has the name with which this process has started.
+    snapshots: Vec<SnapshotId>,
+    /// The markers that may exist.
+    markers: Vec<Marker>,
+    /// The lowest number for a base that begins now: it comes after all snapshots so far.
+    pub next_base_seq: u64,
+    /// The append-only file in `dir` is another server's.
+    pub log_is_foreign: bool,
+}
+
+impl Order {
+    /// Reads the markers among the names in the directory of the append-only file.
+    pub fn read(names: &[String], settings: &Settings) -> Order {
+        let parse = |name: &String| Marker::parse(name, settings);
+        let mut markers = Vec::from_iter(names.iter().filter_map(parse));
+        markers.sort_by_key(|it| (it.seq, it.snapshot.name, it.snapshot.content));
+        Order {
+            next_base_seq: markers.last().map_or(0, |marker| marker.seq),
+            markers,
+            ..Order::default()
+        }
+    }
+
+    /// Whether the append-only file was last used by a server that writes markers.
+    pub fn has_markers(&self) -> bool {
+        !self.markers.is_empty()
+    }
+
+    /// Whether a server with this `dbfilename` has used the append-only file.
+    pub fn knows_name(&self, name: &str) -> bool {
+        (self.markers.iter()).any(|marker| marker.snapshot.name == name_hash(name))
+    }
+
+    fn marker_of(&self, snapshot: SnapshotId) -> Option<Marker> {
+        let own = (self.markers.iter()).filter(|marker| marker.snapshot == snapshot);
+        own.max_by_key(|marker| marker.seq).copied()
+    }
+
+    /// The number of the first base that has all of this snapshot's data, if the snapshot has a marker.
+    pub fn place_of(&self, snapshot: SnapshotId) -> Option<u64> {
+        self.marker_of(snapshot).map(|marker| marker.seq)
+    }
+
+    /// This snapshot is on the disk, or is about to be. False if that was known.
+    pub fn add_snapshot(&mut self, snapshot: SnapshotId) -> bool {
+        let is_new = !self.snapshots.contains(&snapshot);
+        self.snapshots.extend(is_new.then_some(snapshot));
+        is_new
+    }
+
+    /// The marker for a new snapshot, which the caller creates.
+    pub fn mark(&mut self, snapshot: SnapshotId, seq: u64) -> Marker {
+        let marker = Marker { snapshot, seq };
+        if !self.markers.contains(&marker) {
+            self.markers.push(marker);
+        }
+        marker
+    }
+
+    /// Whether a snapshot that a start may find has no marker.
+    pub fn lacks_marker(&self) -> bool {
+        (self.snapshots.iter()).any(|snapshot| self.marker_of(*snapshot).is_none())
+    }
+
+    /// The markers that must exist before a manifest lists the base with this number. The caller creates all of them,
+    /// since an earlier attempt may have failed.
+    pub fn mark_for_base(&mut self, seq: u64) -> Vec<Marker> {
+        let mark = |snapshot| match self.marker_of(snapshot) {
+            Some(marker) => marker,
+            None => Marker { snapshot, seq },
+        };
+        let markers = Vec::from_iter(self.snapshots.iter().copied().map(mark));
+        for marker in &markers {
+            self.mark(marker.snapshot, marker.seq);
+        }
+        markers
+    }
+
+    /// A snapshot is durable under its name: removes the markers of those that it has replaced, and of earlier ones that
+    /// were saved under a name of their own.
+    pub fn on_saved(&mut self, saved: SnapshotId, settings: &Settings, outbox: &mut Outbox) {
+        let usual = self.snapshots.first().map_or(saved.name, |it| it.name);
+        let stays = |it: &SnapshotId| *it == saved || it.name == usual && usual != saved.name;
+        self.retain(stays, settings, outbox);
+    }
+
+    /// A new snapshot has not got its name: removes its marker.
+    pub fn on_not_saved(&mut self, lost: SnapshotId, settings: &Settings, outbox: &mut Outbox) {
+        self.retain(|it| *it != lost, settings, outbox);
+    }
+
+    fn retain(
+        &mut self,
+        stays: impl Fn(&SnapshotId) -> bool,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        self.snapshots.retain(&stays);
+        let is_obsolete = |it: &mut Marker| !self.log_is_foreign && !stays(&it.snapshot);
+        for marker in self.markers.extract_if(.., is_obsolete) {
+            let path = marker.path(settings);
+            outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);
+        }
+    }
+}
