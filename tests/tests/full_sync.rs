@@ -4,7 +4,7 @@
 use reprise_tests::content::{content, fill};
 use reprise_tests::server::{Launch, subject_is_oracle};
 use reprise_tests::wait::{SOON, until};
-use reprise_tests::{Server, peers, subject};
+use reprise_tests::{Server, Value, peers, subject};
 
 /// Microseconds for each key: the snapshot takes as long as a few writes.
 const SLOWLY: &str = "CONFIG SET rdb-key-save-delay 3000";
@@ -147,4 +147,81 @@ fn the_buffer_of_a_replica_stays_within_its_memory_limit() {
     assert_in_sync(&primary, &replica);
     assert_eq!(conn.info("stats", "sync_full"), "1");
     assert!(peak() < 14 << 20, "{}", peak());
+}
+
+/// Has the replica follow the primary, and waits until it shows the link as up.
+fn follow(replica: &Server, primary: &Server) {
+    replica.ok(&format!("REPLICAOF 127.0.0.1 {}", primary.port()));
+    until(SOON * 4, "the link is up", || {
+        state(replica).contains("master_link_status:up")
+    });
+}
+
+#[test]
+fn a_replica_that_has_taken_over_has_its_data_after_a_kill() {
+    for (directive, value) in [("save", "3600 1"), ("appendonly", "yes")] {
+        let primary = peers::redis().unwrap_or_else(subject).start();
+        let replica = subject().set(directive, value);
+        let mut replica = replica.set("rdb-key-save-delay", "500").start();
+        primary.ok("DEBUG POPULATE 300");
+        follow(&replica, &primary);
+        until(SOON, "the primary sees its replica", || {
+            state(&primary).contains("state=online")
+        });
+        primary.ok(&format!("FAILOVER TO 127.0.0.1 {}", replica.port()));
+        until(SOON, "the replica has taken over", || {
+            state(&replica).contains("role:master")
+        });
+        replica.kill();
+        replica.restart();
+        assert_eq!(replica.run("DBSIZE"), Value::Int(300), "{directive}");
+    }
+}
+
+#[test]
+fn a_transfer_that_breaks_leaves_a_replica_without_room_its_data() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut primary = subject().set("rdb-key-save-delay", "10000").start();
+    let replica = subject().set("maxmemory", "10mb").start();
+    replica.ok("DEBUG POPULATE 700 old 10000");
+    primary.ok("DEBUG POPULATE 700 new 10000");
+    replica.ok(&format!("REPLICAOF 127.0.0.1 {}", primary.port()));
+    until(SOON * 4, "the room is used up", || {
+        replica.log().contains("No room for both")
+    });
+    primary.kill();
+    until(SOON, "the transfer has ended", || {
+        state(&replica).contains("master_sync_in_progress:0")
+    });
+    assert_eq!(replica.run("EXISTS old:0 old:699"), Value::Int(2));
+
+    let primary = subject().start();
+    primary.ok("DEBUG POPULATE 700 new 10000");
+    follow(&replica, &primary);
+    assert_eq!(replica.run("EXISTS old:0 new:0 new:699"), Value::Int(2));
+    assert_eq!(replica.log().matches("into a file first").count(), 2);
+}
+
+#[test]
+fn a_primary_that_returns_empty_leaves_its_data_on_the_replica() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut primary = subject().start();
+    let replica = subject().set("appendonly", "yes").start();
+    primary.ok("DEBUG POPULATE 300");
+    follow(&replica, &primary);
+    primary.kill();
+    primary.restart();
+    until(SOON * 2, "the replica is empty", || {
+        replica.run("DBSIZE") == Value::Int(0)
+    });
+    let name = replica.conn().info("persistence", "set_aside_last_file");
+    assert_eq!(name, "dump-set-aside-1.rdb");
+    let rescue = subject().start_with(|dir| {
+        std::fs::copy(replica.path(&name), dir.join("dump.rdb")).unwrap();
+    });
+    assert_eq!(rescue.run("DBSIZE"), Value::Int(300));
 }

@@ -35,8 +35,12 @@ pub mod manifest;
 mod order;
 mod outbox;
 mod policy;
+mod received;
 mod save;
+mod set_aside;
 mod stream;
+mod synchronised;
+mod write_gate;
 
 #[cfg(test)]
 pub(crate) mod tests;
@@ -52,6 +56,8 @@ pub use load::{LoadItem, Source};
 pub use load::{READ_AHEAD, is_snapshot};
 pub use manifest::{Manifest, ManifestError};
 pub use outbox::Action;
+pub use received::ReceivedFile;
+pub use write_gate::WriteGate;
 
 use alloc::format;
 use alloc::string::String;
@@ -89,6 +95,8 @@ pub(crate) mod file {
     /// Markers that a new base, and a new snapshot, create.
     pub const BASE_MARKER: FileId = FileId(0x33);
     pub const SNAPSHOT_MARKER: FileId = FileId(0x34);
+    pub const RECEIVED: FileId = FileId(0x20);
+    pub const SET_ASIDE: FileId = FileId(0x21);
 }
 
 /// How long to wait before repeating [`Action::WantSave`] or [`Action::WantRewrite`], if the engine could not start
@@ -247,29 +255,6 @@ impl Settings {
     }
 }
 
-/// Why write commands must be refused.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WriteGate {
-    /// The last snapshot could not be saved.
-    SaveFailed,
-    /// The append-only file has an error: the operating system's error text.
-    Aof(String),
-}
-
-impl WriteGate {
-    /// The error reply, without the leading `-`.
-    pub fn message(&self) -> String {
-        match self {
-            WriteGate::SaveFailed => "MISCONF Redis is configured to save RDB snapshots, but it's currently unable \
-                 to persist to disk. Commands that may modify the data set are disabled, because this instance is \
-                 configured to report errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error \
-                 option). Please check the Redis logs for details about the RDB error."
-                .into(),
-            WriteGate::Aof(why) => format!("MISCONF Errors writing to the AOF file: {why}"),
-        }
-    }
-}
-
 /// The persistence state machine. See the module documentation for the order of calls.
 #[derive(Debug)]
 pub struct Persistence {
@@ -290,6 +275,9 @@ pub struct Persistence {
     walked: Walked,
     /// When a save or rewrite was requested from the engine; `None` once the engine has tried to start one.
     requested_ms: Option<u64>,
+    received: ReceivedFile,
+    set_aside: set_aside::SetAside,
+    synchronised: synchronised::Synchronised,
 }
 
 impl Persistence {
@@ -305,6 +293,9 @@ impl Persistence {
             for_replicas_ms: None,
             walked: Walked::default(),
             requested_ms: None,
+            received: Default::default(),
+            set_aside: Default::default(),
+            synchronised: Default::default(),
             aof_dir: settings.dir.clone(),
             settings,
             types: RELEASED_TYPES,
@@ -353,6 +344,8 @@ impl Persistence {
                 let order = &mut self.aof.order;
                 (self.save).on_disk(now, wait, result, order, settings, outbox)
             }
+            Ticket::Received(wait) => self.received.on_disk(wait, result, outbox),
+            Ticket::SetAside(wait) => self.set_aside.on_disk(now, wait, result, settings, outbox),
             Ticket::Nobody => {}
         }
         (self.save).commit(&mut self.aof, &self.settings, &mut self.outbox);
@@ -470,7 +463,7 @@ impl Persistence {
     }
 
     /// Makes a new instance load and save as releases up to `0.1.0+8` did, for the player of their recordings: without
-    /// markers, and without a lock on the snapshot.
+    /// markers, without a lock on the snapshot, and without files for a full synchronisation.
     #[doc(hidden)]
     pub fn keep_earlier_files(&mut self) {
         self.save.is_unmarked = true;

@@ -3,7 +3,7 @@
 //! The disk answers appends in their order, and all other requests in theirs, so a queue of tickets is enough to route the
 //! answers.
 
-use super::{aof, load, save};
+use super::{aof, load, save, set_aside, stream};
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use reprise_base::face::{DiskRequest, LogLevel};
@@ -54,7 +54,9 @@ pub enum Action {
 pub(super) enum Ticket {
     Aof(aof::Wait),
     Load(load::Wait),
+    Received(stream::StreamWait),
     Save(save::Wait),
+    SetAside(set_aside::Wait),
     /// Nobody waits: the result does not matter.
     Nobody,
 }

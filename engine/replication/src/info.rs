@@ -139,7 +139,8 @@ impl Replication {
             return Ok(());
         };
         let (host, port) = following.primary();
-        let up = following.is_connected();
+        let saves = following.is_connected() && following.is_unsaved();
+        let up = following.is_connected() && !saves;
         // Redis shows 1 for a replica that has never synchronised.
         let applied = match following.stream_db() {
             Some(_) => journal.end(),
@@ -155,7 +156,7 @@ impl Replication {
             "master_port:{port}";
             "master_link_status:{}", if up { "up" } else { "down" };
             "master_last_io_seconds_ago:{last_io}";
-            "master_sync_in_progress:{}", u8::from(transfer.is_some());
+            "master_sync_in_progress:{}", u8::from(transfer.is_some() || saves);
             "slave_read_repl_offset:{}", applied + if up { following.unapplied() } else { 0 };
             "slave_repl_offset:{applied}";
         )?;

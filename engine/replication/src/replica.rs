@@ -27,10 +27,12 @@
 //! bytes are dropped with the link and requested again.
 
 mod channel;
+mod full_sync;
 mod handshake;
 mod join;
 mod probe;
 mod stream;
+mod transfer;
 
 pub(super) use probe::{PROBE, Probe};
 
@@ -47,10 +49,12 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use channel::{Channel, Dialect};
+use full_sync::FullSync;
 use join::Joining;
 use reprise_base::resp::write_command;
 use reprise_base::{ConnId, Now};
 use stream::Received;
+use transfer::progress;
 
 /// The longest line that a primary may send outside of snapshot and stream.
 const MAX_LINE_BYTES: usize = 1024;
@@ -125,6 +129,7 @@ pub(super) struct Following {
     /// How often we have begun to connect.
     attempts: u64,
     load_failures: Option<LoadFailures>,
+    full_sync: FullSync,
 }
 
 #[derive(Debug)]
@@ -212,6 +217,7 @@ impl Following {
             earlier_id: None,
             attempts: 0,
             load_failures: None,
+            full_sync: FullSync::default(),
         }
     }
 
@@ -236,11 +242,11 @@ impl Following {
     }
 
     pub fn down_since(&self) -> Option<u64> {
-        self.down_since_us
+        self.down_since_us.filter(|_| !self.is_unsaved())
     }
 
     pub fn has_synced(&self) -> bool {
-        self.synced
+        self.synced && !self.is_unsaved()
     }
 
     pub fn load_failures(&self) -> Option<&LoadFailures> {
@@ -271,6 +277,7 @@ impl Following {
             State::Connecting => "connecting",
             State::Handshake(_) | State::Channel => "handshake",
             State::AwaitPayload(_) | State::Transfer(..) | State::Loading { .. } => "sync",
+            State::Connected { .. } if self.is_unsaved() => "sync",
             State::Connected { .. } => "connected",
         }
     }
@@ -317,6 +324,7 @@ impl Following {
         let db = cx.journal.db().unwrap_or(0);
         cx.journal.assume_db(db);
         self.resume = Some(db);
+        self.full_sync.is_ordered = true;
     }
 
     /// Asks the new primary to take over our role first (FAILOVER).
@@ -335,6 +343,7 @@ impl Following {
         self.from_data_end = false;
         self.earlier_id = None;
         self.load_failures = None;
+        self.full_sync.is_ordered = true;
     }
 
     /// Follows no primary any more.
@@ -607,6 +616,7 @@ impl Following {
         let end = cx.journal.end();
         match cx.synced {
             _ if cx.incomplete => 0,
+            _ if self.is_unsaved() => 0,
             _ if !cx.group.syncs_first(cx.settings) => end,
             Some(synced) if synced >= cx.journal.data_end() => end,
             synced => synced.unwrap_or(0),
@@ -629,7 +639,7 @@ impl Following {
     pub fn send_owed_ack(&mut self, cx: &mut Context<'_>) {
         let waits = || !cx.incomplete && cx.group.syncs_first(cx.settings);
         let is_due = |offset| !waits() || cx.synced.is_some_and(|synced| synced >= offset);
-        if self.owes_ack_of.is_some_and(is_due) {
+        if self.owes_ack_of.is_some_and(is_due) && !self.is_unsaved() {
             self.send_ack(cx);
         }
     }
@@ -753,133 +763,6 @@ impl Following {
             _ => {}
         }
     }
-
-    // ── The snapshot ────────────────────────────────────────────────────────────────────────────
-
-    fn begin_transfer(&mut self, cx: &mut Context<'_>, origin: Origin, line: &[u8]) {
-        let text = String::from_utf8_lossy(line);
-        if let Some(error) = text.strip_prefix('-') {
-            let line = format!("MASTER aborted replication with an error: {error}");
-            return self.retry_now(cx, line);
-        }
-        let Some(payload) = Payload::parse(line) else {
-            let line = format!(
-                "Bad protocol from MASTER, the first byte is not '$' (we received '{}'), are you sure the host and port are right?",
-                reprise_base::resp::user_data(line)
-            );
-            return self.retry_now(cx, line);
-        };
-        let target = match cx.settings.diskless_load {
-            true => "to parser",
-            false => "to disk",
-        };
-        let size = payload.size();
-        cx.out.notice(match size {
-            Some(size) => {
-                format!("MASTER <-> REPLICA sync: receiving {size} bytes from master {target}")
-            }
-            None => format!(
-                "MASTER <-> REPLICA sync: receiving streamed RDB from master with EOF {target}"
-            ),
-        });
-        // (It is loaded as it arrives.)
-        cx.out
-            .notice("MASTER <-> REPLICA sync: Loading DB in memory");
-        cx.out.push(Action::PayloadBegin { size });
-        self.state = State::Transfer(origin, payload);
-        if size == Some(0) {
-            self.finish_transfer(cx);
-        }
-    }
-
-    fn finish_transfer(&mut self, cx: &mut Context<'_>) {
-        if !self.complete_channel(cx) {
-            return;
-        }
-        let State::Transfer(origin, payload) = &self.state else {
-            return;
-        };
-        let (origin, marked) = (*origin, payload.is_marked());
-        let progress = progress(payload);
-        let (replid, offset) = origin.unwrap_or((ReplId::NONE, 0));
-        cx.out.push(Action::PayloadEnd { replid, offset });
-        self.state = State::Loading {
-            origin,
-            marked,
-            lost: None,
-            progress,
-        };
-    }
-
-    pub fn loaded(&mut self, cx: &mut Context<'_>, serving: &mut Serving, stream_db: Option<u32>) {
-        let State::Loading {
-            origin,
-            marked,
-            lost,
-            ..
-        } = self.state
-        else {
-            return;
-        };
-        self.discard_history(cx);
-        self.has_dropped_data = false;
-        // Our history was replaced, so our replicas cannot continue theirs.
-        serving.disconnect_all(cx);
-        serving.drop_backlog();
-        match origin {
-            Some((replid, _)) => cx.ids.adopt(replid),
-            None => cx.ids.renew(),
-        }
-        self.offset = origin.map_or(0, |(_, offset)| offset);
-        cx.journal.rebase(self.offset);
-        serving.create_backlog(self.offset);
-        cx.out
-            .notice("MASTER <-> REPLICA sync: Finished with success");
-        let (db, pre_psync) = (stream_db.unwrap_or(0), origin.is_none());
-        cx.journal.assume_db(db);
-        self.avoids_channel = false;
-        self.from_data_end = false;
-        if let Some(conn) = self.link.or(lost) {
-            self.go_online(cx, conn, db, pre_psync);
-        }
-        if marked && !pre_psync {
-            self.send_ack(cx);
-        }
-    }
-
-    pub fn load_failed(&mut self, cx: &mut Context<'_>, reason: &str) {
-        if !matches!(self.state, State::Transfer(..) | State::Loading { .. }) {
-            return;
-        }
-        let source = match cx.settings.diskless_load {
-            true => "from socket",
-            false => "from disk",
-        };
-        let line =
-            format!("Failed trying to load the MASTER synchronization DB {source}: {reason}");
-        let earlier = self.load_failures().map_or(0, |failures| failures.count);
-        let pause_s = match earlier {
-            0 => 0,
-            n => 4u64.saturating_pow(n).min(LONGEST_PAUSE_S),
-        };
-        self.load_failures = Some(LoadFailures {
-            count: earlier.saturating_add(1),
-            reason: reason.into(),
-            retry_us: cx.now.mono_us + seconds(pause_s),
-        });
-        if pause_s == 0 {
-            return self.retry_now(cx, line);
-        }
-        self.retry_later(cx, line);
-        cx.out
-            .notice(format!("Asking the master again in {pause_s} seconds"));
-    }
-}
-
-/// Size and bytes read, as shown by INFO; the size of a streamed snapshot is 0.
-fn progress(payload: &Payload) -> (i64, u64) {
-    let size = payload.size().unwrap_or(0);
-    (i64::try_from(size).unwrap_or(i64::MAX), payload.read())
 }
 
 /// Parses `+FULLRESYNC id offset`.

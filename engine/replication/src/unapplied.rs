@@ -120,6 +120,8 @@ impl Replication {
         match self.settings.replica_priority {
             // Our offset is still that of the deleted data. Once promoted, we would empty all others.
             _ if (self.following.as_ref()).is_some_and(Following::has_dropped_data) => 0,
+            // A crash after the promotion would bring the old data back.
+            _ if self.is_unsaved() => 0,
             priority if priority != 0 && self.is_incomplete() => LAST_PRIORITY,
             priority => priority,
         }

@@ -1,7 +1,16 @@
-//! A replica that has no room for two datasets frees its own before it goes on to load its primary's.
+//! A replica that has no room for two datasets frees its own before it loads its primary's.
 //!
-//! With `repl-diskless-load flush-before-load` it does so when the snapshot begins, with `swapdb` never. Otherwise it serves
-//! its old data for as long as both fit. Data that a replication group counts on always stays.
+//! By default it does so only when the whole snapshot is in a file, so that a broken transfer costs it nothing:
+//!
+//! ```text
+//! load beside the old data, and write to a file ─┬─ it fits ─────────────────────────────▶ replace the data
+//!                                                └─ it does not: only check the rest ─▶ free the data ─▶ load the file
+//! ```
+//!
+//! The file is written only if room is likely to lack. If that guess was wrong, the transfer begins anew.
+//!
+//! With `repl-diskless-load flush-before-load` the old data goes when the snapshot begins, unless a group counts on it.
+//! With `swapdb` it stays until the new data is loaded.
 
 use super::Engine;
 use crate::config::ReplDisklessLoad;
@@ -9,48 +18,87 @@ use crate::exec::evict;
 use crate::face::{LogLevel, Now};
 use crate::scripting::libraries;
 use crate::store::Signal;
+use alloc::format;
 
 /// Items that are freed in one turn.
-const FREED_IN_STEP: usize = 1024;
+pub(super) const FREED_IN_STEP: usize = 1024;
 
 /// Without `maxmemory`, the two datasets may take so many percent of the available memory.
 const AVAILABLE_PERCENT: u64 = 75;
+
+/// A snapshot is written to a file if it would not fit with so many times the size of the old data.
+const EXPECTED_GROWTH: u64 = 2;
+
+/// Old data of less than one part in so many of the limit stays in any case: the headroom has room for it.
+const NEGLIGIBLE_PARTS: u64 = 16;
 
 /// Our primary's stream may take one part in so many of the headroom while it waits for a snapshot.
 const STREAM_PARTS: u64 = 4;
 
 impl Engine {
-    /// A snapshot begins to arrive: gives up our data, if the directive says so and nobody counts on it.
+    /// Gives up our data for the snapshot that is arriving, if the directive says so and that is possible now.
     pub(super) fn flush_before_load(&mut self, now: Now) {
-        if self.parts.config.repl_diskless_load != ReplDisklessLoad::FlushBeforeLoad {
-            return;
+        if self.wants_flush() && !self.awaits_set_aside() && self.may_replace_data() {
+            self.drop_data(now);
         }
-        if !self.may_drop_data() {
-            return self.log_kept_data();
-        }
-        self.drop_data(now);
     }
 
-    /// Gives up our data if it no longer fits beside the snapshot, and frees a part of it. True if the snapshot has to wait
-    /// for that.
+    /// Whether the snapshot waits, because our data is to go first and is still being set aside.
+    pub(super) fn flush_waits(&self) -> bool {
+        self.wants_flush() && self.awaits_set_aside()
+    }
+
+    fn wants_flush(&self) -> bool {
+        self.flushes_first()
+            && !self.parts.replication.loads_without_data()
+            && self.incoming.as_ref().is_some_and(|it| !it.is_loaded())
+    }
+
+    fn flushes_first(&self) -> bool {
+        self.parts.config.repl_diskless_load == ReplDisklessLoad::FlushBeforeLoad
+            && !self.parts.replication.counts_for_group()
+    }
+
+    /// Keeps the snapshot that is arriving within the memory limit. True if it must not go on in this turn.
     pub(super) fn make_room(&mut self, now: Now) -> bool {
-        if self.lacks_room() {
-            if self.may_drop_data() {
-                let text = "MASTER <-> REPLICA sync: No room for both the old and the new data";
-                self.parts.log(LogLevel::Notice, text);
-                self.drop_data(now);
-            } else if let Some(incoming) = &mut self.incoming
-                && !core::mem::replace(&mut incoming.has_lacked_room, true)
-            {
-                self.log_kept_data();
+        let Some(is_only_checked) = self.incoming.as_ref().map(|it| it.is_only_checked()) else {
+            return false;
+        };
+        self.set_data_aside(now);
+        self.flush_before_load(now);
+        if is_only_checked || self.lacks_room() {
+            let parts = &mut self.parts;
+            if parts.persistence.received().is_absent() {
+                (parts.replication).retry_with_file(now, &mut parts.keyspace.journal);
+                return true;
             }
+            self.rely_on_file();
         }
         let store = &mut self.parts.keyspace.store;
-        let waits = self.parts.replication.loads_without_data() && store.garbage() > 0;
-        if waits {
+        let frees =
+            (is_only_checked || self.parts.replication.loads_without_data()) && store.garbage() > 0;
+        if frees {
             store.free_some(FREED_IN_STEP);
         }
-        waits
+        frees || self.flush_waits()
+    }
+
+    /// The snapshot does not fit beside our data: from now on it goes to its file only.
+    fn rely_on_file(&mut self) {
+        let (Some(incoming), parts) = (&mut self.incoming, &mut self.parts) else {
+            return;
+        };
+        if let Some(why) = parts.persistence.received().error() {
+            incoming.fail(format!(
+                "no memory for it beside the old data, and it can't be written to {}: {why}. Make room on that disk or in \
+                 memory, or allow the old data to go first by `repl-diskless-load flush-before-load`",
+                parts.config.dir.0
+            ));
+        } else if !incoming.is_only_checked() {
+            incoming.stop_loading(&mut parts.keyspace.store);
+            let text = "MASTER <-> REPLICA sync: No room for both the old and the new data: receiving all of it into a file first";
+            parts.log(LogLevel::Notice, text);
+        }
     }
 
     /// Whether as much of our primary's stream waits here as the limits allow. The rest then waits at the primary.
@@ -72,11 +120,22 @@ impl Engine {
         self.incoming.as_ref().map_or(0, |it| it.bytes())
     }
 
-    /// Whether a snapshot is being loaded for which our data should go.
+    /// Whether the snapshot that begins may turn out not to fit beside our data.
+    pub(super) fn may_lack_room(&self) -> bool {
+        let expected = self.parts.keyspace.store.bytes() as u64 * EXPECTED_GROWTH;
+        self.parts.replication.needs_file() || self.exceeds_room(expected)
+    }
+
+    /// Whether a snapshot is being loaded that does not fit beside our data.
     fn lacks_room(&self) -> bool {
+        (self.incoming.as_ref()).is_some_and(|it| !it.is_loaded() && self.exceeds_room(it.bytes()))
+    }
+
+    /// Whether our data has to go before so many bytes of new data may be loaded.
+    fn exceeds_room(&self, new_bytes: u64) -> bool {
         let (parts, config) = (&self.parts, &self.parts.config);
         // (Earlier releases kept the data, and their recordings have no reports.)
-        let (Some(incoming), Some(report)) = (&self.incoming, parts.waste.report()) else {
+        let Some(report) = parts.waste.report() else {
             return false;
         };
         let room = match (config.maxmemory, report.available_bytes) {
@@ -84,27 +143,21 @@ impl Engine {
             (0, available) => available / 100 * AVAILABLE_PERCENT,
             (maxmemory, _) => maxmemory,
         };
-        let store = &parts.keyspace.store;
         config.repl_diskless_load != ReplDisklessLoad::SwapDb
-            && !incoming.is_loaded()
-            && evict::used(parts) + incoming.bytes() > room
-            && store
-                .databases()
-                .iter()
-                .any(|database| !database.is_empty())
+            && !self.flushes_first()
+            && evict::used(parts) + new_bytes > room
+            && parts.keyspace.store.bytes() as u64 > room / NEGLIGIBLE_PARTS
+            && self.has_keys()
     }
 
-    fn may_drop_data(&self) -> bool {
-        !self.parts.replication.counts_for_group() && self.may_replace_data()
-    }
-
-    fn log_kept_data(&mut self) {
-        let text = "Keeping the old data until the new is loaded: a replication group, a script or a shutdown needs it";
-        self.parts.log(LogLevel::Notice, text);
+    pub(super) fn has_keys(&self) -> bool {
+        let databases = self.parts.keyspace.store.databases();
+        databases.iter().any(|database| !database.is_empty())
     }
 
     fn drop_data(&mut self, now: Now) {
         self.snapshot_job = None;
+        self.parts.persistence.abort_set_aside();
         self.full_syncs += 1;
         let parts = &mut self.parts;
         parts.log(

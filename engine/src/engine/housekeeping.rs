@@ -47,6 +47,7 @@ impl Engine {
         self.parts
             .persistence
             .tick(now, self.parts.keyspace.changes);
+        self.watch_set_aside(now);
         self.enforce_limits(now);
         crate::memcached_commands::housekeeping(&mut self.parts, now);
         self.parts.sessions.clients.count_some(now);

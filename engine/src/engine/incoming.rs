@@ -1,6 +1,9 @@
 //! A full synchronisation from our primary: the snapshot is loaded into a second store, a part in each turn, while the old
-//! data is still served [if there is room](super::flush_before_load). The new store replaces the old one when it is complete.
+//! data is still served [if there is room](super::flush_before_load). The new store replaces the old one when it is complete,
+//! and is then written to our [files].
 //! The bytes that wait to be loaded are limited: beyond that the connection is not read ([`Engine::room`]).
+
+mod files;
 
 use super::applier::{Applier, LoadRules, batch_cost, event_cost};
 use super::earlier_pace::plain_events;
@@ -15,6 +18,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use core::mem;
 
 /// Bytes that the decoder gets at a time.
 const DECODE_BYTES: usize = 64 << 10;
@@ -59,8 +63,10 @@ pub(crate) struct IncomingSnapshot {
     size_known: bool,
     /// See [`Engine::keep_earlier_pace`].
     has_earlier_pace: bool,
-    /// It has not fitted beside our data, which had to stay.
-    pub(super) has_lacked_room: bool,
+    /// It has not fitted beside our data: it is only checked as it arrives, and loaded from a file afterwards.
+    is_only_checked: bool,
+    /// Our data as of so many changes has to be set aside before the snapshot replaces it.
+    set_aside_changes: Option<u64>,
 }
 
 impl IncomingSnapshot {
@@ -75,7 +81,8 @@ impl IncomingSnapshot {
                 .in_parts(),
             store,
             has_earlier_pace: false,
-            has_lacked_room: false,
+            is_only_checked: false,
+            set_aside_changes: None,
             applier: Applier::default(),
             facts: Facts::default(),
             stamp: None,
@@ -138,6 +145,25 @@ impl IncomingSnapshot {
         self.facts.used_memory
     }
 
+    /// Frees what was loaded, and only checks the rest.
+    pub fn stop_loading(&mut self, store: &mut Store) {
+        if !mem::replace(&mut self.is_only_checked, true) {
+            let loaded = mem::replace(&mut self.store, store.blank());
+            store.discard_all(loaded);
+            mem::take(&mut self.applier).discard(store);
+        }
+    }
+
+    /// Whether [`IncomingSnapshot::stop_loading`] was called.
+    pub fn is_only_checked(&self) -> bool {
+        self.is_only_checked
+    }
+
+    /// Gives up for this reason, unless it has failed already.
+    pub fn fail(&mut self, reason: String) {
+        self.failed.get_or_insert(reason);
+    }
+
     /// Whether loading is over: it is complete, or has failed.
     pub fn is_loaded(&self) -> bool {
         self.done || self.failed.is_some()
@@ -191,8 +217,10 @@ impl IncomingSnapshot {
             } else if !single_key && let Some(batch) = self.decoder.next_batch() {
                 self.keys += batch.keys.len() as u64;
                 left = left.saturating_sub(batch_cost(&batch));
-                let outcome = self.applier.apply_batch(&mut self.store, batch, &rules);
-                self.failed = outcome.err();
+                if !self.is_only_checked {
+                    let outcome = self.applier.apply_batch(&mut self.store, batch, &rules);
+                    self.failed = outcome.err();
+                }
                 continue;
             }
             match self.decoder.next_event() {
@@ -245,6 +273,9 @@ impl IncomingSnapshot {
             return;
         }
         self.keys += u64::from(matches!(event, Event::Key { .. }));
+        if self.is_only_checked && !matches!(event, Event::SelectDb(_)) {
+            return;
+        }
         self.failed = self.applier.apply(&mut self.store, event, rules).err();
         let warnings = self.applier.warnings.drain(..);
         (self.log).extend(warnings.map(|text| (LogLevel::Warning, text)));
@@ -258,6 +289,45 @@ impl IncomingSnapshot {
 }
 
 impl Engine {
+    /// The primary's snapshot begins; `size` is its length in bytes, if known.
+    pub(super) fn begin_incoming(&mut self, now: Now, size: Option<u64>) {
+        let store = self.parts.keyspace.store.blank();
+        let mut incoming = IncomingSnapshot::new(size, &self.parts.config, store);
+        incoming.set_aside_changes = self.changes_to_set_aside();
+        self.incoming = Some(incoming);
+        if self.may_lack_room() {
+            self.parts.persistence.begin_received();
+        }
+        self.set_data_aside(now);
+        self.flush_before_load(now);
+    }
+
+    /// Drops the snapshot, if there is one, with its file.
+    pub(super) fn discard_incoming(&mut self) {
+        if let Some(incoming) = self.incoming.take() {
+            incoming.discard(&mut self.parts.keyspace.store);
+            self.parts.persistence.remove_received();
+        }
+    }
+
+    /// Whether the next step of the snapshot has something to do.
+    pub(super) fn incoming_can_continue(&self) -> bool {
+        self.incoming.as_ref().is_some_and(|incoming| {
+            incoming.has_work()
+                && !self.flush_waits()
+                && (!incoming.is_over() || self.may_finish_incoming())
+        })
+    }
+
+    /// Whether the snapshot is over, and nothing keeps it from replacing our data or being reported as failed.
+    fn may_finish_incoming(&self) -> bool {
+        let is_closing = self.parts.persistence.received().is_closing();
+        self.incoming.as_ref().is_some_and(|incoming| {
+            let waits = incoming.is_whole() && (is_closing || self.awaits_set_aside());
+            incoming.is_over() && !waits && self.may_replace_data()
+        })
+    }
+
     /// Loads the next part of the snapshot.
     pub(super) fn load_incoming(&mut self, now: Now) {
         let Some(incoming) = &mut self.incoming else {
@@ -273,11 +343,14 @@ impl Engine {
                 self.parts.log(level, text);
             }
         }
-        let (is_over, is_whole) = (incoming.is_over(), incoming.is_whole());
-        if is_over && is_whole && self.may_replace_data() {
+        let is_whole = incoming.is_whole();
+        if is_whole && incoming.is_over() && incoming.is_only_checked {
+            self.parts.persistence.received_end();
+        }
+        if is_whole && self.may_finish_incoming() {
             (self.parts.replication).on_snapshot_arrived(now, &mut self.parts.keyspace.journal);
         }
-        if is_over && self.may_replace_data() {
+        if self.may_finish_incoming() {
             self.finish_incoming(now);
         }
     }
@@ -297,6 +370,7 @@ impl Engine {
     pub fn room(&self, conn: ConnId, room: usize) -> usize {
         let replication = &self.parts.replication;
         let full = match self.links.kind(conn) {
+            Some(LinkKind::Primary) if self.loads_received() => true,
             Some(LinkKind::PrimarySnapshot) => self.snapshot_buffer_is_full(),
             Some(LinkKind::Primary) if replication.streams_beside_snapshot() => {
                 self.stream_buffer_is_full()
@@ -317,6 +391,7 @@ impl Engine {
     fn snapshot_buffer_is_full(&self) -> bool {
         let incoming = self.incoming.as_ref();
         incoming.is_some_and(|incoming| incoming.pending_bytes > PENDING_BYTES_MAX)
+            || self.parts.persistence.received().is_behind()
     }
 
     /// The snapshot has been received: replaces our data with it, or reports the failure.
@@ -325,6 +400,9 @@ impl Engine {
         let Some(mut incoming) = self.incoming.take() else {
             return;
         };
+        if !incoming.is_whole() || !incoming.is_only_checked {
+            parts.persistence.remove_received();
+        }
         if !incoming.is_whole() {
             let reason = (incoming.failed.take())
                 .unwrap_or_else(|| format!("{}", incoming.decoder.cut_short()));
@@ -335,6 +413,7 @@ impl Engine {
         }
         // Abort our own snapshot: its data is being replaced.
         self.snapshot_job = None;
+        self.parts.persistence.abort_set_aside();
         self.full_syncs += 1;
         let parts = &mut self.parts;
         (parts.keyspace).write(Signal::All, |store| store.replace(incoming.store));
@@ -346,6 +425,8 @@ impl Engine {
         crate::exec::slot_ledger::receive_ledger(parts, now, &incoming.ledger);
         let stream_db = incoming.facts.replication.selected_db;
         let stream_db = stream_db.and_then(|db| u32::try_from(db).ok());
+        let is_unsaved = incoming.is_only_checked || parts.persistence.keeps_files();
+        parts.replication.set_unsaved(is_unsaved);
         parts
             .replication
             .loaded(now, &mut parts.keyspace.journal, stream_db);
@@ -354,6 +435,10 @@ impl Engine {
         parts.persistence.rebase(parts.keyspace.journal.end());
         // Replies that wait for an offset of the old history would wait until the new one is as long.
         parts.sessions.clients.release(u64::MAX);
+        match incoming.is_only_checked {
+            true => self.load_received(now),
+            false => self.save_synchronised(now),
+        }
     }
 }
 

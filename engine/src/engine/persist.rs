@@ -77,6 +77,7 @@ pub(super) fn refused(parts: &mut Parts) -> Option<Refusal> {
 impl Engine {
     /// Performs the actions of persistence until there are none left. True if there were any.
     pub(super) fn run_persistence_actions(&mut self, now: Now) -> bool {
+        self.end_useless_files();
         let mut any = false;
         while let Some(action) = self.parts.persistence.poll_action() {
             any = true;
@@ -261,6 +262,7 @@ impl Engine {
             self.parts.keyspace.journal.forget_db();
         }
         self.reconcile_cluster(now);
+        self.parts.replication.forget_order();
         let config = &self.parts.config;
         let listeners = [
             ("tcp", config.port > 0),

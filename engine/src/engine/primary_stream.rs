@@ -130,9 +130,9 @@ impl Engine {
         }
     }
 
-    /// Whether the data must not change now: DEBUG RELOAD is running, or a script or transaction is suspended.
+    /// Whether the data must not change now: it is loaded from a file, or a script or transaction is suspended.
     pub(super) fn data_is_frozen(&self) -> bool {
-        self.parts.debug.reloading || self.parts.suspended.owns_data()
+        self.parts.debug.reloading || self.loads_received() || self.parts.suspended.owns_data()
     }
 
     /// Applies all complete commands of the replication stream. They are held back while CLIENT PAUSE blocks writes

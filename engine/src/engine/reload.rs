@@ -7,16 +7,21 @@
 //!
 //! From the save on, neither commands nor the replication stream are executed: changes between the save and the load
 //! would be lost. The old data is kept until the file is loaded, so nothing is lost if loading fails.
+//!
+//! A replica that has [no room](super::flush_before_load) for two datasets loads its primary's snapshot in the same way, from
+//! the file in which it has received it. It frees its old data first, and clients get `LOADING`.
 
 use alloc::format;
 use alloc::string::String;
+use bytes::Bytes;
 use core::mem;
 
 use super::Engine;
+use super::flush_before_load::FREED_IN_STEP;
 use super::snapshot::Reader;
 use crate::client::Blocked;
 use crate::exec::parts::Conditions;
-use crate::face::{ConnId, LogLevel, Now};
+use crate::face::{ConnId, Effect, LogLevel, Now};
 use crate::persistence::{FlushState, Source};
 use crate::scripting::libraries;
 use crate::state::requests::ReloadSource;
@@ -24,7 +29,8 @@ use crate::store::{Signal, Store};
 
 /// A reload in progress.
 pub(crate) struct Reload {
-    conn: ConnId,
+    /// The client that has asked; `None` for a primary's snapshot.
+    conn: Option<ConnId>,
     source: ReloadSource,
     stage: Stage,
     /// The old data, if it is to be replaced rather than merged.
@@ -42,6 +48,8 @@ enum Stage {
     Save,
     /// Writing the rest of the log to the append-only file.
     Flush,
+    /// Freeing the old data, to make room for a primary's snapshot.
+    Free,
     Load,
 }
 
@@ -63,7 +71,7 @@ impl Engine {
     pub(super) fn begin_reload(&mut self, conn: ConnId, source: ReloadSource) {
         let is_replica = self.parts.is(Conditions::REPLICA);
         self.reload = Some(Reload {
-            conn,
+            conn: Some(conn),
             source,
             stage: Stage::Wait,
             old: None,
@@ -111,6 +119,31 @@ impl Engine {
         self.reload_step(now);
     }
 
+    /// Begins to load the primary's snapshot from the file in which it was received. The store is empty.
+    pub(super) fn load_received(&mut self, now: Now) {
+        let (save, flush, merge) = (false, false, true);
+        self.reload = Some(Reload {
+            conn: None,
+            source: ReloadSource::Snapshot { save, flush, merge },
+            stage: Stage::Free,
+            old: None,
+            keeps_expired: true,
+            backup: None,
+        });
+        self.loader = Some(crate::client::Session::trusted(now));
+        self.parts.set(Conditions::LOADING, true);
+    }
+
+    /// Whether that is in progress.
+    pub(super) fn loads_received(&self) -> bool {
+        (self.reload.as_ref()).is_some_and(|reload| reload.conn.is_none())
+    }
+
+    /// Whether its next step can follow at once, because it frees memory.
+    pub(super) fn reload_frees(&self) -> bool {
+        (self.reload.as_ref()).is_some_and(|reload| reload.stage == Stage::Free)
+    }
+
     /// Whether a reload is using the files, which must not change now.
     pub(super) fn reload_uses_files(&self) -> bool {
         (self.reload.as_ref()).is_some_and(|reload| reload.stage != Stage::Wait)
@@ -121,6 +154,11 @@ impl Engine {
         let Some(&Reload { source, stage, .. }) = self.reload.as_ref() else {
             return;
         };
+        if self.loads_received()
+            && let Some(link) = self.parts.replication.keep_link_alive(now)
+        {
+            self.links.send(link, Bytes::from_static(b"\n"));
+        }
         if stage == Stage::Wait {
             // Process the end of an earlier save first, so that it is not mistaken for the end of ours.
             self.run_persistence_actions(now);
@@ -156,6 +194,10 @@ impl Engine {
                     self.end_reload(Some("ERR Writing to the append only file failed"));
                 }
             },
+            Stage::Free if self.parts.keyspace.store.garbage() > 0 => {
+                self.parts.keyspace.store.free_some(FREED_IN_STEP);
+            }
+            Stage::Free => self.load_file(now),
             Stage::Save | Stage::Load => {}
         }
     }
@@ -194,9 +236,14 @@ impl Engine {
                     .write(Signal::None, |store| store.exchange(store.blank())),
             );
         }
-        self.parts.persistence.begin_load(now, from);
+        let persistence = &mut self.parts.persistence;
+        persistence.begin_load(now, from);
         if let Some((_, file)) = &reload.backup {
-            self.parts.persistence.load_from(file);
+            persistence.load_from(file);
+        } else if reload.conn.is_none() {
+            // (It is gone only if the server is about to exit. Loading fails then.)
+            let file = String::from(persistence.received().complete().unwrap_or_default());
+            persistence.load_from(&file);
         }
     }
 
@@ -217,6 +264,11 @@ impl Engine {
 
     /// The file could not be loaded: restores the old data.
     pub(super) fn reload_failed(&mut self) {
+        if self.loads_received() {
+            let text = "The master's snapshot could not be loaded from its temporary file. Exiting: the data files are unchanged";
+            self.parts.log(LogLevel::Warning, text);
+            return (self.parts.pending.outbox).push_back(Effect::Exit { code: 1 });
+        }
         let Some(reload) = &mut self.reload else {
             return;
         };
@@ -248,6 +300,10 @@ impl Engine {
             parts.persistence.end_load(parts.keyspace.changes);
         }
         self.apply_append_only();
+        let Some(conn) = reload.conn else {
+            self.parts.persistence.remove_received();
+            return self.save_synchronised(self.now);
+        };
         let parts = &mut self.parts;
         match (error, reload.backup) {
             (None, Some((client, file))) => {
@@ -265,7 +321,7 @@ impl Engine {
                 let error = format!(
                     "ERR {file} could not be loaded, and the data is unchanged. The log says why"
                 );
-                parts.fail(reload.conn, error);
+                parts.fail(conn, error);
             }
             (None, None) => parts.log(
                 LogLevel::Warning,
@@ -276,9 +332,9 @@ impl Engine {
             ),
             (Some(error), None) => {
                 parts.stats.error(error);
-                if let Some(session) = parts.sessions.clients.get_mut(reload.conn) {
+                if let Some(session) = parts.sessions.clients.get_mut(conn) {
                     session.out.error(error);
-                    parts.unblock(reload.conn);
+                    parts.unblock(conn);
                 }
             }
         }

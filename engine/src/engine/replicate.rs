@@ -3,7 +3,6 @@
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use super::incoming::IncomingSnapshot;
 use super::snapshot::Reader;
 use super::{DiskOwner, Engine, LinkKind};
 use crate::client::{Blocked, alert};
@@ -69,7 +68,7 @@ impl Engine {
         if self.starting() {
             return;
         }
-        if self.parts.keyspace.changes > 0 {
+        if self.parts.keyspace.changes > self.parts.persistence.synchronised_keys() {
             self.parts.replication.note_changes();
         }
         if self.parts.replication.declared_group().has_work() {
@@ -104,6 +103,7 @@ impl Engine {
             return false;
         }
         self.update_unapplied_note();
+        self.note_saved_data();
         let mut any = false;
         let synced = self.parts.persistence.synced_offset();
         self.parts.replication.set_synced(synced);
@@ -171,20 +171,12 @@ impl Engine {
             Action::Log { level, text } => self.parts.log(level, text),
             Action::Payload(bytes) => {
                 if let Some(incoming) = &mut self.incoming {
+                    self.parts.persistence.received_chunk(&bytes);
                     incoming.feed(bytes);
                 }
             }
-            Action::PayloadAbort => {
-                if let Some(incoming) = self.incoming.take() {
-                    incoming.discard(&mut self.parts.keyspace.store);
-                }
-            }
-            Action::PayloadBegin { size } => {
-                self.flush_before_load(now);
-                let parts = &self.parts;
-                let store = parts.keyspace.store.blank();
-                self.incoming = Some(IncomingSnapshot::new(size, &parts.config, store));
-            }
+            Action::PayloadAbort => self.discard_incoming(),
+            Action::PayloadBegin { size } => self.begin_incoming(now, size),
             Action::PayloadEnd { .. } => {
                 if let Some(incoming) = &mut self.incoming {
                     incoming.end();

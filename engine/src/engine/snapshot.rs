@@ -89,6 +89,8 @@ pub(crate) enum Reader {
     File,
     /// Replicas (diskless).
     Replicas,
+    /// A file that keeps a replica's data before another history replaces it.
+    SetAside,
 }
 
 /// The snapshot in progress.
@@ -161,11 +163,11 @@ impl Engine {
     pub(super) fn may_begin_snapshot(&self, reader: Reader) -> bool {
         let suspended = &self.parts.suspended;
         let would_be_torn = match reader {
-            Reader::File => suspended.is_half_done(),
+            Reader::File | Reader::SetAside => suspended.is_half_done(),
             // These readers go on with a log, which may have something even of a script that only reads.
             Reader::Base | Reader::Checkpoint | Reader::Replicas => suspended.owns_data(),
         };
-        !self.snapshot_under_way() && !would_be_torn
+        !self.snapshot_under_way() && !would_be_torn && !self.loads_received()
     }
 
     /// The format of snapshot files and DUMP payloads (`rdb-compatibility`).
@@ -324,6 +326,7 @@ impl Engine {
             Some(Reader::Checkpoint) => false,
             Some(Reader::File) => parts.persistence.wants_save(),
             Some(Reader::Replicas) => parts.replication.snapshot_pending() <= REPLICA_PENDING_MAX,
+            Some(Reader::SetAside) => parts.persistence.wants_set_aside(),
         }
     }
 
@@ -364,6 +367,7 @@ impl Engine {
                     parts.replication.snapshot_ended(now, journal, true);
                 }
             }
+            Reader::SetAside => parts.persistence.set_aside_chunk(bytes, done),
         }
     }
 
@@ -400,7 +404,7 @@ impl Engine {
         if done {
             match job.reader {
                 Reader::Base => parts.stats.aof_copied_bytes = job.copied_bytes,
-                Reader::Checkpoint => {}
+                Reader::Checkpoint | Reader::SetAside => {}
                 Reader::File | Reader::Replicas => parts.stats.rdb_copied_bytes = job.copied_bytes,
             }
             self.snapshot_job = None;
@@ -421,11 +425,11 @@ impl Engine {
         }
     }
 
-    /// Whether a snapshot is in progress that persistence does not write.
+    /// Whether a snapshot is in progress that is neither for the snapshot file nor for the append-only file.
     pub(super) fn snapshot_is_diskless(&self) -> bool {
         matches!(
             self.snapshot_reader(),
-            Some(Reader::Replicas | Reader::Checkpoint)
+            Some(Reader::Replicas | Reader::Checkpoint | Reader::SetAside)
         )
     }
 }

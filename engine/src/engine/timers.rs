@@ -1,6 +1,5 @@
 //! When the engine wants to be called again, and why.
 
-use super::incoming::IncomingSnapshot;
 use super::key_delay::KeyDelay;
 use super::{Engine, housekeeping};
 
@@ -62,11 +61,6 @@ impl Engine {
         });
         let sentinel = parts.sentinel.as_ref().map(|sentinel| sentinel.deadline());
         let delayed = |per_key: &KeyDelay, delay| if delay == 0 { 0 } else { per_key.next_us() };
-        let incoming = self
-            .incoming
-            .as_ref()
-            .filter(|incoming| !incoming.is_over() || self.may_replace_data())
-            .is_some_and(IncomingSnapshot::has_work);
         // From the last to the first, so that of two with the same time the earlier in `Timer` wins.
         let mut next = (Timer::Housekeeping, self.next_periodic_work_us());
         let mut consider = |timer, due: Option<u64>| {
@@ -74,7 +68,7 @@ impl Engine {
                 next = (timer, at);
             }
         };
-        let loads = self.load_has_more || incoming;
+        let loads = self.load_has_more || self.incoming_can_continue() || self.reload_frees();
         consider(
             Timer::Load,
             loads.then(|| delayed(&self.load_delay, config.key_load_delay)),

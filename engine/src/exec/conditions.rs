@@ -46,8 +46,8 @@ bitflags::bitflags! {
         const FETCHING = 1 << 16;
         /// A long write is being prepared: writes to its sources wait.
         const PREPARING = 1 << 17;
-        /// `appendfsync always`: we were promoted while the first base after a full synchronisation is being written. A write
-        /// would be in no file, so it waits.
+        /// We were promoted while the append-only file begins anew for another history, and has no base yet. A write would be
+        /// in no file, so it waits.
         const NO_BASE = 1 << 18;
         /// `appendonly yes`: replies wait until the journal is written to the file.
         const APPEND_ONLY = 1 << 19;
@@ -55,6 +55,8 @@ bitflags::bitflags! {
         const NOT_SERVING = 1 << 20;
         /// In a declared group: a script or transaction has let a turn end before it has, so commands may have to wait.
         const RESTING = 1 << 21;
+        /// We are a replica that is writing the data of a full synchronisation to its files: a promotion waits.
+        const UNSAVED = 1 << 22;
         /// Writes to some keys wait.
         const LOCKS = Self::MIGRATING.bits() | Self::PREPARING.bits();
     }
@@ -94,7 +96,7 @@ impl Parts {
     /// Updates the conditions that follow from other state. Called after each turn; call it earlier if the next
     /// command of the same turn must see a change.
     pub fn update_conditions(&mut self) {
-        let had_no_base = self.is(Conditions::NO_BASE);
+        let waits_for_files = self.conditions & (Conditions::NO_BASE | Conditions::UNSAVED);
         let was_replica = self.is(Conditions::REPLICA);
         for (condition, holds) in self.derived_conditions() {
             self.set(condition, holds);
@@ -103,13 +105,13 @@ impl Parts {
             // Writes may come from now on. Whether the journal has a reader is known only at the end of the turn.
             self.keyspace.effects.wanted = true;
         }
-        if had_no_base && !self.is(Conditions::NO_BASE) {
+        if !self.conditions.contains(waits_for_files) {
             self.retry_waiting_commands();
         }
     }
 
     /// The conditions that follow from other state, and whether each holds now.
-    pub(super) fn derived_conditions(&self) -> [(Conditions, bool); 16] {
+    pub(super) fn derived_conditions(&self) -> [(Conditions, bool); 17] {
         let (config, replication) = (&self.config, &self.replication);
         let tracking = &self.keyspace.watches.tracking;
         let strict = config.appendonly && config.appendfsync == AppendFsync::Always;
@@ -144,9 +146,10 @@ impl Parts {
             ),
             (Conditions::STALE, follows && !replication.link_up()),
             (Conditions::DISK_ERROR, disk_fails),
+            (Conditions::NO_BASE, has_no_base && !follows && !disk_fails),
             (
-                Conditions::NO_BASE,
-                has_no_base && strict && !follows && !disk_fails,
+                Conditions::UNSAVED,
+                replication.is_unsaved() && !self.persistence.fails_to_save(),
             ),
             (Conditions::MIGRATING, !self.suspended.transfers.is_empty()),
             (Conditions::PREPARING, self.long.is_preparing()),

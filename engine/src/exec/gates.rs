@@ -283,6 +283,12 @@ fn check_server(
     {
         return Later;
     }
+    if parts.is(Conditions::UNSAVED)
+        && !trusted
+        && (promotes(command, request.args) || exec && queues_promotion(parts, session))
+    {
+        return Later;
+    }
     if parts.is(Conditions::LOCKS)
         && !trusted
         && locks::must_wait(parts, session, command, own, request)
@@ -299,6 +305,18 @@ fn check_server(
         return replica_gate::check(parts, session, now, (command, flags), request.args);
     }
     Pass
+}
+
+/// Whether a request makes a replica a primary.
+fn promotes(command: &Command, args: &[&[u8]]) -> bool {
+    let has = |at: usize, word: &[u8]| args.get(at).is_some_and(|it| it.eq_ignore_ascii_case(word));
+    command.has_tip(tip::CHANGES_PRIMARY) && has(2, b"one")
+        || command.has_tip(tip::CONTINUES_STREAM) && has(3, b"failover")
+        || command.name == "cluster|failover"
+}
+
+fn queues_promotion(parts: &Parts, session: &Session) -> bool {
+    queued_requests(parts, session).any(|(command, args)| promotes(command, &args))
 }
 
 /// Whether a write is refused for lack of replicas.
@@ -326,11 +344,21 @@ pub(super) fn queued_commands(
     parts: &Parts,
     session: &Session,
 ) -> impl Iterator<Item = (&'static Command, u32)> {
+    queued_requests(parts, session)
+        .map(|(command, args)| (command, request::effective_flags(parts, command, &args)))
+}
+
+fn queued_requests<'a>(
+    parts: &Parts,
+    session: &'a Session,
+) -> impl Iterator<Item = (&'static Command, SmallVec<[&'a [u8]; 8]>)> {
     let queue = session.multi.iter().flat_map(|multi| &multi.queue);
     queue.map(|queued| {
-        let command = parts.index.all()[usize::from(queued.number)];
-        let args = SmallVec::<[_; 8]>::from_iter(queued.args.iter().map(|a| a.of(&queued.request)));
-        (command, request::effective_flags(parts, command, &args))
+        let args = queued.args.iter().map(|arg| arg.of(&queued.request));
+        (
+            parts.index.all()[usize::from(queued.number)],
+            args.collect(),
+        )
     })
 }
 

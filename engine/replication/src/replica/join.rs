@@ -84,6 +84,11 @@ impl Following {
         }
     }
 
+    /// Whether the primary is not of our group, if we have one.
+    pub(super) fn leaves_group(&self) -> bool {
+        self.joining.departure.is_some() || self.joining.has_departed
+    }
+
     /// Whether the primary's data has to wait: after a crash we would pass for a member that has the group's writes.
     pub fn is_leaving(&self, group: &Group) -> bool {
         self.joining.has_departed && !group.me.is_settled()

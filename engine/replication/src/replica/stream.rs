@@ -156,6 +156,7 @@ impl Following {
         self.state = State::Connected { db, pre_psync };
         self.synced = true;
         self.load_failures = None;
+        self.forget_order();
         self.down_since_us = None;
         cx.out.push(Action::StreamBegin { conn, db });
         let waiting = self.received.waiting_bytes();

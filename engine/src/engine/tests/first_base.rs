@@ -1,9 +1,13 @@
-//! A replica is promoted while the data of its full synchronisation is in no file yet.
+//! The files of a replica around a full synchronisation. Here: it is elected while the new data is in no file yet.
+
+mod promotion;
+mod set_aside;
 
 use alloc::format;
 
 use super::node::{Node, config, later};
 use super::replica::{asked, payloads, snapshot};
+use crate::face::ConnId;
 use reprise_test_disk::{Disk, Fault, Loss};
 
 /// Lets the disk answer so many requests, with a turn before each.
@@ -25,11 +29,20 @@ pub(super) fn without_base(settings: &str) -> Node {
     let mut node = Node::start(config(&settings), Disk::default());
     node.join(1);
     synchronise(&mut node);
+    assert!(node.engine.parts.persistence.writes_first_base());
     node
 }
 
+/// Promotes the replica as its group would, which does not wait for its files.
+fn elect(node: &mut Node) {
+    let parts = &mut node.engine.parts;
+    (parts.replication).unset_primary(node.now, &mut parts.keyspace.journal);
+    node.turn();
+    node.settle();
+}
+
 /// Has the server get a primary's data, in which `k` is 1. From then on its disk does not answer by itself.
-pub(super) fn synchronise(node: &mut Node) {
+fn synchronise(node: &mut Node) -> ConnId {
     let payload = &payloads(&snapshot(&["SET k 1"]))[0];
     node.run("REPLICAOF 10.0.0.9 7000");
     let (conn, _) = asked(node);
@@ -39,7 +52,7 @@ pub(super) fn synchronise(node: &mut Node) {
     node.receive(conn, payload);
     node.turn();
     node.settle();
-    assert!(node.engine.parts.persistence.writes_first_base());
+    conn
 }
 
 #[test]
@@ -48,7 +61,7 @@ fn an_acknowledged_write_survives_a_crash() {
         for answers in 0..30 {
             let mut node = without_base("appendfsync always");
             work(&mut node, answers);
-            node.run("REPLICAOF NO ONE");
+            elect(&mut node);
             let mut reply = node.send(1, write);
             for _ in 0..200 {
                 if reply.is_empty() {
@@ -66,7 +79,7 @@ fn an_acknowledged_write_survives_a_crash() {
 #[test]
 fn reads_and_messages_go_on_while_a_write_waits() {
     let mut node = without_base("appendfsync always");
-    node.run("REPLICAOF NO ONE");
+    elect(&mut node);
     assert_eq!(node.send(1, "INCR k"), "");
     assert_eq!(node.run("GET k"), "$1 1");
     assert_eq!(node.run("PUBLISH channel hello"), ":0");
@@ -76,7 +89,7 @@ fn reads_and_messages_go_on_while_a_write_waits() {
 #[test]
 fn a_write_that_waits_is_refused_when_the_base_fails() {
     let mut node = without_base("appendfsync always");
-    node.run("REPLICAOF NO ONE");
+    elect(&mut node);
     assert_eq!(node.send(1, "INCR k"), "");
     let next = node.disk.operations;
     node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
@@ -85,10 +98,12 @@ fn a_write_that_waits_is_refused_when_the_base_fails() {
 }
 
 #[test]
-fn writes_do_not_wait_with_everysec() {
+fn writes_wait_with_everysec_too() {
     let mut node = without_base("appendfsync everysec");
-    node.run("REPLICAOF NO ONE");
-    assert_eq!(node.send(1, "INCR k"), ":2");
+    elect(&mut node);
+    assert_eq!(node.send(1, "INCR k"), "");
+    work(&mut node, 200);
+    assert_eq!(node.heard(1), ":2");
 }
 
 #[test]
@@ -99,7 +114,7 @@ fn an_error_of_the_old_file_lasts_until_the_base_is_complete() {
     node.run("SET k 0");
     assert!(node.run("SET k 0").starts_with("-MISCONF"));
     synchronise(&mut node);
-    node.run("REPLICAOF NO ONE");
+    elect(&mut node);
     assert!(node.run("INCR k").starts_with("-MISCONF"));
     node.disk.faults.clear();
     work(&mut node, 200);

@@ -82,9 +82,6 @@ fn a_client_is_told_of_the_missing_base_and_can_force_the_exit() {
 #[test]
 fn a_base_that_cannot_be_written_ends_the_shutdown() {
     let mut node = without_base("");
-    while node.answer_one() {
-        node.settle();
-    }
     let next = node.disk.operations;
     node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
     terminate(&mut node);
