@@ -67,6 +67,10 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} lacks data of its primary: INFO replication says why"}
+      - alert: RepriseDataSetAside
+        expr: redis_set_aside_files{job!=""} > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has set its data aside: its primary may have lost data"}
       - alert: RepriseReplicaLagging
         expr: redis_connected_slave_lag_seconds{job!="",slave_state="online"} > 10
         for: 2m

@@ -31,6 +31,8 @@ tests:
       - {series: 'redis_master_link_up{job="r",instance="well"}', values: "1x18 0x12"}
       - {series: 'redis_replica_incomplete{job="r",instance="sick"}', values: "1x30"}
       - {series: 'redis_replica_incomplete{job="r",instance="well"}', values: "0x30"}
+      - {series: 'redis_set_aside_files{job="r",instance="sick"}', values: "1x30"}
+      - {series: 'redis_set_aside_files{job="r",instance="well"}', values: "0x30"}
       - {series: 'redis_connected_slave_lag_seconds{job="r",instance="sick",slave_state="online"}', values: "20x30"}
       - {series: 'redis_replica_resyncs_full{job="r",instance="sick"}', values: "0+1x30"}
       - {series: 'redis_replication_group_spare_members{job="r",instance="sick"}', values: "0x30"}
@@ -60,6 +62,7 @@ tests:
           - {labels: '{alertname="RepriseRecordingStopped",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseReplicaDisconnected",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseReplicaIncomplete",instance="sick"}', value: 1}
+          - {labels: '{alertname="RepriseDataSetAside",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseReplicaLagging",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseFullSyncsRepeat",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseGroupHasNoSpare",instance="sick"}', value: 1}

@@ -333,6 +333,11 @@ fn persistence(s: &Report<'_>, out: &mut String) -> Result {
         "rdb_last_load_keys_expired:{}", info.rdb_last_load_keys_expired;
         "rdb_last_load_keys_loaded:{}", info.rdb_last_load_keys_loaded;
     )?;
+    let (set_aside_files, last_file) = s.parts.persistence.set_aside_files();
+    info_lines!(out; "set_aside_files:{set_aside_files}";)?;
+    if let Some(name) = last_file {
+        info_lines!(out; "set_aside_last_file:{name}";)?;
+    }
     info_lines!(out;
         "aof_enabled:{}", u8::from(info.aof_enabled);
         "aof_rewrite_in_progress:{}", u8::from(info.aof_rewrite_in_progress);

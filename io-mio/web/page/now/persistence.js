@@ -57,6 +57,8 @@ export function persistencePanel(session) {
 export function persistenceProblems(info) {
   return [
     info.rdb_last_bgsave_status === "err" && "The last snapshot has failed.",
+    info.set_aside_last_file &&
+      `Its primary may have lost data: the earlier data is set aside in ${info.set_aside_last_file}.`,
     info.aof_last_write_status === "err" && "The append-only file cannot be written.",
     info.aof_last_bgrewrite_status === "err" && "The last rewrite of the append-only file has failed.",
     info.record_status === "paused" && `The recording is paused: ${info.record_last_error}.`,

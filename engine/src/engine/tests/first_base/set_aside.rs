@@ -140,14 +140,20 @@ fn the_data_stays_until_the_disk_takes_it() {
 
 #[test]
 fn the_files_are_reported_until_they_are_removed() {
-    let files = |node: &Node| node.engine.parts.persistence.set_aside_files();
+    let files =
+        |node: &mut Node| ["files", "last_file"].map(|it| node.info(&format!("set_aside_{it}")));
     let mut node = orphan("save 3600 100");
     send_data(&mut node, "b", &[]);
     let mut node = node.restart(Loss::All, 0);
     node.advance(500);
     let path = String::from("dump-set-aside-1.rdb");
-    assert_eq!(files(&node), (1, Some(path.clone())));
+    assert_eq!(files(&mut node), ["1", &path]);
+    assert!(
+        node.engine
+            .metrics(node.now)
+            .contains("redis_set_aside_files 1")
+    );
     node.disk.perform(&DiskRequest::Remove { path }).unwrap();
     node.advance(6000);
-    assert_eq!(files(&node), (0, None));
+    assert_eq!(files(&mut node), ["0", ""]);
 }
