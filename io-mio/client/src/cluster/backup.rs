@@ -1,25 +1,35 @@
 //! `backup`: a snapshot of each primary, and `nodes.json`, which says whose slots and replicas are which.
+//!
+//! The snapshots are taken one after the other, so a key that moves meanwhile could be in two of them or in none. They
+//! count only if the [`Placement`] of keys is the same before and after. Otherwise all are taken again.
 
 use super::arguments::Invocation;
 use super::check::{self, Detail};
-use super::console::{commas, say};
+use super::console::{self, commas, say};
 use super::failure::{Failure, Outcome};
 use super::members::Cluster;
 use super::node::Node;
-use super::slots;
+use super::placement::Placement;
+use super::{slots, wait};
 use reprise_tls::words;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::fs::{self, File};
+use std::fs::{self, DirBuilder, File};
 use std::io::{self, Write};
-use std::path::Path;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+/// How often the snapshots are taken at most.
+const ATTEMPTS: usize = 5;
+
+/// How the name of each snapshot begins.
+const PREFIX: &str = "redis-node-";
+const NODES: &str = "nodes.json";
 
 pub fn run(invocation: &Invocation<'_>) -> Outcome {
-    let cluster = Cluster::load(&invocation.endpoint(0)?, invocation.target)?;
-    let problems = check::problems(&cluster, invocation.options, Detail::WithNodes)?;
     let directory = Path::new(&invocation.args[1]);
-    save_all(&cluster, problems, directory).map_err(|failure| {
+    let problems = back_up(invocation, directory).map_err(|failure| {
         failure.report();
         Failure::Stdout("[ERR] Failed to back cluster!".into())
     })?;
@@ -33,21 +43,48 @@ pub fn run(invocation: &Invocation<'_>) -> Outcome {
     Ok(())
 }
 
-fn save_all(cluster: &Cluster, problems: usize, directory: &Path) -> Outcome {
-    for (_, node) in cluster.primaries() {
-        say!(Step, ">>> Node {node} -> Saving RDB...");
-        let (endpoint, id) = (&node.link.endpoint, node.id());
-        let name = format!("redis-node-{}-{}-{id}.rdb", endpoint.host, endpoint.port);
-        save_snapshot(node, &directory.join(name))?;
+/// Returns the number of problems that the check of the cluster has found.
+fn back_up(invocation: &Invocation<'_>, directory: &Path) -> Outcome<usize> {
+    for _ in 0..ATTEMPTS {
+        let (cluster, before) = wait_for_rest(invocation)?;
+        let problems = check::problems(&cluster, invocation.options, Detail::WithNodes)?;
+        let staging = Staging::create(directory)?;
+        let saved = cluster.primaries().try_for_each(|(_, node)| {
+            say!(Step, ">>> Node {node} -> Saving RDB...");
+            save_snapshot(node, &staging.0.join(snapshot_name(node)))
+        });
+        // (A primary that no longer answers may be replaced by the next attempt.)
+        if Placement::read(&cluster).is_ok_and(|after| after == before) {
+            saved?;
+            staging.complete(&cluster, problems, directory)?;
+            return Ok(problems);
+        }
+        say!(
+            Warning,
+            "*** Keys have moved, or a primary has changed. These snapshots do not count."
+        );
     }
-    let path = directory.join("nodes.json");
-    say!(Step, "Saving cluster configuration to: {}", path.display());
-    let nodes: Vec<String> = cluster
-        .nodes
-        .iter()
-        .map(|n| describe(n, problems))
-        .collect();
-    replace_file(&path, |file| write!(file, "[\n{}\n]", nodes.join(",\n")))
+    Err(Failure::Stdout(format!(
+        "[ERR] The cluster has changed during each of {ATTEMPTS} attempts. Stop moving slots, and try again."
+    )))
+}
+
+/// Waits until each slot's keys are on one primary that answers, and no migration runs.
+fn wait_for_rest(invocation: &Invocation<'_>) -> Outcome<(Cluster, Placement)> {
+    let (entry, mut found) = (invocation.endpoint(0)?, None);
+    wait::until_within(invocation.options.migrate_timeout(), || {
+        let cluster = Cluster::load(&entry, invocation.target)?;
+        let placement = Placement::read(&cluster)?;
+        let obstacle = placement.obstacle(&cluster)?;
+        found = Some((cluster, placement));
+        Ok(obstacle)
+    })?;
+    found.ok_or(Failure::Reported)
+}
+
+fn snapshot_name(node: &Node) -> String {
+    let (endpoint, id) = (&node.link.endpoint, node.id());
+    format!("{PREFIX}{}-{}-{id}.rdb", endpoint.host, endpoint.port)
 }
 
 fn save_snapshot(node: &Node, path: &Path) -> Outcome {
@@ -60,19 +97,68 @@ fn save_snapshot(node: &Node, path: &Path) -> Outcome {
     is_saved.then_some(()).ok_or_else(|| failure(&"see above"))
 }
 
-/// Writes under another name first, so that a failure leaves the file of an earlier backup as it was.
-fn replace_file(path: &Path, fill: impl FnOnce(&mut File) -> io::Result<()>) -> Outcome {
-    let failure = |what: &str, error: io::Error| {
-        let (path, reason) = (path.display(), words(&error));
-        Failure::Stderr(format!("Error {what} '{path}': {reason}"))
-    };
-    let partial = path.with_extension(format!("{}.partial", std::process::id()));
-    let mut file = File::create(&partial).map_err(|error| failure("opening", error))?;
-    let written = fill(&mut file).and_then(|()| file.sync_all());
-    (written.and_then(|()| fs::rename(&partial, path))).map_err(|error| {
-        let _ = fs::remove_file(&partial);
-        failure("writing", error)
-    })
+/// A directory for the files of one attempt, so that a failure leaves an earlier backup as it was. Removed on drop.
+struct Staging(PathBuf);
+
+impl Staging {
+    fn create(directory: &Path) -> Outcome<Staging> {
+        let path = directory.join(format!(".partial-{:016x}", fastrand::u64(..)));
+        (DirBuilder::new().mode(0o700).create(&path)).map_err(failed("opening", directory))?;
+        Ok(Staging(path))
+    }
+
+    /// Adds `nodes.json`, and moves the files to their places, that one last.
+    fn complete(self, cluster: &Cluster, problems: usize, directory: &Path) -> Outcome {
+        let path = directory.join(NODES);
+        say!(Step, "Saving cluster configuration to: {}", path.display());
+        self.write_nodes(cluster, problems)
+            .map_err(failed("writing", &path))?;
+        let snapshots = cluster.primaries().map(|(_, node)| snapshot_name(node));
+        let names: Vec<String> = snapshots.chain([NODES.into()]).collect();
+        for name in &names {
+            let (from, to) = (self.0.join(name), directory.join(name));
+            if let Ok(earlier) = fs::metadata(&to) {
+                fs::set_permissions(&from, earlier.permissions())
+                    .map_err(failed("writing", &to))?;
+            }
+            fs::rename(&from, &to).map_err(failed("writing", &to))?;
+        }
+        // Not every file system can sync a directory, and the backup is no worse there.
+        let _ = File::open(directory).and_then(|directory| directory.sync_all());
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if name.starts_with(PREFIX) && name.ends_with(".rdb") && !names.contains(&name) {
+                console::note(format!(
+                    "*** {name} is left from an earlier backup. Do not restore it with this one."
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn write_nodes(&self, cluster: &Cluster, problems: usize) -> io::Result<()> {
+        let nodes = Vec::from_iter(cluster.nodes.iter().map(|node| describe(node, problems)));
+        let path = self.0.join(NODES);
+        let mut file = (File::options().write(true).create_new(true).mode(0o600)).open(path)?;
+        write!(file, "[\n{}\n]", nodes.join(",\n"))?;
+        file.sync_all()
+    }
+}
+
+impl Drop for Staging {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0);
+    }
+}
+
+fn failed(what: &str, path: &Path) -> impl FnOnce(io::Error) -> Failure {
+    move |error| {
+        Failure::Stderr(format!(
+            "Error {what} '{}': {}",
+            path.display(),
+            words(&error)
+        ))
+    }
 }
 
 /// A node in `nodes.json`, with the fields, the order and the spacing of redis-cli.

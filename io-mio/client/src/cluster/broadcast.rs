@@ -29,7 +29,10 @@ pub fn call(invocation: &Invocation<'_>) -> Outcome {
         let text = reply.map_or(b"Failed!".to_vec(), |reply| raw(&reply));
         console::write([format!("{node}: ").as_bytes(), &text, b"\n"].concat());
     }
-    Ok(())
+    match options.cluster_only_replicas {
+        true => Ok(()),
+        false => cluster.require_all_shards(),
+    }
 }
 
 /// `set-timeout`
@@ -60,7 +63,7 @@ pub fn set_timeout(invocation: &Invocation<'_>) -> Outcome {
     }
     let failed = cluster.nodes.len() - done;
     say!(Step, ">>> New node timeout set. {done} OK, {failed} ERR.");
-    Ok(())
+    cluster.require_all_shards()
 }
 
 /// A reply without quotes or types, one element a line.

@@ -24,7 +24,9 @@ pub fn run(invocation: &Invocation<'_>) -> Outcome {
 
 /// `info`
 pub fn info(invocation: &Invocation<'_>) -> Outcome {
-    print_totals(&invocation.cluster()?)
+    let cluster = invocation.cluster()?;
+    print_totals(&cluster)?;
+    cluster.require_all_shards()
 }
 
 /// A line for each primary, and their sum.

@@ -2,7 +2,7 @@
 
 use super::arguments::Endpoint;
 use super::console::say;
-use super::failure::Outcome;
+use super::failure::{Failure, Outcome};
 use super::node::Node;
 use super::view::{Entry, SlotMap};
 use crate::slot::SLOTS;
@@ -75,6 +75,20 @@ impl Cluster {
     pub fn uncovered(&self) -> Vec<u16> {
         let slots = (0..SLOTS).zip(self.owners());
         (slots.filter_map(|(slot, owner)| owner.is_none().then_some(slot))).collect()
+    }
+
+    /// Whether slots are missing because their primary does not answer.
+    pub fn lacks_a_shard(&self) -> bool {
+        self.unreachable_primaries > 0 && !self.uncovered().is_empty()
+    }
+
+    /// Fails in that case, since what was asked of all nodes has not reached all keys.
+    pub fn require_all_shards(&self) -> Outcome {
+        let text = "[ERR] A primary that has slots does not answer, and was left out.";
+        match self.lacks_a_shard() {
+            true => Err(Failure::Stderr(text.into())),
+            false => Ok(()),
+        }
     }
 
     /// Notes that only this node claims the slot now.

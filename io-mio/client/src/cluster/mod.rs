@@ -19,6 +19,7 @@ mod membership;
 mod moves;
 mod node;
 mod options;
+mod placement;
 mod plan;
 mod rebalance;
 mod reshard;

@@ -35,7 +35,7 @@ pub struct Options {
     /// reshard, rebalance: move slots key by key with MIGRATE, also between nodes of Reprise
     #[arg(long)]
     pub(super) cluster_by_keys: bool,
-    /// How long a MIGRATE may wait for the other node, in milliseconds [default: 60000]
+    /// How long a MIGRATE may wait for the other node, and a backup for slots to stop moving, in milliseconds [default: 60000]
     #[arg(long, value_name = "MS")]
     cluster_timeout: Option<u32>,
     /// How many keys one MIGRATE moves [default: 10]

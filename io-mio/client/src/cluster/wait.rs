@@ -39,11 +39,19 @@ impl Waiting {
 }
 
 /// Waits until `probe` names no obstacle.
-pub fn until(mut probe: impl FnMut() -> Outcome<Option<String>>) -> Outcome {
+pub fn until(probe: impl FnMut() -> Outcome<Option<String>>) -> Outcome {
+    until_within(LIMIT, probe)
+}
+
+/// The same with another limit.
+pub fn until_within(
+    limit: Duration,
+    mut probe: impl FnMut() -> Outcome<Option<String>>,
+) -> Outcome {
     let mut waiting = Waiting::begin();
     while let Some(obstacle) = probe()? {
-        if waiting.began.elapsed() > LIMIT {
-            let seconds = LIMIT.as_secs();
+        if waiting.began.elapsed() > limit {
+            let seconds = limit.as_secs_f32();
             let text = format!("[ERR] Gave up after {seconds} seconds: {obstacle}");
             return Err(Failure::Stdout(text));
         }

@@ -20,6 +20,7 @@ pub enum Ending {
 
 /// What a node says of one of its migrations.
 struct Report {
+    name: String,
     is_export: bool,
     first_slot: Option<u16>,
     state: String,
@@ -54,11 +55,20 @@ pub fn migrate(source: &Node, target: &Node, slots: &[u16]) -> Outcome<Ending> {
 
 /// Whether the node takes part in a migration that a server leads.
 pub fn is_busy(node: &Node) -> Outcome<bool> {
+    Ok(reports_if_kept(node)?.iter().any(Report::is_running))
+}
+
+/// The names of the migrations that the node remembers, whether they run or have ended.
+pub fn migration_names(node: &Node) -> Outcome<Vec<String>> {
+    let reports = reports_if_kept(node)?.into_iter();
+    Ok(reports.map(|report| report.name).collect())
+}
+
+fn reports_if_kept(node: &Node) -> Outcome<Vec<Report>> {
     match reports(node) {
-        Ok(reports) => Ok(reports.iter().any(Report::is_running)),
         // It does not know the command.
-        Err(Failure::Refused { .. }) => Ok(false),
-        Err(failure) => Err(failure),
+        Err(Failure::Refused { .. }) => Ok(Vec::new()),
+        other => other,
     }
 }
 
@@ -104,6 +114,7 @@ impl Report {
         let ranges = text("slot_ranges")?;
         let first_slot = ranges.split(|c: char| !c.is_ascii_digit()).next()?;
         Some(Report {
+            name: text("name")?,
             is_export: text("operation")? == "EXPORT",
             first_slot: first_slot.parse().ok(),
             state: text("state")?,
