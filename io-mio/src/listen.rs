@@ -195,7 +195,7 @@ pub fn has_memcached_tls(config: &Config) -> bool {
     config.memcached_tls_port != 0 || further_addresses(config).any(|(_, is_secure)| is_secure)
 }
 
-/// Opens the listeners of the cluster bus. The bus has no passwords: only TLS protects it.
+/// Opens the listeners of the cluster bus.
 fn bus(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, Failed> {
     if config.cluster_require_tls && !config.tls_cluster {
         return Err(Failed(
@@ -204,11 +204,15 @@ fn bus(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, Failed> {
     }
     let port = bus_port(config)?;
     let open = tcp(config, (&config.bind.0, port), Listener::Bus, log)?;
-    let closed = config.tls_cluster || !config.cluster_allowed_peers.is_empty();
+    let has_logins = !(config.requirepass.is_empty()
+        && config.masterauth.is_empty()
+        && config.aclfile.is_empty()
+        && config.users.is_empty());
+    let closed = has_logins || config.tls_cluster || !config.cluster_allowed_peers.is_empty();
     if !closed && open.iter().any(|(_, open)| open.is_reachable()) {
         log.warning(&format!(
-            "WARNING: whoever can reach port {port} can take part in the cluster. Let only its nodes reach that port, name \
-             their networks in 'cluster-allowed-peers', or set 'tls-cluster yes'."
+            "WARNING: whoever can reach port {port} can take part in the cluster. Give its nodes a password with \
+             'requirepass', name their networks in 'cluster-allowed-peers', or set 'tls-cluster yes'."
         ));
     }
     Ok(open)

@@ -19,6 +19,8 @@ const NAMES: [&str; 11] = [
 ];
 /// The type of an answer to a ping.
 pub const PONG: u16 = 1;
+/// The type of a request to join.
+const MEET: u16 = 2;
 /// The type of the news that a node has failed.
 pub const FAIL: u16 = 3;
 /// The type of a request for votes.
@@ -102,10 +104,14 @@ impl Reader {
 const SIGNATURE: &[u8] = b"RCmb";
 /// Offsets in the header (`clusterMsg`).
 const LENGTH: usize = 4;
+const VERSION: usize = 8;
+const PORT: usize = 10;
 const TYPE: usize = 12;
 const CURRENT_EPOCH: usize = 16;
 const CONFIG_EPOCH: usize = 24;
+const SENDER: usize = 40;
 const SLOTS: std::ops::Range<usize> = 80..2128;
+const BUS_PORT: usize = 2248;
 const FLAGS: usize = 2250;
 const MESSAGE_FLAGS: usize = 2253;
 const OWN_FLAGS: usize = 2255;
@@ -133,6 +139,22 @@ fn parse(bytes: &[u8]) -> Option<Packet> {
             .unwrap_or_default()
             .to_vec(),
     })
+}
+
+/// The MEET of a new, empty node that knows no password.
+pub fn meet(port: u16, bus_port: u16) -> Vec<u8> {
+    let mut bytes = vec![0; BODY];
+    let mut put =
+        |offset: usize, field: &[u8]| bytes[offset..][..field.len()].copy_from_slice(field);
+    put(0, SIGNATURE);
+    put(LENGTH, &(BODY as u32).to_be_bytes());
+    put(VERSION, &1_u16.to_be_bytes());
+    put(PORT, &port.to_be_bytes());
+    put(TYPE, &MEET.to_be_bytes());
+    put(SENDER, &[b'f'; 40]);
+    put(BUS_PORT, &bus_port.to_be_bytes());
+    put(FLAGS, &PRIMARY.to_be_bytes());
+    bytes
 }
 
 fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {

@@ -79,7 +79,17 @@ impl Cluster {
             let text = format!("ERR Node address {ip} is not in cluster-allowed-peers");
             return Err(text.into());
         }
-        self.handshake(now, &ip, (port_number, 0, bus), true);
+        let ports = (port_number, 0, bus);
+        // A handshake that gossip has begun would neither send MEET nor admit a node without the password.
+        let running = self.handshake_at(&ip, ports);
+        if let Some(key) =
+            running.filter(|key| self.has_password() && !self.nodes.node(*key).is_invited)
+        {
+            self.remove_node(key);
+        }
+        if let Some(key) = self.handshake(now, &ip, ports, true) {
+            self.nodes.node_mut(key).is_invited = true;
+        }
         self.settle(now);
         Ok(())
     }

@@ -41,7 +41,8 @@
 //! 2, plain-text port 2, zero 2. An extension: its length 4 (including this head, a multiple of 8), type 2, zero 2,
 //! data. Redis 7.0 has one type, HOSTNAME (0); 7.2 adds a human name (1), FORGOTTEN_NODE (2) and SHARDID (3), and
 //! Valkey where clients reach the sender: IPv4 (4), IPv6 (5), port (6), TLS port (7). Between nodes of Reprise there are
-//! AWAITS_OUTCOME (0x5200) and GROUP_SHARDS (0x5201), without data. Unknown types are skipped.
+//! AWAITS_OUTCOME (0x5200) and GROUP_SHARDS (0x5201), without data; CHALLENGE (0x5202) with 32 bytes, and PROOFS (0x5203)
+//! with up to 8 times 32. Unknown types are skipped.
 //!
 //! The decoder is safe for any input: it checks every length against the available bytes before using it, and
 //! texts that are written to nodes.conf for invalid characters.
@@ -53,6 +54,7 @@ pub use decode::{FrameError, decode, frame_len};
 pub use encode::encode;
 
 use super::node::{Flags, NodeId};
+use super::proof::{MAX_PROOFS, Token};
 use super::slots::{BITMAP, Bitmap};
 use alloc::vec::Vec;
 
@@ -66,6 +68,9 @@ pub(super) const ADDRESS: usize = 46;
 pub(super) const UPDATE: usize = 8 + NodeId::LEN + BITMAP;
 /// Length of a MODULE's body before its payload.
 pub(super) const MODULE: usize = 13;
+/// The types of the extensions that check a password.
+const CHALLENGE: u16 = 0x5202;
+const PROOFS: u16 = 0x5203;
 /// The protocol's version.
 pub(super) const VERSION: u16 = 1;
 
@@ -342,6 +347,10 @@ pub enum Extension<'a> {
     ClientPort(u16),
     /// Its port for clients that use TLS (Valkey 9).
     ClientTlsPort(u16),
+    /// A random number that the receiver's proofs must cover.
+    Challenge(Token),
+    /// Proofs that the sender knows passwords.
+    Proofs(Vec<Token>),
     /// An unknown extension.
     Other {
         /// The extension's number.

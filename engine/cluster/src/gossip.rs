@@ -31,6 +31,18 @@ pub struct Claims {
 }
 
 impl Claims {
+    /// Claims that name no node and no slot, for a peer that is not admitted yet.
+    pub(super) fn anonymous(&self) -> Claims {
+        Claims {
+            id: NodeId::ANONYMOUS,
+            current_epoch: self.current_epoch,
+            config_epoch: 0,
+            slots: SlotSet::new(),
+            primary: None,
+            role: Flags::default(),
+        }
+    }
+
     /// Whether they say something of the node itself that earlier ones did not.
     pub(super) fn is_news_since(&self, earlier: &Claims) -> bool {
         let owns_other = self.config_epoch != earlier.config_epoch || self.slots != earlier.slots;
@@ -162,7 +174,7 @@ impl Cluster {
             .is_some_and(|claims| claims.primary.is_none() && claims.slots.contains(slot))
     }
 
-    /// Sends the first packet on a link of ours. An earlier unanswered ping keeps its time.
+    /// Sends the first packet on a link of ours.
     pub(super) fn send_first_ping(&mut self, now: Now, conn: ConnId) {
         let Some(key) = self.links.get(&conn).and_then(|link| link.node) else {
             return;
@@ -170,16 +182,22 @@ impl Cluster {
         let Some(node) = self.nodes.get_mut(key) else {
             return;
         };
-        let awaited = node.ping_sent;
         let kind = if node.flags.any(Flags::MEET) {
             Kind::Meet
         } else {
             Kind::Ping
         };
         node.flags.clear(Flags::MEET);
+        self.greet(now, conn, kind);
+    }
+
+    /// Sends a PING or MEET that opens a link of ours. An earlier unanswered ping keeps its time.
+    pub(super) fn greet(&mut self, now: Now, conn: ConnId, kind: Kind) {
+        let key = self.links.get(&conn).and_then(|link| link.node);
+        let awaited = key.and_then(|key| Some((key, self.nodes.get(key)?.ping_sent?)));
         self.ping(now, conn, kind);
-        if let Some(node) = self.nodes.get_mut(key).filter(|_| awaited.is_some()) {
-            node.ping_sent = awaited;
+        if let Some((key, sent)) = awaited {
+            self.nodes.node_mut(key).ping_sent = Some(sent);
         }
     }
 
@@ -264,15 +282,20 @@ impl Cluster {
         (kind, message): (Kind, MessageFlags),
         about: &[NodeKey],
     ) {
-        let Some(link) = self.links.get(&conn) else {
+        let Some(link) = self.links.get_mut(&conn) else {
             return;
         };
         let (to, outbound) = (link.node, !link.inbound);
+        let credentials = link.credentials.take();
+        let is_for_check = credentials.is_some() && !link.standing.is_admitted();
         let shard = self.shard_extension(conn, kind);
         let mut chosen = self.choose_gossip(to);
         let more = about.iter().filter(|key| Some(**key) != to);
         let more: Vec<NodeKey> = more.filter(|key| !chosen.contains(key)).copied().collect();
         chosen.extend(more);
+        if is_for_check {
+            chosen.clear();
+        }
         let gossip = chosen
             .iter()
             .filter_map(|key| self.nodes.get(*key))
@@ -288,6 +311,7 @@ impl Cluster {
         }
         extensions.extend(me.for_clients.extensions());
         extensions.extend(shard);
+        extensions.extend(credentials);
         extensions.extend(self.group_extension(to));
         if to.is_some_and(|to| self.awaits_outcome_from(to)) {
             extensions.push(Extension::AWAITS_OUTCOME);
@@ -315,7 +339,10 @@ impl Cluster {
                 _ => {}
             }
         }
-        self.send(conn, kind, packet);
+        match is_for_check {
+            true => self.transmit(conn, kind, packet),
+            false => self.send(conn, kind, packet),
+        }
     }
 
     /// Sends a PONG to all nodes, because something about us changed.
@@ -378,17 +405,23 @@ impl Cluster {
         healthy
     }
 
-    /// Handles what a node tells about others.
-    pub(super) fn on_gossip(&mut self, now: Now, sender: NodeKey, gossip: &[Gossip<'_>]) {
+    /// Handles what a node tells about others over a link.
+    pub(super) fn on_gossip(&mut self, now: Now, from: (ConnId, NodeKey), gossip: &[Gossip<'_>]) {
         for entry in gossip {
             match self.nodes.find(&entry.node) {
-                Some(about) => self.on_gossip_entry(now, sender, about, entry),
-                None => self.on_unknown_node(now, entry),
+                Some(about) => self.on_gossip_entry(now, from, about, entry),
+                None => self.on_unknown_node(now, from.0, entry),
             }
         }
     }
 
-    fn on_gossip_entry(&mut self, now: Now, sender: NodeKey, about: NodeKey, entry: &Gossip<'_>) {
+    fn on_gossip_entry(
+        &mut self,
+        now: Now,
+        (conn, sender): (ConnId, NodeKey),
+        about: NodeKey,
+        entry: &Gossip<'_>,
+    ) {
         if about == self.nodes.my_key() || about == sender {
             return;
         }
@@ -405,9 +438,10 @@ impl Cluster {
             && !entry.flags.any(Flags::NOADDR)
             && !entry.ip.is_empty()
             && moved
+            && self.accepts_address(now, conn, entry)
         {
-            if let Some(conn) = node.link {
-                self.close(conn);
+            if let Some(old) = self.nodes.node(about).link {
+                self.close(old);
             }
             let node = self.nodes.node_mut(about);
             node.ip = entry.ip.into();
@@ -420,13 +454,14 @@ impl Cluster {
     }
 
     /// Adds an unknown node that a member mentions. But a failure needs a majority (C10).
-    fn on_unknown_node(&mut self, now: Now, entry: &Gossip<'_>) {
+    fn on_unknown_node(&mut self, now: Now, conn: ConnId, entry: &Gossip<'_>) {
         if entry.flags.any(Flags::NOADDR.with(Flags::HANDSHAKE))
             || entry.ip.is_empty()
             || entry.bus_port == 0
             || self
                 .forgotten
                 .must_ignore(&entry.node, entry.flags, now.mono_ms())
+            || !self.accepts_address(now, conn, entry)
         {
             return;
         }
@@ -461,7 +496,7 @@ impl Cluster {
                 Extension::Forgotten { node, ttl_s } => {
                     self.on_forgotten_node(now, sender, node, *ttl_s)
                 }
-                Extension::Other { .. } => {}
+                Extension::Challenge(_) | Extension::Proofs(_) | Extension::Other { .. } => {}
                 other => for_clients.learn(other),
             }
         }
@@ -513,6 +548,14 @@ impl Cluster {
         self.touch(true);
     }
 
+    /// The running handshake with the node at an address.
+    pub(super) fn handshake_at(&self, ip: &str, ports: (u16, u16, u16)) -> Option<NodeKey> {
+        let running = self.nodes.iter().find(|(_, node)| {
+            node.in_handshake() && node.ip == ip && (node.port, node.bus_port) == (ports.0, ports.2)
+        });
+        running.map(|(key, _)| key)
+    }
+
     /// Starts a handshake with the node at an address; `None` if one is running already.
     pub(super) fn handshake(
         &mut self,
@@ -521,10 +564,7 @@ impl Cluster {
         ports: (u16, u16, u16),
         meet: bool,
     ) -> Option<NodeKey> {
-        let under_way = self.nodes.iter().any(|(_, node)| {
-            node.in_handshake() && node.ip == ip && (node.port, node.bus_port) == (ports.0, ports.2)
-        });
-        if under_way {
+        if self.handshake_at(ip, ports).is_some() {
             return None;
         }
         let id = NodeId::draw(&mut self.rng);

@@ -6,6 +6,7 @@
 //! (`epoch`). A node that does not answer is suspected, and marked as failed once a majority of the primaries agrees
 //! (`failure`). Then one of its replicas is elected to replace it (`election`); an operator can also request that
 //! (`manual`). A shard that is a group elects its primary itself (`group_shard`). `state` decides whether keys are served at all, and `route` redirects clients to the right node.
+//! Where there is a password, `admission` decides who may take part.
 //!
 //! # What must be durable before it is sent
 //!
@@ -31,6 +32,7 @@ extern crate alloc;
 
 mod action;
 mod admin;
+mod admission;
 mod announced;
 pub mod balance;
 pub mod bus;
@@ -60,6 +62,7 @@ pub mod node;
 pub mod nodes;
 mod origin;
 mod peers;
+mod proof;
 mod receive;
 mod rollback;
 mod route;
@@ -82,6 +85,7 @@ pub use describe::{Health, LinkInfo, NodeInfo, Shard, SlotRange};
 pub use faults::Direction;
 pub use group_shard::{GroupRole, ShardMap};
 pub use moves::{DataState, Offer};
+pub use proof::Key;
 pub use reprise_base::value::slot::{SLOTS, slot_of};
 pub use route::{Endpoint, Route, RouteRequest};
 pub use settings::{EndpointType, Settings};
@@ -110,7 +114,8 @@ pub struct Cluster {
     nodes: Nodes,
     links: Links,
     next_link: u64,
-    /// When the log may next report a refused address: see [`peers`].
+    admission: admission::Admission,
+    /// When the log may next report a refused peer: see [`peers`].
     next_refusal_report_ms: u64,
     /// The highest epoch that we know.
     current_epoch: u64,
@@ -201,6 +206,7 @@ impl Cluster {
             nodes: Nodes::new(me),
             links: Links::new(),
             next_link: first_link,
+            admission: admission::Admission::new(seed),
             next_refusal_report_ms: 0,
             current_epoch: 0,
             last_vote_epoch: 0,

@@ -2,7 +2,8 @@
 //!
 //! Two nodes have two links: each opens one to send its pings, and answers pings on the other.
 
-use super::bus::{self, FrameError, Kind};
+use super::admission::Standing;
+use super::bus::{self, Extension, FrameError, Kind};
 use super::node::NodeKey;
 use super::{Action, Cluster};
 use alloc::collections::BTreeMap;
@@ -34,8 +35,12 @@ pub struct Link {
     pub unsent: u64,
     /// Whether a valid packet of `node` has arrived. Until then our own link may end at another node that has its address.
     pub(super) has_answered: bool,
+    /// How far the check of the password has come.
+    pub(super) standing: Standing,
+    /// The challenge or the proofs that our next PING, PONG or MEET carries.
+    pub(super) credentials: Option<Extension<'static>>,
     received: Vec<u8>,
-    /// A few packets that wait until the link is open.
+    /// Packets that wait until the link is open and its peer is admitted.
     waiting: Vec<(Kind, Bytes)>,
 }
 
@@ -48,6 +53,8 @@ const MAX_UNKNOWN_PACKET: usize = 8 << 20;
 const MAX_MEMBER_PACKET: usize = 1 << 30;
 /// Most packets that wait for a link to open.
 const MAX_WAITING: usize = 16;
+/// Most packets that wait for the check of an open link, which takes two round trips.
+const MAX_WAITING_FOR_CHECK: usize = 1024;
 
 impl Link {
     fn new(now: Now, node: Option<NodeKey>, peer: String, local: String) -> Link {
@@ -62,6 +69,8 @@ impl Link {
             told_shard: false,
             unsent: 0,
             has_answered: false,
+            standing: Standing::Unchecked,
+            credentials: None,
             received: Vec::new(),
             waiting: Vec::new(),
         }
@@ -105,15 +114,21 @@ impl Cluster {
         link.open = true;
         link.peer = peer.into();
         link.local = local.into();
-        let waiting = core::mem::take(&mut link.waiting);
+        self.begin_check(conn);
         if let Some(port) = self.searched_port(conn) {
             self.on_search_connected(now, conn, (peer, port));
         }
         self.send_first_ping(now, conn);
-        for (kind, bytes) in waiting {
+        self.send_waiting(conn);
+        self.settle(now);
+    }
+
+    /// Sends the packets that have waited for a link, if it is ready for them.
+    pub(super) fn send_waiting(&mut self, conn: ConnId) {
+        let waiting = self.links.get_mut(&conn).map(|link| &mut link.waiting);
+        for (kind, bytes) in waiting.map(core::mem::take).unwrap_or_default() {
             self.send(conn, kind, bytes);
         }
-        self.settle(now);
     }
 
     /// A connection was closed or could not be opened.
@@ -224,8 +239,8 @@ impl Cluster {
 
     fn packet_limit(&self, conn: ConnId) -> usize {
         match self.links.get(&conn).and_then(|link| link.node) {
-            Some(_) => MAX_MEMBER_PACKET,
-            None => MAX_UNKNOWN_PACKET,
+            Some(_) if self.is_open_to(conn) => MAX_MEMBER_PACKET,
+            _ => MAX_UNKNOWN_PACKET,
         }
     }
 
@@ -241,6 +256,7 @@ impl Cluster {
             }
         }
         match bus::decode(bytes) {
+            Ok(packet) if !self.admits(now, conn, &packet) => {}
             Ok(packet) => {
                 self.on_packet(now, conn, &packet);
                 let sender = self.nodes.find(&packet.header.sender);
@@ -284,18 +300,26 @@ impl Cluster {
         ConnId::outgoing(self.next_link - 1)
     }
 
-    /// Sends a packet, or keeps it until the link is open.
+    /// Sends a packet, or keeps it until the link is open and its peer is admitted.
     pub(super) fn send(&mut self, conn: ConnId, kind: Kind, bytes: Bytes) {
         let Some(link) = self.links.get_mut(&conn) else {
             return;
         };
-        if link.open {
-            self.stats.sent[usize::from(kind.number())] += 1;
-            self.stats.bytes_sent[usize::from(kind.number())] += bytes.len() as u64;
-            self.act(Action::Send { conn, bytes });
-        } else if link.waiting.len() < MAX_WAITING {
+        let most_waiting = match link.open {
+            true if !link.standing.is_pending() => return self.transmit(conn, kind, bytes),
+            true => MAX_WAITING_FOR_CHECK,
+            false => MAX_WAITING,
+        };
+        if link.waiting.len() < most_waiting {
             link.waiting.push((kind, bytes));
         }
+    }
+
+    /// Sends a packet over an open link, whether or not its peer is admitted.
+    pub(super) fn transmit(&mut self, conn: ConnId, kind: Kind, bytes: Bytes) {
+        self.stats.sent[usize::from(kind.number())] += 1;
+        self.stats.bytes_sent[usize::from(kind.number())] += bytes.len() as u64;
+        self.act(Action::Send { conn, bytes });
     }
 
     /// Closes a connection and forgets it.

@@ -17,6 +17,9 @@ impl NodeId {
     /// Bytes of a name, in text and on the wire.
     pub const LEN: usize = 40;
 
+    /// The name in a packet whose sender does not say who it is.
+    pub(crate) const ANONYMOUS: NodeId = NodeId([b'0'; 40]);
+
     /// Parses a name; `None` if it is invalid.
     pub fn parse(text: &[u8]) -> Option<NodeId> {
         let name: [u8; 40] = text.try_into().ok()?;
@@ -266,6 +269,8 @@ pub struct Node {
     pub reports: BTreeMap<NodeKey, u64>,
     /// Since when we have waited for it to connect to us after our MEET: it may not know us.
     pub unmet_since: Option<u64>,
+    /// An operator has named its address in CLUSTER MEET.
+    pub is_invited: bool,
     /// The flags of its last packet; `None` before the first.
     pub says: Option<MessageFlags>,
 }
@@ -303,6 +308,7 @@ impl Node {
             inbound: None,
             reports: BTreeMap::new(),
             unmet_since: None,
+            is_invited: false,
             says: None,
         }
     }

@@ -1,12 +1,11 @@
-//! With whom we speak at all: `cluster-allowed-peers`.
+//! `cluster-allowed-peers`: the networks with which this node has bus connections at all.
 //!
-//! The bus has no passwords, and what a packet says of its sender anybody can say. Nor does the address that it comes
-//! from tell members from others by itself: behind NAT, with several interfaces or after a restart, members come from
-//! addresses that nobody has heard of. So it is the operator who says where members can be. Nobody else is let in, and
-//! nobody else is called, whatever the packets of members say.
+//! Connections from other addresses are closed at once, and none is opened to them, whatever the packets of members say.
+//! A password is checked in addition: see [`super::admission`].
 
 use super::Cluster;
 use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::{ConnId, LogLevel, Now};
 
@@ -19,15 +18,20 @@ impl Cluster {
         if self.settings.allowed_peers.contains(address) {
             return true;
         }
+        let text = format!(
+            "Refusing cluster node connections with {address}, which is not in cluster-allowed-peers"
+        );
+        self.report_refusal(now, text);
+        false
+    }
+
+    /// Logs why a peer was refused, unless another refusal was logged recently.
+    pub(super) fn report_refusal(&mut self, now: Now, text: String) {
         let now_ms = now.mono_ms();
         if self.next_refusal_report_ms <= now_ms {
             self.next_refusal_report_ms = now_ms + REPORT_EVERY_MS;
-            let text = format!(
-                "Refusing cluster node connections with {address}, which is not in cluster-allowed-peers"
-            );
             self.log(LogLevel::Warning, text);
         }
-        false
     }
 
     /// Closes the connections with addresses that are not allowed any more.

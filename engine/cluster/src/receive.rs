@@ -201,7 +201,7 @@ impl Cluster {
                 self.resolve_collision(sender, ping.header.slots, ping.header.down);
             }
         }
-        self.on_gossip(now, sender, ping.gossip);
+        self.on_gossip(now, (conn, sender), ping.gossip);
         if ping.header.message.any(MessageFlags::TRIAL) {
             self.ping_late_nodes(now, ping.gossip);
         }
@@ -309,17 +309,21 @@ impl Cluster {
                 .then_some(called);
         }
         if node.id != header.sender {
-            // Another node has this address now, so the expected node's address is unknown.
-            let node = self.nodes.node_mut(called);
-            node.lose_address();
-            if node.ping_sent.is_none() {
-                node.ping_sent = Some(now.into());
-            }
-            self.close(conn);
-            self.touch(false);
+            self.on_wrong_node(now, conn);
             return None;
         }
         Some(called)
+    }
+
+    /// Another node has answered on our link to a member, so that member's address is unknown.
+    pub(super) fn on_wrong_node(&mut self, now: Now, conn: ConnId) {
+        if let Some(called) = self.links.get(&conn).and_then(|link| link.node) {
+            let node = self.nodes.node_mut(called);
+            node.lose_address();
+            node.ping_sent.get_or_insert(now.into());
+        }
+        self.close(conn);
+        self.touch(false);
     }
 
     fn update_flags(&mut self, sender: NodeKey, header: &Header<'_>) {
@@ -330,7 +334,7 @@ impl Cluster {
 
     /// Updates a member's address.
     pub(super) fn update_address(&mut self, conn: ConnId, sender: NodeKey, header: &Header<'_>) {
-        if self.nodes.node(sender).link == Some(conn) {
+        if self.nodes.node(sender).link == Some(conn) || !self.may_move(conn) {
             return;
         }
         let Some(ip) = self.address_of(conn, header) else {

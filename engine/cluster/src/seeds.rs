@@ -39,6 +39,11 @@ impl Cluster {
         !node.flags.any(Flags::MYSELF.with(Flags::HANDSHAKE)) && (is_late || !node.has_address())
     }
 
+    /// Whether this node knows no other, except in handshakes.
+    pub(super) fn is_alone(&self) -> bool {
+        (self.nodes.by_name()).all(|node| node.flags.any(Flags::MYSELF.with(Flags::HANDSHAKE)))
+    }
+
     /// Begins the next search, if one is needed.
     pub(super) fn search(&mut self, now: Now) {
         if now.mono_ms() < self.search.next_ms {
@@ -110,11 +115,7 @@ impl Cluster {
             Some(key) if self.misses(now, self.nodes.node(key)) => {
                 self.update_address(conn, key, header)
             }
-            None if self
-                .nodes
-                .by_name()
-                .all(|node| node.flags.any(Flags::MYSELF.with(Flags::HANDSHAKE))) =>
-            {
+            None if self.is_alone() => {
                 let ports = (header.port, header.plain_port, header.bus_port);
                 if let Some(ip) = self.address_of(conn, header)
                     && self.handshake(now, &ip, ports, true).is_some()

@@ -38,6 +38,8 @@ pub struct Settings {
     pub config_file: String,
     /// `allowed-peers`: who may speak on the bus.
     pub allowed_peers: Networks,
+    /// `trusted-peers`: who needs no proof of the password; empty for nobody.
+    pub trusted_peers: Networks,
     /// `node-timeout` in milliseconds.
     pub node_timeout_ms: u64,
     /// `ping-interval`: ping a node that was silent for this many milliseconds; 0 for half of the node timeout.
@@ -95,6 +97,7 @@ impl Default for Settings {
             preferred_endpoint: EndpointType::Ip,
             config_file: String::from("nodes.conf"),
             allowed_peers: Networks::default(),
+            trusted_peers: Networks::default(),
             node_timeout_ms: 15_000,
             ping_interval_ms: 0,
             manual_failover_timeout_ms: 5000,

@@ -54,6 +54,7 @@ pub(crate) fn settings(config: &Config) -> Settings {
         },
         config_file: config.cluster_config_file.clone(),
         allowed_peers: config.cluster_allowed_peers.clone(),
+        trusted_peers: config.cluster_trusted_peers.clone(),
         node_timeout_ms: config.cluster_node_timeout.min(config::LONGEST_MS),
         ping_interval_ms: config.cluster_ping_interval.min(config::LONGEST_MS),
         manual_failover_timeout_ms: u64::from(config.cluster_manual_failover_timeout),
@@ -126,6 +127,7 @@ impl Engine {
             self.parts.pending.outbox.push_back(Effect::Close { conn });
             return;
         }
+        self.update_bus_keys(now);
         self.links.add(conn, LinkKind::Bus);
         self.with_cluster(now, |cluster| {
             cluster.on_accepted(now, conn, &ip(peer), &ip(local))
@@ -140,6 +142,7 @@ impl Engine {
         peer: &Address,
         local: &Address,
     ) {
+        self.update_bus_keys(now);
         self.with_cluster(now, |cluster| {
             cluster.on_connected(now, conn, &ip(peer), &ip(local))
         });
@@ -159,6 +162,7 @@ impl Engine {
                 cluster.on_backlogs(now, &unsent);
             });
             self.publish_cluster_events(now);
+            self.release_confirmed(now);
             // Housekeeping falls into step, so that an idle node wakes up only ten times a second.
             if self.next_round_us > now.mono_us && self.boot.is_none() {
                 self.next_round_us = self.parts.in_cluster().next_cron_us();

@@ -24,6 +24,7 @@ impl Engine {
     /// Opens a connection whose ID its user has chosen.
     pub(super) fn connect(&mut self, conn: ConnId, host: String, port: u16, kind: LinkKind) {
         self.links.add(conn, kind);
+        self.guard_login(conn, (&host, port), kind);
         let config = &self.parts.config;
         let tls = match kind {
             LinkKind::Primary | LinkKind::PrimarySnapshot | LinkKind::Sentinel => {
@@ -62,6 +63,9 @@ impl Engine {
     }
 
     pub(super) fn connected(&mut self, now: Now, conn: ConnId, peer: &Address, local: &Address) {
+        if self.holds_for_confirmation(now, conn, (peer, local)) {
+            return;
+        }
         match self.links.kind(conn) {
             None => {}
             Some(LinkKind::Primary | LinkKind::PrimarySnapshot) => {
@@ -171,6 +175,8 @@ impl Engine {
     pub(crate) fn receive_link(&mut self, conn: ConnId, bytes: &[u8]) {
         match self.links.kind(conn) {
             None => {}
+            // (A server says nothing before it is asked.)
+            Some(_) if self.links.unconfirmed.contains_key(&conn) => {}
             Some(LinkKind::Primary | LinkKind::PrimarySnapshot) => {
                 self.parts.stats.replication_in += bytes.len() as u64;
                 self.parts.replication.receive(
@@ -184,6 +190,7 @@ impl Engine {
             Some(LinkKind::Bus) => {
                 let now = self.now;
                 self.with_cluster(now, |cluster| cluster.on_bytes(now, conn, bytes));
+                self.release_confirmed(now);
             }
             Some(LinkKind::Sentinel) => {
                 let now = self.now;

@@ -1,6 +1,7 @@
 //! Connections between servers: to our primary, to targets of MIGRATE, and the cluster bus in both directions.
 
 use alloc::collections::{BTreeMap, VecDeque};
+use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
@@ -39,6 +40,17 @@ pub(crate) struct Links {
     links: BTreeMap<ConnId, Link>,
     opened: u64,
     ready: VecDeque<ConnId>,
+    /// The links whose users must not log in yet.
+    pub unconfirmed: BTreeMap<ConnId, Unconfirmed>,
+}
+
+/// A link to the address of a cluster's member, where a stranger may be by now.
+#[derive(Debug)]
+pub(crate) struct Unconfirmed {
+    pub host: String,
+    pub port: u16,
+    /// Once it is established: when (monotonic milliseconds), and the addresses of the peer and of our end.
+    pub established: Option<(u64, Address, Address)>,
 }
 
 impl Links {
@@ -80,6 +92,7 @@ impl Links {
 
     /// Removes a link; returns its purpose.
     pub fn remove(&mut self, conn: ConnId) -> Option<LinkKind> {
+        self.unconfirmed.remove(&conn);
         self.links.remove(&conn).map(|link| link.kind)
     }
 

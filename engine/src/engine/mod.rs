@@ -1,6 +1,7 @@
 //! The engine: owns all modules' state and routes each event to one of them.
 
 mod applier;
+mod bus_password;
 mod calls;
 mod clustering;
 mod config_files;
@@ -570,6 +571,7 @@ impl Engine {
         self.apply_append_only();
         self.parts.update_conditions();
         self.with_cluster(now, |c| c.set_settings(now, cluster));
+        self.update_bus_keys(now);
         let settings = sentinel::settings(&self.parts.config);
         self.with_sentinel(now, |s| s.set_settings(settings));
         if !self.parts.suspended.owns_data() {

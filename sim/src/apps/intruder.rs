@@ -1,12 +1,14 @@
 //! A client without a password or a certificate (CLI-7). It opens one connection after the other, tries any commands,
-//! and floods some connections; on some it reads nothing.
+//! and floods some connections; on some it reads nothing. In a cluster it is also a node that the operator has started
+//! without the password, and has told to meet the others.
 
 use super::connection::Connection;
 use super::{AppPlan, Application, Context, words};
+use crate::bus;
 use crate::checkers::{Invariant, Violation, locked_out};
 use crate::client::CLIENT_PORT;
 use crate::network::{EndRef, Host, Notice};
-use crate::node::MEMCACHED_PORT;
+use crate::node::{BUS_PORT, MEMCACHED_PORT};
 use crate::plan::Plan;
 use crate::resp;
 use crate::rng::Rng;
@@ -75,6 +77,7 @@ pub(super) struct Intruder {
 #[derive(Debug)]
 struct Attempt {
     connection: Connection,
+    is_on_bus: bool,
     reads: bool,
     has_quit: bool,
     /// What it still sends, again and again, and how often.
@@ -99,6 +102,18 @@ impl Intruder {
     fn attempt(&mut self, env: &mut Context<'_>) -> Attempt {
         let rng = &mut self.rng;
         let node = rng.below(self.nodes.into()) as u16;
+        if self.in_cluster && rng.chance(200) {
+            let mut connection = Connection::open_at(env, self.host, node, BUS_PORT);
+            connection.send_bytes(env, &bus::meet(CLIENT_PORT, BUS_PORT));
+            return Attempt {
+                connection,
+                is_on_bus: true,
+                reads: true,
+                has_quit: false,
+                flood: Vec::new(),
+                repeats: 0,
+            };
+        }
         let speaks_resp = self.in_cluster || rng.chance(900);
         let port = [MEMCACHED_PORT, CLIENT_PORT][usize::from(speaks_resp)];
         let (mut bytes, mut has_quit) = (Vec::new(), false);
@@ -126,6 +141,7 @@ impl Intruder {
         connection.send_bytes(env, &bytes);
         Attempt {
             connection,
+            is_on_bus: false,
             // (Reading the replies to so many requests would take most of a world's time.)
             reads: speaks_resp && !flood.starts_with(b"PING") && rng.chance(800),
             has_quit,
@@ -154,6 +170,12 @@ impl Attempt {
     fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) -> bool {
         if !self.reads && matches!(notice, Notice::Readable) {
             return true;
+        }
+        if self.is_on_bus && matches!(notice, Notice::Readable) && !env.net.readable(end).is_empty()
+        {
+            let node = self.connection.node;
+            let text = format!("n{node} answers the MEET of a node without the password");
+            (env.violations).push(Violation::new(Invariant::LockedOut, env.now, text));
         }
         let received = self.connection.on_notice(env, end, notice);
         while self.repeats > 0 && self.connection.has_sent_all() && !received.is_closed {

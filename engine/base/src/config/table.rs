@@ -802,6 +802,8 @@ directives! {
     cluster_require_tls: bool = false, "cluster-require-tls", [IMMUTABLE | UNLISTED];
     /// The networks and addresses that may use the cluster bus, such as `10.1.0.0/16`; empty for all.
     cluster_allowed_peers: Networks = Networks::default(), "cluster-allowed-peers", [MULTI | UNLISTED];
+    /// The networks and addresses whose nodes may join without proving that they know the password, as those of Redis must.
+    cluster_trusted_peers: Networks = Networks::default(), "cluster-trusted-peers", [MULTI | UNLISTED];
     /// Whether a node answers reads of its own slots while the cluster is down.
     cluster_allow_reads_when_down: bool = false, "cluster-allow-reads-when-down";
     /// Whether a node serves the sharded channels of its own slots while the cluster is down.

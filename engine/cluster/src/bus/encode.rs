@@ -131,6 +131,14 @@ fn put_extension(out: &mut Vec<u8>, extension: &Extension<'_>) {
             put32(out, 3 << 16);
             out.extend_from_slice(shard.as_bytes());
         }
+        Extension::Challenge(challenge) => {
+            put32(out, u32::from(CHALLENGE) << 16);
+            out.extend_from_slice(challenge);
+        }
+        Extension::Proofs(proofs) => {
+            put32(out, u32::from(PROOFS) << 16);
+            out.extend_from_slice(proofs.as_flattened());
+        }
         Extension::Other { number } => put32(out, u32::from(*number) << 16),
     }
     while !(out.len() - start).is_multiple_of(8) {

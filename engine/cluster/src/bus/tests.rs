@@ -175,6 +175,8 @@ proptest! {
         if numbers.0 % 2 == 1 {
             extensions.extend([Extension::ClientIpv4("10.9.8.7"), Extension::ClientIpv6("2001:db8::1")]);
             extensions.extend([Extension::ClientPort(numbers.0), Extension::ClientTlsPort(numbers.1)]);
+            let proofs = vec![[numbers.1 as u8; 32]; usize::from(numbers.2) % (MAX_PROOFS + 1)];
+            extensions.extend([Extension::Challenge([numbers.0 as u8; 32]), Extension::Proofs(proofs)]);
         }
         extensions.extend(forgotten.map(|(node, ttl_s)| Extension::Forgotten { node, ttl_s }));
         let mut message = MessageFlags(numbers.6 as u8 & 3);

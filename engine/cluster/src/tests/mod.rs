@@ -1,3 +1,4 @@
+mod admission;
 mod bench;
 mod candidates;
 mod claims;
