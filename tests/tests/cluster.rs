@@ -492,3 +492,31 @@ fn nodes_speak_with_allowed_peers_only() {
             .all(|server| known(server) == 2 && server.ok("CLUSTER LINKS").items().len() == 2)
     });
 }
+
+#[test]
+fn indexes_outlast_the_flush_of_one_shard_but_not_that_of_all() {
+    if oracle().is_none() || subject_is_oracle() {
+        return;
+    }
+    const CREATE: &str = "FT.CREATE i SCHEMA t TEXT";
+    let cluster = Cluster::create(nodes(3, subject), 0);
+    let found = |node: &Server| node.ok("FT.SEARCH i word LIMIT 0 0").items()[0].int();
+    cluster.nodes[1].ok(CREATE);
+    // The first shard orders the changes of definitions.
+    for flushed in [0, 2] {
+        let mut client = cluster.client();
+        for n in 0..30 {
+            client.cmd(&["HSET", &format!("d{n}"), "t", "word"]);
+        }
+        let lost = cluster.nodes[flushed].ok("DBSIZE").int().unwrap();
+        cluster.nodes[flushed].ok("FLUSHALL");
+        for node in &cluster.nodes {
+            assert_eq!(found(node), Some(30 - lost));
+        }
+    }
+    for node in &cluster.nodes {
+        node.ok("FLUSHALL");
+    }
+    cluster.nodes[2].ok(CREATE);
+    assert_eq!(found(&cluster.nodes[0]), Some(0));
+}

@@ -7,6 +7,9 @@
 //!
 //! What a node without slots has brought along does not count: it gets the keeper's, whatever its version.
 //!
+//! A shard that is flushed loses its definitions, and [gets them back](Version::flushed) from the others. They wait a
+//! moment before that, because a client flushes a whole cluster shard by shard, and then no index must be left.
+//!
 //! A node that has never had a definition sends nothing.
 
 use alloc::collections::{BTreeMap, VecDeque};
@@ -28,6 +31,9 @@ use crate::store::Store;
 
 /// How often a partner is asked, and how long one is left alone after a failure, in microseconds.
 const ASK_US: u64 = 1_000_000;
+
+/// How long a partner that was flushed stays without our definitions, in case we are flushed next.
+const FLUSH_WAIT_US: u64 = 2_000_000;
 
 /// How often the partners are chosen anew while no version changes.
 const PERIOD_US: u64 = 100_000;
@@ -141,6 +147,7 @@ impl Partner {
             db: 0,
             awaited: VecDeque::new(),
             known: BTreeMap::new(),
+            flushed: BTreeMap::new(),
             sent_us: 0,
             ask_us: 0,
             has_failed: false,
@@ -165,6 +172,7 @@ impl Partner {
             let (it, db) = (cx.definitions(subject), subject.db);
             let command = match self.known.get(&subject).copied() {
                 _ if self.is_myself => is_due.then(|| (it.due)(cx.store, db, cx.now)).flatten(),
+                Some(other) if self.is_just_flushed(subject, (other, own), cx.now) => None,
                 Some(other) if other < own || other != own && !self.has_slots => {
                     Some((it.update)(cx.store, db, other))
                 }
@@ -183,6 +191,25 @@ impl Partner {
             self.known.clear();
         }
         Ok(())
+    }
+
+    /// Whether the partner's version is ours after a flush, and has not been so for long.
+    fn is_just_flushed(
+        &mut self,
+        subject: Subject,
+        (other, own): (Version, Version),
+        now: Now,
+    ) -> bool {
+        if other == own || other != own.flushed() {
+            self.flushed.remove(&subject);
+            return false;
+        }
+        let begun = (own, now.mono_us + FLUSH_WAIT_US);
+        let wait = self.flushed.entry(subject).or_insert(begun);
+        if wait.0 != own {
+            *wait = begun;
+        }
+        now.mono_us < wait.1
     }
 
     fn read(&mut self, cx: &mut Context<'_>) -> Result<(), String> {

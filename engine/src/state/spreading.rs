@@ -37,6 +37,8 @@ pub(crate) struct Partner {
     pub awaited: VecDeque<Option<Subject>>,
     /// What it has replied last.
     pub known: BTreeMap<Subject, Version>,
+    /// For each database that it has flushed: our version then, and when it gets that back, in monotonic microseconds.
+    pub flushed: BTreeMap<Subject, (Version, u64)>,
     /// When the last command was sent, and when it is asked again, in monotonic microseconds.
     pub sent_us: u64,
     pub ask_us: u64,

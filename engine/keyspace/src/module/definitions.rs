@@ -60,6 +60,13 @@ pub struct Version {
 }
 
 impl Version {
+    /// The version of a shard that had this one, and has lost its definitions by a flush. It is older than this one, so
+    /// other shards give them back; if all were flushed, they agree on it. The next change is newer than both.
+    #[must_use]
+    pub fn flushed(self) -> Version {
+        Version { digest: 0, ..self }
+    }
+
     /// The inverse of `Display`.
     pub fn parse(text: &[u8]) -> Option<Version> {
         let (changes, digest) = core::str::from_utf8(text).ok()?.split_once('-')?;

@@ -307,14 +307,13 @@ impl Index for Catalog {
         });
     }
 
-    /// A flush is a change like any other, or the other shards would give the definitions back.
+    /// Keeps a version, by which the other shards of a cluster know that they have to give the definitions back.
     fn after_flush(&self) -> Option<Box<dyn Index>> {
         let mut next = Catalog::new(&self.hasher);
-        next.version = self.version;
-        if !self.is_blank() {
-            next.note_change(&[b"FLUSHDB"]);
-            next.last_change = None;
-        }
+        next.version = match self.is_blank() {
+            true => self.version,
+            false => self.version.flushed(),
+        };
         (next.version != Version::default()).then(|| Box::new(next) as _)
     }
 
