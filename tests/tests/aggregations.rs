@@ -5,7 +5,7 @@ use reprise_tests::server::subject_is_oracle;
 use reprise_tests::{Value, oracle, subject};
 
 const DEFINITIONS: [&str; 4] = [
-    "FT.CREATE i SCORE_FIELD s SCHEMA t TEXT g TAG n NUMERIC v VECTOR FLAT 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2",
+    "FT.CREATE i PREFIX 1 d SCORE_FIELD s SCHEMA t TEXT g TAG n NUMERIC v VECTOR FLAT 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2",
     "FT.SYNUPDATE i group word1 alias",
     "FT.DICTADD slang wordy gone",
     "FT.DICTDEL slang gone",
@@ -58,7 +58,7 @@ fn every_node_aggregates_as_a_single_server_would() {
         conn.ok("HSET d100 t rare");
     }
     for server in cluster.nodes.iter().chain([&single]) {
-        server.ok("ACL SETUSER some on nopass +@all ~d1* ~d5*");
+        server.ok("ACL SETUSER some on nopass +@all %R~d* %R~slang");
     }
     for (node, hello) in cluster.nodes.iter().zip(["2", "3", "2 AUTH some any"]) {
         let mut conns = [node.conn(), single.conn()];

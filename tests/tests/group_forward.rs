@@ -137,6 +137,12 @@ fn the_leader_checks_the_rights_of_the_client() {
     servers[0].ok("ACL SETUSER app on >pw +@all ~a");
     conn.ok("SET a 1");
     fails(conn.run("SET b 1"), "NOPERM");
+    servers[0].ok("HSET b field text");
+    servers[0].ok("FT.CREATE all SCHEMA field TEXT");
+    assert_eq!(conn.ok("KEYS *").items(), [Value::bulk("a")]);
+    for line in ["FT.SEARCH all *", "FT.DROPINDEX all DD", "FLUSHDB"] {
+        fails(conn.run(line), "NOPERM");
+    }
     let replies = pipeline(&mut conn, &["MULTI", "INCR a", "INCR b", "EXEC"]);
     assert!(replies[3].text().contains("NOPERM"), "{replies:?}");
     servers[0].ok("ACL SETUSER app -multi");

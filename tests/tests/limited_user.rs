@@ -281,28 +281,19 @@ fn who_may_use_some_keys_calls_every_command_on_them() {
     trial.end();
 }
 
-/// Commands that concern all keys, whoever calls them.
+/// Commands that reach beyond the keys that they name, and do for a limited user what they do in Redis.
 const ACROSS_KEYS: &[&str] = &[
-    "KEYS *",
-    "SCAN 0 COUNT 1000",
     "DBSIZE",
     "SORT mine:list GET #",
     "SORT mine:list BY yours:*",
     "SORT mine:list GET yours:*",
     "SORT mine:list GET mine:*",
     "SORT_RO mine:list BY yours:* GET #",
-    "EVAL return(#redis.call('keys','*')) 0",
     "EVAL return{redis.pcall('get','yours:string')} 0",
     "EVAL return{redis.pcall('sort','mine:list','by','yours:*')} 0",
     "EVAL_RO return{redis.call('dbsize')} 0",
-    "SWAPDB 0 1",
-    "DBSIZE",
-    "SWAPDB 0 1",
     "MOVE yours:string 1",
     "MOVE mine:string 1",
-    "FLUSHDB",
-    "DBSIZE",
-    "FLUSHALL",
 ];
 
 #[test]
@@ -319,10 +310,27 @@ fn commands_across_all_keys_do_what_redis_does() {
         let held = [&trial.subject, oracle].map(|server| content(&mut server.conn()));
         assert_eq!(held[0], held[1], "{line}");
     }
-    for server in [&trial.subject, oracle] {
-        server.ok("SET yours:string text");
-        assert_eq!(ask(server, "RANDOMKEY").text(), "yours:string");
+}
+
+#[test]
+fn who_may_use_some_keys_neither_lists_nor_flushes_others() {
+    let server = start(subject());
+    let digest = server.ok("DEBUG DIGEST");
+    for way in WAYS {
+        for line in ["KEYS *", "SCAN 0 COUNT 1000", "RANDOMKEY"] {
+            let reply = way.ask(&server, "tenant", &Vec::from_iter(line.split(' ')));
+            let shown = format!("{reply:?}");
+            assert!(
+                shown.contains("mine:") && !shown.contains("yours"),
+                "{way:?} {line}: {shown}"
+            );
+        }
+        for words in [&["FLUSHDB"][..], &["FLUSHALL"], &["SWAPDB", "0", "1"]] {
+            let reply = way.ask(&server, "tenant", words);
+            assert!(is_refused(&reply), "{way:?} {words:?}: {reply:?}");
+        }
     }
+    assert_eq!(server.ok("DEBUG DIGEST"), digest);
 }
 
 /// Lists in an order of their own.

@@ -189,7 +189,7 @@ fn a_masteruser_that_may_not_read_all_keys_gives_an_error_and_no_part_of_the_hit
     let nodes = &cluster.nodes;
     for node in nodes {
         node.ok("ACL SETUSER peer on >secret ~* &* +@all");
-        node.ok("ACL SETUSER few on >secret ~d1 +@all");
+        node.ok("ACL SETUSER few on >secret ~d1* +@all");
         node.ok("CONFIG SET masteruser peer masterauth secret cluster-forward-timeout 1000");
     }
     fill(&nodes[0]);
@@ -198,7 +198,22 @@ fn a_masteruser_that_may_not_read_all_keys_gives_an_error_and_no_part_of_the_hit
     assert_eq!(nodes[0].ok(count).items()[0].int(), Some(100));
     let mut few = nodes[0].conn();
     few.ok("AUTH few secret");
-    assert_eq!(few.ok(count).items()[0].int(), Some(1));
+    for node in nodes {
+        let mut few = node.conn();
+        few.ok("AUTH few secret");
+        for line in [
+            count,
+            "FT.DROPINDEX i DD",
+            "FT.ALTER i SCHEMA ADD t TEXT",
+            "FT.CREATE all TEMPORARY 1 SCHEMA n NUMERIC",
+        ] {
+            assert!(few.run(line).text().starts_with("NOPERM "), "{line}");
+        }
+    }
+    few.ok("FT.CREATE own PREFIX 1 d1 SCHEMA n NUMERIC");
+    let own = few.ok("FT.SEARCH own * LIMIT 0 0");
+    assert_eq!(own.items()[0].int(), Some(11));
+    assert_eq!(few.ok("FT._LIST").items().len(), 1);
 
     nodes[1].ok("ACL SETUSER peer resetkeys");
     let reply = format!("{:?}", nodes[0].run(count));

@@ -8,7 +8,7 @@ pub mod query;
 
 use alloc::string::String;
 
-use crate::command_spec::{KeyParser, KeySpec, tip};
+use crate::command_spec::{KeyParser, KeySpec, flag, tip};
 use crate::data::context::DataHandler;
 use crate::data_type::TypeInfo;
 use crate::store::NewIndex;
@@ -111,6 +111,11 @@ impl ModuleCommand {
     /// Whether it is a [query].
     pub const fn is_query(&self) -> bool {
         self.has_tip(tip::QUERY)
+    }
+
+    /// Whether it changes data or definitions.
+    pub const fn writes(&self) -> bool {
+        self.flags & flag::WRITE != 0
     }
 
     /// Whether it has this tip.

@@ -15,6 +15,7 @@ mod highlight;
 mod index;
 mod patterns;
 mod query;
+mod rights;
 mod saved;
 mod schema;
 mod source;
@@ -57,6 +58,7 @@ const DEFINITIONS: Definitions = Definitions {
     take_over: saved::take_over,
     commands: saved::commands,
     deletes_keys: commands::create::deletes_keys,
+    check_rights: rights::check,
     version: commands::sync::version,
     question: commands::sync::question,
     update: commands::sync::update,

@@ -196,6 +196,7 @@ pub(crate) fn dryrun(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             out.bulk(&[no, b"run the '", name, b"' command"].concat());
         }
         Err(Denied::Database(at)) => out.bulk(&[no, b"access database ", word(at)].concat()),
+        Err(Denied::Key(0)) => out.bulk(&[no, b"access all keys"].concat()),
         Err(Denied::Key(at)) => out.bulk(&[no, b"access the '", word(at), b"' key"].concat()),
         Err(Denied::Channel(at)) => {
             out.bulk(&[no, b"access the '", word(at), b"' channel"].concat());

@@ -62,7 +62,7 @@ pub(crate) fn clusterscan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         .take_while(served)
         .last()
         .unwrap_or(first);
-    let (next, found) = scan(s, start, last, &options);
+    let (next, found) = scan(s, args, start, last, &options);
     let cursor = match next {
         Some(position) => {
             let tag = hash_tag((position >> SLOT_SHIFT) as u16);
@@ -80,12 +80,14 @@ pub(crate) fn clusterscan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// been passed.
 fn scan(
     s: &mut Server<'_>,
+    args: &[&[u8]],
     start: u64,
     last: u16,
     options: &Options<'_>,
 ) -> (Option<u64>, Vec<Vec<u8>>) {
     let first = (start >> SLOT_SHIFT) as u16;
     let mut d = s.parts.data(s.session, s.now, None);
+    let rights = d.key_rights(args);
     let (mut found, mut due): (Vec<Vec<u8>>, Vec<Vec<u8>>) = (Vec::new(), Vec::new());
     let (mut met, mut steps) = (0, options.count.saturating_mul(STEPS_PER_ELEMENT));
     let table = d.keyspace.store.database(d.db).table();
@@ -97,6 +99,9 @@ fn scan(
                 return;
             }
             met += 1;
+            if !rights.may_read(entry.key()) {
+                return;
+            }
             if d.is_due(entry.deadline()) {
                 due.push(entry.key().to_vec());
                 return;

@@ -6,7 +6,6 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-use crate::client::alert;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::scan;
 use crate::data::string::integer;
@@ -25,6 +24,8 @@ const STEPS_PER_KEY: usize = 10;
 /// The search for a delimiter takes time in proportion to its length.
 const DELIMITER_BYTES_MAX: usize = 16;
 
+const SCAN: &[&[u8]] = &[b"scan", b"0"];
+
 struct Options<'a> {
     prefix: &'a [u8],
     delimiter: &'a [u8],
@@ -39,10 +40,13 @@ pub(crate) fn scan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let options = Options::parse(&args[3..])?;
     // A user who is kept from listing keys must not find another way.
     let listing = s.parts.index.find_original(b"scan").expect("it exists");
-    permission::check_inner(s, listing, &[b"scan", b"0"])?;
-    let due_before = s.parts.data(s.session, s.now, None).due_before();
+    permission::check_inner(s, listing, SCAN)?;
+    let d = s.parts.data(s.session, s.now, None);
+    let (due_before, rights) = (
+        d.due_before(),
+        [args, SCAN].map(|words| d.key_rights(words)),
+    );
     let store = &s.parts.keyspace.store;
-    let user = (s.parts.acl.user(s.session.user)).filter(|_| s.session.is(alert::LIMITED));
     let table = store.database(s.session.db).table();
     let (mut found, mut scanned, mut name_bytes) = (Vec::new(), 0, 0);
     let mut position = Some(cursor << POSITION_ZEROS);
@@ -57,7 +61,7 @@ pub(crate) fn scan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             if name.starts_with(options.prefix)
                 && entry.deadline().is_none_or(|at| at >= due_before)
                 && !store.hides(name)
-                && user.is_none_or(|user| user.may_read(name))
+                && rights.iter().all(|rights| rights.may_read(name))
             {
                 found.push(place);
             }

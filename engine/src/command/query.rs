@@ -12,6 +12,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Work;
 use crate::data::pace::{Pace, at_once};
 use crate::exec::parts::Server;
+use crate::exec::permission;
 use crate::exec::request::wrong_arity;
 use crate::exec::table::{Command, tip};
 use crate::face::Now;
@@ -37,7 +38,7 @@ pub(super) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if let Some((words, assignment)) = Assignment::split(args)
         && (command.arity_ok(words.len()) || is_check(command, words))
     {
-        if hides_keys_from_node(s) {
+        if hides_keys_from_node(s, args) {
             return Err(CommandError::fixed(
                 "NOPERM A node may not read all keys of another: masteruser needs all rights",
             ));
@@ -67,10 +68,11 @@ pub(super) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if s.session.is(alert::MULTI | alert::TRUSTED) || s.session.is_script() {
         return Err(CANNOT_WAIT);
     }
+    permission::check_definitions(s, command, args)?;
     forward::begin(s.parts, s.session, s.now, command, args)
 }
 
-/// The handler of every command that only needs to know its user.
+/// The handler of every command that reads definitions, and needs no other node.
 pub(super) fn run_scoped(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     run_here(s, args, Scope::default())
 }
@@ -98,11 +100,10 @@ pub(super) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// Whether a node that asks for a client with all rights has fewer itself. That client would get only some of the keys.
-fn hides_keys_from_node(s: &Server<'_>) -> bool {
-    let user = s.parts.acl.user(s.session.user);
-    s.session.is(alert::LIMITED)
-        && !s.session.acts_for_client
-        && user.is_some_and(|user| !user.root().reads_all_keys())
+fn hides_keys_from_node(s: &Server<'_>, args: &[&[u8]]) -> bool {
+    let user = s.session.limited_user(&s.parts.acl);
+    !s.session.acts_for_client
+        && user.is_some_and(|user| !user.key_rights(Some(s.session.db), args).reads_all())
 }
 
 /// Whether a node is only asked for the version of its definitions.
@@ -116,7 +117,8 @@ fn run_here(s: &mut Server<'_>, args: &[&[u8]], mut scope: Scope) -> Outcome {
     if !command.arity_ok(args.len()) {
         return Err(wrong_arity(command));
     }
-    query::add_user(&mut scope, &s.parts.acl, s.session, command)?;
+    permission::check_definitions(s, command, args)?;
+    scope.user_name = s.parts.acl.name(s.session.user).into();
     s.parts.keyspace.scope = Some(scope);
     let (_, own) = registry::find_command(command.name).expect("it is a module's");
     let outcome = (own.handler)(&mut s.parts.data(s.session, s.now, None), args);

@@ -249,15 +249,15 @@ static GENERIC: &[Command] = &commands! {
     "type" 2 [READONLY FAST] [KEYSPACE READ FAST] [at(1, RO)] [] Data(generic::kind);
     "keys" 2 [READONLY ALL_SHARDS] [KEYSPACE READ SLOW DANGEROUS] [] ["request_policy:all_shards", "nondeterministic_output_order"] Data(scan::keys);
     "scan" -2 [READONLY ALL_SHARDS] [KEYSPACE READ SLOW] [] ["nondeterministic_output", "request_policy:special", "response_policy:special"] Data(scan::scan);
-    "randomkey" 1 [READONLY] [KEYSPACE READ SLOW] [] ["request_policy:all_shards", "response_policy:special", "nondeterministic_output"] Data(generic::randomkey);
+    "randomkey" 1 [READONLY] [KEYSPACE READ SLOW] [] ["request_policy:all_shards", "response_policy:special", "nondeterministic_output"] Data(scan::randomkey);
     "rename" 3 [WRITE] [KEYSPACE WRITE SLOW] [at(1, RW | ACCESS | DELETE), at(2, OW | UPDATE)] [] Data(generic::rename);
     "renamenx" 3 [WRITE FAST] [KEYSPACE WRITE FAST] [at(1, RW | ACCESS | DELETE), at(2, OW | INSERT)] [] Data(generic::renamenx);
     "copy" -3 [WRITE DENYOOM] [KEYSPACE WRITE SLOW] [at(1, RO | ACCESS | OTHER_DB), at(2, OW | UPDATE | OTHER_DB)] [tip::DB_OPTION] Data(generic::copy);
     "move" 3 [WRITE FAST] [KEYSPACE WRITE FAST] [at(1, RW | ACCESS | UPDATE | OTHER_DB)] [] Data(generic::move_key);
     "touch" -2 [READONLY FAST] [KEYSPACE READ FAST] [span(1, -1, 1, RO)] ["request_policy:multi_shard", "response_policy:agg_sum"] Data(generic::touch);
     "dbsize" 1 [READONLY FAST ALL_SHARDS] [KEYSPACE READ FAST] [] ["request_policy:all_shards", "response_policy:agg_sum"] Data(generic::dbsize);
-    "flushdb" -1 [WRITE ALL_SHARDS] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded", tip::WRITES_DATABASE] Data(generic::flushdb);
-    "flushall" -1 [WRITE ALL_DBS ALL_SHARDS] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded", tip::WRITES_DATABASE] Server(persistence::flushall);
+    "flushdb" -1 [WRITE ALL_SHARDS] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded", tip::WRITES_DATABASE, tip::WRITES_ALL_KEYS] Data(generic::flushdb);
+    "flushall" -1 [WRITE ALL_DBS ALL_SHARDS] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded", tip::WRITES_DATABASE, tip::WRITES_ALL_KEYS] Server(persistence::flushall);
     "swapdb" 3 [WRITE FAST] [KEYSPACE WRITE FAST DANGEROUS] [] [tip::WRITES_DATABASE, tip::SWAPS_DATABASES] Data(generic::swapdb);
     "object" -2 [] [SLOW] [] [] Container => OBJECT;
 };
@@ -300,8 +300,8 @@ static STREAM: &[Command] = &commands! {
     "xsetid" -3 [WRITE DENYOOM FAST] [WRITE STREAM FAST] [at(1, RW | UPDATE)] [] Data(stream::add::xsetid);
     "xack" -4 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | UPDATE)] [] Data(stream::pending::xack);
     "xpending" -3 [READONLY] [READ STREAM SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(stream::pending::xpending);
-    "xclaim" -6 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | UPDATE)] ["nondeterministic_output"] Data(stream::claim::xclaim);
-    "xautoclaim" -6 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | DELETE)] ["nondeterministic_output"] Data(stream::claim::xautoclaim);
+    "xclaim" -6 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | UPDATE)] ["nondeterministic_output", tip::RETURNS_DATA] Data(stream::claim::xclaim);
+    "xautoclaim" -6 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | DELETE)] ["nondeterministic_output", tip::RETURNS_DATA] Data(stream::claim::xautoclaim);
     "xinfo" -2 [] [SLOW] [] [] Container => XINFO;
     "xdel" -3 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | DELETE)] [] Data(stream::delete::xdel);
     "xdelex" -5 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | DELETE)] [] Data(stream::delete::xdelex);
@@ -426,7 +426,7 @@ static ACL: &[Command] = &commands! {
     "acl|help" 2 [LOADING STALE] [SLOW] [] [] Server(acl::help);
     "acl|list" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(acl::list);
     "acl|load" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(acl::load);
-    "acl|log" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(acl::log);
+    "acl|log" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS, tip::READS_ALL_KEYS] Server(acl::log);
     "acl|save" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(acl::save);
     "acl|setuser" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(acl::setuser);
     "acl|users" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(acl::users);
@@ -438,7 +438,7 @@ static SERVER: &[Command] = &commands! {
     "command" -1 [LOADING STALE] [SLOW CONNECTION] [] ["nondeterministic_output_order"] Server(introspection::all) => COMMAND;
     "info" -1 [LOADING STALE ALLOW_SUSPENDED] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special", tip::SHOWS, tip::CALLABLE] Server(info::info);
     "time" 1 [LOADING STALE FAST NO_STATE ALLOW_SUSPENDED] [FAST] [] ["nondeterministic_output", tip::ANY_NODE, tip::SHOWS] Server(info::time);
-    "debug" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(debug::debug);
+    "debug" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::READS_ALL_KEYS, tip::WRITES_ALL_KEYS] Server(debug::debug);
     "config" -2 [] [SLOW] [] [] Container => CONFIG;
 };
 
@@ -448,7 +448,7 @@ static CLUSTER_GROUP: &[Command] = &commands! {
     "asking" 1 [FAST] [FAST CONNECTION] [] [tip::ASKS] Server(cluster::asking);
     "readonly" 1 [FAST LOADING STALE] [FAST CONNECTION] [] [] Server(cluster::readonly);
     "readwrite" 1 [FAST LOADING STALE] [FAST CONNECTION] [] [] Server(cluster::readwrite);
-    "trimslots" -5 [WRITE ALL_DBS] [KEYSPACE WRITE SLOW DANGEROUS] [] [tip::TRIMS_SLOTS] Server(cluster_trim::trimslots);
+    "trimslots" -5 [WRITE ALL_DBS] [KEYSPACE WRITE SLOW DANGEROUS] [] [tip::TRIMS_SLOTS, tip::WRITES_ALL_KEYS] Server(cluster_trim::trimslots);
 };
 
 static CLUSTER: &[Command] = &commands! {
@@ -460,10 +460,10 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|delslots" -3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::delslots);
     "cluster|delslotsrange" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::delslotsrange);
     "cluster|failover" -2 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::failover);
-    "cluster|flushslot" -3 [WRITE ADMIN NO_ASYNC_LOADING ALL_DBS] [KEYSPACE WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster::flushslot);
+    "cluster|flushslot" -3 [WRITE ADMIN NO_ASYNC_LOADING ALL_DBS] [KEYSPACE WRITE ADMIN SLOW DANGEROUS] [] [tip::WRITES_ALL_KEYS] Server(cluster::flushslot);
     "cluster|flushslots" 2 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::flushslots);
     "cluster|forget" 3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::forget);
-    "cluster|getkeysinslot" 4 [STALE] [SLOW] [] ["nondeterministic_output", tip::READS_SLOT, tip::SHOWS] Server(cluster::getkeysinslot);
+    "cluster|getkeysinslot" 4 [STALE] [SLOW] [] ["nondeterministic_output", tip::READS_SLOT, tip::SHOWS, tip::READS_ALL_KEYS] Server(cluster::getkeysinslot);
     "cluster|help" 2 [LOADING STALE] [SLOW] [] [] Server(cluster::help);
     "cluster|info" 2 [STALE] [SLOW] [] ["nondeterministic_output", tip::SHOWS] Server(cluster::info);
     "cluster|keyslot" 3 [STALE] [SLOW] [] [tip::SHOWS] Server(cluster::keyslot);
@@ -525,14 +525,14 @@ static OBSERVATION: &[Command] = &commands! {
     "hotkeys" -2 [] [SLOW] [] [] Container => HOTKEYS;
     "history" -2 [] [SLOW] [] [] Container => HISTORY;
     "undo" -2 [] [SLOW] [] [] Container => UNDO;
-    "monitor" 1 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(monitor::monitor);
+    "monitor" 1 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::READS_ALL_KEYS] Server(monitor::monitor);
 };
 
 static SLOWLOG: &[Command] = &commands! {
     "slowlog|help" 2 [LOADING STALE] [SLOW] [] [] Server(slowlog::help);
     "slowlog|reset" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(slowlog::reset);
     "slowlog|len" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output", tip::SHOWS] Server(slowlog::len);
-    "slowlog|get" -2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output", tip::SHOWS] Server(slowlog::get);
+    "slowlog|get" -2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output", tip::SHOWS, tip::READS_ALL_KEYS] Server(slowlog::get);
 };
 
 static HISTORY: &[Command] = &commands! {
@@ -556,11 +556,11 @@ static UNDO: &[Command] = &commands! {
 };
 
 static HOTKEYS: &[Command] = &commands! {
-    "hotkeys|start" -2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special"] Server(hotkeys::start);
-    "hotkeys|get" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:special", "response_policy:special"] Server(hotkeys::get);
-    "hotkeys|stop" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special"] Server(hotkeys::stop);
+    "hotkeys|start" -2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special", tip::READS_ALL_KEYS] Server(hotkeys::start);
+    "hotkeys|get" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:special", "response_policy:special", tip::READS_ALL_KEYS] Server(hotkeys::get);
+    "hotkeys|stop" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special", tip::READS_ALL_KEYS] Server(hotkeys::stop);
     "hotkeys|help" 2 [LOADING STALE] [SLOW] [] [] Server(hotkeys::help);
-    "hotkeys|reset" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special"] Server(hotkeys::reset);
+    "hotkeys|reset" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special", tip::READS_ALL_KEYS] Server(hotkeys::reset);
 };
 
 static LATENCY: &[Command] = &commands! {
@@ -577,7 +577,7 @@ static ZSET: &[Command] = &commands! {
     "bzmpop" -5 [WRITE BLOCKING MOVABLE_KEYS] [WRITE SORTEDSET SLOW BLOCKING] [numbered(2, RW | ACCESS | DELETE)] [] Data(zset::bzmpop);
     "bzpopmax" -3 [WRITE BLOCKING FAST] [WRITE SORTEDSET FAST BLOCKING] [span(1, -2, 1, RW | ACCESS | DELETE)] [] Data(zset::bzpopmax);
     "bzpopmin" -3 [WRITE BLOCKING FAST] [WRITE SORTEDSET FAST BLOCKING] [span(1, -2, 1, RW | ACCESS | DELETE)] [] Data(zset::bzpopmin);
-    "zadd" -4 [WRITE DENYOOM FAST] [WRITE SORTEDSET FAST] [at(1, RW | UPDATE)] [tip::ELEMENT_AFTER_SCORE] Data(zset::zadd);
+    "zadd" -4 [WRITE DENYOOM FAST] [WRITE SORTEDSET FAST] [at(1, RW | UPDATE)] [tip::ELEMENT_AFTER_SCORE, tip::RETURNS_INCREMENTED] Data(zset::zadd);
     "zcard" 2 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO)] [] Data(zset::zcard);
     "zcount" 4 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [] Data(zset::zcount);
     "zdiff" -3 [READONLY MOVABLE_KEYS] [READ SORTEDSET SLOW] [numbered(1, RO | ACCESS)] [] Data(zset::zdiff);
@@ -661,7 +661,7 @@ static COMMANDLOG: &[Command] = &commands! {
     "commandlog|help" 2 [LOADING STALE] [SLOW] [] [] Server(slowlog::command_help);
     "commandlog|reset" 3 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(slowlog::command_reset);
     "commandlog|len" 3 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"] Server(slowlog::command_len);
-    "commandlog|get" -4 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output", tip::SHOWS] Server(slowlog::command_get);
+    "commandlog|get" -4 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output", tip::SHOWS, tip::READS_ALL_KEYS] Server(slowlog::command_get);
 };
 
 static MEMORY: &[Command] = &commands! {

@@ -26,6 +26,7 @@ mod pair;
 mod propagation;
 mod renamed;
 mod replica;
+mod rights;
 mod role_changes;
 mod routed_transactions;
 mod saves;

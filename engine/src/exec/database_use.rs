@@ -42,13 +42,15 @@ pub(super) fn databases(
     uses
 }
 
-/// Whether the command deletes or moves keys of all databases, or stops what does.
+/// Whether the command shows, deletes or moves keys of all databases, or stops what does.
 fn uses_all(command: &Command, args: &[&[u8]]) -> bool {
     let action_is = |name: &[u8]| {
         args.get(2)
             .is_some_and(|word| word.eq_ignore_ascii_case(name))
     };
-    command.is(flag::ALL_DBS) || command.has_tip(tip::CONTROLS_MIGRATION) && !action_is(b"status")
+    command.is(flag::ALL_DBS)
+        || command.has_tip(tip::READS_ALL_KEYS)
+        || command.has_tip(tip::CONTROLS_MIGRATION) && !action_is(b"status")
 }
 
 /// Whether the command works on its client's database: it has keys, or a category for that.

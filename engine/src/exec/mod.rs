@@ -36,6 +36,7 @@ pub mod logs;
 pub(crate) mod long;
 pub(crate) mod monitor;
 pub mod nested;
+mod notified_key;
 pub(crate) mod own_keys;
 pub mod parts;
 pub(crate) mod permission;

@@ -106,9 +106,6 @@ pub struct Running {
     pub waiting: Option<Waiting>,
     /// Commands that scripts have called in this step.
     pub nested: Nested,
-    /// Whether the user may read keys that are not among the arguments (SORT … BY and GET); only used if the user's
-    /// permissions are limited.
-    pub reads_all_keys: bool,
 }
 
 /// Why commands have to wait: CLIENT PAUSE, a failover, a shutdown.
@@ -349,7 +346,7 @@ impl Parts {
     ) -> Data<'a> {
         let overdue = self.overdue(session);
         let scripted = session.is_script();
-        let reads_all_keys = !session.is(alert::LIMITED) || self.running.reads_all_keys;
+        let limited_user = session.limited_user(&self.acl);
         Data {
             now,
             db: session.db,
@@ -366,7 +363,7 @@ impl Parts {
             subscribed: session.alerts & alert::SUBSCRIBED != 0,
             touches: !session.no_touch,
             overdue,
-            reads_all_keys,
+            limited_user,
             first_hash,
         }
     }

@@ -1,29 +1,37 @@
 //! ACL checks: determines which keys, channels and databases a command uses, checks the user's permissions, and logs what was
-//! denied.
+//! denied. For keys that a command finds itself, see [`KeyRights`](acl::KeyRights).
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use smallvec::SmallVec;
+use smallvec::{SmallVec, smallvec};
 
 use super::database_use::databases;
 use super::parts::{Parts, Server};
 use super::table::{Command, Uses, access, flag, key, tip};
-use crate::acl::{self, Acl, ChannelUse, Context, Denied, Entry, KeyUse, Question, Reason, UserId};
+use crate::acl::{
+    self, Acl, ChannelUse, Context, Denied, Entry, KeyUse, Question, Reason, User, UserId,
+};
 use crate::client::{Session, alert};
 use crate::config::TlsAuthClientsUser;
 use crate::data::comparison::Comparison;
 use crate::data::error::CommandError;
 use crate::face::{CertificateNames, ConnId, Now};
+use crate::registry;
 use crate::resp::c_string;
 
 /// The keys that a command uses, and how. Empty if the arguments are contradictory: then the command will fail.
 fn keys(command: &Command, args: &[&[u8]]) -> SmallVec<[KeyUse; 2]> {
     let mut found = SmallVec::new();
+    let returned = if returns_data(command, args) {
+        acl::READ
+    } else {
+        0
+    };
     let each = |at: usize, flags: u16| {
         let flags = key_flags(command, args, flags);
         if flags & key::NOT_KEY == 0 {
-            let needs = access(flags);
+            let needs = access(flags) | returned;
             found.push(KeyUse { at, needs });
         }
     };
@@ -31,6 +39,16 @@ fn keys(command: &Command, args: &[&[u8]]) -> SmallVec<[KeyUse; 2]> {
         Ok(()) => found,
         Err(_) => SmallVec::new(),
     }
+}
+
+/// Whether a write also takes the right to read, which the flags of its key do not say.
+fn returns_data(command: &Command, args: &[&[u8]]) -> bool {
+    let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
+    let is_option = |word: &&&[u8]| ["nx", "xx", "gt", "lt", "ch"].iter().any(|it| is(word, it));
+    let after_options = || args.iter().skip(2).find(|word| !is_option(word));
+    command.has_tip(tip::RETURNS_DATA)
+        || command.has_tip(tip::RETURNS_INCREMENTED)
+            && after_options().is_some_and(|it| is(it, "incr"))
 }
 
 /// How a command uses a key, where its options decide that. It never needs more access than its row says.
@@ -81,25 +99,35 @@ fn channels(command: &Command, args: &[&[u8]]) -> Vec<ChannelUse> {
     words.map(|at| ChannelUse { at, is_pattern }).collect()
 }
 
-/// Checks a user's permissions for a command. Also returns whether the user may read keys that are not among the
-/// arguments.
-fn check_user(
+/// Whether a user may execute a command in a database.
+///
+/// # Errors
+/// What is denied.
+pub(crate) fn verdict(
     parts: &Parts,
     (user, db): (UserId, usize),
+    named: (usize, &Command),
+    args: &[&[u8]],
+) -> Result<(), Denied> {
+    let user = parts.acl.user(user).ok_or(Denied::Command)?;
+    verdict_for(parts, (user, db), named, args)
+}
+
+/// Like [`verdict`], for any rules, such as those that a user had before.
+pub(super) fn verdict_for(
+    parts: &Parts,
+    (user, db): (&User, usize),
     (number, command): (usize, &Command),
     args: &[&[u8]],
-) -> (Result<(), Denied>, bool) {
-    let Some(user) = parts.acl.user(user) else {
-        return (Err(Denied::Command), false);
-    };
+) -> Result<(), Denied> {
     let databases = match user.limits_databases() {
         true => databases(command, args, db, parts.keyspace.store.databases().len()),
         false => Vec::new(),
     };
-    let keys = if user.ignores_keys() {
-        SmallVec::new()
-    } else {
-        keys(command, args)
+    let keys = match parts.index.shape(number).uses {
+        _ if user.ignores_keys() => SmallVec::new(),
+        Uses::AllKeys(needs) => smallvec![KeyUse { at: 0, needs }],
+        _ => keys(command, args),
     };
     let question = Question {
         command: number as u16,
@@ -109,14 +137,10 @@ fn check_user(
         channels: &channels(command, args),
         databases: &databases,
     };
-    let looks_further = command.reads_unnamed_keys();
-    (
-        user.check(&question),
-        looks_further && user.reads_all_keys(&question),
-    )
+    user.check(&question)
 }
 
-/// Whether the user's main selector permits a command whatever its options are, as it does for most. If not, [`check_user`]
+/// Whether the user's main selector permits a command whatever its options are, as it does for most. If not, [`verdict`]
 /// has to decide.
 #[inline]
 fn is_plainly_permitted(
@@ -136,7 +160,7 @@ fn is_plainly_permitted(
             (args.get(usize::from(shape.key))).is_none_or(|key| root.permits_key(key, needs))
         }
         Uses::Keys => root.ignores_keys() || permits_keys(root, command, args),
-        Uses::More => false,
+        Uses::AllKeys(_) | Uses::More => false,
     }
 }
 
@@ -145,19 +169,6 @@ fn permits_keys(selector: &acl::Selector, command: &Command, args: &[&[u8]]) -> 
     let mut all = true;
     let each = |at: usize, flags: u16| all &= selector.permits_key(args[at], access(flags));
     command.each_key(args.len(), |i| args[i], each).is_ok() && all
-}
-
-/// Whether a user may execute a command in a database.
-///
-/// # Errors
-/// What is denied.
-pub(crate) fn verdict(
-    parts: &Parts,
-    user_in_db: (UserId, usize),
-    named: (usize, &Command),
-    args: &[&[u8]],
-) -> Result<(), Denied> {
-    check_user(parts, user_in_db, named, args).0
 }
 
 /// Checks a command against the permissions of its session's user, and logs a denial in ACL LOG, as caused by
@@ -177,10 +188,9 @@ pub(crate) fn check(
 ) -> Result<(), Denied> {
     if is_plainly_permitted(parts, session.user, named, args) {
         debug_assert_eq!(
-            check_user(parts, (session.user, session.db), named, args),
-            (Ok(()), false)
+            verdict(parts, (session.user, session.db), named, args),
+            Ok(())
         );
-        parts.running.reads_all_keys = false;
         return Ok(());
     }
     check_and_log(parts, session, now, named, args, context, client)
@@ -198,12 +208,46 @@ pub(crate) fn check_inner(
     if !s.session.is(alert::LIMITED) {
         return Ok(());
     }
-    let context = match s.session.is(alert::MULTI) {
-        true => Context::Multi,
-        false => Context::TopLevel,
-    };
+    let context = context_of(s.session);
     check_and_log(s.parts, s.session, s.now, named, args, context, None)
         .map_err(|denied| refusal(&s.parts.acl, s.session.user, denied, named.1))
+}
+
+/// Checks a module's command against the user's rights to the definitions that it uses or makes, and logs a denial. This is no
+/// gate: a server that only forwards the command may not have the latest definitions.
+///
+/// # Errors
+/// The refusal for the client.
+pub(crate) fn check_definitions(
+    s: &mut Server<'_>,
+    command: &Command,
+    args: &[&[u8]],
+) -> Result<(), CommandError> {
+    let Some(user) = s.session.limited_user(&s.parts.acl) else {
+        return Ok(());
+    };
+    let (module, row) = registry::find_command(command.name).expect("it is a module's");
+    let (db, store) = (s.session.db, &s.parts.keyspace.store);
+    let Some(definitions) = module.across_keys.definitions else {
+        return Ok(());
+    };
+    let rights = user.key_rights(Some(db), args);
+    let Err(refusal) = (definitions.check_rights)(store, db, row, args, &rights) else {
+        return Ok(());
+    };
+    let user = s.parts.acl.name(s.session.user).to_vec();
+    let client = super::describe::client_line(s.parts, s.session, s.now);
+    let (context, object) = (context_of(s.session), args[refusal.at]);
+    log_denial(s.parts, s.now, Reason::Key, context, object, &user, client);
+    Err(refusal.error)
+}
+
+fn context_of(session: &Session) -> Context {
+    match session.is(alert::MULTI) {
+        _ if session.is_script() => Context::Lua,
+        true => Context::Multi,
+        false => Context::TopLevel,
+    }
 }
 
 #[inline(never)]
@@ -216,9 +260,7 @@ fn check_and_log(
     context: Context,
     client: Option<&dyn Fn(&Parts) -> String>,
 ) -> Result<(), Denied> {
-    let (verdict, reads_all) = check_user(parts, (session.user, session.db), named, args);
-    parts.running.reads_all_keys = reads_all;
-    let Err(denied) = verdict else {
+    let Err(denied) = verdict(parts, (session.user, session.db), named, args) else {
         return Ok(());
     };
     let word = |at: usize| args.get(at).copied().unwrap_or_default();
@@ -226,6 +268,7 @@ fn check_and_log(
         Denied::Command => (Reason::Command, named.1.name.as_bytes()),
         Denied::Database(0) => (Reason::Database, named.1.name.as_bytes()),
         Denied::Database(at) => (Reason::Database, word(at)),
+        Denied::Key(0) => (Reason::Key, named.1.name.as_bytes()),
         Denied::Key(at) => (Reason::Key, word(at)),
         Denied::Channel(at) => (Reason::Channel, word(at)),
     };
@@ -283,6 +326,12 @@ pub(crate) fn explanation(acl: &Acl, user: UserId, denied: Denied, command: &Com
         ]
         .concat(),
         Denied::Database(_) => b"No permissions to access database".to_vec(),
+        Denied::Key(0) => [
+            b"No permissions to access all keys, as the '",
+            command.name.as_bytes(),
+            b"' command does",
+        ]
+        .concat(),
         Denied::Key(_) => b"No permissions to access a key".to_vec(),
         Denied::Channel(_) => b"No permissions to access a channel".to_vec(),
     }
@@ -318,11 +367,7 @@ pub(crate) fn authenticate(
     password: &[u8],
 ) -> Result<(), CommandError> {
     let Some(user) = s.parts.acl.authenticate(name, password) else {
-        let context = if s.session.is(alert::MULTI) {
-            Context::Multi
-        } else {
-            Context::TopLevel
-        };
+        let context = context_of(s.session);
         let client = super::describe::client_line(s.parts, s.session, s.now);
         log_denial(s.parts, s.now, Reason::Auth, context, word, name, client);
         return Err(CommandError::fixed(

@@ -4,8 +4,10 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::parts::{Parts, Server};
-use super::{client_memory, tracking};
-use crate::client::{Blocked, KeyEvent, Publication, ReplyMode, Scope, Session, alert};
+use super::{client_memory, notified_key, tracking};
+use crate::client::{
+    Blocked, KeyEvent, NotifiedKey, Publication, ReplyMode, Scope, Session, alert,
+};
 use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
@@ -183,9 +185,17 @@ pub(crate) fn deliver_by_prefix(
         _ => b"message",
     };
     if !conns.is_empty() {
+        let about = notified_key::of(channel, message);
         let message = Push::new(&[kind, channel, message]);
         for conn in conns {
-            send(parts, current.as_deref_mut(), conn, now, &message);
+            send(
+                parts,
+                current.as_deref_mut(),
+                conn,
+                now,
+                &message,
+                about.as_ref(),
+            );
         }
     }
     if scope == Scope::Shard {
@@ -199,9 +209,17 @@ pub(crate) fn deliver_by_prefix(
     }
     for (pattern, conns) in matches {
         receivers += conns.len();
+        let about = notified_key::of(channel, message);
         let message = Push::new(&[b"pmessage", &pattern, channel, message]);
         for conn in conns {
-            send(parts, current.as_deref_mut(), conn, now, &message);
+            send(
+                parts,
+                current.as_deref_mut(),
+                conn,
+                now,
+                &message,
+                about.as_ref(),
+            );
         }
     }
     receivers
@@ -210,22 +228,39 @@ pub(crate) fn deliver_by_prefix(
 /// Sends the words of another server's message to the subscribers of the channel or pattern that it is for.
 pub(crate) fn deliver_as_it_is(parts: &mut Parts, now: Now, scope: Scope, words: &[&[u8]]) {
     let conns: Vec<ConnId> = parts.sessions.channels.listeners(scope, words[1]).collect();
+    let about =
+        (words.last_chunk()).and_then(|[channel, message]| notified_key::of(channel, message));
     let message = Push::new(words);
     for conn in conns {
-        send(parts, None, conn, now, &message);
+        send(parts, None, conn, now, &message, about.as_ref());
     }
 }
 
-fn send(parts: &mut Parts, current: Option<&mut Session>, conn: ConnId, now: Now, message: &Push) {
+/// `about`: the key of a keyspace notification, of which not every user may hear.
+fn send(
+    parts: &mut Parts,
+    current: Option<&mut Session>,
+    conn: ConnId,
+    now: Now,
+    message: &Push,
+    about: Option<&NotifiedKey>,
+) {
+    let acl = &parts.acl;
     let write = |session: &mut Session| {
-        message.write(&mut session.out);
-        mark_as_push(session);
+        let limits = about.zip(session.limited_user(acl));
+        if limits.is_none_or(|(about, user)| user.may_hear_of(about.db, &about.key)) {
+            message.write(&mut session.out);
+            mark_as_push(session);
+        }
     };
     if let Some(session) = current.filter(|session| session.conn == conn) {
         return write(session);
     }
     if parts.is_replying(conn) {
-        return parts.keyspace.events.hold(conn, message.clone());
+        return parts
+            .keyspace
+            .events
+            .hold(conn, message.clone(), about.cloned());
     }
     let overrun = match parts.sessions.clients.get_mut(conn) {
         Some(session) => {
@@ -254,8 +289,19 @@ pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session
     for publication in publications {
         let event = match publication {
             Publication::Event(event) => event,
-            Publication::Message { conn, message } => {
-                send(parts, current.as_deref_mut(), conn, now, &message);
+            Publication::Message {
+                conn,
+                message,
+                about,
+            } => {
+                send(
+                    parts,
+                    current.as_deref_mut(),
+                    conn,
+                    now,
+                    &message,
+                    about.as_ref(),
+                );
                 continue;
             }
         };

@@ -18,7 +18,7 @@ use alloc::vec::Vec;
 use super::parts::Parts;
 use super::permission;
 use super::table::Command;
-use crate::acl::{Question, User, UserId, channel_fits};
+use crate::acl::{User, UserId, channel_fits};
 use crate::client::{Scope, Session, alert};
 use crate::data::error::CommandError;
 use crate::face::ConnId;
@@ -88,18 +88,8 @@ impl LostPermissions {
 
 /// Whether a user may use a command at all.
 fn may_use(parts: &Parts, user: &User, name: &[u8]) -> bool {
-    let Some((number, _)) = parts.index.find_original(name) else {
-        return false;
-    };
-    let question = Question {
-        command: number as u16,
-        for_all: false,
-        words: &[name],
-        keys: &[],
-        channels: &[],
-        databases: &[],
-    };
-    user.check(&question).is_ok()
+    let named = parts.index.find_original(name);
+    named.is_some_and(|named| permission::verdict_for(parts, (user, 0), named, &[name]).is_ok())
 }
 
 /// Whether a session has a subscription for which `matches` is true, given its channel and the user that subscribed.

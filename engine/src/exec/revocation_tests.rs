@@ -133,8 +133,13 @@ fn monitor_ends_with_its_permission() {
         (&["ACL SETUSER u -@admin"], false),
         (&["u: AUTH v x", "ACL SETUSER u -monitor"], false),
         (&["u: AUTH v x", "ACL DELUSER u"], false),
+        (&["ACL SETUSER u resetkeys ~a*"], false),
+        (&["ACL SETUSER u db=0"], false),
         (
-            &["ACL SETUSER u -get resetkeys", "ACL SETUSER v -monitor"],
+            &[
+                "ACL SETUSER u -get resetkeys %R~*",
+                "ACL SETUSER v -monitor",
+            ],
             true,
         ),
     ] {

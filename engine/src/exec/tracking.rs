@@ -302,13 +302,9 @@ pub(crate) fn broadcast(parts: &mut Parts, now: Now) {
     let (clients, acl) = (&parts.sessions.clients, &parts.acl);
     parts.keyspace.watches.tracking.broadcast(|id| {
         let session = clients.get(clients.by_id(id)?)?;
-        let limits = match session.is(alert::LIMITED) {
-            true => Some(acl.user(session.user)?),
-            false => None,
-        };
         Some(Listener {
             skips_own: session.tracking.as_deref()?.no_loop,
-            limits,
+            limits: session.limited_user(acl),
         })
     });
     if parts.keyspace.watches.tracking.any_due() {

@@ -214,7 +214,12 @@ fn an_invalidation_that_is_due_at_exec_waits_for_the_whole_reply() {
     for line in ["HELLO 3", "CLIENT TRACKING ON", "GET k", "MULTI", "PING"] {
         send(&mut engine, reader, NOW, line);
     }
-    engine.parts.keyspace.watches.tracking.touch_by_server(b"k");
+    engine
+        .parts
+        .keyspace
+        .watches
+        .tracking
+        .touch_by_server(0, b"k");
     let told = "*1 +PONG >2 $10 invalidate *1 $1 k";
     assert_eq!(send(&mut engine, reader, NOW, "EXEC"), told);
 }

@@ -17,7 +17,6 @@
 //! target for all keys but those that have counted. Then the source is asked once more: the same config epoch shows that the
 //! slot has not gone away and come back, with keys that neither had when it was asked.
 
-use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::ToString;
@@ -28,15 +27,11 @@ use reprise_keyspace::module::definitions::Version;
 use reprise_keyspace::module::query::{KeyDigest, Scope};
 
 use super::plan;
-use crate::acl::Acl;
-use crate::client::{Session, alert};
 use crate::cluster::Cluster;
 use crate::cluster::node::NodeId;
-use crate::data::error::{CommandError, Outcome};
 use crate::data::pace::Pace;
 use crate::exec::long;
 use crate::exec::parts::Parts;
-use crate::exec::table::Command;
 use crate::face::{ConnId, Now};
 use crate::registry;
 use crate::resp::{Output, RawReply, write_command};
@@ -308,23 +303,6 @@ impl Gathering {
     }
 }
 
-/// Says in a scope who sends the command.
-pub(crate) fn add_user(
-    scope: &mut Scope,
-    acl: &Acl,
-    session: &Session,
-    command: &Command,
-) -> Outcome {
-    scope.user_name = acl.name(session.user).into();
-    if session.is(alert::LIMITED) {
-        let user = acl.user(session.user);
-        let user = user.ok_or(CommandError::fixed("NOPERM The user is gone"))?;
-        let is_limited = command.may_write() || !user.root().reads_all_keys();
-        scope.user = is_limited.then(|| Box::new(user.clone()));
-    }
-    Ok(())
-}
-
 /// Has the module make the reply of a waiting client, in steps.
 pub(super) fn merge(parts: &mut Parts, now: Now, conn: ConnId, mut gathering: Gathering) {
     let of_shards = core::mem::take(&mut gathering.parts);
@@ -340,19 +318,10 @@ pub(super) fn merge(parts: &mut Parts, now: Now, conn: ConnId, mut gathering: Ga
         units => Pace::new(units as usize),
     };
     let (mut scope, out) = (Scope::default(), session.out.blank());
-    let reply = match add_user(&mut scope, &parts.acl, &session, command) {
-        Ok(()) => {
-            parts.keyspace.scope = Some(scope);
-            merge(
-                &mut parts.data(&mut session, now, None),
-                args,
-                of_shards,
-                out,
-                pace,
-            )
-        }
-        Err(error) => Box::pin(async { Err(error) }),
-    };
+    scope.user_name = parts.acl.name(session.user).into();
+    parts.keyspace.scope = Some(scope);
+    let d = &mut parts.data(&mut session, now, None);
+    let reply = merge(d, args, of_shards, out, pace);
     parts.keyspace.scope = None;
     parts.sessions.clients.put(session);
     long::reply_in_steps(parts, conn, KeptRequest::new(number, args), reply);

@@ -152,9 +152,15 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `FUNCTION STATS`. <https://redis.io/commands/function-stats/>
-pub(crate) fn stats(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let out = &mut s.session.out;
+pub(crate) fn stats(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let executor = Executor::of(s.parts);
+    // After FCALL and the function's name come another client's keys and values.
+    let user = s.session.limited_user(executor.acl());
+    let shown_words = match user.is_none_or(|user| user.key_rights(None, args).reads_all()) {
+        true => usize::MAX,
+        false => 2,
+    };
+    let out = &mut s.session.out;
     let scripts = executor.own();
     out.map(2);
     out.bulk(b"running_script");
@@ -165,7 +171,7 @@ pub(crate) fn stats(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
             out.bulk(b"name");
             out.bulk(&running.name);
             out.bulk(b"command");
-            out.bulks(&running.words);
+            out.bulks(&running.words[..shown_words.min(running.words.len())]);
             out.bulk(b"duration_ms");
             let micros = s.now.mono_us.saturating_sub(running.start.mono_us);
             out.int((micros / 1000) as i64);

@@ -218,6 +218,4 @@ pub(crate) struct Interleaving {
     pub locked: UsedKeys,
     /// When it began to, in monotonic microseconds.
     pub since_us: u64,
-    /// What the ACL has said about its write: those who pass overwrite that.
-    pub reads_all_keys: bool,
 }

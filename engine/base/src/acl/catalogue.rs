@@ -11,7 +11,7 @@ const CAPACITY: usize = 1024;
 const NAME_MAX: usize = 64;
 
 /// A set of command numbers. Its last bit says whether commands added in future versions are allowed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Bits([u64; CAPACITY / 64]);
 
 impl Bits {
@@ -25,6 +25,11 @@ impl Bits {
     pub fn has(&self, number: u16) -> bool {
         let number = usize::from(number);
         number < CAPACITY - 1 && self.0[number / 64] >> (number % 64) & 1 == 1
+    }
+
+    /// Whether the two sets have a command in common.
+    pub fn overlaps(&self, other: &Bits) -> bool {
+        self.0.iter().zip(other.0).any(|(a, b)| a & b != 0)
     }
 
     /// Whether commands of future versions are allowed.
@@ -77,6 +82,8 @@ pub struct Row {
 pub struct Catalogue {
     rows: Vec<Row>,
     categories: Vec<Category>,
+    /// The commands that read keys, or subscribe to their changes.
+    listening: Bits,
     /// So many rows at the end can be neither named nor listed.
     hidden: usize,
 }
@@ -116,7 +123,26 @@ impl Catalogue {
                 subcommands: 0,
             });
         }
+        all.listening = all.category(b"read").map_or(Bits::NONE, |it| it.members);
+        for name in ["subscribe", "psubscribe", "client|tracking"] {
+            if let Some(number) = all.find(name.as_bytes()) {
+                all.listening.put(number, true);
+            }
+        }
         all
+    }
+
+    pub(super) fn listening(&self) -> &Bits {
+        &self.listening
+    }
+
+    /// Finds the command or subcommand that these words call.
+    pub(super) fn find_called(&self, words: &[&[u8]]) -> Option<u16> {
+        let number = self.find(words.first()?)?;
+        match self.row(number)?.subcommands {
+            0 => Some(number),
+            _ => self.find(&words.get(..2)?.join(&b'|')),
+        }
     }
 
     /// Hides the commands from this number on, which a server may get later. Categories include them all along, so

@@ -20,7 +20,7 @@ pub const WRITE: u8 = 2;
 /// A key in a command's arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeyUse {
-    /// Index of the argument.
+    /// Index of the argument; 0 if the command uses all keys.
     pub at: usize,
     /// [`READ`], [`WRITE`], both, or neither (commands that only test existence or length).
     pub needs: u8,
@@ -59,7 +59,7 @@ pub enum Denied {
     Database(usize),
     /// No permission for the command.
     Command,
-    /// No permission for the key at this argument index.
+    /// No permission for the key at this argument index; 0 for all keys.
     Key(usize),
     /// No permission for the channel at this argument index.
     Channel(usize),
@@ -72,9 +72,50 @@ pub struct KeyPattern {
     pub pattern: Box<[u8]>,
     /// [`READ`], [`WRITE`] or both.
     pub allows: u8,
+    /// The length of its text before the `*` if it has no other special character, as most have; else 0.
+    prefix_len: usize,
 }
 
 impl KeyPattern {
+    pub(super) fn new(pattern: &[u8], allows: u8) -> KeyPattern {
+        let is_literal = |text: &&[u8]| !text.iter().any(|byte| b"*?[\\".contains(byte));
+        let prefix = pattern.strip_suffix(b"*").filter(is_literal);
+        KeyPattern {
+            pattern: pattern.into(),
+            allows,
+            prefix_len: prefix.map_or(0, <[u8]>::len),
+        }
+    }
+
+    #[inline]
+    pub(super) fn permits(&self, name: &[u8], needs: u8) -> bool {
+        self.allows & needs == needs
+            && match self.prefix_len {
+                0 => glob_match(&self.pattern, name, false),
+                len => name.starts_with(&self.pattern[..len]),
+            }
+    }
+
+    /// Whether some patterns grant this access to every key that could begin with `prefix`. One may grant reading, and another
+    /// writing.
+    pub(super) fn cover(patterns: &[KeyPattern], prefix: &[u8], needs: u8) -> bool {
+        let covers = |it: &&KeyPattern| {
+            *it.pattern == *b"*" || it.ends_in_wildcard() && it.permits(prefix, 0)
+        };
+        let allowed = (patterns.iter().filter(covers)).fold(0, |all, it| all | it.allows);
+        allowed & needs == needs
+    }
+
+    /// Whether it surely ends in a `*` that is neither escaped nor inside brackets.
+    fn ends_in_wildcard(&self) -> bool {
+        let Some(head) = self.pattern.strip_suffix(b"*") else {
+            return false;
+        };
+        let closes = |pair: &[u8]| pair[1] == b']' && !b"-\\".contains(&pair[0]);
+        !head.ends_with(b"\\")
+            && memchr::memrchr(b'[', head).is_none_or(|at| head[at..].windows(2).any(closes))
+    }
+
     /// Appends it as an ACL rule.
     pub fn write(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(match self.allows {
@@ -100,8 +141,6 @@ pub struct Selector {
     /// All keys are permitted; `keys` is empty.
     pub(super) all_keys: bool,
     pub(super) keys: Vec<KeyPattern>,
-    /// For each of `keys`: the length of its text before the `*` if it has no other special character, as most have; else 0.
-    prefix_lens: Vec<usize>,
     /// The index of each pattern in `keys`.
     key_places: BTreeMap<Box<[u8]>, usize>,
     /// All channels are permitted; `channels` is empty.
@@ -122,7 +161,6 @@ impl Selector {
             first_args: BTreeMap::new(),
             all_keys: false,
             keys: Vec::new(),
-            prefix_lens: Vec::new(),
             key_places: BTreeMap::new(),
             all_channels,
             channels: Vec::new(),
@@ -141,40 +179,15 @@ impl Selector {
         self.all_keys
     }
 
-    /// Whether it permits reading all keys.
-    pub fn reads_all_keys(&self) -> bool {
-        let all = |key: &KeyPattern| key.allows & READ != 0 && &*key.pattern == b"*";
-        self.all_keys || self.keys.iter().any(all)
-    }
-
-    /// Whether it permits reading this key.
-    pub fn may_read(&self, name: &[u8]) -> bool {
-        self.permits_key(name, READ)
-    }
-
-    /// Whether one of its patterns permits writing all keys that begin with this.
-    #[doc(hidden)]
-    pub fn may_write_all_with(&self, prefix: &[u8]) -> bool {
-        let covers = |(key, len): (&KeyPattern, &usize)| {
-            let is_all = &*key.pattern == b"*";
-            key.allows & WRITE != 0
-                && (is_all || *len > 0 && prefix.starts_with(&key.pattern[..*len]))
-        };
-        self.all_keys || self.keys.iter().zip(&self.prefix_lens).any(covers)
-    }
-
     /// Whether it permits this access to a key: [`READ`], [`WRITE`], both, or neither.
     #[doc(hidden)]
     #[inline]
     pub fn permits_key(&self, name: &[u8], needs: u8) -> bool {
-        let fits = |(key, prefix_len): (&KeyPattern, &usize)| {
-            key.allows & needs == needs
-                && match *prefix_len {
-                    0 => glob_match(&key.pattern, name, false),
-                    len => name.starts_with(&key.pattern[..len]),
-                }
-        };
-        self.all_keys || self.keys.iter().zip(&self.prefix_lens).any(fits)
+        self.all_keys || self.keys.iter().any(|key| key.permits(name, needs))
+    }
+
+    pub(super) fn permits_any_of(&self, commands: &Bits) -> bool {
+        self.commands.overlaps(commands) || self.first_args.keys().any(|it| commands.has(*it))
     }
 
     /// Whether it permits a command in every database and with any first argument, so that only keys and channels matter.
@@ -202,7 +215,11 @@ impl Selector {
         if !self.all_keys {
             for key in question.keys {
                 let name = question.words.get(key.at).copied().unwrap_or_default();
-                if !self.permits_key(name, key.needs) {
+                let is_permitted = match key.at {
+                    0 => KeyPattern::cover(&self.keys, b"", key.needs),
+                    _ => self.permits_key(name, key.needs),
+                };
+                if !is_permitted {
                     return Err(Denied::Key(key.at));
                 }
             }
@@ -273,7 +290,6 @@ impl Selector {
     fn set_all_keys(&mut self, on: bool) {
         self.all_keys = on;
         self.keys.clear();
-        self.prefix_lens.clear();
         self.key_places.clear();
     }
 
@@ -360,13 +376,7 @@ impl Selector {
             .or_insert(self.keys.len());
         match self.keys.get_mut(place) {
             Some(known) => known.allows |= allows,
-            None => {
-                let is_literal = |text: &&[u8]| !text.iter().any(|byte| b"*?[\\".contains(byte));
-                let prefix = pattern.strip_suffix(b"*").filter(is_literal);
-                self.prefix_lens.push(prefix.map_or(0, <[u8]>::len));
-                let pattern = pattern.into();
-                self.keys.push(KeyPattern { pattern, allows });
-            }
+            None => self.keys.push(KeyPattern::new(pattern, allows)),
         }
         Ok(())
     }

@@ -85,7 +85,7 @@ impl User {
         &self.selectors
     }
 
-    fn all_selectors(&self) -> impl Iterator<Item = &Selector> {
+    pub(super) fn all_selectors(&self) -> impl Iterator<Item = &Selector> {
         core::iter::once(&self.root).chain(&self.selectors)
     }
 
@@ -168,18 +168,6 @@ impl User {
             reason = selector.check(question).map_err(|other| denied.max(other));
         }
         reason
-    }
-
-    /// Whether a selector that permits the command also permits reading all keys. Needed for commands whose keys are
-    /// not all in their arguments (SORT with BY or GET).
-    pub fn reads_all_keys(&self, question: &Question<'_>) -> bool {
-        self.all_selectors()
-            .any(|selector| selector.reads_all_keys() && selector.check(question).is_ok())
-    }
-
-    /// Whether any selector permits reading this key.
-    pub fn may_read(&self, key: &[u8]) -> bool {
-        self.all_selectors().any(|selector| selector.may_read(key))
     }
 
     /// The channel patterns that remain if the user becomes `new`; `None` if no permission is revoked.

@@ -1,6 +1,7 @@
 //! What subscribers get from running commands: keyspace notifications, collected until they are published, and
 //! messages that must not interrupt a reply.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use crate::config::NotifyEvents;
@@ -18,6 +19,15 @@ pub struct KeyEvent {
     pub key: Vec<u8>,
 }
 
+/// The key that a published message tells of.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NotifiedKey {
+    /// Its database.
+    pub db: usize,
+    /// Its name.
+    pub key: Box<[u8]>,
+}
+
 /// Something to be published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Publication {
@@ -29,6 +39,8 @@ pub enum Publication {
         conn: ConnId,
         /// The message.
         message: Push,
+        /// If it is a keyspace notification, the client gets it only with the right to this key.
+        about: Option<NotifiedKey>,
     },
 }
 
@@ -87,8 +99,12 @@ impl KeyEvents {
     }
 
     /// Keeps a message until the client's reply is complete.
-    pub fn hold(&mut self, conn: ConnId, message: Push) {
-        self.list.push(Publication::Message { conn, message });
+    pub fn hold(&mut self, conn: ConnId, message: Push, about: Option<NotifiedKey>) {
+        self.list.push(Publication::Message {
+            conn,
+            message,
+            about,
+        });
     }
 
     /// Drops the messages for a client that ends its subscriptions with its connection.

@@ -19,7 +19,7 @@ use alloc::vec::Vec;
 use crate::face::ConnId;
 
 pub use census::Census;
-pub use events::{KeyEvent, KeyEvents, Publication, Subkeys};
+pub use events::{KeyEvent, KeyEvents, NotifiedKey, Publication, Subkeys};
 pub use invariants::check_indexes;
 #[doc(hidden)]
 pub use reply_wait::ReplyWait;

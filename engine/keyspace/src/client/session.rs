@@ -9,7 +9,7 @@ use super::tracking;
 use super::waits::Waiting;
 use super::watch::Watched;
 use super::weights::Weight;
-use crate::acl::UserId;
+use crate::acl::{Acl, LimitedUser, UserId};
 use crate::config::Config;
 use crate::face::{Address, ConnId, Listener, Now};
 use crate::resp::{Arg, Output, Partial};
@@ -314,6 +314,12 @@ const PAGE: usize = 4096;
 const SMALL: usize = 16 * PAGE;
 
 impl Session {
+    /// Its user, unless that has all permissions.
+    #[inline(always)]
+    pub fn limited_user<'a>(&self, acl: &'a Acl) -> Option<LimitedUser<'a>> {
+        (self.is(alert::LIMITED)).then_some(LimitedUser { acl, id: self.user })
+    }
+
     /// A new connection's session.
     pub fn new(
         id: u64,

@@ -22,7 +22,7 @@ use core::ops::Bound;
 use bytes::Bytes;
 use smallvec::SmallVec;
 
-use crate::acl::User;
+use crate::acl::LimitedUser;
 use crate::resp::{write_header, write_word};
 
 /// The tracking mode of a session.
@@ -85,7 +85,7 @@ pub struct Listener<'a> {
     /// NOLOOP: it gets no messages for its own changes.
     pub skips_own: bool,
     /// Its user, if restricted: messages must not name keys that it may not read.
-    pub limits: Option<&'a User>,
+    pub limits: Option<LimitedUser<'a>>,
 }
 
 /// Short keys lie in the nodes of their tree: a search would miss the cache for each key that it compares.
@@ -98,8 +98,15 @@ type Readers = SmallVec<[u64; 2]>;
 #[derive(Debug, Default)]
 struct Prefix {
     listeners: BTreeSet<u64>,
-    /// Each changed key with the id of the last client that changed it.
-    changed: BTreeMap<Box<[u8]>, u64>,
+    changed: BTreeMap<Box<[u8]>, Change>,
+}
+
+/// The changes of the keys with one name since the last broadcast.
+#[derive(Debug, Default)]
+struct Change {
+    /// The id of the client that made the last.
+    by: u64,
+    databases: SmallVec<[usize; 2]>,
 }
 
 /// The keys that clients may have cached. See the module's documentation.
@@ -223,29 +230,23 @@ impl Tracking {
 
     /// The running command has changed a key.
     #[inline]
-    pub fn touch(&mut self, key: &[u8]) {
+    pub fn touch(&mut self, db: usize, key: &[u8]) {
         if self.on {
-            self.record_change(key, self.current);
+            self.record_change(db, key, self.current);
         }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "use `touch_by_server`"]
-    pub fn touch_by_nobody(&mut self, key: &[u8]) {
-        self.touch_by_server(key);
     }
 
     /// A key was changed by the server itself: it expired or was evicted.
     #[inline]
-    pub fn touch_by_server(&mut self, key: &[u8]) {
+    pub fn touch_by_server(&mut self, db: usize, key: &[u8]) {
         if self.on {
-            self.record_change(key, 0);
+            self.record_change(db, key, 0);
         }
     }
 
     #[cold]
-    fn record_change(&mut self, key: &[u8], by: u64) {
-        self.note_prefixes(key, by);
+    fn record_change(&mut self, db: usize, key: &[u8], by: u64) {
+        self.note_prefixes(db, key, by);
         self.invalidate(key);
     }
 
@@ -267,7 +268,7 @@ impl Tracking {
     }
 
     /// Records a changed key at all registered prefixes of it.
-    fn note_prefixes(&mut self, key: &[u8], by: u64) {
+    fn note_prefixes(&mut self, db: usize, key: &[u8], by: u64) {
         // In sorted order a key's prefixes come before it, the longest last. If an entry found while going back is no
         // prefix, it may still share some first bytes with the key: real prefixes cannot be longer than that, so
         // continue there.
@@ -280,7 +281,11 @@ impl Tracking {
                 return;
             };
             if key.starts_with(prefix) {
-                entry.changed.insert(key.into(), by);
+                let change = entry.changed.entry(key.into()).or_default();
+                change.by = by;
+                if !change.databases.contains(&db) {
+                    change.databases.push(db);
+                }
                 self.has_broadcasts = true;
                 end = &key[..prefix.len()];
                 bound = Bound::Excluded(end);
@@ -323,13 +328,16 @@ impl Tracking {
                 let Some(listener) = find(client) else {
                     continue;
                 };
-                let is_told = |key: &[u8], by: u64| {
-                    !(listener.skips_own && by == client)
-                        && listener.limits.is_none_or(|user| user.may_read(key))
+                let is_told = |key: &[u8], change: &Change| {
+                    let may_hear = |user: LimitedUser<'_>| {
+                        change.databases.iter().any(|db| user.may_hear_of(*db, key))
+                    };
+                    !(listener.skips_own && change.by == client)
+                        && listener.limits.is_none_or(may_hear)
                 };
                 let mut keys = all.clone();
                 if listener.skips_own || listener.limits.is_some() {
-                    let told = || changed.iter().filter(|(key, by)| is_told(key, **by));
+                    let told = || changed.iter().filter(|(key, change)| is_told(key, change));
                     let count = told().count();
                     if count == 0 {
                         continue;
@@ -447,16 +455,16 @@ mod tests {
     #[test]
     fn each_reader_gets_one_message() {
         let mut tracking = Tracking::default();
-        tracking.touch(b"k");
+        tracking.touch(0, b"k");
         tracking.add_client(1, []);
         tracking.add_client(2, []);
         tracking.remember(2, b"k");
         tracking.remember(1, b"k");
         tracking.remember(1, b"k");
         assert_eq!((tracking.keys(), tracking.items()), (1, 2));
-        tracking.touch(b"other");
-        tracking.touch(b"k");
-        tracking.touch(b"k");
+        tracking.touch(0, b"other");
+        tracking.touch(0, b"k");
+        tracking.touch(0, b"k");
         let k = || Some(Bytes::from_static(b"*1\r\n$1\r\nk\r\n"));
         assert_eq!(take_messages(&mut tracking), [(1, k()), (2, k())]);
         assert_eq!((tracking.keys(), tracking.items()), (0, 0));
@@ -469,7 +477,7 @@ mod tests {
         tracking.add_client(2, [&b"x"[..]]);
         tracking.remember(1, b"a");
         tracking.touch_all();
-        tracking.touch(b"a");
+        tracking.touch(0, b"a");
         assert_eq!(take_messages(&mut tracking), [(1, None), (2, None)]);
         assert!(tracking.free_some(2));
         tracking.remove_client(1, &reader());
@@ -484,9 +492,9 @@ mod tests {
         let mut tracking = Tracking::default();
         tracking.add_client(1, [&b""[..]]);
         tracking.set_current(1);
-        tracking.touch(b"a");
-        tracking.touch(b"b");
-        tracking.touch_by_server(b"b");
+        tracking.touch(0, b"a");
+        tracking.touch(0, b"b");
+        tracking.touch_by_server(0, b"b");
         let spared = Listener {
             skips_own: true,
             limits: None,
@@ -494,7 +502,7 @@ mod tests {
         tracking.broadcast(|_| Some(spared));
         let b = Some(Bytes::from_static(b"*1\r\n$1\r\nb\r\n"));
         assert_eq!(take_messages(&mut tracking), [(1, b)]);
-        tracking.touch(b"a");
+        tracking.touch(0, b"a");
         tracking.broadcast(|_| Some(spared));
         assert!(!tracking.any_due());
     }
@@ -531,7 +539,7 @@ mod tests {
                 tracking.add_client(n as u64 + 1, [prefix.as_bytes()]);
             }
             for key in &keys {
-                tracking.touch(key.as_bytes());
+                tracking.touch(0, key.as_bytes());
             }
             tracking.broadcast(|_| Some(Listener::default()));
             let mut expected = Vec::new();

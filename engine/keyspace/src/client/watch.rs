@@ -169,8 +169,8 @@ impl Watches {
             self.waits.touch(db, key);
         }
         match signal {
-            Signal::All | Signal::Watchers => self.tracking.touch(key),
-            Signal::ByServer => self.tracking.touch_by_server(key),
+            Signal::All | Signal::Watchers => self.tracking.touch(db, key),
+            Signal::ByServer => self.tracking.touch_by_server(db, key),
             Signal::Blocked | Signal::None => {}
         }
     }

@@ -55,7 +55,7 @@ private_tips! {
 
     /// It is a [query](crate::module::query): it finds its keys in an index, and in a cluster on all shards.
     QUERY;
-    /// It gets a scope like a query, but stays on the node that is asked.
+    /// It reads [definitions](crate::module::definitions) and gets a scope like a query, but stays on the node that is asked.
     SCOPED;
     /// It changes [definitions](crate::module::definitions), in a cluster those of all shards. It gets a scope, too.
     DEFINES;
@@ -63,6 +63,14 @@ private_tips! {
     CONFIGURES;
     /// It changes all keys of a database.
     WRITES_DATABASE;
+    /// It may show any key of any database, so its user must be able to read them all.
+    READS_ALL_KEYS;
+    /// It may change any key of the databases that it uses, so its user must be able to write them all.
+    WRITES_ALL_KEYS;
+    /// It returns data of its key, which takes the right to read, although its key's flags, those of Redis, do not say so.
+    RETURNS_DATA;
+    /// The same, but only with the option `INCR`.
+    RETURNS_INCREMENTED;
     /// It uses the two databases that it names, and not its client's.
     SWAPS_DATABASES;
     /// Its [other database](super::key::OTHER_DB) follows the option `DB`, instead of the key.

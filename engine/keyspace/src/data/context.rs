@@ -4,6 +4,7 @@ use super::access::{after_adaptive_use, is_lfu};
 use super::error::{CommandError, Outcome};
 use super::keyspace::{DeletionCause, Keyspace};
 use super::stats::Stats;
+use crate::acl::{KeyRights, LimitedUser};
 use crate::client::Waiting;
 use crate::config::{Config, NotifyEvents};
 use crate::face::Now;
@@ -64,8 +65,8 @@ pub struct Data<'a> {
     pub subscribed: bool,
     /// Whether a script called the command.
     pub scripted: bool,
-    /// Whether the user may read all keys, also those that the arguments do not name (SORT's BY and GET).
-    pub reads_all_keys: bool,
+    /// The client's user, unless that has all permissions: see [`Data::key_rights`].
+    pub limited_user: Option<LimitedUser<'a>>,
     /// Whether lookups count as uses of a key: not after CLIENT NO-TOUCH.
     pub touches: bool,
     /// The hash of the command's first key, if it was computed before.
@@ -73,6 +74,12 @@ pub struct Data<'a> {
 }
 
 impl Data<'_> {
+    /// The user's rights to the keys that the running command, which has these words, does not name.
+    #[inline]
+    pub fn key_rights(&self, args: &[&[u8]]) -> KeyRights {
+        (self.limited_user).map_or(KeyRights::ALL, |user| user.key_rights(Some(self.db), args))
+    }
+
     /// The command's first key, whose hash may be known already.
     #[inline]
     pub fn first_key<'k>(&self, bytes: &'k [u8]) -> Key<'k> {

@@ -1,17 +1,24 @@
-//! KEYS and SCAN, and the cursor and options that SSCAN, HSCAN and ZSCAN share with them.
+//! KEYS, SCAN and RANDOMKEY, and the cursor and options that SSCAN, HSCAN and ZSCAN share with them.
 //!
 //! A cursor is a position in the order of hashes. Nothing is stored between two calls, and an element that exists all
 //! the time is always returned, whatever is added or deleted meanwhile.
+//!
+//! Keys that the user may not read are left out, but count for COUNT, which bounds the work of a call. So cursors and empty
+//! pages tell about how many keys there are, as DBSIZE does. They tell no name: the hash function has a secret key, and the
+//! pattern has no effect on the cursor.
 
 use alloc::vec::Vec;
 
 use super::context::Data;
 use super::error::{CommandError, Outcome};
+use super::generic;
+use super::keyspace::Keyspace;
 use super::long::{self, Work};
 use super::pace::BYTES_PER_UNIT;
 use super::string::integer;
+use crate::acl::KeyRights;
 use crate::resp::Output;
-use crate::store::{Collection, POSITION_ZEROS, Page, Place, ValueRef};
+use crate::store::{Collection, Extent, POSITION_ZEROS, Page, Place, ValueRef};
 use crate::value::glob::glob_match;
 use crate::value::number::parse_i64;
 
@@ -221,7 +228,7 @@ pub(crate) fn scan_collection<C: Collection + 'static>(
 pub fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     d.keyspace.effects.apart();
     let cursor = cursor(args[1])?;
-    let o = Options::parse(&args[2..], true)?;
+    let (o, rights) = (Options::parse(&args[2..], true)?, d.key_rights(args));
     if d.keyspace
         .store
         .is_long_to_list(d.db, o.count, d.read_units())
@@ -231,7 +238,7 @@ pub fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             keys: o.count,
             kind: o.kind.map(<[u8]>::to_ascii_lowercase),
         };
-        list_in_steps(d, o.pattern.unwrap_or(b"*"), Some(page));
+        list_in_steps(d, o.pattern.unwrap_or(b"*"), rights, Extent::Page(page));
         return Ok(());
     }
     let mut found: Vec<Place> = Vec::new();
@@ -243,7 +250,8 @@ pub fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     while let Some(at) = position {
         position = table.walk(at, |place, entry| {
             met += 1;
-            if !o.matches(entry.key()) || d.keyspace.store.hides(entry.key()) {
+            let key = entry.key();
+            if !rights.may_read(key) || !o.matches(key) || d.keyspace.store.hides(key) {
                 return;
             }
             if d.is_due(entry.deadline()) {
@@ -279,12 +287,12 @@ pub fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `KEYS pattern`. <https://redis.io/commands/keys/>
 pub fn keys(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let pattern = args[1];
+    let (pattern, rights) = (args[1], d.key_rights(args));
     if d.keyspace
         .store
         .is_long_to_list(d.db, u64::MAX, d.read_units())
     {
-        list_in_steps(d, pattern, None);
+        list_in_steps(d, pattern, rights, Extent::All);
         return Ok(());
     }
     let mut found: Vec<Place> = Vec::new();
@@ -292,7 +300,8 @@ pub fn keys(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let mut position = Some(0);
     while let Some(at) = position {
         position = table.walk(at, |place, entry| {
-            let matches = pattern == b"*" || glob_match(pattern, entry.key(), false);
+            let matches = rights.may_read(entry.key())
+                && (pattern == b"*" || glob_match(pattern, entry.key(), false));
             if matches && !d.is_due(entry.deadline()) && !d.keyspace.store.hides(entry.key()) {
                 found.push(place);
             }
@@ -302,9 +311,52 @@ pub fn keys(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-fn list_in_steps(d: &mut Data<'_>, pattern: &[u8], page: Option<Page>) {
+/// `RANDOMKEY`. <https://redis.io/commands/randomkey/>
+pub fn randomkey(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let rights = d.key_rights(args);
+    if rights.reads_all() {
+        return generic::randomkey(d, args);
+    }
+    random_readable_key(d, rights);
+    Ok(())
+}
+
+/// RANDOMKEY for a user who may not read all keys. If a few draws find none of its keys, all are looked at, as by KEYS.
+fn random_readable_key(d: &mut Data<'_>, rights: KeyRights) {
+    const DRAWS: usize = 256;
+    let (units, due_before) = (d.read_units(), d.due_before());
+    let Keyspace { store, random, .. } = &mut *d.keyspace;
+    let table = store.database(d.db).table();
+    if table.len() > DRAWS {
+        let drawn = (0..DRAWS).filter_map(|_| table.sample(|| random.word()));
+        let found = drawn.map(|place| table.entry(place)).find(|entry| {
+            rights.may_read(entry.key())
+                && entry.deadline().is_none_or(|at| at >= due_before)
+                && !store.hides(entry.key())
+        });
+        if let Some(entry) = found {
+            return d.out.bulk(entry.key());
+        }
+    }
+    let (random, resp3) = (random.word(), d.out.resp3);
+    let id = store.begin_listing(
+        d.db,
+        b"*",
+        rights,
+        due_before,
+        Extent::One { random, resp3 },
+    );
+    if store.is_long_to_list(d.db, u64::MAX, units) {
+        d.keyspace.long.begun = Some(Work::Keys(id));
+    } else {
+        let reply = store.listing_step(id, usize::MAX);
+        d.out.append(reply.expect("the step has no limit"));
+    }
+}
+
+fn list_in_steps(d: &mut Data<'_>, pattern: &[u8], rights: KeyRights, extent: Extent) {
     let due_before = d.due_before();
-    let id = (d.keyspace.store).begin_listing(d.db, pattern, due_before, page);
+    let id = (d.keyspace.store).begin_listing(d.db, pattern, rights, due_before, extent);
     d.keyspace.long.begun = Some(Work::Keys(id));
 }
 

@@ -385,7 +385,8 @@ async fn own_items(
 }
 
 fn execute(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
-    let mut o = Options::parse(args, read_only, d.config.cluster_enabled, d.reads_all_keys)?;
+    let reads_all_keys = d.key_rights(args).reads_all();
+    let mut o = Options::parse(args, read_only, d.config.cluster_enabled, reads_all_keys)?;
     if o.gets.is_empty() {
         o.gets.push(Pattern::Element);
     }

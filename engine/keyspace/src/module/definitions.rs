@@ -14,6 +14,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
+use super::ModuleCommand;
+use crate::acl::KeyRights;
+use crate::data::error::CommandError;
 use crate::face::Now;
 use crate::rdb::{INDEX_AUX, MODULE_AUX, ModuleAux};
 use crate::store::Store;
@@ -42,12 +45,25 @@ pub struct Definitions {
     pub commands: fn(&Store, usize) -> Vec<Command>,
     /// Whether a command that changes them also deletes keys, so that each shard has to do its part.
     pub deletes_keys: fn(&Store, usize, &[&[u8]]) -> bool,
+    /// Whether a user may execute a command that has a scope, as far as the definitions go that it uses or makes.
+    pub check_rights: CheckRights,
     /// Their version in a cluster.
     pub version: fn(&Store, usize) -> Version,
     /// The command to which another node replies with its version.
     pub question: fn(&Store, usize, Now) -> Command,
     /// The command that gives ours to a node with this version. Its reply is like that of the question.
     pub update: fn(&Store, usize, Version) -> Command,
+}
+
+type CheckRights = fn(&Store, usize, &ModuleCommand, &[&[u8]], &KeyRights) -> Result<(), Refusal>;
+
+/// Why a user may not use a definition.
+#[derive(Debug)]
+pub struct Refusal {
+    /// The index of the argument that names it.
+    pub at: usize,
+    /// The reply.
+    pub error: CommandError,
 }
 
 /// Tells the states of a database's definitions apart. The greater one is the newer; the default stands for none.

@@ -20,7 +20,6 @@ use bytes::Bytes;
 use sha1::{Digest, Sha1};
 use smallvec::SmallVec;
 
-use crate::acl::User;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::{Views, Work};
@@ -41,11 +40,9 @@ pub type Merge =
 /// A reply that is written in steps.
 pub type Reply = Pin<Box<dyn Future<Output = Result<Output, CommandError>>>>;
 
-/// Which keys a query may show, and to whom. It holds for the values as they are when the handler is called.
+/// Which keys this server answers for in a query, and to whom. It holds for the values as they are when the handler is called.
 #[derive(Debug, Default)]
 pub struct Scope {
-    /// The client's user, if that may not read all keys; for a command that writes, if it may not write all.
-    pub user: Option<Box<User>>,
     /// The name of the client's user, whatever its rights.
     pub user_name: SmallVec<[u8; 24]>,
     /// In a cluster, the keys that count here.
@@ -80,16 +77,6 @@ impl Scope {
     /// Whether [`Scope::includes`] need not be asked.
     pub fn includes_all(&self) -> bool {
         self.share.is_none()
-    }
-
-    /// Whether the user may read a key.
-    pub fn permits(&self, key: &[u8]) -> bool {
-        self.user.as_ref().is_none_or(|user| user.may_read(key))
-    }
-
-    /// Whether the user may write all keys that begin with this.
-    pub fn may_write_all_with(&self, prefix: &[u8]) -> bool {
-        (self.user.as_ref()).is_none_or(|user| user.root().may_write_all_with(prefix))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Lists the keys of a database that match a pattern (KEYS, SCAN), exactly as they were when that began, in steps.
+//! Lists the keys of a database that match a pattern (KEYS, SCAN, RANDOMKEY), exactly as they were when that began, in steps.
 //!
 //! A listing visits the table in hash order. A key ahead of it that is created, changed or removed is *settled* at that
 //! moment: whether it belongs to the list is noted for when the listing gets there. Any number of listings may run,
@@ -17,7 +17,9 @@ use super::old_objects::OldObjects;
 use super::old_values::OldValues;
 use super::slots::{SlotBits, has_slot};
 use super::table::{POSITION_ZEROS, Table};
+use crate::acl::KeyRights;
 use crate::resp::Output;
+use crate::siphash::siphash;
 use crate::value::glob::glob_match;
 use crate::value::slot::slot_of;
 
@@ -33,6 +35,17 @@ pub(super) struct Listings {
     /// They belong to their commands.
     old_values: Vec<Weak<RefCell<OldValues>>>,
     old_objects: Vec<Weak<RefCell<OldObjects>>>,
+}
+
+/// How much of a database is listed.
+pub(crate) enum Extent {
+    All,
+    Page(Page),
+    /// One key, which a random number chooses among all; without any, the null of the client's protocol.
+    One {
+        random: u64,
+        resp3: bool,
+    },
 }
 
 /// What SCAN lists of a database.
@@ -55,12 +68,13 @@ struct Listing {
     id: ListingId,
     db: usize,
     pattern: Box<[u8]>,
-    /// Keys that expire before this time, in Unix milliseconds, are left out.
+    /// Keys that the user may not read are left out.
+    rights: KeyRights,
+    /// So are keys that expire before this time, in Unix milliseconds.
     due_before: u64,
     /// So are those of these slots.
     hidden: Option<Box<SlotBits>>,
-    /// `None` for all of the database.
-    page: Option<Page>,
+    extent: Extent,
     /// The next position in the table; `None` at its end.
     from: Option<u64>,
     /// The matching keys from there on that are settled, by their hash.
@@ -68,11 +82,21 @@ struct Listing {
     /// The keys so far, as bulk strings, and their number.
     found: Output,
     count: usize,
+    /// For [`Extent::One`]: the key with the lowest rank so far.
+    chosen: Option<(u64, Box<[u8]>)>,
 }
 
 impl Listing {
     fn matches(&self, key: &[u8]) -> bool {
-        *self.pattern == *b"*" || glob_match(&self.pattern, key, false)
+        self.rights.may_read(key)
+            && (*self.pattern == *b"*" || glob_match(&self.pattern, key, false))
+    }
+
+    fn page(&self) -> Option<&Page> {
+        match &self.extent {
+            Extent::Page(page) => Some(page),
+            Extent::All | Extent::One { .. } => None,
+        }
     }
 
     fn is_settled(&self, key: Key<'_>) -> bool {
@@ -83,20 +107,27 @@ impl Listing {
     fn belongs(&self, entry: EntryRef<'_>) -> bool {
         let is_hidden =
             (self.hidden.as_ref()).is_some_and(|bits| has_slot(bits, slot_of(entry.key())));
-        let kind = self.page.as_ref().and_then(|page| page.kind.as_deref());
+        let kind = self.page().and_then(|page| page.kind.as_deref());
         !is_hidden
             && entry.deadline().is_none_or(|at| at >= self.due_before)
             && kind.is_none_or(|kind| kind == entry.type_name().as_bytes())
     }
 
     fn add(&mut self, key: &[u8]) {
+        if let Extent::One { random, .. } = self.extent {
+            let rank = siphash((random, 0), key);
+            if self.chosen.as_ref().is_none_or(|chosen| rank < chosen.0) {
+                self.chosen = Some((rank, key.into()));
+            }
+            return;
+        }
         self.found.bulk(key);
         self.count += 1;
     }
 
     /// The position from which it goes on; `None` if it is complete.
     fn next(&self) -> Option<u64> {
-        (self.from).filter(|_| self.page.as_ref().is_none_or(|page| page.keys > 0))
+        (self.from).filter(|_| self.page().is_none_or(|page| page.keys > 0))
     }
 
     /// Goes on for about `units`, of which a short key takes [`KEY_UNITS`].
@@ -118,7 +149,7 @@ impl Listing {
                     self.add(key);
                 }
             });
-            if let Some(page) = &mut self.page {
+            if let Extent::Page(page) = &mut self.extent {
                 page.keys = page.keys.saturating_sub(met);
             }
         }
@@ -214,13 +245,14 @@ impl Store {
         keys.min(self.databases[db].len() as u64) as usize * KEY_UNITS > units
     }
 
-    /// Begins to list the keys that match a pattern, and neither expire before `due_before` nor are hidden.
+    /// Begins to list the keys that match a pattern and may be read, and neither expire before `due_before` nor are hidden.
     pub(crate) fn begin_listing(
         &mut self,
         db: usize,
         pattern: &[u8],
+        rights: KeyRights,
         due_before: u64,
-        page: Option<Page>,
+        extent: Extent,
     ) -> ListingId {
         self.listings.last_id += 1;
         let id = ListingId(self.listings.last_id);
@@ -228,26 +260,39 @@ impl Store {
             id,
             db,
             pattern: pattern.into(),
+            rights,
             due_before,
             hidden: self.hidden.clone(),
-            from: Some(page.as_ref().map_or(0, |page| page.from)),
-            page,
+            from: Some(match &extent {
+                Extent::Page(page) => page.from,
+                Extent::All | Extent::One { .. } => 0,
+            }),
+            extent,
             settled: BTreeMap::new(),
             found: Output::default(),
             count: 0,
+            chosen: None,
         });
         id
     }
 
     /// Goes on with a listing for about `units`. At its end, returns the keys as an array; for a page, after
-    /// the next cursor.
+    /// the next cursor; for one key, that or null.
     pub fn listing_step(&mut self, id: ListingId, units: usize) -> Option<Output> {
         let at = self.listings.all.iter().position(|l| l.id == id)?;
         let listing = &mut self.listings.all[at];
         listing.step(&self.databases[listing.db].table, &self.hasher, units);
         listing.next().is_none().then(|| {
             let (listing, mut out) = (self.listings.all.remove(at), Output::default());
-            if listing.page.is_some() {
+            if let Extent::One { resp3, .. } = listing.extent {
+                out.resp3 = resp3;
+                match listing.chosen {
+                    Some((_, key)) => out.bulk(&key),
+                    None => out.null(),
+                }
+                return out;
+            }
+            if listing.page().is_some() {
                 out.array(2);
                 out.bulk_int((listing.from.unwrap_or(0) >> POSITION_ZEROS) as i64);
             }

@@ -37,7 +37,7 @@ pub use entry::{Registered, RegisteredCollection};
 pub use indexes::{Index, NewIndex};
 pub use item::ItemMeta;
 pub use key::{Hasher, Key};
-pub(crate) use listing::{ListingId, Page};
+pub(crate) use listing::{Extent, ListingId, Page};
 pub use notices::{Notice, Signal};
 pub(crate) use old_objects::OldObjects;
 pub(crate) use old_values::{Found, KeyPattern, OldValues};

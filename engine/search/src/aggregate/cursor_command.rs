@@ -45,7 +45,6 @@ fn owner(d: &Data<'_>, definition: &Definition) -> Owner {
     Owner {
         index: definition.name.clone(),
         user: scope.user_name[..].into(),
-        rules: scope.user.as_ref().map(|user| user.describe()),
     }
 }
 

@@ -43,8 +43,6 @@ pub struct Cursors {
 pub struct Owner {
     pub index: Box<[u8]>,
     pub user: Box<[u8]>,
-    /// The user's rules, unless it may read all keys. With other rules it may not see all the rows.
-    pub rules: Option<Vec<u8>>,
 }
 
 /// How a cursor is read.

@@ -5,6 +5,7 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
+use reprise_base::acl::READ;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long::Work;
@@ -13,6 +14,7 @@ use reprise_keyspace::module::query::Scope;
 use reprise_keyspace::store::Store;
 
 use crate::catalog::{self, Catalog, Entry, UNKNOWN_INDEX};
+use crate::rights;
 use crate::schema::Definition;
 use crate::words::{Words, is};
 
@@ -104,8 +106,10 @@ fn added_fields<'a>(args: &'a [&'a [u8]]) -> Result<&'a [&'a [u8]], CommandError
 }
 
 /// `FT._LIST`. <https://redis.io/commands/ft._list/>
-pub fn list(d: &mut Data<'_>, _: &[&[u8]]) -> Outcome {
-    let entries = catalog::of(d).into_iter().flat_map(Catalog::entries);
+pub fn list(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let key_rights = d.key_rights(args);
+    let entries = (catalog::of(d).into_iter().flat_map(Catalog::entries))
+        .filter(|entry| rights::permits(&key_rights, entry.definition(), READ));
     let names = Vec::from_iter(entries.map(|entry| Rc::clone(&entry.name)));
     d.out.set(names.len());
     names.iter().for_each(|name| d.out.bulk(name));
@@ -146,20 +150,9 @@ pub fn drop_index(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let deletes = takes_keys_along(entry, args).ok_or(CommandError::fixed("Unknown argument"))?;
     let entry = entry.ok_or(UNKNOWN_TO_DROP)?;
     let (name, definition) = (Rc::clone(&entry.name), Rc::clone(entry.definition()));
-    if deletes {
-        if !definition
-            .prefixes
-            .iter()
-            .all(|it| scope.may_write_all_with(it))
-        {
-            return Err(CommandError::fixed(
-                "NOPERM User does not have the permission to delete all keys of the index",
-            ));
-        }
-        if !delete_some(d, &name)? {
-            d.keyspace.long.begun = Some(Work::Wait);
-            return Ok(());
-        }
+    if deletes && !delete_some(d, &name)? {
+        d.keyspace.long.begun = Some(Work::Wait);
+        return Ok(());
     }
     if !scope.is_part {
         let words = [b"FT.DROPINDEX", &name[..], KEEP_KEYS.as_bytes()];

@@ -55,7 +55,7 @@ pub fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let scope = Scope::take(d);
     let entry = catalog::of(d).and_then(|catalog| catalog.find(args[1]));
     let entry = entry.ok_or(UNKNOWN_INDEX)?;
-    let (mut report, cursors) = (Report::of(entry, &scope), Cursors::of(d, &entry.name));
+    let (mut report, cursors) = (Report::of(entry), Cursors::of(d, &entry.name));
     let view = View::new(entry.index.clone(), scope, d.due_before());
     let write = async move |_: &_, out: &mut Output, pace: &mut Pace| {
         report.figures[Figure::Documents as usize] = count(&view, pace).await;
@@ -163,7 +163,7 @@ fn count_flags(flags: &[(bool, &str)]) -> usize {
 }
 
 impl Report {
-    fn of(entry: &Entry, scope: &Scope) -> Report {
+    fn of(entry: &Entry) -> Report {
         let (index, mut report) = (&entry.index, Report::default());
         let it = index.statistics();
         let unscanned = ((1.0 - entry.progress()) * WHOLE as f64) as usize;
@@ -187,7 +187,7 @@ impl Report {
         ] {
             report.figures[figure as usize] = value as u64;
         }
-        let last = (index.failures().last.clone()).filter(|(_, key)| scope.permits(key));
+        let last = index.failures().last.clone();
         let of_graph = |why| {
             (
                 alloc::format!("A saved graph was built again: {why}"),

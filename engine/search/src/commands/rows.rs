@@ -28,10 +28,10 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft._dropindexifx" -2 [WRITE] [WRITE SLOW DANGEROUS "search"] [] [tip::DEFINES, tip::WRITES_DATABASE] create::drop_if_present
         => "FT._DROPINDEXIFX" "2.0.0" "O(N) with N keys deleted." "Like FT.DROPINDEX, if the index exists. Redis sends it to replicas."
         "index=string [DD]";
-    "ft._list" 1 [READONLY] [READ SLOW "search"] [] [] create::list
+    "ft._list" 1 [READONLY] [READ SLOW "search"] [] [tip::SCOPED] create::list
         => "FT._LIST" "2.0.0" "O(N) with N indexes." "Lists the indexes."
         "";
-    "ft._sync" -2 [WRITE ADMIN NOSCRIPT] [WRITE ADMIN DANGEROUS SLOW "search"] [] [tip::BOUND_TO_NODE] sync::sync
+    "ft._sync" -2 [WRITE ADMIN NOSCRIPT] [WRITE ADMIN DANGEROUS SLOW "search"] [] [tip::BOUND_TO_NODE, tip::READS_ALL_KEYS, tip::WRITES_ALL_KEYS] sync::sync
         => "FT._SYNC" "8.8.0" "O(N) with N definitions." "Gives a node of a cluster the definitions of another. Of Reprise."
         "action [argument [argument ...]]";
     "ft.aggregate" -3 [READONLY] [READ FAST "search"] [] [tip::QUERY] aggregate::aggregate
@@ -43,7 +43,7 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.aliasdel" 2 [WRITE] [WRITE "search"] [] [tip::DEFINES] create::alias_del
         => "FT.ALIASDEL" "1.0.0" "O(1)" "Removes an alias."
         "alias";
-    "ft.aliaslist" 2 [READONLY] [READ "search"] [] [] create::alias_list
+    "ft.aliaslist" 2 [READONLY] [READ "search"] [] [tip::SCOPED] create::alias_list
         => "FT.ALIASLIST" "8.8.0" "O(N) with N aliases in the database." "Lists the aliases of an index."
         "index=string";
     "ft.aliasupdate" 3 [WRITE DENYOOM] [WRITE "search"] [] [tip::DEFINES] create::alias_update
@@ -67,7 +67,7 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.dictdel" -3 [WRITE] [WRITE "search"] [] [tip::DEFINES] dictionaries::delete
         => "FT.DICTDEL" "1.4.0" "O(log N) for each word, with N words in the dictionary." "Deletes words from a dictionary."
         "dict term [term ...]";
-    "ft.dictdump" 2 [READONLY] [READ "search"] [] [] dictionaries::dump
+    "ft.dictdump" 2 [READONLY] [READ "search"] [] [tip::SCOPED] dictionaries::dump
         => "FT.DICTDUMP" "1.4.0" "O(N) with N words." "Lists the words of a dictionary."
         "dict";
     "ft.drop" -2 [WRITE] [WRITE SLOW DANGEROUS "search"] [] [tip::DEFINES, tip::WRITES_DATABASE] create::drop_index
@@ -76,10 +76,10 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.dropindex" -2 [WRITE] [WRITE SLOW DANGEROUS "search"] [] [tip::DEFINES, tip::WRITES_DATABASE] create::drop_index
         => "FT.DROPINDEX" "2.0.0" "O(N) with N keys deleted." "Drops an index; with DD, deletes its keys, too."
         "index=string [DD]";
-    "ft.explain" -3 [READONLY] [READ "search"] [] [] explain::explain
+    "ft.explain" -3 [READONLY] [READ "search"] [] [tip::SCOPED] explain::explain
         => "FT.EXPLAIN" "1.0.0" "O(N) with N the length of the query." "Shows how a query is understood."
         "index=string query [DIALECT dialect=integer]";
-    "ft.explaincli" -3 [READONLY] [READ "search"] [] [] explain::explain_cli
+    "ft.explaincli" -3 [READONLY] [READ "search"] [] [tip::SCOPED] explain::explain_cli
         => "FT.EXPLAINCLI" "1.0.0" "O(N) with N the length of the query." "Like FT.EXPLAIN, line by line."
         "index=string query [DIALECT dialect=integer]";
     "ft.hybrid" -4 [READONLY] [READ "search"] [] [tip::QUERY] aggregate::hybrid::hybrid
@@ -109,7 +109,7 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.suglen" 2 [READONLY] [READ "search"] [at(1, RO)] [] suggest::commands::len
         => "FT.SUGLEN" "1.0.0" "O(1)" "Counts suggestions."
         "key";
-    "ft.syndump" 2 [READONLY] [READ "search"] [] [] synonyms::dump
+    "ft.syndump" 2 [READONLY] [READ "search"] [] [tip::SCOPED] synonyms::dump
         => "FT.SYNDUMP" "1.2.0" "O(N) with N synonyms." "Lists the synonyms of an index, with their groups."
         "index=string";
     "ft.synupdate" -4 [WRITE DENYOOM] [WRITE "search"] [] [tip::DEFINES] synonyms::update

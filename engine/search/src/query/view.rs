@@ -75,15 +75,13 @@ impl View {
 
     /// Whether [`View::shows`] holds for all documents.
     pub fn shows_all(&self) -> bool {
-        self.scope.user.is_none() && self.scope.includes_all() && !self.index.may_have_deadlines()
+        self.scope.includes_all() && !self.index.may_have_deadlines()
     }
 
     /// Whether a key exists for this command.
     pub fn shows(&self, id: DocumentId) -> bool {
         let document = self.index.document(id);
-        !document.is_due(self.due_before)
-            && self.scope.includes(&document.key)
-            && self.scope.permits(&document.key)
+        !document.is_due(self.due_before) && self.scope.includes(&document.key)
     }
 
     /// The [order](key_order) of the keys of two documents.

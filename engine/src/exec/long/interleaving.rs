@@ -27,7 +27,6 @@ pub(crate) fn begin(parts: &mut Parts, now: Now, caller: ConnId, begun: Begun) {
     parts.suspended.interleaving = Some(Interleaving {
         locked: keys_to_lock(parts, &begun),
         since_us: now.mono_us,
-        reads_all_keys: parts.running.reads_all_keys,
     });
     parts.set(Conditions::SCRIPT, true);
     parts.keyspace.effects.suspend();
@@ -44,7 +43,6 @@ pub(super) fn end(parts: &mut Parts, now: Now, call: &Call) {
     let Some(interleaving) = parts.suspended.interleaving.take() else {
         return;
     };
-    parts.running.reads_all_keys = interleaving.reads_all_keys;
     parts.keyspace.effects.resume();
     if let Some(script) = &mut parts.suspended.script {
         script.has_waited(

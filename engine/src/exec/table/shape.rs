@@ -23,17 +23,25 @@ pub(crate) enum Uses {
     OneKey(u8),
     /// Keys among its words.
     Keys,
-    /// Channels, or keys that it does not name.
+    /// All keys, with this access.
+    AllKeys(u8),
+    /// Channels, or words that only stand where keys do.
     More,
 }
 
 impl Shape {
     pub fn of(command: &Command) -> Shape {
+        let has = |tip, needs| if command.has_tip(tip) { needs } else { 0 };
+        let all_keys = has(tip::READS_ALL_KEYS, READ)
+            | has(tip::WRITES_ALL_KEYS, WRITE)
+            | has(tip::SWAPS_DATABASES, READ | WRITE);
+        let returned = has(tip::RETURNS_DATA, READ) | has(tip::RETURNS_INCREMENTED, READ);
         let uses = match command.keys {
-            _ if command.is(flag::PUBSUB) || command.reads_unnamed_keys() => Uses::More,
+            _ if all_keys != 0 => Uses::AllKeys(all_keys),
+            _ if command.is(flag::PUBSUB) => Uses::More,
             _ if command.has_key(key::NOT_KEY) => Uses::More,
             [] => Uses::Nothing,
-            [spec] if command.has_one_key() => Uses::OneKey(access(spec.flags)),
+            [spec] if command.has_one_key() => Uses::OneKey(access(spec.flags) | returned),
             _ => Uses::Keys,
         };
         Shape {

@@ -47,7 +47,7 @@ pub(super) fn track(parts: &mut Parts, session: &Session, command: &Command, arg
                 tracking.remember(session.id, args[i]);
             }
             if is_stale {
-                tracking.touch_by_server(args[i]);
+                tracking.touch_by_server(session.db, args[i]);
             }
         },
     );

@@ -2,9 +2,10 @@
 
 use alloc::vec::Vec;
 
+use reprise_base::acl::KeyRights;
 use reprise_base::resp::Output;
 use reprise_keyspace::data::context::Data;
-use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::error::Outcome;
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace};
 use reprise_keyspace::module::query::{self, Finder, Scope};
 use reprise_keyspace::store::{Collection, Object};
@@ -19,18 +20,15 @@ use crate::range::{Range, Reader};
 use crate::samples::{Capacity, Sample, Samples};
 use crate::series::Series;
 
-const NOT_PERMITTED: CommandError = CommandError::fixed(
-    "NOPERM TSDB: current user doesn't have read permission to one or more keys that match the specified filter",
-);
-
 /// `TS.QUERYINDEX`, `TS.MGET`, `TS.MRANGE` and `TS.MREVRANGE`. <https://redis.io/commands/ts.mrange/>
 pub fn query(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (scope, query) = (Scope::take(d), Query::parse(args)?);
+    let rights = d.key_rights(args);
     let index: LabelIndex = d.keyspace.store.index(d.db).cloned().unwrap_or_default();
     let is_series = |value: &Object| Series::of(value).is_some();
     query::reply(d, is_series, async move |finder, out, pace| {
         let mut search = Search::new(index, &query.filter, pace).await;
-        let mut results = Results::new(&query, &scope, out);
+        let mut results = Results::new(&query, &scope, &rights, out);
         let outcome = results.collect(&mut search, finder, pace).await;
         search.end(pace).await;
         outcome?;
@@ -50,6 +48,7 @@ pub fn begin_reply(out: &mut Output, shown: &Shown, len: usize) {
 struct Results<'a> {
     query: &'a Query,
     scope: &'a Scope,
+    rights: &'a KeyRights,
     reader: Reader,
     /// For a client: the entries and their number, or the members of groups.
     entries: Output,
@@ -60,10 +59,11 @@ struct Results<'a> {
 }
 
 impl<'a> Results<'a> {
-    fn new(query: &'a Query, scope: &'a Scope, out: &Output) -> Results<'a> {
+    fn new(query: &'a Query, scope: &'a Scope, rights: &'a KeyRights, out: &Output) -> Results<'a> {
         Results {
             query,
             scope,
+            rights,
             reader: Reader::default(),
             entries: out.blank(),
             len: 0,
@@ -78,7 +78,8 @@ impl<'a> Results<'a> {
             while keys.len() < Finder::batch(pace)
                 && let Some(key) = search.next(pace).await
             {
-                keys.extend(self.scope.includes(&key).then_some(key));
+                let counts = self.rights.may_read(&key) && self.scope.includes(&key);
+                keys.extend(counts.then_some(key));
             }
             if keys.is_empty() {
                 return Ok(());
@@ -112,7 +113,8 @@ impl<'a> Results<'a> {
         }
         let sources = values
             .iter()
-            .map(|value| Series::of(value.as_ref()?)?.source());
+            .map(|value| Series::of(value.as_ref()?)?.source())
+            .map(|source| source.filter(|name| self.rights.may_read(name)));
         let names = Vec::from_iter(sources.clone().flatten().cloned());
         let mut found = finder.values(&names, pace).await.into_iter();
         let of_key = |(key, source): (&Name, Option<&Name>)| {
@@ -129,11 +131,6 @@ impl<'a> Results<'a> {
         latest: Option<Sample>,
         pace: &mut Pace,
     ) -> Outcome {
-        match (self.scope.permits(&key), &self.query.shown) {
-            (true, _) => {}
-            (false, Shown::Key) => return Ok(()),
-            (false, _) => return Err(NOT_PERMITTED),
-        }
         let (out, retained) = (&mut self.entries, (series.retained(), latest));
         let start = out.position();
         match &self.query.shown {

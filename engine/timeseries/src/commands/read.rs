@@ -16,9 +16,11 @@ use crate::range::Reader;
 use crate::samples::{Chunk, Sample};
 use crate::series::Series;
 
-/// The open bucket of the rule that leads to a series.
-fn latest(d: &Data<'_>, key: &[u8], place: Place) -> Option<Sample> {
-    latest_of(peek(d, series_at(d, place).source()?)?, key)
+/// The open bucket of the rule that leads to the command's series. It is a part of the source, which the user must be able to read.
+fn latest(d: &Data<'_>, args: &[&[u8]], place: Place) -> Option<Sample> {
+    let source = series_at(d, place).source();
+    let source = source.filter(|name| d.key_rights(args).may_read(name))?;
+    latest_of(peek(d, source)?, args[1])
 }
 
 /// `TS.GET key [LATEST]`. <https://redis.io/commands/ts.get/>
@@ -29,7 +31,7 @@ pub fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let place = find_to_read(d, d.first_key(args[1]))?;
     let latest = match args.get(2) {
         None => None,
-        Some(word) if is(word, "LATEST") => latest(d, args[1], place),
+        Some(word) if is(word, "LATEST") => latest(d, args, place),
         Some(_) => return Err(error!("wrong 3rd argument")),
     };
     let sample = latest.or(series_at(d, place).samples.last());
@@ -52,7 +54,7 @@ fn read_range(d: &mut Data<'_>, args: &[&[u8]], reverse: bool) -> Outcome {
     let range = parse_range([args[2], args[3]], words, reverse)?;
     let latest = words
         .has("LATEST")
-        .then(|| latest(d, args[1], place))
+        .then(|| latest(d, args, place))
         .flatten();
     let write = async move |series: &Series, out: &mut Output, pace: &mut Pace| {
         let reader = &mut Reader::default();
@@ -85,7 +87,7 @@ pub fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (key, lists_chunks) = (args[1], Words::new(args, 2).has("DEBUG"));
     let (place, mut out) = (find_to_read(d, d.first_key(key))?, d.out.blank());
     out.map(if lists_chunks { 16 } else { 14 });
-    describe(d, key, place, &mut out);
+    describe(d, args, place, &mut out);
     d.out.append(out);
     if !lists_chunks {
         return Ok(());
@@ -102,7 +104,8 @@ pub fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     })
 }
 
-fn describe(d: &Data<'_>, key: &[u8], place: Place, out: &mut Output) {
+fn describe(d: &Data<'_>, args: &[&[u8]], place: Place, out: &mut Output) {
+    let (key, rights) = (args[1], d.key_rights(args));
     let (series, entry) = (series_at(d, place), d.keyspace.store.entry(d.db, place));
     let (samples, retained) = (&series.samples, series.retained());
     for (name, number) in [
@@ -130,13 +133,15 @@ fn describe(d: &Data<'_>, key: &[u8], place: Place, out: &mut Output) {
     out.simple("labels");
     reply::labels(out, &series.labels, &ShownLabels::All);
     out.simple("sourceKey");
-    match live_source(d, key, series).and(series.source()) {
+    let source = live_source(d, key, series).and(series.source());
+    match source.filter(|name| rights.may_read(name)) {
         Some(source) => out.bulk(source),
         None => out.null(),
     }
     out.simple("rules");
-    reply::entries(out, live_rules(d, key, series).count());
-    for rule in live_rules(d, key, series) {
+    let rules = || live_rules(d, key, series).filter(|rule| rights.may_read(&rule.destination));
+    reply::entries(out, rules().count());
+    for rule in rules() {
         reply::entry(out, &rule.destination, 3);
         out.int(rule.buckets.duration as i64);
         out.simple(&rule.accumulator.aggregator.name().to_uppercase());

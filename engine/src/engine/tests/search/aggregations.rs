@@ -84,7 +84,7 @@ fn hidden_keys_and_fields_are_in_no_result() {
         "FT.AGGREGATE i * GROUPBY 0 REDUCE COUNT 0 AS n REDUCE SUM 1 @price AS sum => 1 n 3 sum 2.5
          ACL SETUSER some on nopass +@all ~d
          AUTH some any
-         FT.AGGREGATE i * LOAD 1 @__key => 1 __key d",
+         FT.AGGREGATE i * LOAD 1 @__key => -NOPERM…",
     );
 }
 
@@ -173,7 +173,7 @@ fn a_cursor_shows_nothing_after_its_user_has_lost_keys() {
     let id = open(node, "");
     let lines = format!(
         "ACL SETUSER second resetkeys ~a
-         FT.CURSOR READ i {id} => -Cursor not found…"
+         FT.CURSOR READ i {id} => -NOPERM…"
     );
     talk(node, &lines);
 }

@@ -178,7 +178,7 @@ fn keys_are_deleted_in_steps_and_only_by_who_may() {
     assert_eq!(node.heard(1), "+OK *0");
     talk(
         node,
-        "KEYS * => other\nDEBUG LOADAOF\nKEYS * => other\nFT._LIST =>",
+        "AUTH default any\nKEYS * => other\nDEBUG LOADAOF\nKEYS * => other\nFT._LIST =>",
     );
 }
 

@@ -105,9 +105,8 @@ fn expired_and_forbidden_keys_are_neither_hits_nor_counted() {
          FT.TAGVALS i brand => farm
          ACL SETUSER few on nopass +@all ~k1*
          AUTH few any
-         FT.SEARCH i * NOCONTENT => 1 k10
-         FT.SEARCH i '*=>[KNN 1 @v $v]' NOCONTENT PARAMS 2 v a DIALECT 2 => 1 k10
-         FT.TAGVALS i brand =>",
+         FT.SEARCH i * NOCONTENT => -NOPERM…
+         FT.TAGVALS i brand => -NOPERM…",
     );
 }
 

@@ -21,7 +21,7 @@ fn synonyms_apply_to_the_documents_that_exist() {
 }
 
 #[test]
-fn spelling_suggests_words_of_readable_documents_and_of_dictionaries() {
+fn spelling_suggests_words_of_documents_and_of_dictionaries() {
     talk(
         &mut server(""),
         "FT.CREATE i SCHEMA t TEXT u TEXT
@@ -42,7 +42,9 @@ fn spelling_suggests_words_of_readable_documents_and_of_dictionaries() {
          FT.DICTDUMP slang =>
          ACL SETUSER some on nopass +@all ~b ~d
          HELLO 3 AUTH some any
-         FT.SPELLCHECK i help DISTANCE 2 => results help hello 0.5",
+         FT.SPELLCHECK i help DISTANCE 2 => -NOPERM…
+         ACL SETUSER some %R~*
+         FT.SPELLCHECK i @t:held DISTANCE 2 => results held hello 0.5 help 0.25",
     );
 }
 

@@ -99,8 +99,8 @@ fn a_user_sees_only_permitted_keys() {
          AUTH heating any
          TS.QUERYINDEX room=a => t1
          TS.MGET FILTER kind=temperature floor=1 => t1 20 21
-         TS.MGET FILTER room=a => -NOPERM TSDB: current user doesn't have read permission…
-         TS.MRANGE - + FILTER room=a GROUPBY room REDUCE max => -NOPERM TSDB…
+         TS.MGET FILTER room=a => t1 20 21
+         TS.MRANGE - + FILTER room=a GROUPBY room REDUCE max => room=a 10 20 20 21
          EVAL \"return redis.call('TS.QUERYINDEX', 'room=a')\" 0 => t1
          MULTI
          TS.QUERYINDEX room=a
