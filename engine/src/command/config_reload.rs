@@ -51,6 +51,7 @@ pub(crate) fn reload(
         let text = "Lines with rename-command cannot be reloaded: they count from the next start.";
         parts.log(LogLevel::Warning, text);
     }
+    parts.config.is_everysec_chosen |= fresh.is_everysec_chosen;
     parts.config.included.clone_from(&fresh.included);
     let changed: Vec<&str> = groups.values().flatten().copied().collect();
     let text = match changed[..] {

@@ -156,6 +156,23 @@ impl Config {
         if self.is_group_member() && !named.contains(&"appendfsync") {
             self.appendfsync = AppendFsync::Always;
         }
+        self.is_everysec_chosen =
+            named.contains(&"appendfsync") && self.appendfsync == AppendFsync::EverySec;
+    }
+
+    /// Completes a CONFIG SET of `names`: a server that joins a group syncs each write, as after a start, unless its
+    /// operator has chosen otherwise. Returns whether that has changed `appendfsync`.
+    pub(super) fn apply_joining_defaults(&mut self, before: &Config, names: &[&str]) -> bool {
+        let is_everysec = self.appendfsync == AppendFsync::EverySec;
+        if names.contains(&"appendfsync") {
+            self.is_everysec_chosen = is_everysec;
+        }
+        let joins = self.is_group_member() && !before.is_group_member();
+        let changes = joins && is_everysec && !self.is_everysec_chosen;
+        if changes {
+            self.appendfsync = AppendFsync::Always;
+        }
+        changes
     }
 
     /// The directive that keeps a running server from changing to this configuration, and why.
@@ -247,6 +264,26 @@ mod tests {
                 let file = Vec::from_iter(str::from_utf8(&file).unwrap().lines());
                 assert_eq!(load(&file).unwrap().appendonly, is_on, "{file:?}");
             }
+        }
+    }
+
+    #[test]
+    fn a_server_that_joins_syncs_each_write_unless_it_was_told_otherwise() {
+        let join: (&[u8], &[u8]) = (b"group", b"a:1");
+        let choose: (&[u8], &[u8]) = (b"appendfsync", b"everysec");
+        for (line, pairs, expected) in [
+            ("", &[join][..], AppendFsync::Always),
+            ("", &[join, choose], AppendFsync::EverySec),
+            ("appendfsync everysec", &[join], AppendFsync::EverySec),
+            ("appendfsync no", &[join], AppendFsync::No),
+        ] {
+            let mut config = load(&[line]).unwrap();
+            let changed = config.set_many(pairs, Default::default()).unwrap();
+            assert_eq!(config.appendfsync, expected, "{line}");
+            assert_eq!(
+                changed.contains(&"appendfsync"),
+                expected == AppendFsync::Always
+            );
         }
     }
 

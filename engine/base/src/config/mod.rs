@@ -280,6 +280,10 @@ impl Config {
             return Err(ConfigError::Refused { name, reason });
         }
         let mut changed: Vec<&'static str> = Vec::new();
+        let names = Vec::from_iter(directives.iter().map(|directive| directive.name));
+        if wanted.apply_joining_defaults(self, &names) {
+            changed.push("appendfsync");
+        }
         for directive in directives {
             let differs =
                 directive.has(VOLATILE) || directive.value(self) != directive.value(&wanted);

@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 #[derive(Serialize, Deserialize)]
 struct Portable {
-    /// Those that differ from their defaults.
+    /// Those that differ from their defaults, and `appendfsync` if its default was chosen.
     directives: Vec<(String, Vec<u8>)>,
     config_file: String,
     skip_checksums: bool,
@@ -26,7 +26,8 @@ struct Portable {
 impl Serialize for Config {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let defaults = Config::default();
-        let changed = DIRECTIVES.iter().filter(|d| !d.is_same(self, &defaults));
+        let is_chosen = |d: &Directive| d.name == "appendfsync" && self.is_everysec_chosen;
+        let changed = (DIRECTIVES.iter()).filter(|d| !d.is_same(self, &defaults) || is_chosen(d));
         let included = self.included.as_ref().map(|included| {
             let names = included.names.iter().map(|name| String::from(*name));
             (Box::new(included.config.clone()), names.collect())
@@ -70,6 +71,7 @@ impl<'de> Deserialize<'de> for Config {
         for (name, value) in &portable.directives {
             let replaced = find(name)?.replace(&mut config, value);
             replaced.map_err(de::Error::custom)?;
+            config.is_everysec_chosen |= name == "appendfsync" && value == b"everysec";
         }
         if let Some((included, names)) = portable.included {
             let names = names.iter().map(|name| Ok(find(name)?.name));

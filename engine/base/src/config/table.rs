@@ -115,6 +115,8 @@ macro_rules! directives {
             pub maxmemory_percent: Option<u8>,
             /// The container's limit or the machine's memory in bytes; 0 if unknown. See [`Config::set_available_memory`].
             pub available_memory: u64,
+            /// Whether a line or CONFIG SET has chosen `appendfsync everysec`, which is also the default outside of groups.
+            pub is_everysec_chosen: bool,
             /// What included files set.
             pub included: Option<Box<Included>>,
             /// Whether the server is a sentinel. To be set before the first line is read.
@@ -140,6 +142,7 @@ macro_rules! directives {
                     maxmemory_adaptive: false,
                     maxmemory_percent: None,
                     available_memory: 0,
+                    is_everysec_chosen: false,
                     included: None,
                     sentinel_mode: false,
                     sentinel: Vec::new(),
