@@ -223,7 +223,9 @@ impl Engine {
             bus,
         );
         let id = parts.sessions.clients.take_id();
+        let needs_password = limits::needs_password(&parts.config, listener, &local);
         let mut session = Session::new(id, conn, listener, peer, local, now);
+        session.needs_password = needs_password;
         match refusal {
             Some(error) => {
                 parts.stats.rejected_connections += 1;

@@ -366,7 +366,11 @@ pub(crate) fn authenticate(
     name: &[u8],
     password: &[u8],
 ) -> Result<(), CommandError> {
-    let Some(user) = s.parts.acl.authenticate(name, password) else {
+    let (acl, needs_password) = (&s.parts.acl, s.session.needs_password);
+    let is_proven = |id: &UserId| {
+        !needs_password || acl.user(*id).is_some_and(|user| !user.needs_no_password())
+    };
+    let Some(user) = acl.authenticate(name, password).filter(is_proven) else {
         let context = context_of(s.session);
         let client = super::describe::client_line(s.parts, s.session, s.now);
         log_denial(s.parts, s.now, Reason::Auth, context, word, name, client);
@@ -418,7 +422,7 @@ pub(crate) fn authenticate_by_certificate(
 pub(crate) fn begin(acl: &Acl, session: &mut Session) {
     session.user = UserId::DEFAULT;
     session.acts_for_client = false;
-    session.authenticated = !acl.wants_authentication();
+    session.authenticated = !acl.wants_authentication() && !session.needs_password;
     update_session(acl, session);
 }
 
@@ -428,7 +432,8 @@ pub(crate) fn update_session(acl: &Acl, session: &mut Session) {
         let user = acl.user(session.user);
         let unlimited = user.is_some_and(|user| user.is_all_powerful() && user.is_enabled());
         session.set(alert::LIMITED, !unlimited);
-        let unknown = !session.authenticated && acl.wants_authentication();
+        let unknown =
+            !session.authenticated && (acl.wants_authentication() || session.needs_password);
         session.set(alert::UNAUTHENTICATED, unknown);
     }
 }

@@ -3,8 +3,9 @@
 use super::{Client, both};
 use reprise_tests::server::{free_port, subject_is_oracle};
 use reprise_tests::subject;
+use reprise_tests::tls::Authority;
 use reprise_tests::wait::SOON;
-use std::io::{Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpStream, UdpSocket};
 
 /// Linux has it on the loopback interface. Protected mode takes it for another machine.
@@ -63,6 +64,9 @@ fn each_listener_follows_its_address() {
     assert_eq!(from_outside(), "CLIENT_ERROR unauthenticated\r\n");
 }
 
+const UPGRADE: &str = "Origin: http://localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
+                       Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n";
+
 /// The status of the response, and the connection.
 fn http(port: u16, path: &str, headers: &str) -> (String, TcpStream) {
     let mut stream = Client::connect(port).0.into_inner();
@@ -82,12 +86,64 @@ fn idle_connections_keep_nobody_from_the_page_or_the_metrics() {
     let launch = subject().set("http-port", &page.to_string());
     let server = launch.set("metrics-port", &metrics.to_string()).start();
     server.ok("CONFIG SET requirepass secret");
-    let upgrade = "Origin: http://localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
-                   Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n";
-    let sockets: Vec<_> = (0..140).map(|_| http(page, "/socket", upgrade)).collect();
+    let sockets: Vec<_> = (0..140).map(|_| http(page, "/socket", UPGRADE)).collect();
     assert!(sockets.iter().all(|(status, _)| status == "101"));
     assert_eq!(http(page, "/", "").0, "200");
 
     let _idle: Vec<_> = (0..100).map(|_| Client::connect(metrics)).collect();
     assert_eq!(http(metrics, "/metrics", "").0, "200");
+}
+
+/// Sends short commands as the page does, one at a time. Returns the first word of each reply.
+fn ask_as_the_page(port: u16, commands: &[&str]) -> Vec<String> {
+    let mut socket = BufReader::new(http(port, "/socket", UPGRADE).1);
+    (&mut socket)
+        .lines()
+        .find(|line| line.as_ref().unwrap().is_empty());
+    let ask = |command: &&str| {
+        // A binary frame whose mask is zero.
+        let head = [0x82, 0x80 + command.len() as u8 + 2, 0, 0, 0, 0];
+        let frame = [&head, command.as_bytes(), b"\r\n"].concat();
+        socket.get_mut().write_all(&frame).unwrap();
+        let mut head = [0; 2];
+        socket.read_exact(&mut head).unwrap();
+        let mut reply = vec![0; head[1].into()];
+        socket.read_exact(&mut reply).unwrap();
+        let reply = String::from_utf8(reply).unwrap();
+        reply.split_whitespace().next().unwrap().into()
+    };
+    commands.iter().map(ask).collect()
+}
+
+#[test]
+fn ports_without_certificates_ask_for_a_password_where_all_others_need_one() {
+    if subject_is_oracle() {
+        return;
+    }
+    let (authority, page) = (Authority::new(), free_port());
+    authority.issue("server");
+    let launch = (authority.serve(subject(), "server", free_port()))
+        .set("tls-auth-clients", "yes")
+        .set("http-port", &page.to_string())
+        .add("user", "certified on nopass ~* +@all")
+        .add("user", "admin on >secret ~* +@all");
+    let (server, memcached) = both(launch);
+    assert_eq!(ask_as_the_page(page, &["SET k v"]), ["+OK"]);
+    server.ok("CONFIG SET port 0");
+    let (commands, expected): (Vec<_>, Vec<_>) = [
+        ("SET k v", "-NOAUTH"),
+        ("AUTH default any", "-WRONGPASS"),
+        ("AUTH certified any", "-WRONGPASS"),
+        ("AUTH admin secret", "+OK"),
+        ("SET k v", "+OK"),
+        ("RESET", "+RESET"),
+        ("SET k v", "-NOAUTH"),
+    ]
+    .into_iter()
+    .unzip();
+    assert_eq!(ask_as_the_page(page, &commands), expected);
+    let (mut client, mut reply) = (Client::connect(memcached).0, String::new());
+    client.get_mut().write_all(b"delete k\r\n").unwrap();
+    client.read_line(&mut reply).unwrap();
+    assert_eq!(reply, "CLIENT_ERROR unauthenticated\r\n");
 }

@@ -3,8 +3,8 @@
 use core::net::IpAddr;
 
 use super::{Session, alert};
-use crate::config::{Config, OutputLimit};
-use crate::face::{Address, Now};
+use crate::config::{Config, OutputLimit, TlsAuthClients};
+use crate::face::{Address, Listener, Now};
 
 /// The error for clients refused by protected mode.
 const PROTECTED: &str = "DENIED Redis is running in protected mode because protected mode is enabled and no password \
@@ -51,6 +51,33 @@ pub fn refusal(
 /// Why protected mode refuses a connection; `None` if it does not. `open`: no password is required.
 pub fn exposure(config: &Config, open: bool, peer: &Address) -> Option<&'static str> {
     (config.protected_mode && open && !is_local(peer)).then_some(PROTECTED)
+}
+
+/// Whether a new client gets around what protects the server in place of a password: that its only port demands a
+/// certificate, or that it has only a Unix socket. A browser does so through the web page, and a client of memcached
+/// through a port without TLS. Such a client may not be a user that has `nopass`.
+pub fn needs_password(config: &Config, listener: Listener, local: &Address) -> bool {
+    let is_guarded = config.port == 0
+        && match config.tls_port {
+            0 => listener == Listener::Tcp && !config.unixsocket.is_empty(),
+            _ => config.tls_auth_clients == TlsAuthClients::Yes,
+        };
+    is_guarded
+        && match (listener, local) {
+            (Listener::Tcp, _) => true,
+            (Listener::Memcached, Address::Ip(local)) => !is_memcached_tls(config, local.port()),
+            _ => false,
+        }
+}
+
+/// Whether all of memcached's clients on this port use TLS.
+fn is_memcached_tls(config: &Config, port: u16) -> bool {
+    let has_port = |entry: &&str| entry.rsplit(':').next().map(str::parse) == Some(Ok(port));
+    let further = || config.memcached_listen.split([' ', ',']).filter(has_port);
+    let has_tls = port == config.memcached_tls_port || further().next().is_some();
+    has_tls
+        && ![config.memcached_port, config.memcached_udp_port].contains(&port)
+        && further().all(|entry| entry.starts_with("tls:"))
 }
 
 /// Whether a client was idle for longer than `timeout` allows.
@@ -113,7 +140,34 @@ fn exceeds_limit(session: &mut Session, config: &Config, now: Now) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::face::{ConnId, Listener};
+    use crate::face::ConnId;
+
+    #[test]
+    fn clients_that_get_around_certificates_need_a_password() {
+        let guarded = Config {
+            port: 0,
+            tls_port: 1,
+            memcached_port: 2,
+            memcached_tls_port: 3,
+            memcached_listen: "tls:a:4 a:5 tls:b:6,c:6".into(),
+            ..Config::default()
+        };
+        let asks = |config: &Config, listener, port| {
+            let local = Address::Ip(([127, 0, 0, 1], port).into());
+            needs_password(config, listener, &local)
+        };
+        let plain = (2..=6).filter(|&port| asks(&guarded, Listener::Memcached, port));
+        assert!(plain.eq([2, 5, 6]));
+        assert!(asks(&guarded, Listener::Tcp, 80) && !asks(&guarded, Listener::Tls, 1));
+
+        let mut config = guarded.clone();
+        config.tls_auth_clients = TlsAuthClients::Optional;
+        assert!(!asks(&config, Listener::Tcp, 80));
+        (config.tls_port, config.unixsocket) = (0, "/s".into());
+        assert!(asks(&config, Listener::Tcp, 80) && !asks(&config, Listener::Memcached, 2));
+        config.port = 6379;
+        assert!(!asks(&config, Listener::Tcp, 80));
+    }
 
     fn session() -> Session {
         let address = || Address::Unix("/s".into());

@@ -249,6 +249,8 @@ pub struct Session {
     pub user: UserId,
     /// Whether it has authenticated, or did not have to.
     pub authenticated: bool,
+    /// Whether it may only be a user whose password it knows: see [`super::limits::needs_password`].
+    pub needs_password: bool,
     /// The transaction state between MULTI and EXEC.
     pub multi: Option<Box<Multi>>,
     /// Memory of its arguments in bytes; set only while CLIENT LIST or INFO is computed.
@@ -346,6 +348,7 @@ impl Session {
             memcached: Default::default(),
             user: UserId::DEFAULT,
             authenticated: false,
+            needs_password: false,
             db: 0,
             out: Output::default(),
             query: Vec::new(),
