@@ -169,12 +169,12 @@ pub enum Input {
     },
     /// A timer has expired: see `Engine::deadline`. Harmless at any other time.
     Tick,
-    /// The configuration was read again (SIGHUP). Differences are applied like CONFIG SET, if they can change at run
-    /// time. At least one [`Effect::Reconfigured`] follows, perhaps without names.
+    /// The configuration was read again (SIGHUP). What was edited since it was last read or rewritten is applied like
+    /// CONFIG SET, if it can change at run time. At least one [`Effect::Reconfigured`] follows, perhaps without names.
     Reload {
         /// The configuration from the files and the command line.
         config: Box<Config>,
-        /// The directives that they contain, or contained when they were read before.
+        /// The directives for which a line of the main file counts: those that no option overrides.
         #[serde(deserialize_with = "directives")]
         names: Vec<Name>,
     },
