@@ -45,7 +45,7 @@ use reprise_engine::{
     ConnId, DiskRequest, Effect, Input, Listener, Now, Status, ThreadReport, Work,
 };
 use reprise_record::Recorded;
-use reprise_undo::Historian;
+use reprise_undo::{Historian, Process};
 use smallvec::SmallVec;
 use std::io::{self, IoSlice};
 use std::sync::Arc;
@@ -161,7 +161,13 @@ impl Server {
         let threads = IoThreads::start(config, Arc::clone(&waker))?;
         let (woken, cpus) = (Arc::clone(&waker), bio.clone());
         let wake = move || drop(woken.wake());
-        let historian = Historian::new(&mut engine, wake, move || crate::cpus::bind(&cpus));
+        let reporter = Reporter::new();
+        let process = Process {
+            resident_bytes: Box::new(move || reporter.rss_bytes()),
+            purge: crate::allocator::purge,
+        };
+        let historian =
+            Historian::new(&mut engine, process, wake, move || crate::cpus::bind(&cpus));
         let mut server = Server {
             sockets,
             threads,
@@ -283,7 +289,8 @@ impl Server {
             let unnoticed = self.engine.snapshot_under_way() && self.engine.config().disable_thp;
             let busy = self.threads.in_use();
             let has_holes = self.defrag.has_left_holes();
-            (self.environment.pages).update(self.rss_bytes, busy, unnoticed, has_holes);
+            let needs_small_pages = unnoticed || self.historian.is_busy();
+            (self.environment.pages).update(self.rss_bytes, busy, needs_small_pages, has_holes);
             (self.environment.pages).pause(self.engine.has_long_command());
             end_us = self.clock.mono_us();
             self.meter.turn(end_us - now.mono_us);

@@ -1,6 +1,8 @@
 //! `reprise undo` beside a running server.
 
 mod commands;
+#[cfg(target_os = "linux")]
+mod memory;
 mod servers;
 
 use reprise_tests::server::{Launch, free_port, replay, subject_is_oracle, subject_path};

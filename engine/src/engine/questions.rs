@@ -5,7 +5,24 @@ use crate::face::Now;
 use crate::resp::RawReply;
 use crate::state::undo::{Guards, Task};
 
+/// Questions stop when the process has taken so many percent of its headroom, or of all available memory. The rest is for
+/// what they allocate between two measurements.
+const HEADROOM_PERCENT: u64 = 75;
+const AVAILABLE_PERCENT: u64 = 90;
+
 impl Engine {
+    /// The resident size of the process up to which questions may take memory.
+    pub fn history_memory_limit(&self) -> u64 {
+        let available = (self.parts.waste.report()).map_or(0, |report| report.available_bytes);
+        let by_machine = (available > 0).then_some(available / 100 * AVAILABLE_PERCENT);
+        let by_maxmemory = self.headroom_bytes().map(|headroom| {
+            let exempt = self.data_bytes().saturating_sub(self.held_bytes(0));
+            (self.parts.config.maxmemory).saturating_add(headroom / 100 * HEADROOM_PERCENT + exempt)
+        });
+        let limits = by_machine.into_iter().chain(by_maxmemory);
+        limits.min().unwrap_or(u64::MAX)
+    }
+
     /// Promises that [`Engine::poll_history`] is called in each turn.
     pub fn offer_history(&mut self) {
         self.parts.undo.is_offered = true;

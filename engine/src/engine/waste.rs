@@ -15,6 +15,8 @@ impl Engine {
     /// `maxmemory` as a share is no limit.
     pub fn report_waste(&mut self, mut report: WasteReport) {
         self.set_available_memory(report.available_bytes);
+        // What a question to the recording holds is returned with its answer.
+        report.is_lasting &= self.parts.undo.waiting.is_empty();
         // What a snapshot or a long command holds goes by itself, and eviction would only add to it.
         report.is_lasting &=
             !(self.snapshot_under_way() || self.has_long_command() || self.is_loading());

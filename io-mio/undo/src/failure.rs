@@ -3,6 +3,9 @@
 use reprise_record::past;
 use std::io;
 
+const OUT_OF_MEMORY: &str = "OOM Reading the recording for this needs more memory than the server has left. Raise maxmemory, \
+    ask about fewer keys, or use `reprise replay` on another machine. No data is changed";
+
 /// The text of an error reply, with its code.
 #[derive(Debug)]
 pub struct Failure(pub String);
@@ -17,7 +20,10 @@ impl From<&str> for Failure {
 
 impl From<past::Error> for Failure {
     fn from(error: past::Error) -> Failure {
-        Failure(format!("NOHISTORY The recording cannot tell: {error}"))
+        match error {
+            past::Error::OutOfMemory => OUT_OF_MEMORY.into(),
+            _ => Failure(format!("NOHISTORY The recording cannot tell: {error}")),
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Carries questions from the engine to a few threads and their answers back, and keeps the plans.
 
 use crate::failure::{Failure, Result};
+use crate::memory::{Memory, Process};
 use crate::plan::{self, Plan};
 use crate::request::Request;
 use crate::workers::{Job, Workers};
@@ -45,6 +46,7 @@ struct Answer {
 /// Answers an engine's HISTORY and UNDO. It has no threads until the first question.
 pub struct Historian {
     workers: Workers<Opened>,
+    memory: Arc<Memory>,
     outbox: Outbox,
     answers: Receiver<Answer>,
     /// The flags that cancel the open questions, by client.
@@ -57,6 +59,7 @@ impl Historian {
     /// Its threads begin with `bind_thread`, and call `wake` when there is an answer.
     pub fn new(
         engine: &mut Recorded,
+        process: Process,
         wake: impl Fn() + Send + Sync + 'static,
         bind_thread: impl Fn() + Send + Sync + 'static,
     ) -> Historian {
@@ -65,6 +68,7 @@ impl Historian {
         let wake = Arc::new(wake);
         Historian {
             workers: Workers::new(bind_thread),
+            memory: Arc::new(Memory::new(process)),
             outbox: Outbox { sender, wake },
             answers,
             open: HashMap::new(),
@@ -72,9 +76,18 @@ impl Historian {
         }
     }
 
+    /// Whether a question is open. Huge pages would take much of the memory that it may use.
+    #[inline]
+    pub fn is_busy(&self) -> bool {
+        !self.open.is_empty()
+    }
+
     /// To be called in each turn, after its requests.
     #[inline]
     pub fn take_questions(&mut self, engine: &mut Recorded) {
+        if !self.open.is_empty() {
+            self.memory.set_limit(engine.history_memory_limit());
+        }
         while let Some(task) = engine.poll_history() {
             self.take(engine, task);
         }
@@ -130,20 +143,31 @@ impl Historian {
         let is_cancelled = self.open.entry(question.client).or_default().clone();
         let (client, resp3, command) = (question.client, question.resp3, question.command);
         let (done, failed) = (self.outbox.clone(), self.outbox.clone());
+        self.memory.set_limit(engine.history_memory_limit());
+        let memory = Arc::clone(&self.memory);
         let work = Box::new(move |opened: &mut Opened| {
             let mut out = Output::default();
             out.resp3 = resp3;
-            done.send(
-                match answer(&question, source, opened, is_cancelled, &mut out) {
-                    Ok(plan) => Answer {
-                        client,
-                        reply: out.take_back(0),
-                        plan: plan.map(|plan| (question.plan.clone(), plan)),
-                        warning: None,
-                    },
-                    Err(Failure(text)) => Answer::error(client, text),
-                },
+            let outcome = answer(
+                &question,
+                source,
+                opened,
+                (is_cancelled, memory.meter()),
+                &mut out,
             );
+            // The next question is measured against a process without this one's memory.
+            if question.command != "undo|next" {
+                memory.purge();
+            }
+            done.send(match outcome {
+                Ok(plan) => Answer {
+                    client,
+                    reply: out.take_back(0),
+                    plan: plan.map(|plan| (question.plan.clone(), plan)),
+                    warning: None,
+                },
+                Err(Failure(text)) => Answer::error(client, text),
+            });
         });
         let rescue = Box::new(move |why: &str| {
             let text =
@@ -196,13 +220,13 @@ fn answer(
     question: &Question,
     source: Source,
     opened: &mut Opened,
-    is_cancelled: Arc<AtomicBool>,
+    (is_cancelled, meter): (Arc<AtomicBool>, impl Fn(u64) -> u64 + 'static),
     out: &mut Output,
 ) -> Result<Option<Plan>> {
     let request = Request::parse(question)?;
     let (dir, written) = match source {
         Source::Nothing(why) => return Err(why.into()),
-        Source::Plan(plan) => return plan.next(&request, out).map(|()| None),
+        Source::Plan(plan) => return plan.next(&request, &meter, out).map(|()| None),
         Source::Recording(dir, written) => (dir, written),
     };
     let mut waits = (0..WAITS).take_while(|_| !is_cancelled.load(Ordering::Relaxed));
@@ -211,6 +235,7 @@ fn answer(
     }
     let past = open(opened, &dir.path)?;
     past.cancel_on(is_cancelled);
+    past.limit_memory(meter);
     match question.command {
         "history|changes" => history::changes(past, &request, out)?,
         "history|info" => history::info(past, &request, out),

@@ -6,7 +6,8 @@ use crate::request::Request;
 use crate::select::Selector;
 use crate::value::Value;
 use reprise_engine::resp::Output;
-use reprise_record::past::{self, EventId, Found, Key, Past, Point, Target};
+use reprise_record::past::{self, EventId, Found, Key, Past, Point, State, Target};
+use std::collections::HashSet;
 
 /// The most elements that the values before the changes of one reply have together, and so those after them.
 const ELEMENTS_MAX: usize = 20_000;
@@ -117,14 +118,36 @@ fn values(
     let mut values = vec![Value::Unknown; wanted.len()];
     // Where the recording lacks a value, the others are found by halving.
     let mut ranges = Vec::from_iter(std::iter::once(0..wanted.len()));
+    // Once the whole value has not fitted: the words that may name fields of a hash.
+    let mut fields: Option<HashSet<&[u8]>> = None;
     while let Some(range) = ranges.pop() {
-        let read = past.states(&wanted[range.clone()], &mut |at, mut state| {
+        let mut visit = |at: usize, mut state: State<'_>| {
             let at = range.start + at;
-            values[at] = Value::of(&mut state, &all[at / 2].1.words, elements);
+            if values[at] == Value::Unknown {
+                values[at] =
+                    Value::of(&mut state, &all[at / 2].1.words, elements, fields.is_some());
+            }
             true
-        });
+        };
+        let read = match &fields {
+            None => past.states(&wanted[range.clone()], &mut visit),
+            Some(fields) => past.states_of_fields(&wanted[range.clone()], fields, &mut visit),
+        };
         match read {
             Err(past::Error::Cancelled) => read?,
+            Err(past::Error::OutOfMemory) if fields.is_none() => {
+                fields = Some(
+                    all.iter()
+                        .flat_map(|it| &it.1.words)
+                        .map(Vec::as_slice)
+                        .collect(),
+                );
+                ranges.push(range);
+            }
+            Err(past::Error::OutOfMemory) => {
+                let missing = values[range].iter_mut().filter(|it| **it == Value::Unknown);
+                missing.for_each(|it| *it = Value::TooLarge);
+            }
             Err(_) if range.len() > 1 => {
                 let middle = range.start + range.len() / 2;
                 ranges.extend([range.start..middle, middle..range.end]);

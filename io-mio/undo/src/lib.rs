@@ -11,6 +11,7 @@ mod describe;
 mod failure;
 mod historian;
 mod history;
+mod memory;
 mod plan;
 mod request;
 mod select;
@@ -18,3 +19,4 @@ mod value;
 mod workers;
 
 pub use historian::Historian;
+pub use memory::Process;

@@ -17,6 +17,8 @@ type Element = (Vec<u8>, Option<Vec<u8>>);
 pub enum Value {
     /// The recording lacks it.
     Unknown,
+    /// There is not enough memory to work it out.
+    TooLarge,
     Absent,
     Present {
         kind: &'static str,
@@ -31,12 +33,20 @@ pub enum Value {
 
 impl Value {
     /// Of a large hash, set or sorted set it has the elements that are among `named`.
-    pub fn of(state: &mut State<'_>, named: &[Vec<u8>], most: usize) -> Value {
+    /// With `only_named`, no other values of a hash are known.
+    pub fn of(state: &mut State<'_>, named: &[Vec<u8>], most: usize, only_named: bool) -> Value {
         let Some(preview) = state.preview() else {
             return Value::Absent;
         };
+        if only_named && preview.kind != "hash" {
+            return Value::TooLarge;
+        }
+        let may_copy = state.check_memory_for_copies().is_ok();
         let last = (most - 1).to_string();
-        let (last, is_small) = (last.as_bytes(), preview.len <= most);
+        let (last, is_small) = (
+            last.as_bytes(),
+            preview.len <= most && may_copy && !only_named,
+        );
         let is_document = preview.kind == "string" || preview.kind == "ReJSON-RL";
         let mut elements = match preview.kind {
             "string" => single(ask(
@@ -44,9 +54,9 @@ impl Value {
                 "GETRANGE",
                 &[b"0", TEXT_BYTES.to_string().as_bytes()],
             )),
-            "ReJSON-RL" => single(ask(state, "JSON.GET", &[])),
-            "list" => numbered(texts(RawReply(&ask(state, "LRANGE", &[b"0", last])))),
-            "stream" => entries(&ask(
+            "ReJSON-RL" if may_copy => single(ask(state, "JSON.GET", &[])),
+            "list" if may_copy => numbered(texts(RawReply(&ask(state, "LRANGE", &[b"0", last])))),
+            "stream" if may_copy => entries(&ask(
                 state,
                 "XREVRANGE",
                 &[b"+", b"-", b"COUNT", most.to_string().as_bytes()],
@@ -91,12 +101,14 @@ impl Value {
     /// False only if both are known to be the same, or nothing is known to have been there.
     pub fn differs_from(&self, other: &Value) -> bool {
         let is_present = |value: &Value| matches!(value, Value::Present { .. });
-        self != other && (is_present(self) || is_present(other))
+        let is_hidden = *self == Value::TooLarge || *other == Value::TooLarge;
+        is_hidden || self != other && (is_present(self) || is_present(other))
     }
 
     pub fn write(&self, out: &mut Output) {
         match self {
             Value::Unknown => out.bulk(b"unknown"),
+            Value::TooLarge => out.bulk(b"too-large"),
             Value::Absent => out.null(),
             Value::Present {
                 kind,
@@ -183,6 +195,10 @@ fn entries(reply: &[u8]) -> Vec<Element> {
 
 fn looked_up(state: &mut State<'_>, command: &str, named: &[Vec<u8>]) -> Vec<Element> {
     let found = BTreeSet::from_iter(named).into_iter().filter_map(|name| {
+        if command == "HGET" {
+            let len = RawReply(&ask(state, "HSTRLEN", &[name])).integer()?;
+            state.check_memory_for_copies_of(len as u64).ok()?;
+        }
         let reply = ask(state, command, &[name]);
         let (value, is_member) = (
             RawReply(&reply).bulk(),

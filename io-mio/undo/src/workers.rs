@@ -14,8 +14,9 @@ use std::thread;
 /// The most jobs that are worked on at once.
 const THREADS: usize = 4;
 
-/// As much as the main thread has: a scratch engine recurses as deeply as the server's.
-const STACK_BYTES: usize = 8 << 20;
+/// A scratch engine recurses as deeply as the server's has, whose limits on nesting fit the main thread's 8 MB. Here it has more
+/// frames below it, and only pages that are used take memory.
+const STACK_BYTES: usize = 32 << 20;
 
 /// After so many panics no job is taken, lest their memory fill the server.
 const PANICS: usize = 16;

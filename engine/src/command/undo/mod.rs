@@ -102,6 +102,9 @@ fn begin_guard(s: &mut Server<'_>, ends_with_connection: bool) -> String {
     // What a suspended transaction or script has written so far is not in the recording yet.
     let is_within_change = keyspace.effects.is_open();
     let guards = keyspace.reader_mut::<Guards>().expect("it was added");
+    let maxmemory = s.parts.config.maxmemory;
+    let has_headroom = maxmemory > 0 && s.parts.waste.report().is_some();
+    guards.limit_memory(has_headroom.then(|| s.parts.waste.headroom(maxmemory)));
     let guard = guards.begin(id.clone(), s.session.user, client, s.now);
     guard.has_missed = is_within_change;
     id

@@ -144,7 +144,7 @@ fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>,
         (Sighting::Overflow, _) => {
             return Err(CommandError::text(format!(
                 "ERR More than {} keys were written since this undo was planned: run it again",
-                Guards::KEYS_MAX
+                d.keyspace.reader::<Guards>().map_or(0, |it| it.keys_max)
             )));
         }
         (Sighting::Unguarded, None) => {

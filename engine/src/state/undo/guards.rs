@@ -50,14 +50,25 @@ pub(crate) struct Guards {
     all: Vec<Guard>,
     /// A step of an undo is writing.
     pub is_undoing: bool,
+    /// The most keys that they note together, by the memory that there is.
+    pub keys_max: usize,
 }
 
 impl Guards {
     /// The most that there are at once.
     const MAX: usize = 8;
 
-    /// The most keys that they note together, in some 80 MB.
+    /// The most keys that they note together without `maxmemory`.
     pub const KEYS_MAX: usize = if cfg!(test) { 100 } else { 4_000_000 };
+
+    /// The memory that a noted key takes.
+    const KEY_BYTES: u64 = 20;
+
+    /// Lets the noted keys take a quarter of the headroom, if there is a `maxmemory`.
+    pub fn limit_memory(&mut self, headroom_bytes: Option<u64>) {
+        let fitting = headroom_bytes.map_or(u64::MAX, |bytes| bytes / 4 / Guards::KEY_BYTES);
+        self.keys_max = fitting.min(Guards::KEYS_MAX as u64) as usize;
+    }
 
     pub fn begin(&mut self, id: String, user: UserId, client: Option<u64>, now: Now) -> &mut Guard {
         self.all.push(Guard {
@@ -137,7 +148,7 @@ impl Guards {
         for guard in self.all.iter_mut().filter(|guard| !guard.has_overflowed) {
             guard.keys.insert(key);
         }
-        if self.all.iter().map(|it| it.keys.len()).sum::<usize>() > Guards::KEYS_MAX
+        if self.all.iter().map(|it| it.keys.len()).sum::<usize>() > self.keys_max
             && let Some(largest) = self.all.iter_mut().max_by_key(|it| it.keys.len())
         {
             (largest.keys, largest.has_overflowed) = (BTreeSet::new(), true);

@@ -242,7 +242,7 @@ impl<'a> Search<'a> {
         let (is_masked, mut bytes) = (span.is_masked(), Vec::new());
         let mut segments = span.segments(past, &numbers)?.iter();
         while let Some(segment) = order.next(&mut segments) {
-            past.check_cancelled()?;
+            past.check_step(0)?;
             if !self.may_be_in(segment, || log.filter(segment)) {
                 continue;
             }

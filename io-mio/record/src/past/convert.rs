@@ -7,6 +7,7 @@ use crate::file::{Blocks, Content, Header};
 use crate::index::{Index, IndexedFile, SEGMENT_BYTES};
 use crate::player::{End, Moment, Needs, Observer, Part, Seen};
 use reprise_engine::changes::{Author, Change, ChangeLog};
+use std::cell::OnceCell;
 use std::collections::HashMap;
 use std::io;
 use std::rc::Rc;
@@ -42,7 +43,7 @@ pub(super) fn snapshot(past: &Past, span: &Span, from: u64) -> Result<Indexed, E
     let mut file = create(span)?;
     file.begin_snapshot().map_err(|e| failed(span, e))?;
     engine.export_with_starts(moment.now, |part, starts| {
-        past.check_cancelled()?;
+        past.check_step(0)?;
         (file.append_snapshot(part, starts)).map_err(|e| failed(span, e))
     })?;
     let ended = file.end_snapshot().and_then(|()| open(file));
@@ -59,9 +60,15 @@ fn play(past: &Past, span: &Span, needs: Needs, observer: Observer<'_>) -> Resul
         header: span.header.clone(),
         successor: span.successor,
     };
-    let is_cancelled = || past.check_cancelled().is_err();
-    let played = part.play_without_crash(needs, observer, &is_cancelled);
-    past.check_cancelled()?;
+    let halt = OnceCell::new();
+    let is_halted = || {
+        if let Err(error) = past.check_step(0) {
+            halt.get_or_init(|| error);
+        }
+        halt.get().is_some()
+    };
+    let played = part.play_without_crash(needs, observer, &is_halted);
+    halt.into_inner().map_or(Ok(()), Err)?;
     let moment = played.map_err(|error| Error::Unreadable(error.to_string()))?;
     if let End::Unreadable(error) = &moment.end {
         past.note(span.unreadable(error).to_string());

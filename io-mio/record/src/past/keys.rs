@@ -20,6 +20,9 @@ use std::ops::Range;
 const SHARE_BYTES: u64 = if cfg!(test) { 4 << 10 } else { 64 << 20 };
 const BATCH_BYTES: usize = if cfg!(test) { 1 << 10 } else { 2 << 20 };
 
+/// A share has at most one part in so many of the memory that is left: values take more there than in records.
+const SPARE_PARTS: u64 = 6;
+
 /// What a key takes besides.
 const KEY_BYTES: u64 = 64;
 
@@ -70,7 +73,7 @@ impl Shares {
                 Ok(true)
             },
         )?;
-        Ok(shares.divide())
+        Ok(shares.divide(stretch.past))
     }
 
     fn read(stretch: &mut Stretch<'_>, selection: &Selection<'_>) -> Result<Shares, Error> {
@@ -166,10 +169,11 @@ impl Shares {
         moved.unwrap_or(Some(db)).filter(|_| !self.is_flushed)
     }
 
-    fn divide(&self) -> Vec<Share> {
+    fn divide(&self, past: &Past) -> Vec<Share> {
+        let most = SHARE_BYTES.min(past.spare_bytes() / SPARE_PARTS);
         let (mut shares, mut start, mut bytes) = (Vec::new(), 0, 0);
         for (bucket, size) in self.sizes.iter().enumerate() {
-            if bytes > 0 && *size > 0 && bytes + size > SHARE_BYTES {
+            if bytes > 0 && *size > 0 && bytes + size > most {
                 shares.push(Share(start..bucket));
                 (start, bytes) = (bucket, 0);
             }
@@ -202,7 +206,14 @@ impl Past {
                 engine.all_keys().iter().all(|(in_db, name)| {
                     let key = Key { db: *in_db, name };
                     let is_wanted = db.is_none_or(|db| db == key.db) && keys.has(name);
-                    !is_wanted || !is_due(engine, key) || visit(State { engine, key, now })
+                    !is_wanted
+                        || !is_due(engine, key)
+                        || visit(State {
+                            past: self,
+                            engine,
+                            key,
+                            now,
+                        })
                 })
             };
         if let Some(names) = keys.names() {
@@ -228,7 +239,7 @@ impl Past {
         if !goes_on || linked.is_empty() && shares.sizes.iter().all(|size| *size == 0) {
             return Ok(());
         }
-        for share in shares.divide() {
+        for share in shares.divide(self) {
             let is_left = |name: &[u8]| shares.is_touched(name) || linked.contains_key(name);
             let has = |name: &[u8]| share.has(name) && is_left(name);
             let (mut engine, now) = play(&mut stretch, Selection::of_group(&keys, has, until))?;
@@ -263,7 +274,7 @@ fn visit_untouched(
     (wanted_db, keys): (Option<usize>, &Keys),
     visit: &mut dyn FnMut(&mut Engine) -> bool,
 ) -> Result<bool, Error> {
-    let span = stretch.span;
+    let (past, span) = (stretch.past, stretch.span);
     let beginning = stretch.base.beginning(span, false)?;
     // The records that wait; and the bucket of the last key, if that is touched.
     let (mut batch, mut touched) = (beginning.clone(), None);
@@ -271,11 +282,14 @@ fn visit_untouched(
     let mut pass_on = |batch: &mut Vec<u8>| {
         let records = std::mem::replace(batch, beginning.clone());
         if goes_on.get() {
-            goes_on.set(visit(&mut snapshot::load(span, records)?));
+            goes_on.set(visit(&mut snapshot::load(
+                (past, span),
+                [Ok(records)].into_iter(),
+            )?));
         }
         Ok(())
     };
-    (stretch.base).visit((stretch.past, span), &|_| goes_on.get(), &mut |piece| {
+    (stretch.base).visit((past, span), &|_| goes_on.get(), &mut |piece| {
         match (piece, touched) {
             (Piece::Record(part), Some(bucket)) => shares.sizes[bucket] += part.len() as u64,
             (Piece::Record(part), None) => batch.extend_from_slice(part),

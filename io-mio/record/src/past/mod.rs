@@ -14,6 +14,7 @@ mod selection;
 mod snapshot;
 mod span;
 mod states;
+mod thin;
 mod trace;
 
 pub use crate::player::EventId;
@@ -83,6 +84,9 @@ pub enum Error {
     /// See [`Past::cancel_on`].
     #[error("it was cancelled")]
     Cancelled,
+    /// See [`Past::limit_memory`].
+    #[error("it needs more memory than is left")]
+    OutOfMemory,
     /// The point is before the beginning, or there is no such change.
     #[error("{0}")]
     NotRecorded(String),
@@ -107,6 +111,7 @@ pub struct Past {
     /// In order; at least one.
     spans: Vec<Span>,
     is_cancelled: Arc<AtomicBool>,
+    meter: Box<dyn Fn(u64) -> u64>,
     problems: RefCell<Vec<String>>,
 }
 
@@ -120,6 +125,7 @@ impl Past {
             path: path.into(),
             spans: Vec::new(),
             is_cancelled: Arc::default(),
+            meter: Box::new(|_| u64::MAX),
             problems: RefCell::default(),
         };
         past.refresh()?;
@@ -163,6 +169,28 @@ impl Past {
     /// Lets calls end with [`Error::Cancelled`] soon after the flag is set.
     pub fn cancel_on(&mut self, flag: Arc<AtomicBool>) {
         self.is_cancelled = flag;
+    }
+
+    /// Lets calls end with [`Error::OutOfMemory`] when no memory is left. `meter` tells how many bytes are; it gets the number
+    /// that is needed, so that it can make an effort if there are fewer.
+    pub fn limit_memory(&mut self, meter: impl Fn(u64) -> u64 + 'static) {
+        self.meter = Box::new(meter);
+    }
+
+    /// The memory that is left.
+    pub fn spare_bytes(&self) -> u64 {
+        (self.meter)(0)
+    }
+
+    /// To be called before so many bytes are allocated.
+    ///
+    /// # Errors
+    /// They are not left.
+    pub fn check_memory(&self, bytes: u64) -> Result<(), Error> {
+        match (self.meter)(bytes) > bytes {
+            true => Ok(()),
+            false => Err(Error::OutOfMemory),
+        }
     }
 
     /// When the recording begins, in Unix microseconds.
@@ -250,10 +278,11 @@ impl Past {
         }
     }
 
-    fn check_cancelled(&self) -> Result<(), Error> {
+    /// Before each step of a call, which needs so many bytes.
+    fn check_step(&self, bytes: u64) -> Result<(), Error> {
         match self.is_cancelled.load(Ordering::Relaxed) {
             true => Err(Error::Cancelled),
-            false => Ok(()),
+            false => self.check_memory(bytes),
         }
     }
 

@@ -4,16 +4,20 @@
 //! that command. Links between time series are in the values, so they are found by trial runs.
 
 use super::selection::{Position, Prefilter, Selection};
-use super::snapshot::{self, Piece};
+use super::snapshot::{self, Cursor, Piece};
 use super::span::{Base, Log, Span};
+use super::thin::Thinner;
 use super::{Error, EventId, Found, Past};
 use crate::footprint::{Class, Footprint};
 use crate::index::{ChangeSegment, has};
 use reprise_engine::Engine;
-use reprise_engine::changes::Effect;
+use reprise_engine::changes::{Cause, Effect};
 use reprise_engine::rdb::record;
 use std::collections::HashSet;
 use std::ops::Range;
+
+/// The memory that is left is looked at whenever a scratch engine has grown by so many bytes.
+const CHECKED_BYTES: u64 = 1 << 20;
 
 /// A change that concerns the selected keys is about to be applied, or has been.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -125,20 +129,37 @@ impl<'a> Stretch<'a> {
     }
 
     fn load(&mut self, selection: &Selection<'_>) -> Result<Engine, Error> {
-        let mut bytes = (self.base).beginning(self.span, selection.has_definitions)?;
-        self.base.visit(
-            (self.past, self.span),
-            &|filter| selection.may_be_in(false, filter),
-            &mut |piece| {
-                match piece {
-                    Piece::Key(key) if selection.until(key.name).is_none() => return Ok(false),
-                    Piece::Key(key) => record::select(&mut bytes, key.db),
-                    Piece::Record(part) => bytes.extend_from_slice(part),
+        let (from, base) = ((self.past, self.span), &mut self.base);
+        let beginning = base.beginning(self.span, selection.has_definitions)?;
+        let mut thinner = (selection.fields).map(|fields| Thinner::new(fields, &beginning));
+        let mut cursor = Cursor::default();
+        let records = std::iter::from_fn(|| {
+            let mut bytes = Vec::new();
+            let may_have = |filter: &mut dyn FnMut() -> Vec<u8>| selection.may_be_in(false, filter);
+            let has_more = base.visit_segment(&mut cursor, from, &may_have, &mut |piece| {
+                match (piece, &mut thinner) {
+                    (Piece::Key(key), _) if selection.until(key.name).is_none() => {
+                        return Ok(false);
+                    }
+                    (Piece::Key(key), thinner) => {
+                        record::select(&mut bytes, key.db);
+                        thinner.iter_mut().for_each(|it| it.begin(key));
+                    }
+                    (Piece::Record(part), Some(thinner)) => thinner.add(part, &mut bytes),
+                    (Piece::Record(part), None) => bytes.extend_from_slice(part),
                 }
                 Ok(true)
-            },
-        )?;
-        snapshot::load(self.span, bytes)
+            });
+            let part = has_more.map(|has_more| (has_more || !bytes.is_empty()).then_some(bytes));
+            part.transpose()
+        });
+        let mut engine = snapshot::load(from, [Ok(beginning)].into_iter().chain(records))?;
+        for (db, request) in thinner.iter().flat_map(|it| &it.deadlines) {
+            let (db, cause) = (*db, Cause::Request);
+            (engine.apply(self.span.header.now, &Effect { db, cause, request }))
+                .map_err(|why| self.span.unreadable(why))?;
+        }
+        Ok(engine)
     }
 
     /// Adds the links that the selected keys ever have.
@@ -169,6 +190,7 @@ impl<'a> Stretch<'a> {
     ) -> Result<bool, Error> {
         let (span, prefilter, mut bytes) = (self.span, selection.prefilter(), Vec::new());
         let always = has::WHOLESALE | (u8::from(selection.has_definitions) * has::DEFINITION);
+        let (past, mut checked_bytes) = (self.past, engine.data_bytes());
         for segment in self.segments {
             if segment.has & always == 0 && !selection.may_be_in(false, || self.log.filter(segment))
             {
@@ -210,8 +232,16 @@ impl<'a> Stretch<'a> {
                             {
                                 return Ok(false);
                             }
-                            let restricted = footprint.restricted(is_needed);
+                            let restricted = (footprint.restricted(is_needed))
+                                .or_else(|| selection.fields?.request(&footprint));
                             let request = restricted.as_deref().unwrap_or(effect.request);
+                            // A short command may make much data, and a long one is copied.
+                            if engine.data_bytes() + request.len() as u64
+                                > checked_bytes + CHECKED_BYTES
+                            {
+                                past.check_step(request.len() as u64)?;
+                                checked_bytes = engine.data_bytes();
+                            }
                             let applied = engine
                                 .apply(span.time(change.unix_us), &Effect { request, ..*effect });
                             if let (Err(why), false) = (applied, is_trial) {

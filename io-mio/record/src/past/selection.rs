@@ -3,6 +3,7 @@
 //! A key is selected by its name, in all databases: so commands that move keys between those need no special care.
 
 use super::Keys;
+use super::thin::Fields;
 use crate::index::filter::{Token, may_have};
 use crate::index::{ChangeSegment, has};
 use memchr::memmem::Finder;
@@ -35,6 +36,8 @@ pub(super) struct Selection<'a> {
     group_prefix: Vec<u8>,
     /// It has the functions and the definitions of indexes.
     pub has_definitions: bool,
+    /// Its hashes are [thin](super::thin), with the values of these fields.
+    pub fields: Option<Fields<'a>>,
 }
 
 impl<'a> Selection<'a> {

@@ -325,7 +325,7 @@ impl Log<'_> {
         bytes: &'b mut Vec<u8>,
         mut visit: impl FnMut(u64, &Change<'b>) -> Result<bool, Error>,
     ) -> Result<bool, Error> {
-        self.past.check_cancelled()?;
+        self.past.check_step(segment.len)?;
         let damaged = || (self.span).unreadable(ReadError::Damaged(segment.range.start));
         let gathered = self.blocks.gather(&segment.range, Kind::Changes, bytes);
         gathered.map_err(|error| self.span.unreadable(error))?;

@@ -3,17 +3,20 @@
 use super::keys::Shares;
 use super::scratch::{Step, Stretch};
 use super::selection::{Selection, end_of};
+use super::thin::Fields;
 use super::{Error, Key, Past, Place, Point};
 use reprise_engine::snapshot::preview::Preview;
 use reprise_engine::store::ItemMeta;
 use reprise_engine::{Engine, Now};
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
-/// The values of so few keys are held together without a look at their sizes.
-const FEW_KEYS: usize = 64;
+/// A value that is written out is in memory so many more times at once. Below the second number that is not worth measuring.
+const COPIES: u64 = 3;
+const SMALL_BYTES: u64 = 64 << 10;
 
 /// A key at a point. One that is past its deadline exists until its deletion was recorded.
 pub struct State<'a> {
+    pub(super) past: &'a Past,
     pub(super) engine: &'a mut Engine,
     pub(super) key: Key<'a>,
     pub(super) now: Now,
@@ -47,6 +50,26 @@ impl State<'_> {
     /// When it expires, in Unix milliseconds.
     pub fn deadline_ms(&self) -> Option<u64> {
         self.engine.entry(self.key.db, self.key.name)?.deadline()
+    }
+
+    /// Checks that memory is left for some copies of its value, such as a [dump](State::dump) or a reply needs.
+    ///
+    /// # Errors
+    /// It is not.
+    pub fn check_memory_for_copies(&self) -> Result<(), Error> {
+        let entry = self.engine.entry(self.key.db, self.key.name);
+        self.check_memory_for_copies_of(entry.map_or(0, |it| it.memory() as u64))
+    }
+
+    /// The same for a part of its value, of this size.
+    ///
+    /// # Errors
+    /// It is not.
+    pub fn check_memory_for_copies_of(&self, bytes: u64) -> Result<(), Error> {
+        match bytes < SMALL_BYTES {
+            true => Ok(()),
+            false => self.past.check_memory(COPIES * bytes),
+        }
     }
 
     /// Its value for RESTORE, as MIGRATE sends it: a time series keeps its rules.
@@ -91,6 +114,29 @@ impl Past {
         wanted: &[(Key<'_>, Point)],
         visit: &mut dyn FnMut(usize, State<'_>) -> bool,
     ) -> Result<(), Error> {
+        self.visit_states(wanted, None, visit)
+    }
+
+    /// The same in less memory: of a hash only these fields are sure to have their values, and a value of another type may be
+    /// wrong if it was made from those of a hash.
+    ///
+    /// # Errors
+    /// As for [`Past::states`].
+    pub fn states_of_fields(
+        &self,
+        wanted: &[(Key<'_>, Point)],
+        fields: &HashSet<&[u8]>,
+        visit: &mut dyn FnMut(usize, State<'_>) -> bool,
+    ) -> Result<(), Error> {
+        self.visit_states(wanted, Some(Fields(fields)), visit)
+    }
+
+    fn visit_states(
+        &self,
+        wanted: &[(Key<'_>, Point)],
+        fields: Option<Fields<'_>>,
+        visit: &mut dyn FnMut(usize, State<'_>) -> bool,
+    ) -> Result<(), Error> {
         let (mut places, mut at_times) = (Vec::with_capacity(wanted.len()), HashMap::new());
         for (index, (_, point)) in wanted.iter().enumerate() {
             // (A time has to be looked for in the changes.)
@@ -122,7 +168,7 @@ impl Past {
             let requests = group
                 .iter()
                 .map(|(place, index)| (place.after, *index, wanted[*index].0));
-            if !states_in_shares(&mut stretch, &Vec::from_iter(requests), visit)? {
+            if !states_in_shares(&mut stretch, &Vec::from_iter(requests), fields, visit)? {
                 break;
             }
         }
@@ -196,21 +242,22 @@ type Request<'a> = (u64, usize, Key<'a>);
 fn states_in_shares(
     stretch: &mut Stretch<'_>,
     requests: &[Request<'_>],
+    fields: Option<Fields<'_>>,
     visit: &mut dyn FnMut(usize, State<'_>) -> bool,
 ) -> Result<bool, Error> {
-    if requests.len() <= FEW_KEYS {
-        return states(stretch, requests, visit);
+    if requests.iter().all(|it| it.2.name == requests[0].2.name) {
+        return states(stretch, requests, fields, visit);
     }
     for share in Shares::of(stretch, &select(requests))? {
         let own = requests.iter().filter(|(_, _, key)| share.has(key.name));
-        if !states(stretch, &Vec::from_iter(own.copied()), visit)? {
+        if !states(stretch, &Vec::from_iter(own.copied()), fields, visit)? {
             return Ok(false);
         }
     }
     Ok(true)
 }
 
-fn select(requests: &[Request<'_>]) -> Selection<'static> {
+fn select<'a>(requests: &[Request<'_>]) -> Selection<'a> {
     let mut selection = Selection::default();
     for (after, _, key) in requests.iter().rev() {
         selection.add(key.name, end_of(*after));
@@ -221,15 +268,28 @@ fn select(requests: &[Request<'_>]) -> Selection<'static> {
 fn states(
     stretch: &mut Stretch<'_>,
     requests: &[Request<'_>],
+    fields: Option<Fields<'_>>,
     visit: &mut dyn FnMut(usize, State<'_>) -> bool,
 ) -> Result<bool, Error> {
-    let (span, mut rest) = (stretch.span, requests.iter().peekable());
+    let mut selection = select(requests);
+    selection.fields = fields;
+    let (past, span, mut rest) = (stretch.past, stretch.span, requests.iter().peekable());
     let mut now = span.header.now;
     let mut answer = |before: u64, engine: &mut Engine, now| {
         let mut due = std::iter::from_fn(|| rest.next_if(|(after, ..)| *after < before));
-        due.all(|&(_, index, key)| visit(index, State { engine, key, now }))
+        due.all(|&(_, index, key)| {
+            visit(
+                index,
+                State {
+                    past,
+                    engine,
+                    key,
+                    now,
+                },
+            )
+        })
     };
-    let engine = stretch.play(select(requests), &mut |step, found, engine| match step {
+    let engine = stretch.play(selection, &mut |step, found, engine| match step {
         Step::Before => answer(found.id.change, engine, now),
         Step::After => {
             now = span.time(found.change.unix_us);

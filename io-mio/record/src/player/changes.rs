@@ -10,19 +10,20 @@ use reprise_engine::changes::Decoder;
 use reprise_engine::changes::wire::Reader;
 use reprise_engine::config::Config;
 
-/// Without a configuration the changes are only shown.
+/// Without a configuration the changes are only shown. No further block is read when `is_cancelled` says so.
 pub(super) fn play(
     part: &Part,
     config: Option<&Config>,
     stop: Stop,
     observer: Observer<'_>,
+    is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Moment, Failure> {
     let snapshots = snapshots(part)?;
     let load_after = |count: u64| {
         let position = snapshots.iter().rfind(|(after, _)| *after == count);
         let loaded = config
             .zip(position)
-            .map(|(config, (_, at))| load(part, config, *at));
+            .map(|(config, (_, at))| load(part, config, *at, is_cancelled));
         loaded.transpose()
     };
     let mut moment = Moment {
@@ -35,7 +36,7 @@ pub(super) fn play(
     let ends_when_replaced = matches!(part.header.content, Content::Changes { .. });
     let (mut blocks, mut decoder) = (part.blocks()?, Decoder::default());
     let mut goes_on = observer(Seen::Start(moment.engine.as_ref()));
-    while goes_on {
+    while goes_on && !is_cancelled() {
         let block = match part.next_block(&mut blocks, Kind::Changes) {
             Ok(block) => block,
             Err(end) => {
@@ -88,11 +89,16 @@ fn snapshots(part: &Part) -> Result<Vec<(u64, u64)>, Failure> {
     })))
 }
 
-fn load(part: &Part, config: &Config, position: u64) -> Result<Engine, Failure> {
+fn load(
+    part: &Part,
+    config: &Config,
+    position: u64,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<Engine, Failure> {
     let (mut blocks, mut error) = (part.blocks()?, None);
     blocks.position = position;
     let snapshot = std::iter::from_fn(|| match blocks.next(&[Kind::Snapshot, Kind::SnapshotEnd]) {
-        Ok(Some((Kind::Snapshot, bytes))) => Some(bytes.into()),
+        Ok(Some((Kind::Snapshot, bytes))) if !is_cancelled() => Some(bytes.into()),
         other => {
             error = other.err();
             None

@@ -288,20 +288,22 @@ impl Part {
         let (config, seed) = match &self.header.content {
             Content::Calls { config, seed } => (config, *seed),
             Content::Changes { config } if needs == Needs::Data => {
-                return changes::play(self, Some(config), stop, observer);
+                return changes::play(self, Some(config), stop, observer, &|| false);
             }
-            _ => return changes::play(self, None, stop, observer),
+            _ => return changes::play(self, None, stop, observer, &|| false),
         };
         if (self.inputs_end()).is_some_and(|end| !stop.is_before(self.number, end)) {
             let has_data = needs == Needs::Data && !config.sentinel_mode;
-            return changes::play(self, has_data.then_some(&**config), stop, observer);
+            return changes::play(self, has_data.then_some(&**config), stop, observer, &|| {
+                false
+            });
         }
         if self.blocks()?.is_indexed && !config.sentinel_mode {
             if needs == Needs::Changes {
-                return changes::play(self, None, stop, observer);
+                return changes::play(self, None, stop, observer, &|| false);
             }
             if self.header.version != file::VERSION {
-                let moment = changes::play(self, Some(config), stop, observer)?;
+                let moment = changes::play(self, Some(config), stop, observer, &|| false)?;
                 if moment.engine.is_some() {
                     return Ok(moment);
                 }
@@ -325,9 +327,12 @@ impl Part {
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Moment, Error> {
         let Content::Calls { config, seed } = &self.header.content else {
-            return self.play(Stop::End, needs, &mut |seen| {
-                observer(seen) && !is_cancelled()
-            });
+            let config = match &self.header.content {
+                Content::Changes { config } if needs == Needs::Data => Some(&**config),
+                _ => None,
+            };
+            let played = changes::play(self, config, Stop::End, observer, is_cancelled);
+            return played.map_err(|why| self.error(why));
         };
         let play = |most| {
             calls::play(

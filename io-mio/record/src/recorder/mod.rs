@@ -30,7 +30,8 @@ use writer::{Fill, Halt, Job, Writer};
 const BLOCK_BYTES: usize = 256 << 10;
 const LINGER_US: u64 = 10_000;
 
-/// The snapshot pauses while so many bytes wait for the disk; with more than the second number, recording stops.
+/// The snapshot pauses while so many bytes wait for the disk; with more than the second number, or than
+/// `maxmemory` has room for, recording stops.
 const SNAPSHOT_BACKLOG_BYTES: usize = 2 << 20;
 const BACKLOG_BYTES: usize = 128 << 20;
 
@@ -249,7 +250,7 @@ impl Recorder {
         }
         self.now = now;
         self.collect(tapped);
-        if let Some(why) = self.failure() {
+        if let Some(why) = self.failure(tapped) {
             self.fail(tapped, why);
         }
         if self.wants_file(tapped) && now.mono_us >= self.retry_us {
@@ -375,12 +376,14 @@ impl Recorder {
         }
     }
 
-    fn failure(&self) -> Option<Halt> {
+    fn failure(&self, tapped: &Tapped) -> Option<Halt> {
         let writer = self.writer.as_ref()?;
         // (The process may have been paused.)
         let is_late = (self.next).is_some_and(|(_, at)| self.now.mono_us > at + STALL_US);
         let is_stalled = is_late && self.is_disk_busy();
-        let is_behind = is_stalled || writer.backlog_without_largest() > BACKLOG_BYTES;
+        let backlog = writer.backlog_without_largest();
+        let is_behind =
+            is_stalled || backlog > SNAPSHOT_BACKLOG_BYTES && backlog > most_backlog(tapped);
         let why = (writer.take_halt())
             .or_else(|| is_behind.then(|| Halt::Failed("the disk does not keep up".into())))?;
         self.is_recording().then_some(why)
@@ -697,6 +700,15 @@ impl Recorder {
             self.log.push((LogLevel::Warning, text));
         }
     }
+}
+
+/// The backlog may take what the data leaves of `maxmemory`, and half of the headroom.
+fn most_backlog(tapped: &Tapped) -> usize {
+    let engine = &tapped.engine;
+    let unused = (engine.config().maxmemory).saturating_sub(engine.data_bytes());
+    let spare =
+        (engine.headroom_bytes()).map_or(u64::MAX, |bytes| unused.saturating_add(bytes / 2));
+    spare.min(BACKLOG_BYTES as u64) as usize
 }
 
 /// Whether the engine is ready for the next file.

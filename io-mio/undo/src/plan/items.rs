@@ -9,7 +9,7 @@ use crate::failure::Result;
 use crate::request::Request;
 use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_number};
 use reprise_engine::resp::Output;
-use reprise_record::Directory;
+use reprise_record::{Directory, past};
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::FileExt;
@@ -17,6 +17,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// A reply gets no further item once it has so many bytes.
 const PAGE_BYTES: u64 = 1 << 20;
+
+/// A reply is in memory so many times on its way to the engine.
+const PAGE_COPIES: u64 = 3;
 
 /// The disk's free space is looked at once for so many bytes.
 const GRANT_BYTES: u64 = 64 << 10;
@@ -166,7 +169,12 @@ pub struct Plan {
 
 impl Plan {
     /// `UNDO NEXT`.
-    pub fn next(&self, request: &Request<'_>, out: &mut Output) -> Result {
+    pub fn next(
+        &self,
+        request: &Request<'_>,
+        meter: &dyn Fn(u64) -> u64,
+        out: &mut Output,
+    ) -> Result {
         // (The server hears a moment later that the disk has not taken what the plan relies on.)
         let is_recorded = request.question.is_recorded;
         let is_exact = self.is_exact.fetch_and(is_recorded, Ordering::Relaxed) && is_recorded;
@@ -181,7 +189,11 @@ impl Plan {
         let start = before.last().copied().unwrap_or(0);
         let fitting = rest.partition_point(|end| end - start < PAGE_BYTES) + 1;
         let ends = &rest[..fitting.min(request.count.unwrap_or(100)).min(rest.len())];
-        let mut bytes = vec![0; ends.last().map_or(0, |end| end - start) as usize];
+        let page_bytes = ends.last().map_or(0, |end| end - start);
+        if meter(PAGE_COPIES * page_bytes) <= PAGE_COPIES * page_bytes {
+            return Err(past::Error::OutOfMemory.into());
+        }
+        let mut bytes = vec![0; page_bytes as usize];
         list.file.read_exact_at(&mut bytes, start)?;
 
         let (next, mut map) = (request.cursor + ends.len(), Map::new(out, 2));

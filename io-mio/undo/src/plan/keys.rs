@@ -2,17 +2,18 @@
 
 use super::items::{Action, Draft, Item};
 use super::pass::Pass;
+use super::share::{Share, digest};
 use super::track::{Track, WriteKind};
 use crate::failure::{Failure, Result};
-use crate::select::Selector;
+use crate::select::{Choice, Selector};
 use reprise_engine::store::{EntryRef, Object, ValueRef};
 use reprise_engine::undo::Fingerprint;
 use reprise_record::past::{Key, Keys, Past, Point, State, Target};
 use std::collections::{BTreeMap, HashMap};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// So many named keys are looked up together.
-const BATCH: usize = 1 << 20;
+/// About what a key that no change names needs until it is planned, besides its name.
+const UNNAMED_BYTES: usize = 500;
 
 /// How much earlier than by its primary's clock a key may expire by a replica's.
 const SKEW_MS: u64 = 1000;
@@ -36,21 +37,21 @@ struct Look {
 }
 
 impl Look {
-    fn of(state: &mut State<'_>) -> Look {
+    fn of(state: &mut State<'_>) -> Result<Look> {
         let Some(kind) = state.kind() else {
-            return Look::default();
+            return Ok(Look::default());
         };
         let (db, name) = (state.key().db, state.key().name.to_vec());
-        Look {
+        Ok(Look {
             fingerprint: Fingerprint::of(state.engine().entry(db, &name)),
             details: match PLAIN_TYPES.contains(&kind) {
                 true => state.item().map_or(0, |item| item.flags.into()),
-                false => xxh3_64(&state.dump().unwrap_or_default()),
+                false => xxh3_64(&dump(state)?),
             },
             kind,
             empty_ms: state.engine().entry(db, &name).and_then(last_deadline),
             is_linked: !state.links().is_empty(),
-        }
+        })
     }
 
     fn exists(self) -> bool {
@@ -65,6 +66,11 @@ impl Look {
             _ => self,
         }
     }
+}
+
+fn dump(state: &State<'_>) -> Result<Vec<u8>> {
+    state.check_memory_for_copies()?;
+    Ok(state.dump().unwrap_or_default())
 }
 
 fn last_deadline(entry: EntryRef<'_>) -> Option<u64> {
@@ -82,7 +88,36 @@ struct Since {
     end: Look,
 }
 
-pub fn add(past: &Past, selector: &Selector<'_>, pass: &Pass, draft: &mut Draft<'_>) -> Result {
+/// `pass` is that of the first share.
+pub fn add(
+    past: &Past,
+    choice: &Choice<'_>,
+    (pass, mut share): (&mut Pass, Share),
+    draft: &mut Draft<'_>,
+) -> Result {
+    let (selector, mut named, mut linked) = (choice.selector, Vec::new(), BTreeMap::new());
+    loop {
+        named.extend(pass.named().map(|(key, _)| digest(key)));
+        let mut keys = Vec::from_iter(pass.named().filter(|(_, track)| track.before.is_some()));
+        keys.sort_unstable_by_key(|(key, _)| *key);
+        let mut planner = Planner {
+            past,
+            selector,
+            pass,
+            draft,
+            linked,
+        };
+        planner.add_named(&keys)?;
+        linked = planner.linked;
+        pass.forget_named();
+        let Some(next) = share.next() else {
+            break;
+        };
+        share = next;
+        *pass = Pass::run(past, choice, &mut share)?;
+    }
+    named.sort_unstable();
+    let is_named = |key: Key<'_>| named.binary_search(&digest(key)).is_ok();
     let mut planner = Planner {
         past,
         selector,
@@ -90,23 +125,19 @@ pub fn add(past: &Past, selector: &Selector<'_>, pass: &Pass, draft: &mut Draft<
         draft,
         linked: BTreeMap::new(),
     };
-    let mut named = Vec::from_iter(pass.named().filter(|(_, track)| track.before.is_some()));
-    named.sort_unstable_by_key(|(key, _)| *key);
-    named
-        .chunks(BATCH)
-        .try_for_each(|batch| planner.add_named(batch))?;
-    let linked = std::mem::take(&mut planner.linked);
-    let linked = linked
-        .iter()
-        .map(|((db, name), track)| (Key { db: *db, name }, track));
-    planner.add_named(&Vec::from_iter(linked))?;
+    let linked = (linked.iter()).map(|((db, name), track)| (Key { db: *db, name }, track));
+    planner.add_named(&Vec::from_iter(linked.filter(|(key, _)| !is_named(*key))))?;
 
     // Databases with the same track share a walk through the keys.
     let mut tracks = Vec::new();
     for track in pass.databases.values().chain([&pass.rest]) {
         if !tracks.contains(&track) {
             tracks.push(track);
-            planner.add_unnamed(track)?;
+            let mut next = Some(Share::first(past));
+            while let Some(mut share) = next {
+                planner.add_unnamed(track, &is_named, &mut share)?;
+                next = share.next();
+            }
         }
     }
     Ok(())
@@ -117,7 +148,7 @@ struct Planner<'a, 'b> {
     selector: &'a Selector<'a>,
     pass: &'a Pass,
     draft: &'a mut Draft<'b>,
-    /// Keys that no change names, but that are linked to one that is named: a time series and its compactions.
+    /// Keys that are linked to one that a change names: a time series and its compactions.
     linked: BTreeMap<OwnedKey, Track>,
 }
 
@@ -139,21 +170,21 @@ impl Planner<'_, '_> {
         let afters = afters.filter_map(|(at, (key, track))| Some((at, (*key, self.after(track)?))));
         let (places, points): (Vec<_>, Vec<_>) = ends.chain(afters).unzip();
         let mut since = vec![Since::default(); keys.len()];
-        self.past.states(&points, &mut |index, mut state| {
-            let (since, look) = (&mut since[places[index]], Look::of(&mut state));
-            *(if index < keys.len() {
-                &mut since.end
-            } else {
-                &mut since.after
-            }) = look;
-            true
+        let (past, mut outcome) = (self.past, Ok(()));
+        past.states(&points, &mut |index, mut state| {
+            let Since { after, end } = &mut since[places[index]];
+            let place = if index < keys.len() { end } else { after };
+            outcome = Look::of(&mut state).map(|look| *place = look);
+            outcome.is_ok()
         })?;
+        outcome?;
+        drop((places, points));
 
         let overwrites = self.selector.request.overwrites;
         let points = keys
             .iter()
             .map(|(key, track)| (*key, track.wanted(overwrites).expect("it was chosen")));
-        let (past, mut outcome) = (self.past, Ok(()));
+        let mut outcome = Ok(());
         past.states(&Vec::from_iter(points), &mut |at, mut state| {
             let (key, track) = keys[at];
             self.note_links(&state, track);
@@ -167,15 +198,20 @@ impl Planner<'_, '_> {
         let db = state.key().db;
         for name in state.links() {
             let key = Key { db, name: &name };
-            let is_covered = self.pass.is_named(key) || self.pass.of_database(db).before.is_some();
+            let is_covered = self.pass.of_database(db).before.is_some();
             if !is_covered && self.selector.has_target(Target::Key(key)) {
                 self.linked.insert((db, name.into()), *track);
             }
         }
     }
 
-    /// The keys that only changes of whole databases have met. After a flush they are not held in memory.
-    fn add_unnamed(&mut self, track: &Track) -> Result {
+    /// The keys of a share that only changes of whole databases have met. After a flush they are not held in memory.
+    fn add_unnamed(
+        &mut self,
+        track: &Track,
+        is_named: &dyn Fn(Key<'_>) -> bool,
+        share: &mut Share,
+    ) -> Result {
         let request = self.selector.request;
         let Some(wanted) = track.wanted(request.overwrites) else {
             return Ok(());
@@ -186,47 +222,50 @@ impl Planner<'_, '_> {
             [Keys::Names(names)] if names.len() == 1 => names.iter().next().map(Vec::as_slice),
             _ => None,
         };
-        let walk = |at, visit: &mut dyn FnMut(OwnedKey, &mut State<'_>) -> bool| {
+        type Visitor<'a> = &'a mut dyn FnMut(OwnedKey, &mut State<'_>, &mut Share) -> Result;
+        let mut walk = |at, visit: Visitor<'_>| {
+            let mut outcome = Ok(());
             past.keys(request.db, pattern, at, &mut |mut state| {
                 let key = state.key();
-                let is_own = pass.of_database(key.db) == track && !pass.is_named(key);
-                !(is_own && selector.has_target(Target::Key(key)))
-                    || visit((key.db, key.name.into()), &mut state)
-            })
+                let is_own = pass.of_database(key.db) == track && share.has(key) && !is_named(key);
+                if is_own && selector.has_target(Target::Key(key)) {
+                    outcome = visit((key.db, key.name.into()), &mut state, share);
+                }
+                outcome.is_ok()
+            })?;
+            outcome
         };
         let is_flushed = track.last.is_some_and(|it| it.is_flush);
         let is_as_left =
             track.later.is_none() && !track.has_gap && (is_flushed || request.to.is_none());
         let mut since: HashMap<OwnedKey, Since> = HashMap::new();
+        let mut note = |key: OwnedKey, share: &mut Share, set: &dyn Fn(&mut Since)| {
+            let (count, bytes) = (since.len(), UNNAMED_BYTES + key.1.len());
+            set(since.entry(key).or_default());
+            if since.len() > count && share.add(bytes) {
+                since.retain(|(db, name), _| share.has(Key { db: *db, name }));
+            }
+        };
         if let Some(after) = self.after(track) {
-            walk(after, &mut |key, state| {
-                let after = Look::of(state);
+            walk(after, &mut |key, state, share| {
+                let after = Look::of(state)?;
                 let end = if is_as_left { after } else { Look::default() };
-                since.insert(key, Since { after, end });
-                true
+                note(key, share, &|it| *it = Since { after, end });
+                Ok(())
             })?;
         }
         if !is_as_left {
-            walk(Point::End, &mut |key, state| {
-                since.entry(key).or_default().end = Look::of(state);
-                true
+            walk(Point::End, &mut |key, state, share| {
+                let end = Look::of(state)?;
+                note(key, share, &|it| it.end = end);
+                Ok(())
             })?;
         }
-        let mut outcome = Ok(());
-        walk(wanted, &mut |key, state| {
+        walk(wanted, &mut |key, state, _| {
             let since = since.remove(&key).unwrap_or_default();
-            outcome = self.decide(
-                Key {
-                    db: key.0,
-                    name: &key.1,
-                },
-                track,
-                Some(state),
-                since,
-            );
-            outcome.is_ok()
+            let (db, name) = (key.0, &key.1);
+            self.decide(Key { db, name }, track, Some(state), since)
         })?;
-        outcome?;
         (since.iter())
             .try_for_each(|((db, name), it)| self.decide(Key { db: *db, name }, track, None, *it))
     }
@@ -241,7 +280,11 @@ impl Planner<'_, '_> {
     ) -> Result {
         let request = self.selector.request;
         let (rights, now_ms) = (&request.question.rights, request.question.now.unix_ms());
-        let right = state.as_deref_mut().map(Look::of).unwrap_or_default();
+        let right = state
+            .as_deref_mut()
+            .map(Look::of)
+            .transpose()?
+            .unwrap_or_default();
         let after = request.to.is_none().then_some(since.after);
         if after == Some(right) {
             return Ok(());
@@ -312,10 +355,7 @@ impl Planner<'_, '_> {
         let mut step = self.draft.step(subcommand, Some(key.name));
         step.extend([request.question.plan.clone(), expected].map(Vec::from));
         if let Some(state) = state {
-            step.extend([
-                wanted.fingerprint.text().into(),
-                state.dump().unwrap_or_default(),
-            ]);
+            step.extend([wanted.fingerprint.text().into(), dump(state)?]);
             let flags = state.item().map(|item| item.flags.to_string());
             step.extend(flags.into_iter().flat_map(|it| ["FLAGS".into(), it.into()]));
         }

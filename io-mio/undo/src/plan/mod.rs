@@ -2,12 +2,14 @@
 //!
 //! One pass through the changes, from the first chosen one to the end, gives each key a [`track`]: at which point it was right,
 //! and who has written it since. [`keys`] and [`definitions`] then compare the values at these points, and write [`items`] to a
-//! file. The engine notes all keys that are written after the pass, so none is missed.
+//! file. The engine notes all keys that are written after the pass, so none is missed. Many keys are divided into
+//! [shares](share), each with a pass of its own.
 
 mod definitions;
 mod items;
 mod keys;
 mod pass;
+mod share;
 mod track;
 
 pub use items::Plan;
@@ -21,19 +23,21 @@ use pass::Pass;
 use reprise_engine::resp::Output;
 use reprise_record::past::{Past, Point};
 use reprise_record::{Directory, time};
+use share::Share;
 
 /// `UNDO PLAN`. Its files are in this directory.
 pub fn make(past: &Past, request: &Request<'_>, dir: &Directory, out: &mut Output) -> Result<Plan> {
     let (selector, question) = (Selector::new(request), request.question);
     let choice = selector.choose(past)?;
-    let pass = Pass::run(past, &choice)?;
+    let mut share = Share::first(past);
+    let mut pass = Pass::run(past, &choice, &mut share)?;
     let label = format!("undo-{}", question.plan);
     let mut draft = Draft::new(request.label.unwrap_or(label.as_bytes()), dir)?;
     let problems = past.problems();
     draft.is_exact = question.is_recorded && problems.is_empty();
     // An index with SKIPINITIALSCAN finds only the keys that come after it.
     definitions::add(past, &selector, &pass, &mut draft)?;
-    keys::add(past, &selector, &pass, &mut draft)?;
+    keys::add(past, &choice, (&mut pass, share), &mut draft)?;
 
     let (counts, mut map) = (draft.counts, Map::new(out, 15));
     map.text("plan", Some(&question.plan));

@@ -2,6 +2,7 @@
 //!
 //! A flush happens to keys that no change names. These share the track of their database, which a named key begins with.
 
+use super::share::Share;
 use super::track::{Chosen, Event, Track, Write, WriteKind};
 use crate::describe;
 use crate::failure::Result;
@@ -10,6 +11,9 @@ use reprise_engine::changes::{Author, Cause, Effect};
 use reprise_record::past::{EventId, Found, Gap, Key, Order, Past, Point, Target};
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
+
+/// About what a named key needs until it is planned, besides three copies of its name.
+const KEY_BYTES: usize = 1000;
 
 /// The keys of a database that changes have named, each with how many of `Pass::wholesale` its track has had.
 type Named = HashMap<Box<[u8]>, (Track, usize)>;
@@ -41,7 +45,8 @@ pub struct Pass {
 }
 
 impl Pass {
-    pub fn run(past: &Past, choice: &Choice<'_>) -> Result<Pass> {
+    /// Of the keys that changes name, it keeps those of the share.
+    pub fn run(past: &Past, choice: &Choice<'_>, share: &mut Share) -> Result<Pass> {
         let (mut pass, request) = (Pass::default(), choice.selector.request);
         let is_later = |gap: &Gap| match choice.from {
             Point::Time(unix_us) => gap.until_us > unix_us,
@@ -60,7 +65,7 @@ impl Pass {
                 while gaps.next_if(|gap| gap.before <= found.id).is_some() {
                     pass.add_gap(request.to);
                 }
-                pass.add_change(choice, found);
+                pass.add_change(choice, found, share);
                 true
             },
         )?;
@@ -77,8 +82,8 @@ impl Pass {
         all.flat_map(|(&db, keys)| keys.iter().map(move |(name, it)| (Key { db, name }, &it.0)))
     }
 
-    pub fn is_named(&self, key: Key<'_>) -> bool {
-        (self.named.get(&key.db)).is_some_and(|keys| keys.contains_key(key.name))
+    pub fn forget_named(&mut self) {
+        self.named.clear();
     }
 
     /// The track of the keys that no change has named.
@@ -94,7 +99,7 @@ impl Pass {
         }
     }
 
-    fn add_change(&mut self, choice: &Choice<'_>, found: &Found<'_>) {
+    fn add_change(&mut self, choice: &Choice<'_>, found: &Found<'_>, share: &mut Share) {
         let (selector, change) = (choice.selector, found.change);
         let request = selector.request;
         if change.replaces_all() {
@@ -139,13 +144,13 @@ impl Pass {
             };
             let targets = found.targets_of(effect).into_iter();
             (targets.filter(|it| selector.has_target(*it)))
-                .for_each(|it| self.add(found, it, event));
+                .for_each(|it| self.add(found, it, event, share));
         }
     }
 
-    fn add(&mut self, found: &Found<'_>, target: Target<'_>, event: Event) {
+    fn add(&mut self, found: &Found<'_>, target: Target<'_>, event: Event, share: &mut Share) {
         match target {
-            Target::Key(key) => return self.add_to_key(key, event),
+            Target::Key(key) => return self.add_to_key(key, event, share),
             Target::Database(db) => self.add_wholesale(Some(db), event),
             Target::AllDatabases => self.add_wholesale(None, event),
             Target::Functions | Target::Definitions(_) => {}
@@ -159,7 +164,10 @@ impl Pass {
         }
     }
 
-    fn add_to_key(&mut self, key: Key<'_>, event: Event) {
+    fn add_to_key(&mut self, key: Key<'_>, event: Event, share: &mut Share) {
+        if !share.has(key) {
+            return;
+        }
         let mut track = *self.of_database(key.db);
         let keys = self.named.entry(key.db).or_default();
         if let Some(known) = keys.get_mut(key.name) {
@@ -168,6 +176,11 @@ impl Pass {
         } else if track.before.is_some() || !matches!(event, Event::Written(_)) {
             track.apply(event);
             keys.insert(key.name.into(), (track, self.wholesale.len()));
+            if share.add(KEY_BYTES + 3 * key.name.len()) {
+                for (&db, keys) in &mut self.named {
+                    keys.retain(|name, _| share.has(Key { db, name }));
+                }
+            }
         }
     }
 

@@ -1,0 +1,104 @@
+//! Questions to the recording keep the process within `maxmemory` and its headroom.
+
+use super::commands::{elements, field};
+use super::{recorded, run};
+use reprise_tests::server::subject_is_oracle;
+use reprise_tests::wait::{SOON, until};
+use reprise_tests::{Conn, Server};
+use std::fs;
+
+const MB: u64 = 1 << 20;
+const HEADROOM_BYTES: u64 = 48 * MB;
+
+/// A process that has used up its headroom, as the code of an unoptimised one does, may still grow by so much.
+const GROWTH_BYTES: u64 = 26 * MB;
+
+#[track_caller]
+fn check_peak(server: &Server, maxmemory: u64, work: impl FnOnce()) {
+    let process = format!("/proc/{}", server.pid().unwrap());
+    let peak_bytes = || {
+        let status = fs::read_to_string(format!("{process}/status")).unwrap();
+        let line = status.lines().find_map(|it| it.strip_prefix("VmHWM:"));
+        let kilobytes = line.unwrap().trim().trim_end_matches(" kB");
+        kilobytes.parse::<u64>().unwrap() << 10
+    };
+    fs::write(format!("{process}/clear_refs"), "5").unwrap();
+    let bound = (maxmemory + HEADROOM_BYTES).max(peak_bytes() + GROWTH_BYTES);
+    work();
+    let peak = peak_bytes();
+    assert!(peak < bound, "{peak} bytes, and not below {bound}");
+}
+
+fn await_recording(conn: &mut Conn) {
+    until(SOON * 3, "it records", || {
+        conn.info("recording", "record_status") == "recording"
+    });
+}
+
+#[test]
+fn a_hash_that_fills_the_server_has_a_history_and_its_undo_is_refused() {
+    if subject_is_oracle() {
+        return;
+    }
+    // The hash is in changes, or in a snapshot.
+    for from_start in ["yes", "no"] {
+        let launch = recorded()
+            .set("record", from_start)
+            .set("record-inputs", "no");
+        let server = launch.set("save", "").set("rdbcompression", "no").start();
+        let (mut conn, value) = (server.conn(), "v".repeat(16 << 10));
+        for n in 0..3000 {
+            conn.cmd(&["HSET", "h", &format!("f{n}"), &value]);
+        }
+        run(
+            &mut conn,
+            "HSET h small a-value-of-more-than-twenty-bytes; PEXPIREAT h 4000000000000; CONFIG SET record yes",
+        );
+        await_recording(&mut conn);
+        let maxmemory = conn.info("memory", "used_memory").parse::<u64>().unwrap() + MB;
+        run(
+            &mut conn,
+            &format!("CONFIG SET maxmemory {maxmemory}; HDEL h small"),
+        );
+        check_peak(&server, maxmemory, || {
+            let change = field(&conn.ok("HISTORY KEY h COUNT 1"), "changes")
+                .items()
+                .remove(0);
+            let [before, after] = ["before", "after"].map(|name| field(&change, name));
+            assert_eq!(elements(&before), "small a-value-of-more-than-twenty-bytes");
+            assert_eq!(field(&after, "length").int(), Some(3000));
+            assert_eq!(field(&after, "expires").int(), Some(4_000_000_000_000));
+            let refusal = conn.run("UNDO PLAN COMMAND hdel").text();
+            assert!(refusal.starts_with("OOM"), "{refusal}");
+        });
+    }
+}
+
+#[test]
+fn many_keys_are_planned_in_little_memory() {
+    const KEYS: i64 = 40_000;
+    if subject_is_oracle() {
+        return;
+    }
+    let server = recorded()
+        .set("save", "")
+        .set("record-inputs", "no")
+        .start();
+    let mut conn = server.conn();
+    await_recording(&mut conn);
+    run(&mut conn, "MSET 1 old kept old; FLUSHALL");
+    for first in (0..KEYS).step_by(1000) {
+        let pairs = (first..first + 1000).map(|n| format!(" {n} v"));
+        conn.ok(&format!("MSET{}", String::from_iter(pairs)));
+    }
+    conn.ok("CONFIG SET maxmemory 4mb");
+    check_peak(&server, 4 * MB, || {
+        let plan = conn.ok("UNDO PLAN SINCE 1 COMMAND mset");
+        assert_eq!(field(&plan, "delete").int(), Some(KEYS));
+        let plan = conn.ok("UNDO PLAN COMMAND flushall");
+        assert_eq!(
+            ["restore", "keep"].map(|it| field(&plan, it).int()),
+            [Some(1); 2]
+        );
+    });
+}
