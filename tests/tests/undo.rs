@@ -3,6 +3,7 @@
 mod commands;
 #[cfg(target_os = "linux")]
 mod memory;
+mod rights;
 mod servers;
 
 use reprise_tests::server::{Launch, free_port, replay, subject_is_oracle, subject_path};

@@ -1,7 +1,8 @@
 //! Changes as replies show them.
 
-use crate::select::{label_of, may_see};
-use reprise_engine::changes::{Cause, Change, Effect, Protocol};
+use crate::select::label_of;
+use crate::visible::{VisibleEffect, may_see, may_see_effect};
+use reprise_engine::changes::{Cause, Change, Protocol};
 use reprise_engine::resp::Output;
 use reprise_engine::undo::{Rights, is_label};
 use reprise_record::past::{Found, Target};
@@ -82,25 +83,21 @@ pub fn change(found: &Found<'_>, rights: &Rights, resp3: bool) -> Vec<u8> {
         &Vec::from_iter(scripts.filter(|it| !it.is_empty() && !is_label(it))),
     );
     map.text("undo", label_of(change));
-    map.text("scope", Some(scope(found)));
-    let is_shown = |effect: &&Effect<'_>| {
-        found
-            .targets_of(effect)
-            .into_iter()
-            .all(|it| may_see(rights, it))
-    };
-    let effects = Vec::from_iter(change.effects.iter().filter(is_shown));
+    map.text("scope", Some(scope(found, rights)));
+    let effects = change.effects.iter();
+    let effects = Vec::from_iter(effects.filter(|it| may_see_effect(rights, found, it)));
     map.number("effect-count", Some(effects.len() as u64));
     map.field("effects").array(effects.len().min(EFFECTS));
     for shown in effects.into_iter().take(EFFECTS) {
-        effect(shown, &found.targets_of(shown), &mut out);
+        effect(&VisibleEffect::of(rights, found, shown), &mut out);
     }
     out.take_back(0)
 }
 
-fn scope(found: &Found<'_>) -> &'static str {
+fn scope(found: &Found<'_>, rights: &Rights) -> &'static str {
     let widest = found.targets().into_iter().find_map(|target| match target {
         Target::Key(_) => None,
+        _ if !may_see(rights, target) => None,
         Target::Database(_) | Target::AllDatabases => Some("database"),
         Target::Functions => Some("functions"),
         Target::Definitions(_) => Some("indexes"),
@@ -111,7 +108,7 @@ fn scope(found: &Found<'_>) -> &'static str {
     }
 }
 
-fn effect(effect: &Effect<'_>, targets: &[Target<'_>], out: &mut Output) {
+fn effect(effect: &VisibleEffect<'_>, out: &mut Output) {
     let mut map = Map::new(out, 5);
     map.number("db", Some(effect.db as u64));
     let cause = match effect.cause {
@@ -121,12 +118,8 @@ fn effect(effect: &Effect<'_>, targets: &[Target<'_>], out: &mut Output) {
         Cause::Migration => "migration",
     };
     map.text("cause", Some(cause));
-    let keys = targets.iter().filter_map(|target| match target {
-        Target::Key(key) => Some(key.name),
-        _ => None,
-    });
-    map.list("keys", &Vec::from_iter(keys.take(WORDS)));
-    let words = effect.words().unwrap_or_default();
+    map.list("keys", &effect.keys[..effect.keys.len().min(WORDS)]);
+    let words = &effect.words;
     map.list(
         "words",
         &Vec::from_iter(words.iter().take(WORDS).map(|it| cut(it, WORD_BYTES))),

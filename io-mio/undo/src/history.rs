@@ -5,6 +5,7 @@ use crate::failure::Result;
 use crate::request::Request;
 use crate::select::Selector;
 use crate::value::Value;
+use crate::visible::VisibleEffect;
 use reprise_engine::resp::Output;
 use reprise_record::past::{self, EventId, Found, Key, Past, Point, State, Target};
 use std::collections::HashSet;
@@ -74,9 +75,12 @@ pub fn key(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
         let effects = found.change.effects.iter();
         let own =
             Vec::from_iter(effects.filter(|it| found.targets_of(it).contains(&Target::Key(key))));
-        let words = own
-            .iter()
-            .flat_map(|it| it.words().unwrap_or_default().into_iter().skip(2));
+        let words = own.iter().flat_map(|it| {
+            VisibleEffect::of(&question.rights, found, it)
+                .words
+                .into_iter()
+                .skip(2)
+        });
         selector.lists(found).then(|| Entry {
             fields: describe::change(found, &question.rights, question.resp3),
             is_named: !own.is_empty(),

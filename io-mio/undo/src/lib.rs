@@ -16,6 +16,7 @@ mod plan;
 mod request;
 mod select;
 mod value;
+mod visible;
 mod workers;
 
 pub use historian::Historian;

@@ -2,8 +2,9 @@
 
 use crate::failure::{Failure, Result};
 use crate::request::Request;
+use crate::visible::{may_see, may_see_effect};
 use reprise_engine::changes::{Cause, Change, Effect, Protocol};
-use reprise_engine::undo::{Question, Rights, is_label};
+use reprise_engine::undo::{Question, is_label};
 use reprise_record::past::{EventId, Filter, Found, Order, Past, Point, Target};
 use reprise_record::time;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,17 +28,6 @@ pub fn is_command(effect: &Effect<'_>, names: &[&str]) -> bool {
     let line = effect.request.split(|byte| *byte == b'\n').nth(2);
     let name = line.unwrap_or_default().trim_ascii_end();
     (names.iter()).any(|it| name.eq_ignore_ascii_case(it.as_bytes()))
-}
-
-/// Whether a user may know that something was written.
-pub fn may_see(rights: &Rights, target: Target<'_>) -> bool {
-    match target {
-        Target::Key(key) => rights.may_read(key.db, key.name),
-        Target::Database(db) => rights.may_use(db),
-        Target::AllDatabases => true,
-        Target::Functions => rights.may_run("function|list", None),
-        Target::Definitions(db) => rights.may_run("ft.info", Some(db)),
-    }
 }
 
 /// Tests changes against the filter of a request.
@@ -81,18 +71,23 @@ impl<'a> Selector<'a> {
         }
     }
 
-    /// Whether the keys and the database of the request let a target pass.
+    /// Whether the keys and the database of the request let a target pass. It is never about keys that its user may not read.
     pub fn has_target(&self, target: Target<'_>) -> bool {
         let Request { keys, db, .. } = self.request;
+        let rights = &self.request.question.rights;
         let has_db = |other| db.is_none_or(|db| db == other);
         match target {
             Target::Key(key) => {
-                has_db(key.db) && (keys.is_empty() || keys.iter().any(|it| it.has(key.name)))
+                has_db(key.db)
+                    && (keys.is_empty() || keys.iter().any(|it| it.has(key.name)))
+                    && may_see(rights, target)
             }
-            Target::Database(db) => has_db(db),
+            Target::Database(db) => has_db(db) && may_see(rights, target),
             Target::AllDatabases => true,
             Target::Functions => keys.is_empty() && db.is_none(),
-            Target::Definitions(db) => keys.is_empty() && has_db(db),
+            Target::Definitions(db) => {
+                keys.is_empty() && has_db(db) && rights.may_read_all(Some(db))
+            }
         }
     }
 
@@ -106,8 +101,23 @@ impl<'a> Selector<'a> {
         }
     }
 
-    fn has_origin(&self, change: &Change<'_>) -> bool {
-        self.commands.iter().all(|it| it.has_origin(change))
+    /// Whether a change has the request's command, among those that its user may see.
+    fn has_command(&self, found: &Found<'_>) -> bool {
+        let has_all = |change: &Change<'_>| self.commands.iter().all(|it| it.has_origin(change));
+        let rights = &self.request.question.rights;
+        has_all(found.change)
+            && (self.commands.is_empty() || rights.may_read_all(None) || {
+                let mut visible = found.change.clone();
+                visible
+                    .effects
+                    .retain(|it| may_see_effect(rights, found, it));
+                has_all(&visible)
+            })
+    }
+
+    fn has_origin(&self, found: &Found<'_>) -> bool {
+        let change = found.change;
+        self.has_command(found)
             && (self.clients.is_empty() || self.clients.iter().any(|it| it.has_origin(change)))
             && (!self.names_undos || label_of(change).is_some())
     }
@@ -126,7 +136,7 @@ impl<'a> Selector<'a> {
     /// Whether a list has a change.
     pub fn lists(&self, found: &Found<'_>) -> bool {
         self.has_time(found.change)
-            && self.has_origin(found.change)
+            && self.has_origin(found)
             && found.targets().into_iter().any(|it| self.is_shown(it))
     }
 
@@ -145,7 +155,7 @@ impl<'a> Selector<'a> {
                 || [Some(label), Some(TOOL)].contains(&request.client)
         };
         self.has_time(change)
-            && self.has_origin(change)
+            && self.has_origin(found)
             && label_of(change).is_none_or(is_meant)
             && self.has_request(found)
     }
@@ -225,7 +235,8 @@ impl<'a> Selector<'a> {
         Ok(choice)
     }
 
-    fn is_visible(&self, found: &Found<'_>) -> bool {
+    /// Whether the request is about something that a change writes, and its user may know of that.
+    pub fn is_visible(&self, found: &Found<'_>) -> bool {
         found.targets().into_iter().any(|it| self.is_shown(it))
     }
 }

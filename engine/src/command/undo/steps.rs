@@ -239,6 +239,13 @@ pub(in crate::command) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome 
     }
     check_permission(s, words)?;
     if expected != b"*" {
+        // The reply tells whether a guess of any definition is right.
+        let (_, step) = request::resolve(args, s.parts.index.find_original(args[0]))?;
+        if !super::rights(s, step).may_read_all(Some(db)) {
+            return Err(CommandError::fixed(
+                "NOPERM Undoing the definition of an index needs the right to read all keys",
+            ));
+        }
         let store = &s.parts.keyspace.store;
         let mut all = definitions::all(store).flat_map(|(_, module)| (module.commands)(store, db));
         let found = all.find(|made| made.iter().take(2).eq(head));

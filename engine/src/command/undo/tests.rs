@@ -252,6 +252,9 @@ fn an_index_is_changed_only_if_it_is_as_expected() {
         "syntax",
     );
     says(engine, "UNDO DEFINE undo-1 x i * FLUSHALL SYNC", "syntax");
+    run(engine, "ACL SETUSER default resetkeys ~app:*");
+    let guess = "UNDO DEFINE undo-1 FT.CREATE i 0 FT.CREATE j PREFIX 1 app: SCHEMA t TEXT";
+    says(engine, guess, "NOPERM");
 }
 
 #[test]

@@ -67,7 +67,37 @@ impl Rights {
         self.check(command, db, None)
     }
 
+    /// Whether the user may see the past of every key: in one database, or in all.
+    pub fn may_read_all(&self, db: Option<usize>) -> bool {
+        let database = DatabaseUse {
+            at: 0,
+            number: db.map(|db| db as u32),
+        };
+        let all_keys = KeyUse { at: 0, needs: READ };
+        self.permits(self.asked, &[], Some(all_keys), Some(database))
+    }
+
     fn check(&self, command: &str, db: Option<usize>, key: Option<(&[u8], u8)>) -> bool {
+        let database = db.map(|db| DatabaseUse {
+            at: 0,
+            number: Some(db as u32),
+        });
+        let key_use = key.map(|(_, needs)| KeyUse { at: 1, needs });
+        self.permits(
+            command,
+            key.map_or(&[], |(name, _)| name),
+            key_use,
+            database,
+        )
+    }
+
+    fn permits(
+        &self,
+        command: &str,
+        name: &[u8],
+        key: Option<KeyUse>,
+        database: Option<DatabaseUse>,
+    ) -> bool {
         let Some(user) = &self.user else {
             return true;
         };
@@ -75,16 +105,11 @@ impl Rights {
         let Some(&(_, number)) = numbers.find(|it| it.0.eq_ignore_ascii_case(command)) else {
             return false;
         };
-        let database = db.map(|db| DatabaseUse {
-            at: 0,
-            number: Some(db as u32),
-        });
-        let key_use = key.map(|(_, needs)| KeyUse { at: 1, needs });
         let question = acl::Question {
             command: number,
             for_all: false,
-            words: &[command.as_bytes(), key.map_or(&[], |(name, _)| name)],
-            keys: key_use.as_slice(),
+            words: &[command.as_bytes(), name],
+            keys: key.as_slice(),
             channels: &[],
             databases: database.as_slice(),
         };

@@ -8,6 +8,7 @@ use crate::index::filter::{Token, may_have};
 use crate::index::{ChangeSegment, has};
 use reprise_engine::changes::{Change, Effect};
 use reprise_engine::value::glob::glob_match;
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::ops::Range;
 
@@ -123,6 +124,30 @@ impl<'a> Found<'a> {
             false
         });
         targets
+    }
+
+    /// The words of one of its effects, for somebody who may know only of some targets, and perhaps of `all_keys` of its
+    /// database. Hidden keys are left out with their values; if the rest depends on them, only the command's name stays.
+    pub fn words_of(
+        &self,
+        effect: &Effect<'a>,
+        may_know: impl Fn(Target<'_>) -> bool,
+        all_keys: bool,
+    ) -> Vec<Cow<'a, [u8]>> {
+        let mut footprint = Footprint::of(effect, self.is_masked);
+        let db = effect.db;
+        let is_known = |name: &[u8]| may_know(Target::Key(Key { db, name }));
+        let is_whole = !any_target(&footprint, |target| !may_know(target))
+            && (footprint.keys()).all(|(name, is_written)| is_written || is_known(name))
+            && (all_keys || footprint.source_prefixes().next().is_none());
+        if !is_whole {
+            if let Some(request) = &footprint.restricted(is_known) {
+                let words = Effect { request, ..*effect }.words().unwrap_or_default();
+                return words.into_iter().map(|word| word.to_vec().into()).collect();
+            }
+            footprint.words.truncate(1);
+        }
+        footprint.words.into_iter().map(Cow::from).collect()
     }
 }
 

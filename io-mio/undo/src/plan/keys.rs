@@ -95,6 +95,7 @@ pub fn add(
     (pass, mut share): (&mut Pass, Share),
     draft: &mut Draft<'_>,
 ) -> Result {
+    check_whole_databases(choice.selector, pass)?;
     let (selector, mut named, mut linked) = (choice.selector, Vec::new(), BTreeMap::new());
     loop {
         named.extend(pass.named().map(|(key, _)| digest(key)));
@@ -141,6 +142,20 @@ pub fn add(
         }
     }
     Ok(())
+}
+
+/// Refuses to undo only a part of a flush, unless the request says which. Which keys there were must not matter for that.
+fn check_whole_databases(selector: &Selector<'_>, pass: &Pass) -> Result {
+    let request = selector.request;
+    let named = pass.databases.iter().map(|(db, track)| (Some(*db), track));
+    let mut all = named.chain([(request.db, &pass.rest)]);
+    let is_denied = |(db, track): (_, &Track)| {
+        track.before.is_some() && !request.question.rights.may_read_all(db)
+    };
+    match request.keys.is_empty() && all.any(is_denied) {
+        true => Err("NOPERM This undo is about all keys of a database, and the user may read only some. Limit it to the user's own keys".into()),
+        false => Ok(()),
+    }
 }
 
 struct Planner<'a, 'b> {
@@ -289,9 +304,6 @@ impl Planner<'_, '_> {
         if after == Some(right) {
             return Ok(());
         }
-        if !rights.may_read(key.db, key.name) {
-            return Err(denied());
-        }
         let (wanted, end) = (right.at(now_ms), since.end.at(now_ms));
         let is_plainly_changed = after.is_some_and(|it| it.fingerprint != right.fingerprint);
         if wanted == end || is_plainly_changed && wanted.fingerprint == end.fingerprint {
@@ -388,5 +400,6 @@ impl Planner<'_, '_> {
 }
 
 fn denied() -> Failure {
-    "NOPERM This undo has keys that the user may not read and restore. Limit it to the user's own keys".into()
+    "NOPERM This undo has keys that the user may not restore. Limit it to the user's own keys"
+        .into()
 }

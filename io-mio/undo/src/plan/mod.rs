@@ -99,6 +99,9 @@ fn warnings(
             .iter()
             .map(|it| format!("A part of the recording was skipped: {it}.")),
     );
+    if !request.question.rights.may_read_all(request.db) {
+        all.push("Only keys that this user may read are undone.".into());
+    }
     if !request.question.is_recorded {
         all.push(
             "Recording has stopped, so the latest changes are not known. INFO recording says why."

@@ -108,7 +108,8 @@ impl Pass {
         }
         let is_chosen = choice.has(found);
         let is_anonymous = is_from_primary(change);
-        self.unattributed += u64::from(is_anonymous && !is_chosen && request.client.is_some());
+        let may_be_meant = is_anonymous && !is_chosen && request.client.is_some();
+        self.unattributed += u64::from(may_be_meant && selector.is_visible(found));
         if is_chosen {
             self.changes += 1;
             self.times_us.get_or_insert([change.unix_us; 2])[1] = change.unix_us;
