@@ -129,7 +129,8 @@ fn seek(recording: &Recording, stop: Stop, observer: Observer<'_>) -> Result<Mom
     let (mut last_offset, mut last_us) = (None, part.header.now.unix_us);
     let moment = part.play(stop, Needs::Data, &mut |seen| {
         if let Seen::Change(_, change, _) = seen {
-            (last_offset, last_us) = (Some(change.offset), change.unix_us);
+            let bytes: usize = change.effects.iter().map(|it| it.request.len()).sum();
+            (last_offset, last_us) = (Some((change.offset, bytes as u64)), change.unix_us);
         }
         observer(seen)
     })?;
@@ -170,10 +171,13 @@ fn seek(recording: &Recording, stop: Stop, observer: Observer<'_>) -> Result<Mom
             let next = recording.parts.iter().find(|it| it.number > part.number);
             Err(gap(until_us, next))
         }
-        (Stop::Offset(offset), Some(last)) if offset > last => Err(Error::Other(format!(
-            "the last change in {} is at offset {last}, and what follows it is not recorded: stop there, with --until {last}",
-            part.path.display()
-        ))),
+        // On a replica, a change has the offset of its first byte.
+        (Stop::Offset(offset), Some((last, bytes))) if offset >= last + bytes.max(1) => {
+            Err(Error::Other(format!(
+                "the last change in {} is at offset {last}, and what follows it is not recorded: stop there, with --until {last}",
+                part.path.display()
+            )))
+        }
         (Stop::End, _) if matches!(moment.end, End::Unreadable(_)) => Err(Error::Other(format!(
             "the end of the recording cannot be read: stop before the damage, with --until {}",
             moment.last
