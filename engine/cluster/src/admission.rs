@@ -277,14 +277,17 @@ impl Cluster {
         let is_invited = |node: &Node| {
             node.in_handshake() && node.is_invited && announces(node) && node.ip == link.peer
         };
-        // Behind NAT a member connects from another address. Then it must have answered at its own, without a proof.
-        let answers_without_proof = |node: &Node| {
+        let is_member = |node: &Node| {
             let ours = node.link.and_then(|conn| self.links.get(&conn));
-            ours.is_some_and(|link| matches!(link.standing, Standing::Known(_)))
+            match ours.map(|link| link.standing) {
+                // The member can prove itself, so this is another process. Its links end if its password changes.
+                Some(Standing::Proven(_)) => false,
+                // It has answered at its own address without a proof. Behind NAT it connects from another.
+                Some(Standing::Known(_)) => announces(node),
+                _ => announces(node) && node.ip == link.peer,
+            }
         };
-        member.is_some_and(|node| {
-            announces(node) && (node.ip == link.peer || answers_without_proof(node))
-        }) || self.nodes.iter().any(|(_, node)| is_invited(node))
+        member.is_some_and(is_member) || self.nodes.iter().any(|(_, node)| is_invited(node))
     }
 
     fn refuse_stranger(&mut self, now: Now, conn: ConnId, header: &Header<'_>) {

@@ -157,6 +157,26 @@ fn a_members_name_at_another_address_needs_the_password() {
 }
 
 #[test]
+fn another_process_on_a_members_machine_does_not_pass_for_it() {
+    let mut world = cluster_and_two_others(10);
+    world.run(500);
+    let body = Body::Publish {
+        sharded: false,
+        channel: b"channel",
+        message: b"forged",
+    };
+    let (packet, conn) = (
+        world.c(2).durable_packet(body).unwrap(),
+        ConnId::accepted(100, 9),
+    );
+    world.hosts[0].decisions.clear();
+    world.order(0, |c, now| c.on_accepted(now, conn, "10.0.0.2", "10.0.0.0"));
+    world.order(0, |c, now| c.on_bytes(now, conn, &packet));
+    assert!(!world.c(0).owns(conn) && world.hosts[0].decisions.is_empty());
+    assert!(hears(&mut world, 2, 0));
+}
+
+#[test]
 fn a_stranger_at_a_members_address_gets_no_message_and_no_login() {
     let mut world = cluster_and_two_others(8);
     let is_confirmed = |world: &mut World| {
