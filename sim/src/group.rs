@@ -347,7 +347,7 @@ fn add_earlier_data(plan: &mut Plan, rng: &mut Rng) {
 }
 
 /// Clients log in by certificate, and servers with their own password.
-fn add_passwords(plan: &mut Plan, _: &mut Rng) {
+pub(crate) fn add_passwords(plan: &mut Plan, _: &mut Rng) {
     plan.configure("requirepass", "secret");
     plan.configure("tls-auth-clients-user", "CN");
     let has_replicas = |program: &Program| program.directive("replicaof").is_some();

@@ -18,7 +18,7 @@ pub fn plan(seed: u64) -> Plan {
     let nodes = *rng.pick(&[4, 6, 6, 6, 6, 6, 7, 9]);
     let mut plan = resharding::with_group_shards(seed, nodes, rng.chance(200));
     plan.kind = Kind::Shards;
-    let variations: [(u64, Variation); 11] = [
+    let variations: [(u64, Variation); 12] = [
         (700, add_aimed_faults),
         (400, add_forced_failovers),
         (300, add_lost_disk),
@@ -30,6 +30,7 @@ pub fn plan(seed: u64) -> Plan {
         (300, add_applications),
         (300, varied::add_rare_settings),
         (1000, tuning::add_for_group),
+        (150, crate::group::add_passwords),
     ];
     varied::draw(&mut plan, Concern::GroupVariation, &variations);
     // (Who moves keys knows the nodes by their first addresses.)
