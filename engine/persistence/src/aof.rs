@@ -186,7 +186,7 @@ pub(super) struct Aof {
     /// A sync failed in an older increment that still holds needed data.
     old_sync_error: Option<String>,
     dir_error: Option<String>,
-    /// Why the last attempt at a first base for replaced data failed; before the first one, the error of the old file.
+    /// Why the last attempt at a first base failed; before the first one for replaced data, the error of the old file.
     first_base_error: Option<String>,
     /// The journal's sealed end at the last pump.
     sealed: u64,

@@ -38,7 +38,10 @@ pub(crate) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u6
     session.reply_wait = ReplyWait::Unknown;
     match parts.is(Conditions::ACKNOWLEDGED | Conditions::NOT_SERVING) {
         true => finish_at_once(session, start),
-        false => finish_reply(parts, session, start),
+        false => {
+            finish_reply(parts, session, start);
+            unwritten::forget(parts, session, start);
+        }
     }
 }
 

@@ -19,7 +19,7 @@ use crate::state::sessions::UnwrittenReply;
 #[inline]
 pub(super) fn note(parts: &mut Parts, session: &Session, start: u64, offset: u64) {
     // With replicas that acknowledge, the write is safe there. With `always`, an error ends the process.
-    let is_exempt = Conditions::ACKNOWLEDGED | Conditions::STRICT | Conditions::DISK_ERROR;
+    let is_exempt = Conditions::ACKNOWLEDGED | Conditions::STRICT;
     let Some(number) = session.last_command.filter(|_| !parts.is(is_exempt)) else {
         return;
     };
@@ -35,6 +35,13 @@ pub(super) fn note(parts: &mut Parts, session: &Session, start: u64, offset: u64
             offset,
         });
     }
+}
+
+/// The reply that begins at `start` is a refusal: its command has written nothing.
+pub(super) fn forget(parts: &mut Parts, session: &Session, start: u64) {
+    let is_it =
+        |reply: &mut UnwrittenReply| reply.conn == session.conn && reply.place.start == start;
+    parts.sessions.unwritten.pop_back_if(is_it);
 }
 
 /// The replies that wait for the journal up to `offset` are about to be sent: replaces those of writes that the file lacks.

@@ -256,9 +256,8 @@ impl Aof {
         self.cancel_rewrite(outbox);
         self.figures.last_rewrite_ms = Some(now.mono_ms() - started_ms);
         self.count_failure(outbox);
-        // Whoever switches the file on knows that it has no base yet. Here its writes were durable until a moment that
-        // nobody has chosen.
-        if self.state == State::Waiting && self.was_rebased {
+        // Writes would be in no file, although `appendonly` says that they are.
+        if self.state == State::Waiting {
             self.first_base_error = Some(why);
         }
         self.restart_first_base(outbox);

@@ -748,7 +748,7 @@ fn switching_the_file_off_ends_the_refusal_for_its_first_base() {
     world.persistence.set_append_only(false, 1000);
     assert!(!refuses(&mut world));
     world.persistence.set_append_only(true, 1000);
-    assert!(!refuses(&mut world), "as in Redis");
+    assert!(refuses(&mut world));
 }
 
 /// A shutdown waits for the disk, and reports data that cannot be made durable.

@@ -68,3 +68,43 @@ fn a_client_that_has_blocked_since_is_closed() {
     assert_eq!(node.heard(1), "");
     assert_eq!(node.info("connected_clients"), "1");
 }
+
+#[test]
+fn a_script_that_ends_after_the_failure_is_not_acknowledged() {
+    let mut node = Node::start(
+        config("appendonly yes\nlong-command-step 1"),
+        Disk::default(),
+    );
+    node.run("EVAL \"for i = 1, 2000 do redis.call('sadd', 's', 'm' .. i) end\" 0");
+    let next = node.disk.operations;
+    node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
+    node.join(1);
+    node.hold = true;
+    node.send(0, "INCR k");
+    let script = "redis.call('incr', 'n') return #redis.call('sunion', 's', 's')";
+    node.send(1, &format!("EVAL \"{script}\" 2 n s"));
+    while node.answer_one() {
+        node.settle();
+    }
+    assert_eq!(node.heard(1), "");
+    node.hold = false;
+    node.advance(500);
+    assert_eq!(node.heard(0), IOERR);
+    assert_eq!(node.heard(1), IOERR);
+}
+
+#[test]
+fn writes_are_refused_while_a_file_that_was_switched_on_gets_no_base() {
+    let mut node = Node::start(config(""), Disk::default());
+    node.run("SET k 1");
+    // (Its directory and its lock are made first.)
+    let next = node.disk.operations + 4;
+    node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
+    assert_eq!(node.run("CONFIG SET appendonly yes"), "+OK");
+    node.advance(500);
+    assert!(node.run("INCR k").starts_with("-MISCONF"));
+    node.disk.faults.clear();
+    node.advance(5000);
+    assert_eq!(node.run("INCR k"), ":2");
+    assert_eq!(node.restart(Loss::Nothing, 0).run("GET k"), "$1 2");
+}
