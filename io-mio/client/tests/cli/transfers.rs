@@ -58,6 +58,21 @@ fn a_snapshot_can_be_loaded() {
 }
 
 #[test]
+fn a_new_backup_is_for_its_owner_only() {
+    let dir = TempDir::new().unwrap();
+    let path = dir.path().join("backup.rdb");
+    let port = serve(|_, command| match command {
+        "SYNC" => send("$3\r\nnew"),
+        _ => send("+OK\r\n"),
+    });
+    cli(port, "--rdb").arg(&path).ok();
+    assert_eq!(
+        fs::metadata(&path).unwrap().permissions().mode() & 0o777,
+        0o600
+    );
+}
+
+#[test]
 fn a_failed_transfer_leaves_the_old_file() {
     let mark = "m".repeat(40);
     let dir = TempDir::new().unwrap();
