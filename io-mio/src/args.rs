@@ -248,8 +248,11 @@ pub fn missing_state_file(config: &Config) -> Option<String> {
 /// Changes to the configured directory, and checks that the log can be written.
 pub fn enter_directory(config: &Config) -> Result<(), LoadError> {
     let dir = &config.dir.0;
-    std::env::set_current_dir(dir)
-        .map_err(|error| invalid(None, format!("Can't chdir to '{dir}': {}", words(&error))))?;
+    // A process may be in a directory that it could not enter: one that is forbidden to its user, or deleted.
+    if std::env::current_dir().unwrap_or_default() != Path::new(dir) {
+        std::env::set_current_dir(dir)
+            .map_err(|error| invalid(None, format!("Can't chdir to '{dir}': {}", words(&error))))?;
+    }
     if !config.logfile.is_empty() {
         let opened = fs::OpenOptions::new()
             .create(true)

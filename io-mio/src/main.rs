@@ -306,6 +306,10 @@ fn show_mode(config: &Config, log: &Logger) {
 fn write_pidfile(config: &Config) -> Option<String> {
     let path = match (config.pidfile.as_str(), config.daemonize) {
         ("", false) => return None,
+        // (memcached has no default, and must not take that of a Redis on the same machine.)
+        ("", true) if config.port == 0 && config.tls_port == 0 && config.unixsocket.is_empty() => {
+            return None;
+        }
         ("", true) => DEFAULT_PIDFILE,
         (path, _) => path,
     };

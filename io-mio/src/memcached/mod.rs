@@ -179,6 +179,9 @@ impl Options {
         if let Some(file) = &self.memory_file {
             keep_items(&mut lines, Path::new(&format!("{file}.rdb")))
                 .map_err(|error| format!("Can't use {file}.rdb: {}", words(&error)))?;
+        } else if self.config.is_none() {
+            // Without a name for its snapshot, a cache does not look into its directory.
+            lines.add("dbfilename", &[""]);
         }
         sys::stop_on_sigusr1()
             .map_err(|error| format!("Can't handle signals: {}", words(&error)))?;

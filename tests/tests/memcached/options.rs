@@ -4,7 +4,9 @@ use super::{Client, Memcached, binary};
 use reprise_tests::server::{free_port, subject_is_oracle};
 use reprise_tests::tls::Authority;
 use reprise_tests::{Value, eventually, wait::SOON};
+use std::fs::{self, Permissions};
 use std::io::Write;
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 #[test]
@@ -163,4 +165,35 @@ fn a_memory_file_outlasts_an_orderly_stop_but_no_crash() {
     assert_eq!(client.ask("get k|"), "END|");
     client.0.get_mut().write_all(b"shutdown\r\n").unwrap();
     wait(server);
+}
+
+#[test]
+fn it_runs_in_any_directory_and_leaves_its_files_alone() {
+    if subject_is_oracle() {
+        return;
+    }
+    // Under root, the user `nobody` may read the first and not the second.
+    for mode in [0o555, 0o700] {
+        let dir = tempfile::tempdir().unwrap();
+        let files = [
+            "dump.rdb",
+            "memcached.rdb",
+            "appendonlydir/appendonly.aof.manifest",
+        ];
+        fs::create_dir(dir.path().join("appendonlydir")).unwrap();
+        for name in files {
+            fs::write(dir.path().join(name), "somebody else's").unwrap();
+        }
+        fs::set_permissions(dir.path(), Permissions::from_mode(mode)).unwrap();
+        let servers = [(); 2].map(|()| {
+            let mut command = Memcached::our_command();
+            command.current_dir(dir.path());
+            Memcached::start(command, &[])
+        });
+        for server in &servers {
+            assert_eq!(Client::connect(server.1).ask("add k 0 0 1|v|"), "STORED|");
+        }
+        assert_eq!(dir.path().read_dir().unwrap().count(), files.len());
+        fs::set_permissions(dir.path(), Permissions::from_mode(0o700)).unwrap();
+    }
 }
