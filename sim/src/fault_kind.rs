@@ -153,6 +153,7 @@ impl FaultKind {
             Fault::Backup { .. } | Fault::Restore { .. } | Fault::RollBack { .. } => {
                 Self::OldBackup
             }
+            Fault::Mistake { .. } => Self::Blunders,
             Fault::Shutdown { .. } => Self::Sigterm,
             Fault::Upgrade { .. } => Self::MixedVersions,
             Fault::Pause { .. } | Fault::Suspend { .. } => Self::Pause,

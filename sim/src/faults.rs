@@ -4,6 +4,7 @@
 //! and others see rare combinations.
 
 use crate::aim::{Blow, Moment};
+use crate::blunders::Mistake;
 use crate::bus_damage::Damage;
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
@@ -41,6 +42,13 @@ pub enum Fault {
         node: u16,
         /// How long it stays down.
         for_us: u64,
+    },
+    /// OP-9: from now on the operator makes a mistake whenever the node has stopped in order.
+    Mistake {
+        /// Which node.
+        node: u16,
+        /// Which mistake.
+        mistake: Mistake,
     },
     /// NODE-5: the operator copies the durable files of a node.
     Backup {
@@ -530,6 +538,7 @@ impl Fault {
             Fault::Crash { node, .. }
             | Fault::Wipe { node, .. }
             | Fault::Backup { node }
+            | Fault::Mistake { node, .. }
             | Fault::Restore { node, .. }
             | Fault::RollBack { node, .. }
             | Fault::Shutdown { node, .. }
@@ -609,6 +618,7 @@ impl Fault {
             | Fault::Command { .. }
             | Fault::Reshard { .. }
             | Fault::Backup { .. }
+            | Fault::Mistake { .. }
             | Fault::Replicate { .. }
             | Fault::Aimed { .. }
             | Fault::Order { .. }

@@ -208,7 +208,9 @@ pub const RARE: &[&str] = &[
     "operator.gave-move-up",
     "operator.hurried",
     "operator.redirected-replica",
+    "operator.toggled-log",
     "operator.took-slots-back",
+    "operator.took-stale-file-back",
     "phase.outlasted-by-load",
     "shutdown.expired-by-primary",
 ];

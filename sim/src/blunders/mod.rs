@@ -3,7 +3,10 @@
 //! After them no promise about keys, slots or roles holds. But the servers must still stay up, agree with their replicas,
 //! let an operator put things right, and start again from their files. *Slips* are the blunders that must not cost data.
 
+mod mistakes;
 mod patterns;
+
+pub use mistakes::Mistake;
 
 use crate::apps::{AppPlan, Job};
 use crate::checkers::Invariant;
@@ -139,6 +142,7 @@ pub struct Blunder {
 pub fn add(plan: &mut Plan, rng: &mut Rng) {
     plan.drops_keys = true;
     add_operator(plan, rng, PROMISES, &[]);
+    mistakes::add(plan, rng);
 }
 
 /// Adds an operator who is as careless, but gives no order that may cost data: what clients see is checked.

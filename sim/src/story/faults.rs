@@ -120,6 +120,13 @@ impl Fault {
                     crate::node::ip(address)
                 )
             }
+            Fault::Mistake { node, mistake } => {
+                let what = match mistake {
+                    crate::blunders::Mistake::TogglesLog => "toggles appendonly",
+                    crate::blunders::Mistake::LeavesStaleFile => "copies in a file of this moment",
+                };
+                format!("from now on the operator {what} at each restart of n{node}")
+            }
             Fault::Backup { node } => format!("the operator makes a backup of n{node}"),
             Fault::RollBack { node, .. } => {
                 format!("n{node} gets its backup back, with nodes.conf, and is down")

@@ -89,6 +89,7 @@ impl World<'_> {
                     self.backups.insert(node, disk.durable_image());
                 }
             }
+            Fault::Mistake { node, mistake } => self.begin_habit(node, mistake),
             Fault::Restore { node, .. } => self.restore(node, false),
             Fault::RollBack { node, .. } => self.restore(node, true),
             Fault::Forget { node, other, .. } => {
@@ -362,6 +363,7 @@ impl World<'_> {
             | Fault::Command { .. }
             | Fault::Reshard { .. }
             | Fault::Backup { .. }
+            | Fault::Mistake { .. }
             | Fault::Replicate { .. }
             | Fault::Suspend { .. }
             | Fault::Aimed { .. }

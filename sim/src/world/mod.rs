@@ -49,6 +49,7 @@ mod group;
 mod group_phases;
 mod history;
 mod membership;
+mod mistakes;
 mod nodes;
 mod phases;
 mod refusals;
@@ -204,6 +205,8 @@ struct World<'p> {
     reported_slots: BTreeSet<u16>,
     /// Nodes whose next process is of the new version.
     upgraded: BTreeSet<u16>,
+    /// The mistakes that operators make when they restart nodes.
+    habits: BTreeMap<u16, mistakes::Habit>,
     /// Replicas that were told to reset themselves, each with a slot of its shard.
     dismissed: BTreeMap<u16, u16>,
     /// Kept only where each shard is a replication group.
@@ -405,6 +408,7 @@ impl<'p> World<'p> {
             restarted: BTreeMap::new(),
             reported_slots: BTreeSet::new(),
             upgraded: BTreeSet::new(),
+            habits: BTreeMap::new(),
             dismissed: BTreeMap::new(),
             shards: Default::default(),
             backups: BTreeMap::new(),

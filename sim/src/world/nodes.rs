@@ -397,7 +397,8 @@ impl World<'_> {
         self.end_process(id, power, fork);
     }
 
-    fn end_process(&mut self, id: u16, power: bool, fork: Fork) {
+    /// True if the process was loading stale files, which the operator has now taken back.
+    fn end_process(&mut self, id: u16, power: bool, fork: Fork) -> bool {
         let now = self.now;
         let node = &mut self.nodes[usize::from(id)];
         // (What a stranger loses is not the node's.)
@@ -423,7 +424,8 @@ impl World<'_> {
         self.followed.remove(&id);
         self.shutting_down.remove(&id);
         self.restarted.remove(&id);
-        if node.standing().is_some_and(|standing| !standing.loading) {
+        let has_loaded = node.standing().is_some_and(|standing| !standing.loading);
+        if has_loaded {
             node.disk.forget_corruption();
         }
         node.stop();
@@ -447,6 +449,7 @@ impl World<'_> {
         self.add_to_trace(4, u64::from(id) << 1 | u64::from(power));
         self.tell_state(id);
         self.update_reachability_of_all();
+        self.undo_mistake(id, !has_loaded)
     }
 
     /// Which acknowledged operations may be lost if the node loses its power now.
@@ -506,7 +509,13 @@ impl World<'_> {
             self.marks.hit("disk.read-failed");
         }
         self.on_member_stopped(id, orderly);
-        self.end_process(id, false, fork);
+        let awaited = self.restarted.remove(&id);
+        let found_stale_file = self.end_process(id, false, fork);
+        // The next process must still come up with the data of the last one that ran.
+        (self.restarted).extend(awaited.filter(|_| found_stale_file).map(|dump| (id, dump)));
+        if orderly && persists && !standing.loading {
+            self.make_mistake(id);
+        }
         if let (true, Some(Some(dump))) =
             (orderly && persists && !standing.loading, shutdown_requested)
         {
@@ -517,6 +526,7 @@ impl World<'_> {
         if !orderly
             && !is_ordered
             && !found_corruption
+            && !found_stale_file
             && clean
             && self.nodes[usize::from(id)].disk.failures == 0
         {
