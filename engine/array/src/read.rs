@@ -1,7 +1,9 @@
 //! Commands that read elements by their indexes.
 
+use reprise_base::data_type::DataType;
 use reprise_base::resp::Output;
 use reprise_base::value::number::parse_i64;
+use reprise_keyspace::data::allowance::FRAMING_BYTES;
 use reprise_keyspace::data::collection::{Reading, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
@@ -69,11 +71,19 @@ pub(crate) fn arget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `ARMGET key index [index ...]`.
 pub(crate) fn armget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let allowance = d.allowance_to_reply();
     let Reading { value, out, .. } = read::<Array>(d, args[1])?;
     args[2..].iter().try_for_each(|it| index(it).map(drop))?;
+    // Only indexes that are repeated need the allowance.
+    let stored = value.map_or(0, DataType::memory);
+    let (start, mut allowance) = (
+        out.position(),
+        allowance.beyond(stored + args.len() * FRAMING_BYTES),
+    );
     out.array(args.len() - 2);
     for word in &args[2..] {
         reply_at(out, value, index(word)?);
+        allowance.grow_to((out.position() - start) as usize)?;
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 //! A short path can ask for work that grows as a high power of the document's size, such as `$..*..*..*`. The limits are
 //! so high that a query which looks at each value a few times never meets them.
 
+use reprise_keyspace::data::allowance::{Allowance, NO_MEMORY};
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, Pace};
 
@@ -27,11 +28,17 @@ pub enum LimitError {
     /// It has a regular expression that is too large.
     #[error("the regular expression is too large")]
     Regex,
+    /// It needs more memory than `maxmemory` leaves.
+    #[error("there is not enough memory")]
+    Memory,
 }
 
 impl From<LimitError> for CommandError {
     fn from(error: LimitError) -> CommandError {
-        CommandError::text(alloc::format!("ERR {error}"))
+        match error {
+            LimitError::Memory => NO_MEMORY,
+            _ => CommandError::text(alloc::format!("ERR {error}")),
+        }
     }
 }
 
@@ -41,6 +48,11 @@ pub(crate) struct Work {
     units_left: usize,
     bytes_left: usize,
     matches_max: usize,
+    /// What a reply or the journal may still take without the allowance.
+    unchecked_bytes: usize,
+    /// The longest list of matches so far.
+    most_matches: usize,
+    allowance: Allowance,
 }
 
 impl Work {
@@ -52,7 +64,23 @@ impl Work {
             units_left: bytes.saturating_mul(32).saturating_add(UNITS),
             bytes_left: bytes.saturating_mul(8).saturating_add(BYTES),
             matches_max: bytes.saturating_mul(2).saturating_add(MATCHES),
+            // Enough for the text of the documents.
+            unchecked_bytes: bytes.saturating_mul(3),
+            most_matches: 0,
+            allowance: Allowance::default(),
         }
+    }
+
+    /// Also limits its memory.
+    #[inline]
+    pub(crate) fn within(self, allowance: Allowance) -> Work {
+        Work { allowance, ..self }
+    }
+
+    /// Counts so many more bytes of memory.
+    #[inline]
+    pub(crate) fn grow_by(&mut self, bytes: usize) -> Result<(), LimitError> {
+        self.allowance.grow_by(bytes).or(Err(LimitError::Memory))
     }
 
     pub(crate) fn unlimited(pace: Pace) -> Work {
@@ -82,12 +110,22 @@ impl Work {
             .bytes_left
             .checked_sub(bytes)
             .ok_or(LimitError::Bytes)?;
+        match self.unchecked_bytes.checked_sub(bytes) {
+            Some(left) => self.unchecked_bytes = left,
+            None => self.grow_by(bytes)?,
+        }
         self.spend(units + 2 * bytes / BYTES_PER_UNIT).await
     }
 
     /// Checks the length of a list of matches.
     #[inline]
-    pub(crate) fn hold(&self, matches: usize) -> Result<(), LimitError> {
+    pub(crate) fn hold(&mut self, matches: usize) -> Result<(), LimitError> {
+        /// A match, and its step from its parent.
+        const MATCH_BYTES: usize = 48;
+        if matches > self.most_matches {
+            self.grow_by((matches - self.most_matches) * MATCH_BYTES)?;
+            self.most_matches = matches;
+        }
         (matches <= self.matches_max)
             .then_some(())
             .ok_or(LimitError::Matches)

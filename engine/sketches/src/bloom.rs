@@ -11,10 +11,12 @@ mod shape;
 
 use alloc::vec::Vec;
 
+use reprise_keyspace::data::allowance::Allowance;
+
 use crate::command::Figures;
 use crate::filter::{self, Filter};
 use crate::murmur::{hash32, hash64};
-use crate::room::{Refusal, Room};
+use crate::sub_filters::Refusal;
 use crate::sub_filters::SubFilters;
 pub(crate) use codec::TYPE;
 use shape::Shape;
@@ -55,7 +57,7 @@ pub(crate) enum AddError {
 }
 
 impl Bloom {
-    pub fn new(settings: Settings, room: &mut Room) -> Result<Bloom, Refusal> {
+    pub fn new(settings: Settings, allowance: &mut Allowance) -> Result<Bloom, Refusal> {
         let (option, share) = match settings.scales {
             true => (0, 0.5),
             false => (NONSCALING, 1.0),
@@ -66,7 +68,7 @@ impl Bloom {
             ..Bloom::default()
         };
         let shape = Shape::new(settings.capacity, settings.error_rate * share, false);
-        bloom.push(shape.ok_or(Refusal::Limit)?, room)?;
+        bloom.push(shape.ok_or(Refusal::Limit)?, allowance)?;
         Ok(bloom)
     }
 
@@ -75,11 +77,11 @@ impl Bloom {
     }
 
     /// Adds a sub-filter without bits.
-    fn push(&mut self, shape: Shape, room: &mut Room) -> Result<(), Refusal> {
+    fn push(&mut self, shape: Shape, allowance: &mut Allowance) -> Result<(), Refusal> {
         let items = self.items.checked_add(shape.items);
         let items = items.filter(|_| self.filters.len() < SUB_FILTERS_MAX);
         let items = items.ok_or(Refusal::Limit)?;
-        self.filters.push(shape, shape.bytes(), room)?;
+        self.filters.push(shape, shape.bytes(), allowance)?;
         self.items = items;
         Ok(())
     }
@@ -103,7 +105,7 @@ impl Bloom {
 
     /// Returns whether the item is new.
     #[inline]
-    pub fn add(&mut self, item: &[u8], room: &mut Room) -> Result<bool, AddError> {
+    pub fn add(&mut self, item: &[u8], allowance: &mut Allowance) -> Result<bool, AddError> {
         let (hashes, count) = (self.hashes(item), self.filters.len());
         let newest = &self.filters[count - 1].shape;
         let is_full = newest.items >= newest.capacity || self.items == u64::MAX;
@@ -112,7 +114,7 @@ impl Bloom {
             return Ok(false);
         }
         if is_full {
-            self.grow(room)?;
+            self.grow(allowance)?;
         }
         let newest = self.filters.last_mut().expect("there is a sub-filter");
         let is_new = newest.bytes.set_bits(newest.shape.bits_of(hashes));
@@ -122,7 +124,7 @@ impl Bloom {
     }
 
     #[cold]
-    fn grow(&mut self, room: &mut Room) -> Result<(), AddError> {
+    fn grow(&mut self, allowance: &mut Allowance) -> Result<(), AddError> {
         if self.has(NONSCALING) {
             return Err(AddError::Full);
         }
@@ -132,7 +134,7 @@ impl Bloom {
         (Shape::new(capacity, newest.error_rate / 2.0, is_rounded))
             .filter(|_| self.items < u64::MAX)
             .ok_or(Refusal::Limit)
-            .and_then(|shape| self.push(shape, room))
+            .and_then(|shape| self.push(shape, allowance))
             .map_err(AddError::CannotGrow)
     }
 
@@ -159,7 +161,7 @@ impl Filter for Bloom {
     }
 
     fn check_header(&self) {
-        assert!(Bloom::of_header(&self.header(), &mut Room::unlimited()).is_some());
+        assert!(Bloom::of_header(&self.header(), &mut Allowance::default()).is_some());
         assert!((self.filters.iter()).all(|it| it.bytes.len() == it.shape.bytes()));
     }
 

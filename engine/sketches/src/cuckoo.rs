@@ -10,13 +10,14 @@ pub(crate) mod commands;
 use alloc::vec::Vec;
 use core::ops::Range;
 
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::pace::Pace;
 
 use crate::command::Figures;
 use crate::filter::{self, Filter};
 use crate::murmur::hash64;
 use crate::paged::PAGE;
-use crate::room::{Refusal, Room};
+use crate::sub_filters::Refusal;
 use crate::sub_filters::{SubFilter, SubFilters};
 pub(crate) use codec::TYPE;
 
@@ -143,17 +144,17 @@ impl SubFilter<Shape> {
 
 impl Cuckoo {
     /// For valid settings.
-    pub fn new(settings: Settings, room: &mut Room) -> Result<Cuckoo, Refusal> {
+    pub fn new(settings: Settings, allowance: &mut Allowance) -> Result<Cuckoo, Refusal> {
         let mut cuckoo = Cuckoo {
             settings,
             ..Cuckoo::default()
         };
-        cuckoo.grow(room)?;
+        cuckoo.grow(allowance)?;
         Ok(cuckoo)
     }
 
     /// Adds an empty sub-filter.
-    fn grow(&mut self, room: &mut Room) -> Result<(), Refusal> {
+    fn grow(&mut self, allowance: &mut Allowance) -> Result<(), Refusal> {
         let buckets = match self.filters.last() {
             Some(newest) => newest.shape.buckets * self.settings.expansion,
             None => self.settings.buckets,
@@ -166,10 +167,10 @@ impl Cuckoo {
             buckets,
             bucket_size: self.settings.bucket_size as usize,
         };
-        self.filters.push(shape, slots as usize, room)
+        self.filters.push(shape, slots as usize, allowance)
     }
 
-    pub fn add(&mut self, item: &[u8], room: &mut Room) -> Result<(), AddError> {
+    pub fn add(&mut self, item: &[u8], allowance: &mut Allowance) -> Result<(), AddError> {
         let (probe, newest) = (Probe::of(item), self.filters.len() - 1);
         let moves = self.settings.max_iterations as usize;
         if !self
@@ -182,7 +183,7 @@ impl Cuckoo {
             if self.settings.expansion == 0 {
                 return Err(AddError::Full);
             }
-            self.grow(room).map_err(AddError::CannotGrow)?;
+            self.grow(allowance).map_err(AddError::CannotGrow)?;
             self.filters[newest + 1].put(probe);
         }
         self.items = self.items.saturating_add(1);
@@ -319,7 +320,7 @@ impl Filter for Cuckoo {
     }
 
     fn check_header(&self) {
-        let described = Cuckoo::of_header(&self.header(), &mut Room::unlimited());
+        let described = Cuckoo::of_header(&self.header(), &mut Allowance::default());
         let bytes = described.map(|cuckoo| cuckoo.filters.total_bytes());
         assert_eq!(bytes, Some(self.filters.total_bytes()));
     }

@@ -3,12 +3,12 @@
 use alloc::format;
 use alloc::string::String;
 
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::module::{FuzzTarget, ModuleType};
 
 use crate::bloom::{self, Bloom};
 use crate::cuckoo::{self, Cuckoo};
 use crate::filter::Filter;
-use crate::room::Room;
 use crate::{count_min, t_digest, top_k};
 
 pub(crate) const TYPES: &[ModuleType] = &[
@@ -170,11 +170,15 @@ pub(crate) const READ_PATTERNS: &[&str] = &[
 /// The headers of LOADCHUNK. The values of snapshots are the engine's target `value`.
 pub(crate) const FUZZ_TARGETS: &[FuzzTarget] = &[
     ("bloom-header", |header| {
-        let add = |bloom: &mut Bloom, item: &[u8], room: &mut Room| bloom.add(item, room).is_ok();
+        let add = |bloom: &mut Bloom, item: &[u8], allowance: &mut Allowance| {
+            bloom.add(item, allowance).is_ok()
+        };
         fill(header, Bloom::of_header, add);
     }),
     ("cuckoo-header", |header| {
-        let add = |it: &mut Cuckoo, item: &[u8], room: &mut Room| it.add(item, room).is_ok();
+        let add = |it: &mut Cuckoo, item: &[u8], allowance: &mut Allowance| {
+            it.add(item, allowance).is_ok()
+        };
         fill(header, Cuckoo::of_header, add);
     }),
 ];
@@ -182,15 +186,17 @@ pub(crate) const FUZZ_TARGETS: &[FuzzTarget] = &[
 /// A header that is accepted is written again as it was, and its filter has every item that it takes.
 fn fill<F: Filter>(
     header: &[u8],
-    of_header: fn(&[u8], &mut Room) -> Option<F>,
-    add: fn(&mut F, &[u8], &mut Room) -> bool,
+    of_header: fn(&[u8], &mut Allowance) -> Option<F>,
+    add: fn(&mut F, &[u8], &mut Allowance) -> bool,
 ) {
-    let room = &mut Room::unlimited();
-    let Some(mut filter) = of_header(header, room) else {
+    let allowance = &mut Allowance::default();
+    let Some(mut filter) = of_header(header, allowance) else {
         return;
     };
     assert_eq!(filter.header(), header);
-    let taken: alloc::vec::Vec<u8> = (0..12).filter(|n| add(&mut filter, &[*n], room)).collect();
+    let taken: alloc::vec::Vec<u8> = (0..12)
+        .filter(|n| add(&mut filter, &[*n], allowance))
+        .collect();
     assert!(taken.iter().all(|n| filter.contains(&[*n])));
     filter.invariants();
 }

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use reprise_base::resp::Output;
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::collection::{edit, edit_and_reply, find, put, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
@@ -12,12 +13,11 @@ use reprise_keyspace::data::long;
 use reprise_keyspace::data::pace::BYTES_PER_UNIT;
 use reprise_keyspace::store::{Key, Place, RegisteredCollection};
 
-use crate::room::Room;
 use crate::sub_filters::SubFilters;
 
 pub(crate) const NOT_FOUND: CommandError = CommandError::fixed("ERR not found");
 pub(crate) const EXISTS: CommandError = CommandError::fixed("ERR item exists");
-pub(crate) const NO_MEMORY: CommandError =
+pub(crate) const TOO_LARGE: CommandError =
     CommandError::fixed("ERR Insufficient memory to create filter");
 
 /// The largest capacity and expansion that a command can ask for.
@@ -129,17 +129,30 @@ pub(crate) fn create<F: Filter>(d: &mut Data<'_>, key: Key<'_>, filter: F) -> Pl
     (d.keyspace.store.find(d.db, key)).expect("it has just been stored")
 }
 
+/// The filter that `make` makes within the command's allowance. If it exceeds that, this is the error.
+pub(crate) fn make<F>(
+    d: &Data<'_>,
+    make: impl FnOnce(&mut Allowance) -> Result<F, CommandError>,
+) -> Result<F, CommandError> {
+    let mut allowance = d.allowance_to_store();
+    let made = make(&mut allowance);
+    match allowance.is_exceeded() {
+        true => Err(allowance.refusal()),
+        false => made,
+    }
+}
+
 /// Ends `BF.RESERVE` and `CF.RESERVE`.
 pub(crate) fn reserve<F: Filter>(
     d: &mut Data<'_>,
     key: &[u8],
-    make: impl FnOnce(&mut Room) -> Result<F, CommandError>,
+    make: impl FnOnce(&mut Allowance) -> Result<F, CommandError>,
 ) -> Outcome {
     let key = d.first_key(key);
     if find::<F>(d, key)?.is_some() {
         return Err(EXISTS);
     }
-    let filter = make(&mut Room::of(d))?;
+    let filter = self::make(d, make)?;
     create(d, key, filter);
     d.keyspace.effects.nothing();
     d.out.ok();
@@ -147,18 +160,22 @@ pub(crate) fn reserve<F: Filter>(
 }
 
 /// Has `change` edit a filter and reply. It returns whether it has changed anything: otherwise the command is not
-/// journalled, and no client hears of it.
+/// journalled, and no client hears of it. If that is for lack of memory, the command fails as a whole.
 #[inline]
 pub(crate) fn update<F: Filter>(
     d: &mut Data<'_>,
     (key, place): (Key<'_>, Place),
-    change: impl FnOnce(&mut F, &mut Output, &mut Room) -> bool,
-) -> bool {
-    let mut room = Room::of(d);
-    d.counted(|d| {
-        let changed = edit_and_reply(d, key, place, |it, out, _| change(it, out, &mut room));
+    change: impl FnOnce(&mut F, &mut Output, &mut Allowance) -> bool,
+) -> Result<bool, CommandError> {
+    let mut allowance = d.allowance_to_store();
+    let changed = d.counted(|d| {
+        let changed = edit_and_reply(d, key, place, |it, out, _| change(it, out, &mut allowance));
         (changed, usize::from(changed))
-    })
+    });
+    match !changed && allowance.is_exceeded() {
+        true => Err(allowance.refusal()),
+        false => Ok(changed),
+    }
 }
 
 /// Has `reply` answer from the filter at a key. As in Redis, a key of another type counts as absent.

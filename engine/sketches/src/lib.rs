@@ -15,7 +15,6 @@ mod filter;
 mod grid;
 mod murmur;
 mod paged;
-mod room;
 mod rows;
 mod sub_filters;
 mod t_digest;

@@ -6,9 +6,9 @@ use core::ops::{Deref, DerefMut, Range};
 use reprise_base::data_type::Mover;
 use reprise_base::value::hashtable::prefetch_lines;
 use reprise_base::value::size_class::size_class;
+use reprise_keyspace::data::allowance::Allowance;
 
 use crate::paged::{BYTES_MAX, PAGE, PagedBytes};
-use crate::room::{Refusal, Room};
 
 /// The most bytes that SCANDUMP replies at a time, as in Redis.
 const CHUNK_MAX: usize = 16 << 20;
@@ -28,13 +28,22 @@ pub(crate) struct SubFilters<S> {
     memory: usize,
 }
 
+/// Why a filter is not created, or does not grow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Refusal {
+    /// It would exceed a limit that all servers have.
+    Limit,
+    /// It would exceed `maxmemory`. A replica would not refuse it.
+    Memory,
+}
+
 impl<S> SubFilters<S> {
     /// Adds one with `len` zeros.
-    pub fn push(&mut self, shape: S, len: usize, room: &mut Room) -> Result<(), Refusal> {
+    pub fn push(&mut self, shape: S, len: usize, allowance: &mut Allowance) -> Result<(), Refusal> {
         if len > BYTES_MAX - self.total_bytes {
             return Err(Refusal::Limit);
         }
-        room.take(PagedBytes::memory_for(len))?;
+        (allowance.take(PagedBytes::memory_for(len))).or(Err(Refusal::Memory))?;
         let bytes = PagedBytes::new(len);
         self.total_bytes += len;
         self.memory += bytes.memory();

@@ -1,5 +1,6 @@
 //! Tests of the commands on data. They need a whole engine, which `reprise-keyspace` does not have.
 
+mod allowance;
 mod array;
 mod field_expiry;
 mod generic;

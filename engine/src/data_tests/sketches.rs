@@ -372,28 +372,27 @@ fn no_sketch_is_created_or_grows_beyond_maxmemory() {
     let reserve = "BF.RESERVE large 0.01 500000";
     expect(replica, "CONFIG SET maxmemory 100kb => +OK");
     replicate(primary, replica, &["CONFIG SET maxmemory 1mb", reserve]);
-    expect(
-        primary,
-        "BF.RESERVE b 0.01 500000 => -ERR Insufficient memory to create filter
-        CF.RESERVE c 500000 => -ERR Insufficient memory to create filter
-        CMS.INITBYDIM m 100000 2 => -CMS: Insufficient memory to create the key
-        TOPK.RESERVE k 50000 => -ERR Insufficient memory to create topk data structure",
-    );
+    for command in [
+        "BF.RESERVE b 0.01 1000000",
+        "CF.RESERVE c 2000000",
+        "CMS.INITBYDIM m 200000 2",
+        "TOPK.RESERVE k 100000",
+    ] {
+        assert!(run(primary, command).starts_with("-OOM"), "{command}");
+    }
     let some = items(40);
-    let command = format!("BF.INSERT b CAPACITY 20 EXPANSION 32768 ITEMS{some}");
+    let command = format!("BF.INSERT b CAPACITY 20 ERROR 0.001 EXPANSION 32768 ITEMS{some}");
     let reply = replicate(primary, replica, &[&command]);
     assert_eq!(reply.matches("-ERR problem inserting").count(), 20);
     let commands = [
-        "CF.RESERVE c 16 EXPANSION 32768",
+        "CF.RESERVE c 32 EXPANSION 32768",
         &format!("CF.INSERT c ITEMS{some}"),
     ];
     assert!(replicate(primary, replica, &commands).ends_with(":-1"));
-    expect(
-        primary,
-        "CONFIG SET maxmemory-policy allkeys-lru => +OK
-        BF.RESERVE larger 0.01 1000000 => -ERR Insufficient memory to create filter
-        DBSIZE => :3",
-    );
+    assert!(run(primary, "BF.ADD b another").starts_with("-OOM"));
+    run(primary, "CONFIG SET maxmemory-policy allkeys-lru");
+    assert!(run(primary, "BF.RESERVE larger 0.01 1000000").starts_with("-OOM"));
+    assert_eq!(run(primary, "DBSIZE"), ":3");
 }
 
 #[test]

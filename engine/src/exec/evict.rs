@@ -16,6 +16,7 @@
 //! added since the previous one, and all of it once the limit is exceeded by a sixteenth. Source:
 //! <https://redis.io/docs/latest/develop/reference/eviction/>
 
+use crate::data::allowance::{Allowance, margin};
 use crate::data::keyspace::{DeletionCause, Keyspace};
 use alloc::vec::Vec;
 
@@ -28,7 +29,7 @@ use crate::state::adaptive::Choice;
 use crate::state::eviction::Candidate;
 pub use crate::state::eviction::Pool;
 use crate::state::hit_ratios::Memory;
-use crate::store::{Key, Place, Store};
+use crate::store::{Database, Key, Place, Store};
 
 /// The memory of an engine without data and clients: about the size of its state and of the statistics of commands. It is a
 /// constant so that every release evicts the same keys when it plays a recording.
@@ -37,8 +38,16 @@ pub(crate) const FIXED_BYTES: u64 = 50_912;
 /// Bytes that count against `maxmemory`: the data and all other tracked memory, except for replicas' buffers and the
 /// journal.
 pub fn used(parts: &Parts) -> u64 {
+    let keyspace = &parts.keyspace;
+    keyspace.store.bytes() as u64
+        + keyspace.memory.counted_bytes(parts.config.maxmemory)
+        + other_bytes(parts)
+}
+
+/// Those of them that are neither data nor taken by running commands.
+#[inline]
+fn other_bytes(parts: &Parts) -> u64 {
     FIXED_BYTES
-        + parts.keyspace.store.bytes() as u64
         + parts.sessions.clients.weight()
         + parts.scripts.cache.bytes() as u64
         + parts.keyspace.watches.tracking.memory() as u64
@@ -75,7 +84,48 @@ pub fn make_room(parts: &mut Parts, now: Now) -> bool {
     let is_refused = parts.pool.refuses_next() && !may_exceed_limit(parts);
     let fits = !is_refused && free_and_evict(parts, now);
     parts.pool.was_exhausted = !fits;
+    parts.keyspace.memory.other_bytes = other_bytes(parts);
     fits
+}
+
+/// For a write that has just exceeded its [allowance](crate::data::allowance): reserves the memory that it wants, if the
+/// policy can evict so much.
+#[cold]
+pub(super) fn reserve_for_retry(parts: &Parts) -> Option<Allowance> {
+    let (maxmemory, memory) = (parts.config.maxmemory, &parts.keyspace.memory);
+    let wanted = memory.take_wanted()?;
+    let lacking = (used(parts).saturating_add(wanted as u64)).saturating_sub(maxmemory);
+    (!may_exceed_limit(parts) && (1..=evictable_bytes(parts)).contains(&lacking))
+        .then(|| memory.reserve(wanted, maxmemory))
+}
+
+/// About how many bytes the policy may evict. Keys that expire are taken to be as large as others.
+fn evictable_bytes(parts: &Parts) -> u64 {
+    use MaxmemoryPolicy::{NoEviction, VolatileLfu, VolatileLru, VolatileRandom, VolatileTtl};
+    let store = &parts.keyspace.store;
+    let count =
+        |of: fn(&Database) -> usize| store.databases().iter().map(of).sum::<usize>() as u128;
+    let keys = count(Database::len);
+    let evictable = match parts.config.maxmemory_policy {
+        NoEviction => 0,
+        VolatileLfu | VolatileLru | VolatileRandom | VolatileTtl => count(Database::expires),
+        _ => keys,
+    };
+    (store.bytes() as u128 * evictable / keys.max(1)) as u64
+}
+
+/// A step of evicting and freeing for memory that is [reserved](reserve_for_retry).
+pub(super) fn evict_for_retry(parts: &mut Parts, now: Now) -> Room {
+    const KEYS_PER_STEP: usize = 256;
+    let room = evict(parts, now, KEYS_PER_STEP, 0);
+    let store = &mut parts.keyspace.store;
+    store.free_some(PIECES_PER_COMMAND_MAX);
+    match room {
+        Room::Enough if store.garbage_bytes() as u64 > margin(parts.config.maxmemory) => {
+            Room::Evicting
+        }
+        room => room,
+    }
 }
 
 /// Whether [`make_room`] has failed before the running command.

@@ -10,11 +10,14 @@ pub use super::request::{Request, resolve};
 use super::request::{find, wrong_arity};
 use super::table::{Command, Handler, flag, tip};
 use super::{
-    authors, blocking, gates, long, monitor, own_keys, propagated, request, tracking, transaction,
+    authors, blocking, evict, gates, long, monitor, own_keys, propagated, request, tracking,
+    transaction,
 };
 use crate::client::{Blocked, Multi, Queued, Session, alert};
+use crate::data::allowance::NO_MEMORY;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::long::Work;
 use crate::data::stats::Stats;
 use crate::data::waiting::keep;
 use crate::face::Now;
@@ -443,11 +446,13 @@ fn after_handler(
     outcome: Outcome,
 ) {
     if let Err(error) = outcome {
-        parts.stats.commands[number].failed += 1;
         session.out.truncate(start);
-        propagated::note_error(parts, session, Some(command), &error);
-        parts.stats.error(&error.0);
-        session.out.error(&error.0);
+        if !waits_for_eviction(parts, session, now, command, &error) {
+            parts.stats.commands[number].failed += 1;
+            propagated::note_error(parts, session, Some(command), &error);
+            parts.stats.error(&error.0);
+            session.out.error(&error.0);
+        }
     }
     parts.keyspace.deliver_notices();
     parts.keyspace.store.unload();
@@ -468,6 +473,26 @@ fn after_handler(
         // (A copy, so that the request itself can stay in registers.)
         own_keys::note(parts, session, command, &{ *request });
     }
+}
+
+/// Has a write that lacks memory wait until keys are evicted for it, if that is possible.
+#[cold]
+fn waits_for_eviction(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    command: &Command,
+    error: &CommandError,
+) -> bool {
+    let may_wait = *error == NO_MEMORY
+        && command.is(flag::WRITE)
+        && !parts.keyspace.long.allowed.any()
+        && parts.data(session, now, None).may_step;
+    let Some(reserved) = may_wait.then(|| evict::reserve_for_retry(parts)).flatten() else {
+        return false;
+    };
+    parts.keyspace.long.begun = Some(Work::Evict(reserved));
+    true
 }
 
 /// Like [`execute`], for a command that was called by its new name (`rename-command`). It is journalled by its

@@ -9,7 +9,8 @@
 //! journalled as it came. Writes that name one of its sources wait meanwhile ([`super::locks`]), or the result would be
 //! of no use. One write is prepared at a time, so that those who wait have their turn between two.
 //!
-//! A command that leaves [`Work::Wait`] has done a part of its work, without a reply, and is processed again in its turn.
+//! A command that leaves [`Work::Wait`] has done a part of its work, without a reply, and is processed again in its turn. So is a
+//! write that lacks memory, when keys were evicted for it ([`Work::Evict`]).
 //!
 //! [`inner`] and [`interleaving`] do the same for the commands of transactions, scripts and the primary.
 
@@ -42,7 +43,7 @@ pub(super) fn begin(
     args: &[&[u8]],
 ) -> bool {
     let is_write = matches!(parts.keyspace.long.begun, Some(Work::Build(..)));
-    let is_repeated = matches!(parts.keyspace.long.begun, Some(Work::Wait));
+    let is_repeated = matches!(parts.keyspace.long.begun, Some(Work::Wait | Work::Evict(_)));
     if parts.keyspace.long.allowed.any() {
         // Whoever has allowed it takes it over.
         return !is_write;

@@ -93,7 +93,7 @@ impl Call {
     pub fn new(conn: ConnId, request: KeptRequest, work: &Work, part_of: PartOf) -> Call {
         let first_key = match work {
             Work::Reply(views, _) | Work::Build(views, _) => views.keys.first(),
-            Work::Keys(_) | Work::Wait => None,
+            Work::Keys(_) | Work::Wait | Work::Evict(_) => None,
         };
         Call {
             conn,
@@ -170,7 +170,7 @@ pub(crate) fn abandon(store: &mut Store, work: Work) {
     // A task is dropped first: it has clones of the views.
     match work {
         Work::Keys(id) => store.cancel_listing(id),
-        Work::Wait => {}
+        Work::Wait | Work::Evict(_) => {}
         Work::Reply(views, task) => {
             drop(task);
             views.release(store);

@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::Pace;
 
@@ -15,6 +16,10 @@ use crate::time_weighted::{Side, between_samples};
 
 /// One command shows at most so many buckets without samples.
 pub const EMPTY_BUCKETS_MAX: u64 = 1 << 22;
+
+/// About the bytes that the time of such a bucket, and each of its values, have in a reply.
+const TIME_BYTES: usize = 20;
+const VALUE_BYTES: usize = 8;
 
 const TOO_MANY_BUCKETS: CommandError = CommandError::fixed(
     "ERR TSDB: more than 4194304 empty buckets; use COUNT, a shorter range or longer buckets",
@@ -79,19 +84,27 @@ impl Range {
 /// Reads ranges for one command.
 pub struct Reader {
     empty_buckets_left: u64,
+    /// For the empty buckets.
+    allowance: Allowance,
     found: Vec<Sample>,
 }
 
 impl Default for Reader {
     fn default() -> Reader {
-        Reader {
-            empty_buckets_left: EMPTY_BUCKETS_MAX,
-            found: Vec::new(),
-        }
+        Reader::within(Allowance::default())
     }
 }
 
 impl Reader {
+    /// For a command with this allowance.
+    pub fn within(allowance: Allowance) -> Reader {
+        Reader {
+            empty_buckets_left: EMPTY_BUCKETS_MAX,
+            allowance,
+            found: Vec::new(),
+        }
+    }
+
     /// Calls `show` with the time and the values of each row, and returns their number. `latest` is the open bucket of a rule
     /// that leads to the series.
     ///
@@ -108,6 +121,7 @@ impl Reader {
             show,
             left: range.count,
             empty_buckets_left: &mut self.empty_buckets_left,
+            allowance: &mut self.allowance,
             pace,
         };
         let mut aggregating =
@@ -154,6 +168,7 @@ struct Rows<'a, F> {
     show: F,
     left: usize,
     empty_buckets_left: &'a mut u64,
+    allowance: &'a mut Allowance,
     pace: &'a mut Pace,
 }
 
@@ -339,6 +354,8 @@ impl<'a> Aggregating<'a> {
         let count = (span / self.how.buckets.duration + 1).min(rows.left as u64);
         let left = rows.empty_buckets_left.checked_sub(count);
         *rows.empty_buckets_left = left.ok_or(TOO_MANY_BUCKETS)?;
+        let bucket_bytes = TIME_BYTES + VALUE_BYTES * self.accumulators.len();
+        rows.allowance.grow_by(count as usize * bucket_bytes)?;
         let mut bucket = first;
         for _ in 0..count {
             let (start, end) = self.bounds(bucket);

@@ -184,7 +184,7 @@ pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         repeats: count.is_some_and(|count| count < 0),
         with_values: false,
     };
-    let units = d.read_units();
+    let (units, mut allowance) = (d.read_units(), d.allowance_to_reply());
     let Reading { value, out, random } = read::<VectorSet>(d, args[1])?;
     let Some(set) = value else {
         match count {
@@ -197,6 +197,8 @@ pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         out.bulk(&set.element(random.below(set.len() as u64) as u32).name);
         return Ok(());
     }
+    let lengths = (0..set.len() as u32).map(|number| set.element(number).name.len());
+    draw.take_memory(&mut allowance, (set.len(), set.text_bytes()), lengths)?;
     out.array(draw.replied(set.len()));
     let Some(mut random) = draw.long(units, (set.len(), set.text_bytes()), random) else {
         at_once(reply_drawn(set, draw, random, out, &mut Pace::endless()));
@@ -204,6 +206,7 @@ pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let view = long::view(d, args[1]);
     long::reply_from_view(d, view, async move |set, out, pace| {
+        let _in_use = allowance;
         reply_drawn(set, draw, &mut random, out, pace).await;
     })
 }

@@ -75,6 +75,7 @@ pub struct Decoder {
     module_type: Option<[u8; 9]>,
     /// Strings of the piece that was fed last.
     decompressed: Decompressed,
+    pub(super) expansion: super::reader::Expansion,
     /// See [`Decoder::next_batch`]; empty until that is called.
     scratch: Vec<u8>,
 }
@@ -151,6 +152,7 @@ impl Decoder {
             takes_over: false,
             module_type: None,
             decompressed: Decompressed::default(),
+            expansion: Default::default(),
             scratch: Vec::new(),
         }
     }
@@ -760,7 +762,7 @@ impl Decoder {
     }
 
     fn reader(&self) -> Reader<'_> {
-        Reader::new(&self.buffer, self.at, &self.decompressed)
+        Reader::new(&self.buffer, self.at, &self.decompressed).count(&self.expansion, self.offset)
     }
 
     fn consume(&mut self, count: usize) {

@@ -291,6 +291,12 @@ impl<'a> Unpacking<'a> {
         }
     }
 
+    /// The length of the compressed strings so far when they are decompressed. One that is longer than a piece counts
+    /// before that is done.
+    pub fn expanded_bytes(&self) -> u64 {
+        self.decoder.expansion.bytes.get()
+    }
+
     /// Goes on decoding; takes up to so many more bytes, if it needs any.
     pub fn next(&mut self, bytes: usize) -> Result<Part, DumpError> {
         let event = self.decoder.next_event();

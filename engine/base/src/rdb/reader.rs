@@ -7,6 +7,7 @@ use super::event::RdbErrorKind;
 use super::{Decompressed, lzf, special};
 use alloc::format;
 use alloc::vec::Vec;
+use core::cell::Cell;
 
 /// Longer strings are treated as corruption, even if the file's size is unknown.
 const MAX_STRING: u64 = 1 << 40;
@@ -44,6 +45,14 @@ pub(crate) enum StringHeader {
     Lzf { packed: u64, plain: u64 },
 }
 
+/// Adds up how long compressed strings are when decompressed, as soon as their headers are read.
+#[derive(Debug, Default)]
+pub(super) struct Expansion {
+    pub bytes: Cell<u64>,
+    /// The end of the last header in the input: a header is read again if what follows it has not arrived.
+    counted_to: Cell<u64>,
+}
+
 /// Reads from `bytes`, everything that has arrived, at index `at`.
 pub(crate) struct Reader<'a> {
     pub(crate) bytes: &'a [u8],
@@ -51,6 +60,8 @@ pub(crate) struct Reader<'a> {
     /// The index of `bytes` in the decoder's buffer, by which `decompressed` finds its strings.
     start: usize,
     decompressed: &'a Decompressed,
+    /// With the offset of `bytes` in the input.
+    expansion: Option<(&'a Expansion, u64)>,
 }
 
 impl<'a> Reader<'a> {
@@ -60,7 +71,28 @@ impl<'a> Reader<'a> {
             at: 0,
             start,
             decompressed,
+            expansion: None,
         }
+    }
+
+    /// Has it count its compressed strings. Its first byte is at `offset` in the input.
+    pub(super) fn count(mut self, expansion: &'a Expansion, offset: u64) -> Self {
+        self.expansion = Some((expansion, offset));
+        self
+    }
+
+    fn compressed_header(&mut self) -> ReadResult<StringHeader> {
+        let (packed, plain) = (self.length()?, self.length()?);
+        if let Some((expansion, offset)) = self.expansion
+            && offset + self.at as u64 > expansion.counted_to.get()
+        {
+            expansion.counted_to.set(offset + self.at as u64);
+            // (A header that claims more is damaged.)
+            let possible =
+                (packed.min(MAX_STRING) * lzf::MAX_RATIO as u64 >= plain).then_some(plain);
+            (expansion.bytes).update(|sum| sum.saturating_add(possible.unwrap_or(0)));
+        }
+        Ok(StringHeader::Lzf { packed, plain })
     }
 
     /// The compressed string whose header was just read, if it was decompressed ahead. Consumes nothing.
@@ -124,10 +156,7 @@ impl<'a> Reader<'a> {
                 StringHeader::Int(i32::from(i16::from_le_bytes(self.array()?)))
             }
             (None, special::INT32) => StringHeader::Int(i32::from_le_bytes(self.array()?)),
-            (None, special::LZF) => StringHeader::Lzf {
-                packed: self.length()?,
-                plain: self.length()?,
-            },
+            (None, special::LZF) => self.compressed_header()?,
             (None, _) => return Err(corrupt("Unknown RDB string encoding type")),
         };
         match text {

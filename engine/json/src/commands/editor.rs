@@ -43,6 +43,8 @@ pub(super) struct Editor<'a> {
     pending: Option<(Position, Edit)>,
     /// What the document had before its second edit. The first cannot add more than its arguments account for.
     first_bytes: Option<usize>,
+    /// What the later edits have added, as far as that was taken from the command's allowance.
+    added_bytes: usize,
     rules: Rules,
 }
 
@@ -61,6 +63,7 @@ impl<'a> Editor<'a> {
             draft: None,
             pending: None,
             first_bytes: None,
+            added_bytes: 0,
             rules,
         }
     }
@@ -75,6 +78,11 @@ impl<'a> Editor<'a> {
         const EDIT_UNITS: usize = 2 * LOOKUP;
         call.work.pace.spend(EDIT_UNITS * (1 + steps.len())).await;
         self.settle()?;
+        if let Some((draft, first_bytes)) = self.draft.as_ref().zip(self.first_bytes) {
+            let more = (draft.size().bytes).saturating_sub(first_bytes + self.added_bytes);
+            call.work.grow_by(more)?;
+            self.added_bytes += more;
+        }
         let root = self.draft.as_ref().or(self.original).map(|root| Located {
             position: Position::new(),
             value: root.value(),

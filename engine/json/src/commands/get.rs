@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::keys::ParsedKeys;
+use reprise_keyspace::store::Place;
 use smallvec::{SmallVec, smallvec};
 
 use super::call::{Call, Slot};
@@ -188,7 +189,27 @@ pub(super) fn mget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         .iter()
         .map(|key| d.lookup_no_stats(d.key(key)))
         .collect();
+    if keys.len() > 1 {
+        check_memory_of_keys(d, keys, &places)?;
+    }
     run::read_found(d, args, (keys, &places), get_of_each)
+}
+
+/// All documents are expanded at once, and a repeated one may be replied again.
+fn check_memory_of_keys(d: &Data<'_>, keys: &[&[u8]], places: &[Option<Place>]) -> Outcome {
+    let mut allowance = d.allowance_to_reply();
+    let entries = (keys.iter().zip(places))
+        .filter_map(|(key, place)| Some((key, d.keyspace.store.entry(d.db, (*place)?))));
+    let at_most = entries
+        .clone()
+        .map(|(_, entry)| entry.memory() + entry.cold_len());
+    if !allowance.is_limited() || at_most.sum::<usize>() <= allowance.left() {
+        return Ok(());
+    }
+    let mut seen = BTreeSet::new();
+    let bytes = entries
+        .map(|(key, entry)| entry.cold_len() + if seen.insert(key) { 0 } else { entry.memory() });
+    allowance.take(bytes.sum())
 }
 
 async fn get_of_each(mut call: Call<'_>) -> Outcome {

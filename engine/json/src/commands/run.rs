@@ -8,6 +8,7 @@ use core::pin::pin;
 
 use reprise_base::config::NotifyEvents;
 use reprise_base::resp::Output;
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long::Values;
@@ -54,9 +55,11 @@ pub(super) fn read_found(
         d.read_units()
     };
     let rules = Rules::of(d);
-    attempt(d, args, places, units, function).unwrap_or_else(|| {
+    let allowance = d.allowance_to_reply();
+    attempt(d, args, places, (units, allowance), function).unwrap_or_else(|| {
+        let allowance = d.allowance_to_reply();
         restart::reply(d, args, keys, async move |args, values, out, pace| {
-            function(call(args, &slots_of(values), out, pace, rules)).await
+            function(call(args, &slots_of(values), out, pace, (rules, allowance))).await
         });
         Ok(())
     })
@@ -124,10 +127,12 @@ pub(super) fn plan<R: 'static>(
     } else {
         d.write_units()
     };
-    let result = attempt(d, args, places, units, function);
+    let allowance = d.allowance_to_store();
+    let result = attempt(d, args, places, (units, allowance), function);
     if result.is_none() {
+        let allowance = d.allowance_to_store();
         restart::prepare(d, args, keys, async move |args, values, out, pace| {
-            function(call(args, &slots_of(values), out, pace, rules)).await
+            function(call(args, &slots_of(values), out, pace, (rules, allowance))).await
         });
     }
     result.transpose()
@@ -143,7 +148,7 @@ fn attempt<R>(
     d: &mut Data<'_>,
     args: &[&[u8]],
     places: &[Option<Place>],
-    units: usize,
+    (units, allowance): (usize, Allowance),
     function: impl Function<R>,
 ) -> Option<Result<R, CommandError>> {
     let (rules, start) = (Rules::of(d), d.out.position());
@@ -154,7 +159,7 @@ fn attempt<R>(
         &slots,
         d.out,
         Pace::new(units),
-        rules
+        (rules, allowance)
     ))));
     if !matches!(result, Some(Ok(_))) {
         d.out.truncate(start);
@@ -184,7 +189,7 @@ fn call<'a>(
     slots: &'a [Slot<'a>],
     out: &'a mut Output,
     pace: Pace,
-    rules: Rules,
+    (rules, allowance): (Rules, Allowance),
 ) -> Call<'a> {
     let documents = slots
         .iter()
@@ -194,7 +199,8 @@ fn call<'a>(
         Origin::Client => Work::new(
             pace,
             stored + args.iter().map(|arg| arg.len()).sum::<usize>(),
-        ),
+        )
+        .within(allowance),
         Origin::Journal => Work::unlimited(pace),
     };
     Call {

@@ -67,6 +67,7 @@ pub fn setbit(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let byte = (offset / 8) as usize;
     if byte >= len || old != on {
+        d.check_growth(byte.saturating_sub(len))?;
         if !long::own_string(d, key, found) {
             return Ok(());
         }
@@ -268,7 +269,12 @@ pub fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if !refused.is_empty() {
         return Err(CommandError::fixed(refused));
     }
+    let mut allowance = d.allowance_to_store();
+    if allowance.is_limited() && !long::is_prepared(d) {
+        allowance.take(bytes_to_combine(d, names))?;
+    }
     let combine = async move |sources: &[&[u8]], pace: &mut Pace| {
+        let _in_use = allowance;
         combine_in_steps(operation, sources, pace).await
     };
     if long::prepare_string(d, names, TO_FRESH_MEMORY, combine) {
@@ -305,6 +311,19 @@ pub fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     d.out.int(len as i64);
     Ok(())
+}
+
+/// The memory that BITOP needs for the strings at these keys: its result, and copies of those that are compressed.
+fn bytes_to_combine(d: &Data<'_>, keys: &[&[u8]]) -> usize {
+    let (mut longest, mut expanded) = (0, 0);
+    for (_, entry) in (keys.iter()).filter_map(|key| d.keyspace.store.find_entry(d.db, d.key(key)))
+    {
+        expanded += entry.cold_len();
+        if let Some(Object::Str(text)) = entry.resident_object() {
+            longest = longest.max(text.len());
+        }
+    }
+    longest + expanded
 }
 
 async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pace) -> Vec<u8> {
@@ -482,10 +501,11 @@ fn execute_subcommands(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Out
         Some(place) => d.string(place)?.len(),
         None => 0,
     };
+    let needed = (last / 8) as usize + 1;
+    d.check_growth(needed.saturating_sub(len))?;
     if !long::own_string(d, key, found) {
         return Ok(());
     }
-    let needed = (last / 8) as usize + 1;
     let (grown, fields) = (needed > len, (first / 8) as usize..needed);
     let (mut replies, mut changes) = (Vec::with_capacity(steps.len()), 0);
     d.counted(|d| {

@@ -3,8 +3,9 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use super::allowance::{Allowance, FRAMING_BYTES};
 use super::context::Data;
-use super::error::CommandError;
+use super::error::{CommandError, Outcome};
 use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace};
 use super::string::integer;
 use crate::client::limits::EXEMPT_OUTPUT;
@@ -71,6 +72,32 @@ impl Draw {
         match self.repeats {
             true => self.count,
             false => self.count.min(len),
+        }
+    }
+
+    /// Takes the memory of a reply with repetitions, from `len` elements with so much memory. Their `lengths` are added up
+    /// only if it may not fit.
+    ///
+    /// # Errors
+    /// That of the allowance.
+    pub fn take_memory(
+        &self,
+        allowance: &mut Allowance,
+        (len, memory): (usize, usize),
+        lengths: impl Iterator<Item = usize>,
+    ) -> Outcome {
+        /// The header of a short string, and its end.
+        const HEADER_BYTES: usize = 8;
+        if !self.repeats {
+            return Ok(());
+        }
+        let strings = 1 + usize::from(self.with_values);
+        let bytes = |all: usize, framing: usize| {
+            (self.count).saturating_mul(all / len.max(1) + strings * framing)
+        };
+        match bytes(memory, FRAMING_BYTES) {
+            at_most if at_most <= allowance.left() => allowance.take(at_most),
+            _ => allowance.take(bytes(lengths.sum(), strings * HEADER_BYTES)),
         }
     }
 

@@ -265,7 +265,14 @@ pub fn copy(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.lookup_read(from).is_some() && (d.lookup_no_stats_in(db, to).is_none() || replace);
     let source: Option<Place> = d.keyspace.store.find(d.db, from).filter(|_| copies);
     if let Some(place) = source {
-        // Both keys share large values until one of them changes.
+        // Both keys share large values until one of them changes, but each counts in full.
+        let replaced = d
+            .keyspace
+            .store
+            .find_entry(db, to)
+            .map_or(0, |(_, old)| old.memory());
+        let bytes = d.keyspace.store.entry(d.db, place).memory();
+        d.check_growth(bytes.saturating_sub(replaced))?;
         let parts = d.keyspace.store.entry(d.db, place).to_parts();
         insert_entry(d, db, to, &parts, |d| {
             d.notify_in(db, NotifyEvents::GENERIC, "copy_to", to.bytes);

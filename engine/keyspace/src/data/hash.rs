@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use super::allowance::FRAMING_BYTES;
 use super::collection;
 use super::collection::{Reading, find, read};
 use super::context::Data;
@@ -138,13 +139,21 @@ pub fn hget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `HMGET key field [field …]`. <https://redis.io/commands/hmget/>
 pub fn hmget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let allowance = d.allowance_to_reply();
     let (hash, out) = live_fields(d, args)?;
+    // Only fields that are repeated need the allowance.
+    let stored = hash.map_or(0, |hash| hash.whole().memory_bytes());
+    let (start, mut allowance) = (
+        out.position(),
+        allowance.beyond(stored + args.len() * FRAMING_BYTES),
+    );
     out.array(args.len() - 2);
     for field in &args[2..] {
         match hash.and_then(|h| h.get(field)) {
             Some(value) => reply(out, value),
             None => out.null(),
         }
+        allowance.grow_to((out.position() - start) as usize)?;
     }
     Ok(())
 }
@@ -338,12 +347,20 @@ pub fn hrandfield(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let draw = Draw::parse(d, &args[2..], b"withvalues")?;
     let (count, with_values) = (draw.count, draw.with_values);
     delete_expired_before_draw(d, args[1]);
-    let (units, before) = (d.read_units(), d.due_before());
+    let (units, before, mut allowance) = (d.read_units(), d.due_before(), d.allowance_to_reply());
     let (hash, out, random) = live(d, args[1])?;
     let Some(hash) = hash.filter(|hash| !hash.is_empty()) else {
         out.array(0);
         return Ok(());
     };
+    let lengths = hash.iter().map(|(field, value)| {
+        field.text().len() + if with_values { value.text().len() } else { 0 }
+    });
+    draw.take_memory(
+        &mut allowance,
+        (hash.len(), hash.whole().memory_bytes()),
+        lengths,
+    )?;
     let nested = with_values && out.resp3;
     out.array(draw.replied(hash.len()) * (1 + usize::from(with_values && !nested)));
     let write = move |out: &mut Output, (field, value): (Entry<'_>, Entry<'_>)| {
@@ -358,6 +375,7 @@ pub fn hrandfield(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if let Some(random) = draw.long(units, (hash.len(), hash.whole().memory_bytes()), random) {
         let view = long::view(d, args[1]);
         return long::reply_from_view(d, view, async move |whole: &Hash, out, pace| {
+            let _in_use = allowance;
             let hash = whole.at(before);
             let is_indexed = whole.as_table().is_some() && !hash.hides_some();
             let (all, nth) = (

@@ -41,6 +41,8 @@ pub struct Keyspace {
     pub capped_changes: u64,
     /// The registered types, for RESTORE.
     pub(crate) types: Types,
+    /// What commands may allocate depends on this.
+    pub memory: super::allowance::MemoryUse,
     /// What a long command has left to do, or has prepared.
     pub long: Handover,
     /// VSIM counts a comparison as the work that it was without vector instructions. Only for old recordings.
@@ -115,6 +117,7 @@ impl Keyspace {
         Keyspace {
             store,
             journal: Journal::new(0),
+            memory: Default::default(),
             effects: Effects::default(),
             watches: Watches::default(),
             events: KeyEvents::default(),

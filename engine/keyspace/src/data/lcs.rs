@@ -61,6 +61,7 @@ pub fn lcs(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let keys = [d.first_key(args[1]), d.key(args[2])];
     let there = keys.map(|key| d.lookup_read(key).is_some());
     let units = d.read_units();
+    let mut allowance = d.allowance_to_reply();
     let (store, out, config, db) = (&d.keyspace.store, &mut *d.out, d.config, &d.db);
     let text = |i: usize| match store.find(*db, keys[i]).filter(|_| there[i]) {
         Some(place) => Text::of(store.entry(*db, place).value()).ok_or(NOT_STRINGS),
@@ -78,6 +79,9 @@ pub fn lcs(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len",
         ));
     }
+    // A bit for each cell; for the length alone, only a mask for each value of a byte.
+    let rows = a.len().min(256) + if o.len { 0 } else { a.len() };
+    allowance.take(rows * b.len().div_ceil(64) * size_of::<u64>())?;
     if a.len() * (b.len() / CELLS_PER_UNIT) + (a.len() + b.len()) * TRACED_CELL <= units {
         at_once(reply(&a, &b, &o, out, &mut Pace::endless()));
         return Ok(());
@@ -87,6 +91,7 @@ pub fn lcs(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         short => short.to_vec().into(),
     });
     long::reply_from_held(d, args[1], async move |out, pace| {
+        let _in_use = allowance;
         reply(&a, &b, &o, out, pace).await
     })
 }

@@ -20,6 +20,7 @@ use core::pin::Pin;
 use bytes::Bytes;
 use smallvec::SmallVec;
 
+use super::allowance::Allowance;
 use super::collection;
 use super::context::{Data, Overdue, Text};
 use super::draft::Draft;
@@ -49,6 +50,8 @@ pub enum Work {
     Keys(ListingId),
     /// To begin again, when another write has been prepared.
     Wait,
+    /// To begin again, when keys were evicted for the memory that is reserved here.
+    Evict(Allowance),
 }
 
 /// What has been prepared for a write.

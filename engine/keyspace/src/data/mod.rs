@@ -1,6 +1,7 @@
 //! Commands on data, one file for each group, and what they have access to ([`context::Data`]).
 
 pub mod access;
+pub mod allowance;
 pub mod bitmap;
 mod blocks;
 #[doc(hidden)]

@@ -357,16 +357,19 @@ pub fn srandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         [_] => Draw::parse(d, &args[2..], b"")?,
         _ => return Err(CommandError::SYNTAX),
     };
-    let units = d.read_units();
+    let (units, mut allowance) = (d.read_units(), d.allowance_to_reply());
     let Reading { value, out, random } = read::<Set>(d, args[1])?;
     let Some(set) = value else {
         out.array(0);
         return Ok(());
     };
+    let lengths = set.iter().map(|member| member.text().len());
+    draw.take_memory(&mut allowance, (set.len(), set.memory_bytes()), lengths)?;
     out.array(draw.replied(set.len()));
     if let Some(random) = draw.long(units, (set.len(), set.memory_bytes()), random) {
         let view = long::view(d, args[1]);
         return long::reply_from_view(d, view, async move |set: &Set, out, pace| {
+            let _in_use = allowance;
             let (all, nth) = (
                 (set.iter(), set.len()),
                 set.as_table().map(|_| |n| set.nth(n)),

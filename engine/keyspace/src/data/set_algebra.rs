@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 
 use smallvec::SmallVec;
 
+use super::allowance::Allowance;
 use super::collection;
 use super::context::Data;
 use super::error::{CommandError, Outcome};
@@ -159,14 +160,29 @@ async fn without(mut left: Set, others: &[&Set], pace: &mut Pace) -> Set {
 }
 
 /// Adds the members of the sets to `all`, until it has `limit`, if that is not 0.
-async fn unite(mut all: Set, sets: &[&Set], limits: &Limits, limit: usize, pace: &mut Pace) -> Set {
+async fn unite(all: Set, sets: &[&Set], limits: &Limits, limit: usize, pace: &mut Pace) -> Set {
     if limit == 0 {
-        let members: usize = sets.iter().map(|set| set.len()).sum();
-        pace.announce(members * LOOKUP).await;
+        announce_union(sets, pace).await;
     }
+    unite_while(all, sets, limits, pace, |all| all.len() != limit).await
+}
+
+async fn announce_union(sets: &[&Set], pace: &mut Pace) {
+    let members: usize = sets.iter().map(|set| set.len()).sum();
+    pace.announce(members * LOOKUP).await;
+}
+
+/// Adds the members of the sets to `all`, as long as `goes_on` holds for the result.
+async fn unite_while(
+    mut all: Set,
+    sets: &[&Set],
+    limits: &Limits,
+    pace: &mut Pace,
+    mut goes_on: impl FnMut(&Set) -> bool,
+) -> Set {
     for member in sets.iter().flat_map(|set| set.iter()) {
         all.insert_entry(member, limits);
-        if all.len() == limit {
+        if !goes_on(&all) {
             break;
         }
         pace.spend_on(LOOKUP, &member.text()).await;
@@ -190,19 +206,32 @@ async fn reply_all(out: &mut Output, members: Vec<Entry<'_>>, pace: &mut Pace) {
         .await;
 }
 
-/// Stores what `make` makes of the sets of a command with a destination, or deletes that if the result is empty.
+/// Whether a result that is being built is within its allowance.
+fn fits(result: &Set, allowance: &mut Allowance) -> bool {
+    allowance.grow_to(result.memory_bytes()).is_ok()
+}
+
+/// Stores what `make` makes of the sets of a command with a destination, or deletes that if the result is empty. `make` may
+/// stop as soon as it exceeds its allowance.
 fn store(
     d: &mut Data<'_>,
     args: &[&[u8]],
     event: &'static str,
-    make: impl AsyncFnOnce(&Sets<'_>, &Limits, &mut Pace) -> Set + 'static,
+    make: impl AsyncFnOnce(&Sets<'_>, &Limits, &mut Allowance, &mut Pace) -> Set + 'static,
 ) -> Outcome {
-    let limits = limits(d.config, &d.keyspace.store);
+    let (limits, mut allowance) = (limits(d.config, &d.keyspace.store), d.allowance_to_store());
     let built = long::build(
         d,
         &without_repeats(&args[2..]),
         is_set,
-        async move |values, pace| Ok(make(&sets_of(values), &limits, pace).await),
+        async move |values, pace| {
+            let set = make(&sets_of(values), &limits, &mut allowance, pace).await;
+            if allowance.is_exceeded() || !fits(&set, &mut allowance) {
+                pace.free(set.into_object()).await;
+                return Err(allowance.refusal());
+            }
+            Ok(set)
+        },
     )?;
     let Some(set) = built else {
         return Ok(());
@@ -374,21 +403,26 @@ async fn estimate(sets: &[&Set], pace: &mut Pace) -> usize {
 
 /// `SINTERSTORE destination key [key …]`. <https://redis.io/commands/sinterstore/>
 pub fn sinterstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    store(d, args, "sinterstore", async |sets, limits, pace| {
-        // As in Redis, the smallest set decides how the result begins. Sets of integers end as intsets all the same.
-        let smallest = sets.iter().flatten().min_by_key(|set| set.len());
-        let mut result = match smallest.and_then(|set| set.as_intset()) {
-            Some(_) => Set::new(),
-            None => Set::new_pack(),
-        };
-        let emit = |member| {
-            result.insert_entry(member, limits);
-            true
-        };
-        intersect(sets, pace, emit).await;
-        result.prefer_intset(limits);
-        result
-    })
+    store(
+        d,
+        args,
+        "sinterstore",
+        async |sets, limits, allowance, pace| {
+            // As in Redis, the smallest set decides how the result begins. Sets of integers end as intsets all the same.
+            let smallest = sets.iter().flatten().min_by_key(|set| set.len());
+            let mut result = match smallest.and_then(|set| set.as_intset()) {
+                Some(_) => Set::new(),
+                None => Set::new_pack(),
+            };
+            let emit = |member| {
+                result.insert_entry(member, limits);
+                fits(&result, allowance)
+            };
+            intersect(sets, pace, emit).await;
+            result.prefer_intset(limits);
+            result
+        },
+    )
 }
 
 /// `SUNION key [key …]`. <https://redis.io/commands/sunion/>
@@ -411,9 +445,16 @@ pub fn sunion(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SUNIONSTORE destination key [key …]`. <https://redis.io/commands/sunionstore/>
 pub fn sunionstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    store(d, args, "sunionstore", async |sets, limits, pace| {
-        unite(Set::new(), &existing(sets), limits, 0, pace).await
-    })
+    store(
+        d,
+        args,
+        "sunionstore",
+        async |sets, limits, allowance, pace| {
+            let sets = existing(sets);
+            announce_union(&sets, pace).await;
+            unite_while(Set::new(), &sets, limits, pace, |all| fits(all, allowance)).await
+        },
+    )
 }
 
 /// `SDIFF key [key …]`. <https://redis.io/commands/sdiff/>
@@ -446,13 +487,13 @@ pub fn sdiffstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d,
         args,
         "sdiffstore",
-        async |sets, limits, pace| match difference(sets) {
+        async |sets, limits, allowance, pace| match difference(sets) {
             Difference::Empty => Set::new(),
             Difference::Select(first, others) => {
                 let mut result = Set::new();
                 let emit = |member| {
                     result.insert_entry(member, limits);
-                    true
+                    fits(&result, allowance)
                 };
                 select(first, &others, false, pace, emit).await;
                 result

@@ -400,16 +400,19 @@ fn execute(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
 fn reply_own(d: &mut Data<'_>, key: &[u8], mut o: Options<'static>) -> Outcome {
     long::look_up(d, &[key], is_sortable)?;
     enlarge_sorted_set(d, key);
-    let scripted = d.scripted;
+    let (scripted, mut allowance) = (d.scripted, d.allowance_to_reply());
     long::reply(d, &[key], async move |values, out, pace| {
         let (items, range) = own_items(values[0], &mut o, scripted, pace).await?;
         out.array(range.len() * o.gets.len());
         for item in &items.list[range] {
-            for get in &o.gets {
+            for (at, get) in o.gets.iter().enumerate() {
+                // The first GET only shows what is stored.
+                let start = (at > 0).then(|| out.position());
                 match get {
                     Pattern::Element => out.bulk(items.text(item)),
                     _ => out.null(),
                 }
+                allowance.grow_by(start.map_or(0, |start| (out.position() - start) as usize))?;
                 pace.spend_on(8, items.text(item)).await;
             }
         }
@@ -418,7 +421,7 @@ fn reply_own(d: &mut Data<'_>, key: &[u8], mut o: Options<'static>) -> Outcome {
 }
 
 fn store_own(d: &mut Data<'_>, key: &[u8], mut o: Options<'static>, destination: &[u8]) -> Outcome {
-    let limits = list_limits(d.config);
+    let (limits, mut allowance) = (list_limits(d.config), d.allowance_to_store());
     let built = long::build(d, &[key], is_sortable, async move |values, pace| {
         let (items, range) = own_items(values[0], &mut o, false, pace).await?;
         let mut list = List::new();
@@ -427,6 +430,7 @@ fn store_own(d: &mut Data<'_>, key: &[u8], mut o: Options<'static>, destination:
                 let is_element = matches!(get, Pattern::Element);
                 let text = if is_element { items.text(item) } else { &[] };
                 list.append(text, &limits);
+                allowance.grow_to(list.memory_bytes())?;
                 pace.spend_on(6, text).await;
             }
         }

@@ -1,5 +1,6 @@
 //! String commands.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -7,6 +8,7 @@ use bytes::Bytes;
 use core::ops::Range;
 
 use super::access;
+use super::allowance::{Allowance, FRAMING_BYTES};
 use super::blocks::Blocks;
 use super::context::{Data, Text};
 use super::error::{CommandError, Outcome};
@@ -250,8 +252,14 @@ pub fn getex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `MGET key [key …]`. <https://redis.io/commands/mget/>
 pub fn mget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let (start, mut allowance) = (d.out.position(), None);
     d.out.array(args.len() - 1);
     for run in args[1..].chunks(16) {
+        let written = (d.out.position() - start) as usize;
+        if written > UNCHECKED_REPLY_BYTES {
+            (allowance.get_or_insert_with(|| allowance_for_values(d, &args[1..])))
+                .grow_to(written)?;
+        }
         let keys: smallvec::SmallVec<[Key<'_>; 16]> = run.iter().map(|k| d.key(k)).collect();
         d.prefetch(&keys);
         for key in keys {
@@ -262,6 +270,23 @@ pub fn mget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
     }
     Ok(())
+}
+
+/// A reply of MGET is compared with its allowance from so many bytes on.
+const UNCHECKED_REPLY_BYTES: usize = 1 << 20;
+
+/// For a reply with the values of these keys. It is needed only for keys that are repeated, and for compressed values.
+#[cold]
+fn allowance_for_values(d: &Data<'_>, keys: &[&[u8]]) -> Allowance {
+    let allowance = d.allowance_to_reply();
+    if !allowance.is_limited() {
+        return allowance;
+    }
+    let distinct = BTreeSet::from_iter(keys);
+    let found =
+        (distinct.into_iter()).filter_map(|key| d.keyspace.store.find_entry(d.db, d.key(key)));
+    let stored: usize = found.map(|(_, entry)| entry.memory()).sum();
+    allowance.beyond(stored + keys.len() * FRAMING_BYTES)
 }
 
 /// `MSET key value [key value …]`. <https://redis.io/commands/mset/>
@@ -516,6 +541,7 @@ pub fn setrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     check_length(d, (offset as u64).saturating_add(patch.len() as u64))?;
+    d.check_growth((offset as usize).saturating_sub(len))?;
     if !long::own_string(d, key, found) {
         return Ok(());
     }

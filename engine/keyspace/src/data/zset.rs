@@ -15,6 +15,7 @@ pub use range::{
     zremrangebyrank, zremrangebyscore, zrevrange, zrevrangebylex, zrevrangebyscore,
 };
 
+use super::allowance::Allowance;
 use super::collection;
 use super::collection::{Reading, find, read};
 use super::context::Data;
@@ -25,7 +26,7 @@ use super::pace::{LOOKUP, Pace};
 use super::texts::Texts;
 use crate::config::NotifyEvents;
 use crate::resp::Output;
-use crate::store::{Key, Place};
+use crate::store::{Collection, Key, Place};
 use crate::value::hash::Limits;
 use crate::value::listpack::Entry;
 use crate::value::number::{parse_f64, write_f64};
@@ -116,9 +117,9 @@ pub(super) async fn sort_members(members: &mut [(Entry<'_>, f64)], pace: &mut Pa
 /// A sorted set of distinct members that are in order, in the small encoding if they fit.
 pub(super) async fn from_sorted<'a>(
     mut members: impl ExactSizeIterator<Item = (Entry<'a>, f64)>,
-    limits: &Limits,
+    (limits, allowance): (&Limits, &mut Allowance),
     pace: &mut Pace,
-) -> ZSet {
+) -> Result<ZSet, CommandError> {
     let (mut set, count) = (ZSet::new(), members.len());
     // Only in a set that may be small does the longest member matter.
     let looked_at = if count <= limits.max_entries {
@@ -132,10 +133,14 @@ pub(super) async fn from_sorted<'a>(
     for (member, score) in few.into_iter().chain(members) {
         let text = member.text();
         set.append(&text, score);
+        if allowance.grow_to(set.memory_bytes()).is_err() {
+            pace.free(set.into_object()).await;
+            return Err(allowance.refusal());
+        }
         // The member and its place in the index wait for memory, and the set grows into fresh pages.
         pace.spend_on(5 * LOOKUP, &text).await;
     }
-    set
+    Ok(set)
 }
 
 /// Stores the result at the destination, or deletes the destination if the result is empty.

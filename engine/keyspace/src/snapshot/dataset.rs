@@ -635,6 +635,11 @@ impl Building {
         self.0.as_ref().map_or(0, Object::len)
     }
 
+    /// The memory of the collection so far.
+    pub(crate) fn memory(&self) -> usize {
+        self.0.as_ref().map_or(0, Object::memory)
+    }
+
     /// Takes the collection as it is.
     pub fn take(&mut self) -> Option<Object> {
         self.0.take()

@@ -4,6 +4,7 @@ use alloc::format;
 
 use super::dataset::{self, Building, Limits};
 use crate::config::NotifyEvents;
+use crate::data::allowance::Allowance;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::pace::{LOOKUP, Pace};
@@ -60,13 +61,13 @@ impl Options {
     }
 }
 
-/// Decodes a payload. After an error, `building` may have a part of the value.
+/// Decodes a payload; it also fails if it exceeds the allowance. After an error, `building` may have a part of the value.
 async fn decode(
     payload: &[u8],
     types: Types,
     verifies: bool,
     limits: &Limits,
-    building: &mut Building,
+    (building, allowance): (&mut Building, &mut Allowance),
     pace: &mut Pace,
 ) -> Result<OwnedValue, DumpError> {
     let mut unpacking = Unpacking::new(payload, types)?;
@@ -75,7 +76,10 @@ async fn decode(
     }
     loop {
         let bytes = PIECE_BYTES.min(pace.left().saturating_mul(DECODED_PER_UNIT));
-        match unpacking.next(bytes)? {
+        let part = unpacking.next(bytes)?;
+        let needed = building.memory().max(unpacking.expanded_bytes() as usize);
+        allowance.grow_to(needed).map_err(|_| DumpError::Format)?;
+        match part {
             Part::Nothing => pace.spend(bytes / DECODED_PER_UNIT).await,
             Part::Elements(value, left) => {
                 let len = building.len();
@@ -115,11 +119,23 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     );
     let types = d.keyspace.types;
     let is_long = args[3].len() / DECODED_PER_UNIT > d.write_units();
+    let mut allowance = d.allowance_to_store().beyond(args[3].len());
     let decoded = long::decode(d, (args, 3), is_long, async move |payload, pace| {
         let mut building = Building::default();
-        let value = decode(payload, types, verifies, &limits, &mut building, pace).await;
+        let value = decode(
+            payload,
+            types,
+            verifies,
+            &limits,
+            (&mut building, &mut allowance),
+            pace,
+        )
+        .await;
         if let Some(unused) = building.take() {
             pace.free(unused).await;
+        }
+        if allowance.is_exceeded() {
+            return Err(allowance.refusal());
         }
         value.map_err(|error| {
             CommandError::text(match describe_inconvertible(payload) {

@@ -10,6 +10,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 
@@ -44,10 +45,11 @@ pub enum Ranking {
 
 impl Candidates {
     /// For hits whose scores have been divided by `norm`.
-    pub fn new(norm: Option<f64>) -> Candidates {
+    pub fn new(norm: Option<f64>, allowance: &Allowance) -> Candidates {
         Candidates {
+            all: Vec::new(),
             norm: norm.unwrap_or(0.0),
-            ..Candidates::default()
+            held: Held::within(allowance),
         }
     }
 

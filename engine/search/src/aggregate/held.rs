@@ -1,5 +1,6 @@
 //! The limit on the memory of one aggregation.
 
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, Pace};
 
@@ -16,23 +17,44 @@ pub type Row = alloc::vec::Vec<Value>;
 
 /// Counts what an aggregation holds.
 #[derive(Default)]
-pub struct Held(usize);
+pub struct Held {
+    bytes: usize,
+    allowance: Allowance,
+}
 
 impl Held {
+    /// For a part of the aggregation that has this allowance.
+    pub fn within(allowance: &Allowance) -> Held {
+        Held {
+            bytes: 0,
+            allowance: allowance.part(),
+        }
+    }
+
     pub fn bytes(&self) -> usize {
-        self.0
+        self.bytes
+    }
+
+    /// What its allowance can still give.
+    pub fn left(&self) -> usize {
+        self.allowance.left()
     }
 
     pub fn add(&mut self, bytes: usize) -> Outcome {
-        self.0 = self.0.saturating_add(bytes);
-        match self.0 > HELD_BYTES_MAX {
-            true => Err(TOO_LARGE),
-            false => Ok(()),
+        self.bytes = self.bytes.saturating_add(bytes);
+        self.allow(0)
+    }
+
+    /// Checks that there is room for so many bytes beside what it holds.
+    pub fn allow(&mut self, bytes: usize) -> Outcome {
+        match self.bytes.saturating_add(bytes) {
+            all @ ..=HELD_BYTES_MAX => self.allowance.grow_to(all),
+            _ => Err(TOO_LARGE),
         }
     }
 
     pub fn remove(&mut self, bytes: usize) {
-        self.0 -= bytes;
+        self.bytes -= bytes;
     }
 }
 

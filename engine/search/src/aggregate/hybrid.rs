@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use reprise_base::resp::Output;
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
@@ -76,6 +77,7 @@ pub(super) struct Hybrid {
     window: usize,
     plan: Plan,
     settings: Settings,
+    allowance: Allowance,
     timeout_ms: Option<u64>,
 }
 
@@ -105,6 +107,7 @@ impl Hybrid {
             &definition,
         )?;
         hybrid.settings = Settings::of(d, &hybrid.plan);
+        hybrid.allowance = d.allowance_to_reply();
         Ok(hybrid)
     }
 
@@ -152,11 +155,11 @@ impl Hybrid {
                 (&self.text, &terms),
                 documents,
             );
-            lists[at] = Candidates::new(hits.norm);
+            lists[at] = Candidates::new(hits.norm, &self.allowance);
             for hit in &matches[..most] {
                 let (key, row) = (
                     Rc::clone(view.index.key(hit.document)),
-                    rows.next(pace).await?,
+                    rows.next(&self.allowance, pace).await?,
                 );
                 lists[at].add(Candidate {
                     key,
@@ -232,7 +235,7 @@ impl Hybrid {
         out: &mut Output,
         pace: &mut Pace,
     ) -> Outcome {
-        let mut pipeline = Pipeline::new(&self.plan, self.settings);
+        let mut pipeline = Pipeline::new(&self.plan, self.settings).within(&self.allowance);
         for (_, mut hit) in self.fuse(lists, pace).await {
             set_measures(&self.plan.origins, &mut hit.row, |number| {
                 hit.scores[number.min(FUSED)]

@@ -27,6 +27,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use reprise_base::resp::Output;
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::Pace;
@@ -80,6 +81,7 @@ pub struct Aggregation {
     pub timeout_ms: Option<u64>,
     plan: Plan,
     settings: Settings,
+    allowance: Allowance,
     /// With WITHCURSOR, unless this is a shard's part.
     lease: Option<Lease>,
 }
@@ -99,6 +101,7 @@ impl Aggregation {
         let (mut aggregation, reading) =
             Aggregation::parse(request, &mut Words(&words[1..]), &definition)?;
         aggregation.settings = Settings::of(d, &aggregation.plan);
+        aggregation.allowance = d.allowance_to_reply();
         if let Some(reading) = reading {
             aggregation.lease = cursor_command::open(d, &definition, reading)?;
         }
@@ -151,6 +154,7 @@ impl Aggregation {
             timeout_ms: request.timeout_ms,
             plan,
             settings: Settings::UNLIMITED,
+            allowance: Allowance::default(),
             lease: None,
         };
         Ok((aggregation, reading))
@@ -176,7 +180,8 @@ impl Aggregation {
         let mut pipeline = match view.scope.is_part {
             true => Pipeline::of_shard(&self.plan, self.settings),
             false => Pipeline::new(&self.plan, self.settings),
-        };
+        }
+        .within(&self.allowance);
         let wanted = if sends_candidates {
             usize::MAX
         } else {
@@ -190,9 +195,9 @@ impl Aggregation {
             (query, &terms),
             wanted.iter().map(|it| it.document),
         );
-        let mut candidates = Candidates::new(hits.norm);
+        let mut candidates = Candidates::new(hits.norm, &self.allowance);
         for hit in wanted {
-            let mut row = rows.next(pace).await?;
+            let mut row = rows.next(&self.allowance, pace).await?;
             set_measures(origins, &mut row, |number| measure(&hits, hit, number));
             if sends_candidates {
                 let nearness = query
@@ -226,7 +231,8 @@ impl Aggregation {
     pub async fn merge(self, parts: &[Bytes], out: &mut Output, pace: &mut Pace) -> Outcome {
         let (mut parts, origins) = (candidates::readers(parts)?, &self.plan.origins[..]);
         if !self.needs_candidates() {
-            let mut pipeline = Pipeline::of_parts(&self.plan, self.settings);
+            let mut pipeline =
+                Pipeline::of_parts(&self.plan, self.settings).within(&self.allowance);
             for part in &mut parts {
                 pipeline.read(part, pace).await?;
             }
@@ -234,7 +240,7 @@ impl Aggregation {
         }
         let most = self.query.nearest.as_ref().map_or(usize::MAX, |it| it.k);
         let candidates = Candidates::read(&mut parts, origins.len(), pace).await?;
-        let mut pipeline = Pipeline::new(&self.plan, self.settings);
+        let mut pipeline = Pipeline::new(&self.plan, self.settings).within(&self.allowance);
         for mut candidate in candidates.best(most, Ranking::LeastDistance, pace).await {
             for (origin, value) in origins.iter().zip(&mut candidate.row) {
                 if let Origin::Measure(SCORE_MEASURE) = origin {

@@ -9,6 +9,7 @@ use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::vec::Vec;
 
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
@@ -114,6 +115,12 @@ impl<'a> Pipeline<'a> {
         pipeline
     }
 
+    /// Limits its memory by the allowance of its command, too.
+    pub fn within(self, allowance: &Allowance) -> Pipeline<'a> {
+        let held = Held::within(allowance);
+        Pipeline { held, ..self }
+    }
+
     fn steps_on_single_rows(&self) -> usize {
         let is_single = |stage: &&Stage<'_>| matches!(stage, Stage::Apply(..) | Stage::Filter(_));
         self.stages.iter().take_while(is_single).count()
@@ -139,15 +146,19 @@ impl<'a> Pipeline<'a> {
     }
 
     async fn pass(&mut self, mut row: Row, pace: &mut Pace) -> Outcome {
+        let mut computed_bytes = 0;
         for stage in &mut self.stages {
             match stage {
                 Stage::Apply(formula, slot) => {
-                    let value = formula.evaluate(&row, pace).await?;
+                    let value = formula.evaluate(&row, self.held.left(), pace).await?;
+                    computed_bytes += value.memory();
+                    self.held.allow(computed_bytes)?;
                     row.resize_with(row.len().max(*slot + 1), Default::default);
                     row[*slot] = value;
                 }
                 Stage::Filter(formula) => {
-                    if formula.evaluate(&row, pace).await?.truth() != Some(true) {
+                    let value = formula.evaluate(&row, self.held.left(), pace).await?;
+                    if value.truth() != Some(true) {
                         self.total = self.total.saturating_sub(1);
                         return Ok(());
                     }

@@ -60,8 +60,14 @@ pub enum Step {
 pub struct Formula(Expression, Vec<usize>);
 
 impl Formula {
-    pub async fn evaluate(&self, row: &[Value], pace: &mut Pace) -> Result<Value, CommandError> {
-        let (value, units) = self.0.evaluate(|at| &row[self.1[at]])?;
+    /// Its value, if that can be computed with so much memory.
+    pub async fn evaluate(
+        &self,
+        row: &[Value],
+        memory: usize,
+        pace: &mut Pace,
+    ) -> Result<Value, CommandError> {
+        let (value, units) = self.0.evaluate_within(memory, |at| &row[self.1[at]])?;
         pace.spend(units).await;
         Ok(value)
     }

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use reprise_base::value::number::parse_f64;
 use reprise_json::View as Json;
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_keyspace::module::query::Finder;
@@ -130,7 +131,11 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
     }
 
     /// The row of the next document, which must exist.
-    pub async fn next(&mut self, pace: &mut Pace) -> Result<Row, CommandError> {
+    pub async fn next(
+        &mut self,
+        allowance: &Allowance,
+        pace: &mut Pace,
+    ) -> Result<Row, CommandError> {
         if self.batch.is_empty() {
             self.fetch(pace).await;
         }
@@ -138,7 +143,10 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
         let source = object
             .as_ref()
             .and_then(|it| Source::of(it, self.view.due_before));
-        let (mut row, mut held) = (Row::with_capacity(self.origins.len()), Held::default());
+        let (mut row, mut held) = (
+            Row::with_capacity(self.origins.len()),
+            Held::within(allowance),
+        );
         for origin in self.origins {
             let value = match (origin, source) {
                 (Origin::Field(locator), Some(source)) => field(source, locator, pace).await?,

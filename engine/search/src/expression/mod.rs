@@ -16,6 +16,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::ops::Deref;
 
+use reprise_keyspace::data::allowance::NO_MEMORY;
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::BYTES_PER_UNIT;
 use smallvec::SmallVec;
@@ -80,15 +81,19 @@ enum Operator {
 }
 
 /// Counts the bytes that one evaluation handles.
-#[derive(Default)]
-struct Handled(usize);
+struct Handled {
+    bytes: usize,
+    /// What its memory allows.
+    allowed: usize,
+}
 
 impl Handled {
     fn add(&mut self, bytes: usize) -> Result<(), CommandError> {
-        self.0 = self.0.saturating_add(bytes);
-        match self.0 > HANDLED_BYTES_MAX {
-            true => Err(TOO_MUCH_TEXT),
-            false => Ok(()),
+        self.bytes = self.bytes.saturating_add(bytes);
+        match self.bytes {
+            all if all > self.allowed => Err(NO_MEMORY),
+            ..=HANDLED_BYTES_MAX => Ok(()),
+            _ => Err(TOO_MUCH_TEXT),
         }
     }
 }
@@ -104,8 +109,22 @@ impl Expression {
         &self,
         property: impl Fn(usize) -> &'v Value,
     ) -> Result<(Value, usize), CommandError> {
+        self.evaluate_within(usize::MAX, property)
+    }
+
+    /// The same, with at most about so much memory.
+    pub fn evaluate_within<'v>(
+        &self,
+        memory: usize,
+        property: impl Fn(usize) -> &'v Value,
+    ) -> Result<(Value, usize), CommandError> {
         const PARSED: &str = "the parser has put the operands first";
-        let (mut stack, mut handled) = (SmallVec::<[Value; 8]>::new(), Handled::default());
+        let mut stack = SmallVec::<[Value; 8]>::new();
+        // A text is built in a buffer, and then copied.
+        let mut handled = Handled {
+            bytes: 0,
+            allowed: memory / 2,
+        };
         for operation in &self.operations {
             let value = match operation {
                 Operation::Constant(value) => value.clone(),
@@ -126,7 +145,7 @@ impl Expression {
             };
             stack.push(value);
         }
-        let units = self.operations.len() + handled.0 / BYTES_PER_UNIT;
+        let units = self.operations.len() + handled.bytes / BYTES_PER_UNIT;
         Ok((stack.pop().expect(PARSED), units))
     }
 }

@@ -16,12 +16,12 @@ use alloc::vec::Vec;
 use reprise_base::data_type::{
     DataType, FieldReader, FieldWriter, Format, Loader, ReadResult, Saver, TypeInfo,
 };
+use reprise_keyspace::data::allowance::Allowance;
 
 use super::shape::{Claimed, Shape};
 use super::{ANY_NUMBER_OF_BITS, Bloom, HASHES_OF_64_BITS, NONSCALING};
 use crate::filter::field;
 use crate::paged::{BytesLoader, BytesSaver};
-use crate::room::Room;
 
 const VERSION: u16 = 4;
 
@@ -52,7 +52,7 @@ pub(super) fn header(bloom: &Bloom) -> Vec<u8> {
 
 impl Bloom {
     /// A filter without bits; `None` if the header is invalid, or the filter too large.
-    pub fn of_header(mut header: &[u8], room: &mut Room) -> Option<Bloom> {
+    pub fn of_header(mut header: &[u8], allowance: &mut Allowance) -> Option<Bloom> {
         let rest = &mut header;
         let items = u64::from_le_bytes(field(rest)?);
         let [count, options, expansion] =
@@ -69,7 +69,7 @@ impl Bloom {
                 capacity: u64::from_le_bytes(field(rest)?),
                 log2_bits: u8::from_le_bytes(field(rest)?).into(),
             });
-            (bloom.push(shape.filter(|shape| shape.bits / 8 == bytes)?, room)).ok()?;
+            (bloom.push(shape.filter(|shape| shape.bits / 8 == bytes)?, allowance)).ok()?;
         }
         (count > 0 && rest.is_empty() && bloom.items == items).then_some(bloom)
     }
@@ -194,7 +194,7 @@ impl Loader for BloomLoader {
             }
             Part::Shape => {
                 let shape = self.shape(input)?;
-                (self.bloom.push(shape, &mut Room::unlimited())).map_err(|_| input.damaged())?;
+                (self.bloom.push(shape, &mut Allowance::default())).map_err(|_| input.damaged())?;
                 self.next = Part::Bitmap;
             }
             Part::Bitmap => {

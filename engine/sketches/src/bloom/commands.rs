@@ -6,6 +6,7 @@ use alloc::string::String;
 use reprise_base::config::{Config, ErrorRate};
 use reprise_base::resp::Output;
 use reprise_base::value::number::{parse_f64, parse_i64};
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::collection::{find, of, put, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
@@ -13,8 +14,8 @@ use reprise_keyspace::store::{Key, Place};
 
 use super::{AddError, Bloom, HASHES_OF_64_BITS, NONSCALING, Settings};
 use crate::command::{after, existing, is, natural, reply_figures, was_accepted, wrong_arity};
-use crate::filter::{self, CAPACITY_MAX, EXPANSION_MAX, Filter, NO_MEMORY, NOT_FOUND};
-use crate::room::{Refusal, Room};
+use crate::filter::{self, CAPACITY_MAX, EXPANSION_MAX, Filter, NOT_FOUND, TOO_LARGE};
+use crate::sub_filters::Refusal;
 
 const BAD_DATA: CommandError = CommandError::fixed("ERR received bad data");
 
@@ -28,8 +29,8 @@ impl Settings {
         }
     }
 
-    fn make(self, room: &mut Room) -> Result<Bloom, CommandError> {
-        Bloom::new(self, room).map_err(|_| NO_MEMORY)
+    fn make(self, allowance: &mut Allowance) -> Result<Bloom, CommandError> {
+        Bloom::new(self, allowance).map_err(|_| TOO_LARGE)
     }
 }
 
@@ -72,12 +73,12 @@ pub(crate) fn reserve(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             "ERR expansion must be in the range [0, 32768]",
         ))?;
     }
-    filter::reserve(d, args[1], |room| settings.make(room))
+    filter::reserve(d, args[1], |allowance| settings.make(allowance))
 }
 
 #[cold]
 fn create(d: &mut Data<'_>, key: Key<'_>, settings: Settings) -> Result<Place, CommandError> {
-    let bloom = settings.make(&mut Room::of(d))?;
+    let bloom = filter::make(d, |allowance| settings.make(allowance))?;
     Ok(filter::create(d, key, bloom))
 }
 
@@ -96,11 +97,11 @@ pub(crate) fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         Some(place) => place,
         None => create(d, key, Settings::of(d.config))?,
     };
-    filter::update(d, (key, place), |bloom: &mut Bloom, out, room| {
-        let result = bloom.add(args[2], room);
+    filter::update(d, (key, place), |bloom: &mut Bloom, out, allowance| {
+        let result = bloom.add(args[2], allowance);
         reply_added(out, result);
         result == Ok(true)
-    });
+    })?;
     Ok(())
 }
 
@@ -158,11 +159,11 @@ fn add_items(
         None => create(d, key, settings.ok_or(NOT_FOUND)?)?,
     };
     let mut refused_at = None;
-    let changed = filter::update(d, (key, place), |bloom: &mut Bloom, out, room| {
+    let changed = filter::update(d, (key, place), |bloom: &mut Bloom, out, allowance| {
         // The reply ends with the first item for which the filter is full, so its length is not known yet.
         let mut results = smallvec::SmallVec::<[_; 64]>::new();
         for (at, item) in args.iter().enumerate().skip(first) {
-            let result = bloom.add(item, room);
+            let result = bloom.add(item, allowance);
             results.push(result);
             match result {
                 Err(AddError::Full) => break,
@@ -173,7 +174,7 @@ fn add_items(
         out.array(results.len());
         results.iter().for_each(|result| reply_added(out, *result));
         results.contains(&Ok(true))
-    });
+    })?;
     if let Some(at) = refused_at.filter(|_| changed) {
         d.keyspace.effects.instead(d.db, &args[..at]);
     }
@@ -281,7 +282,9 @@ pub(crate) fn loadchunk(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         if iterator != 1 {
             return Err(NOT_FOUND);
         }
-        let bloom = Bloom::of_header(chunk, &mut Room::of(d)).ok_or(BAD_DATA)?;
+        let bloom = filter::make(d, |allowance| {
+            Bloom::of_header(chunk, allowance).ok_or(BAD_DATA)
+        })?;
         put(d, key, bloom);
         d.out.ok();
         return Ok(());

@@ -9,11 +9,11 @@ fn filter(capacity: u64, error_rate: f64, expansion: u32) -> Bloom {
         expansion,
         scales: expansion > 0,
     };
-    Bloom::new(settings, &mut Room::unlimited()).unwrap()
+    Bloom::new(settings, &mut Allowance::default()).unwrap()
 }
 
 fn add(bloom: &mut Bloom, item: &[u8]) -> Result<bool, AddError> {
-    bloom.add(item, &mut Room::unlimited())
+    bloom.add(item, &mut Allowance::default())
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn no_change_of_a_header_breaks_its_filter() {
     (0..5).for_each(|n| _ = add(&mut bloom, &item(n)));
     let (header, fuzz) = (bloom.header(), crate::exercises::FUZZ_TARGETS[0].1);
     for at in 0..header.len() {
-        assert!(Bloom::of_header(&header[..at], &mut Room::unlimited()).is_none());
+        assert!(Bloom::of_header(&header[..at], &mut Allowance::default()).is_none());
         for byte in [0, 1, 0x7F, 0xFF] {
             fuzz(&[&header[..at], &[byte], &header[at + 1..]].concat());
         }

@@ -14,7 +14,6 @@ use smallvec::SmallVec;
 
 use super::CountMin;
 use crate::command::{existing, inspect, is, natural, reply_figures, wrong_arity};
-use crate::room::Room;
 
 const MISSING: CommandError = CommandError::fixed("CMS: key does not exist");
 
@@ -63,10 +62,10 @@ fn create(
     if !(1..=i64::MAX as u64).contains(&width.saturating_mul(depth)) {
         return Err(CommandError::fixed("CMS: invalid init arguments"));
     }
-    let sketch = CountMin::new(width, depth).filter(|it| Room::of(d).take(it.memory()).is_ok());
-    let sketch = sketch.ok_or(CommandError::fixed(
+    let sketch = CountMin::new(width, depth).ok_or(CommandError::fixed(
         "CMS: Insufficient memory to create the key",
     ))?;
+    d.check_growth(sketch.memory())?;
     put(d, key, sketch);
     d.out.ok();
     Ok(())

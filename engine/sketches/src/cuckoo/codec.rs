@@ -16,11 +16,11 @@ use alloc::vec::Vec;
 use reprise_base::data_type::{
     DataType, FieldReader, FieldWriter, Format, Loader, ReadResult, Saver, TypeInfo,
 };
+use reprise_keyspace::data::allowance::Allowance;
 
 use super::{BUCKET_SIZE_MAX, Cuckoo, ITERATIONS_MAX, Settings};
 use crate::filter::{EXPANSION_MAX, field};
 use crate::paged::{BytesLoader, BytesSaver};
-use crate::room::Room;
 
 const VERSION: u16 = 4;
 
@@ -49,7 +49,7 @@ pub(super) fn header(cuckoo: &Cuckoo) -> Vec<u8> {
 
 impl Cuckoo {
     /// A filter with free slots; `None` if the header is invalid, or the filter too large.
-    pub fn of_header(mut header: &[u8], room: &mut Room) -> Option<Cuckoo> {
+    pub fn of_header(mut header: &[u8], allowance: &mut Allowance) -> Option<Cuckoo> {
         let mut long = || field(&mut header).map(u64::from_le_bytes);
         let (items, buckets, deletions, count) = (long()?, long()?, long()?, long()?);
         let mut short = || field(&mut header).map(u16::from_le_bytes).map(u64::from);
@@ -61,7 +61,7 @@ impl Cuckoo {
         };
         let mut cuckoo = Cuckoo::without_sub_filters(settings, items, deletions)?;
         for _ in 0..count {
-            cuckoo.grow(room).ok()?;
+            cuckoo.grow(allowance).ok()?;
         }
         (count > 0 && header.is_empty()).then_some(cuckoo)
     }
@@ -175,7 +175,7 @@ impl Loader for CuckooLoader {
             }
         } else {
             let buckets = self.or(input, self.cuckoo.settings.buckets)?;
-            let has_grown = self.cuckoo.grow(&mut Room::unlimited()).is_ok();
+            let has_grown = self.cuckoo.grow(&mut Allowance::default()).is_ok();
             if !has_grown || self.cuckoo.filters[begun].shape.buckets != buckets {
                 return Err(input.damaged());
             }

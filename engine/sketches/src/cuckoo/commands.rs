@@ -5,6 +5,7 @@ use core::ops::RangeInclusive;
 
 use reprise_base::config::Config;
 use reprise_base::value::number::parse_i64;
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::collection::{find, of, put};
 use reprise_keyspace::data::context::{Data, Overdue};
 use reprise_keyspace::data::error::{CommandError, Outcome};
@@ -14,8 +15,8 @@ use reprise_keyspace::store::{Key, Place};
 use super::codec::HEADER_BYTES;
 use super::{AddError, BUCKET_SIZE_MAX, Cuckoo, Extent, ITERATIONS_MAX, Probe, Settings};
 use crate::command::{after, existing, natural, reply_figures, was_accepted, wrong_arity};
-use crate::filter::{self, CAPACITY_MAX, EXISTS, EXPANSION_MAX, Filter, NO_MEMORY, NOT_FOUND};
-use crate::room::{Refusal, Room};
+use crate::filter::{self, CAPACITY_MAX, EXISTS, EXPANSION_MAX, Filter, NOT_FOUND, TOO_LARGE};
+use crate::sub_filters::Refusal;
 
 const BAD_CAPACITY: CommandError = CommandError::fixed("Bad capacity");
 const INVALID_POSITION: CommandError = CommandError::fixed("Invalid position");
@@ -43,7 +44,7 @@ impl Request {
         (2 * self.bucket_size..=CAPACITY_MAX).contains(&self.capacity)
     }
 
-    fn make(self, room: &mut Room) -> Result<Cuckoo, CommandError> {
+    fn make(self, allowance: &mut Allowance) -> Result<Cuckoo, CommandError> {
         let settings = Settings {
             buckets: (self.capacity / self.bucket_size).next_power_of_two(),
             bucket_size: self.bucket_size,
@@ -53,7 +54,7 @@ impl Request {
                 expansion => expansion.next_power_of_two(),
             },
         };
-        Cuckoo::new(settings, room).map_err(|_| NO_MEMORY)
+        Cuckoo::new(settings, allowance).map_err(|_| TOO_LARGE)
     }
 }
 
@@ -95,7 +96,7 @@ pub(crate) fn reserve(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             "Capacity must be in the range [2 * BUCKETSIZE, 1073741824]",
         ));
     }
-    filter::reserve(d, args[1], |room| request.make(room))
+    filter::reserve(d, args[1], |allowance| request.make(allowance))
 }
 
 /// The filter to which items are to be added. With a request, it is created if it does not exist.
@@ -116,7 +117,7 @@ fn open(d: &mut Data<'_>, key: Key<'_>, request: Option<Request>) -> Result<Plac
         return Err(CommandError::fixed("ERR Could not create filter"));
     }
     check(d, 1)?;
-    let cuckoo = request.make(&mut Room::of(d))?;
+    let cuckoo = filter::make(d, |allowance| request.make(allowance))?;
     Ok(filter::create(d, key, cuckoo))
 }
 
@@ -124,27 +125,27 @@ fn open(d: &mut Data<'_>, key: Key<'_>, request: Option<Request>) -> Result<Plac
 fn add_item<const NX: bool>(
     cuckoo: &mut Cuckoo,
     item: &[u8],
-    room: &mut Room,
+    allowance: &mut Allowance,
 ) -> Result<bool, AddError> {
     if NX && cuckoo.contains(item) {
         return Ok(false);
     }
-    cuckoo.add(item, room).map(|()| true)
+    cuckoo.add(item, allowance).map(|()| true)
 }
 
 /// `CF.ADD key item`, and `CF.ADDNX`. <https://redis.io/commands/cf.add/>
 pub(crate) fn add<const NX: bool>(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     let place = open(d, key, Some(Request::of(d.config)))?;
-    filter::update(d, (key, place), |cuckoo, out, room| {
-        let result = add_item::<NX>(cuckoo, args[2], room);
+    filter::update(d, (key, place), |cuckoo, out, allowance| {
+        let result = add_item::<NX>(cuckoo, args[2], allowance);
         match result {
             Ok(is_added) => out.boolean(is_added),
             Err(AddError::Full) => out.error("Filter is full"),
             Err(AddError::CannotGrow(_)) => out.error("ERR Insufficient memory"),
         }
         result == Ok(true)
-    });
+    })?;
     Ok(())
 }
 
@@ -182,12 +183,13 @@ pub(crate) fn insert<const NX: bool>(d: &mut Data<'_>, args: &[&[u8]]) -> Outcom
     let key = d.first_key(args[1]);
     let place = open(d, key, request)?;
     let mut refused_at = None;
-    let changed = filter::update(d, (key, place), |cuckoo, out, room| {
+    let changed = filter::update(d, (key, place), |cuckoo, out, allowance| {
         let mut changed = false;
         out.array(args.len() - first);
         for (at, item) in args.iter().enumerate().skip(first) {
             // Replicas get only the items before one for which there is no memory.
-            let result = refused_at.map_or_else(|| add_item::<NX>(cuckoo, item, room), |_| NO_ROOM);
+            let result =
+                refused_at.map_or_else(|| add_item::<NX>(cuckoo, item, allowance), |_| NO_ROOM);
             if result == NO_ROOM {
                 refused_at.get_or_insert(at);
             }
@@ -198,7 +200,7 @@ pub(crate) fn insert<const NX: bool>(d: &mut Data<'_>, args: &[&[u8]]) -> Outcom
             }
         }
         changed
-    });
+    })?;
     if let Some(at) = refused_at.filter(|_| changed) {
         d.keyspace.effects.instead(d.db, &args[..at]);
     }
@@ -329,8 +331,9 @@ fn load_header(d: &mut Data<'_>, key: Key<'_>, header: &[u8]) -> Outcome {
     if header.len() != HEADER_BYTES {
         return Err(CommandError::fixed("Invalid header"));
     }
-    let cuckoo = Cuckoo::of_header(header, &mut Room::of(d));
-    let cuckoo = cuckoo.ok_or(CommandError::fixed("Couldn't create filter!"))?;
+    let cuckoo = filter::make(d, |allowance| {
+        Cuckoo::of_header(header, allowance).ok_or(CommandError::fixed("Couldn't create filter!"))
+    })?;
     put(d, key, cuckoo);
     d.out.ok();
     Ok(())

@@ -13,11 +13,11 @@ fn filter(buckets: u64, bucket_size: u64, expansion: u64) -> Cuckoo {
         max_iterations: 20,
         expansion,
     };
-    Cuckoo::new(settings, &mut Room::unlimited()).unwrap()
+    Cuckoo::new(settings, &mut Allowance::default()).unwrap()
 }
 
 fn add(cuckoo: &mut Cuckoo, item: &[u8]) -> Result<(), AddError> {
-    cuckoo.add(item, &mut Room::unlimited())
+    cuckoo.add(item, &mut Allowance::default())
 }
 
 fn delete(cuckoo: &mut Cuckoo, item: &[u8]) {
@@ -138,7 +138,7 @@ fn no_change_of_a_header_breaks_its_filter() {
         crate::exercises::FUZZ_TARGETS[1].1,
     );
     for at in 0..header.len() {
-        assert!(Cuckoo::of_header(&header[..at], &mut Room::unlimited()).is_none());
+        assert!(Cuckoo::of_header(&header[..at], &mut Allowance::default()).is_none());
         for byte in [0, 1, 0x80, 0xFF] {
             fuzz(&[&header[..at], &[byte], &header[at + 1..]].concat());
         }

@@ -14,7 +14,6 @@ use reprise_keyspace::data::long;
 use super::heap::Entry;
 use super::{TopK, is_valid_decay};
 use crate::command::{existing, natural, reply_figures, wrong_arity};
-use crate::room::Room;
 
 const MISSING: CommandError = CommandError::fixed("TopK: key does not exist");
 
@@ -46,10 +45,10 @@ pub(crate) fn reserve(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             "TopK: invalid decay value. must be '<= 1' & '> 0'",
         ))?,
     );
-    let sketch = sketch.filter(|it| Room::of(d).take(it.memory()).is_ok());
     let sketch = sketch.ok_or(CommandError::fixed(
         "ERR Insufficient memory to create topk data structure",
     ))?;
+    d.check_growth(sketch.memory())?;
     put(d, key, sketch);
     d.out.ok();
     Ok(())

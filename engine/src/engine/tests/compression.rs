@@ -366,3 +366,30 @@ fn commands_over_many_keys_keep_few_expanded_copies() {
         assert!(figures(&node).most_copies <= 5, "{command:.30}");
     }
 }
+
+#[test]
+fn old_values_stay_compressed_until_they_are_needed() {
+    let mut node = with_cold_values();
+    let digest = node.run("DEBUG DIGEST");
+    node.join(1);
+    node.join(2);
+    node.run("CONFIG SET long-command-step 50 rdb-key-save-delay 1000");
+    let readers = [
+        (1, "SORT names GET k*"),
+        (2, "FT.SEARCH idx * SORTBY n LIMIT 0 200"),
+    ];
+    let replies = readers.map(|(n, command)| node.send(n, command));
+    // The snapshot waits for the clock, and the two readers get no further step.
+    node.run("BGSAVE");
+    for (n, command) in readers {
+        node.feed(n, format!("{command}\r\n").as_bytes(), 0);
+    }
+    let before = figures(&node).decompressions;
+    let keys = String::from_iter((0..200).map(|n| format!(" k{n} j{n}")));
+    node.feed(0, format!("DEL{keys}\r\n").as_bytes(), 0);
+    assert!(node.engine.parts.keyspace.store.saved_ahead() > 300);
+    assert!(figures(&node).decompressions < before + 20);
+    node.advance(1000);
+    assert!(readers.map(|(n, _)| node.heard(n)) == replies);
+    assert_eq!(node.restart(Loss::Nothing, 0).run("DEBUG DIGEST"), digest);
+}

@@ -5,14 +5,16 @@ use core::mem;
 
 use super::{block, enqueue, inner, interleaving, release, unlock};
 use crate::client::{Blocked, Session, alert, limits};
+use crate::data::allowance::NO_MEMORY;
 use crate::data::context::Data;
 use crate::data::error::CommandError;
 use crate::data::long::{Product, Views, Work};
 use crate::data::pace;
-use crate::exec::client_memory;
+use crate::exec::evict::{self, Room};
 use crate::exec::logs::{Ended, is_large};
 use crate::exec::parts::Parts;
 use crate::exec::request::Request;
+use crate::exec::{client_memory, replies, tracking};
 use crate::face::Now;
 use crate::resp::{Output, Partial};
 use crate::state::long::{Call, LongCommands, PartOf, abandon};
@@ -96,6 +98,17 @@ pub(crate) fn step(parts: &mut Parts, now: Now, dispatch: Dispatch) {
                 None
             }
         },
+        Work::Evict(reserved) => match evict_step(parts, now) {
+            Room::Evicting => Some(Work::Evict(reserved)),
+            Room::Enough => {
+                drop(reserved);
+                return execute_again(parts, now, &mut call, dispatch);
+            }
+            Room::Exhausted => {
+                end_read(parts, now, &mut call, Err(NO_MEMORY));
+                None
+            }
+        },
         Work::Wait => {
             if let Some(session) = parts.sessions.clients.get_mut(call.conn) {
                 session.long_write_at = session.commands;
@@ -105,6 +118,16 @@ pub(crate) fn step(parts: &mut Parts, now: Now, dispatch: Dispatch) {
         }
     };
     parts.long.stepped = Some((call, left));
+}
+
+/// Evicts for a write that waits for memory, and tells clients of these keys.
+fn evict_step(parts: &mut Parts, now: Now) -> Room {
+    let room = evict::evict_for_retry(parts, now);
+    replies::after_nested(parts, now);
+    if parts.keyspace.watches.tracking.any_due() {
+        tracking::deliver(parts, None, now);
+    }
+    room
 }
 
 /// Counts the time of the request that has just begun a long command, if it is that command itself.

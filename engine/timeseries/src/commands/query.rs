@@ -26,9 +26,10 @@ pub fn query(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let rights = d.key_rights(args);
     let index: LabelIndex = d.keyspace.store.index(d.db).cloned().unwrap_or_default();
     let is_series = |value: &Object| Series::of(value).is_some();
+    let reader = Reader::within(d.allowance_to_reply());
     query::reply(d, is_series, async move |finder, out, pace| {
         let mut search = Search::new(index, &query.filter, pace).await;
-        let mut results = Results::new(&query, &scope, &rights, out);
+        let mut results = Results::new(&query, &scope, &rights, reader, out);
         let outcome = results.collect(&mut search, finder, pace).await;
         search.end(pace).await;
         outcome?;
@@ -59,12 +60,18 @@ struct Results<'a> {
 }
 
 impl<'a> Results<'a> {
-    fn new(query: &'a Query, scope: &'a Scope, rights: &'a KeyRights, out: &Output) -> Results<'a> {
+    fn new(
+        query: &'a Query,
+        scope: &'a Scope,
+        rights: &'a KeyRights,
+        reader: Reader,
+        out: &Output,
+    ) -> Results<'a> {
         Results {
             query,
             scope,
             rights,
-            reader: Reader::default(),
+            reader,
             entries: out.blank(),
             len: 0,
             groups: Groups::default(),

@@ -56,8 +56,9 @@ fn read_range(d: &mut Data<'_>, args: &[&[u8]], reverse: bool) -> Outcome {
         .has("LATEST")
         .then(|| latest(d, args, place))
         .flatten();
+    let allowance = d.allowance_to_reply();
     let write = async move |series: &Series, out: &mut Output, pace: &mut Pace| {
-        let reader = &mut Reader::default();
+        let reader = &mut Reader::within(allowance);
         reply::range(out, reader, (series.retained(), latest), &range, pace).await
     };
     // Empty buckets are not bounded by the size of the series.

@@ -5,6 +5,7 @@ use core::ops::Range;
 
 use super::{parse_position, parse_unit, reply_distance, reply_position};
 use crate::config::NotifyEvents;
+use crate::data::allowance::Allowance;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::keys::ParsedKeys;
@@ -336,7 +337,12 @@ impl Search {
     }
 
     /// The matches as a sorted set.
-    async fn build(&self, points: Vec<Match<'_>>, limits: &Limits, pace: &mut Pace) -> ZSet {
+    async fn build(
+        &self,
+        points: Vec<Match<'_>>,
+        limits: (&Limits, &mut Allowance),
+        pace: &mut Pace,
+    ) -> Result<ZSet, CommandError> {
         let mut members = Vec::with_capacity(points.len());
         for point in points {
             let score = if self.store_distances {
@@ -416,6 +422,7 @@ fn search(d: &mut Data<'_>, args: &[&[u8]], command: Command, start: CentreSourc
     let key = d.key(args[source]);
     let found = d.lookup_read(key);
     let limits = zset_limits(d.config, &d.keyspace.store);
+    let allowance = d.allowance_to_store();
     let (read_units, write_units) = (d.read_units(), d.write_units());
     let (data, out, db) = (&d.keyspace.store, &mut *d.out, &d.db);
     let set = match found {
@@ -456,11 +463,16 @@ fn search(d: &mut Data<'_>, args: &[&[u8]], command: Command, start: CentreSourc
     };
     // (The candidates count only if the set is still the same.)
     let build = async move |set: &ZSet, pace: &mut Pace| {
-        s.build(s.run(set, candidates, pace).await, &limits, pace)
-            .await
+        let mut allowance = allowance;
+        s.build(
+            s.run(set, candidates, pace).await,
+            (&limits, &mut allowance),
+            pace,
+        )
+        .await
     };
     let result = if units <= write_units && d.keyspace.long.prepared.is_none() {
-        at_once(build(set, &mut Pace::endless()))
+        at_once(build(set, &mut Pace::endless()))?
     } else {
         // It is looked up and counted again.
         d.stats.hits -= u64::from(found.is_some());
@@ -470,7 +482,7 @@ fn search(d: &mut Data<'_>, args: &[&[u8]], command: Command, start: CentreSourc
             &args[source..=source],
             is_sorted_set,
             async move |values, pace| {
-                Ok(build(values[0].and_then(ZSet::of).unwrap_or(&empty), pace).await)
+                build(values[0].and_then(ZSet::of).unwrap_or(&empty), pace).await
             },
         );
         let Some(result) = built? else {

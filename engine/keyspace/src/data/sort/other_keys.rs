@@ -9,6 +9,7 @@ use super::{
     Items, NOT_A_NUMBER, Options, Pattern, collect_items, enlarge_sorted_set, is_sortable,
     sort_items, store,
 };
+use crate::data::allowance::Allowance;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::limits::list_limits;
@@ -52,11 +53,13 @@ fn look_up<R>(
 /// Looks up what each element is sorted by.
 fn look_up_weights(d: &mut Data<'_>, items: &mut Items, alpha: bool, by: Pattern<'_>) -> Outcome {
     let mut all = true;
+    let mut allowance = d.allowance_to_reply().beyond(items.buffer.len());
     for i in 0..items.list.len() {
         let element: smallvec::SmallVec<[u8; 64]> = items.text(&items.list[i]).into();
         look_up(d, by, &element, |_, value| {
             all &= value.is_none_or(|weight| items.weigh(i, weight, alpha));
         });
+        allowance.grow_to(items.buffer.len())?;
     }
     all.then_some(()).ok_or(NOT_A_NUMBER)
 }
@@ -107,20 +110,24 @@ pub(super) fn sort(d: &mut Data<'_>, args: &[&[u8]], mut o: Options<'_>) -> Outc
     let results = (items.list[range].iter())
         .flat_map(|item| o.gets.iter().map(|get| (*get, items.text(item))));
     let Some(at) = o.store else {
+        let (start, mut allowance) = (d.out.position(), d.allowance_to_reply());
         d.out.array(results.clone().count());
         for (get, element) in results {
             look_up(d, get, element, |d, value| match value {
                 Some(value) => d.out.bulk(value),
                 None => d.out.null(),
             });
+            allowance.grow_to((d.out.position() - start) as usize)?;
         }
         return Ok(());
     };
     let (limits, mut list) = (list_limits(d.config), List::new());
+    let mut allowance = d.allowance_to_store();
     for (get, element) in results {
         look_up(d, get, element, |_, value| {
             list.append(value.unwrap_or_default(), &limits);
         });
+        allowance.grow_to(list.memory_bytes())?;
     }
     store_result(d, args[at], list, is_repeatable);
     Ok(())
@@ -191,6 +198,8 @@ struct LongSort {
     gets: Vec<Kept>,
     scripted: bool,
     lookups: Rc<Lookups>,
+    /// For the texts that the elements are sorted by.
+    allowance: Allowance,
 }
 
 impl LongSort {
@@ -206,6 +215,7 @@ impl LongSort {
             gets: o.gets.iter().map(|get| get.keep(&mut patterns)).collect(),
             scripted: d.scripted,
             lookups: Lookups::begin(d, patterns),
+            allowance: d.allowance_to_reply(),
         };
         let mut views = long::view(d, key);
         views.lookups = Some(Rc::clone(&sort.lookups));
@@ -222,7 +232,14 @@ impl LongSort {
         let (mut items, sorted) = collect_items(value, o, self.scripted, pace).await;
         let range = match self.by {
             Some(Kept::Key(by)) => {
-                ask_for_weights(&mut items, o.alpha, (&self.lookups, by), pace).await?;
+                ask_for_weights(
+                    &mut items,
+                    o.alpha,
+                    (&self.lookups, by),
+                    &mut self.allowance,
+                    pace,
+                )
+                .await?;
                 sort_items(&mut items, o, true, pace).await?
             }
             _ if sorted => sort_items(&mut items, o, false, pace).await?,
@@ -235,18 +252,24 @@ impl LongSort {
 /// Like [`sort`], in steps and without STORE.
 fn reply_in_steps(d: &mut Data<'_>, key: &[u8], o: &Options<'_>) -> Outcome {
     let (views, mut sort) = LongSort::begin(d, key, o);
+    let mut allowance = d.allowance_to_reply();
     long::begin_reply(d, views, async move |values, out, pace| {
-        let sorted = sort.items(values[0], pace).await;
-        if let Ok((items, range)) = &sorted {
-            out.array(range.len() * sort.gets.len());
-            let reply = |text: Option<&[u8]>| match text {
-                Some(text) => out.bulk(text),
-                None => out.null(),
-            };
-            ask_for_results(items, range.clone(), &sort, pace, reply).await;
-        }
+        let outcome = match sort.items(values[0], pace).await {
+            Ok((items, range)) => {
+                out.array(range.len() * sort.gets.len());
+                let reply = |text: Option<&[u8]>| {
+                    match text {
+                        Some(text) => out.bulk(text),
+                        None => out.null(),
+                    }
+                    allowance.grow_to(out.position() as usize)
+                };
+                ask_for_results(&items, range, &sort, pace, reply).await
+            }
+            Err(error) => Err(error),
+        };
         sort.lookups.end(pace).await;
-        sorted.map(drop)
+        outcome
     })
 }
 
@@ -255,11 +278,15 @@ fn prepare(d: &mut Data<'_>, key: &[u8], o: &Options<'_>) {
     let (views, mut sort) = LongSort::begin(d, key, o);
     let value = d.keyspace.store.object(d.db, d.key(key)).cloned();
     let (limits, mut pace) = (list_limits(d.config), Pace::new(d.write_units()));
+    let mut allowance = d.allowance_to_store();
     let task = Box::pin(async move {
         let (items, range) = sort.items(value.as_ref(), &mut pace).await?;
         let mut list = List::new();
-        let append = |text: Option<&[u8]>| list.append(text.unwrap_or_default(), &limits);
-        ask_for_results(&items, range, &sort, &mut pace, append).await;
+        let append = |text: Option<&[u8]>| {
+            list.append(text.unwrap_or_default(), &limits);
+            allowance.grow_to(list.memory_bytes())
+        };
+        ask_for_results(&items, range, &sort, &mut pace, append).await?;
         Ok(list.into_object().into())
     });
     d.uncount_hits(1);
@@ -270,8 +297,10 @@ async fn ask_for_weights(
     items: &mut Items,
     alpha: bool,
     (lookups, by): (&Lookups, usize),
+    allowance: &mut Allowance,
     pace: &mut Pace,
 ) -> Outcome {
+    let own_bytes = items.buffer.len();
     let (len, batch) = (items.list.len(), Lookups::batch(pace, 1));
     for start in (0..len).step_by(batch) {
         let indexes = start..len.min(start + batch);
@@ -279,6 +308,7 @@ async fn ask_for_weights(
         for index in indexes {
             if let Some(weight) = lookups.next(pace).await {
                 (items.weigh(index, &weight, alpha).then_some(())).ok_or(NOT_A_NUMBER)?;
+                allowance.grow_to(items.buffer.len() - own_bytes)?;
                 pace.spend_on(3, &weight).await;
             }
         }
@@ -291,8 +321,8 @@ async fn ask_for_results(
     range: Range<usize>,
     LongSort { lookups, gets, .. }: &LongSort,
     pace: &mut Pace,
-    mut emit: impl FnMut(Option<&[u8]>),
-) {
+    mut emit: impl FnMut(Option<&[u8]>) -> Outcome,
+) -> Outcome {
     for batch in items.list[range].chunks(Lookups::batch(pace, gets.len())) {
         let results =
             (batch.iter()).flat_map(|item| gets.iter().map(|get| (*get, items.text(item))));
@@ -311,8 +341,9 @@ async fn ask_for_results(
                     found.as_deref()
                 }
             };
-            emit(text);
+            emit(text)?;
             pace.spend_on(6, text.unwrap_or_default()).await;
         }
     }
+    Ok(())
 }

@@ -8,6 +8,7 @@ use crate::siphash::siphash;
 use hashbrown::HashTable;
 
 use super::{Members, from_sorted, journal_result, reply_members_in_steps, sort_members, store};
+use crate::data::allowance::Allowance;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::limits::zset_limits;
@@ -420,7 +421,8 @@ fn reply_all(d: &mut Data<'_>, args: &[&[u8]], operation: Operation, name: &str)
             return Ok(());
         }
         // The reply shows the scores as a small set stores them.
-        let set = from_sorted(members.into_iter(), &limits, pace).await;
+        let unlimited = &mut Allowance::default();
+        let set = from_sorted(members.into_iter(), (&limits, unlimited), pace).await?;
         reply_members_in_steps(out, set.iter(), query.scores, pace).await;
         Ok(())
     })
@@ -437,10 +439,10 @@ fn store_all(
         &query.source_keys(args),
         zset_limits(d.config, &d.keyspace.store),
     );
-    let aggregate = query.aggregate;
+    let (aggregate, mut allowance) = (query.aggregate, d.allowance_to_store());
     let built = long::build(d, keys, Source::accepts, async move |values, pace| {
         let members = query.members(values, &limits, pace).await;
-        Ok(from_sorted(members.into_iter(), &limits, pace).await)
+        from_sorted(members.into_iter(), (&limits, &mut allowance), pace).await
     })?;
     let Some(set) = built else {
         return Ok(());

@@ -25,16 +25,19 @@ pub fn zrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     let draw = Draw::parse(d, &args[2..], b"withscores")?;
     let (count, scores) = (draw.count, draw.with_values);
-    let units = d.read_units();
+    let (units, mut allowance) = (d.read_units(), d.allowance_to_reply());
     let Reading { value, out, random } = read::<ZSet>(d, args[1])?;
     let Some(set) = value else {
         out.array(0);
         return Ok(());
     };
+    let lengths = set.iter().map(|(member, _)| member.text().len());
+    draw.take_memory(&mut allowance, (set.len(), set.memory_bytes()), lengths)?;
     if let Some(random) = draw.long(units, (set.len(), set.memory_bytes()), random) {
         begin_members(out, draw.replied(set.len()), scores);
         let view = long::view(d, args[1]);
         return long::reply_from_view(d, view, async move |set: &ZSet, out, pace| {
+            let _in_use = allowance;
             let all = (set.slice(0..set.len(), count >= set.len()), set.len());
             let nth = (set.as_pack().is_none()).then_some(|n| set.range(n, 1, false).next());
             let write = |out: &mut Output, pair| reply_member(out, pair, scores);

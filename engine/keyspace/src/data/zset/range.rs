@@ -269,12 +269,18 @@ pub fn zrangestore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         .and_then(ZSet::of)
         .map_or(0..0, |set| query.ranks(set));
     let is_sorted_set = |value: &Object| ZSet::of(value).is_some();
-    let built = long::build(d, &args[2..3], is_sorted_set, async move |values, pace| {
-        Ok(match values[0].and_then(ZSet::of) {
-            Some(set) => from_sorted(set.slice(ranks, false), &limits, pace).await,
-            None => ZSet::new(),
-        })
-    })?;
+    let mut allowance = d.allowance_to_store();
+    let built = long::build(
+        d,
+        &args[2..3],
+        is_sorted_set,
+        async move |values, pace| match values[0].and_then(ZSet::of) {
+            Some(set) => {
+                from_sorted(set.slice(ranks, false), (&limits, &mut allowance), pace).await
+            }
+            None => Ok(ZSet::new()),
+        },
+    )?;
     if let Some(set) = built {
         store(d, args[1], set, "zrangestore");
     }

@@ -88,6 +88,7 @@ impl Hybrid {
             window,
             plan: plan(clauses, names, &request, definition)?,
             settings: Settings::UNLIMITED,
+            allowance: Default::default(),
             timeout_ms: request.timeout_ms,
         })
     }
