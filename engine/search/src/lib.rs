@@ -52,6 +52,7 @@ pub const MODULE: Module = Module {
 
 const DEFINITIONS: Definitions = Definitions {
     upkeep: catalog::upkeep,
+    is_building: catalog::is_building,
     due: catalog::due,
     save: saved::save,
     load: saved::load,

@@ -84,8 +84,25 @@ pub fn make_room(parts: &mut Parts, now: Now) -> bool {
     let is_refused = parts.pool.refuses_next() && !may_exceed_limit(parts);
     let fits = !is_refused && free_and_evict(parts, now);
     parts.pool.was_exhausted = !fits;
-    parts.keyspace.memory.other_bytes = other_bytes(parts);
+    note_use(parts);
     fits
+}
+
+/// Tells the keyspace what [allowances](crate::data::allowance) depend on.
+#[inline]
+pub(super) fn note_use(parts: &mut Parts) {
+    let (other_bytes, is_exempt) = (other_bytes(parts), follows_primary(parts));
+    let evicts = parts.config.maxmemory_policy != MaxmemoryPolicy::NoEviction
+        && !parts.pool.was_exhausted
+        && !parts.is(Conditions::PAUSED);
+    let memory = &mut parts.keyspace.memory;
+    (memory.other_bytes, memory.is_exempt, memory.evicts) = (other_bytes, is_exempt, evicts);
+}
+
+/// Whether this is a replica whose data is its primary's, whatever `maxmemory` says.
+#[inline]
+fn follows_primary(parts: &Parts) -> bool {
+    parts.is(Conditions::REPLICA) && parts.config.replica_ignore_maxmemory
 }
 
 /// For a write that has just exceeded its [allowance](crate::data::allowance): reserves the memory that it wants, if the
@@ -244,7 +261,7 @@ pub(crate) fn configure(parts: &mut Parts) {
 fn may_exceed_limit(parts: &Parts) -> bool {
     // The replication offset must not change during a failover, a replica's data is its primary's, and the rest of a
     // file that is being loaded relies on its beginning.
-    let follows = parts.is(Conditions::REPLICA) && parts.config.replica_ignore_maxmemory;
+    let follows = follows_primary(parts);
     // Other clients' requests come here while a script keeps the server busy or lets them pass. It must not see keys vanish.
     let is_suspended = parts.suspended.busy().is_some() || parts.suspended.interleaving.is_some();
     parts.is(Conditions::PAUSED | Conditions::LOADING) || follows || is_suspended

@@ -38,6 +38,8 @@ pub struct Pool {
     pub(crate) garbage: usize,
     /// No room could be made then.
     pub(crate) was_exhausted: bool,
+    /// The log has said that indexes are not built further for lack of memory.
+    pub(crate) has_stalled_indexes: bool,
     /// See [`Engine::refuse_room`](crate::Engine::refuse_room).
     #[cfg(feature = "verify")]
     pub(crate) refusals: u64,

@@ -14,6 +14,7 @@ use core::cell::Cell;
 
 use super::context::{Data, Overdue};
 use super::error::{CommandError, Outcome};
+use super::keyspace::Keyspace;
 
 /// The error of a command that exceeds its allowance.
 pub const NO_MEMORY: CommandError =
@@ -38,6 +39,10 @@ pub fn margin(maxmemory: u64) -> u64 {
 pub struct MemoryUse {
     /// What else counts against `maxmemory`, as of the last request: clients' buffers, for example.
     pub other_bytes: u64,
+    /// Whether the data is a primary's, whatever `maxmemory` says.
+    pub is_exempt: bool,
+    /// Whether keys are evicted if the data exceeds `maxmemory`.
+    pub evicts: bool,
     shared: Rc<Shared>,
 }
 
@@ -227,6 +232,15 @@ impl Drop for Allowance {
         if let Some(shared) = &self.shared {
             shared.taken.update(|all| all - self.taken);
         }
+    }
+}
+
+impl Keyspace {
+    /// Whether indexes may be built further. They may exceed `maxmemory` by a twentieth, so that those of a full server are
+    /// built again after its restart.
+    pub fn has_room_for_indexes(&self, maxmemory: u64) -> bool {
+        let used = self.memory.other_bytes + self.store.bytes() as u64;
+        maxmemory == 0 || self.memory.is_exempt || used <= maxmemory.saturating_add(maxmemory / 20)
     }
 }
 

@@ -30,9 +30,10 @@ pub type Records = Box<dyn Iterator<Item = Vec<u8>>>;
 /// What the engine does with a module's definitions. Each function with a number is about that database.
 #[derive(Debug)]
 pub struct Definitions {
-    /// Does about so many [units](crate::data::pace) of background work; returns whether more is left. Not called while
-    /// data is loaded. The flag says whether this server may delete what has expired.
-    pub upkeep: fn(&mut Store, usize, Now, usize, bool) -> bool,
+    /// Does a step of background work; returns whether another can follow at once. Not called while data is loaded.
+    pub upkeep: fn(&mut Store, usize, Now, Upkeep) -> bool,
+    /// Whether an index is incomplete.
+    pub is_building: fn(&Store, usize) -> bool,
     /// A command that is due, such as one that drops what has expired. A primary executes it; in a cluster, only one.
     pub due: fn(&Store, usize, Now) -> Option<Command>,
     /// Begins to save those of all databases.
@@ -64,6 +65,17 @@ pub struct Refusal {
     pub at: usize,
     /// The reply.
     pub error: CommandError,
+}
+
+/// What a step of background work may do.
+#[derive(Clone, Copy, Debug)]
+pub struct Upkeep {
+    /// About so many [units](crate::data::pace).
+    pub units: usize,
+    /// Whether this server may delete what has expired.
+    pub expires: bool,
+    /// Whether indexes may take more memory.
+    pub has_room: bool,
 }
 
 /// Tells the states of a database's definitions apart. The greater one is the newer; the default stands for none.

@@ -9,11 +9,11 @@ use core::task::Poll;
 use reprise_base::face::Now;
 use reprise_base::info_lines;
 use reprise_base::resp::Output;
-use reprise_keyspace::data::context::Data;
+use reprise_keyspace::data::context::{Data, Overdue};
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long::Work;
 use reprise_keyspace::data::pace::Pace;
-use reprise_keyspace::module::definitions::Command;
+use reprise_keyspace::module::definitions::{Command, Upkeep};
 use reprise_keyspace::module::query::{self, Finder, Scope};
 use reprise_keyspace::store::{Index, Store};
 
@@ -24,6 +24,13 @@ use crate::source::Source;
 use crate::words::quoting;
 
 const TIMED_OUT: CommandError = CommandError::fixed("Timeout limit was reached");
+
+const STALLED: CommandError = CommandError::fixed(
+    "OOM the index is incomplete, and cannot be built further while used memory > 'maxmemory'.",
+);
+
+/// A command that builds an index at once looks at the memory after so many units.
+const CHECKED_UNITS: usize = 1 << 14;
 
 /// `None` stands for an empty one.
 pub fn of<'a>(d: &'a Data<'_>) -> Option<&'a Catalog> {
@@ -58,16 +65,38 @@ pub fn definition(d: &Data<'_>, name: &[u8]) -> Result<Rc<Definition>, CommandEr
     find(d, name).map(|entry| Rc::clone(entry.definition()))
 }
 
-/// Goes on with the build of an index for about so many units; returns whether it is built.
+/// Goes on with the build of an index for about so many units; returns whether it is built. It fails if there is no memory
+/// for that, unless the command can wait for eviction.
 pub fn build(d: &mut Data<'_>, name: &[u8], units: usize) -> Result<bool, CommandError> {
     let entry = find(d, name)?;
     if entry.is_built() {
         return Ok(true);
     }
     let name = Rc::clone(&entry.name);
-    let step = |catalog: &mut Catalog, table: &_| catalog.scan(&name, table, units);
-    let is_built = d.keyspace.store.edit_index(d.db, step);
-    Ok(is_built == Some(true))
+    let is_at_once = units == usize::MAX;
+    let units = if is_at_once { CHECKED_UNITS } else { units };
+    while d.overdue == Overdue::Keep || d.keyspace.has_room_for_indexes(d.config.maxmemory) {
+        let step = |catalog: &mut Catalog, table: &_| catalog.scan(&name, table, units);
+        let is_built = d.keyspace.store.edit_index(d.db, step) == Some(true);
+        if is_built || !is_at_once {
+            return Ok(is_built);
+        }
+    }
+    (d.may_step && d.keyspace.memory.evicts)
+        .then_some(false)
+        .ok_or(STALLED)
+}
+
+/// Whether the build of an index waits for memory that eviction does not free.
+pub fn is_stalled(d: &Data<'_>, entry: &Entry) -> bool {
+    !(entry.is_built()
+        || d.keyspace.memory.evicts
+        || d.keyspace.has_room_for_indexes(d.config.maxmemory))
+}
+
+/// See `Definitions::is_building`.
+pub fn is_building(store: &Store, db: usize) -> bool {
+    (store.index::<Catalog>(db)).is_some_and(|it| it.entries().any(|entry| !entry.is_built()))
 }
 
 /// Has `write` reply from an index as it is now, in steps if that takes long. `timeout_ms` is the query's own; 0 is none.
@@ -113,8 +142,8 @@ pub fn query(
 }
 
 /// See `Definitions::upkeep`.
-pub fn upkeep(store: &mut Store, db: usize, now: Now, units: usize, expires: bool) -> bool {
-    let step = |it: &mut Catalog, table: &_| it.upkeep(table, now.mono_ms(), units, expires);
+pub fn upkeep(store: &mut Store, db: usize, now: Now, upkeep: Upkeep) -> bool {
+    let step = |it: &mut Catalog, table: &_| it.upkeep(table, now.mono_ms(), upkeep);
     store.edit_index(db, step) == Some(true)
 }
 

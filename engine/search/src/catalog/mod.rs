@@ -17,10 +17,12 @@ use reprise_base::siphash::siphash;
 use reprise_base::value::mover::Mover;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::LOOKUP;
-use reprise_keyspace::module::definitions::{Command, Version};
+use reprise_keyspace::module::definitions::{Command, Upkeep, Version};
 use reprise_keyspace::store::{Hasher, Index, Object, Table};
 
-pub use access::{build, change, definition, due, info, of, query, upkeep, with};
+pub use access::{
+    build, change, definition, due, info, is_building, is_stalled, of, query, upkeep, with,
+};
 pub use entry::Entry;
 
 use crate::aggregate::Cursors;
@@ -238,11 +240,15 @@ impl Catalog {
         result
     }
 
-    /// Does about so many units of background work; returns whether more is left. `expires`: whether this server may drop
-    /// temporary indexes.
-    pub fn upkeep(&mut self, table: &Table, now_ms: u64, units: usize, expires: bool) -> bool {
+    /// Does a step of background work; returns whether another can follow at once.
+    pub fn upkeep(&mut self, table: &Table, now_ms: u64, step: Upkeep) -> bool {
+        let Upkeep {
+            units,
+            expires,
+            has_room,
+        } = step;
         (self.expiry).advance(&mut self.entries, now_ms, expires, self.hasher.by_slot());
-        if let Some(name) = self.busy.pop_front() {
+        if let Some(name) = self.busy.pop_front_if(|_| has_room) {
             self.edit(&name, |entry| {
                 entry.dequeue();
                 if entry.is_built() {
@@ -253,7 +259,7 @@ impl Catalog {
         }
         let has_garbage = !self.free_dropped(units / LOOKUP);
         self.cursors.upkeep(now_ms, units);
-        has_garbage || self.cursors.has_upkeep() || !self.busy.is_empty()
+        has_garbage || self.cursors.has_upkeep() || has_room && !self.busy.is_empty()
     }
 
     /// Frees about `budget` allocations of dropped indexes; returns whether none is left.

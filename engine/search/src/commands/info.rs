@@ -39,9 +39,11 @@ enum Figure {
     TagBytes,
     VectorBytes,
     DocumentBytes,
+    /// Shards on which its build waits for memory.
+    Stalled,
 }
 
-const FIGURES: usize = Figure::DocumentBytes as usize + 1;
+const FIGURES: usize = Figure::Stalled as usize + 1;
 
 #[derive(Default)]
 struct Report {
@@ -56,6 +58,7 @@ pub fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let entry = catalog::of(d).and_then(|catalog| catalog.find(args[1]));
     let entry = entry.ok_or(UNKNOWN_INDEX)?;
     let (mut report, cursors) = (Report::of(entry), Cursors::of(d, &entry.name));
+    report.figures[Figure::Stalled as usize] = catalog::is_stalled(d, entry).into();
     let view = View::new(entry.index.clone(), scope, d.due_before());
     let write = async move |_: &_, out: &mut Output, pace: &mut Pace| {
         report.figures[Figure::Documents as usize] = count(&view, pace).await;
@@ -252,7 +255,11 @@ impl Report {
                     it.key(name)
                         .bulk(if text.is_empty() { b"N/A" } else { text });
                 }
-                it.key("background indexing status").simple("OK");
+                it.key("background indexing status")
+                    .simple(match self.get(Figure::Stalled) {
+                        0 => "OK",
+                        _ => "OOM failure",
+                    });
             });
         });
     }
