@@ -62,6 +62,7 @@ static void setthreshold (global_State *g) {
   lu_mem least = g->estimate + LUAI_MINGARBAGE;
   g->GCthreshold = (g->estimate/100) * g->gcpause;
   if (g->GCthreshold < least) g->GCthreshold = least;
+  if (g->GCthreshold > g->urgentbytes) g->GCthreshold = g->urgentbytes;
 }
 
 
@@ -645,6 +646,16 @@ static l_mem singlestep (lua_State *L) {
 void luaC_step (lua_State *L) {
   global_State *g = G(L);
   l_mem lim = (GCSTEPSIZE/100) * g->gcstepmul;
+  if (g->totalbytes >= g->urgentbytes) {  /* garbage must not use up a low limit */
+    lu_mem left;
+    g->urgentbytes = MAX_LUMEM;
+    luaC_fullgc(L);
+    left = g->maxbytes > g->totalbytes ? g->maxbytes - g->totalbytes : 0;
+    g->urgentbytes = g->totalbytes + left/2 + g->maxbytes/64;
+    setthreshold(g);
+    luaE_bytework(L, g->totalbytes);
+    return;
+  }
   if (lim == 0)
     lim = (MAX_LUMEM-1)/2;  /* no limit */
   g->gcdept += g->totalbytes - g->GCthreshold;

@@ -84,7 +84,7 @@ void *luaM_toobig (lua_State *L) {
 static void *callalloc (lua_State *L, void *block, size_t osize, size_t nsize) {
   global_State *g = G(L);
   lua_assert((osize == 0) == (block == NULL));
-  if (nsize > osize && L->errorJmp != NULL && g->totalbytes + (nsize - osize) > LUAI_MAXMEMORY)
+  if (nsize > osize && L->errorJmp != NULL && g->totalbytes + (nsize - osize) > g->maxbytes)
     luaD_throw(L, LUA_ERRMEM);
   block = (*g->frealloc)(g->ud, block, blocksize(osize), blocksize(nsize));
   if (block == NULL && nsize > 0)
@@ -98,7 +98,7 @@ static void *callalloc (lua_State *L, void *block, size_t osize, size_t nsize) {
 inline void *luaM_malloc_ (lua_State *L, size_t size) {
   global_State *g = G(L);
   void *block = issmall(size) ? g->spare.list[sizeclass(size)] : NULL;
-  if (block == NULL || g->totalbytes + size > LUAI_MAXMEMORY)
+  if (block == NULL || g->totalbytes + size > g->maxbytes)
     return callalloc(L, NULL, 0, size);
   g->spare.list[sizeclass(size)] = *cast(void **, block);
   __builtin_prefetch(*cast(void **, block), 1);

@@ -96,6 +96,8 @@ typedef struct global_State {
   Mbuffer buff;  /* temporary buffer for string concatentation */
   lu_mem GCthreshold;
   lu_mem totalbytes;  /* number of bytes currently allocated */
+  lu_mem maxbytes;  /* limit of `totalbytes': see LUAI_MAXMEMORY */
+  lu_mem urgentbytes;  /* from so many bytes on, a step of the collector is a full collection */
   lu_mem estimate;  /* an estimate of number of bytes actually in use */
   lu_mem gcdept;  /* how much GC is `behind schedule' */
   int gcpause;  /* size of pause between successive GCs */

@@ -451,6 +451,7 @@
 /*
 @@ LUAI_MAXMEMORY limits the memory of a state wherever an error can be caught.
 ** The few allocations whose failure would end the process may go beyond it.
+** `lua_limitgrowth' sets a lower limit.
 */
 #define LUAI_MAXMEMORY	((size_t)1020 << 20)
 

@@ -38,6 +38,16 @@ LUA_API int lua_wantsresults (lua_State *L) {
 }
 
 
+/* Lets the state grow by so many bytes from now on, up to LUAI_MAXMEMORY. */
+LUA_API void lua_limitgrowth (lua_State *L, size_t bytes) {
+  global_State *g = G(L);
+  int lower = g->totalbytes < LUAI_MAXMEMORY && bytes < LUAI_MAXMEMORY - g->totalbytes;
+  g->maxbytes = lower ? g->totalbytes + bytes : LUAI_MAXMEMORY;
+  g->urgentbytes = lower ? g->totalbytes + bytes/2 : MAX_LUMEM;
+  if (g->GCthreshold > g->urgentbytes) g->GCthreshold = g->urgentbytes;
+}
+
+
 LUA_API size_t lua_totalbytes (lua_State *L) {
   return G(L)->totalbytes;
 }

@@ -394,7 +394,9 @@ fn repeat(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::LuaString> {
     let len = text.len().checked_mul(times);
     match len {
         Some(0) => lua.create_string(b""),
-        Some(len) if len <= super::MEMORY_LIMIT / 2 => lua.create_string(text.repeat(times)),
+        Some(len) if len <= super::vm::memory_limit(lua) / 2 => {
+            lua.create_string(text.repeat(times))
+        }
         _ => Err(Raise::Text(b"not enough memory".to_vec()).into()),
     }
 }

@@ -92,6 +92,7 @@ impl Runner {
         // an existing value needs no memory, and at the bottom of a stack there are free slots.
         unsafe {
             stack::lua_beginslice(self.state);
+            stack::lua_limitgrowth(self.state, process.io.memory_limit());
             ffi::lua_rawgeti_(self.state, ffi::LUA_REGISTRYINDEX, self.entry);
             ffi::lua_pushlightuserdata(self.state, (&raw mut run).cast());
             if ffi::lua_pcall(self.state, 1, 0, 0) != ffi::LUA_OK {
@@ -102,6 +103,7 @@ impl Runner {
                 convert::write_text(self.state, &mut reply);
                 ffi::lua_pop(self.state, 1);
             }
+            stack::lua_limitgrowth(self.state, MEMORY_LIMIT);
         }
         run.finished
     }
@@ -220,7 +222,7 @@ unsafe extern "C-unwind" fn ask<const WHAT: u8>(state: *mut ffi::lua_State) -> c
             convert::push_error(state, why);
             ffi::lua_error(state);
         }
-        if let Err(why) = read_arguments(state, &process.io.words) {
+        if let Err(why) = read_arguments(state, &process.io.words, process.io.memory_limit()) {
             process.show_error(why.as_bytes());
             convert::push_error(state, why.as_bytes());
             if raises {
@@ -270,6 +272,7 @@ unsafe extern "C-unwind" fn ask<const WHAT: u8>(state: *mut ffi::lua_State) -> c
 unsafe fn read_arguments(
     state: *mut ffi::lua_State,
     words: &RefCell<Words>,
+    most_bytes: usize,
 ) -> Result<(), &'static str> {
     let mut words = words.borrow_mut();
     words.clear();
@@ -286,7 +289,7 @@ unsafe fn read_arguments(
                 _ => return Err("Lua redis lib command arguments must be strings or integers"),
             }
             // (The same long string can be passed many times.)
-            if words.bytes() > MEMORY_LIMIT {
+            if words.bytes() > most_bytes {
                 return Err("not enough memory");
             }
         }

@@ -474,9 +474,10 @@ impl Writer<'_> {
     /// As [`push_reply`]; there is a free stack slot.
     unsafe fn step(&mut self) {
         let written = self.out.len() - core::mem::replace(&mut self.counted_bytes, self.out.len());
-        let counted = match self.out.len() > MEMORY_LIMIT {
-            true => Err("the script's reply is larger than 1 GiB"),
-            false => self.process.count_work(work::VALUE + written),
+        let counted = match self.out.len() {
+            len if len > MEMORY_LIMIT => Err("the script's reply is larger than 1 GiB"),
+            len if len > self.process.io.memory_limit() => Err("not enough memory"),
+            _ => self.process.count_work(work::VALUE + written),
         };
         if let Err(why) = counted {
             // SAFETY: the caller guarantees it.

@@ -212,7 +212,7 @@ fn pack(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::LuaString> {
             }
         }
         at += 1;
-        if out.len() > super::MEMORY_LIMIT / 2 {
+        if out.len() > super::vm::memory_limit(lua) / 2 {
             return Err(super::raise::Raise::Text(b"not enough memory".to_vec()).into());
         }
     }

@@ -21,7 +21,7 @@ use super::format::write_g;
 use super::raise::{self, Raise};
 use super::stack::{self, Item};
 use super::vm::Process;
-use super::{MEMORY_LIMIT, shim, work};
+use super::{shim, work};
 use reprise_base::value::number::write_i64;
 
 /// The room with which an encoder begins.
@@ -261,7 +261,7 @@ impl Call<'_> {
     /// For a value that is about to be appended to `out`, without what a table contains. Also limits `out`.
     #[inline]
     pub fn count_writing(&self, value: Item<'_>, out: &[u8]) -> Result<(), Failure> {
-        if out.len() > MEMORY_LIMIT / 2 {
+        if out.len() > self.process.io.memory_limit() / 2 {
             return Err(Failure::OutOfMemory);
         }
         self.count(work::VALUE + value.text_len())

@@ -17,6 +17,7 @@ unsafe extern "C-unwind" {
     ) -> c_int;
     pub fn lua_reserve(state: *mut lua_State, slots: c_int);
     pub fn lua_beginslice(state: *mut lua_State);
+    pub fn lua_limitgrowth(state: *mut lua_State, bytes: usize);
     pub fn lua_shortcut(state: *mut lua_State) -> c_int;
     pub fn lua_toserial(state: *mut lua_State, index: c_int) -> *const c_void;
     pub fn lua_totalbytes(state: *mut lua_State) -> usize;

@@ -144,6 +144,8 @@ pub struct Io {
     pub verbosity: Cell<LogLevel>,
     /// Memory of the Lua state in bytes.
     pub memory: Cell<usize>,
+    /// By how many bytes the next script may let the Lua state grow, if that is less than [`MEMORY_LIMIT`].
+    pub allowed_bytes: Cell<usize>,
     /// The debugger's session, if scripts are debugged.
     pub debugger: RefCell<Option<Debugger>>,
     /// Whether a script is running, and not, for example, a library's code.
@@ -163,6 +165,15 @@ pub(super) struct Registered {
 }
 
 impl Io {
+    /// The limit of the running script's memory in Lua, and that of each buffer outside.
+    #[inline]
+    pub(super) fn memory_limit(&self) -> usize {
+        match self.running.get() {
+            true => self.allowed_bytes.get().min(MEMORY_LIMIT),
+            false => MEMORY_LIMIT,
+        }
+    }
+
     /// Empties [`Io::reply`], and frees what a large reply needed.
     pub fn clear_reply(&self) {
         const KEEP: usize = 64 * 1024;
@@ -220,6 +231,7 @@ impl Vm {
             log: RefCell::default(),
             verbosity: Cell::new(LogLevel::Notice),
             memory: Cell::new(0),
+            allowed_bytes: Cell::new(MEMORY_LIMIT),
             debugger: RefCell::new(debugger),
             running: Cell::new(false),
             random: Cell::new(Lrand48::default()),
@@ -371,10 +383,16 @@ fn run_jobs(kind: Kind, io: &Rc<Io>, yielder: &Yielder<Resume, Event>, first: Re
     }
 }
 
+/// [`Io::memory_limit`], for functions that have only the state.
+pub(super) fn memory_limit(lua: &Lua) -> usize {
+    (lua.app_data_ref::<Rc<Io>>()).map_or(MEMORY_LIMIT, |io| io.memory_limit())
+}
+
 /// A Lua state with the libraries that Redis has, and a hook that suspends it.
 fn state(io: Rc<Io>) -> mlua::Result<Lua> {
     let libraries = StdLib::TABLE | StdLib::STRING | StdLib::MATH;
     let lua = Lua::new_with(libraries, LuaOptions::default())?;
+    lua.set_app_data(Rc::clone(&io));
     if io.debugger.borrow().is_some() {
         // The debugger has a hook of its own.
         return Ok(lua);
@@ -489,8 +507,9 @@ impl Interpreter<'_> {
         io.search_steps.set(SLICE);
         io.running.set(true);
         let finished = self.sandbox.runner.run(process, function, keys, resp3);
+        let much = (io.memory.get() + io.memory_limit() / 4).min(MEMORY_LIMIT / 8);
         io.running.set(false);
-        if self.memory() > MEMORY_LIMIT / 8 {
+        if self.memory() > much {
             let _ = self.lua.gc_collect();
         }
         finished

@@ -145,11 +145,14 @@ impl Engine {
             }
     }
 
-    /// Whether requests that a client has sent are waiting for a long command or the next turn, and for nothing else.
+    /// Whether requests that a client has sent are waiting for a long command, for memory or for the next turn, and for
+    /// nothing else.
     #[inline]
     pub(super) fn holds_up(&self, conn: ConnId) -> bool {
         let clients = &self.parts.sessions.clients;
-        (!self.parts.long.is_empty() || clients.resuming())
+        (!self.parts.long.is_empty()
+            || clients.resuming()
+            || self.parts.is(crate::exec::parts::Conditions::BACKPRESSURE))
             && (clients.get(conn)).is_some_and(|session| session.is_held_up)
     }
 

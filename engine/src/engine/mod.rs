@@ -1,6 +1,7 @@
 //! The engine: owns all modules' state and routes each event to one of them.
 
 mod applier;
+mod backpressure;
 mod bus_password;
 mod calls;
 mod clustering;
@@ -511,6 +512,7 @@ impl Engine {
         }
         crate::exec::client_memory::enforce(&mut self.parts, None, now);
         self.close_marked_clients(now);
+        self.update_backpressure();
         self.parts.update_conditions();
         self.release_replies();
         let parts = &mut self.parts;

@@ -112,10 +112,11 @@ impl Engine {
         self.data_is_frozen() || self.parts.long.holds_stream()
     }
 
-    /// Whether no more of the stream should be read until a long write is prepared.
+    /// Whether no more of the stream should be read until a long write is prepared, or the disk has caught up.
     pub(super) fn stream_has_piled_up(&self) -> bool {
         let is_full = |link: &PrimaryStream| link.bytes.len() - link.applied >= HELD_BYTES;
         self.parts.long.holds_stream() && self.primary_stream.as_ref().is_some_and(is_full)
+            || self.replica_waits_for_disk()
     }
 
     /// Applies at once what waits for a long write: the stream is about to end, and the primary may be gone.

@@ -18,6 +18,7 @@ mod incomplete;
 mod key_import;
 mod loading;
 mod long_writes;
+mod memory_limit;
 mod migration;
 mod mixed_moves;
 mod node;

@@ -57,6 +57,8 @@ bitflags::bitflags! {
         const RESTING = 1 << 21;
         /// We are a replica that is writing the data of a full synchronisation to its files: a promotion waits.
         const UNSAVED = 1 << 22;
+        /// Writes wait until the disk, a snapshot or a long command has let go of memory: see `engine/backpressure.rs`.
+        const BACKPRESSURE = 1 << 23;
         /// Writes to some keys wait.
         const LOCKS = Self::MIGRATING.bits() | Self::PREPARING.bits();
     }

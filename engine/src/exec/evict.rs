@@ -101,7 +101,7 @@ pub(super) fn note_use(parts: &mut Parts) {
 
 /// Whether this is a replica whose data is its primary's, whatever `maxmemory` says.
 #[inline]
-fn follows_primary(parts: &Parts) -> bool {
+pub(crate) fn follows_primary(parts: &Parts) -> bool {
     parts.is(Conditions::REPLICA) && parts.config.replica_ignore_maxmemory
 }
 
@@ -218,7 +218,7 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
         }
         let Some(victim) = victim(parts, now) else {
             // No write is refused for the reserve.
-            return match used <= parts.config.maxmemory {
+            return match used <= parts.waste.lowered(parts.config.maxmemory) {
                 true => Room::Enough,
                 false => Room::Exhausted,
             };

@@ -289,6 +289,16 @@ fn check_server(
     {
         return Later;
     }
+    // (A long write that is prepared would lose its result.)
+    if parts.is(Conditions::BACKPRESSURE)
+        && !trusted
+        && !is(flag::PUBSUB)
+        && any(CHANGES)
+        && parts.keyspace.long.prepared.is_none()
+    {
+        session.is_held_up = true;
+        return Later;
+    }
     if parts.is(Conditions::LOCKS)
         && !trusted
         && locks::must_wait(parts, session, command, own, request)

@@ -49,11 +49,21 @@ pub(super) fn start(
     oom: bool,
 ) -> (Running, Event) {
     vm.io.verbosity.set(verbosity(executor.config().loglevel));
+    let allowed_bytes = match caller.is(alert::TRUSTED) {
+        true => usize::MAX,
+        false => executor
+            .keyspace()
+            .left_to_work(executor.config().maxmemory),
+    };
     {
         let mut words = vm.io.words.borrow_mut();
         words.clear();
         call.words.iter().for_each(|word| words.push(word));
+        vm.io
+            .allowed_bytes
+            .set(allowed_bytes.saturating_add(2 * words.bytes()));
     }
+    let may_write_bytes = vm.io.allowed_bytes.get();
     let declared = call.flags & script::flag::COMPATIBLE == 0;
     executor.nested().begin();
     let began_us = executor.own().step_us.unwrap_or(now.mono_us);
@@ -82,6 +92,8 @@ pub(super) fn start(
             || executor.config().cluster_allow_cross_slot
             || call.flags & script::flag::ALLOW_CROSS_SLOT_KEYS != 0,
         oom,
+        data_bytes_max: (executor.keyspace().store.bytes()).saturating_add(may_write_bytes),
+        effect_bytes_left: may_write_bytes,
         wrote: false,
         slot: call
             .words

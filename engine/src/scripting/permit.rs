@@ -92,6 +92,22 @@ fn lacks_room(executor: &mut Executor<'_>, caller: &Session, now: Now) -> bool {
     }
 }
 
+/// Counts a script's command that needs memory; false if the script has had its allowance.
+fn take_memory(executor: &Executor<'_>, running: &mut Running, args: &[&[u8]]) -> bool {
+    let keyspace = executor.keyspace();
+    if keyspace.effects.are_read() {
+        let bytes = args
+            .iter()
+            .map(|word| word.len() + WORD_FRAMING_BYTES)
+            .sum();
+        running.effect_bytes_left = running.effect_bytes_left.saturating_sub(bytes);
+    }
+    running.effect_bytes_left > 0 && keyspace.store.bytes() <= running.data_bytes_max
+}
+
+/// What a short word of a command has in the journal beside its bytes.
+const WORD_FRAMING_BYTES: usize = 8;
+
 /// Whether a script of this caller is a part of a transaction that was allowed to write, and stays so.
 pub(super) fn is_in_writing_transaction(executor: &Executor<'_>, caller: &Session) -> bool {
     caller.is(alert::MULTI)
@@ -161,6 +177,12 @@ pub(super) fn check_command(
     }
     if running.oom && is(flag::DENYOOM) && !running.allow_oom && !running.wrote && !trusted {
         return fail("OOM command not allowed when used memory > 'maxmemory'.");
+    }
+    if is(flag::DENYOOM)
+        && executor.is(Conditions::MAXMEMORY)
+        && !take_memory(executor, running, args)
+    {
+        return fail("OOM the script writes more than 'maxmemory' leaves.");
     }
     if executor.cluster().is_some() && !trusted {
         let request = Request {

@@ -138,6 +138,10 @@ pub struct Running {
     pub(crate) cross_slot: bool,
     /// Memory was above `maxmemory` when it began.
     pub(crate) oom: bool,
+    /// Its commands that need memory fail when the data has grown to so many bytes.
+    pub(crate) data_bytes_max: usize,
+    /// They also fail when its writes have had so many more bytes, which wait for the journal until it ends.
+    pub(crate) effect_bytes_left: usize,
     pub(crate) wrote: bool,
     /// The slot of its keys, once known.
     pub(crate) slot: Option<u16>,

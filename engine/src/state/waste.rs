@@ -11,6 +11,9 @@
 //!
 //! Eviction does not return all kinds of waste. So the reserve grows in steps, and when a step has returned little, the
 //! target rises to what the process holds. The reserve shrinks whenever the process is below its target.
+//!
+//! If lasting waste takes the process beyond the whole headroom all the same, the limit itself is *lowered*: keys are evicted
+//! for that, or else writes are refused.
 
 use crate::face::WasteReport;
 
@@ -22,6 +25,9 @@ const STEP_PARTS: u64 = 8;
 
 /// Whether eviction returns memory is judged when one part in so many of the data has gone.
 const TRIAL_PARTS: u64 = 16;
+
+/// The limit is not lowered below so many bytes, nor below half of `maxmemory`.
+const LOWERED_BYTES_MIN: u64 = 48 << 20;
 
 /// The bytes that count against `maxmemory`, and those with the waste.
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +48,16 @@ pub struct Waste {
     trial: Option<Level>,
     /// The target, if it is raised by waste that eviction did not return.
     raised_target: Option<u64>,
+    /// A `maxmemory`, and the limit that takes its place.
+    lowered: Option<(u64, u64)>,
+    /// The last report, until it is taken for `lowered` and `is_crowded`.
+    pub(crate) unseen: Option<(WasteReport, Level)>,
+    /// The waste, and the bytes that counted, at the last report without a snapshot or a long command.
+    at_rest: (u64, u64),
+    /// The old content of values that those still need has taken the process near the end of its headroom.
+    pub is_crowded: bool,
+    /// The number of long commands when `is_crowded` was last looked at.
+    pub long_commands: usize,
 }
 
 impl Waste {
@@ -54,7 +70,45 @@ impl Waste {
     /// The bytes that it may use.
     #[inline]
     pub fn budget(&self, limit: u64) -> u64 {
-        limit - self.reserve(limit)
+        (limit - self.reserve(limit)).min(self.lowered(limit))
+    }
+
+    /// The bytes that it may use if no key can be evicted.
+    #[inline]
+    pub fn lowered(&self, limit: u64) -> u64 {
+        (self.lowered.filter(|(of, _)| *of == limit)).map_or(limit, |(_, lowered)| lowered)
+    }
+
+    /// After [`Waste::update`]: lowers `limit` by a step if the process has exceeded its headroom for good, and restores it
+    /// when that is over.
+    pub(crate) fn lower_if_exceeded(&mut self, report: WasteReport, limit: u64, level: Level) {
+        let excess = (level.held).saturating_sub(limit.saturating_add(self.headroom(limit)));
+        let least = (limit / 2).max(LOWERED_BYTES_MIN);
+        if excess == 0 || limit <= least {
+            self.lowered = None;
+        } else if report.is_lasting {
+            let lowered = level.used - excess.min(level.used / STEP_PARTS);
+            self.lowered = Some((limit, lowered.min(self.lowered(limit)).max(least)));
+        }
+    }
+
+    /// After [`Waste::update`]: finds out whether the process [is crowded](Waste::is_crowded). `keeps_old`: whether a snapshot
+    /// or a long command is under way. Their growth counts if it is more than `margin`.
+    pub(crate) fn note_old_content(
+        &mut self,
+        report: WasteReport,
+        (limit, margin): (u64, u64),
+        level: Level,
+        keeps_old: bool,
+    ) {
+        if !keeps_old {
+            self.at_rest = (report.waste_bytes, level.used);
+        }
+        // There cannot be more old content than there was data.
+        let (waste, used) = self.at_rest;
+        let grown = report.waste_bytes.saturating_sub(waste).min(used);
+        let mark = limit.saturating_add(self.headroom(limit) / 4 * 3);
+        self.is_crowded = limit > 0 && grown > margin && level.held > mark;
     }
 
     /// By how many bytes the process may exceed `limit`.
@@ -74,13 +128,14 @@ impl Waste {
             *self = Waste::default();
         }
         (self.report, self.limit) = (Some(report), limit);
+        self.unseen = Some((report, level));
         let allowed = self.headroom(limit) / 2;
         let usual_target = limit.saturating_add(allowed);
         if level.held <= usual_target {
             (self.trial, self.raised_target) = (None, None);
         }
         let target = self.raised_target.unwrap_or(usual_target);
-        let budget = self.budget(limit);
+        let budget = limit - self.reserve;
         let least = (limit / 2).max(report.base_bytes).min(limit);
         let is_evicting = level.used.saturating_sub(budget) > budget / TRIAL_PARTS;
         let budget = if level.held <= target {

@@ -34,6 +34,10 @@ pub fn margin(maxmemory: u64) -> u64 {
     (maxmemory / 20).max(12 << 20)
 }
 
+fn left_to_work(maxmemory: u64, used: u64) -> u64 {
+    (maxmemory.saturating_sub(used)).saturating_add(margin(maxmemory))
+}
+
 /// What allowances need to know beside the store's size.
 #[derive(Default)]
 pub struct MemoryUse {
@@ -236,11 +240,24 @@ impl Drop for Allowance {
 }
 
 impl Keyspace {
-    /// Whether indexes may be built further. They may exceed `maxmemory` by a twentieth, so that those of a full server are
-    /// built again after its restart.
+    /// What [`Data::allowance_to_reply`] has at most, for a script.
+    #[inline]
+    pub fn left_to_work(&self, maxmemory: u64) -> usize {
+        match maxmemory {
+            0 => usize::MAX,
+            _ => left_to_work(
+                maxmemory,
+                self.memory.other_bytes + self.store.bytes() as u64,
+            ) as usize,
+        }
+    }
+
+    /// Whether indexes may be built further. They may exceed `maxmemory` by a twentieth or by one value, so that those of a
+    /// full server are built again after its restart.
     pub fn has_room_for_indexes(&self, maxmemory: u64) -> bool {
         let used = self.memory.other_bytes + self.store.bytes() as u64;
-        maxmemory == 0 || self.memory.is_exempt || used <= maxmemory.saturating_add(maxmemory / 20)
+        let excess = (maxmemory / 20).max(VALUE_BYTES_MIN as u64);
+        maxmemory == 0 || self.memory.is_exempt || used <= maxmemory.saturating_add(excess)
     }
 }
 
@@ -259,9 +276,7 @@ impl Data<'_> {
     /// For its reply, and for what it needs on the way. It has the margin even if the data exceeds `maxmemory`.
     #[inline]
     pub fn allowance_to_reply(&self) -> Allowance {
-        self.allowance(|maxmemory, used| {
-            (maxmemory.saturating_sub(used)).saturating_add(margin(maxmemory))
-        })
+        self.allowance(left_to_work)
     }
 
     /// Checks that the command may store so many more bytes now.

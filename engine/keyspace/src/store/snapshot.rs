@@ -60,6 +60,9 @@ pub struct DatabaseSize {
 /// Longer strings are held (see [`Held`]) rather than shared: changing a shared string copies all of it.
 const HOLD_MIN_BYTES: usize = 256 << 10;
 
+/// A saved value counts as at most so many bytes: of a larger one, mostly only some pieces change.
+const COUNTED_BYTES_MAX: usize = 1 << 20;
+
 /// How many saved entries one step returns.
 const SAVED_PER_STEP: usize = 8;
 
@@ -67,6 +70,8 @@ struct Saved {
     db: usize,
     key: Vec<u8>,
     value: SavedValue,
+    /// Its part of [`Walk::saved_bytes`].
+    bytes: usize,
     deadline: Option<u64>,
     access: u32,
     item: Option<ItemMeta>,
@@ -105,6 +110,8 @@ enum TableState {
 pub(super) struct Walk {
     targets: VecDeque<Target>,
     saved: VecDeque<Saved>,
+    /// About the memory of `saved`.
+    saved_bytes: usize,
     /// The size of all entries that were saved, without collections and held strings, which they share.
     copied_bytes: u64,
     /// The snapshot was abandoned; the walk only clears marks.
@@ -129,7 +136,10 @@ impl Walk {
             _ => 0,
         };
         self.copied_bytes += (entry.size() + text) as u64;
+        let bytes = size_of::<Saved>() + entry.memory().min(COUNTED_BYTES_MAX);
+        self.saved_bytes += bytes;
         self.saved.push_back(Saved {
+            bytes,
             db: number,
             key: entry.key().to_vec(),
             value: match entry.resident() {
@@ -207,6 +217,7 @@ impl Store {
         self.walk = Some(Walk {
             targets,
             saved: VecDeque::new(),
+            saved_bytes: 0,
             copied_bytes: 0,
             abandoned: false,
         });
@@ -223,6 +234,17 @@ impl Store {
         self.walk.as_ref().map_or(0, |w| w.saved.len())
     }
 
+    /// About the memory that only the walk still needs: saved entries, and flushed tables.
+    pub fn kept_for_walk_bytes(&self) -> usize {
+        let flushed = |target: &Target| match target.at {
+            TableState::Live(_) => 0,
+            TableState::Detached(_, _, bytes) => bytes,
+        };
+        (self.walk.as_ref()).map_or(0, |walk| {
+            walk.saved_bytes + walk.targets.iter().map(flushed).sum::<usize>()
+        })
+    }
+
     /// Bytes of keys and strings that were copied for the walk because they changed ahead of it.
     pub fn copied_bytes(&self) -> u64 {
         self.walk.as_ref().map_or(0, |walk| walk.copied_bytes)
@@ -234,7 +256,7 @@ impl Store {
         let Some(mut walk) = self.walk.take() else {
             return;
         };
-        walk.abandoned = true;
+        (walk.abandoned, walk.saved_bytes) = (true, 0);
         for saved in walk.saved.drain(..) {
             if let SavedValue::Plain(OwnedValue::Object(object)) = saved.value {
                 self.discard_object(object);
@@ -258,6 +280,7 @@ impl Store {
         };
         let some = walk.saved.len().min(SAVED_PER_STEP);
         for saved in walk.saved.drain(..some) {
+            walk.saved_bytes -= saved.bytes;
             let owned;
             let value = match saved.value {
                 SavedValue::Held(held) => SnapshotValue::Held(held),

@@ -1,0 +1,201 @@
+//! What keeps the process within `maxmemory` beside eviction: indexes, waiting writers, scripts, a lowered limit.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::node::{Node, client, config};
+use crate::exec::evict::used;
+use crate::face::WasteReport;
+use crate::resp::write_command;
+use reprise_test_disk::{Disk, Loss};
+
+const MB: u64 = 1 << 20;
+
+fn start(settings: &str) -> Node {
+    Node::start(config(settings), Disk::default())
+}
+
+/// Hashes with words that no other has, and an index of them that has only begun. Returns the bytes at which it must stop.
+fn nearly_full_of_texts(policy: &str) -> (Node, u64) {
+    let mut node = start(&format!("maxmemory-policy {policy}"));
+    for n in 0..40 {
+        node.run(&format!("SETRANGE other{n} 50000 x"));
+    }
+    for n in 0..400 {
+        let words = String::from_iter((0..20).map(|word| format!(" w{n}x{word}")));
+        node.run(&format!("HSET k{n} t 'all{words}'"));
+    }
+    let limit = used(&node.engine.parts) + 100_000;
+    assert_eq!(node.run("FT.CREATE idx SCHEMA t TEXT NOSTEM"), "+OK");
+    node.run(&format!(
+        "CONFIG SET maxmemory {} long-command-step 200",
+        limit - MB
+    ));
+    (node, limit)
+}
+
+const COUNT: &str = "FT.SEARCH idx all LIMIT 0 0";
+
+#[test]
+fn the_build_of_an_index_stops_at_the_limit_and_says_so() {
+    let (mut node, limit) = nearly_full_of_texts("noeviction");
+    node.advance(1000);
+    assert!(used(&node.engine.parts) < limit + 150_000);
+    assert_eq!(node.logged("A search index is not built further"), 1);
+    assert!(node.run("FT.INFO idx").contains("OOM failure"));
+    for query in [
+        COUNT,
+        "EVAL \"return redis.pcall('ft.search', 'idx', 'all')\" 0",
+    ] {
+        assert!(node.run(query).starts_with("-OOM the index is incomplete"));
+    }
+    node.run("CONFIG SET maxmemory 100mb");
+    node.advance(1000);
+    assert!(!node.run("FT.INFO idx").contains("OOM failure"));
+    assert_eq!(node.run(COUNT), "*1 :400");
+    assert!(used(&node.engine.parts) > limit + 300_000);
+}
+
+#[test]
+fn a_cache_evicts_for_the_build_of_an_index() {
+    let (mut node, _) = nearly_full_of_texts("allkeys-lru");
+    assert!(node.run(COUNT).starts_with("*1 :"));
+    node.advance(1000);
+    let left = node.run("KEYS k*").matches(" k").count();
+    assert_eq!(node.run(COUNT), format!("*1 :{left}"));
+    assert_eq!(node.logged("A search index is not built further"), 0);
+}
+
+/// Sends a megabyte as the second client, and lets no time pass.
+fn write_megabyte(node: &mut Node, key: &str) {
+    let mut request = Vec::new();
+    write_command(
+        &mut request,
+        &[b"SET", key.as_bytes(), &alloc::vec![b'x'; MB as usize]],
+    );
+    node.receive(client(1), &request);
+}
+
+fn is_read(node: &Node) -> bool {
+    node.engine.room(client(1), 1) > 0
+}
+
+#[test]
+fn writes_wait_for_a_slow_disk() {
+    let mut node = start("appendonly yes\nmaxmemory 10mb\nauto-aof-rewrite-percentage 0");
+    node.join(1);
+    node.hold = true;
+    let mut sent = 0;
+    while is_read(&node) && sent < 20 {
+        write_megabyte(&mut node, "k");
+        sent += 1;
+    }
+    assert_eq!(sent, 13);
+    assert!(node.engine.parts.keyspace.journal.end() < 13 * MB);
+    node.hold = false;
+    node.advance(10);
+    assert!(is_read(&node));
+    assert_eq!(node.heard(1).matches("+OK").count(), sent);
+}
+
+#[test]
+fn writes_wait_for_a_snapshot_that_keeps_too_many_old_values() {
+    let mut node =
+        start("maxmemory 32mb\nrdbcompression no\nrdbchecksum no\nrdb-key-save-delay 1000");
+    node.join(1);
+    for n in 0..30 {
+        node.run(&format!("SETRANGE k{n} {} y", MB - 1));
+    }
+    node.run("BGSAVE");
+    let mut sent = 0;
+    while is_read(&node) && sent < 30 {
+        write_megabyte(&mut node, &format!("k{sent}"));
+        sent += 1;
+    }
+    assert!((13..28).contains(&sent), "{sent}");
+    assert!(node.engine.parts.keyspace.store.kept_for_walk_bytes() as u64 <= 16 * MB);
+    assert_eq!(node.run("STRLEN k0"), format!(":{MB}"));
+    node.advance(5000);
+    assert_eq!(node.heard(1).matches("+OK").count(), sent);
+    assert_eq!(
+        node.restart(Loss::Nothing, 0).run("GETRANGE k0 -1 -1"),
+        "$1 y"
+    );
+}
+
+/// A server with 90 MB of data under a limit of 100 MB.
+fn with_90_mb(settings: &str) -> Node {
+    let mut node = start(&format!("maxmemory 100mb\n{settings}"));
+    for n in 0..90 {
+        node.run(&format!("SETRANGE k{n} {} y", MB - 1));
+    }
+    node
+}
+
+fn report(node: &mut Node, waste_mb: u64, is_lasting: bool) {
+    node.engine.report_waste(WasteReport {
+        available_bytes: 1 << 30,
+        base_bytes: 48 * MB,
+        waste_bytes: waste_mb * MB,
+        is_lasting,
+    });
+    node.turn();
+    node.settle();
+}
+
+#[test]
+fn writes_wait_while_copies_for_a_snapshot_fill_the_headroom() {
+    let mut node = with_90_mb("rdb-key-save-delay 1000000\nrdbcompression no");
+    report(&mut node, 50, false);
+    assert_eq!(node.run("SET a 1"), "+OK");
+    report(&mut node, 20, false);
+    node.run("BGSAVE");
+    report(&mut node, 50, false);
+    assert_eq!(node.run("SET a 2"), "");
+    report(&mut node, 30, false);
+    assert_eq!(node.heard(0), "+OK");
+}
+
+#[test]
+fn waste_beyond_the_headroom_lowers_the_limit_while_it_lasts() {
+    let mut node = with_90_mb("");
+    report(&mut node, 55, true);
+    report(&mut node, 62, false);
+    assert_eq!(node.run("SET a 1"), "+OK");
+    report(&mut node, 62, true);
+    assert!(node.run("SET a 2").starts_with("-OOM"));
+    assert_eq!(node.logged("more than 'maxmemory' and its headroom"), 1);
+    node.run("DEL k0 k1 k2 k3 k4");
+    assert_eq!(node.run("SET a 2"), "+OK");
+    report(&mut node, 20, false);
+    assert_eq!(node.run("SETRANGE b 10000000 x"), ":10000001");
+    assert_eq!(node.run("SET a 3"), "+OK");
+}
+
+#[test]
+fn a_script_fails_when_it_has_used_what_is_left() {
+    let mut node = start("maxmemory 1mb");
+    let mut eval =
+        |body: &str| node.run(&format!("EVAL \"local s = string.rep('x', 1e6) {body}\" 0"));
+    for body in [
+        "local t = {} for i = 1, 40 do t[i] = s .. i end",
+        "return #string.rep(s, 40)",
+        "local t = {} for i = 1, 40 do t[i] = s end return t",
+        "local t = {} for i = 1, 40 do t[i] = s end return #cmsgpack.pack(t)",
+        "local t = {} for i = 1, 40 do t[i] = s end return redis.call('exists', unpack(t))",
+    ] {
+        assert!(eval(body).contains("not enough memory"), "{body}");
+    }
+    // Garbage does not count.
+    assert_eq!(eval("for i = 1, 60 do local t = s .. i end return 1"), ":1");
+    let reply = eval("for i = 1, 40 do redis.call('set', i, s) end");
+    assert!(reply.starts_with("-OOM the script writes more"), "{reply}");
+    assert!(used(&node.engine.parts) < 15 * MB);
+    node.run("FLUSHALL");
+    node.run("CONFIG SET maxmemory 0");
+    assert_eq!(
+        node.run("EVAL \"return #string.rep(string.rep('x', 1e6), 40)\" 0"),
+        ":40000000"
+    );
+}
