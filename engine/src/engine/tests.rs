@@ -2,6 +2,7 @@
 
 mod acknowledge;
 mod adaptive;
+mod all_types;
 mod bylines;
 mod cache;
 mod cluster_orders;
