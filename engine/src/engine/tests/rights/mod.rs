@@ -1,5 +1,7 @@
 //! A user with some keys learns nothing of the others, and changes none of them.
 
+mod calls;
+mod every_command;
 mod indexes;
 mod listening;
 mod listing;
