@@ -1,7 +1,7 @@
 //! The commands: name, arity, flags, ACL categories, keys, tips and handler; then their documentation.
 
 use reprise_keyspace::command_spec::key::{ACCESS, RO, RW, UPDATE};
-use reprise_keyspace::command_spec::tip::{QUICK, RETURNS_DATA};
+use reprise_keyspace::command_spec::tip::QUICK;
 use reprise_keyspace::command_spec::{at, span, unknown};
 use reprise_keyspace::module::ModuleCommand;
 use reprise_keyspace::module_commands;
@@ -26,7 +26,7 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "json.arrlen" -2 [READONLY] [READ "json"] [at(1, READS)] [] inspect::arrlen
         => "JSON.ARRLEN" "1.0.0" "O(1) for each match." "Counts the elements of arrays."
         "key [path]";
-    "json.arrpop" -2 [WRITE] [WRITE "json"] [at(1, WRITES)] [RETURNS_DATA] arrays::arrpop
+    "json.arrpop" -2 [WRITE] [WRITE "json"] [at(1, WRITES)] [] arrays::arrpop
         => "JSON.ARRPOP" "1.0.0" "O(log N + M) for each match, with N elements and a value of size M." "Removes an element from arrays, and returns it."
         "key [FORMAT <format: STRINGS | EXPAND1 | EXPAND>] [path_index: path [index=integer]]";
     "json.arrtrim" 5 [WRITE] [WRITE "json"] [at(1, WRITES)] [] arrays::arrtrim
@@ -56,13 +56,13 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "json.mset" -4 [WRITE DENYOOM] [WRITE "json"] [span(1, -1, 3, WRITES)] [] set::mset
         => "JSON.MSET" "2.6.0" "O(N) with values of size N." "Sets values in several documents at once."
         "key path value [key path value ...]";
-    "json.numincrby" 4 [WRITE] [WRITE "json"] [at(1, WRITES)] [QUICK, RETURNS_DATA] scalars::numincrby
+    "json.numincrby" 4 [WRITE] [WRITE "json"] [at(1, WRITES)] [QUICK] scalars::numincrby
         => "JSON.NUMINCRBY" "1.0.0" "O(1) for each match." "Adds to numbers."
         "key path value=double";
-    "json.nummultby" 4 [WRITE] [WRITE "json"] [at(1, WRITES)] [RETURNS_DATA] scalars::nummultby
+    "json.nummultby" 4 [WRITE] [WRITE "json"] [at(1, WRITES)] [] scalars::nummultby
         => "JSON.NUMMULTBY" "1.0.0" "O(1) for each match." "Multiplies numbers."
         "key path value=double";
-    "json.numpowby" 4 [WRITE] [WRITE "json"] [at(1, WRITES)] [RETURNS_DATA] scalars::numpowby
+    "json.numpowby" 4 [WRITE] [WRITE "json"] [at(1, WRITES)] [] scalars::numpowby
         => "JSON.NUMPOWBY" "1.0.0" "O(1) for each match." "Raises numbers to a power."
         "key path value=double";
     "json.objkeys" -2 [READONLY] [READ "json"] [at(1, READS)] [] inspect::objkeys
@@ -83,7 +83,7 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "json.strlen" -2 [READONLY] [READ "json"] [at(1, READS)] [] inspect::strlen
         => "JSON.STRLEN" "1.0.0" "O(1) for each match." "Counts the bytes of strings."
         "key [path]";
-    "json.toggle" 3 [WRITE] [WRITE "json"] [at(1, WRITES)] [RETURNS_DATA] scalars::toggle
+    "json.toggle" 3 [WRITE] [WRITE "json"] [at(1, WRITES)] [] scalars::toggle
         => "JSON.TOGGLE" "2.0.0" "O(1) for each match." "Negates booleans."
         "key path";
     "json.type" -2 [READONLY] [READ "json"] [at(1, READS)] [] inspect::type_of

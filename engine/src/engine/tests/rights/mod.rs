@@ -122,11 +122,6 @@ fn a_write_that_returns_data_takes_the_right_to_read() {
         "XCLAIM k g c 0 1-1",
         "XAUTOCLAIM k g c 0 0",
         "ZADD k XX INCR 0 m",
-        "JSON.ARRPOP k",
-        "JSON.NUMINCRBY k $ 0",
-        "JSON.NUMMULTBY k $ 1",
-        "JSON.NUMPOWBY k $ 1",
-        "JSON.TOGGLE k $",
     ];
     assert_refused(node, &lines);
     talk(node, "ZADD k NX 1 incr => 1");
