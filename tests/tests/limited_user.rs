@@ -3,7 +3,7 @@
 
 use reprise_tests::commands::{self, Command};
 use reprise_tests::content::content;
-use reprise_tests::server::Launch;
+use reprise_tests::server::{Launch, subject_is_oracle};
 use reprise_tests::{Conn, Server, Value, peers, subject};
 
 /// Data of two owners, and users.
@@ -314,6 +314,9 @@ fn commands_across_all_keys_do_what_redis_does() {
 
 #[test]
 fn who_may_use_some_keys_neither_lists_nor_flushes_others() {
+    if subject_is_oracle() {
+        return;
+    }
     let server = start(subject());
     let digest = server.ok("DEBUG DIGEST");
     for way in WAYS {
