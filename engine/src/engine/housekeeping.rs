@@ -49,7 +49,7 @@ impl Engine {
             .tick(now, self.parts.keyspace.changes);
         self.watch_set_aside(now);
         self.enforce_limits(now);
-        crate::memcached_commands::housekeeping(&mut self.parts, now);
+        crate::memcached_commands::housekeeping(&mut self.parts);
         self.parts.sessions.clients.count_some(now);
         (self.parts.undo).end_idle_plans(&mut self.parts.keyspace, now);
         crate::forward::redirect_moved(&mut self.parts, now);

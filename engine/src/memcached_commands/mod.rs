@@ -32,7 +32,7 @@ use call::{Call, Executor, Stop, reply};
 const START_US: u64 = 1_000_000;
 
 /// Periodic work.
-pub(crate) fn housekeeping(parts: &mut Parts, _: Now) {
+pub(crate) fn housekeeping(parts: &mut Parts) {
     let executor = &mut Executor::of(parts);
     if core::mem::take(&mut executor.own_mut().has_waiting) {
         executor.retry_commands();
