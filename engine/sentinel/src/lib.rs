@@ -45,6 +45,7 @@ mod reply;
 mod roles;
 mod saves;
 mod settings;
+mod strangers;
 #[cfg(test)]
 mod tests;
 mod tilt;

@@ -16,6 +16,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::parts::{Parts, Server};
+use crate::exec::sentinel_gate;
 use crate::face::Now;
 use crate::resp::{Output, one_line};
 use crate::sentinel::{Field, Order, Sentinel, Simulated};
@@ -350,9 +351,14 @@ pub(crate) fn debug(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `PUBLISH channel message` in Sentinel mode: a hello message of another sentinel.
+///
+/// A stranger's message is dropped without an error: a sentinel behind NAT looks like one, and would repeat it at once. Its
+/// messages also come through the servers.
 pub(crate) fn publish(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let now = s.now;
-    sentinel(s)?.publish(now, args[1], args[2])?;
+    if !sentinel_gate::is_stranger(s.parts, s.session) {
+        sentinel(s)?.publish(now, args[1], args[2])?;
+    }
     s.session.out.int(1);
     Ok(())
 }

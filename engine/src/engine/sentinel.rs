@@ -52,6 +52,7 @@ impl Engine {
         self.parts.config.sentinel = lines;
         let parts = &mut self.parts;
         parts.set(Conditions::LOADING, false);
+        parts.set(Conditions::SENTINEL, true);
         let effect = match started {
             Ok(()) => Effect::Status(Status::Ready { replica: false }),
             Err(error) => {

@@ -59,6 +59,8 @@ bitflags::bitflags! {
         const UNSAVED = 1 << 22;
         /// Writes wait until the disk, a snapshot or a long command has let go of memory: see `engine/backpressure.rs`.
         const BACKPRESSURE = 1 << 23;
+        /// This server is a sentinel.
+        const SENTINEL = 1 << 25;
         /// Writes to some keys wait.
         const LOCKS = Self::MIGRATING.bits() | Self::PREPARING.bits();
     }

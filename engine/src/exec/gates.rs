@@ -10,7 +10,7 @@ use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::{Command, flag, tip};
 use super::{compatibility, evict, leader_gate, locks, permission, replica_gate, rest, tracking};
-use super::{redirect, request};
+use super::{redirect, request, sentinel_gate};
 use crate::acl::Context;
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
@@ -199,6 +199,9 @@ fn check_server(
     let own = request::effective_flags(parts, command, request.args);
     let is = |flags: u32| own & flags != 0;
     let trusted = session.is(alert::TRUSTED);
+    if parts.is(Conditions::SENTINEL) && sentinel_gate::refuses(parts, session, command) {
+        return refuse(sentinel_gate::DENIED);
+    }
     if parts.is(Conditions::TRACKING_FULL) && !trusted {
         tracking::limit(parts, Some(session), now);
     }

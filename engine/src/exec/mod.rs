@@ -54,6 +54,7 @@ pub(crate) mod revocation;
 #[cfg(test)]
 mod revocation_tests;
 pub(crate) mod selection;
+pub(crate) mod sentinel_gate;
 pub(crate) mod slot_keys;
 pub(crate) mod slot_ledger;
 pub mod table;
