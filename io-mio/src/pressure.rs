@@ -8,7 +8,7 @@
 //!
 //! The engine evicts for what is left. A pass empties its pages only at its end, so that must come before the headroom is
 //! gone: whatever the process grows by meanwhile is paid for with a part of the pass, the larger the less room is left. So
-//! writes that waste memory quickly are slowed down, and none is refused.
+//! writes that waste memory quickly are slowed down. The engine refuses them only if what is left exceeds the whole headroom.
 
 use crate::defrag::{Defrag, Haste};
 use crate::purge::Purger;

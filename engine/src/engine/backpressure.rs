@@ -58,10 +58,8 @@ impl Engine {
 
     /// Whether a replica should not read its primary's stream now. It does while it writes its first base, which may take
     /// longer than the primary waits.
-    pub(super) fn replica_waits_for_disk(&self) -> bool {
-        self.parts.config.maxmemory > 0
-            && self.disk_is_behind()
-            && !self.parts.persistence.writes_first_base()
+    pub(super) fn replica_waits_for_memory(&self) -> bool {
+        self.parts.is(Conditions::BACKPRESSURE) && !self.parts.persistence.writes_first_base()
     }
 
     /// (If the disk fails, writes are refused instead.)

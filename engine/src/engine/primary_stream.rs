@@ -112,11 +112,11 @@ impl Engine {
         self.data_is_frozen() || self.parts.long.holds_stream()
     }
 
-    /// Whether no more of the stream should be read until a long write is prepared, or the disk has caught up.
+    /// Whether no more of the stream should be read until a long write is prepared, or while writes wait for memory.
     pub(super) fn stream_has_piled_up(&self) -> bool {
         let is_full = |link: &PrimaryStream| link.bytes.len() - link.applied >= HELD_BYTES;
         self.parts.long.holds_stream() && self.primary_stream.as_ref().is_some_and(is_full)
-            || self.replica_waits_for_disk()
+            || self.replica_waits_for_memory()
     }
 
     /// Applies at once what waits for a long write: the stream is about to end, and the primary may be gone.
