@@ -1,5 +1,7 @@
 //! Certificates and keys as `openssl` and the common tutorials make them. Each case is tried with Redis, too.
 
+mod chains;
+
 use reprise_tests::server::{Launch, free_port, subject_path};
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, peers, subject};
@@ -184,6 +186,7 @@ cases! { works:
     self_signed: "rsa my; alone";
     self_signed_for_a_host: "alone -addext $HOST";
     self_signed_and_no_authority: "sign my my basicConstraints=CA:FALSE; cp my.crt ca.crt";
+    self_signed_for_signatures_only: "sign my my keyUsage=digitalSignature; cp my.crt ca.crt";
     self_signed_version_1: "sign my my ''; cp my.crt ca.crt";
     self_signed_with_sha_1: "rsa my; alone -sha1";
     version_1_from_version_1: "sign ca ca ''; sign my ca ''";
@@ -198,6 +201,7 @@ cases! { works:
     chain_among_the_authorities: "chain; cat one.crt two.crt >>ca.crt";
     whole_chain_as_authorities: "chain; cat two.crt one.crt ca.crt >>my.crt; cp my.crt ca.crt";
     directory_of_authorities: "usual; mkdir d; mv ca.crt d; echo text >d/README; openssl rehash d; mv d ca.crt";
+    intermediate_marked_as_trusted: "chain; openssl x509 -addtrust anyExtendedKeyUsage -in two.crt >ca.crt";
     renewed_authority: "sign ca ca $CA -days -1; mv ca.crt old; usual; rewrite ca.crt cat old -";
 
     rsa_2560: "rsa my 2560; usual";
@@ -216,6 +220,8 @@ cases! { works:
     key_with_3des: "usual; rewrite my.key openssl pkey -des3 $PASS";
     key_with_hmac_sha_1: "usual; rewrite my.key openssl pkcs8 -topk8 -v2 des3 -v2prf hmacWithSHA1 $PASS";
     key_with_scrypt: "usual; rewrite my.key openssl pkcs8 -topk8 -scrypt -scrypt_N 16 $PASS";
+    key_with_hmac_sha_512: "usual; rewrite my.key openssl pkcs8 -topk8 -v2 aes256 -v2prf hmacWithSHA512 $PASS";
+    ed25519_key_as_in_pkcs_12: "openssl genpkey -algorithm ed25519 | openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES $PASS >sealed; openssl pkey -passin pass:secret <sealed >my.key; usual; mv sealed my.key";
     key_as_in_pkcs_12: "usual; rewrite my.key openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES $PASS";
     old_key_with_3des: "rsa my; usual; rewrite my.key openssl rsa -traditional -des3 $PASS";
     old_key_with_aes_128: "usual; rewrite my.key openssl ec -aes128 $PASS";
@@ -237,24 +243,26 @@ cases! { works_in_tls_13:
 
 cases! { is_refused:
     refused_self_signed_stranger: "self my; self ca", "UnknownIssuer";
-    refused_namesake_of_a_trusted_one: "alone; rm my.key; self my", "BadSignature";
+    refused_namesake_of_a_trusted_one: "alone; rm my.key; self my", "UnknownIssuer";
     refused_stranger_with_its_own_root: "usual; cat ca.crt >>my.crt; : >ca.crt", "UnknownIssuer";
-    refused_expired_self_signed: "sign my my $CA -days -1; cp my.crt ca.crt", "Expired";
-    refused_expired_version_1: "self ca; sign my ca '' -days -1", "Expired";
-    refused_expired_intermediate: "self ca; sign one ca $CA -days -1; sign my one ''; cat one.crt >>my.crt", "Expired";
-    refused_expired_authority: "sign ca ca $CA -days -1; sign my ca $HOST", "Expired";
+    refused_expired_self_signed: "sign my my $CA -days -1; cp my.crt ca.crt", "expired";
+    refused_expired_version_1: "self ca; sign my ca '' -days -1", "expired";
+    refused_expired_intermediate: "self ca; sign one ca $CA -days -1; sign my one ''; cat one.crt >>my.crt", "expired";
+    refused_expired_authority: "sign ca ca $CA -days -1; sign my ca $HOST", "expired";
     refused_other_purpose: "alone -addext extendedKeyUsage=codeSigning", "InvalidPurpose";
-    refused_unknown_critical_extension: "alone -addext 1.2.3.4=critical,ASN1:NULL", "UnsupportedCriticalExtension";
-    refused_issued_by_a_peer: "self ca; sign one ca $HOST; sign my one ''; cat one.crt >>my.crt", "UnknownIssuer";
-    refused_issued_by_version_1: "self ca; sign one ca ''; sign my one ''; cat one.crt >>my.crt", "UnknownIssuer";
-    refused_issued_by_a_trusted_peer: "sign ca ca basicConstraints=CA:FALSE; sign my ca $HOST", "EndEntityUsedAsCa";
+    refused_unknown_critical_extension: "alone -addext 1.2.3.4=critical,ASN1:NULL", "unhandled critical extension";
+    refused_issued_by_a_peer: "self ca; sign one ca $HOST; sign my one ''; cat one.crt >>my.crt", "invalid CA certificate";
+    refused_issued_by_version_1: "self ca; sign one ca ''; sign my one ''; cat one.crt >>my.crt", "invalid CA certificate";
+    refused_issued_by_a_trusted_peer: "sign ca ca basicConstraints=CA:FALSE; sign my ca $HOST", "invalid CA certificate";
     refused_issuer_that_may_not_sign: "self ca; sign one ca $CA'\nkeyUsage=digitalSignature'; sign my one $HOST; cat one.crt >>my.crt", "UnknownIssuer";
-    refused_chain_too_long: "sign ca ca $CA,pathlen:0; sign one ca $CA; sign my one $HOST; cat one.crt >>my.crt", "PathLen";
-    refused_name_outside_constraints: "self ca -addext nameConstraints=critical,permitted\\;DNS:example; sign my ca $HOST", "NameConstraint";
-    refused_common_name_outside_constraints: "self ca -addext nameConstraints=critical,permitted\\;DNS:example; CN=db.test sign my ca ''", "NameConstraint";
-    refused_rejected_authority: "usual; rewrite ca.crt openssl x509 -addreject serverAuth -addreject clientAuth", "UnknownIssuer";
-    refused_signed_with_sha_1: "rsa ca; self ca; sign my ca $HOST -sha1", "BadSignature";
-    refused_signed_by_rsa_1024: "rsa ca 1024; usual", "BadSignature";
+    refused_chain_too_long: "sign ca ca $CA,pathlen:0; sign one ca $CA; sign my one $HOST; cat one.crt >>my.crt", "path length";
+    refused_name_outside_constraints: "self ca -addext nameConstraints=critical,permitted\\;DNS:example; sign my ca $HOST", "permitted subtree violation";
+    refused_common_name_outside_constraints: "self ca -addext nameConstraints=critical,permitted\\;DNS:example; CN=db.test sign my ca ''", "permitted subtree violation";
+    refused_rejected_authority: "usual; rewrite ca.crt openssl x509 -addreject serverAuth -addreject clientAuth", "certificate rejected";
+    refused_signed_with_sha_1: "rsa ca; self ca; sign my ca $HOST -sha1", "signed with SHA-1";
+    refused_rsa_pss_with_sha_1: "rsa ca; self ca; sign my ca $HOST -sha1 -sigopt rsa_padding_mode:pss", "signed with SHA-1";
+    refused_intermediate_without_its_root: "chain; cp two.crt ca.crt", "the root of its authority is not among";
+    refused_signed_by_rsa_1024: "rsa ca 1024; usual", "too weak";
 }
 
 #[test]
@@ -343,6 +351,16 @@ fn the_client_checks_the_name_only_if_the_certificate_could_be_another_servers()
         ("usual", "-h 127.0.0.2 --sni db.test", true),
         ("usual", "-h localhost", true),
         ("self ca; sign my ca ''", "-h 127.0.0.2", true),
+        (
+            "self ca; sign my ca subjectAltName=IP:127.0.0.2",
+            "-h 127.0.0.2",
+            true,
+        ),
+        (
+            "self ca; sign my ca subjectAltName=DNS:*.db.test",
+            "-h 127.0.0.2 --sni a.db.test",
+            true,
+        ),
         ("alone -addext $HOST", "-h 127.0.0.2", true),
     ] {
         let files = Files::make(script);
@@ -355,6 +373,44 @@ fn the_client_checks_the_name_only_if_the_certificate_could_be_another_servers()
         };
         assert!(said.contains(expected), "{script}, {host}: {said}");
     }
+}
+
+#[test]
+fn the_client_checks_the_authorities_of_the_system_like_its_own() {
+    for (script, host, expected) in [
+        ("usual", "db.test", "PONG"),
+        ("usual", "localhost", "not for localhost"),
+        ("self ca; CN=db.test sign my ca ''", "db.test", "PONG"),
+        ("self ca; CN=db sign my ca ''", "db", "not for db"),
+        (
+            "sign ca ca $CA -days -1; sign my ca $HOST",
+            "db.test",
+            "expired",
+        ),
+    ] {
+        let files = Files::make(script);
+        let (server, port) = files.serve(subject(), "my");
+        server.ok("CONFIG SET tls-auth-clients no");
+        let output = Command::new(files.our_client())
+            .args(format!("-p {port} --tls --sni {host} ping").split(' '))
+            .env("SSL_CERT_FILE", files.path("ca.crt"))
+            .output()
+            .unwrap();
+        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(said.contains(expected), "{script}, {host}: {said}");
+    }
+}
+
+#[test]
+fn the_log_says_when_no_root_is_trusted() {
+    let files = Files::make("chain");
+    let (server, _) = files.serve(subject(), "my");
+    assert!(!server.log().contains("no root certificate"));
+    server.ok(&format!(
+        "CONFIG SET tls-ca-cert-file {}",
+        files.path("two.crt")
+    ));
+    assert!(server.log().contains("no root certificate"));
 }
 
 #[test]

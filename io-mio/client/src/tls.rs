@@ -1,7 +1,7 @@
 //! TLS towards a server: the options, and how its certificate is checked.
 
 use crate::password;
-use reprise_tls::verify::{ServerVerifier, is_for_host};
+use reprise_tls::verify::ServerVerifier;
 use reprise_tls::{Authorities, Certificate, files};
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -9,8 +9,7 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::sign::SingleCertAndKey;
 use rustls::{
-    CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, Error, RootCertStore,
-    SignatureScheme,
+    CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, Error, SignatureScheme,
 };
 use std::sync::Arc;
 
@@ -73,7 +72,7 @@ impl Tls {
         };
         let authorities = Arc::new(authorities);
         let verifier = Verifier {
-            issuer: ServerVerifier::trusting(Arc::clone(&authorities), &provider),
+            issuer: ServerVerifier::new(Arc::clone(&authorities), &provider),
             authorities: Arc::clone(&authorities),
             check: if options.no_verify_hostname {
                 check.min(Check::Issuer)
@@ -133,9 +132,7 @@ fn identity(
 }
 
 fn system_authorities() -> Authorities {
-    let mut store = RootCertStore::empty();
-    store.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    Authorities::from(&store)
+    Authorities::from_der(&rustls_native_certs::load_native_certs().certs)
 }
 
 /// What is checked, from the least to the most.
@@ -158,7 +155,7 @@ struct Verifier {
 impl Verifier {
     /// redis-cli checks no names. So private certificates often have none, and health checks call the server `localhost`.
     /// A certificate that the user trusts by itself can belong to no other server.
-    fn needs_no_name(&self, der: &[u8], read: &Certificate<'_>, host: &ServerName<'_>) -> bool {
+    fn needs_no_name(&self, der: &[u8], read: &Certificate, host: &ServerName<'_>) -> bool {
         let is_local = ["localhost", "127.0.0.1", "::1"].contains(&&*host.to_str());
         match self.check {
             Check::Nothing | Check::Issuer => true,
@@ -183,7 +180,7 @@ impl ServerCertVerifier for Verifier {
             (self.issuer).verify_server_cert(certificate, intermediates, name, ocsp, now)?;
         }
         let read = Certificate::read(certificate).ok_or(CertificateError::BadEncoding)?;
-        if !self.needs_no_name(certificate, &read, name) && !is_for_host(&read, name) {
+        if !self.needs_no_name(certificate, &read, name) && !read.is_for_host(name) {
             return Err(Error::General(format!(
                 "the certificate is not for {}; name the server with --sni, or use --no-verify-hostname",
                 name.to_str()

@@ -107,6 +107,12 @@ fn load(config: &Config, log: &Logger) -> Result<Tls, String> {
         &config.tls_ca_cert_file,
         &config.tls_ca_cert_dir,
     )?);
+    if known_authorities && !authorities.has_anchor() {
+        log.warning(
+            "No peer's certificate can be verified: tls-ca-cert-file and tls-ca-cert-dir have no root certificate. Add \
+             the root, or trust an intermediate authority alone: openssl x509 -addtrust anyExtendedKeyUsage -in FILE",
+        );
+    }
     let ours = identity(
         &provider,
         &authorities,
@@ -143,7 +149,7 @@ fn load(config: &Config, log: &Logger) -> Result<Tls, String> {
         .with_protocol_versions(&versions)
         .map_err(unusable)?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(ServerVerifier::trusting(
+        .with_custom_certificate_verifier(Arc::new(ServerVerifier::new(
             Arc::clone(&authorities),
             &provider,
         )))
@@ -164,17 +170,17 @@ fn report(
     as_client: &Arc<CertifiedKey>,
     authorities: &Authorities,
 ) -> CertificatesReport {
-    let describe = |certificate: Certificate<'_>| CertificateReport {
+    let describe = |certificate: &Certificate| CertificateReport {
         serial: certificate.serial(),
         until_unix_s: certificate.until_unix_s(),
     };
-    let own = |identity: &CertifiedKey| Certificate::read(identity.cert.first()?).map(describe);
+    let own = |identity: &CertifiedKey| Some(describe(&Certificate::read(identity.cert.first()?)?));
     CertificatesReport {
         server: own(ours),
         client: own(as_client).filter(|_| !Arc::ptr_eq(ours, as_client)),
         authority: (authorities
             .certificates()
-            .min_by_key(Certificate::until_unix_s))
+            .min_by_key(|certificate| certificate.until_unix_s()))
         .map(describe),
     }
 }
@@ -192,7 +198,7 @@ impl ServerContexts<'_> {
     fn make(&self, auth: TlsAuthClients) -> Result<Arc<ServerConfig>, String> {
         let verifier: Arc<dyn ClientCertVerifier> = match auth {
             TlsAuthClients::No => Arc::new(NoClientAuth),
-            TlsAuthClients::Optional | TlsAuthClients::Yes => Arc::new(ClientVerifier::trusting(
+            TlsAuthClients::Optional | TlsAuthClients::Yes => Arc::new(ClientVerifier::new(
                 Arc::clone(self.authorities),
                 auth == TlsAuthClients::Yes,
                 self.provider,

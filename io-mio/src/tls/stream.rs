@@ -49,8 +49,8 @@ impl TlsStream {
     pub fn peer_names(&self) -> Option<CertificateNames> {
         let certificate = Certificate::read(self.session.peer_certificates()?.first()?)?;
         Some(CertificateNames {
-            common_name: certificate.common_name().map(Vec::from),
-            uris: certificate.uris().into_iter().map(Vec::from).collect(),
+            common_name: certificate.common_names().next(),
+            uris: certificate.uris(),
         })
     }
 

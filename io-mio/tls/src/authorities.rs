@@ -1,203 +1,210 @@
 //! The trusted certificates, and whether a peer's chain leads to one of them.
+//!
+//! libcrypto builds and validates the chain. [`beyond_libcrypto`] adds the checks that only OpenSSL has.
 
-use crate::asn1::{self, explicit};
-use crate::certificate::Certificate;
-use crate::files::{self, Entry};
-use crate::outline::{self, Originals};
-use crate::signatures::Key;
-use rustls::crypto::WebPkiSupportedAlgorithms;
-use rustls::pki_types::{CertificateDer, TrustAnchor, UnixTime};
-use rustls::{CertificateError, DistinguishedName, OtherError, RootCertStore};
+use crate::libcrypto::{Certificate, PublicKey, Purpose, Store, Validation, error_text};
+use crate::{files, pss};
+use aws_lc_sys as codes;
+use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::{CertificateError, DistinguishedName, OtherError};
+use std::collections::btree_map::{BTreeMap, Entry};
+use std::ffi::c_int;
+use std::fmt;
 use std::sync::Arc;
-use webpki::{EndEntityCert, KeyUsage, VerifiedPath};
+use std::time::Duration;
 
-/// The longest chain that is completed; webpki accepts no longer one.
-const MAX_CHAIN: usize = 8;
+/// The least sizes at OpenSSL's default security level, 2.
+const MIN_MODULUS_BITS: c_int = 2048;
+const MIN_CURVE_BITS: c_int = 224;
+const MIN_HASH_BITS: c_int = 224;
 
-/// id-kp, 1.3.6.1.5.5.7.3, and anyExtendedKeyUsage.
-const PURPOSES: &[u8] = &[0x2B, 6, 1, 5, 5, 7, 3];
-const ANY_PURPOSE: &[u8] = &[0x55, 29, 37, 0];
+/// Errors for which libcrypto has a code, but no text.
+const WEAK_KEY: c_int = codes::X509_V_ERR_CA_KEY_TOO_SMALL;
+const WEAK_HASH: c_int = codes::X509_V_ERR_CA_MD_TOO_WEAK;
 
-/// What a peer is. The numbers end the names of these purposes.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Role {
-    Server = 1,
-    Client = 2,
-}
-
-/// The certificates of `tls-ca-cert-file` and `tls-ca-cert-dir`.
+/// The certificates of `tls-ca-cert-file` and `tls-ca-cert-dir`, or of the system.
 #[derive(Debug, Default)]
 pub struct Authorities {
-    /// With the keys of outlines.
-    anchors: Vec<TrustAnchor<'static>>,
-    /// What each anchor was made of; empty if they come from a [`RootCertStore`].
-    entries: Vec<Entry>,
+    store: Store,
+    by_der: BTreeMap<Vec<u8>, Certificate>,
 }
 
 impl Authorities {
     /// Reads a file and all files in a directory; either may be empty. An error is a line for the log.
     pub fn load(file: &str, dir: &str) -> Result<Authorities, String> {
-        let mut loaded = Authorities::default();
-        for entry in files::trusted(file, dir)? {
-            let outline = Certificate::read(&entry.der).map(|read| outline::of_issuer(&read));
-            if let Some(Ok(anchor)) = outline.as_ref().map(webpki::anchor_from_trusted_cert) {
-                loaded.anchors.push(anchor.to_owned());
-                loaded.entries.push(entry);
+        files::trusted(file, dir).map(Authorities::of)
+    }
+
+    /// Trusts those of these certificates that can be read.
+    pub fn from_der(certificates: &[CertificateDer<'_>]) -> Authorities {
+        Authorities::of((certificates.iter()).filter_map(|der| Certificate::read_trusted(der)))
+    }
+
+    fn of(certificates: impl IntoIterator<Item = Certificate>) -> Authorities {
+        let mut made = Authorities::default();
+        for certificate in certificates {
+            // `openssl rehash` gives each file a second name.
+            if let Entry::Vacant(place) = made.by_der.entry(certificate.to_der().to_vec()) {
+                made.store.add(place.insert(certificate));
             }
         }
-        Ok(loaded)
+        made
     }
 
     /// All of them.
-    pub fn certificates(&self) -> impl Iterator<Item = Certificate<'_>> {
-        (self.entries.iter()).filter_map(|entry| Certificate::read(&entry.der))
+    pub fn certificates(&self) -> impl Iterator<Item = &Certificate> {
+        self.by_der.values()
     }
 
     /// Whether this very certificate is among them.
     pub fn contains(&self, certificate: &[u8]) -> bool {
-        (self.entries.iter()).any(|entry| *entry.der == *certificate)
+        self.by_der.contains_key(certificate)
+    }
+
+    /// Whether a chain can end at one of them. An intermediate authority is not enough, unless it is marked as trusted.
+    pub fn has_anchor(&self) -> bool {
+        self.certificates().any(|certificate| {
+            let is_marked = |purpose| certificate.is_trusted_for(purpose) == Some(true);
+            certificate.is_self_signed() || Purpose::ALL.into_iter().any(is_marked)
+        })
     }
 
     pub(crate) fn subjects(&self) -> Vec<DistinguishedName> {
-        let subject = |anchor: &TrustAnchor<'_>| DistinguishedName::in_sequence(&anchor.subject);
-        self.anchors.iter().map(subject).collect()
+        let subject = |certificate: &Certificate| certificate.subject().into();
+        self.certificates().map(subject).collect()
     }
 
     /// Adds the authorities between a single certificate and its root, as OpenSSL does: peers may know only the root.
-    pub(crate) fn complete(
-        &self,
-        chain: &mut Vec<CertificateDer<'static>>,
-        known: &WebPkiSupportedAlgorithms,
-    ) {
-        let issuer = |certificate: &[u8]| {
-            let signed = Certificate::read(certificate).filter(|read| !read.is_self_issued())?;
-            let issuers = self.certificates().filter(|issuer| {
-                issuer.subject == signed.issuer
-                    && !issuer.is_self_issued()
-                    && Key::read(issuer.key.value).is_some_and(|key| key.has_signed(&signed, known))
-            });
-            let newest = issuers.max_by_key(Certificate::until_unix_s)?;
-            Some(CertificateDer::from(newest.der.to_vec()))
-        };
-        if let [first] = &chain[..] {
-            let issuers = std::iter::successors(issuer(first), |last| issuer(last));
-            let issuers: Vec<_> = issuers.take(MAX_CHAIN - 1).collect();
-            chain.extend(issuers);
+    pub(crate) fn complete(&self, chain: &mut Vec<CertificateDer<'static>>) {
+        if let [only] = &chain[..]
+            && let Some(own) = Certificate::read(only)
+        {
+            // Whether the chain is valid is for the peers to say.
+            let now = UnixTime::now().as_secs();
+            let found = self.store.validate(&own, &[], false, Purpose::Server, now);
+            let issuers = found.chain.iter().skip(1);
+            chain.extend(
+                (issuers.filter(|issuer| !issuer.is_self_signed())).map(Certificate::to_der),
+            );
         }
     }
 
     /// Checks a peer's certificate, with the others that it has sent in any order.
     pub(crate) fn verify(
         &self,
-        role: Role,
+        purpose: Purpose,
         own: &[u8],
         others: &[CertificateDer<'_>],
         now: UnixTime,
-        known: &WebPkiSupportedAlgorithms,
     ) -> Result<(), CertificateError> {
-        let peer = Certificate::read(own).ok_or(CertificateError::BadEncoding)?;
-        let outline = outline::of_peer(&peer);
-        let others: Vec<_> = (others.iter().filter_map(|other| Certificate::read(other)))
-            .filter(Certificate::may_issue)
-            .map(|other| outline::of_issuer(&other))
-            .collect();
-        let trusted = self.contains(own).then_some(own);
-        let usage = match role {
-            Role::Server => KeyUsage::server_auth(),
-            Role::Client => KeyUsage::client_auth(),
+        let (peer, others, is_anchor) = match self.by_der.get(own) {
+            // AWS-LC by itself would recognise this certificate only if its key may sign certificates.
+            Some(trusted) if trusted.is_self_signed() => (trusted.clone(), Vec::new(), true),
+            _ => {
+                let peer = Certificate::read(own).ok_or(CertificateError::BadEncoding)?;
+                let others = others.iter().filter_map(|der| Certificate::read(der));
+                (peer, others.collect(), false)
+            }
         };
-        (EndEntityCert::try_from(&outline).map_err(reason)?)
-            .verify_for_usage(
-                &[&Originals { known, trusted }],
-                &self.anchors,
-                &others,
-                now,
-                usage,
-                None,
-                Some(&|path| self.check_anchor(path, role, own, now)),
-            )
-            .map(drop)
-            .map_err(reason)
+        let Validation { chain, error } =
+            (self.store).validate(&peer, &others, is_anchor, purpose, now.as_secs());
+        match error.or_else(|| beyond_libcrypto(&chain, purpose, now.as_secs())) {
+            None => Ok(()),
+            Some((code, depth)) => Err(reason(code, chain.get(depth).unwrap_or(&peer), now)),
+        }
     }
+}
 
-    /// Of the trusted end of a chain, webpki knows only the name, the key and the name constraints. This checks the rest.
-    fn check_anchor(
-        &self,
-        path: &VerifiedPath<'_>,
-        role: Role,
-        peer: &[u8],
-        now: UnixTime,
-    ) -> Result<(), webpki::Error> {
-        let mut pairs = self.anchors.iter().zip(&self.entries);
-        let Some((_, entry)) = pairs.find(|(anchor, _)| std::ptr::eq(*anchor, path.anchor()))
-        else {
-            return Ok(());
-        };
-        let anchor = Certificate::read(&entry.der).ok_or(webpki::Error::BadDer)?;
-        let between = path.intermediate_certificates().count();
-        if !(anchor.from_unix_s..=anchor.until_unix_s()).contains(&now.as_secs()) {
-            Err(webpki::Error::InvalidCertValidity)
-        } else if anchor.der != peer && !anchor.may_issue() {
-            Err(webpki::Error::EndEntityUsedAsCa)
-        } else if (anchor.path_limit()).is_some_and(|limit| between > limit as usize) {
-            Err(webpki::Error::PathLenConstraintViolated)
-        } else if is_trusted_for(role, &entry.trust) != Some(true) {
-            Err(webpki::Error::UnknownIssuer)
+/// Finds an error, and its position, in a chain that libcrypto has accepted. AWS-LC has no security levels. It also does
+/// not apply the path length of a root, nor the times and trust settings of each kind of anchor.
+fn beyond_libcrypto(
+    chain: &[Certificate],
+    purpose: Purpose,
+    unix_s: u64,
+) -> Option<(c_int, usize)> {
+    let mut authorities_below = 0;
+    for (depth, certificate) in chain.iter().enumerate() {
+        let is_anchor = depth + 1 == chain.len();
+        let code = if has_weak_key(certificate) {
+            WEAK_KEY
+        } else if !is_anchor && has_weak_signature(certificate) {
+            WEAK_HASH
+        } else if (certificate.path_limit()).is_some_and(|limit| authorities_below > limit) {
+            codes::X509_V_ERR_PATH_LENGTH_EXCEEDED
+        } else if is_anchor && unix_s < certificate.since_unix_s() {
+            codes::X509_V_ERR_CERT_NOT_YET_VALID
+        } else if is_anchor && unix_s > certificate.until_unix_s() {
+            codes::X509_V_ERR_CERT_HAS_EXPIRED
+        } else if is_anchor && certificate.is_trusted_for(purpose) == Some(false) {
+            codes::X509_V_ERR_CERT_REJECTED
         } else {
-            Ok(())
-        }
-    }
-}
-
-impl From<&RootCertStore> for Authorities {
-    fn from(store: &RootCertStore) -> Authorities {
-        let outline = |root: &TrustAnchor<'static>| TrustAnchor {
-            subject_public_key_info: outline::key(&root.subject_public_key_info).into(),
-            ..root.clone()
+            authorities_below += usize::from(depth > 0 && !certificate.is_self_issued());
+            continue;
         };
-        Authorities {
-            anchors: store.roots.iter().map(outline).collect(),
-            entries: Vec::new(),
-        }
+        return Some((code, depth));
+    }
+    None
+}
+
+fn has_weak_key(certificate: &Certificate) -> bool {
+    match certificate.public_key() {
+        Some(PublicKey::Modulus { bits }) => bits < MIN_MODULUS_BITS,
+        Some(PublicKey::Curve { bits }) => bits < MIN_CURVE_BITS,
+        Some(PublicKey::FixedSize) => false,
+        None => true,
     }
 }
 
-/// Reads what follows a `TRUSTED CERTIFICATE`: `SEQUENCE { SEQUENCE trusted purposes?, [0] rejected purposes?, … }`.
-fn is_trusted_for(role: Role, trust: &[u8]) -> Option<bool> {
-    if trust.is_empty() {
-        return Some(true);
+fn has_weak_signature(certificate: &Certificate) -> bool {
+    match certificate.signature_hash_bits() {
+        Some(bits) => bits < MIN_HASH_BITS,
+        None => pss::has_weak_hash(&certificate.signature_algorithm()),
     }
-    let has_role = |list: asn1::Element<'_>| {
-        let is_role = |name: &[u8]| name.strip_prefix(PURPOSES) == Some(&[role as u8]);
-        Some((list.inside()?.iter()).any(|name| is_role(name.value) || name.value == ANY_PURPOSE))
-    };
-    let mut is_trusted = true;
-    for list in asn1::fields(trust)? {
-        if list.tag() == asn1::SEQUENCE {
-            is_trusted &= has_role(list)?;
-        } else if list.tag() == explicit(0) {
-            is_trusted &= !has_role(list)?;
-        }
-    }
-    Some(is_trusted)
 }
 
-/// The error by which rustls chooses its alert.
-fn reason(error: webpki::Error) -> CertificateError {
-    use webpki::Error::*;
-    match error {
-        BadDer | BadDerTime | TrailingData(_) => CertificateError::BadEncoding,
-        CertExpired { time, not_after } => CertificateError::ExpiredContext { time, not_after },
-        CertNotValidYet { time, not_before } => {
-            CertificateError::NotValidYetContext { time, not_before }
+/// The error by which rustls chooses its alert, for an `X509_V_ERR_` code about a certificate.
+fn reason(code: c_int, certificate: &Certificate, time: UnixTime) -> CertificateError {
+    let at = |unix_s| UnixTime::since_unix_epoch(Duration::from_secs(unix_s));
+    let other = |text| CertificateError::Other(OtherError(Arc::new(Refusal(text))));
+    match code {
+        codes::X509_V_ERR_CERT_HAS_EXPIRED => CertificateError::ExpiredContext {
+            time,
+            not_after: at(certificate.until_unix_s()),
+        },
+        codes::X509_V_ERR_CERT_NOT_YET_VALID => CertificateError::NotValidYetContext {
+            time,
+            not_before: at(certificate.since_unix_s()),
+        },
+        codes::X509_V_ERR_CERT_SIGNATURE_FAILURE => CertificateError::BadSignature,
+        codes::X509_V_ERR_INVALID_PURPOSE => CertificateError::InvalidPurpose,
+        codes::X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT
+        | codes::X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN
+        | codes::X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY => CertificateError::UnknownIssuer,
+        codes::X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT => {
+            other("the root of its authority is not among the trusted certificates")
         }
-        InvalidCertValidity => CertificateError::Expired,
-        InvalidSignatureForPublicKey => CertificateError::BadSignature,
-        RequiredEkuNotFoundContext(_) => CertificateError::InvalidPurpose,
-        UnknownIssuer => CertificateError::UnknownIssuer,
-        other => CertificateError::Other(OtherError(Arc::new(other))),
+        WEAK_KEY => other("a key in the chain is too weak; RSA needs 2048 bits"),
+        WEAK_HASH => other("a certificate in the chain is signed with SHA-1 or MD5"),
+        _ => other(error_text(code)),
     }
 }
+
+/// A reason that rustls has no variant for. rustls prints it with `Debug`.
+struct Refusal(&'static str);
+
+impl fmt::Debug for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0)
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0)
+    }
+}
+
+impl std::error::Error for Refusal {}
 
 #[cfg(test)]
 mod tests;

@@ -1,9 +1,8 @@
 //! Reads certificates and keys from PEM files.
 
-use crate::certificate::Certificate;
+use crate::libcrypto::Certificate;
 use crate::pem::{self, Block};
-use crate::{asn1, encrypted, words};
-use rustls::RootCertStore;
+use crate::{encrypted, words};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use std::fs::{self, File};
 use std::io::Read;
@@ -20,33 +19,20 @@ pub fn read(path: &str) -> Result<Vec<u8>, String> {
     Ok(text)
 }
 
-/// A certificate in a file.
-#[derive(Debug)]
-pub(crate) struct Entry {
-    pub der: CertificateDer<'static>,
-    /// What OpenSSL has added to a `TRUSTED CERTIFICATE`.
-    pub trust: Vec<u8>,
-}
-
 /// All certificates of a file; at least one.
 pub fn certificates(path: &str) -> Result<Vec<CertificateDer<'static>>, String> {
-    Ok(entries(path)?.into_iter().map(|entry| entry.der).collect())
+    Ok(entries(path)?.iter().map(Certificate::to_der).collect())
 }
 
-fn entries(path: &str) -> Result<Vec<Entry>, String> {
+fn entries(path: &str) -> Result<Vec<Certificate>, String> {
     const LABELS: [&str; 3] = ["CERTIFICATE", "TRUSTED CERTIFICATE", "X509 CERTIFICATE"];
     let mut found = Vec::new();
     for block in pem::blocks(&read(path)?) {
         if !LABELS.contains(&block.label.as_str()) {
             continue;
         }
-        let bytes = block.bytes()?;
-        let first = asn1::elements(&bytes).and_then(|all| Certificate::read(all.first()?.whole));
-        let der = first.ok_or("a certificate in it is malformed")?.der;
-        found.push(Entry {
-            der: der.to_vec().into(),
-            trust: bytes[der.len()..].to_vec(),
-        });
+        let certificate = Certificate::read_trusted(&block.bytes()?);
+        found.push(certificate.ok_or("a certificate in it is malformed")?);
     }
     if found.is_empty() {
         return Err("no certificate in PEM form in it".into());
@@ -72,7 +58,7 @@ pub fn private_key_asking(
     let block = block.ok_or("no private key in PEM form in it")?;
     let bytes = block.bytes()?;
     let open = match &block.cipher {
-        Some(cipher) => encrypted::traditional(cipher, &bytes, &password()?)?,
+        Some(cipher) => encrypted::traditional(cipher, bytes, &password()?)?,
         None if block.label.starts_with("ENCRYPTED") => encrypted::pkcs8(&bytes, &password()?)?,
         None => bytes,
     };
@@ -80,16 +66,9 @@ pub fn private_key_asking(
     PrivateKeyDer::try_from(open).map_err(|_| format!("the {} cannot be read", block.label))
 }
 
-/// The CA certificates of a file and of all files in a directory, for rustls's own verifiers.
-pub fn authorities(file: &str, dir: &str) -> Result<RootCertStore, String> {
-    let mut store = RootCertStore::empty();
-    store.add_parsable_certificates(trusted(file, dir)?.into_iter().map(|entry| entry.der));
-    Ok(store)
-}
-
 /// The certificates of a file and of all files in a directory. In the directory, other files are ignored, and names need
 /// not be hashes.
-pub(crate) fn trusted(file: &str, dir: &str) -> Result<Vec<Entry>, String> {
+pub(crate) fn trusted(file: &str, dir: &str) -> Result<Vec<Certificate>, String> {
     let failed =
         |path, why| format!("Failed to configure CA certificate(s) file/directory: {path}: {why}");
     let mut found = Vec::new();
@@ -98,21 +77,42 @@ pub(crate) fn trusted(file: &str, dir: &str) -> Result<Vec<Entry>, String> {
     }
     if !dir.is_empty() {
         let files = fs::read_dir(dir).map_err(|error| failed(dir, words(&error)))?;
-        for path in files.flatten().map(|file| file.path()) {
+        let mut paths: Vec<_> = files.flatten().map(|file| file.path()).collect();
+        paths.sort();
+        for path in paths {
             if path.is_file() {
                 found.extend(entries(&path.to_string_lossy()).unwrap_or_default());
             }
         }
     }
-    // `openssl rehash` gives each file a second name.
-    found.sort_by(|a, b| a.der.cmp(&b.der));
-    found.dedup_by(|a, b| a.der == b.der && a.trust == b.trust);
     Ok(found)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The forms of keys are tried beside Redis, in `tests/tests/certificates.rs`. This test is for Valgrind.
+    #[test]
+    fn libcrypto_decrypts_the_old_forms_of_keys() {
+        for form in ["ec -aes128", "pkcs8 -topk8 -v1 PBE-SHA1-3DES"] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            let path = file.path().to_str().unwrap();
+            let script = format!(
+                "openssl ecparam -name prime256v1 -genkey | openssl {form} -passout pass:secret -out '{path}'"
+            );
+            let made = std::process::Command::new("sh")
+                .args(["-c", &script])
+                .output();
+            assert!(made.unwrap().status.success());
+            let key = private_key(path, b"secret").unwrap();
+            assert!(rustls::crypto::aws_lc_rs::sign::any_ecdsa_type(&key).is_ok());
+            assert_eq!(
+                private_key(path, &[b'x'; 2000]).unwrap_err(),
+                "the password is wrong"
+            );
+        }
+    }
 
     #[test]
     fn errors_in_files_are_described() {
@@ -158,10 +158,10 @@ mod tests {
         );
         assert!(private_key(&sealed, b"x").is_err());
         assert!(
-            authorities("", dir.path().to_str().unwrap())
+            trusted("", dir.path().to_str().unwrap())
                 .unwrap()
                 .is_empty()
         );
-        assert!(authorities("", "/nowhere").is_err());
+        assert!(trusted("", "/nowhere").is_err());
     }
 }

@@ -1,9 +1,10 @@
 //! What we show to peers: a certificate with its chain and its key.
 
 use crate::authorities::Authorities;
-use crate::certificate::Certificate;
-use crate::signatures::Key;
-use crate::{asn1, pss};
+use crate::libcrypto::Certificate;
+use crate::pss;
+use pkcs8::SubjectPublicKeyInfoRef;
+use pkcs8::der::Decode;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
@@ -21,15 +22,20 @@ pub fn identity(
         Some(key) => Arc::new(key),
         None => (provider.key_provider.load_private_key(key)).map_err(|_| UNUSABLE)?,
     };
-    let public = signer.public_key();
-    let ours = (public.as_deref()).and_then(|key| Key::read(asn1::Element::read(key)?.value));
+    let ours = signer.public_key().and_then(|info| key_bits(&info));
     let certified =
-        (chain.first()).and_then(|first| Key::read(Certificate::read(first)?.key.value));
+        (chain.first()).and_then(|first| key_bits(&Certificate::read(first)?.public_key_info()));
     if let Some((ours, certified)) = ours.zip(certified)
-        && ours.bits != certified.bits
+        && ours != certified
     {
         return Err("it is not the key of the certificate".into());
     }
-    authorities.complete(&mut chain, &provider.signature_verification_algorithms);
+    authorities.complete(&mut chain);
     Ok(CertifiedKey::new(chain, signer))
+}
+
+/// The key in a SubjectPublicKeyInfo, without its algorithm: a key of RSA-PSS signs as an ordinary one.
+fn key_bits(info: &[u8]) -> Option<Vec<u8>> {
+    let info = SubjectPublicKeyInfoRef::from_der(info).ok()?;
+    Some(info.subject_public_key.raw_bytes().to_vec())
 }

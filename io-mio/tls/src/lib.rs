@@ -1,13 +1,11 @@
 //! What the server and the client tools need to use rustls where Redis uses OpenSSL: PEM files, OpenSSL's names of
-//! cipher suites, and verifiers that accept the certificates which Redis's users have.
+//! cipher suites, and verifiers that accept and refuse the same certificates as Redis.
 
-mod asn1;
 mod authorities;
-mod certificate;
 mod encrypted;
 pub mod files;
 mod identity;
-mod outline;
+mod libcrypto;
 mod p521;
 mod pem;
 mod pss;
@@ -16,8 +14,8 @@ pub mod suites;
 pub mod verify;
 
 pub use authorities::Authorities;
-pub use certificate::Certificate;
 pub use identity::identity;
+pub use libcrypto::Certificate;
 
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 

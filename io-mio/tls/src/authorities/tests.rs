@@ -1,8 +1,7 @@
-//! Times and damage. The forms of certificates are tried beside Redis, in `tests/tests/certificates.rs`.
+//! Times and damage. The forms of certificates are tried beside Redis, in `tests/tests/certificates.rs` and `chains.rs`.
 
 use super::*;
 use rustls::pki_types::pem::PemObject;
-use std::time::Duration;
 
 /// Within the first year of the certificates below.
 const IN_FORCE: u64 = 1_800_500_000;
@@ -18,11 +17,8 @@ fn trusting(text: &str) -> Authorities {
 }
 
 fn verify(trusted: &Authorities, peer: &[u8], unix_s: u64) -> Result<(), CertificateError> {
-    let known = crate::provider("", "")
-        .unwrap()
-        .signature_verification_algorithms;
     let now = UnixTime::since_unix_epoch(Duration::from_secs(unix_s));
-    trusted.verify(Role::Client, peer, &[], now, &known)
+    trusted.verify(Purpose::Client, peer, &[], now)
 }
 
 #[test]
@@ -32,8 +28,11 @@ fn only_certificates_in_force_from_an_authority_are_accepted() {
         let verify = |trusted, now| verify(&trusting(trusted), &peer, now);
         assert_eq!(verify(AUTHORITY, IN_FORCE), Ok(()));
         std::assert_matches!(verify(AUTHORITY, 1), Err(NotValidYetContext { .. }));
-        std::assert_matches!(verify(AUTHORITY, 1 << 40), Err(ExpiredContext { .. }));
-        assert_eq!(verify(NAMESAKE, IN_FORCE), Err(BadSignature));
+        std::assert_matches!(verify(AUTHORITY, 1 << 33), Err(ExpiredContext { .. }));
+        std::assert_matches!(
+            verify(NAMESAKE, IN_FORCE),
+            Err(BadSignature | UnknownIssuer)
+        );
         assert_eq!(verify(STRANGER, IN_FORCE), Err(UnknownIssuer));
     }
 }
@@ -56,20 +55,60 @@ fn changed_bytes_are_detected_anywhere() {
 }
 
 #[test]
-fn an_outline_from_a_peer_is_refused() {
-    let peer = der(PEER);
-    let outline = outline::of_peer(&Certificate::read(&peer).unwrap());
-    let verified = verify(&trusting(AUTHORITY), &outline, IN_FORCE);
-    assert_eq!(verified, Err(CertificateError::BadSignature));
+fn fields_are_read() {
+    let authority = Certificate::read(&der(AUTHORITY)).unwrap();
+    assert_eq!(
+        authority.serial(),
+        "7D970FF569276E99CA59AE6CA234433DE3F886B5"
+    );
+    assert_eq!(authority.common_names().collect::<Vec<_>>(), [b"A"]);
+    assert_eq!(
+        authority.until_unix_s() - authority.since_unix_s(),
+        36500 * 24 * 3600
+    );
+    assert_eq!(authority.to_der(), der(AUTHORITY));
+    assert!(authority.uris().is_empty() && !authority.names_hosts());
+    assert!(!authority.is_for_host(&"a".try_into().unwrap()));
+    assert!(trusting(AUTHORITY).has_anchor() && !trusting(PEER).has_anchor());
 }
 
+/// The root has no basic constraints, and is marked as trusted for all but servers, against its extended key usage. The
+/// peer has a path length although it is no authority, and critical distribution points.
 #[test]
-fn a_store_of_rustls_can_be_trusted() {
-    let mut store = RootCertStore::empty();
-    store.add(der(AUTHORITY)).unwrap();
-    let trusted = Authorities::from(&store);
-    assert_eq!(verify(&trusted, &der(PEER), IN_FORCE), Ok(()));
-    assert!(verify(&trusted, &der(NAMESAKE), IN_FORCE).is_err());
+fn certificates_that_only_openssl_accepts_are_adapted() {
+    let trusted = trusting(MARKED_ROOT);
+    let (peer, now) = (
+        der(UNUSUAL_PEER),
+        UnixTime::since_unix_epoch(Duration::from_secs(IN_FORCE)),
+    );
+    assert_eq!(
+        trusted.verify(Purpose::Client, &peer, &[der(STRANGER)], now),
+        Ok(())
+    );
+    let refusal = trusted
+        .verify(Purpose::Server, &peer, &[], now)
+        .unwrap_err();
+    assert!(
+        refusal.to_string().contains("certificate rejected"),
+        "{refusal}"
+    );
+    assert_eq!(trusted.subjects().len(), 1);
+
+    let read = Certificate::read(&peer).unwrap();
+    assert_eq!((read.to_der(), read.serial()), (peer, "00".into()));
+    assert_eq!(read.uris(), [b"spiffe://a.test/b"]);
+    for (host, is_named) in [
+        ("10.0.0.1", true),
+        ("::1", false),
+        ("db.test.", true),
+        ("a.test", false),
+    ] {
+        assert_eq!(
+            read.is_for_host(&host.try_into().unwrap()),
+            is_named,
+            "{host}"
+        );
+    }
 }
 
 /// Certificates made with OpenSSL may deviate from RFC 5280.
@@ -126,6 +165,32 @@ A1UEAwwBUDBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABOGSG/e4CCZWRlByOuHT
 vowBxojTyTmGiC4c2mNuaeri0gzajJfCnSyeXVSTCCgoYaQrz4Mc4mZwORMnLJAV
 e+owCgYIKoZIzj0EAwIDSQAwRgIhAKFpPcMLSnmmn7RhBnB6rA/ujntvALITLN96
 Ic53HKmwAiEA+fs09eQqCZrSEZBznlH8jqI+TgLWKU5A2b174jxIsP4=
+-----END CERTIFICATE-----
+";
+const MARKED_ROOT: &str = "\
+-----BEGIN TRUSTED CERTIFICATE-----
+MIIBdTCCARqgAwIBAgIUWh3ifR7DIzrC67VrgIxDWgN5CkIwCgYIKoZIzj0EAwIw
+DDEKMAgGA1UEAwwBUjAgFw0yNzAxMDgxMzUwMTdaGA8yMTI2MTIxNTEzNTAxN1ow
+DDEKMAgGA1UEAwwBUjBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABFqLwH0HF7e7
+Ih5VHg+dDKkjBMFP9OKw5D4lWJ0t/Ga/LM7OtF7mn6cOtH72ByMFoKyj27LVkLtG
+k8pyolwLLjCjWDBWMAsGA1UdDwQEAwICBDATBgNVHSUEDDAKBggrBgEFBQcDATAT
+BgNVHR4EDDAKoAgwBoIEdGVzdDAdBgNVHQ4EFgQU7NXmygl8WrOYfNg+i0L6O3jm
+V80wCgYIKoZIzj0EAwIDSQAwRgIhALOlT+g76EusVjkH7UxMc0YwkqTmllw/2xD9
+BHpUpymYAiEApaFx3Gw2wRcDNghJHVVo+zHkUe5b4ltfaTqZKGsMQnQwFDAGBgRV
+HSUAoAoGCCsGAQUFBwMB
+-----END TRUSTED CERTIFICATE-----
+";
+const UNUSUAL_PEER: &str = "\
+-----BEGIN CERTIFICATE-----
+MIIBrDCCAVKgAwIBAgIBADAKBggqhkjOPQQDAjAMMQowCAYDVQQDDAFSMCAXDTI3
+MDEwODEzNTAxN1oYDzIxMjYxMjE1MTM1MDE3WjASMRAwDgYDVQQDDAdkYi50ZXN0
+MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAENC90gA9t09zNKJAYIUUAhb/mPuk4
+EKhBxsi4xQn9jye1s+l1KV6V+osF+VxGvasxP3K3F7hu3WN5bhy0f4RRG6OBnDCB
+mTAMBgNVHRMEBTADAgEAMCUGA1UdHwEB/wQbMBkwF6AVoBOGEWh0dHA6Ly9hLnRl
+c3QvY3JsMCIGA1UdEQQbMBmGEXNwaWZmZTovL2EudGVzdC9ihwQKAAABMB0GA1Ud
+DgQWBBSmm1wTlDviSqJx2IHc6xUPxdzcJTAfBgNVHSMEGDAWgBTs1ebKCXxas5h8
+2D6LQvo7eOZXzTAKBggqhkjOPQQDAgNIADBFAiEAqQAOet/V6dv1g2g11avyTz8P
+QjkKH9l2wZxojXJgJIICIESxsmVjFOzK5+gOM56CwnOw5a58ef3kcn4lviARWVHP
 -----END CERTIFICATE-----
 ";
 const LONG_AUTHORITY: &str = "\
