@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use reprise_keyspace::module::definitions;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
+use crate::config::ReplDisklessLoad;
 use crate::data::item::HASHED_VERSION;
 use crate::engine::Engine;
 use crate::exec::parts::Conditions;
@@ -14,6 +15,23 @@ use crate::face::{ConnId, Now};
 use crate::store::{ItemMeta, Object, Registered, ValueRef};
 
 pub use crate::replication::{GroupProbe, GroupView};
+
+/// What a replica's full synchronisations depend on. Cheap to get.
+#[derive(Clone, Copy, Debug)]
+pub struct ReplicaProbe {
+    /// INFO says `master_link_status:up`.
+    pub shows_link_up: bool,
+    /// Some database has a key.
+    pub has_keys: bool,
+    /// It has an append-only file or save points.
+    pub keeps_files: bool,
+    /// Its files begin with a snapshot, and not with commands.
+    pub saves_snapshots: bool,
+    /// It has `repl-diskless-load flush-before-load`.
+    pub may_flush_first: bool,
+    /// Only `REPLICAOF` changes its primary: it is in no cluster and in no group.
+    pub follows_by_order: bool,
+}
 
 /// A node's role and replication state. Cheap to get.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -180,6 +198,19 @@ impl Engine {
             link_up: replication.link_up(),
             journalling: self.parts.keyspace.effects.wanted,
             full_syncs: self.full_syncs,
+        }
+    }
+
+    /// Its state as a replica.
+    pub fn replica_probe(&self) -> ReplicaProbe {
+        let (config, replication) = (&self.parts.config, &self.parts.replication);
+        ReplicaProbe {
+            shows_link_up: replication.link_up() && !replication.is_unsaved(),
+            has_keys: self.has_keys(),
+            keeps_files: config.appendonly || !config.save.0.is_empty(),
+            saves_snapshots: !config.appendonly || config.aof_use_rdb_preamble,
+            may_flush_first: config.repl_diskless_load == ReplDisklessLoad::FlushBeforeLoad,
+            follows_by_order: !config.cluster_enabled && !replication.counts_for_group(),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Faults that wait for a moment in the life of a declared group, and strike a node by its part in it.
+//! Faults that wait for a moment in the life of a declared group or in a full synchronisation, and strike a node by its part in it.
 
 use crate::faults::Fault;
 use crate::probe::GroupProbe;
@@ -23,6 +23,15 @@ pub enum Moment {
     StepDown,
     /// It has got the group's data, or caught up after a restart that may have lost some.
     Return,
+}
+
+/// What happens at a replica in a full synchronisation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SyncMoment {
+    /// The snapshot begins to arrive.
+    Transfer,
+    /// It shows its link as up.
+    LinkUp,
 }
 
 /// A fault, without its node and duration.

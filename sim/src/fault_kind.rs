@@ -180,7 +180,7 @@ impl FaultKind {
                 Self::Membership
             }
             Fault::Reload { .. } | Fault::Declare { .. } => Self::Administration,
-            Fault::Aimed { blow, .. } => Self::of(blow.on(0, 0)),
+            Fault::Aimed { blow, .. } | Fault::AtSync { blow, .. } => Self::of(blow.on(0, 0)),
             Fault::Order { order, .. } => match order {
                 Order::Add | Order::Remove => Self::Membership,
                 Order::HandOver => Self::Failover,

@@ -3,7 +3,7 @@
 //! Swarm testing: each seed allows a random subset of the kinds of faults, so that some worlds see one fault many times
 //! and others see rare combinations.
 
-use crate::aim::{Blow, Moment};
+use crate::aim::{Blow, Moment, SyncMoment};
 use crate::blunders::Mistake;
 use crate::bus_damage::Damage;
 use crate::rng::Rng;
@@ -338,6 +338,17 @@ pub enum Fault {
         /// How long it lasts.
         for_us: u64,
     },
+    /// Another fault waits for the next such moment in a full synchronisation of any replica.
+    AtSync {
+        /// The moment.
+        moment: SyncMoment,
+        /// It strikes that replica's primary, and not the replica.
+        strikes_primary: bool,
+        /// The fault.
+        blow: Blow,
+        /// How long it lasts.
+        for_us: u64,
+    },
     /// OP-1, OP-3: the operator gives the leader of a declared group an order about a node.
     Order {
         /// The order.
@@ -576,6 +587,7 @@ impl Fault {
             | Fault::Reset { .. }
             | Fault::Stall { .. }
             | Fault::Aimed { .. }
+            | Fault::AtSync { .. }
             | Fault::Reshard { .. } => Vec::new(),
         }
     }
@@ -621,6 +633,7 @@ impl Fault {
             | Fault::Mistake { .. }
             | Fault::Replicate { .. }
             | Fault::Aimed { .. }
+            | Fault::AtSync { .. }
             | Fault::Order { .. }
             | Fault::Declare { .. }
             | Fault::Promote { .. } => None,

@@ -2,5 +2,5 @@
 //! changes an engine.
 
 pub use reprise_engine::probe::{
-    Backlog, ClusterProbe, DumpedKey, GroupProbe, GroupView, MemberProbe, Standing,
+    Backlog, ClusterProbe, DumpedKey, GroupProbe, GroupView, MemberProbe, ReplicaProbe, Standing,
 };

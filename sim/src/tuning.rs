@@ -1,5 +1,6 @@
 //! Draws what operators tune on single servers: limits, timeouts and passwords, and orders that they give in trouble.
 
+use crate::aim::{Blow, SyncMoment};
 use crate::apps::{AppPlan, Job};
 use crate::blunders;
 use crate::checkers::Invariant;
@@ -113,7 +114,7 @@ pub(crate) const READMISSION: Line = "ACL SETUSER peer on ~* &* +@all";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 25] = [
+    let variations: [(u64, Variation); 26] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -139,6 +140,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (120, add_slow_transactions),
         (600, add_sentinel_quorum),
         (150, add_compression),
+        (300, add_faults_at_syncs),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -158,6 +160,35 @@ pub(crate) fn add_for_group(plan: &mut Plan, _: &mut Rng) {
         (150, add_compression),
     ];
     varied::draw(plan, Concern::GroupTuning, &variations);
+}
+
+/// Some crashes and lost disks of a primary and its replicas come once more: in a transfer, or right after it.
+fn add_faults_at_syncs(plan: &mut Plan, rng: &mut Rng) {
+    let is_asynchronous = !plan.programs.iter().any(Program::is_synchronous);
+    if !(matches!(plan.kind, Kind::Replicated | Kind::VariedReplicated) && is_asynchronous) {
+        return;
+    }
+    for (at, fault) in plan.faults.clone() {
+        let (blow, for_us) = match fault {
+            Fault::Crash {
+                power: true,
+                for_us,
+                ..
+            } => (Blow::PowerFailure, for_us),
+            Fault::Crash { for_us, .. } => (Blow::Crash, for_us),
+            Fault::Wipe { for_us, .. } => (Blow::Wipe, for_us),
+            _ => continue,
+        };
+        if rng.chance(500) {
+            let fault = Fault::AtSync {
+                moment: *rng.pick(&[SyncMoment::Transfer, SyncMoment::LinkUp]),
+                strikes_primary: blow == Blow::Wipe || rng.chance(500),
+                blow,
+                for_us,
+            };
+            plan.faults.push((at, fault));
+        }
+    }
 }
 
 fn add_settings(plan: &mut Plan, rng: &mut Rng) {

@@ -150,7 +150,7 @@ impl Engine {
             && self.has_keys()
     }
 
-    pub(super) fn has_keys(&self) -> bool {
+    pub(crate) fn has_keys(&self) -> bool {
         let databases = self.parts.keyspace.store.databases();
         databases.iter().any(|database| !database.is_empty())
     }

@@ -69,6 +69,8 @@ invariants! {
     MinReplicas = "R9" "min-replicas" Safety,
     /// With `replica-serve-stale-data no`, a replica without a link serves no key.
     NoStaleData = "R10" "no-stale-data" Safety,
+    /// A full synchronisation loses neither the old data nor the new.
+    SafeSync = "R11" "safe-sync" Safety,
     /// No two members of a declared group may serve at the same time.
     OneLease = "G1" "one-lease" Safety,
     /// A member has only data of terms that it has promised.

@@ -12,6 +12,7 @@ pub mod copies;
 pub mod descent;
 mod difference;
 pub mod elections;
+pub mod full_syncs;
 pub mod hangs;
 mod invariant;
 pub mod linear;

@@ -4,7 +4,7 @@ use super::process::Process;
 use super::{Node, number_of};
 use crate::network::{EndRef, Host, Network};
 use crate::probe::{
-    Backlog, ClusterProbe, DumpedKey, GroupProbe, GroupView, MemberProbe, Standing,
+    Backlog, ClusterProbe, DumpedKey, GroupProbe, GroupView, MemberProbe, ReplicaProbe, Standing,
 };
 use crate::time::Micros;
 use reprise_engine::Engine;
@@ -52,6 +52,14 @@ impl Node {
             .as_ref()
             .filter(|_| !self.is_sentinel() && !self.is_stranger());
         process.map(Process::standing)
+    }
+
+    /// See [`ReplicaProbe`].
+    pub fn replica(&self) -> Option<ReplicaProbe> {
+        match &self.process {
+            Some(Process::Engine(engine)) => Some(engine.replica_probe()),
+            Some(Process::Toy(_)) | None => None,
+        }
     }
 
     /// Whether it is loading, and has been told to take its time.

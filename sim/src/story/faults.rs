@@ -167,6 +167,22 @@ impl Fault {
                 let time = Span(for_us);
                 format!("at the next {moment:?}: {blow:?} of {whom} node for {time}")
             }
+            Fault::AtSync {
+                moment,
+                strikes_primary,
+                blow,
+                for_us,
+            } => {
+                let whom = if strikes_primary {
+                    "primary"
+                } else {
+                    "replica"
+                };
+                let time = Span(for_us);
+                format!(
+                    "at the next {moment:?} of a full synchronisation: {blow:?} of the {whom} for {time}"
+                )
+            }
             Fault::Order { order, node } => {
                 format!("the operator orders GROUP {} for n{node}", order.name())
             }

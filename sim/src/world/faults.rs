@@ -67,6 +67,7 @@ impl World<'_> {
             Fault::Wipe { node, .. } => self.wipe(node, "nodes.conf"),
             Fault::LoseData { node, .. } => self.wipe(node, "group.conf"),
             Fault::Aimed { .. } => self.aim(fault),
+            Fault::AtSync { .. } => self.awaiting_sync.push(fault),
             Fault::Order { order, node } => self.order_group(order, node),
             Fault::Declare { node, restarts } => self.declare(node, restarts),
             Fault::Isolate {
@@ -367,6 +368,7 @@ impl World<'_> {
             | Fault::Replicate { .. }
             | Fault::Suspend { .. }
             | Fault::Aimed { .. }
+            | Fault::AtSync { .. }
             | Fault::Order { .. }
             | Fault::Declare { .. }
             | Fault::Promote { .. } => {}

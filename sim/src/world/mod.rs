@@ -8,6 +8,7 @@ use crate::acl_client::{self, AclClient};
 use crate::apps::{Application, Job};
 use crate::checkers::aborted_syncs::AbortedSyncs;
 use crate::checkers::copies::Copies;
+use crate::checkers::full_syncs::FullSyncs;
 use crate::checkers::primary_terms::PrimaryTerms;
 use crate::checkers::progress::Progress;
 use crate::checkers::refusals::Reason;
@@ -45,6 +46,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 mod apps;
 mod cluster;
 mod faults;
+mod full_syncs;
 mod group;
 mod group_phases;
 mod history;
@@ -164,6 +166,9 @@ struct World<'p> {
     stream: Stream,
     copies: Copies,
     aborted_syncs: Vec<AbortedSyncs>,
+    full_syncs: FullSyncs,
+    /// Faults that wait for a full synchronisation.
+    awaiting_sync: Vec<Fault>,
     cluster: ClusterCheckers,
     sentinels: Sentinels,
     /// For each running Sentinel: the checkers of its process.
@@ -374,6 +379,8 @@ impl<'p> World<'p> {
             stream: Stream::default(),
             copies: Copies::default(),
             aborted_syncs: vec![AbortedSyncs::default(); count],
+            full_syncs: FullSyncs::default(),
+            awaiting_sync: Vec::new(),
             cluster: ClusterCheckers::new(plan),
             sentinels: Sentinels::new(
                 (servers..count as u16)

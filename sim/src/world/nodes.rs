@@ -207,6 +207,7 @@ impl World<'_> {
                 self.check_shutdown(id);
                 self.check_view(id);
                 self.observe_member(id);
+                self.observe_sync(id);
                 self.update_refusals(id);
                 self.sample(id);
                 self.tell_state(id);
@@ -227,6 +228,9 @@ impl World<'_> {
 
     /// Shows the checkers a line that a node has logged in its last turn.
     fn check_log(&mut self, id: u16, line: &str) {
+        if let Some(moment) = self.full_syncs.on_log(id, line) {
+            self.strike_at_sync(id, moment);
+        }
         let (node, now) = (&self.nodes[usize::from(id)], self.now);
         self.marks.log(line);
         self.stream.on_log(line);
@@ -416,6 +420,7 @@ impl World<'_> {
         self.progress[usize::from(id)].on_rest();
         self.aborted_syncs[usize::from(id)] = Default::default();
         self.replication.gone(id);
+        self.full_syncs.gone(id);
         self.cluster.gone(id);
         self.sentinels.gone(id);
         self.watchers.remove(&id);

@@ -32,6 +32,7 @@ fn case(invariant: Invariant) -> (Bug, Kind, Stage) {
         HonestWait => ("CountsLaggingReplicas", Kind::VariedReplicated, unchanged),
         MinReplicas => ("IgnoresLag", Kind::VariedReplicated, unchanged),
         NoStaleData => ("ServesStaleData", Kind::VariedReplicated, unchanged),
+        SafeSync => ("SetsNothingAside", Kind::Replicated, unchanged),
         OneLease => ("IgnoresSuspension", Kind::Group, with_suspended_member),
         PromisedTerms => ("AdmitsAnyTerm", Kind::Group, with_missed_election),
         OneOwner => ("CopiesRivalEpoch", Kind::Cluster, unchanged),
