@@ -220,7 +220,7 @@ impl Parts {
                 false => offset,
             },
             synced: !replication.following() || replication.has_synced(),
-            data_age_ms: if replication.link_up() {
+            data_age_ms: if replication.link_up() && !replication.is_unsaved() {
                 Some(0)
             } else {
                 down_since.map(|since| now.mono_us.saturating_sub(since) / 1000)

@@ -60,12 +60,10 @@ impl Engine {
         }
     }
 
-    /// Tells replication when the files have the data of the last full synchronisation.
+    /// Tells replication whether the files have the data of the last full synchronisation.
     pub(in crate::engine) fn note_saved_data(&mut self) {
-        let parts = &mut self.parts;
-        if parts.persistence.poll_synchronised() && parts.replication.is_unsaved() {
-            parts.replication.set_unsaved(false);
-        }
+        let is_saved = self.parts.persistence.poll_synchronised();
+        self.parts.replication.set_unsaved(!is_saved);
     }
 
     /// Ends the snapshot of data that is set aside if its file has failed, and leaves no temporary file at a shutdown.
