@@ -4,7 +4,7 @@
 
 use super::outbox::{Outbox, Ticket};
 use super::stream::{Stream, StreamProgress, StreamWait};
-use super::{Persistence, file};
+use super::{Persistence, Settings, file};
 use alloc::string::String;
 use bytes::Bytes;
 use core::mem;
@@ -91,6 +91,10 @@ impl ReceivedFile {
     }
 }
 
+pub(super) fn temp_path(settings: &Settings) -> String {
+    settings.temp_path("temp-sync", "rdb")
+}
+
 impl Persistence {
     /// The file with the primary's snapshot.
     pub fn received(&self) -> &ReceivedFile {
@@ -102,7 +106,7 @@ impl Persistence {
         self.remove_received();
         let (received, outbox) = (&mut self.received, &mut self.outbox);
         received.number += 1;
-        let path = self.settings.temp_path("temp-sync", "rdb");
+        let path = temp_path(&self.settings);
         let wrap = Ticket::Received;
         let stream = Stream::start(received.number, file::RECEIVED, path, true, wrap, outbox);
         received.state = State::Writing(stream);

@@ -11,7 +11,7 @@ use super::chain::{Chain, Progress};
 use super::outbox::{Outbox, Ticket};
 use super::policy::SAVE_RETRY_MS;
 use super::stream::{Stream, StreamProgress, StreamWait};
-use super::{Persistence, Settings, file};
+use super::{Persistence, Settings, file, received};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -194,7 +194,7 @@ impl Persistence {
         }
         aside.streams += 1;
         aside.changes = changes;
-        let path = self.settings.temp_path("temp-set-aside", "rdb");
+        let path = temp_path(&self.settings);
         let wrap = |wait| Ticket::SetAside(Wait::Stream(wait));
         let incremental = self.settings.rdb_save_incremental_fsync;
         let stream = Stream::start(
@@ -256,9 +256,24 @@ impl Persistence {
             None => may_have_files || !aside.numbers.is_empty(),
             Some(ms) => !aside.numbers.is_empty() && now.mono_ms() >= ms + LIST_EVERY_MS,
         };
-        if is_due {
-            aside.listed_ms = Some(now.mono_ms());
-            list(Wait::Watch, &mut self.outbox);
+        if !is_due {
+            return;
+        }
+        if aside.listed_ms.replace(now.mono_ms()).is_none() {
+            self.remove_leftovers();
+        }
+        list(Wait::Watch, &mut self.outbox);
+    }
+
+    /// Deletes the temporary files of a process that has died in a full synchronisation. Each may be as large as the data.
+    fn remove_leftovers(&mut self) {
+        let is_idle = matches!(self.set_aside.stage, Stage::Idle);
+        let unused = [
+            is_idle.then(|| temp_path(&self.settings)),
+            (self.received.is_absent()).then(|| received::temp_path(&self.settings)),
+        ];
+        for path in unused.into_iter().flatten() {
+            (self.outbox).disk(DiskRequest::Remove { path }, Ticket::Nobody);
         }
     }
 }
@@ -266,6 +281,10 @@ impl Persistence {
 fn list(wait: Wait, outbox: &mut Outbox) {
     let request = DiskRequest::List { path: ".".into() };
     outbox.disk(request, Ticket::SetAside(wait));
+}
+
+fn temp_path(settings: &Settings) -> String {
+    settings.temp_path("temp-set-aside", "rdb")
 }
 
 fn prefix(settings: &Settings) -> String {

@@ -157,3 +157,13 @@ fn the_files_are_reported_until_they_are_removed() {
     node.advance(6000);
     assert_eq!(files(&mut node), ["0", ""]);
 }
+
+#[test]
+fn a_start_removes_the_temporary_files_of_a_crash() {
+    let mut disk = Disk::default();
+    disk.put("temp-sync.rdb", b"REDIS");
+    disk.put("temp-set-aside.rdb", b"REDIS");
+    let mut node = Node::start(config("replicaof 10.0.0.9 7000\nsave 3600 100"), disk);
+    node.advance(500);
+    assert!(!(node.disk.paths().iter()).any(|path| path.starts_with("temp-")));
+}
