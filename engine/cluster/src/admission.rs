@@ -23,7 +23,8 @@ use super::Cluster;
 use super::bus::{Body, Extension, Gossip, Header, Kind, MessageFlags, Packet};
 use super::gossip::Claims;
 use super::node::{Flags, Node, NodeId, NodeKey};
-use super::proof::{Challenges, Key, MAX_PROOFS, Statement, Token};
+use super::proof::{Challenges, Key, MAX_PROOFS, Statement, Token, address_name};
+use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 use rand_chacha::ChaCha8Rng;
@@ -209,12 +210,17 @@ impl Cluster {
     }
 
     fn send_proofs(&mut self, now: Now, conn: ConnId, challenges: Challenges, meets: bool) {
-        let called = self.node_of(conn).filter(|node| !node.in_handshake());
+        let peer = &self.links[&conn].peer;
+        let verifier = match self.node_of(conn) {
+            Some(node) if node.in_handshake() => address_name(peer, node.bus_port),
+            Some(node) => node.id.as_str().into(),
+            None => address_name(peer, self.searched_port(conn).unwrap_or_default()),
+        };
         let statement = Statement {
             challenges,
             by_connector: true,
             prover: self.my_id(),
-            verifier: called.map(|node| node.id),
+            verifier: &verifier,
         };
         let keys = self.admission.keys().iter().take(MAX_PROOFS);
         let proofs = Extension::Proofs(keys.map(|key| statement.prove(key)).collect());
@@ -231,7 +237,8 @@ impl Cluster {
         proofs: &[Token],
     ) -> bool {
         let (me, by_connector) = (self.my_id(), self.links[&conn].inbound);
-        let theirs = [Some(me), None].map(|verifier| Statement {
+        let names = self.own_names(conn);
+        let theirs = names.each_ref().map(|verifier| Statement {
             challenges,
             by_connector,
             prover,
@@ -245,11 +252,25 @@ impl Cluster {
             challenges,
             by_connector: false,
             prover: me,
-            verifier: Some(prover),
+            verifier: prover.as_str(),
         };
         let answer = by_connector.then(|| Extension::Proofs(vec![ours.prove(key)]));
         self.advance_check(conn, Standing::Proven(prover), answer);
         true
+    }
+
+    /// What a proof that is meant for us may call us: by our name, or by an address that leads to us.
+    fn own_names(&self, conn: ConnId) -> [String; 5] {
+        let (local, announced) = (&self.links[&conn].local, &self.settings.announce_ip);
+        let port = self.settings.listening_bus_port();
+        let (.., announced_port) = self.settings.announced_ports();
+        [
+            self.my_id().as_str().into(),
+            address_name(local, port),
+            address_name(local, announced_port),
+            address_name(announced, port),
+            address_name(announced, announced_port),
+        ]
     }
 
     fn is_trusted(&self, address: &str) -> bool {

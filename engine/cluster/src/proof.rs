@@ -7,11 +7,13 @@
 //!                 | the challenge of the first | that of the second | the prover's name | the verifier's name
 //! ```
 //!
-//! The verifier's name keeps whoever has inherited an address from passing a proof on to another node. It is left out
-//! by a prover that does not know yet whom it has reached.
+//! The verifier's name keeps whoever answers at an address from passing a proof on to another node. A prover that does
+//! not know yet whom it has reached puts the [address](address_name) that it has connected to in its place.
 
 use super::node::NodeId;
+use alloc::format;
 use alloc::string::String;
+use core::net::IpAddr;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
@@ -40,14 +42,24 @@ pub(super) struct Challenges {
 
 /// What a proof is about.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Statement {
+pub(super) struct Statement<'a> {
     pub challenges: Challenges,
     pub by_connector: bool,
     pub prover: NodeId,
-    pub verifier: Option<NodeId>,
+    /// Its name, or its address.
+    pub verifier: &'a str,
 }
 
-impl Statement {
+/// How a proof names the address of a bus.
+pub(super) fn address_name(ip: &str, port: u16) -> String {
+    // A socket for both families shows IPv4 addresses as `::ffff:10.0.0.1`.
+    match ip.parse::<IpAddr>() {
+        Ok(ip) => format!("{} {port}", ip.to_canonical()),
+        Err(_) => format!("{ip} {port}"),
+    }
+}
+
+impl Statement<'_> {
     pub fn prove(&self, key: &Key) -> Token {
         self.mac(key).finalize().into_bytes().into()
     }
@@ -65,9 +77,7 @@ impl Statement {
         mac.update(&self.challenges.connector);
         mac.update(&self.challenges.acceptor);
         mac.update(self.prover.as_bytes());
-        if let Some(verifier) = self.verifier {
-            mac.update(verifier.as_bytes());
-        }
+        mac.update(self.verifier.as_bytes());
         mac
     }
 }

@@ -149,12 +149,20 @@ impl Settings {
             };
             (port, if self.tls_cluster { self.port } else { 0 })
         };
-        let bus = match (self.announce_bus_port, self.bus_port) {
-            (0, 0) => own.saturating_add(10_000),
-            (0, bus) => bus,
-            (announced, _) => announced,
+        let bus = match self.announce_bus_port {
+            0 => self.listening_bus_port(),
+            announced => announced,
         };
         (port, plain, bus)
+    }
+
+    /// The port on which the bus listens.
+    pub(super) fn listening_bus_port(&self) -> u16 {
+        match self.bus_port {
+            0 if self.tls_cluster => self.tls_port.saturating_add(10_000),
+            0 => self.port.saturating_add(10_000),
+            port => port,
+        }
     }
 
     /// The longest duration of a handshake in milliseconds.

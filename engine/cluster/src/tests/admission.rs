@@ -204,7 +204,7 @@ fn a_proof_is_valid_for_one_link_and_one_receiver() {
     let mut packet = bus::decode(include_bytes!("../bus/golden/meet.bin")).unwrap();
     let prover = packet.header.sender;
     // Returns the challenges of a new link to host 0, and whether that has taken the proof.
-    let mut knock = |world: &mut World, number, old: Option<Challenges>, verifier| {
+    let mut knock = |world: &mut World, number, old: Option<Challenges>, verifier: &str| {
         let conn = ConnId::accepted(number, 9);
         world.order(0, |c, now| c.on_accepted(now, conn, "10.0.0.9", "10.0.0.0"));
         let mut say = |world: &mut World, extension| {
@@ -223,14 +223,19 @@ fn a_proof_is_valid_for_one_link_and_one_receiver() {
             challenges: old.unwrap_or(challenges),
             by_connector: true,
             prover,
-            verifier: Some(world.id(verifier)),
+            verifier,
         };
         let proof = statement.prove(&Key("secret".into()));
         say(world, Extension::Proofs(vec![proof]));
         (challenges, world.c(0).owns(conn))
     };
-    let (first, is_taken) = knock(&mut world, 100, None, 0);
+    let [own, other] = [0, 1].map(|host| world.id(host));
+    let (first, is_taken) = knock(&mut world, 100, None, own.as_str());
     assert!(is_taken);
-    assert!(!knock(&mut world, 101, Some(first), 0).1);
-    assert!(!knock(&mut world, 102, None, 1).1);
+    assert!(!knock(&mut world, 101, Some(first), own.as_str()).1);
+    assert!(!knock(&mut world, 102, None, other.as_str()).1);
+    // A node that meets another knows only its address.
+    assert!(knock(&mut world, 103, None, "10.0.0.0 16379").1);
+    assert!(!knock(&mut world, 104, None, "10.0.0.9 16379").1);
+    assert!(!knock(&mut world, 105, None, "10.0.0.0 16380").1);
 }
