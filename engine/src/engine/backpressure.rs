@@ -9,11 +9,15 @@
 use alloc::format;
 
 use super::Engine;
+use super::snapshot::Reader;
 use crate::data::allowance::margin;
 use crate::exec::evict;
 use crate::exec::parts::Conditions;
 use crate::face::{LogLevel, WasteReport};
 use crate::state::waste::Level;
+
+/// Writes wait at most so many microseconds in a row for a snapshot that replicas read.
+const WAIT_FOR_REPLICAS_US: u64 = 2_000_000;
 
 impl Engine {
     /// Decides whether writes wait in the next turn.
@@ -22,14 +26,33 @@ impl Engine {
         if let Some((report, level)) = self.parts.waste.unseen.take() {
             self.bound_waste(report, level);
         }
-        let must_wait = self.parts.config.maxmemory > 0
-            && (self.disk_is_behind() | self.keeps_too_much_old_content());
+        let is_limited = self.parts.config.maxmemory > 0;
+        let keeps_too_much = is_limited && self.keeps_too_much_old_content();
+        match keeps_too_much && self.snapshot_reader() == Some(Reader::Replicas) {
+            true => self.limit_wait_for_replicas(),
+            false => self.parts.waste.waits_for_replicas_since_us = None,
+        }
+        let must_wait = keeps_too_much || is_limited && self.disk_is_behind();
         if must_wait != self.parts.is(Conditions::BACKPRESSURE) {
             self.parts.set(Conditions::BACKPRESSURE, must_wait);
             if !must_wait {
                 self.parts.update_pause();
             }
         }
+    }
+
+    /// Gives up a full synchronisation for which writes have waited too long: its pace is that of another host.
+    fn limit_wait_for_replicas(&mut self) {
+        let (now, parts) = (self.now, &mut self.parts);
+        let since_us = *(parts.waste.waits_for_replicas_since_us).get_or_insert(now.mono_us);
+        if now.mono_us.saturating_sub(since_us) < WAIT_FOR_REPLICAS_US {
+            return;
+        }
+        let text = "Giving up a full synchronisation: its replica reads so slowly that the old values kept for it exceed \
+                    'maxmemory', and writes had to wait. Check that replica and its network, or raise maxmemory";
+        parts.log(LogLevel::Warning, text);
+        (parts.replication).snapshot_ended(now, &mut parts.keyspace.journal, false);
+        self.cancel_snapshot(Reader::Replicas);
     }
 
     /// What follows from a report if eviction does not keep the process within its headroom.
@@ -56,10 +79,12 @@ impl Engine {
         }
     }
 
-    /// Whether a replica should not read its primary's stream now. It does while it writes its first base, which may take
+    /// Whether a replica should not read its primary's stream now. It does while it writes its first base or snapshot, which may take
     /// longer than the primary waits.
     pub(super) fn replica_waits_for_memory(&self) -> bool {
-        self.parts.is(Conditions::BACKPRESSURE) && !self.parts.persistence.writes_first_base()
+        self.parts.is(Conditions::BACKPRESSURE)
+            && !self.parts.persistence.writes_first_base()
+            && !self.parts.replication.is_unsaved()
     }
 
     /// (If the disk fails, writes are refused instead.)

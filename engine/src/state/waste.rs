@@ -58,6 +58,8 @@ pub struct Waste {
     pub is_crowded: bool,
     /// The number of long commands when `is_crowded` was last looked at.
     pub long_commands: usize,
+    /// Since when writes wait for a snapshot that replicas read, in monotonic microseconds.
+    pub waits_for_replicas_since_us: Option<u64>,
 }
 
 impl Waste {

@@ -124,6 +124,31 @@ fn writes_wait_for_a_snapshot_that_keeps_too_many_old_values() {
     );
 }
 
+#[test]
+fn a_replica_that_does_not_read_its_snapshot_keeps_writes_waiting_only_briefly() {
+    let mut node =
+        start("maxmemory 32mb\nrdbcompression no\nrdbchecksum no\nrepl-diskless-sync-delay 0");
+    for n in 0..30 {
+        node.run(&format!("SETRANGE k{n} {} y", MB - 1));
+    }
+    node.join(1);
+    node.join(2);
+    node.send(2, "REPLCONF capa eof capa psync2");
+    node.deaf = Some(client(2));
+    node.send(2, "PSYNC ? -1");
+    node.advance(200);
+    let mut sent = 0;
+    while is_read(&node) && sent < 30 {
+        write_megabyte(&mut node, &format!("k{sent}"));
+        sent += 1;
+    }
+    assert!(!is_read(&node));
+    node.advance(3000);
+    assert_eq!(node.heard(1).matches("+OK").count(), sent);
+    assert_eq!(node.logged("Giving up a full synchronisation"), 1);
+    assert!(node.closed.contains(&client(2)));
+}
+
 /// A server with 90 MB of data under a limit of 100 MB.
 fn with_90_mb(settings: &str) -> Node {
     let mut node = start(&format!("maxmemory 100mb\n{settings}"));
