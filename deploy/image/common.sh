@@ -51,7 +51,7 @@ quote() {
 }
 
 # read_config FILE, or read_config - LINES: sets $conf to its lines and those that it includes, and such a variable for each directive.
-conf='' conf_appenddirname='' conf_appendonly='' conf_dbfilename='' conf_dir='' conf_group='' conf_port='' conf_replica_announce_ip=''
+conf='' conf_appenddirname='' conf_appendfilename='' conf_dbfilename='' conf_dir='' conf_group='' conf_port='' conf_replica_announce_ip=''
 conf_replica_announce_port='' conf_tls_key_file_pass='' conf_tls_port='' conf_tls_replication=''
 read_config() { eval "$(printf %s "${2-}" | reprise image-config variables "$1" || echo exit 1)"; }
 

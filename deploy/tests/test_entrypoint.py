@@ -364,6 +364,17 @@ class RoleOfAnEmptyPrimary(Case):
         server = start(mounts={"/played:ro": programs}, PATH=f"/played:{PATH}", REDIS_SENTINEL_HOST="sentinel", REDIS_REPLICA_IP="old")
         self.assertEqual(eventually("it answers", lambda: server.client().info()).get("master_host"), "full")
 
+    def test_an_append_only_file_counts_as_data(self) -> None:
+        data = volume()
+        first = serve(mounts={"/data": data})
+        first.client()("SET", "key", "kept")
+        first.stop(signal.SIGKILL)
+        programs = directory({"reprise-cli": self.CLIENT % (r"printf 'name\n%s:6379\n' full", "echo 'Error: timed out'")})
+        (programs / "reprise-cli").chmod(0o755)
+        mounts = {"/played:ro": programs, "/data": data}
+        server = start(mounts=mounts, PATH=f"/played:{PATH}", REDIS_SENTINEL_HOST="sentinel", REDIS_REPLICA_IP="old")
+        eventually("it is the primary again", lambda: server.client()("GET", "key") == "kept")
+
     def test_failover_between_two_questions(self) -> None:
         self.check(r"touch /tmp/promoted && printf 'name\n%s:6379\n' empty old", "echo role:master")
 
