@@ -89,6 +89,8 @@ pub struct Sources {
     dir: PathBuf,
     /// The directives that were set after the files, when the configuration was last read.
     overridden: Vec<&'static str>,
+    /// Whether a line or an option set `appendonly` then. If not, its value follows from `save`.
+    pub names_appendonly: bool,
 }
 
 impl Sources {
@@ -123,6 +125,7 @@ impl Sources {
             stdin,
             dir: std::env::current_dir().unwrap_or_default(),
             overridden: Vec::new(),
+            names_appendonly: false,
         })
     }
 
@@ -169,6 +172,7 @@ impl Sources {
             &self.command_line.options,
             0,
         )?;
+        self.names_appendonly = loader.named().contains(&"appendonly");
         self.overridden = loader.named()[in_files..].to_vec();
         let finished = loader.finish().and_then(|config| {
             sentinel::check(&config)?;

@@ -16,6 +16,15 @@ impl Server {
                 // `supervised auto` was resolved at the start.
                 config.supervised = self.engine.config().supervised;
                 config.maxclients = limits::adjust_open_files(config.maxclients, &self.log);
+                // Whoever adds save points does not ask for less durability.
+                let is_asked =
+                    self.environment.sources.names_appendonly || config.save.0.is_empty();
+                if self.engine.config().appendonly && !config.appendonly && !is_asked {
+                    config.appendonly = true;
+                    self.log.warning(
+                        "The append-only file stays on. To keep it after the next start, add 'appendonly yes' beside 'save'.",
+                    );
+                }
                 let config = Box::new(config);
                 self.inputs.push(Input::Reload { config, names });
             }

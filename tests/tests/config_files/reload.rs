@@ -60,6 +60,22 @@ fn an_unchanged_file_undoes_no_command() {
 }
 
 #[test]
+fn new_save_points_leave_the_append_only_file_on() {
+    if subject_is_oracle() {
+        return;
+    }
+    let server = (subject().unset("save").unset("appendonly").set("hz", "20")).start();
+    for (old, new, expected) in [
+        ("hz 20", "save 900 1", "yes"),
+        ("save 900 1", "save 900 1\nappendonly no", "no"),
+    ] {
+        replace(&server, "server.conf", old, new);
+        reload(&server);
+        assert_eq!(value(&mut server.conn(), "appendonly"), expected);
+    }
+}
+
+#[test]
 fn edits_count_from_the_last_rewrite() {
     if subject_is_oracle() {
         return;
