@@ -387,7 +387,12 @@ impl Node {
             last.long_command_step = engine.config().long_command_step;
         }
         let mut first = last.clone();
-        first.restore(engine.config(), edited);
+        let differs = |name: &&str| {
+            let directive = reprise_engine::config::Directive::find(name.as_bytes());
+            directive.is_some_and(|it| !it.is_same(&last, engine.config()))
+        };
+        let differing = Vec::from_iter(edited.iter().copied().filter(differs));
+        first.restore(engine.config(), &differing);
         for config in [first, last].map(Box::new) {
             let names = Config::names().collect();
             self.inbox.push(Input::Reload { config, names });
