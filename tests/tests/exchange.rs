@@ -396,11 +396,9 @@ fn second_server_cannot_use_the_same_append_only_files() {
     refused(conn.cmd(&["CONFIG", "SET", "appendonly", "yes"]));
     let off = Value::Array(vec![Value::bulk("appendonly"), Value::bulk("no")]);
     assert_eq!(conn.run("CONFIG GET appendonly"), off);
-    // The lock does not cover snapshots.
-    server.ok("BGSAVE");
-    conn.run("BGSAVE");
-    settle(&mut conn);
-    settle(&mut server.conn());
+    // The snapshot has a lock of its own.
+    server.ok("SAVE");
+    assert!(conn.run("SAVE").is_error());
     second.kill();
     server.ok("SET later 1");
     server.kill();
@@ -554,4 +552,34 @@ fn moving_as_the_guide_tells_loses_no_write() {
             old.run("GET new") == Value::bulk("1")
         });
     }
+}
+
+/// Without save points, the first server has not locked the snapshot.
+#[test]
+fn a_snapshot_that_another_server_saves_there_does_not_replace_the_data() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut server = filled(with_aof("always"));
+    let before = held(&server);
+    let second = with_aof("no")
+        .set("enable-protected-configs", "local")
+        .start();
+    second.ok("CONFIG SET appendonly no");
+    let mut conn = second.conn();
+    let dir = server.dir().display().to_string();
+    until(SOON, "it has closed its file and moved", || {
+        conn.cmd(&["CONFIG", "SET", "dir", &dir]).is_ok()
+    });
+    conn.ok("SAVE");
+    drop(second);
+    server.kill();
+    assert!(
+        server
+            .restart_fails()
+            .contains("cannot be told which is the later")
+    );
+    fs::remove_file(server.path("dump.rdb")).expect("the other one's snapshot");
+    server.restart();
+    assert_eq!(held(&server), before);
 }

@@ -132,8 +132,8 @@ pub(super) struct Load {
     comparison: Option<Comparison>,
     /// What an operator can do if the comparison fails.
     ways_on: String,
-    /// With `appendonly no`: whether the append-only file is locked until loading ends; `None` before the attempt.
-    borrows_log: Option<bool>,
+    /// With `appendonly no`: the lock on the append-only file was asked for.
+    has_claimed_log: bool,
     /// With `appendonly no`: another server has locked the append-only file.
     log_is_in_use: bool,
     /// A cache runs in a directory that it may not read.
@@ -158,7 +158,7 @@ enum Stage {
     MakeDir,
     Lock,
     LockSnapshot,
-    BorrowLog,
+    ClaimLog,
     ListDir,
     OpenManifest,
     ReadManifest,
@@ -280,7 +280,7 @@ impl Load {
             chooses: source == Source::Configured,
             comparison: None,
             ways_on: String::new(),
-            borrows_log: None,
+            has_claimed_log: false,
             log_is_in_use: false,
             dir_is_forbidden: false,
             stage: Stage::LockDir,
@@ -344,7 +344,7 @@ impl Load {
             Stage::MakeDir => self.on_dir_made(result, settings, outbox),
             Stage::Lock => self.on_lock(result, settings, outbox),
             Stage::LockSnapshot => self.on_snapshot_lock(result, settings, outbox),
-            Stage::BorrowLog => self.on_log_borrowed(result, settings, outbox),
+            Stage::ClaimLog => self.on_log_claimed(result, settings, outbox),
             Stage::Survey(survey) => self.on_survey(survey, result, settings, outbox),
             Stage::ListDir => self.on_listed(result, settings, outbox),
             Stage::OpenManifest => self.on_manifest_open(result, settings, outbox),
@@ -408,10 +408,6 @@ impl Load {
     fn finish(&mut self, outbox: &mut Outbox) {
         if self.comparison.is_some() {
             return self.ask_for_digest(outbox);
-        }
-        if self.borrows_log.take() == Some(true) {
-            let file = file::AOF_LOCK;
-            outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
         }
         self.sizes = aof::Sizes::default();
         self.drop_empty_increments();

@@ -137,6 +137,13 @@ impl Order {
         }
     }
 
+    /// `dir` was changed. An append-only file there is not ours before we have written a base.
+    pub fn enter_new_dir(&mut self, settings: &Settings) {
+        self.snapshots = Vec::from([SnapshotId::new(&settings.db_filename, None)]);
+        self.markers.clear();
+        self.log_is_foreign = true;
+    }
+
     /// Whether the append-only file was last used by a server that writes markers.
     pub fn has_markers(&self) -> bool {
         !self.markers.is_empty()

@@ -32,6 +32,7 @@ pub(super) enum Wait {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     Lock,
+    LockLog,
     Mark,
     Rename,
     SyncDir,
@@ -256,6 +257,8 @@ impl Save {
             let marker = aof.order.mark(running.id(), running.seq);
             let dir = || settings.append_dirname.clone();
             steps.push((Step::Mark, DiskRequest::MakeDir { path: dir() }));
+            // (A marker beside another server's append-only file would make it load our snapshot.)
+            steps.extend((!aof.locked).then(|| (Step::LockLog, lock::lock_aof(settings))));
             let create = marker.create(file::SNAPSHOT_MARKER, settings);
             steps.extend(create.map(|request| (Step::Mark, request)));
             steps.push((Step::Mark, DiskRequest::SyncDir { path: dir() }));
@@ -326,7 +329,8 @@ impl Save {
             (Wait::Chain, _, Some(chain)) => {
                 // Where no lock can be made, the save goes on without one.
                 let result = result.or_else(|error| {
-                    match chain.current() == Some(Step::Lock) && error.kind != DiskErrorKind::Locked
+                    match matches!(chain.current(), Some(Step::Lock | Step::LockLog))
+                        && error.kind != DiskErrorKind::Locked
                     {
                         true => Ok(DiskReply::Done),
                         false => Err(error),
@@ -350,6 +354,7 @@ impl Save {
                         let why = &error.message;
                         outbox.warn(match step {
                         Step::Lock => lock::snapshot_refusal(target, settings, why),
+                        Step::LockLog => lock::refusal(settings, why),
                         Step::Mark => format!(
                             "Error recording in {} that {target} is saved: {why}",
                             settings.append_dirname

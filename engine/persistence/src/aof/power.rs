@@ -141,6 +141,7 @@ impl Aof {
         self.abort(outbox);
         self.close_prepared(outbox);
         (self.dir_made, self.locked) = (false, false);
+        self.order.enter_new_dir(settings);
         if matches!(self.state, State::On | State::Waiting) {
             self.scheduled = true;
             self.lock(settings, outbox);

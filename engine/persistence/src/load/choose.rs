@@ -303,19 +303,20 @@ impl Load {
         }
     }
 
-    /// With `appendonly no`: locks the append-only file while it may be read. If another server has it, it is not ours.
-    pub(super) fn borrow_log(&mut self, settings: &Settings, outbox: &mut Outbox) {
-        self.stage = Stage::BorrowLog;
+    /// With `appendonly no`: locks the append-only file all the same. Our snapshots are later than it only as long as
+    /// nobody else writes to it. If another server has the lock, the file is not ours.
+    pub(super) fn claim_log(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        self.stage = Stage::ClaimLog;
         self.send(lock::lock_aof(settings), outbox);
     }
 
-    pub(super) fn on_log_borrowed(
+    pub(super) fn on_log_claimed(
         &mut self,
         result: Result<DiskReply, DiskError>,
         settings: &Settings,
         outbox: &mut Outbox,
     ) {
-        self.borrows_log = Some(result.is_ok());
+        (self.has_claimed_log, self.locked) = (true, result.is_ok());
         // (Its last owner may have rewritten it meanwhile.)
         self.list_dir(settings, outbox);
         self.log_is_in_use = result.is_err_and(|error| error.kind == DiskErrorKind::Locked);

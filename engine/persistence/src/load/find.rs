@@ -129,8 +129,8 @@ impl Load {
                 outbox.notice(format!(
                     "The append-only file in {dir} belongs to another server, and is not loaded"
                 ));
-            } else if has_manifest && self.borrows_log.is_none() {
-                return self.borrow_log(settings, outbox);
+            } else if has_manifest && !self.has_claimed_log {
+                return self.claim_log(settings, outbox);
             }
         }
         if has_manifest {
