@@ -461,8 +461,10 @@ impl World<'_> {
     pub(super) fn fork_at_death(&mut self, id: u16) -> Fork {
         let node = &self.nodes[usize::from(id)];
         if !node.persists() {
-            // The operator may have saved a snapshot nevertheless.
-            let saved = node.disk.has("dump.rdb");
+            // The operator may have saved a snapshot nevertheless, or have rewritten the append-only file.
+            let saved = ["dump.rdb", "appendonlydir/appendonly.aof.manifest"]
+                .iter()
+                .any(|path| node.disk.has(path));
             return if saved {
                 Fork::Anything
             } else {
