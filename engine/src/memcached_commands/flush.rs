@@ -1,4 +1,4 @@
-//! `flush_all`: deletes the strings that memcached's clients have written, and no other key.
+//! `flush_all`: deletes the items, which are the strings that memcached's clients can read, and no other key.
 //!
 //! It walks the database in steps, each of which stands for a FLUSHDB. Between two steps a request stays unanswered, and
 //! its session has the position. The position of a `flush_all` with a time is the server's.
@@ -13,7 +13,7 @@ use crate::data::item;
 use crate::exec::parts::Conditions;
 use crate::exec::request::Request as Command;
 use crate::face::Now;
-use crate::memcached::Cursor;
+use crate::memcached::{Cursor, KEY_MAX};
 
 /// A step looks at about this many keys.
 const STEP_KEYS: usize = 1024;
@@ -99,7 +99,9 @@ fn delete_items(d: &mut Data<'_>, from: u64) -> Option<u64> {
         seen += 1;
         position = table.walk_once(at, hash_of, |_, entry| {
             seen += 1;
-            items.extend(entry.item().map(|_| entry.key().to_vec()));
+            if entry.type_name() == "string" && (1..=KEY_MAX).contains(&entry.key().len()) {
+                items.push(entry.key().to_vec());
+            }
         });
     }
     for name in &items {

@@ -189,6 +189,7 @@ fn with_keys_and_items() -> Engine {
     let mut e = connect(engine());
     run(&mut e, "HSET hash f v");
     run(&mut e, "SET string v");
+    run(&mut e, &format!("SET {} v", "long".repeat(100)));
     let items = (0..3000).map(|n| format!("ms item{n} 1 q|v|"));
     assert_eq!(ask(&mut e, &String::from_iter(items)), "");
     e
@@ -204,7 +205,8 @@ fn a_flush_deletes_only_items_and_in_steps() {
             replies += &ask_at(e, after_ms(ms), "");
         }
         assert_eq!(replies, "OK|");
-        assert_eq!(run(e, "EXISTS hash string"), ":2");
+        assert_eq!(run(e, "HLEN hash"), ":1");
+        assert_eq!(run(e, "EXISTS string"), ":0");
         assert_eq!(run(e, "DBSIZE"), ":2");
     }
 }
