@@ -380,9 +380,11 @@ fn renamed_commands_are_used() {
     assert_eq!(order_failover(&group, 0), 1);
     group.settle();
     // CONFIG REWRITE was called, too.
-    let file = fs::read_to_string(group.servers[0].path("server.conf")).expect("its file");
     let line = format!("replicaof 127.0.0.1 {}", group.servers[1].port());
-    assert!(file.contains(&line), "{file}");
+    until(SOON, "the old primary has saved its role", || {
+        let file = fs::read_to_string(group.servers[0].path("server.conf")).expect("its file");
+        file.contains(&line)
+    });
 }
 
 /// What a Sentinel knows survives its restart, also as another program.

@@ -73,6 +73,16 @@ impl Sentinel {
         }
     }
 
+    /// Whether this server is paused for our handover. A PUBLISH would wait there, and so would all that we send after it,
+    /// also the end of the pause.
+    pub(super) fn has_paused(&self, id: InstanceId) -> bool {
+        let group = (self.instances.get(&id)).and_then(|server| self.groups.get(&server.group));
+        let failover = group
+            .filter(|group| group.primary == id)
+            .and_then(|group| group.failover.as_ref());
+        failover.is_some_and(|f| f.by_handover && f.step == Step::WaitPromotion)
+    }
+
     /// Whether a plain `SENTINEL FAILOVER` waits for a primary that is down.
     pub(super) fn handover_lost_primary(&self, id: GroupId, failover: &Failover) -> bool {
         failover.by_handover

@@ -86,6 +86,9 @@ impl Sentinel {
 
     /// Sends a hello message to an instance.
     pub(super) fn greet(&mut self, id: InstanceId) {
+        if self.has_paused(id) {
+            return;
+        }
         let (Some(instance), Some(link)) = (self.instances.get(&id), self.link_of(id)) else {
             return;
         };
