@@ -70,7 +70,15 @@ impl Engine {
     pub(super) fn reload_files(&mut self, mut fresh: Box<Config>, names: &[&'static str]) {
         let files = &mut self.config_files;
         if let Some(written) = files.written.take() {
-            files.read.restore(&written, names);
+            // Only the differences: an unknown `dir` is empty, and cannot be set.
+            let differing = Directive::all()
+                .iter()
+                .filter(|it| !it.is_same(&files.read, &written));
+            let differing = differing
+                .map(|it| it.name)
+                .filter(|name| names.contains(name));
+            let differing = Vec::from_iter(differing);
+            files.read.restore(&written, &differing);
             files.read.users = written.users;
         }
         let is_edited = |it: &&Directive| files.versions().all(|known| !it.is_same(known, &fresh));
