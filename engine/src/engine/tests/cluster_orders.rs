@@ -184,7 +184,10 @@ fn a_user_of_database_0_finds_no_keys_of_another_in_a_slot_that_moves() {
     }
     assert_eq!(node.run("CLUSTER GETKEYSINSLOT 15495 9"), "*1 $4 {a}k");
     assert_eq!(node.run("AUTH u x"), "+OK");
-    assert_eq!(node.run("CLUSTER GETKEYSINSLOT 15495 9"), "*0");
+    assert_eq!(
+        node.run("CLUSTER GETKEYSINSLOT 15495 9"),
+        "-NOPERM No permissions to access database"
+    );
     assert_eq!(node.run("MIGRATE 127.0.0.1 1 {a}k 0 100"), "+NOKEY");
 }
 
