@@ -55,15 +55,15 @@ pub(super) fn start(
             .keyspace()
             .left_to_work(executor.config().maxmemory),
     };
-    {
+    let argument_bytes = {
         let mut words = vm.io.words.borrow_mut();
         words.clear();
         call.words.iter().for_each(|word| words.push(word));
-        vm.io
-            .allowed_bytes
-            .set(allowed_bytes.saturating_add(2 * words.bytes()));
-    }
-    let may_write_bytes = vm.io.allowed_bytes.get();
+        2 * words.bytes()
+    };
+    // Lua counts its many small blocks without their padding, which adds up to a half.
+    (vm.io.allowed_bytes).set((allowed_bytes / 3 * 2).saturating_add(argument_bytes));
+    let may_write_bytes = allowed_bytes.saturating_add(argument_bytes);
     let declared = call.flags & script::flag::COMPATIBLE == 0;
     executor.nested().begin();
     let began_us = executor.own().step_us.unwrap_or(now.mono_us);
