@@ -89,6 +89,8 @@ pub struct Sources {
     dir: PathBuf,
     /// The directives that were set after the files, when the configuration was last read.
     overridden: Vec<&'static str>,
+    /// Whether the files have ever set a directive.
+    had_lines: bool,
     /// Whether a line or an option set `appendonly` then. If not, its value follows from `save`.
     pub names_appendonly: bool,
 }
@@ -125,6 +127,7 @@ impl Sources {
             stdin,
             dir: std::env::current_dir().unwrap_or_default(),
             overridden: Vec::new(),
+            had_lines: false,
             names_appendonly: false,
         })
     }
@@ -163,6 +166,11 @@ impl Sources {
             load_files(&mut loader, file, 0)?;
         }
         let in_files = loader.named().len();
+        if in_files == 0 && self.had_lines {
+            let reason = "it has lost all its directives, as if it were being written";
+            return Err(invalid(self.command_line.file.as_deref(), reason.into()));
+        }
+        self.had_lines = in_files > 0;
         load_text(&mut loader, "standard input", &self.stdin, 0)?;
         loader.begin_options();
         load_text(&mut loader, "the environment", &self.access, 0)?;

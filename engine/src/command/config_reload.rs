@@ -31,6 +31,12 @@ pub(crate) fn reload(
             "replicaof" if parts.config.declares_group() || parts.config.cluster_enabled => {
                 continue;
             }
+            // The file may be half written. This is not tried again: the password may have moved to the users.
+            "requirepass" if fresh.requirepass.is_empty() => {
+                let text = "Directive requirepass stays: only CONFIG SET or a restart removes it.";
+                parts.log(LogLevel::Warning, text);
+                continue;
+            }
             "replicaof" => Some("REPLICAOF changes it"),
             _ if directive.is_immutable() => Some("the new value counts from the next start"),
             _ if directive.is_fixed_while_loading() && parts.is(Conditions::LOADING) => {

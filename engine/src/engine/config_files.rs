@@ -108,16 +108,16 @@ impl Engine {
             acl.declare(&config.users).map(|_| acl)
         };
         let known = Vec::from_iter(self.config_files.versions().flat_map(declared));
-        let users = declared(fresh);
-        match &users {
-            Ok(users) => self.apply_user_edits(&known, users, is_password_edited),
-            Err(why) => {
-                let why = crate::resp::user_data(&why.0);
-                let text = alloc::format!("The users stay as they are: {why}");
-                self.parts.log(LogLevel::Warning, text);
-                self.keep_users(is_password_edited);
-            }
+        let outcome = match declared(fresh) {
+            Ok(users) => self.apply_user_edits(&known, &users, is_password_edited),
+            Err(why) => Err(why.0),
+        };
+        if let Err(why) = &outcome {
+            let why = crate::resp::user_data(why);
+            let text = alloc::format!("The users stay as they are: {why}");
+            self.parts.log(LogLevel::Warning, text);
+            self.keep_users(is_password_edited);
         }
-        users.is_ok()
+        outcome.is_ok()
     }
 }

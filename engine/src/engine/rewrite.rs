@@ -147,7 +147,6 @@ impl Engine {
             }
             (Step::Rename, Ok(_)) => {
                 self.config_files.end_rewrite(true);
-                self.warn_of_password_conflict();
                 self.config_step(Step::SyncDir, sync_name(&path));
             }
             (Step::SyncDir, Ok(_)) => self.config_rewritten(None),
@@ -216,6 +215,12 @@ impl Engine {
             None => parts.log(LogLevel::Notice, "CONFIG REWRITE executed with success."),
             Some(error) => parts.log(LogLevel::Warning, format!("CONFIG REWRITE failed: {error}")),
         }
+        if error.is_none() && self.has_replaced_password_in_acl_file() {
+            self.revoke_in_acl_file(conn);
+            return self.begin_config_rewrite();
+        }
+        self.warn_of_password_conflict();
+        let parts = &mut self.parts;
         if let Some(session) = parts.sessions.clients.get_mut(conn)
             && session.blocked.as_deref() == Some(&Blocked::ConfigRewrite)
         {

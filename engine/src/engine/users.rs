@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::{DiskOwner, Engine};
-use crate::acl::{Acl, PASSWORD_CONFLICT, User, UserId};
+use crate::acl::{Acl, DEFAULT, PASSWORD_CONFLICT, User, UserId};
 use crate::client::{Blocked, alert, limits};
 use crate::command::acl::{all_channels, warn_of_first_arg_rules};
 use crate::exec::{permission, revocation};
@@ -25,6 +25,9 @@ const FILE: FileId = FileId::USERS;
 /// Bytes per read.
 const PIECE: u32 = 1 << 20;
 
+/// Why a reload leaves the users as they are if it would let everybody in. The file may be half written.
+const WOULD_OPEN: &str = "the user 'default' would need no password. If that is meant, send ACL SETUSER default on nopass";
+
 /// An operation on the ACL file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Job {
@@ -34,6 +37,8 @@ enum Job {
     Load(ConnId),
     /// ACL SAVE.
     Save(ConnId),
+    /// The end of a CONFIG REWRITE: read the file, and save it without the passwords that `requirepass` has replaced.
+    Revoke(ConnId),
     /// Apply what was edited in it, after SIGHUP.
     Reload {
         /// Whether `requirepass` was edited, too.
@@ -125,16 +130,20 @@ impl Engine {
         self.queue_acl_job(Job::Reload { is_password_edited });
     }
 
-    /// Changes the users that were edited in the files: see [`Acl::apply_edits`].
+    /// Changes the users that were edited in the files: see [`Acl::apply_edits`]. After an error all are unchanged.
     pub(super) fn apply_user_edits(
         &mut self,
         known: &[Acl],
         fresh: &Acl,
         is_password_edited: bool,
-    ) {
+    ) -> Result<(), Vec<u8>> {
         let parts = &mut self.parts;
-        let (before, password) = (copy_users(&parts.acl), &parts.config.requirepass);
-        let edits = (parts.acl).apply_edits(known, fresh, password, is_password_edited);
+        let mut edited = parts.acl.clone();
+        let edits = edited.apply_edits(known, fresh, &parts.config.requirepass, is_password_edited);
+        if parts.acl.wants_authentication() && !edited.wants_authentication() {
+            return Err(WOULD_OPEN.into());
+        }
+        let before = copy_users(&core::mem::replace(&mut parts.acl, edited));
         for (id, before) in &before {
             revocation::after_change(parts, None, *id, before);
         }
@@ -144,16 +153,36 @@ impl Engine {
             let names = user_data(Vec::from_iter(edits.names).join(&b", "[..]));
             parts.log(LogLevel::Notice, format!("Users reloaded: {names}"));
         }
+        Ok(())
     }
 
-    /// The users cannot be reloaded. A new `requirepass` counts all the same, but its removal does not: the password
-    /// may have moved to the users.
+    /// The users cannot be reloaded. A new `requirepass` counts all the same.
     pub(super) fn keep_users(&mut self, is_password_edited: bool) {
         let parts = &mut self.parts;
-        if is_password_edited && !parts.config.requirepass.is_empty() {
+        if is_password_edited {
             parts.acl.set_default_password(&parts.config.requirepass);
             permission::settle_all(parts, None);
         }
+    }
+
+    /// Whether the ACL file gives `default` a password that `requirepass` has replaced.
+    pub(super) fn has_replaced_password_in_acl_file(&self) -> bool {
+        let (running, stored) = (self.parts.acl.default_user(), self.stored_users());
+        running.has_password(&self.config_files.stored().requirepass)
+            && running.passwords().count() == 1
+            && (stored.default_user().passwords())
+                .any(|old| running.passwords().all(|new| new != old))
+    }
+
+    /// Takes those passwords out of the ACL file, and then answers the client of a CONFIG REWRITE.
+    pub(super) fn revoke_in_acl_file(&mut self, conn: ConnId) {
+        if let Some(session) = self.parts.sessions.clients.get_mut(conn)
+            && let Some(blocked) = session.blocked.as_deref_mut()
+            && *blocked == Blocked::ConfigRewrite
+        {
+            *blocked = Blocked::AclFile;
+        }
+        self.queue_acl_job(Job::Revoke(conn));
     }
 
     /// Logs if the next start would refuse the files as they are now.
@@ -174,14 +203,20 @@ impl Engine {
         acl
     }
 
-    /// What ACL SAVE writes. It does not copy `requirepass` from the configuration file.
+    /// What the first job writes. ACL SAVE does not copy `requirepass` if the configuration file has such a line.
     fn acl_file_text(&self) -> Vec<u8> {
-        let (mut acl, password) = (
-            self.parts.acl.clone(),
-            &self.config_files.stored().requirepass,
-        );
-        if !self.stored_users().default_user().has_password(password) {
-            acl.omit_password(password);
+        let mut stored = self.stored_users();
+        if matches!(self.acl_file.jobs.front(), Some(Job::Revoke(_))) {
+            // This rule always succeeds.
+            let _ = stored.set(DEFAULT, &[b"resetpass".as_slice()]);
+            return stored.text();
+        }
+        let mut acl = self.parts.acl.clone();
+        let in_file = &self.config_files.stored().requirepass;
+        for password in [in_file, &self.parts.config.requirepass] {
+            if !in_file.is_empty() && !stored.default_user().has_password(password) {
+                acl.omit_password(password);
+            }
         }
         acl.text()
     }
@@ -200,7 +235,7 @@ impl Engine {
             if !fresh.clone().require_password(stored) {
                 return Err(conflict());
             }
-            self.apply_user_edits(&[self.stored_users()], &fresh, is_password_edited);
+            self.apply_user_edits(&[self.stored_users()], &fresh, is_password_edited)?;
             return Ok(Vec::new());
         }
         // A password that ACL SETUSER has revoked conflicts with nothing.
@@ -274,6 +309,20 @@ impl Engine {
                 text.extend(piece);
                 self.read_acl(text);
             }
+            (Step::CloseOld(text), _)
+                if matches!(self.acl_file.jobs.front(), Some(Job::Revoke(_))) =>
+            {
+                if text == self.acl_file.stored {
+                    let (file, path, mode) = (FILE, temporary(&path), OpenMode::Create);
+                    self.acl_step(Step::OpenNew, DiskRequest::Open { file, path, mode });
+                } else {
+                    let why = format!(
+                        "{path} has a former password of the user 'default', and edits that are not loaded: \
+                         delete the password there"
+                    );
+                    self.acl_file_loaded(now, Err(why.into_bytes()));
+                }
+            }
             (Step::CloseOld(text), _) => {
                 let loaded = self.load_acl_text(&text);
                 if loaded.is_ok() {
@@ -299,7 +348,7 @@ impl Engine {
             }
             (Step::SyncDir, Ok(_)) => self.acl_file_saved(None),
             (Step::GiveUp(doing, why), _) => match self.acl_file.jobs.front() {
-                Some(Job::Save(_)) => self.acl_file_saved(Some((doing, why))),
+                Some(Job::Save(_) | Job::Revoke(_)) => self.acl_file_saved(Some((doing, why))),
                 _ => {
                     let why = format!("Error loading ACLs, {doing} '{path}': {why}");
                     self.acl_file_loaded(now, Err(why.into_bytes()));
@@ -360,7 +409,7 @@ impl Engine {
                 permission::settle_all(parts, None);
                 self.answer_acl_client(conn, None);
             }
-            (Some(Job::Load(conn)), Err(why)) => {
+            (Some(Job::Load(conn) | Job::Revoke(conn)), Err(why)) => {
                 self.answer_acl_client(conn, Some([b"ERR ", &*why].concat()));
             }
             (Some(Job::Reload { is_password_edited }), Err(why)) => {
@@ -368,13 +417,13 @@ impl Engine {
                 parts.log(LogLevel::Warning, text);
                 self.keep_users(is_password_edited);
             }
-            (Some(Job::Reload { .. } | Job::Save(_)) | None, _) => {}
+            (Some(Job::Reload { .. } | Job::Save(_) | Job::Revoke(_)) | None, _) => {}
         }
         self.begin_acl_job();
     }
 
     fn acl_file_saved(&mut self, error: Option<(&str, String)>) {
-        let Some(Job::Save(conn)) = self.acl_file.jobs.pop_front() else {
+        let Some(Job::Save(conn) | Job::Revoke(conn)) = self.acl_file.jobs.pop_front() else {
             return;
         };
         let error = error.map(|(doing, why)| {

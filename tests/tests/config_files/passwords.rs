@@ -145,6 +145,40 @@ fn a_rewrite_does_not_keep_a_password_that_was_revoked() {
 }
 
 #[test]
+fn acl_save_does_not_copy_a_password_from_config_set() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut server = with_acl_file(subject().set("requirepass", "first"), "");
+    send(
+        &server,
+        "first",
+        &["CONFIG SET requirepass second", "ACL SAVE"],
+    );
+    restart(&mut server);
+    assert_only_password(&server, "first");
+}
+
+#[test]
+fn a_rewrite_takes_a_replaced_password_out_of_the_acl_file() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut server = with_acl_file(subject().set("requirepass", "first"), "user app on >a");
+    let rotation = [
+        "ACL SETUSER default >second",
+        "ACL SAVE",
+        "ACL SETUSER unsaved on >u",
+        "CONFIG SET requirepass second",
+        "CONFIG REWRITE",
+    ];
+    send(&server, "first", &rotation);
+    restart(&mut server);
+    assert_only_password(&server, "second");
+    assert!(accepts(&server, "app a") && !accepts(&server, "unsaved u"));
+}
+
+#[test]
 fn config_set_applies_a_password_unless_it_fails() {
     if subject_is_oracle() {
         return;

@@ -158,3 +158,26 @@ fn a_password_that_moves_to_the_users_leaves_no_open_server() {
         );
     }
 }
+
+#[test]
+fn a_file_that_is_half_written_opens_no_server() {
+    if subject_is_oracle() {
+        return;
+    }
+    for (name, value) in [
+        ("requirepass", "secret"),
+        ("user", "default on >secret +@all"),
+    ] {
+        let server = subject().set(name, value).start();
+        replace(&server, "server.conf", &format!("{name} {value}"), "");
+        reload(&server);
+        assert!(server.run("PING").is_error() && accepts(&server, "secret"));
+
+        fs::write(server.path("server.conf"), "").expect("a file");
+        server.signal("HUP");
+        until(SOON, "the empty file is refused", || {
+            server.log().contains("The configuration stays as it is")
+        });
+        assert!(server.run("PING").is_error());
+    }
+}
