@@ -30,8 +30,8 @@ pub(super) use steps::manifest_requests;
 use super::aof_sum::{self, RunningChecksum};
 use super::appender::{Appender, Conditions, Verdict};
 use super::chain::Chain;
-use super::manifest::Manifest;
-use super::order::Order;
+use super::manifest::{Entry, Manifest};
+use super::order::{Extent, Order};
 use super::outbox::{Action, Outbox};
 use super::stream::{Stream, StreamWait};
 use super::{Fsync, Settings, file, lock};
@@ -394,6 +394,18 @@ impl Aof {
             || self.rewriting()
             || self.switching()
             || !self.manifest.is_empty() && !self.order.log_is_foreign
+    }
+
+    /// How much of the append-only file is durable, if it is in use and no sync has failed.
+    pub fn durable_extent(&self) -> Option<Extent> {
+        let is_open = matches!(self.state, State::On | State::Closing) && !self.has_failed_sync();
+        let appender = self.appender.as_ref().filter(|_| is_open)?;
+        let is_current = |entry: &&Entry| appender.path.ends_with(&entry.name);
+        Some(Extent {
+            base_seq: self.manifest.base.as_ref().map_or(0, |base| base.seq),
+            increment_seq: self.manifest.increments.iter().find(is_current)?.seq,
+            bytes: appender.synced_len,
+        })
     }
 
     /// Has everything so far synced without delay: the file is to count as later than a snapshot, also after a power failure.

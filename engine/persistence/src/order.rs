@@ -4,12 +4,13 @@
 //! *marker* records the place. It is an empty file beside the manifest, so it moves and is copied with the append-only file:
 //!
 //! ```text
-//! <appendfilename>.<name>-<content>-<seq>.snapshot
+//! <appendfilename>.<name>-<content>-<seq>[-<base>-<increment>-<bytes>].snapshot
 //!
 //! name      8 hex digits: a hash of `dbfilename`
 //! content   16 hex digits: a hash of the snapshot's length, its first bytes and its checksum; 0 if there is no snapshot
 //! seq       the append-only file has all of the snapshot's data if its base has this number or a higher one.
-//!           0 for a snapshot that was taken while writes were logged
+//!           0 for a snapshot that was taken while writes were logged, or that a start has found
+//! base, …   the [`Extent`] of the append-only file then, if it was known: with `seq` 0 the least, otherwise the most
 //! ```
 //!
 //! A snapshot's marker is durable before the snapshot gets its name, and the marker of the one before is removed
@@ -23,6 +24,7 @@ use super::outbox::{Outbox, Ticket};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 use reprise_base::face::{DiskRequest, FileId, OpenMode};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -73,11 +75,27 @@ fn name_hash(name: &str) -> u32 {
     xxh3_64(name.as_bytes()) as u32
 }
 
+/// How much an append-only file has: a base, and so many bytes in its increments from a given one on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Extent {
+    pub base_seq: u64,
+    pub increment_seq: u64,
+    pub bytes: u64,
+}
+
+/// The file with the later data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Later {
+    Log,
+    Snapshot,
+}
+
 /// The place of a snapshot among the bases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Marker {
     snapshot: SnapshotId,
     seq: u64,
+    extent: Option<Extent>,
 }
 
 impl Marker {
@@ -85,20 +103,38 @@ impl Marker {
         let rest = file_name.strip_prefix(&settings.append_filename)?;
         let fields = rest.strip_prefix('.')?.strip_suffix(".snapshot")?;
         let (name, rest) = fields.split_once('-')?;
-        let (content, seq) = rest.split_once('-')?;
+        let (content, numbers) = rest.split_once('-')?;
+        let numbers = numbers.split('-').map(|number| number.parse().ok());
+        let (seq, extent) = match numbers.collect::<Option<Vec<u64>>>()?[..] {
+            [seq] => (seq, None),
+            [seq, base_seq, increment_seq, bytes] => (
+                seq,
+                Some(Extent {
+                    base_seq,
+                    increment_seq,
+                    bytes,
+                }),
+            ),
+            _ => return None,
+        };
         Some(Marker {
             snapshot: SnapshotId {
                 name: u32::from_str_radix(name, 16).ok()?,
                 content: u64::from_str_radix(content, 16).ok()?,
             },
-            seq: seq.parse().ok().filter(|seq| *seq < i64::MAX as u64)?,
+            seq: Some(seq).filter(|seq| *seq < i64::MAX as u64)?,
+            extent,
         })
     }
 
     fn path(&self, settings: &Settings) -> String {
         let (SnapshotId { name, content }, seq) = (self.snapshot, self.seq);
         let log = &settings.append_filename;
-        settings.aof_path(&format!("{log}.{name:08x}-{content:016x}-{seq}.snapshot"))
+        let text = |it: Extent| format!("-{}-{}-{}", it.base_seq, it.increment_seq, it.bytes);
+        let extent = self.extent.map(text).unwrap_or_default();
+        settings.aof_path(&format!(
+            "{log}.{name:08x}-{content:016x}-{seq}{extent}.snapshot"
+        ))
     }
 
     /// Creates the file. It is durable after the next sync of its directory.
@@ -122,6 +158,8 @@ pub(super) struct Order {
     pub next_base_seq: u64,
     /// The append-only file in `dir` is another server's.
     pub log_is_foreign: bool,
+    /// Where the append-only file ends, while nothing is written to it.
+    pub log_end: Option<Extent>,
 }
 
 impl Order {
@@ -129,7 +167,7 @@ impl Order {
     pub fn read(names: &[String], settings: &Settings) -> Order {
         let parse = |name: &String| Marker::parse(name, settings);
         let mut markers = Vec::from_iter(names.iter().filter_map(parse));
-        markers.sort_by_key(|it| (it.seq, it.snapshot.name, it.snapshot.content));
+        markers.sort_by_key(|it| (it.seq, it.snapshot.name, it.snapshot.content, it.extent));
         Order {
             next_base_seq: markers.last().map_or(0, |marker| marker.seq),
             markers,
@@ -142,6 +180,7 @@ impl Order {
         self.snapshots = Vec::from([SnapshotId::new(&settings.db_filename, None)]);
         self.markers.clear();
         self.log_is_foreign = true;
+        self.log_end = None;
     }
 
     /// Whether the append-only file was last used by a server that writes markers.
@@ -159,9 +198,34 @@ impl Order {
         own.max_by_key(|marker| marker.seq).copied()
     }
 
-    /// The number of the first base that has all of this snapshot's data, if the snapshot has a marker.
-    pub fn place_of(&self, snapshot: SnapshotId) -> Option<u64> {
-        self.marker_of(snapshot).map(|marker| marker.seq)
+    /// Which is later: this snapshot, or the append-only file with this base and these increments (number and length).
+    /// `None` if the snapshot has no marker, or if somebody else has shortened or continued the append-only file.
+    pub fn later(
+        &self,
+        snapshot: SnapshotId,
+        base_seq: u64,
+        increments: &[(u64, u64)],
+    ) -> Option<Later> {
+        let marker = self.marker_of(snapshot)?;
+        // (A later base has replaced the one that the marker knows, and an earlier one is an old copy.)
+        let same_base = marker.extent.filter(|then| then.base_seq == base_seq);
+        let change = same_base.map(|then| {
+            let counted = increments
+                .iter()
+                .filter(|(seq, _)| *seq >= then.increment_seq);
+            counted.map(|(_, len)| len).sum::<u64>().cmp(&then.bytes)
+        });
+        let is_old_copy = marker.extent.is_some_and(|then| base_seq < then.base_seq);
+        match marker.seq <= base_seq {
+            true => (!is_old_copy && change != Some(Ordering::Less)).then_some(Later::Log),
+            false => (change != Some(Ordering::Greater)).then_some(Later::Snapshot),
+        }
+    }
+
+    /// Whether the markers show that there was a manifest. `has_writes`: some increment is not empty. (A crash while
+    /// the append-only file is first created leaves parts without one, but none that anybody has counted on.)
+    pub fn proves_manifest(&self, has_writes: bool) -> bool {
+        (self.markers.iter()).any(|it| it.seq == 0 && (has_writes || it.extent.is_some()))
     }
 
     /// This snapshot is on the disk, or is about to be. False if that was known.
@@ -172,8 +236,12 @@ impl Order {
     }
 
     /// The marker for a new snapshot, which the caller creates.
-    pub fn mark(&mut self, snapshot: SnapshotId, seq: u64) -> Marker {
-        let marker = Marker { snapshot, seq };
+    pub fn mark(&mut self, snapshot: SnapshotId, seq: u64, extent: Option<Extent>) -> Marker {
+        let marker = Marker {
+            snapshot,
+            seq,
+            extent,
+        };
         if !self.markers.contains(&marker) {
             self.markers.push(marker);
         }
@@ -190,11 +258,15 @@ impl Order {
     pub fn mark_for_base(&mut self, seq: u64) -> Vec<Marker> {
         let mark = |snapshot| match self.marker_of(snapshot) {
             Some(marker) => marker,
-            None => Marker { snapshot, seq },
+            None => Marker {
+                snapshot,
+                seq,
+                extent: None,
+            },
         };
         let markers = Vec::from_iter(self.snapshots.iter().copied().map(mark));
         for marker in &markers {
-            self.mark(marker.snapshot, marker.seq);
+            self.mark(marker.snapshot, marker.seq, marker.extent);
         }
         markers
     }

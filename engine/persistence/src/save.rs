@@ -254,7 +254,11 @@ impl Save {
             running.is_new = aof.order.add_snapshot(running.id());
         }
         if !self.is_unmarked && aof.may_exist() {
-            let marker = aof.order.mark(running.id(), running.seq);
+            let extent = match running.seq {
+                0 => aof.durable_extent(),
+                _ => aof.order.log_end,
+            };
+            let marker = aof.order.mark(running.id(), running.seq, extent);
             let dir = || settings.append_dirname.clone();
             steps.push((Step::Mark, DiskRequest::MakeDir { path: dir() }));
             // (A marker beside another server's append-only file would make it load our snapshot.)

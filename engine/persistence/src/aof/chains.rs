@@ -193,7 +193,7 @@ impl Aof {
             self.strays.clear();
         }
         self.manifest = target;
-        self.order.log_is_foreign = false;
+        (self.order.log_is_foreign, self.order.log_end) = (false, None);
         (self.old_sync_error, self.first_base_error) = (None, None);
         self.settled_bytes = base_len;
         let rewrite = self.rewrite.take();

@@ -1,5 +1,6 @@
 //! Switching on and off: opening at startup, `appendonly` at run time, and restarting for a new replication history.
 
+use super::super::order::Extent;
 use super::super::outbox::{Action, Outbox, Ticket};
 use super::super::{Settings, file};
 use super::steps::{Purpose, Step, create_increment, empty_snapshot, manifest_steps, open};
@@ -74,8 +75,7 @@ impl Aof {
             path
         };
         if self.order.lacks_marker() {
-            let seq = target.base.as_ref().map_or(0, |base| base.seq);
-            steps.extend(self.marker_steps(seq, settings));
+            steps.extend(self.marker_steps(0, settings));
         }
         // Sync the directory even if nothing changed: a crashed process may have left names that are not durable yet.
         steps.push((
@@ -230,6 +230,8 @@ impl Aof {
         let durable = appender.drained()
             && (appender.synced >= appender.limit || appender.sync_error.is_some());
         if given_up || durable {
+            let is_whole = |end: &Extent| !given_up && end.bytes == appender.len;
+            self.order.log_end = self.durable_extent().filter(is_whole);
             self.close_prepared(outbox);
             self.close_appender(outbox);
             self.state = State::Off;

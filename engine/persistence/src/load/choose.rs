@@ -6,12 +6,13 @@
 //! no marker at all: the files are from    if their times say that the kind which `appendonly` names is the later,
 //!   Redis, Valkey or an earlier release     load it; otherwise compare
 //! the snapshot is not the marked one      compare
+//! the log is not as its marker says       compare
 //! ```
 //!
 //! To *compare* is to load both, the configured kind last. If the data is equal the server goes on. If not it refuses,
 //! since either may be the only copy of something.
 
-use super::super::order::{Fingerprint, HEAD_BYTES, SnapshotId, TAIL_BYTES};
+use super::super::order::{Extent, Fingerprint, HEAD_BYTES, Later, SnapshotId, TAIL_BYTES};
 use super::super::outbox::{Action, Outbox};
 use super::super::{DEFAULT_DB_FILENAME, Settings, file, lock};
 use super::{Figures, Load, Stage};
@@ -28,6 +29,9 @@ pub(super) struct Survey {
     snapshot: Option<Fingerprint>,
     /// The snapshot exists, but cannot be read.
     error: Option<String>,
+    /// The increments whose lengths are still to be asked for, and those that have one: each with its number.
+    unmeasured: Vec<(u64, String)>,
+    increments: Vec<(u64, u64)>,
     /// The files whose times are still to be asked for; the snapshot is the first.
     paths: Vec<String>,
     /// When the snapshot, and any part of the append-only file, was last written to, in Unix microseconds.
@@ -37,6 +41,9 @@ pub(super) struct Survey {
 
 #[derive(Clone, Copy, Debug, Default)]
 enum Step {
+    /// Opening an increment for its length, and closing it.
+    Measure,
+    Measured,
     #[default]
     Open,
     Head,
@@ -97,13 +104,28 @@ impl Load {
 
     /// Identifies the snapshot, and then chooses. The manifest is known.
     pub(super) fn begin_survey(&mut self, settings: &Settings, outbox: &mut Outbox) {
-        self.stage = Stage::Survey(Survey::default());
-        let request = DiskRequest::Open {
-            file: file::SURVEY,
-            path: settings.db_filename.clone(),
-            mode: OpenMode::Read,
+        let listed = self.manifest.increments.iter();
+        let unmeasured = match self.manifest.is_empty() {
+            _ if self.order.log_is_foreign => Vec::new(),
+            true => self.newer_files(settings, "incr.aof", 0),
+            false => listed.map(|it| (it.seq, it.name.clone())).collect(),
         };
-        self.send(request, outbox);
+        let survey = Survey {
+            unmeasured,
+            ..Survey::default()
+        };
+        self.open_next(survey, settings, outbox);
+    }
+
+    /// Opens the next increment, or else the snapshot.
+    fn open_next(&mut self, survey: Survey, settings: &Settings, outbox: &mut Outbox) {
+        let (step, path) = match survey.unmeasured.last() {
+            Some((_, name)) => (Step::Measure, settings.aof_path(name)),
+            None => (Step::Open, settings.db_filename.clone()),
+        };
+        self.stage = Stage::Survey(Survey { step, ..survey });
+        let (file, mode) = (file::SURVEY, OpenMode::Read);
+        self.send(DiskRequest::Open { file, path, mode }, outbox);
     }
 
     pub(super) fn on_survey(
@@ -120,6 +142,22 @@ impl Load {
             len: len as u32,
         };
         let (step, request) = match (survey.step, result, &mut survey.snapshot) {
+            (Step::Measure, result, _) => {
+                let (seq, name) = survey.unmeasured.pop().unwrap_or_default();
+                match result {
+                    Ok(DiskReply::Opened { len }) => survey.increments.push((seq, len)),
+                    Err(error) if error.kind != DiskErrorKind::NotFound => {
+                        let why = error.message;
+                        let text =
+                            format!("Unable to obtain the AOF file {name} length. stat: {why}");
+                        return self.refuse([text], outbox);
+                    }
+                    // (Loading reports a part that is missing.)
+                    _ => return self.open_next(survey, settings, outbox),
+                }
+                (Step::Measured, DiskRequest::Close { file })
+            }
+            (Step::Measured, ..) => return self.open_next(survey, settings, outbox),
             (Step::Open, Ok(DiskReply::Opened { len }), snapshot) => {
                 snapshot.get_or_insert_default().len = len;
                 (Step::Head, read(0, HEAD_BYTES))
@@ -170,6 +208,23 @@ impl Load {
         if self.order.log_is_foreign {
             return self.load_configured(settings, outbox);
         }
+        let bytes = survey.increments.iter().map(|(_, len)| len).sum();
+        if !has_log && !survey.increments.is_empty() && self.order.proves_manifest(bytes > 0) {
+            let (manifest, dir) = (settings.manifest_path(), &settings.append_dirname);
+            let text = format!(
+                "{manifest} is missing, but the files that it named are there. Nothing was changed. Restore it, or move \
+                 {dir} away to go on without their data."
+            );
+            return self.refuse([text], outbox);
+        }
+        let base_seq = self.manifest.base.as_ref().map_or(0, |base| base.seq);
+        if has_log && !settings.append_only {
+            self.order.log_end = Some(Extent {
+                base_seq,
+                increment_seq: 0,
+                bytes,
+            });
+        }
         match (&survey.error, &survey.snapshot) {
             (Some(why), _) if has_log => {
                 let ways = ways_on(self.log_name(settings), settings);
@@ -182,10 +237,9 @@ impl Load {
             (None, None) if has_log => return self.load_log(settings, outbox),
             (None, None) if self.append_only => return self.load_configured(settings, outbox),
             (None, Some(_)) if has_log && self.order.has_markers() => {
-                let base_seq = self.manifest.base.as_ref().map_or(0, |base| base.seq);
-                return match self.order.place_of(id) {
-                    Some(seq) if seq <= base_seq => self.load_log(settings, outbox),
-                    Some(_) => self.load_later_snapshot(settings, outbox),
+                return match self.order.later(id, base_seq, &survey.increments) {
+                    Some(Later::Log) => self.load_log(settings, outbox),
+                    Some(Later::Snapshot) => self.load_later_snapshot(settings, outbox),
                     None => self.begin_comparison(settings, outbox),
                 };
             }
@@ -295,7 +349,7 @@ impl Load {
             Comparison::Second(_) => {
                 let text = format!(
                     "{} and the append-only file have different data, and it cannot be told which is the later. One of \
-                     them may have been copied here. The server does not start, so that neither is overwritten.",
+                     them may have been copied or changed. The server does not start, so that neither is overwritten.",
                     settings.db_filename
                 );
                 self.refuse([text], outbox);

@@ -373,7 +373,12 @@ impl Load {
     }
 
     /// The files of a kind whose number is above `than`, each with that number.
-    fn newer_files(&self, settings: &Settings, kind: &str, than: u64) -> Vec<(u64, String)> {
+    pub(super) fn newer_files(
+        &self,
+        settings: &Settings,
+        kind: &str,
+        than: u64,
+    ) -> Vec<(u64, String)> {
         let (head, tail) = (format!("{}.", settings.append_filename), format!(".{kind}"));
         let numbered = |name: &String| {
             let seq = name.strip_prefix(&head)?.strip_suffix(&tail)?;

@@ -259,3 +259,47 @@ fn a_backup_under_another_name_leaves_the_usual_snapshot_known() {
         .filter(|it| it.ends_with(".snapshot"));
     assert_eq!(markers.count(), 2);
 }
+
+#[test]
+fn a_log_that_is_shorter_than_at_the_snapshot_is_not_believed() {
+    let mut node = server(LOGGED, &["SET k 1"]);
+    let copy = node.disk.content(INCREMENT).unwrap().to_vec();
+    node.run("SET k 2");
+    node.run("SAVE");
+    let mut disk = killed(node);
+    for bytes in [&copy[..], b""] {
+        disk.put(INCREMENT, bytes);
+        for settings in ALL {
+            assert_refused(settings, &disk);
+        }
+    }
+}
+
+#[test]
+fn a_log_that_another_program_has_continued_is_not_dropped() {
+    let off = ["SET k 1", "CONFIG SET appendonly no", "SET k 2", "SAVE"];
+    let mut restarted = start(SNAPSHOTS, &killed(server(LOGGED, &["SET k 1"])));
+    restarted.run("SET k 2");
+    restarted.run("SAVE");
+    for mut disk in [server(LOGGED, &off), restarted].map(killed) {
+        let write = b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\n3\r\n";
+        let continued = [disk.content(INCREMENT).unwrap(), write].concat();
+        disk.put(INCREMENT, &continued);
+        for settings in ALL {
+            assert_refused(settings, &disk);
+        }
+    }
+}
+
+#[test]
+fn parts_whose_manifest_is_lost_stop_the_start() {
+    for commands in [&["SET k 1"][..], &["SET k 1", "SAVE", "SET k 2"]] {
+        let mut disk = killed(server(LOGGED, commands));
+        remove(&mut disk, ".manifest");
+        for settings in ALL {
+            let node = start(settings, &disk);
+            assert_eq!((node.exited, node.logged("is missing")), (Some(1), 1));
+            assert_eq!(files(&node.disk), files(&disk));
+        }
+    }
+}
