@@ -89,7 +89,7 @@ pub struct ModuleCommand {
     pub name: &'static str,
     /// Number of words including the name; negative: the minimum.
     pub arity: i32,
-    /// See [`flag`](crate::command_spec::flag).
+    /// See [`flag`].
     pub flags: u32,
     /// See [`category`](crate::command_spec::category).
     pub categories: u32,
