@@ -19,7 +19,7 @@ use core::mem;
 use super::Engine;
 use super::flush_before_load::FREED_IN_STEP;
 use super::snapshot::Reader;
-use crate::client::Blocked;
+use crate::client::{Blocked, alert};
 use crate::exec::parts::Conditions;
 use crate::face::{ConnId, Effect, LogLevel, Now};
 use crate::persistence::{FlushState, Source};
@@ -121,6 +121,13 @@ impl Engine {
 
     /// Begins to load the primary's snapshot from the file in which it was received. The store is empty.
     pub(super) fn load_received(&mut self, now: Now) {
+        // Replication has dropped our own replicas, but its actions wait until the file is loaded.
+        for conn in self.parts.sessions.clients.conns() {
+            let session = self.parts.sessions.clients.get(conn);
+            if session.is_some_and(|session| session.is(alert::REPLICA)) {
+                self.close(conn);
+            }
+        }
         let (save, flush, merge) = (false, false, true);
         self.reload = Some(Reload {
             conn: None,
