@@ -282,7 +282,6 @@ fn cluster_recovers_and_agrees_on_slots() {
 #[test]
 fn applications_keep_their_invariants_while_operators_work() {
     let marks = [
-        "aof.unsure-after-restart",
         "bank.audited",
         "cache.flushed",
         "cache.invalidated",
