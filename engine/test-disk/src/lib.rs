@@ -221,6 +221,12 @@ impl Disk {
                         .find(|known| *known == dir)
                         .ok_or_else(missing)?;
                 }
+                // A crash can leave a renamed file under both names. The runtime does not write through such a name.
+                let inode = self.names.get(path).copied();
+                let links = self.names.values().filter(|it| Some(**it) == inode);
+                if *mode == OpenMode::Create && links.count() > 1 {
+                    self.names.remove(path);
+                }
                 let inode = match (self.names.get(path), mode) {
                     (Some(&inode), _) => inode,
                     (None, OpenMode::Read) => return Err(missing()),
