@@ -92,6 +92,8 @@ pub(crate) mod file {
     pub const OTHER_SNAPSHOT_LOCK: FileId = FileId(0x31);
     /// The snapshot, while it is identified at startup.
     pub const SURVEY: FileId = FileId(0x32);
+    /// An increment that is synced at startup although it will not be written to.
+    pub const IDLE_INCREMENT: FileId = FileId(0x35);
     /// Markers that a new base, and a new snapshot, create.
     pub const BASE_MARKER: FileId = FileId(0x33);
     pub const SNAPSHOT_MARKER: FileId = FileId(0x34);

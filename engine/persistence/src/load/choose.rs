@@ -13,7 +13,7 @@
 //! since either may be the only copy of something.
 
 use super::super::order::{Extent, Fingerprint, HEAD_BYTES, Later, SnapshotId, TAIL_BYTES};
-use super::super::outbox::{Action, Outbox};
+use super::super::outbox::{Action, Outbox, Ticket};
 use super::super::{DEFAULT_DB_FILENAME, Settings, file, lock};
 use super::{Figures, Load, Stage};
 use alloc::format;
@@ -73,6 +73,15 @@ fn creation_time(snapshot: &Fingerprint) -> Option<u64> {
             return str::from_utf8(&value).ok()?.parse().ok();
         }
     }
+}
+
+/// Makes the length of an increment durable, before a marker names it as the most. An earlier start may have cut off a
+/// torn end, which a power failure would bring back.
+fn sync_length(path: String, outbox: &mut Outbox) {
+    let (file, mode) = (file::IDLE_INCREMENT, OpenMode::Append);
+    outbox.disk(DiskRequest::Open { file, path, mode }, Ticket::Nobody);
+    outbox.disk(DiskRequest::Sync { file }, Ticket::Nobody);
+    outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
 }
 
 /// What an operator can do if the server cannot choose.
@@ -145,7 +154,12 @@ impl Load {
             (Step::Measure, result, _) => {
                 let (seq, name) = survey.unmeasured.pop().unwrap_or_default();
                 match result {
-                    Ok(DiskReply::Opened { len }) => survey.increments.push((seq, len)),
+                    Ok(DiskReply::Opened { len }) => {
+                        survey.increments.push((seq, len));
+                        if self.has_claimed_log && self.locked {
+                            sync_length(settings.aof_path(&name), outbox);
+                        }
+                    }
                     Err(error) if error.kind != DiskErrorKind::NotFound => {
                         let why = error.message;
                         let text =
