@@ -18,7 +18,7 @@ impl World<'_> {
             return;
         };
         let is_untouched = !node.log_is_switched && !node.disk.is_corrupted();
-        let disk = Some(&node.disk).filter(|_| is_untouched && !self.plan.has_careless_operator());
+        let disk = (is_untouched && !self.plan.has_careless_operator()).then_some(&node.disk);
         match (self.full_syncs).observe_replica((id, self.now), &standing, &probe, disk) {
             Ok(false) => {}
             Ok(true) => self.strike_at_sync(id, SyncMoment::LinkUp),
