@@ -185,7 +185,12 @@ impl Group {
         let new = eventually(SOON * 2, "all Sentinels name another primary", || {
             self.agreed().filter(|&new| new != old)
         });
-        assert_eq!(role(&self.servers[new]), "master");
+        // After a handover the sentinel closes the connections of clients, also one that has just asked.
+        let answer = || Some(role(&self.servers[new])).filter(|role| !role.is_empty());
+        assert_eq!(
+            eventually(SOON, "the new primary answers", answer),
+            "master"
+        );
         new
     }
 
