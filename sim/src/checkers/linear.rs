@@ -9,6 +9,13 @@
 //! be lost: with `appendfsync always` none that was acknowledged (D2), with `everysec` those of the last two seconds,
 //! after a failover those beyond the promoted replica's offset (R6), after a coordinated one none (R7).
 //!
+//! The search also allows for what changes keys besides the clients:
+//!
+//! - A key that the eviction policy may take can vanish between two operations, for good.
+//! - `FLUSHALL`, `FLUSHDB` and `SWAPDB` are operations like the clients'. Where slots move, each may or may not concern a slot.
+//! - After a `MIGRATE` that has failed, a copy of its keys may show once the original is deleted; after `REPLACE`, at any time.
+//! - Where slots move between asynchronous shards, anything is allowed from the first promotion or restart of a primary on.
+//!
 //! Where that search reaches its [`Limits`], the group is searched again in `parts`.
 
 // What changes inside a state is only the cache of its hash.

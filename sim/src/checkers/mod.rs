@@ -2,6 +2,32 @@
 //!
 //! A checker reads what the world records (histories, probes of nodes, bytes on the network, disk answers) and never
 //! changes an engine. It returns violations, and the world collects them.
+//!
+//! # Where an invariant is not checked
+//!
+//! | invariant | is not checked | because |
+//! |---|---|---|
+//! | all but P3 | after a damaged packet that a node believes | the bus has no checksums; `tls-cluster yes` protects it |
+//! | all but P3 | after a late `CLUSTER RESET` has reached an owner of slots | an owner without keys obeys it |
+//! | those about replies, roles and slots | after [blunders](crate::blunders) | the operator has voided them |
+//! | D1, G1 | once a group has [lost](losses) a majority | the group must still work after `GROUP RECOVER FORCE` |
+//! | D1 | for a read that was sent before its server's promotion | a replica may have executed it |
+//! | D1, D5 | for a key with a deadline, where clocks are wrong and writes are [paused](write_pauses) | the key may come back |
+//! | D1 | for a write whose server was a primary twice before the reply | the write counts as unanswered |
+//! | D1 | for keys that are missing after an asynchronous primary has deleted its copy of another's slots | that is a stated limit |
+//! | D4 | from when an append-only file is turned off until it has a new base | nothing is promised then |
+//! | D4, C6, C12, C15, parts of R6 and R7 | where nodes forward commands | another node may have answered |
+//! | R6's count of copies | for other writes than increments, appends and pushes | only these surely move the offset |
+//! | R8 | for a write that has moved no offset | none does on a primary without backlog and append-only file |
+//! | C1 | after a `TAKEOVER`, or with an older `nodes.conf` | a slot may then have two owners in one epoch |
+//! | C1, C11 | after `CLUSTER BUMPEPOCH` | a node takes an epoch without an election |
+//! | C3, C4 | against the platter, if the node has warned that it cannot sync `nodes.conf` | the file counts as durable |
+//! | C9 | for a node that has been introduced again | the operator wants it back |
+//! | C10 | where all links are slow | a ping may wait behind a snapshot |
+//! | C13 | where shards elect their primaries themselves | their elections have other rules |
+//! | C14's claim | where slots move | claims change during the election |
+//! | C15 | where slots move key by key | the target serves a slot before it has it |
+//! | L5 | in worlds of the kind `full-load` | their server is meant to be busy |
 
 pub mod aborted_syncs;
 pub mod bans;
