@@ -1,4 +1,5 @@
-# Runs all checks. For a tag such as v0.1.0 it then makes the release's files, and attaches them to a draft.
+# Runs the checks of each change. For a tag such as v1.2.3 it also runs the nightly ones, and then makes the release's files
+# and attaches them to a draft.
 name: CI
 
 "on":
@@ -20,23 +21,22 @@ jobs:
       options: --privileged --init
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-node@v7
-        with:
-          node-version: 26
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          init-shell: none
-      - name: Install what .ci/install needs
-        run: |
-          git config --global --add safe.directory "$PWD"
-          rustup component add clippy rustfmt
-          apt-get update -qq
-          apt-get install -y -qq python3-venv
+      - uses: ./.github/actions/prepare
       - run: .ci/run
 
-  release:
+  version:
     if: startsWith(github.ref, 'refs/tags/v')
-    needs: check
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v7
+      - run: .ci/check-version "$GITHUB_REF_NAME"
+
+  nightly:
+    needs: version
+    uses: ./.github/workflows/nightly.yml
+
+  release:
+    needs: [check, nightly]
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     permissions:
@@ -48,7 +48,4 @@ jobs:
       - name: Attach the files to a draft
         env:
           GH_TOKEN: ${{ github.token }}
-        run: |
-          # The tag must name the version that was built.
-          test -e "target/packages/reprise-${GITHUB_REF_NAME#v}-source.tar.gz"
-          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes target/packages/*
+        run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes target/packages/*
