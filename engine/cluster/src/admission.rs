@@ -23,7 +23,7 @@ use super::Cluster;
 use super::bus::{Body, Extension, Gossip, Header, Kind, MessageFlags, Packet};
 use super::gossip::Claims;
 use super::node::{Flags, Node, NodeId, NodeKey};
-use super::proof::{Challenges, Key, MAX_PROOFS, Statement, Token, address_name};
+use super::proof::{Challenges, Key, MAX_PROOFS, Provable as _, Statement, Token, address_name};
 use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};

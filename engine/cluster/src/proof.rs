@@ -9,10 +9,13 @@
 //!
 //! The verifier's name keeps whoever answers at an address from passing a proof on to another node. A prover that does
 //! not know yet whom it has reached puts the [address](address_name) that it has connected to in its place.
+//!
+//! The members of a group without a cluster have no bus. They use the same keys for an [`AddressProof`].
 
 use super::node::NodeId;
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 use core::net::IpAddr;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
@@ -50,8 +53,25 @@ pub(super) struct Statement<'a> {
     pub verifier: &'a str,
 }
 
-/// How a proof names the address of a bus.
-pub(super) fn address_name(ip: &str, port: u16) -> String {
+/// A proof between the members of a group. Its message is:
+///
+/// ```text
+/// "reprise group 1" | 'C' or 'A' | the connector's challenge | the address that it has connected to
+/// ```
+///
+/// One challenge is enough: the connector's proof earns nothing but the acceptor's, so a replay gains nothing.
+#[derive(Clone, Copy, Debug)]
+pub struct AddressProof<'a> {
+    /// Chosen by the connector.
+    pub challenge: Token,
+    /// Whether the connector gives the proof.
+    pub by_connector: bool,
+    /// An [`address_name`] of the acceptor.
+    pub address: &'a str,
+}
+
+/// How a proof names an address.
+pub fn address_name(ip: &str, port: u16) -> String {
     // A socket for both families shows IPv4 addresses as `::ffff:10.0.0.1`.
     match ip.parse::<IpAddr>() {
         Ok(ip) => format!("{} {port}", ip.to_canonical()),
@@ -59,25 +79,49 @@ pub(super) fn address_name(ip: &str, port: u16) -> String {
     }
 }
 
-impl Statement<'_> {
-    pub fn prove(&self, key: &Key) -> Token {
-        self.mac(key).finalize().into_bytes().into()
+/// What can be proven with a key.
+pub trait Provable {
+    /// The message of its HMAC.
+    fn message(&self) -> Vec<u8>;
+
+    /// Its proof with this key.
+    fn prove(&self, key: &Key) -> Token {
+        mac(key, &self.message()).finalize().into_bytes().into()
     }
 
     /// Whether one of the proofs was made with this key. Compares in constant time.
-    pub fn is_proven(&self, key: &Key, proofs: &[Token]) -> bool {
-        let mac = self.mac(key);
+    fn is_proven(&self, key: &Key, proofs: &[Token]) -> bool {
+        let mac = mac(key, &self.message());
         (proofs.iter()).any(|proof| mac.clone().verify_slice(proof).is_ok())
     }
+}
 
-    fn mac(&self, key: &Key) -> Hmac<Sha256> {
-        let mut mac = Hmac::<Sha256>::new_from_slice(key.0.as_bytes()).expect("HMAC takes any key");
-        mac.update(b"reprise bus 1");
-        mac.update(if self.by_connector { b"C" } else { b"A" });
-        mac.update(&self.challenges.connector);
-        mac.update(&self.challenges.acceptor);
-        mac.update(self.prover.as_bytes());
-        mac.update(self.verifier.as_bytes());
-        mac
+impl Provable for Statement<'_> {
+    fn message(&self) -> Vec<u8> {
+        let parts: [&[u8]; 6] = [
+            b"reprise bus 1",
+            side(self.by_connector),
+            &self.challenges.connector,
+            &self.challenges.acceptor,
+            self.prover.as_bytes(),
+            self.verifier.as_bytes(),
+        ];
+        parts.concat()
     }
+}
+
+impl Provable for AddressProof<'_> {
+    fn message(&self) -> Vec<u8> {
+        let (side, address) = (side(self.by_connector), self.address.as_bytes());
+        [b"reprise group 1", side, &self.challenge, address].concat()
+    }
+}
+
+fn side(by_connector: bool) -> &'static [u8] {
+    if by_connector { b"C" } else { b"A" }
+}
+
+fn mac(key: &Key, message: &[u8]) -> Hmac<Sha256> {
+    let mac = Hmac::<Sha256>::new_from_slice(key.0.as_bytes()).expect("HMAC takes any key");
+    mac.chain_update(message)
 }

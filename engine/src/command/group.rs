@@ -16,12 +16,13 @@ use crate::resp::Output;
 pub(super) const STARTING: CommandError =
     CommandError::fixed("LOADING This member of the group is starting");
 
+pub(super) const NO_GROUP: CommandError =
+    CommandError::fixed("ERR This server is in no group: the directive group is not set");
+
 pub(super) fn need_group(s: &Server<'_>) -> Outcome {
     match s.parts.config.is_group_member() {
         true => Ok(()),
-        false => Err(CommandError::fixed(
-            "ERR This server is in no group: the directive group is not set",
-        )),
+        false => Err(NO_GROUP),
     }
 }
 

@@ -21,6 +21,7 @@ mod connection;
 mod debug;
 pub mod docs;
 mod group;
+mod group_proof;
 mod group_sentinel;
 mod hotkeys;
 mod info;

@@ -9,8 +9,8 @@ use alloc::vec::Vec;
 
 use super::{
     acl, client, cluster, cluster_moves, cluster_scan, cluster_stats, cluster_trim, config,
-    connection, debug, group, hotkeys, info, introspection, latency, lolwut, memory, memory_scan,
-    module, node_call, persistence, replication, slowlog, undo,
+    connection, debug, group, group_proof, hotkeys, info, introspection, latency, lolwut, memory,
+    memory_scan, module, node_call, persistence, replication, slowlog, undo,
 };
 use crate::data::{
     bitmap, comparison, counter, expire, field_expiry, generic, geo, hash, hyperloglog, lcs, list,
@@ -155,6 +155,7 @@ static GROUP: &[Command] = &commands! {
     "group|hello" -3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [tip::FROM_MEMBER] Server(group::hello);
     "group|help" 2 [LOADING STALE] [SLOW] [] [] Server(group::help);
     "group|join" 2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::join);
+    "group|prove" 5 [NOSCRIPT NO_MULTI LOADING STALE NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [SLOW CONNECTION] [] [tip::FROM_MEMBER] Server(group_proof::prove);
     "group|recover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::recover);
     "group|remove" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::remove);
     "group|restore" 3 [ADMIN NOSCRIPT NO_MULTI STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::restore);

@@ -1,43 +1,17 @@
 //! The password between the nodes of a cluster: which ones the bus asks for, and when a node may log in at another.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::Engine;
 use super::links::{LinkKind, Unconfirmed};
-use crate::acl::{Acl, User, UserId};
-use crate::cluster::Key;
-use crate::config::Config;
+use crate::exec::peer_keys;
 use crate::face::{Address, ConnId, Now};
-
-/// The passwords that admit a node to the bus: `masterauth`, and those of the users who may send CLUSTER MEET, beginning
-/// with `default`. `None` if the server has no password, or if anybody may send that command and there is no `masterauth`
-/// to protect.
-fn bus_keys(config: &Config, acl: &Acl) -> Option<Vec<Key>> {
-    let meet = acl.catalogue().find(b"cluster|meet")?;
-    let may_meet = |user: &&User| {
-        let mut selectors = core::iter::once(user.root()).chain(user.selectors());
-        user.is_enabled() && selectors.any(|selector| selector.permits_command(meet))
-    };
-    let users = || acl.by_id().map(|(_, user)| user);
-    let is_open = (acl.user(UserId::DEFAULT).filter(may_meet)).is_some_and(User::needs_no_password)
-        || users().all(|user| user.passwords().next().is_none());
-    if is_open && config.masterauth.is_empty() {
-        return None;
-    }
-    let mut peer = User::new(false);
-    peer.set_password(&config.masterauth);
-    let holders = core::iter::once(&peer).chain(users().filter(may_meet));
-    let mut seen = BTreeSet::new();
-    let keys = holders.flat_map(User::passwords).map(Key);
-    Some(keys.filter(|key| seen.insert(key.clone())).collect())
-}
 
 impl Engine {
     /// Tells the cluster the current passwords. Called when the configuration changes, and before each new link of the bus.
     pub(super) fn update_bus_keys(&mut self, now: Now) {
         if self.parts.cluster.is_some() {
-            let keys = bus_keys(&self.parts.config, &self.parts.acl);
+            let keys = peer_keys::accepted(&self.parts.config, &self.parts.acl, b"cluster|meet");
             self.with_cluster(now, |cluster| cluster.set_keys(now, keys));
         }
     }

@@ -25,6 +25,7 @@ impl Engine {
     pub(super) fn connect(&mut self, conn: ConnId, host: String, port: u16, kind: LinkKind) {
         self.links.add(conn, kind);
         self.guard_login(conn, (&host, port), kind);
+        self.require_proof(conn, &host, port, kind);
         let config = &self.parts.config;
         let tls = match kind {
             LinkKind::Primary | LinkKind::PrimarySnapshot | LinkKind::Sentinel => {
@@ -44,6 +45,7 @@ impl Engine {
 
     /// Closes a connection of any kind, at once.
     pub(super) fn close(&mut self, conn: ConnId) {
+        self.proofs.forget(conn);
         if self.links.remove(conn) == Some(LinkKind::Primary) {
             // Discard what it has sent and we have not applied: it must not mix with the next primary's stream.
             self.end_stream();
@@ -63,7 +65,10 @@ impl Engine {
     }
 
     pub(super) fn connected(&mut self, now: Now, conn: ConnId, peer: &Address, local: &Address) {
-        if self.holds_for_confirmation(now, conn, (peer, local)) {
+        self.hellos.on_connected(conn, peer);
+        if self.holds_for_confirmation(now, conn, (peer, local))
+            || self.asks_for_proof(conn, peer, local)
+        {
             return;
         }
         match self.links.kind(conn) {
@@ -77,10 +82,7 @@ impl Engine {
             Some(LinkKind::Bus) => self.bus_connected(now, conn, peer, local),
             Some(LinkKind::Sentinel) => self.sentinel_connected(now, conn, peer, local),
             Some(LinkKind::Target) => self.parts.suspended.transfers.opened(conn),
-            Some(LinkKind::Call) => {
-                self.hellos.on_connected(conn, peer);
-                self.parts.calls.on_connected(conn);
-            }
+            Some(LinkKind::Call) => self.parts.calls.on_connected(conn),
         }
     }
 
@@ -88,6 +90,7 @@ impl Engine {
         if self.links.kind(conn) == Some(LinkKind::Primary) {
             self.catch_up_with_stream(now);
         }
+        self.proofs.forget(conn);
         let kind = self.links.remove(conn);
         self.remove_client(conn);
         if kind == Some(LinkKind::Bus) {
@@ -180,6 +183,7 @@ impl Engine {
             None => {}
             // (A server says nothing before it is asked.)
             Some(_) if self.links.unconfirmed.contains_key(&conn) => {}
+            Some(_) if self.proofs.is_due(conn) => self.receive_proof(self.now, conn, bytes),
             Some(LinkKind::Primary | LinkKind::PrimarySnapshot) => {
                 self.parts.stats.replication_in += bytes.len() as u64;
                 self.parts.replication.receive(

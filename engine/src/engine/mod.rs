@@ -12,6 +12,7 @@ mod defrag;
 mod disk;
 mod earlier_pace;
 mod flush_before_load;
+mod group_password;
 mod group_sentinel;
 mod hellos;
 mod housekeeping;
@@ -111,6 +112,7 @@ pub struct Engine {
     /// The time of the last input.
     pub(crate) now: Now,
     links: Links,
+    proofs: group_password::Proofs,
     disk_queue: DiskQueue,
     /// What the last upkeep step did, for LATENCY.
     last_upkeep: UpkeepWork,
@@ -270,6 +272,7 @@ impl Engine {
             settled: false,
             now,
             links: Links::default(),
+            proofs: group_password::Proofs::new(seed),
             disk_queue: DiskQueue::default(),
             last_upkeep: UpkeepWork::default(),
             boot: None,

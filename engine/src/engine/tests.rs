@@ -13,6 +13,7 @@ mod flush_before_load;
 mod forward;
 mod full_disk;
 mod group;
+mod group_password;
 mod half_closed;
 mod hit_ratios;
 mod incomplete;

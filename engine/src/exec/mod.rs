@@ -39,6 +39,7 @@ pub mod nested;
 mod notified_key;
 pub(crate) mod own_keys;
 pub mod parts;
+pub(crate) mod peer_keys;
 pub(crate) mod permission;
 pub(crate) mod propagated;
 pub(crate) mod pubsub;

@@ -356,6 +356,13 @@ pub(crate) fn late_refusal(denied: Denied) -> CommandError {
     ))
 }
 
+/// Counts a wrong password for the user `name`, and adds it to ACL LOG.
+pub(crate) fn log_failed_login(s: &mut Server<'_>, word: &[u8], name: &[u8]) {
+    let context = context_of(s.session);
+    let client = super::describe::client_line(s.parts, s.session, s.now);
+    log_denial(s.parts, s.now, Reason::Auth, context, word, name, client);
+}
+
 /// Authenticates a session; `word` is the command's name as the client wrote it.
 ///
 /// # Errors
@@ -371,9 +378,7 @@ pub(crate) fn authenticate(
         !needs_password || acl.user(*id).is_some_and(|user| !user.needs_no_password())
     };
     let Some(user) = acl.authenticate(name, password).filter(is_proven) else {
-        let context = context_of(s.session);
-        let client = super::describe::client_line(s.parts, s.session, s.now);
-        log_denial(s.parts, s.now, Reason::Auth, context, word, name, client);
+        log_failed_login(s, word, name);
         return Err(CommandError::fixed(
             "WRONGPASS invalid username-password pair or user is disabled.",
         ));

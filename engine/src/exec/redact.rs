@@ -27,6 +27,7 @@ pub fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8]> {
                 }
             }
         }
+        "group|prove" => shown[2..].fill(b"(redacted)"),
         "hello" => secrets_after(&mut shown, 2, "auth", 2),
         "migrate" | "cluster|import-from" => {
             let from = if command.name == "migrate" { 6 } else { 4 };

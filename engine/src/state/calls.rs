@@ -255,6 +255,14 @@ impl Calls {
         self.send_waiting(conn);
     }
 
+    /// The server at the other end must not be greeted, for this reason.
+    pub(crate) fn on_refused(&mut self, conn: ConnId, why: &str) {
+        if let Some(call) = self.calls.get_mut(&conn) {
+            call.ended.get_or_insert(Ended::Refused(why.into()));
+            self.woken.push(conn);
+        }
+    }
+
     /// A connection was closed, or could not be opened.
     pub(crate) fn on_closed(&mut self, conn: ConnId, reason: &str) {
         let Some(call) = self.calls.get_mut(&conn) else {

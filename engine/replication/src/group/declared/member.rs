@@ -134,6 +134,7 @@ impl Member {
             fitness: self.fitness(),
             is_stopping: self.local.facts.is_stopping,
             is_saving: self.voter.is_witness() && !self.voter.is_saved(),
+            proves: true,
             offset: self.local.offset,
             for_witness: (self.leadership.as_ref()).and_then(|l| l.for_witness.clone()),
             applicant,

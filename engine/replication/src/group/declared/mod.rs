@@ -323,6 +323,18 @@ impl Declared {
         (self.leader()).filter(|(address, _)| member.peers.at(address) == member.leader())
     }
 
+    /// The address at which the group has this member, if its own `group` still lists that.
+    pub fn own_seat(&self) -> Option<&Endpoint> {
+        let member = self.member.as_ref()?;
+        let address = &member.seats()?.of(member.voter.name())?.address;
+        self.settings.addresses.contains(address).then_some(address)
+    }
+
+    /// Whether a member is present that runs a release without `GROUP PROVE`.
+    pub fn hears_old_release(&self) -> bool {
+        (self.member.as_ref()).is_some_and(|m| m.peers.present().any(|status| !status.proves))
+    }
+
     /// Whether this server has a copy of the group's data, however old.
     pub fn has_data(&self) -> bool {
         let voter = self.member.as_ref().map(|member| &member.voter);

@@ -33,6 +33,8 @@ pub struct Status {
     pub is_stopping: bool,
     /// It is a witness whose next ballot waits for its disk.
     pub is_saving: bool,
+    /// It answers `GROUP PROVE`, which release 0.1.0 does not.
+    pub proves: bool,
     /// The end of its journal.
     pub offset: u64,
     /// From a leader: what its witnesses are to keep.
@@ -180,6 +182,7 @@ impl FromStr for Status {
             },
             is_stopping: fields.is("stopping"),
             is_saving: fields.is("saving"),
+            proves: fields.is("proving"),
             offset: fields.number("offset")?,
             for_witness: fields.stamp("keep")?,
             applicant: fields.optional("list")?.map(applicant).transpose()?,
@@ -209,6 +212,7 @@ impl fmt::Display for Status {
             ("electable", self.can_win),
             ("stopping", self.is_stopping),
             ("saving", self.is_saving),
+            ("proving", self.proves),
             ("ordered", self.fitness == Fitness::Ordered),
             ("willing", self.fitness == Fitness::Willing),
             ("reluctant", self.fitness == Fitness::Reluctant),
