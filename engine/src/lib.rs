@@ -87,12 +87,4 @@ pub mod undo {
 }
 
 #[doc(hidden)]
-pub mod value {
-    pub use reprise_base::value::*;
-
-    pub mod vector {
-        /// What the cases `Vectors` hold was released under this name.
-        pub use reprise_base::data_type::AnyValue as VectorSet;
-        pub use reprise_base::value::vector::*;
-    }
-}
+pub use reprise_base::value;

@@ -12,7 +12,7 @@ use crate::data::item::HASHED_VERSION;
 use crate::engine::Engine;
 use crate::exec::parts::Conditions;
 use crate::face::{ConnId, Now};
-use crate::store::{ItemMeta, Object, Registered, ValueRef};
+use crate::store::{ItemMeta, Object, ValueRef};
 
 pub use crate::replication::{GroupProbe, GroupView};
 
@@ -395,7 +395,7 @@ fn digest(value: ValueRef<'_>) -> [u8; 20] {
             }
             sum
         }
-        ValueRef::Object(Registered(value)) => {
+        ValueRef::Object(Object::Module(value)) => {
             let mut sum = of_parts(value.info().name.as_bytes(), []);
             let mut add = |parts: &[&[u8]]| {
                 let sequence = (parts.iter()).fold([0; 20], |sum, part| of_parts(&sum, [*part]));

@@ -1,6 +1,6 @@
 //! The contract for a data type beyond the six core ones: what the store, snapshots and DEBUG ask of its values.
 //!
-//! No job has a default, so a type cannot forget one. `docs/internals/adding-a-type.md` has the whole way.
+//! Only optional jobs have a default, so a type cannot forget one. `docs/internals/adding-a-type.md` has the whole way.
 
 mod any_value;
 mod fields;
@@ -17,24 +17,31 @@ pub use crate::value::mover::Mover;
 pub use any_value::AnyValue;
 pub(crate) use fields::Loading;
 pub use fields::{FieldReader, FieldWriter, LongString, Saving};
-pub use vector_set::{VECTOR_SET, VectorPosition};
+pub use vector_set::VECTOR_SET;
 
 /// A value of a registered type.
 ///
 /// Snapshots, COPY and long commands share a value, and a write to a shared one clones it first. So a large value is
 /// made of reference-counted pieces, and a write copies only the piece that it changes.
 pub trait DataType: Any + Debug {
-    /// What is the same for all values of the type.
+    /// The description of the value's type.
     fn info(&self) -> &'static TypeInfo;
 
     /// The number of elements, in constant time.
     fn len(&self) -> usize;
 
-    /// Whether it has lost all that its key stands for. Never, if the type has keys without elements.
+    /// Whether the key must be deleted. Always false for a type whose keys can exist without elements.
     fn is_empty(&self) -> bool;
 
-    /// The heap memory that it owns, in constant time. Eviction depends on it, so it follows from the commands alone.
+    /// The value's heap memory, in constant time. Eviction depends on it, so it must follow from the commands alone.
     fn memory(&self) -> usize;
+
+    /// The bytes that count for `maxmemory`: the value, its heap memory, and a fixed overhead for reference counts and the
+    /// allocator. Recordings of inputs evict the same keys only while this figure stays the same.
+    #[inline]
+    fn accounted_bytes(&self) -> usize {
+        self.memory() + size_of_val(self) + 48
+    }
 
     /// An independent copy, which shares the pieces.
     fn copy(&self) -> Box<dyn DataType>;
@@ -43,7 +50,7 @@ pub trait DataType: Any + Debug {
     /// the calls does not.
     fn digest(&self, add: &mut dyn FnMut(&[&[u8]]));
 
-    /// The same for what [`DataType::digest`] leaves out, but must be equal on replicas and after a restart.
+    /// Digests the state that [`DataType::digest`] leaves out, but that must be equal on replicas and after a restart.
     fn digest_structure(&self, add: &mut dyn FnMut(&[&[u8]]));
 
     /// About how many allocations it has, in constant time.
@@ -56,7 +63,7 @@ pub trait DataType: Any + Debug {
     /// may change between the calls.
     fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize>;
 
-    /// Begins to write it as the value of `key`.
+    /// Begins to write the value of `key` to a snapshot or a payload.
     fn save(self: Rc<Self>, key: &[u8], purpose: Purpose) -> Box<dyn Saver>;
 
     /// Shows up to `most` of its first elements to people, each with its value if it has one.
@@ -95,7 +102,7 @@ pub type Types = &'static [&'static TypeInfo];
 /// Those that it knows if it is given none. Any other is [`Unsupported`](crate::rdb::RdbErrorKind::Unsupported).
 pub const RELEASED_TYPES: Types = &[&VECTOR_SET];
 
-/// What is the same for all values of a type.
+/// The description of a type: its names, and its form in snapshots.
 #[derive(Debug)]
 pub struct TypeInfo {
     /// The reply of TYPE. A module's type has this name in snapshots, too, and so it has nine characters.

@@ -28,7 +28,7 @@ pub(crate) fn item(number: impl core::fmt::Display) -> Vec<u8> {
 }
 
 pub(crate) fn payload(value: &(impl DataType + Clone)) -> Vec<u8> {
-    dump::dump(ValueView::Vectors(&AnyValue::holding(value.clone())), true)
+    dump::dump(ValueView::Module(&AnyValue::holding(value.clone())), true)
 }
 
 /// `None` if the payload is refused.
@@ -40,7 +40,7 @@ pub(crate) fn restored<T: DataType + Clone>(payload: &[u8]) -> Option<T> {
         &t_digest::TYPE,
         &top_k::TYPE,
     ];
-    let Value::Vectors(value) = dump::restore_with(payload, TYPES).ok()? else {
+    let Value::Module(value) = dump::restore_with(payload, TYPES).ok()? else {
         panic!("a core type");
     };
     value.invariants();

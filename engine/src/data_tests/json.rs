@@ -443,9 +443,9 @@ fn a_long_command_lets_others_pass_and_shows_the_document_as_it_was() {
     e.invariants();
 }
 
-/// Besides its entry and its packed value, a key has two counted blocks of 32 bytes around the document.
+/// Recordings of inputs evict the same keys only if a value is accounted as it was then.
 #[test]
-fn all_blocks_of_a_key_are_accounted() {
+fn the_accounted_size_of_a_document_is_that_of_earlier_releases() {
     let e = &mut engine();
     run(e, "JSON.SET k $ [1,2,3]");
     assert_eq!(run(e, "MEMORY USAGE k"), ":121");

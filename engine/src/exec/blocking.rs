@@ -19,7 +19,7 @@ use crate::client::{Blocked, Session, WaitKind, Waiting, Waits, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
 use crate::state::relays::Note;
-use crate::store::{Object, Registered, ValueRef};
+use crate::store::{Object, ValueRef};
 
 /// Blocks the session of the command that just ran.
 #[cold]
@@ -96,7 +96,7 @@ fn can_use(parts: &Parts, (db, key): &(usize, Vec<u8>), kind: WaitKind, now: Now
 fn wait_kind(object: &Object) -> Option<WaitKind> {
     match object {
         Object::ZSet(_) => Some(WaitKind::ZSet),
-        Object::Str(_) | Object::Hash(_) | Object::Set(_) | Registered(_) => None,
+        Object::Str(_) | Object::Hash(_) | Object::Set(_) | Object::Module(_) => None,
         Object::Stream(_) => Some(WaitKind::Stream),
         Object::List(_) => Some(WaitKind::List),
     }

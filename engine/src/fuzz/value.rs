@@ -243,7 +243,7 @@ pub fn value(data: &[u8]) {
         Value::Set(_) | Value::SetIntset(_) | Value::SetListpack(_) => SET,
         Value::Hash(_) | Value::HashListpack(_) | Value::HashTimed(_) => HASH,
         Value::Str(_) | Value::Int(_) => STRING,
-        Value::Vectors(value) => {
+        Value::Module(value) => {
             let is_its = |(_, kind): &&(_, &ModuleType)| kind.info.name == value.info().name;
             MODULE_TYPES.iter().find(is_its).unwrap().1.fuzz_commands
         }
@@ -313,7 +313,7 @@ fn run(payload: &[u8], value: Value, commands: &[&str]) {
 
 /// Checks what the key is against itself.
 fn check(engine: &crate::Engine) {
-    use crate::store::{Object, Registered, ValueRef};
+    use crate::store::{Object, ValueRef};
     let store = &engine.parts.keyspace.store;
     let Some(place) = store.find(0, store.hasher().key(b"k")) else {
         return;
@@ -324,7 +324,7 @@ fn check(engine: &crate::Engine) {
         ValueRef::Object(Object::Stream(stream)) => stream.invariants(),
         ValueRef::Object(Object::List(list)) => list.invariants(),
         ValueRef::Object(Object::ZSet(set)) => set.invariants(),
-        ValueRef::Object(Registered(value)) => value.invariants(),
+        ValueRef::Object(Object::Module(value)) => value.invariants(),
         ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(Object::Str(_)) => {}
     }
 }

@@ -2,7 +2,6 @@
 
 use alloc::collections::BTreeSet;
 use alloc::format;
-use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -21,7 +20,7 @@ use crate::resp::write_command;
 use crate::snapshot::dataset::{AccessMeta, Writer};
 use crate::snapshot::examine::Examiner;
 use crate::snapshot::rebuild::CommandWriter;
-use crate::store::{Object, Registered, Store};
+use crate::store::{Object, Store};
 use crate::testing::{NOW, conn, engine_with, run};
 use reprise_base::data_type::{AnyValue, Format};
 
@@ -67,12 +66,12 @@ fn object<'a>(store: &'a Store, key: &str) -> &'a Object {
     store.object(0, store.hasher().key(key.as_bytes())).unwrap()
 }
 
-fn value(store: &Store, key: &str) -> Rc<AnyValue> {
-    let Registered(value) = object(store, key) else {
+fn value(store: &Store, key: &str) -> AnyValue {
+    let Object::Module(value) = object(store, key) else {
         panic!("{key} has a core type");
     };
     value.invariants();
-    Rc::clone(value)
+    value.clone()
 }
 
 /// What must be the same wherever the value at `k` arrives.
@@ -249,21 +248,21 @@ fn is_shared_until_it_changes(e: &mut Engine, kind: &ModuleType) {
 
     let small = value(&e.parts.keyspace.store, "small");
     assert!(
-        AnyValue::from(small.copy()) == *small && *small != *value(&e.parts.keyspace.store, "copy")
+        AnyValue::from(small.copy()) == small && small != value(&e.parts.keyspace.store, "copy")
     );
     assert_eq!(run(e, "DEL small copy"), ":2");
 }
 
 /// (`engine/tests/steps.rs` counts the allocator's calls, for every way to lose a key.)
 fn is_freed_in_steps(e: &mut Engine, kind: &ModuleType, empty_bytes: usize) {
-    let mut doomed = Registered(value(&e.parts.keyspace.store, "k"));
+    let mut doomed = Object::Module(value(&e.parts.keyspace.store, "k"));
     assert_eq!(run(e, "FLUSHALL"), "+OK");
     e.parts.keyspace.store.free_all();
     assert_eq!(e.parts.keyspace.store.bytes(), empty_bytes);
-    let Registered(value) = &doomed else {
+    let Object::Module(value) = &mut doomed else {
         unreachable!()
     };
-    assert_eq!(Rc::strong_count(value), 1, "{}", kind.info.name);
+    assert!(value.unshared().is_some(), "{}", kind.info.name);
     let expected = value.allocations() / 100;
     let steps = (0..).take_while(|_| !doomed.free_some(100)).count();
     let is_about = (expected / 10..=expected * 10 + 10).contains(&steps);
@@ -350,7 +349,7 @@ fn the_decoder_of_a_released_program_refuses_newer_types_by_name() {
     run(e, "TAGGED.APPEND k text");
     let mut encoder = Encoder::new(Options::default());
     let value = value(&e.parts.keyspace.store, "k");
-    encoder.key(b"k", &rdb::KeyMeta::default(), ValueView::Vectors(&value));
+    encoder.key(b"k", &rdb::KeyMeta::default(), ValueView::Module(&value));
     let mut decoder = rdb::Decoder::new(None, false);
     decoder.feed(&[&b"REDIS0010"[..], &encoder.take()].concat());
     let error = decoder.next_event().unwrap_err().kind;
@@ -374,7 +373,7 @@ fn long_strings_are_read_in_each_form_that_redis_writes() {
         let string = dump::dump(ValueView::Str(text), true);
         let payload = sealed(&[&[63], &string[1..string.len() - 10]].concat());
         for piece_bytes in [1, 7, usize::MAX] {
-            let Ok(rdb::Value::Vectors(value)) = unpacked(&payload, piece_bytes) else {
+            let Ok(rdb::Value::Module(value)) = unpacked(&payload, piece_bytes) else {
                 panic!("{}", text.escape_ascii());
             };
             value.digest(&mut |parts| assert_eq!(parts, [text]));

@@ -5,17 +5,12 @@ use alloc::rc::Rc;
 use core::any::Any;
 use core::fmt::{self, Debug};
 use core::ops::Deref;
-use core::panic::{RefUnwindSafe, UnwindSafe};
 
 use super::DataType;
 use crate::rdb::{ValueView, dump};
-use crate::value::vector::VectorSet;
+use crate::value::hashtable::prefetch_lines;
 
 /// A value of any registered type. Clones share it until one of them is changed.
-///
-/// The enums of values were released with a last case `Vectors`, and can get no other. So that case holds this type,
-/// which released programs know as `VectorSet`. They only ever get vector sets in it: their decoders
-/// [refuse](super::RELEASED_TYPES) all other types.
 #[derive(Clone)]
 pub struct AnyValue(Rc<dyn DataType>);
 
@@ -31,7 +26,7 @@ impl AnyValue {
         (&*self.0 as &dyn Any).downcast_ref()
     }
 
-    /// The same to change it.
+    /// The value to change, if it is a `T`. A shared value is copied first.
     #[inline]
     pub fn downcast_mut<T: DataType>(&mut self) -> Option<&mut T> {
         self.downcast::<T>()?;
@@ -47,31 +42,21 @@ impl AnyValue {
         Rc::get_mut(&mut self.0).expect("a copy has one owner")
     }
 
-    /// Its accounted memory: the value itself, its reference counts, and what it owns.
+    /// The value to change, unless it is shared.
     #[inline]
-    pub fn accounted_bytes(&self) -> usize {
-        self.0.memory() + size_of_val(&*self.0) + 16
+    pub fn unshared(&mut self) -> Option<&mut dyn DataType> {
+        Rc::get_mut(&mut self.0)
     }
 
-    /// See [`DataType::len`].
+    /// Whether one of two values is a clone of the other, and neither has changed since.
+    pub fn is_clone_of(&self, other: &AnyValue) -> bool {
+        Rc::ptr_eq(&self.0, &other.0)
+    }
+
+    /// Prefetches the reference counts and the beginning of the value, which [`DataType::prefetch`] reads.
     #[inline]
-    pub fn len(&self) -> usize {
-        self.0.len()
-    }
-
-    /// See [`DataType::is_empty`].
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    /// See [`DataType::free_step`].
-    pub fn free_step(&mut self, budget: usize) -> bool {
-        self.make_mut().free_step(budget)
-    }
-
-    /// See [`DataType::invariants`].
-    pub fn invariants(&self) {
-        self.0.invariants();
+    pub fn prefetch_block(&self) {
+        prefetch_lines(Rc::as_ptr(&self.0).cast::<usize>().wrapping_sub(2), 64);
     }
 
     pub(super) fn share(&self) -> Rc<dyn DataType> {
@@ -94,23 +79,16 @@ impl Deref for AnyValue {
     }
 }
 
-// As `VectorSet` was, and with it the enums that hold one.
-impl UnwindSafe for AnyValue {}
-impl RefUnwindSafe for AnyValue {}
-
 impl Debug for AnyValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
     }
 }
 
-/// Vector sets have an equality of their own; other values are equal if they are saved alike.
+/// Values are equal if they are saved alike.
 impl PartialEq for AnyValue {
     fn eq(&self, other: &AnyValue) -> bool {
-        let payload = |value| dump::dump(ValueView::Vectors(value), false);
-        match self.downcast::<VectorSet>().zip(other.downcast()) {
-            Some((set, other)) => set == other,
-            None => payload(self) == payload(other),
-        }
+        let payload = |value| dump::dump(ValueView::Module(value), false);
+        payload(self) == payload(other)
     }
 }

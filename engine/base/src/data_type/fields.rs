@@ -7,7 +7,6 @@
 //! ```
 
 use alloc::boxed::Box;
-use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use super::{AnyValue, Format, Loader, Purpose, Saver, TypeInfo, Types};
@@ -55,14 +54,14 @@ impl TypeInfo {
 
 /// A value that is being written, in its state at the beginning.
 pub struct Saving {
-    value: Rc<AnyValue>,
+    value: AnyValue,
     saver: Box<dyn Saver>,
     begun: bool,
 }
 
 impl Saving {
     /// Nothing is written yet.
-    pub fn new(value: Rc<AnyValue>, key: &[u8], purpose: Purpose) -> Saving {
+    pub fn new(value: AnyValue, key: &[u8], purpose: Purpose) -> Saving {
         Saving {
             saver: value.share().save(key, purpose),
             value,
@@ -75,14 +74,28 @@ impl Saving {
         self.value.info()
     }
 
-    /// Writes about so many more bytes; returns whether the value is complete.
+    /// Writes about `bytes` more bytes; returns whether the value is complete.
     pub fn step(&mut self, encoder: &mut Encoder, bytes: usize) -> bool {
-        let (info, saver) = (self.value.info(), &mut self.saver);
-        FieldWriter::step(info, &mut self.begun, encoder, bytes, |out| saver.step(out))
+        let info = self.value.info();
+        let mut out = FieldWriter {
+            has_tags: info.has_tags(),
+            limit: encoder.pending().saturating_add(bytes),
+            encoder,
+        };
+        if !core::mem::replace(&mut self.begun, true)
+            && let Some(id) = info.module_id()
+        {
+            out.encoder.length(id);
+        }
+        let is_complete = self.saver.step(&mut out);
+        if is_complete {
+            out.tag(END);
+        }
+        is_complete
     }
 
     /// The value. This may be the last reference to it.
-    pub fn into_value(self) -> Rc<AnyValue> {
+    pub fn into_value(self) -> AnyValue {
         self.value
     }
 }
@@ -96,31 +109,6 @@ pub struct FieldWriter<'a> {
 }
 
 impl FieldWriter<'_> {
-    /// Has `write` do a step, with what comes before the first field and after the last.
-    pub(super) fn step(
-        info: &TypeInfo,
-        begun: &mut bool,
-        encoder: &mut Encoder,
-        bytes: usize,
-        write: impl FnOnce(&mut FieldWriter<'_>) -> bool,
-    ) -> bool {
-        let mut out = FieldWriter {
-            has_tags: info.has_tags(),
-            limit: encoder.pending().saturating_add(bytes),
-            encoder,
-        };
-        if !core::mem::replace(begun, true)
-            && let Some(id) = info.module_id()
-        {
-            out.encoder.length(id);
-        }
-        let is_complete = write(&mut out);
-        if is_complete {
-            out.tag(END);
-        }
-        is_complete
-    }
-
     fn tag(&mut self, tag: u64) {
         if self.has_tags {
             self.encoder.length(tag);
@@ -218,7 +206,7 @@ impl InSteps for Loading {
     }
 
     fn value(self: Box<Self>) -> Value {
-        Value::Vectors(Box::new(self.loader.finish().into()))
+        Value::Module(self.loader.finish().into())
     }
 
     fn expected(&self) -> &'static str {

@@ -4,7 +4,6 @@
 //! from a [`Decoder`](crate::rdb::Decoder) to which they have given no types. All else is in `reprise-vectorset`.
 
 mod codec;
-mod released;
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -13,7 +12,6 @@ use alloc::vec::Vec;
 
 use super::{DataType, Format, Mover, Purpose, Saver, ShowElement, TypeInfo};
 use crate::value::vector::VectorSet;
-pub use codec::VectorPosition;
 
 /// The type of vector sets.
 pub const VECTOR_SET: TypeInfo = TypeInfo {
@@ -40,6 +38,11 @@ impl DataType for VectorSet {
 
     fn memory(&self) -> usize {
         self.memory_bytes()
+    }
+
+    /// Vector sets have always been accounted with less overhead than other types.
+    fn accounted_bytes(&self) -> usize {
+        self.memory_bytes() + size_of::<Self>() + 16
     }
 
     fn copy(&self) -> Box<dyn DataType> {

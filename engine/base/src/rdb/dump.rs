@@ -11,15 +11,12 @@ use super::checksum::Checksum;
 #[doc(hidden)]
 pub use super::foreign::describe_inconvertible;
 use super::stream::kind_of;
-use super::{
-    Decoder, Encoder, Event, Options, Origin, Value, ValueView, VectorPosition, checksum, kind,
-};
-use crate::data_type::{AnyValue, RELEASED_TYPES, TypeInfo, Types, VECTOR_SET};
+use super::{Decoder, Encoder, Event, Options, Origin, Value, ValueView, checksum, kind};
+use crate::data_type::{RELEASED_TYPES, TypeInfo, Types};
 use crate::value::listpack::Entry;
 use crate::value::stream::Stream;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use core::mem;
 
 const NO_CHECKSUM: u64 = 0;
 
@@ -178,24 +175,6 @@ impl Pieces {
         self.encoder.checksum();
         self.pieces.push(self.encoder.take());
         self.pieces
-    }
-}
-
-/// The payload of a vector set, written in steps.
-pub struct VectorDump(Pieces, VectorPosition);
-
-impl VectorDump {
-    /// Nothing is written yet.
-    pub fn new(compress: bool) -> VectorDump {
-        let pieces = Pieces::new(Shape::Registered(&VECTOR_SET), compress);
-        VectorDump(pieces, VectorPosition::default())
-    }
-
-    /// Writes about `bytes` more bytes; returns the payload when it is complete. The set must not change between the
-    /// steps.
-    pub fn step(&mut self, set: &AnyValue, bytes: usize) -> Option<Vec<u8>> {
-        let is_complete = self.1.step(set, &mut self.0.encoder, bytes);
-        is_complete.then(|| mem::replace(self, VectorDump::new(true)).0.end().concat())
     }
 }
 

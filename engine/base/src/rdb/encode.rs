@@ -4,7 +4,7 @@
 use super::checksum::Checksum;
 use super::stream::{ACTIVE_TIMES, StreamPosition, active_times, kind_of};
 use super::{Origin, VALKEY_VERSION, VERSION, VERSION_WITH_TIMES, kind, lzf, op, special};
-use crate::data_type::{AnyValue, Purpose, Saving, TypeInfo, VECTOR_SET};
+use crate::data_type::{AnyValue, Purpose, Saving, TypeInfo};
 use crate::value::hash::Hash;
 use crate::value::list::List;
 use crate::value::listpack::Listpack;
@@ -91,8 +91,8 @@ pub enum ValueView<'a> {
     ZSetPack(&'a Pack),
     /// A hash with expiring fields.
     HashTimed(&'a Hash),
-    /// A value of a registered type, such as a vector set.
-    Vectors(&'a AnyValue),
+    /// A value of a registered type, such as a JSON document.
+    Module(&'a AnyValue),
 }
 
 /// Maximum length of a string that may be stored as a 32-bit integer: `-2147483648` has eleven characters.
@@ -303,11 +303,6 @@ impl Encoder {
         self.string(key);
     }
 
-    /// Starts a key with a vector set; all steps of its [`VectorPosition`](super::VectorPosition) must come next.
-    pub fn vectors(&mut self, key: &[u8], meta: &KeyMeta) {
-        self.registered(key, meta, &VECTOR_SET);
-    }
-
     fn active_times(&mut self, stream: &Stream) {
         if let Some(times) = active_times(stream) {
             self.out.push(op::AUX);
@@ -439,8 +434,8 @@ impl Encoder {
                 let mut at = StreamPosition::default();
                 while !at.step(stream, self, usize::MAX) {}
             }
-            ValueView::Vectors(value) => {
-                let mut saving = Saving::new(value.clone().into(), b"", Purpose::Dump);
+            ValueView::Module(value) => {
+                let mut saving = Saving::new(value.clone(), b"", Purpose::Dump);
                 while !saving.step(self, usize::MAX) {}
             }
         }
@@ -539,7 +534,7 @@ fn value_kind(value: ValueView<'_>, origin: Origin) -> u8 {
         ValueView::Set(set) if set.as_intset().is_some() => kind::SET_INTSET,
         ValueView::Set(_) => kind::SET,
         ValueView::Stream(stream) => kind_of(stream),
-        ValueView::Vectors(value) => value.info().rdb_type().0,
+        ValueView::Module(value) => value.info().rdb_type().0,
         ValueView::ZSetPack(_) => kind::ZSET_LISTPACK,
     }
 }

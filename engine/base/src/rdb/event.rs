@@ -97,8 +97,8 @@ pub enum Value {
     Set(Vec<Vec<u8>>),
     /// A stream, fully checked.
     Stream(Box<Stream>),
-    /// A value of a registered type, fully checked: a vector set, unless the decoder was given other types.
-    Vectors(Box<AnyValue>),
+    /// A value of a registered type, fully checked.
+    Module(AnyValue),
     /// A small sorted set as a listpack of members and scores. Only the listpack's frame was checked, not its entries.
     ZSetListpack(Vec<u8>),
     /// The members of a sorted set, in any order, without NaN scores. A corrupt file may contain duplicates, which the

@@ -65,7 +65,6 @@ mod newer_tests;
 #[cfg(test)]
 mod tests;
 
-pub use crate::data_type::VectorPosition;
 pub use crate::value::lzf;
 pub use checksum::checksum;
 #[doc(hidden)]

@@ -165,11 +165,11 @@ fn cbor_is_read_in_pieces_of_any_size() {
 /// The document of a payload with this encoding, and these fields in the form of a snapshot.
 fn restored(encoding: u8, fields: &[u8]) -> Option<String> {
     let ours = dump::dump(
-        ValueView::Vectors(&AnyValue::holding(Document::default())),
+        ValueView::Module(&AnyValue::holding(Document::default())),
         false,
     );
     let payload = [&ours[..9], &[encoding], fields, &[0, 10, 0], &[0; 8]].concat();
-    let rdb::Value::Vectors(value) = dump::restore_with(&payload, &[&JSON]).ok()? else {
+    let rdb::Value::Module(value) = dump::restore_with(&payload, &[&JSON]).ok()? else {
         return None;
     };
     value.invariants();

@@ -8,7 +8,7 @@ use super::error::{CommandError, Outcome};
 use super::string::integer;
 use crate::config::NotifyEvents;
 use crate::module::links;
-use crate::store::{Deadline, Key, Parts, Place, Registered, ValueRef};
+use crate::store::{Deadline, Key, Object, Parts, Place, ValueRef};
 use crate::value::slot::SLOTS;
 
 const SAME_OBJECT: CommandError =
@@ -168,7 +168,7 @@ fn move_entry(d: &mut Data<'_>, from: Key<'_>, db: usize, to: Key<'_>, events: [
 fn rename_to(d: &mut Data<'_>, args: &[&[u8]], only_new: bool) -> Result<bool, CommandError> {
     let (from, to) = (d.first_key(args[1]), d.key(args[2]));
     let place = d.lookup_no_stats(from).ok_or(CommandError::NO_SUCH_KEY)?;
-    let may_have_links = matches!(d.value(place), ValueRef::Object(Registered(_)));
+    let may_have_links = matches!(d.value(place), ValueRef::Object(Object::Module(_)));
     if from.bytes == to.bytes {
         return Ok(false);
     }

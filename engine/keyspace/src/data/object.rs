@@ -4,7 +4,7 @@ use super::access;
 use super::context::Data;
 use super::error::{CommandError, Outcome};
 use crate::config::MaxmemoryPolicy;
-use crate::store::{EntryRef, Object, Place, Registered, ValueRef};
+use crate::store::{EntryRef, Object, Place, ValueRef};
 
 /// The longest string that Redis reports as `embstr`.
 const EMBSTR_MAX: usize = 44;
@@ -26,7 +26,7 @@ pub fn encoding_name(entry: EntryRef<'_>) -> &'static str {
         ValueRef::Object(Object::Stream(_)) => "stream",
         ValueRef::Object(Object::ZSet(set)) => set.encoding(),
         ValueRef::Object(Object::List(list)) => list.encoding(),
-        ValueRef::Object(Registered(value)) => value.info().encoding,
+        ValueRef::Object(Object::Module(value)) => value.info().encoding,
     }
 }
 

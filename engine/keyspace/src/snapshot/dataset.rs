@@ -20,8 +20,8 @@ use crate::rdb::{
     ValueView,
 };
 use crate::store::{
-    Collection, DatabaseSize, ItemMeta, Object, OwnedValue, Registered, SnapshotItem,
-    SnapshotValue, Store, Value, ValueRef, WHOLE_INLINE_MAX,
+    Collection, DatabaseSize, ItemMeta, Object, OwnedValue, SnapshotItem, SnapshotValue, Store,
+    Value, ValueRef, WHOLE_INLINE_MAX,
 };
 use crate::value::hash::{self, Hash};
 use crate::value::hashtable::{self, Position, TOGETHER};
@@ -133,7 +133,7 @@ impl LargeValue {
             LargeValue::Set(set) => Object::Set(set),
             LargeValue::ZSet(set, _) => Object::ZSet(set),
             LargeValue::List(list, _) => Object::List(list),
-            LargeValue::Registered(saving) => Registered(saving.into_value()),
+            LargeValue::Registered(saving) => Object::Module(saving.into_value()),
             LargeValue::Str(..) | LargeValue::Held(_) => return,
         });
     }
@@ -377,8 +377,8 @@ impl Writer {
                 return large(LargeValue::List(Rc::clone(list), 0));
             }
             ValueRef::Object(Object::List(list)) => ValueView::List(list),
-            ValueRef::Object(Registered(value)) => {
-                let saving = Saving::new(Rc::clone(value), item.key, Purpose::Keep);
+            ValueRef::Object(Object::Module(value)) => {
+                let saving = Saving::new(value.clone(), item.key, Purpose::Keep);
                 return large(LargeValue::Registered(saving));
             }
             ValueRef::Object(Object::Set(set)) if set.as_table().is_some() => {
@@ -481,7 +481,7 @@ pub fn decode_value(value: rdb::Value, limits: &Limits) -> Result<OwnedValue, St
         },
         rdb::Value::Int(n) => OwnedValue::Int(n),
         rdb::Value::Stream(stream) => OwnedValue::Object(Object::Stream(Rc::new(*stream))),
-        rdb::Value::Vectors(value) => Registered(value.into()).into(),
+        rdb::Value::Module(value) => Object::Module(value).into(),
         rdb::Value::Hash(_)
         | rdb::Value::HashTimed(_)
         | rdb::Value::List(_)

@@ -20,7 +20,7 @@ use alloc::vec::Vec;
 use sha1::{Digest as _, Sha1};
 
 use crate::data_type::Format;
-use crate::store::{EntryRef, Object, Registered, Store, ValueRef};
+use crate::store::{EntryRef, Object, Store, ValueRef};
 use crate::value::list::End;
 use crate::value::number::{ItoaBuffer, write_score};
 
@@ -162,11 +162,11 @@ fn add_contents(digest: &mut Digest, value: ValueRef<'_>, zero: Zero) {
                 xor(digest, &mixed(&[&member.text(), &text]));
             }
         }
-        Registered(value) if matches!(value.info().format, Format::Native { .. }) => {
+        Object::Module(value) if matches!(value.info().format, Format::Native { .. }) => {
             mix(digest, &ARRAY.to_be_bytes());
             value.digest(&mut |parts| parts.iter().for_each(|part| mix(digest, part)));
         }
-        Registered(value) => {
+        Object::Module(value) => {
             mix(digest, &MODULE.to_be_bytes());
             let mut all = Digest::default();
             value.digest(&mut |parts| xor(&mut all, &mixed(parts)));

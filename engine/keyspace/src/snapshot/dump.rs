@@ -1,6 +1,5 @@
 //! DUMP: a key's value in serialized form, with a checksum.
 
-use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -13,7 +12,7 @@ use crate::data::pace::Pace;
 use crate::data_type::{Purpose, Saving};
 use crate::rdb::dump::{Pieces, Shape};
 use crate::rdb::{self, StreamPosition, TextPosition, ValueView};
-use crate::store::{EntryRef, INLINE_MAX, Object, Registered, ValueRef};
+use crate::store::{EntryRef, INLINE_MAX, Object, ValueRef};
 
 /// Whose format a hash with expiring fields gets.
 fn reader(config: &Config) -> rdb::Origin {
@@ -39,9 +38,9 @@ fn payload_for(purpose: Purpose, entry: EntryRef<'_>, config: &Config) -> Vec<u8
         ValueRef::Object(Object::Stream(stream)) => {
             rdb::dump::dump(ValueView::Stream(stream), compress)
         }
-        ValueRef::Object(Registered(value)) => {
+        ValueRef::Object(Object::Module(value)) => {
             let mut pieces = Pieces::new(Shape::Registered(value.info()), compress);
-            let mut saving = Saving::new(Rc::clone(value), entry.key(), purpose);
+            let mut saving = Saving::new(value.clone(), entry.key(), purpose);
             while !saving.step(&mut pieces.encoder, usize::MAX) {}
             pieces.end().concat()
         }
@@ -108,7 +107,7 @@ fn shape_of<'a>(value: &'a Object, config: &Config) -> Option<Shape<'a>> {
             Some(first_ms) => Shape::TimedHash(hash.len(), first_ms, reader(config)),
         }),
         Object::Stream(stream) => Some(Shape::Stream(stream)),
-        Registered(value) => Some(Shape::Registered(value.info())),
+        Object::Module(value) => Some(Shape::Registered(value.info())),
         Object::List(list) => Some(Shape::List(list.nodes())),
         Object::Set(set) if set.as_intset().is_none() => Some(Shape::Set(set.len())),
         Object::ZSet(set) if set.as_pack().is_none() => Some(Shape::ZSet(set.len())),
@@ -144,8 +143,8 @@ async fn write_elements(
                 wrote(&mut to, PART_BYTES).await;
             }
         }
-        Some(Registered(value)) => {
-            let mut saving = Saving::new(Rc::clone(value), key, Purpose::Dump);
+        Some(Object::Module(value)) => {
+            let mut saving = Saving::new(value.clone(), key, Purpose::Dump);
             while !saving.step(&mut to.encoder, PART_BYTES) {
                 wrote(&mut to, PART_BYTES).await;
             }

@@ -1,7 +1,7 @@
 //! The beginning of a value, for people.
 
 use crate::data::context::Text;
-use crate::store::{EntryRef, Object, Registered, ValueRef};
+use crate::store::{EntryRef, Object, ValueRef};
 use crate::value::list::End;
 use crate::value::number::write_score;
 use alloc::format;
@@ -64,7 +64,7 @@ pub fn of(entry: EntryRef<'_>) -> Preview {
             elements.extend(ids.map(|id| (format!("{}-{}", id.ms, id.seq).into(), None)));
             stream.entries.len() as usize
         }
-        ValueRef::Object(Registered(value)) => {
+        ValueRef::Object(Object::Module(value)) => {
             value.preview(ELEMENTS, &mut |name, value| {
                 elements.push((cut(name), value.map(cut)))
             });

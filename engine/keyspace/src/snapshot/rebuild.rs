@@ -31,7 +31,7 @@ use crate::data_type::{Purpose, Saving};
 use crate::module::definitions;
 use crate::rdb::dump::{Pieces, Shape};
 use crate::resp::{write_command, write_header, write_word};
-use crate::store::{ItemMeta, Object, Registered, SnapshotItem, SnapshotValue, Store, ValueRef};
+use crate::store::{ItemMeta, Object, SnapshotItem, SnapshotValue, Store, ValueRef};
 use crate::value::hash::Hash;
 use crate::value::hashtable::Position;
 use crate::value::list::{End, List};
@@ -220,8 +220,8 @@ impl JobValue {
             Object::List(list) => JobValue::List(Rc::clone(list), 0),
             Object::Set(set) => JobValue::Set(set.clone(), Position::default()),
             Object::Stream(stream) => JobValue::Stream(StreamJob::new(Rc::clone(stream))),
-            Registered(value) => JobValue::Registered(
-                Saving::new(Rc::clone(value), key, Purpose::Keep),
+            Object::Module(value) => JobValue::Registered(
+                Saving::new(value.clone(), key, Purpose::Keep),
                 Some(Box::new(Pieces::new(Shape::Registered(value.info()), true))),
             ),
             Object::ZSet(set) => JobValue::ZSet(set.clone(), 0),
@@ -236,7 +236,7 @@ impl JobValue {
             JobValue::Set(set, _) => Object::Set(set),
             JobValue::Held(..) | JobValue::Str(..) => return,
             JobValue::Stream(job) => Object::Stream(job.stream),
-            JobValue::Registered(saving, _) => Registered(saving.into_value()),
+            JobValue::Registered(saving, _) => Object::Module(saving.into_value()),
             JobValue::ZSet(set, _) => Object::ZSet(set),
         });
     }

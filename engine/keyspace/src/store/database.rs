@@ -33,9 +33,6 @@ pub struct Database {
     pub(super) walk_from: Option<u64>,
 }
 
-// As it was released. Its cells only make lookups faster.
-impl core::panic::RefUnwindSafe for Database {}
-
 impl Database {
     pub(super) fn new() -> Database {
         Database {

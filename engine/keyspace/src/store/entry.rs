@@ -33,7 +33,7 @@ use super::item::ItemMeta;
 use crate::value::mover::Mover;
 use crate::value::size_class::{fine_size_class, size_class};
 pub(super) use cold::{Cold, ColdRef, Shape};
-pub use object::{Collection, Object, Registered, RegisteredCollection};
+pub use object::{Collection, Object, RegisteredCollection};
 pub(super) use spares::Spares;
 pub use value::{OwnedValue, Value, ValueRef};
 

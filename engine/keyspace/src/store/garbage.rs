@@ -6,7 +6,7 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use super::entry::{Entry, Object, Registered, Spares, ValueRef};
+use super::entry::{Entry, Object, Spares, ValueRef};
 use super::expiry::ExpiryIndex;
 use super::indexes::{Index, Indexes};
 use super::table::Table;
@@ -56,7 +56,7 @@ enum Contents {
 /// The cost of freeing a value in chunks, approximately its number of allocations.
 fn chunks(object: &Object) -> usize {
     match object {
-        Registered(value) => 1 + value.allocations(),
+        Object::Module(value) => 1 + value.allocations(),
         Object::Str(_)
         | Object::Hash(_)
         | Object::Set(_)

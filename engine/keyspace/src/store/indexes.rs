@@ -6,10 +6,9 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::any::Any;
-use core::panic::UnwindSafe;
 
 use super::Store;
-use super::entry::{EntryRef, Object, Registered};
+use super::entry::{EntryRef, Object};
 use super::key::Hasher;
 use super::table::{Place, Table};
 use crate::module::Module;
@@ -65,14 +64,11 @@ pub(super) struct Indexes {
     bytes: usize,
 }
 
-// As `Database` was released.
-impl UnwindSafe for Indexes {}
-
 impl Indexes {
     /// Whether changes of this value have to be told.
     #[inline(always)]
     pub fn follow(&self, value: &Object) -> bool {
-        matches!(value, Registered(_)) || self.follow_core_types
+        matches!(value, Object::Module(_)) || self.follow_core_types
     }
 
     /// The same for an entry's value, which is not loaded.

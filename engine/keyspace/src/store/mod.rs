@@ -27,12 +27,12 @@ mod usage;
 pub use compression::{CompressedTotals, CompressionCounts, CompressionReport};
 pub use database::{DEADLINE_BYTES, Database};
 pub use defrag::Pass;
+#[doc(hidden)]
+pub use entry::RegisteredCollection;
 pub(crate) use entry::WHOLE_INLINE_MAX;
 pub use entry::{
     Collection, Entry, EntryRef, INLINE_MAX, Object, OwnedValue, Parts, Value, ValueRef,
 };
-#[doc(hidden)]
-pub use entry::{Registered, RegisteredCollection};
 #[doc(hidden)]
 pub use indexes::{Index, NewIndex};
 pub use item::ItemMeta;

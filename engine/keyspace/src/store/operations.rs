@@ -9,7 +9,7 @@ use super::compression::Compression;
 use super::database::{Database, Measures};
 use super::databases::Databases;
 use super::entry::{
-    Collection, Entry, EntryRef, INLINE_MAX, Object, Parts, Registered, Value, WHOLE_INLINE_MAX,
+    Collection, Entry, EntryRef, INLINE_MAX, Object, Parts, Value, WHOLE_INLINE_MAX,
 };
 use super::garbage::Garbage;
 use super::item::ItemMeta;
@@ -638,7 +638,7 @@ impl Store {
             hash.share_names(&mut self.templates);
         }
         let after = measure(object);
-        let may_compress = matches!(object, Object::Str(_) | Registered(_));
+        let may_compress = matches!(object, Object::Str(_) | Object::Module(_));
         if is_followed {
             let entry = database.table.entry(place);
             (database.indexes).after_change(key.bytes, Some(entry), &mut database.bytes);

@@ -3,7 +3,7 @@
 
 use alloc::boxed::Box;
 
-use super::entry::{EntryRef, Object, Registered, Value, ValueRef};
+use super::entry::{EntryRef, Object, Value, ValueRef};
 
 /// Bins per type: one for empty values, then one per power of two. The last also counts everything larger.
 const BINS: usize = 41;
@@ -62,7 +62,7 @@ impl Bin {
             Object::Set(_) => Bin::new(2, len),
             Object::ZSet(_) => Bin::new(3, len),
             Object::Hash(_) => Bin::new(4, len),
-            Object::Stream(_) | Registered(_) => Bin::HIDDEN,
+            Object::Stream(_) | Object::Module(_) => Bin::HIDDEN,
         }
     }
 

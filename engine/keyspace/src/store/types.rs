@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 
 use super::database::DEADLINE_BYTES;
-use super::entry::{EntryRef, Object, Registered};
+use super::entry::{EntryRef, Object};
 use super::table::Table;
 
 /// The types that are neither strings nor registered, by the names that TYPE replies.
@@ -78,7 +78,7 @@ impl Kind {
             Object::ZSet(_) => Kind::Core(2),
             Object::Hash(_) => Kind::Core(3),
             Object::Stream(_) => Kind::Core(4),
-            Registered(value) => Kind::Registered(value.info().name),
+            Object::Module(value) => Kind::Registered(value.info().name),
         })
     }
 }

@@ -134,7 +134,7 @@ mod tests {
     /// A payload without a checksum.
     fn restored(version: u8, fields: &[&[u8]]) -> Option<Suggestions> {
         let payload = [HEAD, &[version], &fields.concat(), b"\0\x0b\0", &[0; 8]].concat();
-        let Value::Vectors(value) = dump::restore_with(&payload, TYPES).ok()? else {
+        let Value::Module(value) = dump::restore_with(&payload, TYPES).ok()? else {
             panic!("it has a core type");
         };
         value.invariants();
@@ -143,7 +143,7 @@ mod tests {
 
     fn written(value: Suggestions) -> Vec<u8> {
         let mut pieces = Pieces::new(Shape::Registered(&SUGGESTIONS), true);
-        let value = Rc::new(AnyValue::holding(value));
+        let value = AnyValue::holding(value);
         let mut saving = reprise_base::data_type::Saving::new(value, b"k", Purpose::Dump);
         while !saving.step(&mut pieces.encoder, 1) {}
         pieces.end().concat()

@@ -1,4 +1,3 @@
-use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use proptest::prelude::*;
@@ -19,13 +18,13 @@ static TYPES: &[&TypeInfo] = &[&SERIES];
 
 fn payload(series: &Series, purpose: Purpose) -> Vec<u8> {
     let mut pieces = Pieces::new(Shape::Registered(&SERIES), true);
-    let mut saving = Saving::new(Rc::new(AnyValue::holding(series.clone())), b"k", purpose);
+    let mut saving = Saving::new(AnyValue::holding(series.clone()), b"k", purpose);
     while !saving.step(&mut pieces.encoder, 1) {}
     pieces.end().concat()
 }
 
 fn restored(payload: &[u8]) -> Option<Series> {
-    let Value::Vectors(value) = dump::restore_with(payload, TYPES).ok()? else {
+    let Value::Module(value) = dump::restore_with(payload, TYPES).ok()? else {
         panic!("it has a core type");
     };
     value.invariants();

@@ -22,10 +22,7 @@ use alloc::vec::Vec;
 use hashbrown::HashMap;
 
 use super::VECTOR_SET;
-use crate::data_type::{
-    AnyValue, DataType, FieldReader, FieldWriter, Loader, ReadError, ReadResult, Saver,
-};
-use crate::rdb::Encoder;
+use crate::data_type::{DataType, FieldReader, FieldWriter, Loader, ReadError, ReadResult, Saver};
 use crate::rdb::reader::corrupt;
 use crate::value::vector::graph::MAX_LEVEL;
 use crate::value::vector::{Code, Links, M, Projection, Quantisation, Shape, VectorSet};
@@ -43,22 +40,6 @@ const NUMBERS_PER_STEP: u64 = 256;
 
 /// More links than these are searched in a sorted copy.
 const MAX_SCANNED_LINKS: usize = 128;
-
-/// Progress in writing a vector set. The set must not change between the steps.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct VectorPosition {
-    begun: bool,
-    parts: usize,
-}
-
-impl VectorPosition {
-    /// Writes up to about `bytes` more bytes; returns whether the set is complete.
-    pub fn step(&mut self, set: &AnyValue, out: &mut Encoder, bytes: usize) -> bool {
-        let set = set.vector_set();
-        let write = |out: &mut FieldWriter<'_>| write_parts(set, &mut self.parts, out);
-        FieldWriter::step(&VECTOR_SET, &mut self.begun, out, bytes, write)
-    }
-}
 
 /// With the number of parts that are written.
 struct SetSaver(Rc<VectorSet>, usize);

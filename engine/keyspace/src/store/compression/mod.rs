@@ -26,7 +26,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use super::Store;
-use super::entry::{EntryRef, Object, Registered, ValueRef};
+use super::entry::{EntryRef, Object, ValueRef};
 use super::key::Hasher;
 use super::table::{Place, Table};
 use crate::data_type::FlatForm;
@@ -249,7 +249,7 @@ impl Compression {
         let (len, form) = match entry.resident().ok()? {
             ValueRef::Inline(bytes) => (bytes.len(), None),
             ValueRef::Object(Object::Str(text)) => (text.len(), None),
-            ValueRef::Object(Registered(value)) => (value.memory(), Some(value.flat_form()?)),
+            ValueRef::Object(Object::Module(value)) => (value.memory(), Some(value.flat_form()?)),
             ValueRef::Int(_) | ValueRef::Object(_) => return None,
         };
         let sizes = self.settings.min_bytes..=VALUE_BYTES_MAX;

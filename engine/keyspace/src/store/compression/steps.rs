@@ -19,7 +19,7 @@ use super::{Codec, CompressedTotals, Compression, Settings, work};
 use crate::config::{Config, MaxmemoryPolicy};
 use crate::data_type::FlatForm;
 use crate::face::Now;
-use crate::store::entry::{Cold, Entry, EntryRef, Object, Registered, Shape, ValueRef};
+use crate::store::entry::{Cold, Entry, EntryRef, Object, Shape, ValueRef};
 use crate::store::{Database, Place, Store};
 use crate::value::hashtable::prefetch_lines;
 
@@ -99,7 +99,7 @@ impl Compression {
         let (bytes, form, is_object): (Cow<'_, [u8]>, _, _) = match entry.resident() {
             Ok(ValueRef::Inline(bytes)) => (bytes.into(), None, false),
             Ok(ValueRef::Object(Object::Str(text))) => (text[..].into(), None, true),
-            Ok(ValueRef::Object(Registered(value))) => {
+            Ok(ValueRef::Object(Object::Module(value))) => {
                 let form = value.flat_form().expect("it was admitted");
                 let mut bytes = Vec::with_capacity(value.memory());
                 (form.write)(value, &mut bytes);

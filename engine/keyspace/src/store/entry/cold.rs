@@ -14,7 +14,7 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 use core::cell::OnceCell;
 
-use super::{Entry, EntryRef, Object, OwnedValue, Registered, ValueRef};
+use super::{Entry, EntryRef, Object, OwnedValue, ValueRef};
 use crate::store::compression::Dictionary;
 
 /// The slot of a cold value.
@@ -103,7 +103,7 @@ impl<'a> ColdRef<'a> {
         let shape = self.shape();
         let bytes = self.source().expand(self.stored(), shape.len);
         match self.source().form {
-            Some(form) => Registered(Rc::new((form.read)(&bytes))).into(),
+            Some(form) => Object::Module((form.read)(&bytes)).into(),
             None if shape.is_object => Object::Str(bytes.into()).into(),
             None => OwnedValue::Bytes(bytes),
         }

@@ -33,12 +33,9 @@ pub enum Object {
     ZSet(ZSet),
     /// A list.
     List(Rc<List>),
-    /// A value of any registered type. Released programs know this case by the first such type; we write [`Registered`].
-    Vectors(Rc<AnyValue>),
+    /// A value of a type that a module has registered, such as a JSON document.
+    Module(AnyValue),
 }
-
-#[doc(hidden)]
-pub use Object::Vectors as Registered;
 
 /// Collection types, which are stored in an [`Object`] and changed in place: the operations that commands need for all
 /// of them.
@@ -94,7 +91,6 @@ collections! {
     Stream: Stream, counted;
     ZSet: ZSet, itself;
     List: List, counted;
-    Vectors: AnyValue, counted;
 }
 
 /// Makes a registered type a [`Collection`].
@@ -103,19 +99,10 @@ pub trait RegisteredCollection: DataType + Clone + Default {}
 
 impl RegisteredCollection for VectorSet {}
 
-/// The memory of a registered value, with the block in which an [`Object`] holds it. Vector sets were released without that
-/// block in their figure, and recordings depend on it.
-fn registered_bytes(value: &AnyValue) -> usize {
-    match value.downcast::<VectorSet>() {
-        Some(_) => value.accounted_bytes(),
-        None => value.accounted_bytes() + size_of::<AnyValue>() + 16,
-    }
-}
-
 impl<T: RegisteredCollection> Collection for T {
     #[inline]
     fn of(object: &Object) -> Option<&T> {
-        let Registered(value) = object else {
+        let Object::Module(value) = object else {
             return None;
         };
         value.downcast()
@@ -123,15 +110,14 @@ impl<T: RegisteredCollection> Collection for T {
 
     #[inline]
     fn of_mut(object: &mut Object) -> Option<&mut T> {
-        let Registered(value) = object else {
+        let Object::Module(value) = object else {
             return None;
         };
-        value.downcast::<T>()?;
-        make_mut(value).downcast_mut()
+        value.downcast_mut()
     }
 
     fn into_object(self) -> Object {
-        Registered(Rc::new(AnyValue::holding(self)))
+        Object::Module(AnyValue::holding(self))
     }
 
     fn is_empty(&self) -> bool {
@@ -150,7 +136,7 @@ impl Object {
             Object::Stream(s) => s.entries.len() as usize,
             Object::ZSet(z) => z.len(),
             Object::List(l) => l.len(),
-            Registered(v) => v.len(),
+            Object::Module(v) => v.len(),
         }
     }
 
@@ -169,7 +155,7 @@ impl Object {
             Object::Stream(s) => s.memory_bytes() + size_of::<Stream>() + 16,
             Object::ZSet(z) => z.memory_bytes(),
             Object::List(l) => l.memory_bytes() + size_of::<List>() + 16,
-            Registered(v) => registered_bytes(v),
+            Object::Module(v) => v.accounted_bytes(),
         }
     }
 
@@ -182,7 +168,7 @@ impl Object {
             | Object::Set(_)
             | Object::Stream(_)
             | Object::ZSet(_)
-            | Registered(_) => self.memory(),
+            | Object::Module(_) => self.memory(),
         }
     }
 
@@ -205,7 +191,7 @@ impl Object {
             }
             (Object::List(a), Object::List(b)) => Rc::ptr_eq(a, b),
             (Object::Stream(a), Object::Stream(b)) => Rc::ptr_eq(a, b),
-            (Registered(a), Registered(b)) => Rc::ptr_eq(a, b),
+            (Object::Module(a), Object::Module(b)) => a.is_clone_of(b),
             (
                 Object::Str(_)
                 | Object::Hash(_)
@@ -213,7 +199,7 @@ impl Object {
                 | Object::Stream(_)
                 | Object::ZSet(_)
                 | Object::List(_)
-                | Registered(_),
+                | Object::Module(_),
                 _,
             ) => false,
         }
@@ -228,8 +214,7 @@ impl Object {
             Object::Set(set) => set.as_pack().into_iter().for_each(Pack::prefetch),
             Object::ZSet(set) => set.as_pack().into_iter().for_each(Pack::prefetch),
             Object::List(list) => prefetch_lines(Rc::as_ptr(list), 0),
-            // The value's own block was allocated just before this one, and often is next to it.
-            Registered(value) => prefetch_lines(Rc::as_ptr(value).wrapping_byte_sub(48), 64),
+            Object::Module(value) => value.prefetch_block(),
             Object::Stream(_) => {}
         }
     }
@@ -244,7 +229,7 @@ impl Object {
             | Object::Stream(_)
             | Object::ZSet(_)
             | Object::List(_)
-            | Registered(_) => None,
+            | Object::Module(_) => None,
         }
     }
 
@@ -259,7 +244,7 @@ impl Object {
                 text.defrag(mover);
                 None
             }
-            Registered(value) => Rc::get_mut(value)?.make_mut().defrag(from, mover),
+            Object::Module(value) => value.unshared()?.defrag(from, mover),
             Object::Stream(_) => None,
         }
     }
@@ -274,7 +259,7 @@ impl Object {
             Object::Stream(s) => Rc::get_mut(s).is_none_or(|s| s.free_step(budget)),
             Object::ZSet(z) => z.free_step(budget),
             Object::List(l) => Rc::get_mut(l).is_none_or(|l| l.free_step(budget)),
-            Registered(v) => Rc::get_mut(v).is_none_or(|v| v.free_step(budget)),
+            Object::Module(v) => v.unshared().is_none_or(|v| v.free_step(budget)),
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Object, Registered};
+use super::Object;
 
 /// A borrowed value.
 #[derive(Clone, Copy, Debug)]
@@ -74,7 +74,7 @@ impl ValueRef<'_> {
             ValueRef::Object(Object::Stream(_)) => "stream",
             ValueRef::Object(Object::ZSet(_)) => "zset",
             ValueRef::Object(Object::List(_)) => "list",
-            ValueRef::Object(Registered(value)) => value.info().name,
+            ValueRef::Object(Object::Module(value)) => value.info().name,
         }
     }
 

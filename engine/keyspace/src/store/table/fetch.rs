@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 
 use super::segment::{Bucket, Segment, prefetch, tag_of, untagged};
 use super::{Hints, Located, Place, Table};
-use crate::store::{EntryRef, Object, Registered, ValueRef};
+use crate::store::{EntryRef, Object, ValueRef};
 use crate::value::hashtable::prefetch_lines;
 
 /// So many bytes of an entry are prefetched before its size is known. Key and value often extend beyond the first line.
@@ -73,7 +73,7 @@ fn fetch_values(entries: &[EntryRef<'_>]) {
             }
             ValueRef::Object(object) => {
                 object.prefetch();
-                if let Object::Str(_) | Registered(_) = object {
+                if let Object::Str(_) | Object::Module(_) = object {
                     indirect.push(object);
                 }
             }
@@ -82,7 +82,7 @@ fn fetch_values(entries: &[EntryRef<'_>]) {
     for object in indirect {
         match object {
             Object::Str(text) => prefetch_lines(text.as_ptr(), text.len().min(TEXT_BYTES)),
-            Registered(value) => value.prefetch(),
+            Object::Module(value) => value.prefetch(),
             _ => {}
         }
     }
