@@ -617,6 +617,11 @@ pub enum DiskRequest {
         /// The file's path.
         path: String,
     },
+    /// Asks how much more may be written to a file system → [`DiskReply::Space`].
+    Space {
+        /// A directory on it.
+        path: String,
+    },
     /// Takes an exclusive lock and keeps it until the file is closed or the process exits → [`DiskReply::Done`], or
     /// [`DiskErrorKind::Locked`]. Releases the lock that `file` had before.
     Lock {
@@ -660,6 +665,11 @@ pub enum DiskReply {
     Modified {
         /// Unix time in microseconds.
         unix_us: u64,
+    },
+    /// How much more may be written to a file system.
+    Space {
+        /// In bytes; `u64::MAX` if it does not tell.
+        free_bytes: u64,
     },
 }
 

@@ -18,11 +18,12 @@
 //!   sent at most a second after the first byte that needs it, even if no more writes come.
 //! * `no`: the same, but the kernel decides when to sync.
 //!
-//! What happens when the disk fails: see `policy`.
+//! What happens when the disk fails: see `policy`. When it runs out of space: see `room`.
 
 mod chains;
 mod power;
 mod rewrite;
+mod room;
 mod steps;
 
 pub(super) use steps::manifest_requests;
@@ -49,6 +50,7 @@ pub(super) enum Wait {
     Sync(FileId),
     Truncate(FileId),
     Chain,
+    Space,
     Base(StreamWait),
 }
 
@@ -165,6 +167,7 @@ pub(super) struct Aof {
     /// A chain whose directory sync failed and must be retried.
     retry: Option<(u64, Purpose)>,
     rewrite: Option<Rewrite>,
+    room: room::Room,
     /// The next rewrite's increment: empty, open, and already in the manifest.
     prepared: Option<PreparedIncrement>,
     /// The data was loaded from a snapshot file, and the first base must still be written from it.
@@ -183,7 +186,7 @@ pub(super) struct Aof {
     pub lock_refusal: Option<String>,
     /// Total size of all files except the current increment.
     settled_bytes: u64,
-    /// A sync failed in an older increment that still holds needed data.
+    /// An older increment that still holds needed data lacks its end: a sync has failed, or it took no more writes.
     old_sync_error: Option<String>,
     dir_error: Option<String>,
     /// Why the last attempt at a first base failed; before the first one for replaced data, the error of the old file.
@@ -223,6 +226,7 @@ impl Aof {
             chain: None,
             retry: None,
             rewrite: None,
+            room: room::Room::default(),
             prepared: None,
             first_base_from_snapshot: false,
             was_rebased: false,
@@ -279,8 +283,8 @@ impl Aof {
             .rewrite
             .as_ref()
             .filter(|rewrite| rewrite.base_error.is_none())
-            // (The old increment's last bytes go first, because replies may wait for them.)
-            .filter(|rewrite| rewrite.stage != Stage::Drain)
+            // (The old increment's last bytes go first, because replies may wait for them; unless it takes none.)
+            .filter(|rewrite| rewrite.stage != Stage::Drain || self.has_failed_write())
             .and_then(|rewrite| rewrite.base.as_ref());
         base.is_some_and(Stream::wants_more)
     }
@@ -328,6 +332,10 @@ impl Aof {
     pub fn failed_append(&self) -> Option<(u64, &str)> {
         let is_promised = matches!(self.state, State::On | State::Closing);
         let appender = self.appender.as_ref().filter(|_| is_promised)?;
+        // (Loading would end before this increment.)
+        if let Some(why) = &self.old_sync_error {
+            return Some((0, why));
+        }
         let why = (appender.write_error.as_ref()).or(appender.sync_error.as_ref())?;
         Some((appender.written, why))
     }
@@ -574,6 +582,10 @@ impl Aof {
                 appender.on_truncate(result, outbox)
             }
             (Wait::Chain, _) => self.on_chain(now, result, settings, outbox),
+            (Wait::Space, _) => {
+                self.on_space(result);
+                Verdict::Fine
+            }
             (Wait::Base(wait), _) => {
                 self.on_base(wait, result, outbox);
                 Verdict::Fine

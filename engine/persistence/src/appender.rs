@@ -255,6 +255,11 @@ impl Appender {
         self.written >= self.limit && !self.busy() && !unfinished
     }
 
+    /// After a write error: ends the file at its last sync, as if the next had failed.
+    pub fn give_up(&mut self) {
+        self.sync_error.clone_from(&self.write_error);
+    }
+
     /// Sets or clears the `#HISTORY` note that ends the file.
     pub fn name_history(&mut self, history: Option<String>) {
         self.history = history;

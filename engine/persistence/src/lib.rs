@@ -586,6 +586,10 @@ impl Persistence {
         let snapshotting = self.snapshotting();
         self.aof
             .pump(now, journal, &self.settings, snapshotting, &mut self.outbox);
+        // (Recordings of earlier releases have no answers about space.)
+        if !self.save.is_unmarked {
+            self.aof.watch_room(now, &self.settings, &mut self.outbox);
+        }
         (self.save).commit(&mut self.aof, &self.settings, &mut self.outbox);
     }
 

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! A base made of commands has its length in `bytes`; a snapshot marks its own end, and an increment's length is
-//! noted in the next one. If an increment has `bytes`, a sync of it failed: only that many bytes are known to be
+//! noted in the next one. If an increment has `bytes`, a write or sync of it failed: only that many bytes are known to be
 //! durable. The log ends there until a new base is complete, even if more data follows.
 //!
 //! A line consists of key-value pairs; unknown keys and lines that start with `#` are ignored. Names with blanks or

@@ -2,7 +2,8 @@
 //!
 //! * A failed **write** is undone by truncation and retried each second. Until it succeeds the write status is `err`
 //!   and write commands are refused. No reply waits for it, since the disk may be full for hours: the
-//!   engine replaces those of the failed write with an error.
+//!   engine replaces those of the failed write with an error. A rewrite clears the error, too, and is due at once if
+//!   the log has grown (see `aof::room`).
 //! * After a failed **sync** the kernel may have dropped the data, and later syncs may still succeed. So no later
 //!   sync of that file counts, and nothing more is written to it. The status is `err`, and a rewrite is due at once:
 //!   a new base that was written and synced clears the error.

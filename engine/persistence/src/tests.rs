@@ -4,6 +4,7 @@ mod crash;
 mod files;
 mod lock;
 mod random;
+mod room;
 mod rot;
 mod saves;
 mod world;

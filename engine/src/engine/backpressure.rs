@@ -4,6 +4,8 @@
 //! Both go by themselves, so nothing is evicted or refused for them. Reads go on, and the connections of clients that wait
 //! are not read.
 //!
+//! Writes also wait while they would take the disk space that a rewrite of the append-only file needs.
+//!
 //! Waste that does not go by itself [lowers the limit](crate::state::waste) instead.
 
 use alloc::format;
@@ -32,7 +34,9 @@ impl Engine {
             true => self.limit_wait_for_replicas(),
             false => self.parts.waste.waits_for_replicas_since_us = None,
         }
-        let must_wait = keeps_too_much || is_limited && self.disk_is_behind();
+        // (No rewrite can begin before a suspended script or transaction has ended.)
+        let lacks_room = self.parts.persistence.lacks_room() && !self.parts.suspended.owns_data();
+        let must_wait = keeps_too_much || lacks_room || is_limited && self.disk_is_behind();
         if must_wait != self.parts.is(Conditions::BACKPRESSURE) {
             self.parts.set(Conditions::BACKPRESSURE, must_wait);
             if !must_wait {

@@ -11,6 +11,8 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, OpenMode};
 
+const NO_SPACE: &str = "No space left on device";
+
 /// What a crash loses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loss {
@@ -55,6 +57,10 @@ pub struct Disk {
     pub modified: BTreeMap<String, u64>,
     /// Operation number → fault.
     pub faults: BTreeMap<u64, Fault>,
+    /// The most bytes of all files together.
+    pub capacity: Option<u64>,
+    /// The most bytes of one file.
+    pub file_limit: Option<u64>,
 }
 
 impl Disk {
@@ -178,7 +184,7 @@ impl Disk {
 
     fn fail(&mut self, request: &DiskRequest, fault: Fault) -> DiskError {
         let (kind, message) = match fault {
-            Fault::Full => (DiskErrorKind::NoSpace, "No space left on device"),
+            Fault::Full => (DiskErrorKind::NoSpace, NO_SPACE),
             Fault::Io => (DiskErrorKind::Io, "Input/output error"),
         };
         let mut written = 0;
@@ -263,7 +269,24 @@ impl Disk {
                     message: "Bad file descriptor".into(),
                 });
             }
-            DiskRequest::Write { file, data } => self.append(*file, &data.concat()),
+            DiskRequest::Write { file, data } => {
+                let bytes = data.concat();
+                let len = self.inodes[self.open[&file.0].0].cached.len() as u64;
+                let left = self.file_limit.unwrap_or(u64::MAX).saturating_sub(len);
+                let written = (bytes.len() as u64).min(left).min(self.free_bytes());
+                self.append(*file, &bytes[..written as usize]);
+                if written < bytes.len() as u64 {
+                    return Err(DiskError {
+                        kind: DiskErrorKind::NoSpace,
+                        written,
+                        message: NO_SPACE.into(),
+                    });
+                }
+            }
+            DiskRequest::Space { .. } => {
+                let free_bytes = self.free_bytes();
+                return Ok(DiskReply::Space { free_bytes });
+            }
             DiskRequest::Sync { file } => {
                 let inode = &mut self.inodes[self.open[&file.0].0];
                 inode.durable = inode.cached.clone();
@@ -330,6 +353,13 @@ impl Disk {
             }
         }
         Ok(DiskReply::Done)
+    }
+
+    fn free_bytes(&self) -> u64 {
+        let len = |inode: &usize| self.inodes[*inode].cached.len() as u64;
+        (self.capacity).map_or(u64::MAX, |capacity| {
+            capacity.saturating_sub(self.names.values().map(len).sum())
+        })
     }
 
     fn append(&mut self, file: FileId, bytes: &[u8]) {

@@ -23,4 +23,4 @@ mod tests;
 pub mod time;
 
 pub use recorded::{Recorded, RecordedTurn, Written};
-pub use space::Directory;
+pub use space::{Directory, Space};

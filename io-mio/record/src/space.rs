@@ -18,8 +18,10 @@ const GROWTH_PARTS: u64 = 4;
 
 /// The size of a file system, and how much of it this process may still use.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Space {
+pub struct Space {
+    /// Its size.
     pub total_bytes: u64,
+    /// What a process without privileges may still write.
     pub free_bytes: u64,
 }
 

@@ -8,6 +8,7 @@ use crate::log::words;
 use bytes::Bytes;
 use in_place::Drafts;
 use reprise_engine::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, OpenMode};
+use reprise_record::Space;
 use smallvec::SmallVec;
 use std::collections::{BTreeMap, HashMap};
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
@@ -89,6 +90,9 @@ impl Disk {
             DiskRequest::MakeDir { path } => done(make_dir(&path)),
             DiskRequest::List { path } => list(&path).map(DiskReply::Names),
             DiskRequest::Modified { path } => modified(&path),
+            DiskRequest::Space { path } => Ok(DiskReply::Space {
+                free_bytes: Space::of(Path::new(&path)).map_or(u64::MAX, |it| it.free_bytes),
+            }),
             DiskRequest::Lock {
                 file,
                 path,

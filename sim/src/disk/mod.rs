@@ -537,6 +537,9 @@ impl Disk {
             DiskRequest::Remove { path } => self.files.remove(&path),
             DiskRequest::MakeDir { path } => self.files.make_dir(&path),
             DiskRequest::List { path } => self.files.list(&path),
+            DiskRequest::Space { .. } => Ok(DiskReply::Space {
+                free_bytes: self.faults.space.unwrap_or(u64::MAX),
+            }),
             // Files have no times here, so no choice between them can rest on one.
             DiskRequest::Modified { path } => {
                 (self.files.find(&path)).map(|_| DiskReply::Modified { unix_us: 0 })

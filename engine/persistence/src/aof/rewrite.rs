@@ -35,11 +35,20 @@ impl Aof {
         {
             return false;
         }
-        let clears_error = self.clears_error();
+        let clears_error = self.clears_error(settings);
         self.scheduled |= clears_error;
-        if self.scheduled {
-            let is_urgent = clears_error || self.state == State::Waiting;
-            return !self.is_backed_off(now, is_urgent, outbox);
+        let is_short = self.is_short_of_room(settings);
+        if self.scheduled || is_short {
+            let averts_error = is_short && self.has_room_for_last_base();
+            let is_urgent = averts_error || clears_error || self.state == State::Waiting;
+            let is_due = !self.is_backed_off(now, is_urgent, outbox);
+            if is_due && !self.scheduled {
+                outbox.notice(format!(
+                    "Starting automatic rewriting of AOF: only {} bytes of disk space are left",
+                    self.free_bytes()
+                ));
+            }
+            return is_due;
         }
         let size = self.current_size();
         let automatic = self.state == State::On && settings.aof_rewrite_percentage > 0;
@@ -57,8 +66,14 @@ impl Aof {
     }
 
     /// Whether a successful rewrite would clear an error, and so let writes through again.
-    fn clears_error(&self) -> bool {
-        self.has_failed_sync() || self.first_base_error.is_some()
+    fn clears_error(&self, settings: &Settings) -> bool {
+        self.has_failed_sync()
+            || self.first_base_error.is_some()
+            || self.has_failed_write() && self.may_rewrite_for_room(settings)
+    }
+
+    pub(super) fn has_failed_write(&self) -> bool {
+        (self.appender.as_ref()).is_some_and(|file| file.write_error.is_some())
     }
 
     pub(super) fn has_failed_sync(&self) -> bool {
@@ -285,12 +300,14 @@ impl Aof {
         match rewrite.stage {
             Stage::Drain => {
                 if let Some(appender) = &mut self.appender {
-                    let writes_on = appender.sync_error.is_none();
-                    if let Some(why) = appender.write_error.clone()
-                        && writes_on
-                        && !appender.busy()
-                    {
-                        return self.fail_rewrite(now, why, outbox);
+                    // An increment that takes no writes is given up only for a complete base. Until then it is tried
+                    // again, so that some free space is enough to go on.
+                    if appender.write_error.is_some() && appender.sync_error.is_none() {
+                        let is_replaced = rewrite.base.is_none();
+                        if !is_replaced || appender.busy() || appender.sync_rest(now, outbox) {
+                            return;
+                        }
+                        appender.give_up();
                     }
                     if !appender.drained() || appender.sync_rest(now, outbox) {
                         return;

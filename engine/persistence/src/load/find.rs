@@ -365,7 +365,7 @@ impl Load {
         let later: Vec<Entry> = increments.drain(last + 1..).collect();
         let unsure = &increments[last].name;
         outbox.warn(format!(
-            "A sync of {unsure} had failed, and no rewrite has succeeded since: what came after its last good sync is \
+            "A write or sync of {unsure} had failed, and no rewrite has succeeded since: what came after its last good sync is \
              left out, with {} later files",
             later.len()
         ));

@@ -1,6 +1,7 @@
 //! The whole engine and its files: when replies are sent, and what shutdown and start-up do if the disk is full.
 
 mod later_data;
+mod small_disk;
 
 use alloc::format;
 use alloc::string::String;

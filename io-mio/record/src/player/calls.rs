@@ -127,11 +127,13 @@ impl<'a> Run<'a> {
         let start = self.part.header.now;
         let mut engine = Engine::new(config.clone(), seed, start);
         engine.log_changes(true);
-        if self.stand_in.is_some() {
+        let version = self.part.header.version.as_str();
+        let has_earlier_sizes =
+            file::EARLIER_PACE.contains(&version) || file::EARLIER_SIZES.contains(&version);
+        if has_earlier_sizes || file::EARLIER_FILES.contains(&version) {
             engine.keep_earlier_files();
         }
-        let version = self.part.header.version.as_str();
-        if file::EARLIER_PACE.contains(&version) || file::EARLIER_SIZES.contains(&version) {
+        if has_earlier_sizes {
             engine.keep_earlier_sizes();
         }
         if file::EARLIER_PACE.contains(&version) {

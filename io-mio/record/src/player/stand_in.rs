@@ -148,13 +148,15 @@ impl StandIn {
 
 /// Whether a request can have this result.
 fn is_answer_to(request: &DiskRequest, result: &Result<DiskReply, DiskError>) -> bool {
-    use DiskRequest::{Close, List, Open, Read, Sync, Write};
+    use DiskRequest::{Close, List, Modified, Open, Read, Space, Sync, Write};
     match (request, result) {
         (Close { .. } | Read { .. } | Sync { .. } | Write { .. }, Err(error)) => {
             error.kind != DiskErrorKind::NotFound
         }
         (_, Err(_)) => true,
         (List { .. }, Ok(reply)) => matches!(reply, DiskReply::Names(_)),
+        (Modified { .. }, Ok(reply)) => matches!(reply, DiskReply::Modified { .. }),
+        (Space { .. }, Ok(DiskReply::Space { .. })) => true,
         (Open { .. }, Ok(reply)) => matches!(reply, DiskReply::Opened { .. }),
         (Read { .. }, Ok(reply)) => matches!(reply, DiskReply::Data(_)),
         (_, Ok(reply)) => *reply == DiskReply::Done,
