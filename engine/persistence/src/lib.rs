@@ -779,7 +779,12 @@ impl Persistence {
         self.aof.writes_first_base()
     }
 
-    /// Whether that first base follows a [`rebase`](Persistence::rebase), and not `appendonly yes`.
+    /// Whether the append-only file is on, but takes writes that a start would not find, and has no error that refuses them.
+    pub fn awaits_first_base(&self) -> bool {
+        self.settings.append_only && self.aof.state != State::On && self.aof.error().is_none()
+    }
+
+    /// Whether the first base follows a [`rebase`](Persistence::rebase), and not `appendonly yes`.
     pub fn was_rebased(&self) -> bool {
         self.aof.was_rebased
     }

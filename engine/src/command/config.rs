@@ -12,7 +12,7 @@ use crate::client::{Blocked, Session, alert};
 use crate::config::{Access, Config, ConfigError, Directive, ReplicaOf};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
-use crate::exec::config_confirmation::waits_for_runtime;
+use crate::exec::config_confirmation::{awaits_first_base, waits_for_runtime};
 use crate::exec::parts::{Conditions, Parts, Server};
 use crate::exec::{evict, permission};
 use crate::face::{ConnId, Effect, LogLevel, Refusal};
@@ -59,11 +59,16 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         .map_err(|error| CommandError::text(error.reply()))?;
     // ACL SETUSER may have replaced a password that is now set again.
     let password = &parts.config.requirepass;
-    let is_restored = (pairs.iter()).any(|(name, _)| name.eq_ignore_ascii_case(b"requirepass"))
+    let names = |wanted: &[u8]| (pairs.iter()).any(|(name, _)| name.eq_ignore_ascii_case(wanted));
+    let is_restored = names(b"requirepass")
         && !password.is_empty()
         && !parts.acl.default_user().has_password(password);
     if is_restored && !changed.contains(&"requirepass") {
         changed.push("requirepass");
+    }
+    // A client that asks again after a timeout gets no earlier answer than the first.
+    if names(b"appendonly") && awaits_first_base(parts) && !changed.contains(&"appendonly") {
+        changed.push("appendonly");
     }
     let waits = before.is_some() && !changed.is_empty();
     // The old passwords could not be restored after a refusal, so with `before` the new one waits for the runtime.
@@ -127,30 +132,55 @@ fn replace_reply(parts: &mut Parts, conn: ConnId, at: Range<u64>, error: Option<
     }
 }
 
+/// The client of a change, if it is blocked for a reply of its own.
+fn waiting_client(parts: &Parts, told: &PendingConfigChange) -> Option<ConnId> {
+    told.conn.filter(|&conn| {
+        let session = parts.sessions.clients.get(conn);
+        told.answered.is_none()
+            && session.is_some_and(|s| s.blocked.as_deref() == Some(&Blocked::ConfigSet))
+    })
+}
+
+/// Tells the client of a change that it is in effect.
+fn confirm(parts: &mut Parts, told: PendingConfigChange) {
+    let waiting = waiting_client(parts, &told);
+    if let Some((conn, at)) = told.conn.zip(told.answered) {
+        replace_reply(parts, conn, at, None);
+    }
+    if let Some(session) = waiting.and_then(|conn| parts.sessions.clients.get_mut(conn)) {
+        session.out.ok();
+        let conn = session.conn;
+        parts.unblock(conn);
+    }
+}
+
+/// Answers `CONFIG SET appendonly yes` once the first base is durable, or has failed, so that writes are refused.
+pub(crate) fn confirm_append_only(parts: &mut Parts) {
+    while !parts.pending.awaiting_first_base.is_empty()
+        && !awaits_first_base(parts)
+        && let Some(told) = parts.pending.awaiting_first_base.pop_front()
+    {
+        confirm(parts, told);
+    }
+}
+
 /// Handles the runtime's answer to the oldest configuration change that it was sent.
 pub(crate) fn reconfigured(parts: &mut Parts, refused: Option<Refusal>) {
     let Some(told) = parts.pending.config_changes.pop_front() else {
         return;
     };
-    let amended = told.conn.zip(told.answered);
-    let waiting = told.conn.filter(|_| amended.is_none()).filter(|&conn| {
-        let session = parts.sessions.clients.get(conn);
-        session.is_some_and(|s| s.blocked.as_deref() == Some(&Blocked::ConfigSet))
-    });
     let Some(Refusal { name, reason }) = refused else {
         if told.conn.is_some() && told.before.is_some() && told.names.contains(&"requirepass") {
             set_password(parts, None);
         }
-        if let Some((conn, at)) = amended {
-            replace_reply(parts, conn, at, None);
-        }
-        if let Some(session) = waiting.and_then(|conn| parts.sessions.clients.get_mut(conn)) {
-            session.out.ok();
-            let conn = session.conn;
-            parts.unblock(conn);
-        }
-        return;
+        let turns_on = told.conn.is_some() && told.names.contains(&"appendonly");
+        return match turns_on && awaits_first_base(parts) {
+            true => parts.pending.awaiting_first_base.push_back(told),
+            false => confirm(parts, told),
+        };
     };
+    let waiting = waiting_client(parts, &told);
+    let amended = told.conn.zip(told.answered);
     let Some(before) = told.before else {
         let text = format!("Failed applying restored failed CONFIG SET command: {reason}");
         return parts.log(LogLevel::Warning, text);

@@ -52,7 +52,7 @@ mod undo;
 use alloc::string::String;
 
 pub(crate) use cluster_trim::slots_to_trim;
-pub(crate) use config::reconfigured;
+pub(crate) use config::{confirm_append_only, reconfigured};
 pub(crate) use config_reload::reload as reload_config;
 pub(crate) use metrics::render as metrics;
 #[doc(hidden)]

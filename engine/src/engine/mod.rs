@@ -504,6 +504,7 @@ impl Engine {
         if !self.parts.sessions.blocked.is_empty() {
             self.answer_waits(now);
         }
+        crate::command::confirm_append_only(&mut self.parts);
         crate::exec::blocking::unblock_timed_out(&mut self.parts, now);
         if !self.parts.suspended.owns_data() {
             crate::exec::blocking::serve(&mut self.parts, now);
@@ -606,6 +607,11 @@ impl Engine {
                 self.config_files.on_refusal(change, &self.parts.config);
             }
             crate::command::reconfigured(&mut self.parts, refused);
+            let parts = &mut self.parts;
+            // A client waits for the first base, so that begins now, and not at the next tick.
+            if !parts.pending.awaiting_first_base.is_empty() && !parts.is(Conditions::LOADING) {
+                parts.persistence.tick(self.now, parts.keyspace.changes);
+            }
         }
     }
 

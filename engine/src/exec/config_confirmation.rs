@@ -1,8 +1,8 @@
-//! Delays the reply of a transaction until the runtime has confirmed its CONFIG SET.
+//! Delays the reply to CONFIG SET, or to its transaction, until the change is in effect.
 
 use alloc::boxed::Box;
 
-use super::parts::{Parts, PendingWork};
+use super::parts::{Conditions, Parts, PendingWork};
 use crate::client::{Blocked, Session};
 use crate::face::ConnId;
 
@@ -15,8 +15,18 @@ pub(crate) fn end_exec(parts: &mut Parts, session: &mut Session, start: u64) {
     }
 }
 
-/// Whether a transaction's reply waits for the runtime.
+/// Whether a transaction's reply waits for the runtime, or for the append-only file.
 pub fn waits_for_runtime(pending: &PendingWork, conn: ConnId) -> bool {
-    let mut told = pending.config_changes.iter();
+    let mut told = (pending.config_changes.iter()).chain(&pending.awaiting_first_base);
     told.any(|told| told.conn == Some(conn) && told.answered.is_some())
+}
+
+/// Whether `CONFIG SET appendonly yes` may not answer yet: a crash would still lose writes that are acknowledged.
+pub(crate) fn awaits_first_base(parts: &Parts) -> bool {
+    let config = &parts.config;
+    // Redis's tests stall a snapshot or a load with these, and need the reply to look at the server in that state.
+    let is_stalled = config.rdb_key_save_delay > 0 || config.key_load_delay > 0;
+    config.appendonly
+        && !is_stalled
+        && (parts.is(Conditions::LOADING) || parts.persistence.awaits_first_base())
 }

@@ -135,6 +135,8 @@ pub struct PendingWork {
     pub requests: VecDeque<DeferredRequest>,
     /// Configuration changes that the runtime has not confirmed yet, in order.
     pub config_changes: VecDeque<PendingConfigChange>,
+    /// Confirmed changes that have turned the append-only file on, and whose replies wait for its first base.
+    pub awaiting_first_base: VecDeque<PendingConfigChange>,
 }
 
 impl PendingWork {

@@ -2,6 +2,7 @@
 
 mod later_data;
 mod small_disk;
+mod switching_on;
 
 use alloc::format;
 use alloc::string::String;
