@@ -17,10 +17,13 @@
 //! afterwards. A new base marks the snapshot that it finds. So whenever a process ends, the snapshot beside an append-only
 //! file has a marker; one without has been put there by somebody else (see `load::choose`).
 //!
+//! A marker with `seq` 0 and an extent is only made beside a durable manifest. So it also tells a manifest that was lost
+//! from one that a crash kept from being written, and each append-only file gets one when its first manifest is durable.
+//!
 //! Redis, Valkey and earlier releases ignore markers.
 
-use super::Settings;
 use super::outbox::{Outbox, Ticket};
+use super::{Settings, file};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -226,6 +229,23 @@ impl Order {
     /// the append-only file is first created leaves parts without one, but none that anybody has counted on.)
     pub fn proves_manifest(&self, has_writes: bool) -> bool {
         (self.markers.iter()).any(|it| it.seq == 0 && (has_writes || it.extent.is_some()))
+    }
+
+    /// The manifest with this base is durable: adds a marker that proves so. It does not change which file is later, since
+    /// the marker with the highest `seq` counts. If it cannot be created, the next start tries again.
+    pub fn prove_manifest(&mut self, base_seq: u64, settings: &Settings, outbox: &mut Outbox) {
+        let Some(&snapshot) = self.snapshots.first() else {
+            return;
+        };
+        let least = Extent {
+            base_seq,
+            increment_seq: 0,
+            bytes: 0,
+        };
+        let marker = self.mark(snapshot, 0, Some(least));
+        for request in marker.create(file::BASE_MARKER, settings) {
+            outbox.disk(request, Ticket::Nobody);
+        }
     }
 
     /// This snapshot is on the disk, or is about to be. False if that was known.

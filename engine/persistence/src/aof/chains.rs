@@ -96,6 +96,7 @@ impl Aof {
                 self.appender = Some(appender);
                 self.manifest = target;
                 self.state = State::On;
+                self.prove_manifest(settings, outbox);
                 outbox.push(Action::Ready);
                 self.clean_up(settings, outbox);
             }
@@ -131,6 +132,7 @@ impl Aof {
                 increment_path,
             } => {
                 self.switched(now, target, base_len, increment_path, outbox);
+                self.prove_manifest(settings, outbox);
                 let name = base_path.rsplit('/').next().unwrap_or_default();
                 outbox.notice(format!(
                     "Successfully renamed the temporary AOF base file {} into {name}",
@@ -141,6 +143,16 @@ impl Aof {
             }
             Purpose::Manifest { target } => self.manifest = target,
             Purpose::Lock => {}
+        }
+    }
+
+    /// Makes sure that a start would notice the loss of the manifest, which is durable now.
+    fn prove_manifest(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        let base_seq = self.manifest.base_seq;
+        // A log that a start has created with an empty base has no data but the writes in its increment.
+        let has_only_writes = base_seq == 1 && self.figures.rewrites == 0;
+        if !self.order.proves_manifest(has_only_writes) {
+            self.order.prove_manifest(base_seq, settings, outbox);
         }
     }
 

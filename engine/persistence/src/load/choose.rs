@@ -223,7 +223,7 @@ impl Load {
             return self.load_configured(settings, outbox);
         }
         let bytes = survey.increments.iter().map(|(_, len)| len).sum();
-        if !has_log && !survey.increments.is_empty() && self.order.proves_manifest(bytes > 0) {
+        if !has_log && self.has_lost_manifest(&survey.increments, settings) {
             let (manifest, dir) = (settings.manifest_path(), &settings.append_dirname);
             let text = format!(
                 "{manifest} is missing, but the files that it named are there. Nothing was changed. Restore it, or move \
@@ -266,6 +266,18 @@ impl Load {
             survey.paths.push(settings.append_filename.clone());
         }
         self.ask_time(survey, outbox);
+    }
+
+    /// There is no manifest: whether the parts that are there had one. `increments`: their numbers and lengths.
+    fn has_lost_manifest(&self, increments: &[(u64, u64)], settings: &Settings) -> bool {
+        let has_writes = increments.iter().any(|(_, len)| *len > 0);
+        if !self.order.has_markers() {
+            // Another program's files, which a new log would overwrite. (A crash of ours leaves markers, or a first base and no writes.)
+            let was_rewritten = self.has_base_after(1, settings);
+            return settings.append_only && (has_writes || was_rewritten);
+        }
+        let has_parts = !increments.is_empty() || self.has_base_after(0, settings);
+        has_parts && self.order.proves_manifest(has_writes)
     }
 
     fn ask_time(&mut self, survey: Survey, outbox: &mut Outbox) {

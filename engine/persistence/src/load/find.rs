@@ -388,6 +388,12 @@ impl Load {
         self.names.iter().flatten().filter_map(numbered).collect()
     }
 
+    /// Whether there is a base with a higher number than this.
+    pub(super) fn has_base_after(&self, seq: u64, settings: &Settings) -> bool {
+        let has = |kind| !self.newer_files(settings, kind, seq).is_empty();
+        has("base.rdb") || has("base.aof")
+    }
+
     /// The names of all increments that the manifest does not list.
     pub fn stray_increments(&self, settings: &Settings) -> BTreeSet<String> {
         let found = self.newer_files(settings, "incr.aof", 0).into_iter();
@@ -398,9 +404,7 @@ impl Load {
     /// Increments newer than those in the manifest; none if there is a newer base, too (see `load`).
     fn unlisted_increments(&mut self, settings: &Settings) -> Vec<String> {
         let found = self.newer_files(settings, "incr.aof", self.manifest.increment_seq);
-        let has_newer =
-            |kind| !(self.newer_files(settings, kind, self.manifest.base_seq)).is_empty();
-        if has_newer("base.rdb") || has_newer("base.aof") {
+        if self.has_base_after(self.manifest.base_seq, settings) {
             // The next rewrite replaces that base. By then the manifest must list a newer increment than these.
             let seqs = found.iter().map(|(seq, _)| *seq);
             if let Some(newest) = seqs.filter(|seq| *seq < i64::MAX as u64).max() {

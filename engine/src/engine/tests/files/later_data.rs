@@ -291,15 +291,41 @@ fn a_log_that_another_program_has_continued_is_not_dropped() {
     }
 }
 
+#[track_caller]
+fn assert_manifest_is_missed(settings: &str, disk: &Disk) {
+    let node = start(settings, disk);
+    assert_eq!((node.exited, node.logged("is missing")), (Some(1), 1));
+    assert_eq!(files(&node.disk), files(disk));
+}
+
 #[test]
 fn parts_whose_manifest_is_lost_stop_the_start() {
-    for commands in [&["SET k 1"][..], &["SET k 1", "SAVE", "SET k 2"]] {
-        let mut disk = killed(server(LOGGED, commands));
+    let on = "CONFIG SET appendonly yes";
+    let mut from_snapshot = start(LOGGED, &killed(server(SNAPSHOTS, &["SET k 1", "SAVE"])));
+    from_snapshot.run("SET k 2");
+    for node in [
+        server(LOGGED, &["SET k 1"]),
+        server(LOGGED, &["SET k 1", "SAVE", "SET k 2"]),
+        server(LOGGED, &["SET k 1", "BGREWRITEAOF"]),
+        server(SNAPSHOTS, &["SET k 1", "SAVE", on, "SET k 2"]),
+        server(SNAPSHOTS, &["SET k 1", on]),
+        server(SNAPSHOTS, &["SET k 1", "BGREWRITEAOF"]),
+        from_snapshot,
+    ] {
+        let mut disk = killed(node);
         remove(&mut disk, ".manifest");
         for settings in ALL {
-            let node = start(settings, &disk);
-            assert_eq!((node.exited, node.logged("is missing")), (Some(1), 1));
-            assert_eq!(files(&node.disk), files(&disk));
+            assert_manifest_is_missed(settings, &disk);
         }
+    }
+}
+
+#[test]
+fn parts_of_redis_whose_manifest_is_lost_are_not_overwritten() {
+    for commands in [&["SET k 1"][..], &["SET k 1", "BGREWRITEAOF"]] {
+        let mut disk = killed(server(LOGGED, commands));
+        remove(&mut disk, ".manifest");
+        remove(&mut disk, ".snapshot");
+        assert_manifest_is_missed(LOGGED, &disk);
     }
 }
