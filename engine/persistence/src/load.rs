@@ -227,7 +227,7 @@ struct Reading {
     transaction: Option<Vec<Command>>,
     /// Commands ready to be returned.
     ready: VecDeque<Command>,
-    /// Offset after the last complete command or transaction.
+    /// Offset after the last complete command, transaction or note.
     valid: u64,
 }
 

@@ -248,6 +248,9 @@ impl Load {
                 Next::NeedMore => Found::NeedMore,
                 Next::Note(note) => {
                     let end = reader.offset();
+                    if reading.transaction.is_none() {
+                        reading.valid = end;
+                    }
                     self.on_note(&note, end, settings, outbox)
                 }
                 Next::Short => Found::Short,

@@ -329,3 +329,13 @@ fn parts_of_redis_whose_manifest_is_lost_are_not_overwritten() {
         assert_manifest_is_missed(LOGGED, &disk);
     }
 }
+
+#[test]
+fn a_torn_end_is_cut_off_behind_the_checksum_that_a_marker_counts() {
+    let mut disk = killed(server(LOGGED, &["SET k 1", "SAVE"]));
+    let whole = disk.content(INCREMENT).unwrap().to_vec();
+    disk.put(INCREMENT, &[&whole, &b"*3\r\n$3\r\nSE"[..]].concat());
+    let disk = killed(start(LOGGED, &disk));
+    assert_eq!(disk.content(INCREMENT), Some(&whole[..]));
+    assert_eq!(start(LOGGED, &disk).logged("loading both"), 0);
+}
