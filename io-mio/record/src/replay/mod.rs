@@ -23,7 +23,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 /// Why the tool cannot do what it was asked for.
 #[derive(Debug, thiserror::Error)]
-enum Error {
+pub(crate) enum Error {
     #[error(transparent)]
     Player(#[from] player::Error),
     #[error(transparent)]
@@ -213,8 +213,15 @@ fn gap(from_us: u64, next: Option<&Part>) -> Error {
     ))
 }
 
-/// Writes the data as a snapshot.
-fn export(moment: &mut Moment, path: &Path) -> Result<(), Error> {
+/// Writes the data as a snapshot, unless it may not be what the server had.
+pub(crate) fn export(moment: &mut Moment, path: &Path) -> Result<(), Error> {
+    if let Some(unix_us) = moment.differs_since_us {
+        return Err(Error::Other(format!(
+            "nothing was exported: from about {} on the data may not be what the server had. Stop before that with \
+             --until, or use the program that made the recording",
+            words::time(unix_us)
+        )));
+    }
     let engine = moment.engine.as_mut().expect("a moment that was sought");
     write_file(path, |file| {
         engine.export(moment.now, |bytes| file.write_all(bytes))

@@ -525,3 +525,19 @@ fn scripts_that_an_earlier_release_has_suspended_keep_their_order() {
     let order = "abababababbbbbbaabbbbbaaabaaaaaaaabbbaaaaaabbbbbbbaaaaaabbbaabbb";
     assert_eq!(ask(&mut moment, "GET order"), format!("$64 {order}"));
 }
+
+#[test]
+fn data_that_did_not_play_as_recorded_is_not_exported() {
+    let mut server = recorded(true);
+    assert_eq!(server.run(0, "SELECT 5 ; SET k 1"), "+OK +OK");
+    let mut recording = end(&mut server);
+    let path = server.recording().join("export.rdb");
+    let Content::Calls { config, .. } = &mut recording.parts[0].header.content else {
+        panic!("it has no inputs");
+    };
+    config.databases = 1;
+    let played = recording.parts[0].play(Stop::End, Needs::Data, &mut |_| true);
+    let error = crate::replay::export(&mut played.unwrap(), &path).unwrap_err();
+    assert!(error.to_string().starts_with("nothing was exported"));
+    assert!(!path.exists());
+}
