@@ -202,6 +202,8 @@ cases! { works:
     whole_chain_as_authorities: "chain; cat two.crt one.crt ca.crt >>my.crt; cp my.crt ca.crt";
     directory_of_authorities: "usual; mkdir d; mv ca.crt d; echo text >d/README; openssl rehash d; mv d ca.crt";
     intermediate_marked_as_trusted: "chain; openssl x509 -addtrust anyExtendedKeyUsage -in two.crt >ca.crt";
+    authority_renewed_with_another_type_of_key: "rsa ca; self ca; CN=ca sign new new $CA; cat new.crt >>ca.crt; sign my new authorityKeyIdentifier=none";
+    authority_before_its_renewal_with_another_type_of_key: "rsa ca; self ca; sign my ca authorityKeyIdentifier=none; CN=ca sign new new $CA; cat new.crt >>ca.crt";
     renewed_authority: "sign ca ca $CA -days -1; mv ca.crt old; usual; rewrite ca.crt cat old -";
 
     rsa_2560: "rsa my 2560; usual";
@@ -238,6 +240,7 @@ cases! { works:
 
 cases! { works_in_tls_13:
     rsa_pss_keys: "openssl genpkey -algorithm RSA-PSS -out my.key; cp my.key ca.key; usual";
+    rsa_pss_key_as_in_pkcs_12: "openssl genpkey -algorithm RSA-PSS -pkeyopt rsa_pss_keygen_md:sha384 -pkeyopt rsa_pss_keygen_mgf1_md:sha384 -out my.key; alone -sha384; rewrite my.key openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES $PASS";
     rsa_pss_key_for_one_hash: "openssl genpkey -algorithm RSA-PSS -pkeyopt rsa_pss_keygen_md:sha384 -pkeyopt rsa_pss_keygen_mgf1_md:sha384 -out my.key; alone -sha384";
 }
 

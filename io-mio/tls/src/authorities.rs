@@ -35,9 +35,12 @@ impl Authorities {
         files::trusted(file, dir).map(Authorities::of)
     }
 
-    /// Trusts those of these certificates that can be read.
+    /// Trusts those of the system's certificates that can be read. They vouch for the names of hosts.
     pub fn from_der(certificates: &[CertificateDer<'_>]) -> Authorities {
-        Authorities::of((certificates.iter()).filter_map(|der| Certificate::read_trusted(der)))
+        let readable = (certificates.iter()).filter_map(|der| Certificate::read_trusted(der));
+        let mut made = Authorities::of(readable);
+        made.store.constrains_wildcards = true;
+        made
     }
 
     fn of(certificates: impl IntoIterator<Item = Certificate>) -> Authorities {
@@ -106,12 +109,39 @@ impl Authorities {
                 (peer, others.collect(), false)
             }
         };
-        let Validation { chain, error } =
-            (self.store).validate(&peer, &others, is_anchor, purpose, now.as_secs());
+        let validate = |peer: &Certificate, others: &[Certificate]| {
+            (self.store).validate(peer, others, is_anchor, purpose, now.as_secs())
+        };
+        let mut validation = validate(&peer, &others);
+        if validation.error.is_some()
+            && !is_anchor
+            && let Some(sent) = self.with_issuers(&peer, &others, now)
+        {
+            validation = validate(&sent[0], &sent[1..]);
+        }
+        let Validation { chain, error } = validation;
         match error.or_else(|| beyond_libcrypto(&chain, purpose, now.as_secs())) {
             None => Ok(()),
             Some((code, depth)) => Err(reason(code, chain.get(depth).unwrap_or(&peer), now)),
         }
+    }
+
+    /// The peer's certificate and the others, if libcrypto may have taken a namesake for the issuer of one of them.
+    fn with_issuers(
+        &self,
+        peer: &Certificate,
+        others: &[Certificate],
+        now: UnixTime,
+    ) -> Option<Vec<Certificate>> {
+        let mut has_changed = false;
+        let sent = std::iter::once(peer).chain(others).map(|certificate| {
+            let candidates = self.certificates().chain(others);
+            let copy = certificate.with_issuer_among(candidates, now.as_secs());
+            has_changed |= copy.is_some();
+            copy.unwrap_or_else(|| certificate.clone())
+        });
+        let sent = Vec::from_iter(sent);
+        has_changed.then_some(sent)
     }
 }
 

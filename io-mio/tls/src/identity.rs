@@ -18,13 +18,14 @@ pub fn identity(
     provider: &CryptoProvider,
 ) -> Result<CertifiedKey, String> {
     const UNUSABLE: &str = "it is damaged, or none of RSA with 2048 to 8192 bits, P-256, P-384, P-521, Ed25519 and ML-DSA";
-    let signer = match pss::Key::read(&key) {
+    let info = (chain.first()).and_then(|first| Some(Certificate::read(first)?.public_key_info()));
+    let parsed = (info.as_deref()).and_then(|info| SubjectPublicKeyInfoRef::from_der(info).ok());
+    let signer = match parsed.and_then(|info| pss::Key::read(&key, info.algorithm)) {
         Some(key) => Arc::new(key),
         None => (provider.key_provider.load_private_key(key)).map_err(|_| UNUSABLE)?,
     };
     let ours = signer.public_key().and_then(|info| key_bits(&info));
-    let certified =
-        (chain.first()).and_then(|first| key_bits(&Certificate::read(first)?.public_key_info()));
+    let certified = info.and_then(|info| key_bits(&info));
     if let Some((ours, certified)) = ours.zip(certified)
         && ours != certified
     {

@@ -86,17 +86,23 @@ pub fn handshake_verifier(scheme: SignatureScheme) -> Option<&'static RsaParamet
 #[derive(Debug)]
 pub struct Key {
     ordinary: Arc<dyn SigningKey>,
-    /// The only scheme, if the key names its hash.
+    /// The only scheme, if the certificate names a hash.
     only: Option<SignatureScheme>,
 }
 
 impl Key {
-    /// `None` if this is no usable key of RSA-PSS.
-    pub fn read(key: &PrivateKeyDer<'_>) -> Option<Key> {
-        let info = PrivateKeyInfoRef::from_der(key.secret_der()).ok()?;
-        let inner = (info.algorithm.oid == NAME).then(|| info.private_key.as_bytes())?;
+    /// `None` unless the key is usable, and its certificate names RSA-PSS as its `algorithm`.
+    pub fn read(key: &PrivateKeyDer<'_>, algorithm: AlgorithmIdentifierRef<'_>) -> Option<Key> {
+        let inner = match key {
+            _ if algorithm.oid != NAME => return None,
+            PrivateKeyDer::Pkcs1(key) => key.secret_pkcs1_der(),
+            _ => (PrivateKeyInfoRef::from_der(key.secret_der())
+                .ok()?
+                .private_key)
+                .as_bytes(),
+        };
         let hash =
-            hash_name(info.algorithm).and_then(|name| HASHES.iter().find(|hash| hash.name == name));
+            hash_name(algorithm).and_then(|name| HASHES.iter().find(|hash| hash.name == name));
         Some(Key {
             ordinary: any_supported_type(&PrivateKeyDer::Pkcs1(inner.into())).ok()?,
             only: hash.map(|hash| hash.scheme),

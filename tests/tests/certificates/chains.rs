@@ -49,6 +49,10 @@ const TRAITS: &[&str] = &[
     "root trust=-addtrust clientAuth | root extendedKeyUsage=serverAuth",
     "leaf signer=stranger",
     "issuer signer=stranger | issuer place=trusted",
+    // Namesakes without key identifiers.
+    "leaf name=upper | leaf authorityKeyIdentifier=none",
+    "leaf name=upper | leaf authorityKeyIdentifier=none | issuer key=rsa-2048",
+    "issuer name=root | issuer key=rsa-2048 | issuer place=sent | issuer authorityKeyIdentifier=none | leaf authorityKeyIdentifier=none",
     // Who may issue.
     "issuer basicConstraints=CA:FALSE",
     "issuer basicConstraints= | issuer keyUsage=keyCertSign",
@@ -81,6 +85,8 @@ const TRAITS: &[&str] = &[
     "issuer nameConstraints=excluded;DNS:db.test",
     "root nameConstraints=permitted;DNS:test | leaf name=admin.example | leaf subjectAltName=URI:spiffe://a.test/b",
     "root nameConstraints=permitted;DNS:test | leaf name=admin.example",
+    "root nameConstraints=permitted;DNS:test | leaf name=*.example | leaf subjectAltName=",
+    "root nameConstraints=permitted;DNS:test | leaf name=admin.example. | leaf subjectAltName=",
     "root nameConstraints=permitted;DNS:test | leaf name=J. Smith | leaf subjectAltName=",
     "root nameConstraints=critical,permitted;URI:.test | leaf subjectAltName=URI:spiffe://a.test/b",
     "root nameConstraints=critical,permitted;URI:.test | leaf subjectAltName=URI:spiffe://a.example/b",

@@ -3,7 +3,7 @@
 //! These functions change only the parsed form of a certificate that was just read. libcrypto keeps the original bytes,
 //! and checks the signature on those.
 
-use super::{Owned, Purpose, sys};
+use super::{Certificate, Owned, Purpose, sys};
 use std::ffi::c_int;
 use std::ptr::null_mut;
 
@@ -101,6 +101,23 @@ fn set_basic_constraints(x509: &mut Owned<sys::X509>, is_authority: bool) -> Opt
     // SAFETY: the value has the type of this extension, and the function copies it.
     let done = unsafe {
         sys::X509_add1_ext_i2d(x509.as_ptr(), sys::NID_basic_constraints, value, 0, flags)
+    };
+    (done == 1).then_some(())
+}
+
+/// Gives a certificate without an authority key identifier one that fits only `issuer`.
+pub(super) fn name_issuer(x509: &mut Owned<sys::X509>, issuer: &Certificate) -> Option<()> {
+    // SAFETY: the issuer owns its identifier and its number. The value has the type of this extension, and the function
+    // only copies it.
+    let done = unsafe {
+        let mut identifier = sys::AUTHORITY_KEYID {
+            keyid: sys::X509_get0_subject_key_id(issuer.as_ptr()).cast_mut(),
+            issuer: null_mut(),
+            serial: sys::X509_get0_serialNumber(issuer.as_ptr()).cast_mut(),
+        };
+        let (value, flags) = ((&raw mut identifier).cast(), sys::X509V3_ADD_DEFAULT as _);
+        let extension = sys::NID_authority_key_identifier;
+        sys::X509_add1_ext_i2d(x509.as_ptr(), extension, value, 0, flags)
     };
     (done == 1).then_some(())
 }

@@ -55,6 +55,11 @@ pub fn pkcs12(der: &[u8], password: &[u8]) -> Option<Vec<u8>> {
             password.len(),
         );
         let key = Owned::new(key, sys::EVP_PKEY_free)?;
+        if sys::EVP_PKEY_id(key.as_ptr()) == sys::EVP_PKEY_RSA_PSS {
+            // AWS-LC cannot write such a key as PKCS #8. The certificate says that it is for RSA-PSS.
+            let rsa = sys::EVP_PKEY_get0_RSA(key.as_ptr());
+            return Some(encode(|out| sys::i2d_RSAPrivateKey(rsa, out)));
+        }
         let info = Owned::new(
             sys::EVP_PKEY2PKCS8(key.as_ptr()),
             sys::PKCS8_PRIV_KEY_INFO_free,

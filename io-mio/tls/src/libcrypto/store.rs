@@ -27,7 +27,12 @@ impl Purpose {
 
 /// Trusted certificates, by their subjects.
 #[derive(Debug)]
-pub struct Store(Owned<sys::X509_STORE>);
+pub struct Store {
+    trusted: Owned<sys::X509_STORE>,
+    /// Whether name constraints also apply to common names that OpenSSL takes for no domain, although they can match a
+    /// host: `*.example.com`. Whoever checks the names of hosts needs that.
+    pub constrains_wildcards: bool,
+}
 
 // SAFETY: libcrypto locks a store when it looks something up.
 unsafe impl Send for Store {}
@@ -45,14 +50,18 @@ pub struct Validation {
 impl Default for Store {
     fn default() -> Store {
         // SAFETY: the store is new.
-        Store(unsafe { Owned::new(sys::X509_STORE_new(), sys::X509_STORE_free) }.expect(ALLOCATED))
+        let trusted = unsafe { Owned::new(sys::X509_STORE_new(), sys::X509_STORE_free) };
+        Store {
+            trusted: trusted.expect(ALLOCATED),
+            constrains_wildcards: false,
+        }
     }
 }
 
 impl Store {
     pub fn add(&mut self, certificate: &Certificate) {
         // SAFETY: the store takes a reference of its own.
-        let done = unsafe { sys::X509_STORE_add_cert(self.0.as_ptr(), certificate.as_ptr()) };
+        let done = unsafe { sys::X509_STORE_add_cert(self.trusted.as_ptr(), certificate.as_ptr()) };
         assert_eq!(done, 1, "{ALLOCATED}");
     }
 
@@ -78,10 +87,13 @@ impl Store {
             let owned =
                 Owned::new(sys::X509_STORE_CTX_new(), sys::X509_STORE_CTX_free).expect(ALLOCATED);
             let context = owned.as_ptr();
-            let is_ready =
-                sys::X509_STORE_CTX_init(context, self.0.as_ptr(), peer.as_ptr(), others.as_ptr())
-                    == 1
-                    && sys::X509_STORE_CTX_set_purpose(context, purpose) == 1;
+            let is_ready = sys::X509_STORE_CTX_init(
+                context,
+                self.trusted.as_ptr(),
+                peer.as_ptr(),
+                others.as_ptr(),
+            ) == 1
+                && sys::X509_STORE_CTX_set_purpose(context, purpose) == 1;
             assert!(is_ready, "{ALLOCATED}");
             sys::X509_STORE_CTX_set_time_posix(context, 0, unix_s.try_into().unwrap_or(i64::MAX));
             if let Some(anchors) = &anchors {
@@ -89,7 +101,10 @@ impl Store {
                 sys::X509_STORE_CTX_set_flags(context, sys::X509_V_FLAG_PARTIAL_CHAIN as _);
             }
             // Under name constraints AWS-LC takes "J. Smith" for a malformed domain. OpenSSL takes it for none.
-            if !peer.common_names().any(|name| may_be_domain(&name)) {
+            let is_constrained = |name: Vec<u8>| {
+                may_be_domain(&name) && (self.constrains_wildcards || has_plain_labels(&name))
+            };
+            if !peer.common_names().any(is_constrained) {
                 let flags = sys::X509_CHECK_FLAG_NEVER_CHECK_SUBJECT as _;
                 sys::X509_VERIFY_PARAM_set_hostflags(
                     sys::X509_STORE_CTX_get0_param(context),
@@ -132,6 +147,12 @@ pub fn error_text(code: c_int) -> &'static str {
 
 fn may_be_domain(name: &[u8]) -> bool {
     name.contains(&b'.') && name.is_ascii() && !name.contains(&b' ')
+}
+
+/// Whether no label is a wildcard, is empty, or begins or ends with a hyphen.
+fn has_plain_labels(name: &[u8]) -> bool {
+    let mut labels = name.split(|&byte| byte == b'.');
+    labels.all(|label| !matches!(label, [] | [b'*'] | [b'-', ..] | [.., b'-']))
 }
 
 /// A `STACK_OF(X509)` that does not own its certificates.

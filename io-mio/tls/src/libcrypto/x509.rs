@@ -47,19 +47,7 @@ impl Certificate {
             if let Some((_, parsed)) = recent.iter().find(|(known, _)| known == der) {
                 return Some(parsed.clone());
             }
-            let (mut next, len) = (der.as_ptr(), der.len().try_into().ok()?);
-            // SAFETY: the function reads at most `len` bytes, and hands over a new certificate.
-            let mut x509 = unsafe {
-                Owned::new(
-                    sys::d2i_X509(null_mut(), &raw mut next, len),
-                    sys::X509_free,
-                )?
-            };
-            if next != der.as_ptr_range().end {
-                return None;
-            }
-            compatibility::adapt(&mut x509)?;
-            let parsed = Certificate(x509);
+            let parsed = Certificate(parse(der)?);
             recent.truncate(MAX_RECENT - 1);
             recent.push_front((der.to_vec(), parsed.clone()));
             Some(parsed)
@@ -79,6 +67,44 @@ impl Certificate {
         compatibility::adapt(&mut x509)?;
         compatibility::adapt_trusted(&mut x509)?;
         Some(Certificate(x509))
+    }
+
+    /// A copy for which libcrypto finds the issuer that OpenSSL finds; `None` if it needs none.
+    ///
+    /// Where several `candidates` have the issuer's name and no key identifier tells them apart, AWS-LC takes the first.
+    /// OpenSSL skips those whose type of key cannot have made the signature.
+    pub(crate) fn with_issuer_among<'a>(
+        &'a self,
+        candidates: impl Iterator<Item = &'a Certificate>,
+        unix_s: u64,
+    ) -> Option<Certificate> {
+        // SAFETY: both certificates are alive.
+        let is_named = |it: &&Certificate| unsafe {
+            sys::X509_check_issued(it.as_ptr(), self.as_ptr()) == sys::X509_V_OK
+        };
+        let named = std::iter::once(self).chain(candidates).filter(is_named);
+        let (fitting, others): (Vec<_>, Vec<_>) = named.partition(|it| it.has_key_type_for(self));
+        let is_valid =
+            |it: &&Certificate| (it.since_unix_s()..=it.until_unix_s()).contains(&unix_s);
+        let issuer = fitting
+            .into_iter()
+            .find(is_valid)
+            .filter(|_| !others.is_empty())?;
+        let mut copy = parse(&self.to_der())?;
+        compatibility::name_issuer(&mut copy, issuer)?;
+        Some(Certificate(copy))
+    }
+
+    /// Whether its key is of the type with which `signed` was signed.
+    fn has_key_type_for(&self, signed: &Certificate) -> bool {
+        let (mut signer, none) = (0, null_mut());
+        // SAFETY: the certificate owns its key. X509_get_signature_info skips the results whose pointers are null.
+        let own = unsafe {
+            let key = sys::X509_get0_pubkey(self.as_ptr());
+            sys::X509_get_signature_info(signed.as_ptr(), none, &raw mut signer, none, null_mut());
+            (!key.is_null()).then(|| sys::EVP_PKEY_id(key))
+        };
+        own == Some(signer) || own == Some(sys::EVP_PKEY_RSA_PSS) && signer == sys::EVP_PKEY_RSA
     }
 
     /// One more reference to a certificate.
@@ -280,4 +306,21 @@ impl Clone for Certificate {
         // SAFETY: the certificate is alive.
         unsafe { Certificate::share(self.as_ptr()) }
     }
+}
+
+/// A certificate of a peer that nobody else has yet.
+fn parse(der: &[u8]) -> Option<Owned<sys::X509>> {
+    let (mut next, len) = (der.as_ptr(), der.len().try_into().ok()?);
+    // SAFETY: the function reads at most `len` bytes, and hands over a new certificate.
+    let mut x509 = unsafe {
+        Owned::new(
+            sys::d2i_X509(null_mut(), &raw mut next, len),
+            sys::X509_free,
+        )?
+    };
+    if next != der.as_ptr_range().end {
+        return None;
+    }
+    compatibility::adapt(&mut x509)?;
+    Some(x509)
 }
