@@ -102,9 +102,6 @@ class Host:
         server = ['save ""', "appendonly yes", "appendfsync always", "repl-diskless-sync-delay 0"]
         if number > 1:
             server.append(f"replicaof 10.77.0.1 {SERVER_PORT}")
-        if options.ack:
-            is_reprise = b"Reprise" in subprocess.check_output([program, "--version"])
-            server.append(f"min-replicas-to-ack {options.ack}" if is_reprise else "replica-priority 0")
         sentinel = [
             f"port {SENTINEL_PORT}",
             f"sentinel monitor {GROUP} 10.77.0.1 {SERVER_PORT} {len(options.programs) // 2 + 1}",
@@ -293,13 +290,12 @@ def run(hosts: list[Host], options: argparse.Namespace) -> bool:
     if options.history:
         with open(options.history, "w") as file:
             file.writelines(f"{line}\n" for host in hosts for line in host.history)
-    return acknowledged > 0 and not doubled and not stale and not ((options.ack or options.group) and lost)
+    return acknowledged > 0 and not doubled and not stale and not (options.group and lost)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("programs", nargs="+", help="a server program for each host; the first is the primary")
-    parser.add_argument("--ack", type=int, default=0, help="min-replicas-to-ack; Redis and Valkey are then never promoted")
     parser.add_argument("--group", action="store_true", help="a declared group instead of sentinels")
     parser.add_argument("--witness", action="store_true", help="its last member is a witness")
     parser.add_argument("--shards", action="store_true", help="a cluster whose shards are groups; it needs redis-cli")

@@ -210,16 +210,11 @@ impl Engine {
             keeps_files: config.appendonly || !config.save.0.is_empty(),
             saves_snapshots: !config.appendonly || config.aof_use_rdb_preamble,
             may_flush_first: config.repl_diskless_load == ReplDisklessLoad::FlushBeforeLoad,
-            follows_by_order: !config.cluster_enabled && !replication.counts_for_group(),
+            follows_by_order: !config.cluster_enabled && !replication.holds_acknowledged_writes(),
         }
     }
 
-    /// How many other members of its replication group may fail, so that the rest can still elect a primary.
-    pub fn spare_members(&self) -> usize {
-        self.parts.replication.spare_members()
-    }
-
-    /// Whether it is a primary that serves no data, because too few members of its replication group follow it.
+    /// Whether it is a primary that serves no data, because it is not the established leader of its shard's group.
     pub fn lacks_quorum(&self) -> bool {
         !self.parts.replication.following() && !crate::exec::slot_ledger::leads(&self.parts)
     }

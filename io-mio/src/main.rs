@@ -55,6 +55,7 @@ use poll::Environment;
 use reprise_engine::LogLevel;
 use reprise_engine::config::file::CommandLine;
 use reprise_engine::config::{Config, Supervised};
+use reprise_engine::replication::{forgotten_membership, weakened_failover};
 use reprise_record::Recorded;
 use std::ffi::OsString;
 use std::fs;
@@ -156,7 +157,8 @@ fn serve(program: String, line: CommandLine, sentinel: bool, user: Option<&str>)
         }
     };
     let read = |file: &str| std::fs::read_to_string(file).ok();
-    if let Some(why) = reprise_engine::replication::forgotten_membership(&config, read) {
+    let refusal = forgotten_membership(&config, read).or_else(|| weakened_failover(&config, read));
+    if let Some(why) = refusal {
         early.warning(&why);
         return 1;
     }

@@ -1,7 +1,7 @@
 //! Draws what happens to the members of a cluster: replicas are reset, and nodes return at other addresses or with older disks.
 
 use crate::faults::Fault;
-use crate::node::{PORT, Program, ip};
+use crate::node::{PORT, ip};
 use crate::plan::Plan;
 use crate::rng::{Concern, Rng};
 use crate::time::{MS, SEC};
@@ -19,24 +19,16 @@ pub fn vary(mut plan: Plan) -> Plan {
     plan
 }
 
-/// Replicas of a cluster get `CLUSTER RESET`. A replication group loses a member by that, as by a lost disk: so one that may
-/// forget writes in other ways gets none, and another only one.
+/// Replicas of a cluster get `CLUSTER RESET`.
 fn add_resets(plan: &mut Plan) {
     let rng = &mut Rng::new(plan.seed, Concern::Resets);
-    let is_member = |node: &u16| plan.programs[usize::from(*node)].is_synchronous();
-    let members = Vec::from_iter((0..plan.servers()).filter(is_member));
-    let is_durable =
-        |node: &u16| plan.programs[usize::from(*node)].directive("appendfsync") == Some("always");
     // (The operator who introduces them again would invite a stranger.)
     let has_stranger =
         (plan.faults.iter()).any(|(_, fault)| matches!(fault, Fault::Stranger { .. }));
-    let (nodes, count) = match members.is_empty() {
-        true if rng.chance(150) => (Vec::from_iter(0..plan.servers()), rng.log_range(1, 8)),
-        false if rng.chance(500) && members.iter().all(is_durable) && !takes_a_member(plan) => {
-            (members, 1)
-        }
-        _ => return,
-    };
+    if !rng.chance(150) {
+        return;
+    }
+    let (nodes, count) = (Vec::from_iter(0..plan.servers()), rng.log_range(1, 8));
     for _ in (0..count).filter(|_| !has_stranger) {
         // The operator repeats an order for five seconds: none is left when the faults end.
         let at = rng.range(SEC, plan.chaos_until - 6 * SEC);
@@ -45,14 +37,14 @@ fn add_resets(plan: &mut Plan) {
     }
 }
 
-/// Whether a replication group may lose a member by a fault of this plan already.
+/// Whether a group may lose a member by a fault of this plan already.
 pub(crate) fn takes_a_member(plan: &Plan) -> bool {
     let mut faults = plan.faults.iter();
     faults.any(|(_, fault)| matches!(fault, Fault::Replicate { .. } | Fault::Wipe { .. }))
 }
 
 /// A node gets an earlier snapshot of its whole volume, often from before a failover of its shard. Only in a cluster whose
-/// shards and addresses stay as they are, and that may lose writes.
+/// shards and addresses stay as they are.
 fn add_rollback(plan: &mut Plan) {
     let rng = &mut Rng::new(plan.seed, Concern::Rollbacks);
     let changes_members = plan.faults.iter().any(|(_, fault)| {
@@ -62,8 +54,7 @@ fn add_rollback(plan: &mut Plan) {
             Dismiss { .. } | Forget { .. } | Readdress { .. } | Replicate { .. }
         )
     });
-    let is_lossless = plan.programs.iter().any(Program::is_synchronous);
-    if !rng.chance(200) || changes_members || is_lossless || plan.kind.moves_slots() {
+    if !rng.chance(200) || changes_members || plan.kind.moves_slots() {
         return;
     }
     plan.configure("cluster-allow-replica-migration", "no");

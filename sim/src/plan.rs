@@ -30,11 +30,11 @@ pub enum Kind {
     Snapshots,
     /// A primary and its replicas.
     Replicated,
-    /// A primary whose replies wait until some of its replicas have the write: no failover loses anything.
+    /// A primary whose replies wait until some of its replicas have the write.
     Synchronous,
     /// The same, and Sentinels that decide who is the primary.
     Sentinel,
-    /// Three primaries, three replicas. In some worlds the replies of one shard wait for a replica.
+    /// Three primaries, three replicas.
     Cluster,
     /// A cluster whose slots move: see [`resharding`](crate::resharding).
     Resharding,

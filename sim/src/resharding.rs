@@ -37,8 +37,6 @@ const ORDERS: &[&str] = &[
 enum Keeper {
     /// The disks of primaries without replicas.
     Disks,
-    /// Replication groups.
-    Groups,
     /// `group-shards`.
     GroupShards,
     /// Asynchronous replicas, so a failover may lose writes.
@@ -77,8 +75,7 @@ impl Shards {
 pub fn plan(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Resharding);
     let (keeper, nodes) = match rng.below(10) {
-        0..=3 => (Keeper::Disks, SHARDS),
-        4..=8 => (Keeper::Groups, rng.range(6, 9) as u16),
+        0..=6 => (Keeper::Disks, SHARDS),
         _ => (Keeper::Replicas, rng.range(5, 7) as u16),
     };
     with_migrations(seed, keeper, nodes, rng)
@@ -97,11 +94,7 @@ pub(crate) fn with_group_shards(seed: u64, nodes: u16, by_key: bool) -> Plan {
 
 fn with_migrations(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan {
     let mut plan = scenario::basic_plan(seed, Kind::Cluster);
-    let mut directives = directives(keeper, rng);
-    // (Only shards of three nodes can elect a primary themselves.)
-    if nodes > 2 * SHARDS && Rng::new(seed, Concern::ShardFailover).chance(300) {
-        directives.push(("cluster-shard-failover", "yes".into()));
-    }
+    let directives = directives(keeper, rng);
     plan.kind = Kind::Resharding;
     set_shards(&mut plan, nodes, directives);
     plan.durability = if keeper == Keeper::Replicas {
@@ -125,14 +118,10 @@ fn with_migrations(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan
     plan
 }
 
-/// Draws a world of the kind `key-by-key`: three shards that lose nothing.
+/// Draws a world of the kind `key-by-key`: three primaries that lose nothing.
 pub fn key_by_key(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Resharding);
-    let (keeper, nodes) = match rng.chance(500) {
-        true => (Keeper::Disks, SHARDS),
-        false => (Keeper::Groups, rng.range(7, 9) as u16),
-    };
-    with_moved_keys(seed, keeper, nodes, rng)
+    with_moved_keys(seed, Keeper::Disks, SHARDS, rng)
 }
 
 fn with_moved_keys(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan {
@@ -149,9 +138,7 @@ fn with_moved_keys(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan
     plan.chaos_until = plan.chaos_until.min(14 * SEC);
     // (For failovers to meet open slots, many must be open for long.)
     let (movers, pause_us) = match keeper {
-        Keeper::Groups | Keeper::GroupShards if rng.chance(800) => {
-            (plan.groups, rng.log_range(30 * MS, 500 * MS))
-        }
+        Keeper::GroupShards if rng.chance(800) => (plan.groups, rng.log_range(30 * MS, 500 * MS)),
         _ => (1, rng.log_range(100, 100 * MS)),
     };
     let job = Job::MoveSlots;
@@ -248,9 +235,6 @@ fn directives(keeper: Keeper, rng: &mut Rng) -> Vec<(&'static str, String)> {
     ];
     if keeper != Keeper::Replicas {
         directives.push(("appendfsync", "always"));
-    }
-    if keeper == Keeper::Groups {
-        directives.push(("min-replicas-to-ack", "1"));
     }
     if keeper == Keeper::GroupShards {
         directives.push(("group-shards", "yes"));

@@ -44,14 +44,12 @@ pub enum Concern {
     ScriptDebugClient,
     /// Requests of a world at full load.
     Load,
-    /// Which servers form a replication group, and its settings.
+    /// The shape and settings of a group, or for how many replicas replies wait.
     Group,
     /// The shards, orders and faults of a world whose slots move.
     Resharding,
     /// Which nodes of a cluster are of an older version.
     Versions,
-    /// Whether shards elect their primaries themselves.
-    ShardFailover,
     /// What a world of a varied kind has beyond its base.
     Variety,
     /// What one application does.
@@ -115,7 +113,6 @@ impl Concern {
             Concern::Group => (16, 0),
             Concern::Resharding => (17, 0),
             Concern::Versions => (18, 0),
-            Concern::ShardFailover => (19, 0),
             Concern::Variety => (20, 0),
             Concern::App(n) => (21, n),
             Concern::Variation(n) => (22, n),

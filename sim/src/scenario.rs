@@ -23,17 +23,6 @@ use crate::workload::Mix;
 use std::ops::Range;
 
 const SAVES: &[&str] = &["BGREWRITEAOF", "BGSAVE", "BGREWRITEAOF", "SAVE"];
-/// Orders to single servers, as of operators who disagree about the primary.
-const GROUP_ORDERS: &[&str] = &[
-    "BGREWRITEAOF",
-    "BGSAVE",
-    "CONFIG SET min-replicas-to-ack 1",
-    "FAILOVER TIMEOUT 500",
-    "REPLICAOF NO ONE",
-    "REPLICAOF NO ONE",
-    "REPLICAOF 10.0.0.1 6379",
-    "REPLICAOF 10.0.0.2 6379",
-];
 const CLUSTER_ORDERS: &[&str] = &[
     "BGREWRITEAOF",
     "BGSAVE",
@@ -157,9 +146,10 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
         ..mix
     };
     let clock = rng.chance(400);
-    let group = Group::draw(seed, kind, servers);
-    let mut menu = menu(rng, kind, nodes, clock);
-    menu.wipe &= group.is_none();
+    let to_ack = kind
+        .is_synchronous()
+        .then(|| replicas_to_ack(seed, servers));
+    let menu = menu(rng, kind, nodes, clock);
     let skewed = rng.chance(500);
     let clocks = (0..nodes).map(|_| {
         let skew = if skewed {
@@ -180,7 +170,7 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
     };
     let programs: Vec<Program> = (0..nodes)
         .map(|node| match node < servers {
-            true => program(kind, node, group.as_ref(), rng),
+            true => program(kind, node, to_ack, rng),
             false => sentinel(node, sentinels, rng),
         })
         .collect();
@@ -248,7 +238,7 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
         programs,
         clocks,
         durability: match kind {
-            Kind::Always | Kind::Synchronous | Kind::Sentinel | Kind::Toy => Durability::All,
+            Kind::Always | Kind::Toy => Durability::All,
             Kind::EverySec => Durability::TwoSeconds,
             _ => Durability::Nothing,
         },
@@ -405,7 +395,6 @@ pub(crate) fn menu(rng: &mut Rng, kind: Kind, nodes: u16, clock: bool) -> Menu {
         commands: match kind {
             Kind::Toy => &[],
             Kind::Cluster => CLUSTER_ORDERS,
-            Kind::Synchronous => GROUP_ORDERS,
             Kind::Snapshots => &["BGSAVE", "SAVE", "BGSAVE"],
             _ => SAVES,
         },
@@ -449,52 +438,21 @@ fn network(rng: &mut Rng) -> NetSettings {
     }
 }
 
-/// The servers whose replies wait for replicas.
-pub(crate) struct Group {
-    members: Vec<u16>,
-    /// `min-replicas-to-ack`.
-    to_ack: u64,
-    /// A member without an append-only file: each restart takes what it has acknowledged.
-    forgetful: Option<u16>,
+/// Draws `min-replicas-to-ack` for so many servers.
+fn replicas_to_ack(seed: u64, servers: u16) -> u64 {
+    let (rng, replicas) = (&mut Rng::new(seed, Concern::Group), u64::from(servers) - 1);
+    rng.range(1, replicas).min(rng.range(1, replicas))
 }
 
-impl Group {
-    fn draw(seed: u64, kind: Kind, servers: u16) -> Option<Group> {
-        let rng = &mut Rng::new(seed, Concern::Group);
-        let members: Vec<u16> = match kind {
-            Kind::Synchronous | Kind::Sentinel => (0..servers).collect(),
-            Kind::Cluster if rng.chance(600) => {
-                // The shard with several replicas, if there is one.
-                let layout = layout(seed);
-                let shard = |primary: u16| {
-                    let replicas =
-                        (3..6).filter(move |node| layout[usize::from(node - 3)] == primary);
-                    std::iter::once(primary)
-                        .chain(replicas)
-                        .collect::<Vec<u16>>()
-                };
-                (0..3).map(shard).find(|members| members.len() > 2)?
-            }
-            _ => return None,
-        };
-        let replicas = members.len() as u64 - 1;
-        Some(Group {
-            to_ack: rng.range(1, replicas).min(rng.range(1, replicas)),
-            forgetful: rng.chance(300).then(|| *rng.pick(&members)),
-            members,
-        })
-    }
-}
-
-pub(crate) fn program(kind: Kind, node: u16, group: Option<&Group>, rng: &mut Rng) -> Program {
+/// Draws the directives of a server. `to_ack`: for how many replicas its replies wait.
+pub(crate) fn program(kind: Kind, node: u16, to_ack: Option<u64>, rng: &mut Rng) -> Program {
     let mut directives: Vec<(&'static str, String)> =
         vec![("save", "\"\"".into()), ("protected-mode", "no".into())];
     let mut say = |name: &'static str, value: &str| directives.push((name, value.into()));
-    let own_group = group.filter(|group| group.members.contains(&node));
-    let synchronous = own_group.is_some();
-    if let Some(group) = own_group {
-        say("min-replicas-to-ack", &format!("{}", group.to_ack));
-        if group.forgetful != Some(node) {
+    let synchronous = to_ack.is_some();
+    if let Some(to_ack) = to_ack {
+        say("min-replicas-to-ack", &to_ack.to_string());
+        if rng.chance(900) {
             say("appendonly", "yes");
             say("appendfsync", "always");
         }
@@ -574,12 +532,8 @@ pub(crate) fn program(kind: Kind, node: u16, group: Option<&Group>, rng: &mut Rn
             say("repl-diskless-sync-delay", "0");
             say("repl-timeout", "10");
             say("repl-ping-replica-period", "1");
-            if !synchronous && rng.chance(500) {
+            if rng.chance(500) {
                 say("appendonly", "yes");
-            }
-            if group.is_some() {
-                // (The checker knows the group by its nodes.)
-                say("cluster-migration-barrier", "9");
             }
         }
     }

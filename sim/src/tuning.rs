@@ -94,9 +94,9 @@ const ACK_TIMEOUTS: &[Line] = &[
     "CONFIG SET min-replicas-to-ack 1",
     "CONFIG SET min-replicas-to-ack 2",
 ];
-const BEGIN_GROUP: Line = "CONFIG SET min-replicas-to-ack 1";
-/// The way out of a replication group that has no quorum.
-pub(crate) const END_GROUP: Line = "CONFIG SET min-replicas-to-ack 0";
+const BEGIN_WAITING: Line = "CONFIG SET min-replicas-to-ack 1";
+/// Lets a primary that lacks replicas answer again.
+pub(crate) const END_WAITING: Line = "CONFIG SET min-replicas-to-ack 0";
 
 /// Ways to keep other servers and Sentinels from logging in, or from doing some of their work.
 const LOCKOUTS: &[Line] = &[
@@ -125,7 +125,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (100, add_monitoring),
         (100, add_aborted_shutdowns),
         (100, add_ack_timeouts),
-        (100, add_passing_groups),
+        (100, add_passing_waits),
         (100, add_passive_replicas),
         (500, add_assigned_replicas),
         (100, add_long_loads),
@@ -472,9 +472,9 @@ fn add_ack_timeouts(plan: &mut Plan, rng: &mut Rng) {
     }
 }
 
-/// Operators begin and end replication groups on running servers, on one or on all. A server that restarts does not wait
-/// for replicas. After the faults, the operator ends all groups.
-fn add_passing_groups(plan: &mut Plan, rng: &mut Rng) {
+/// Operators turn `min-replicas-to-ack` on and off, on one running server or on all. A server that restarts does not wait
+/// for replicas. After the faults, the operator turns it off everywhere.
+fn add_passing_waits(plan: &mut Plan, rng: &mut Rng) {
     if !is_asynchronous(plan) {
         return;
     }
@@ -483,7 +483,7 @@ fn add_passing_groups(plan: &mut Plan, rng: &mut Rng) {
         let end = begin + rng.log_range(MS, 8 * SEC);
         for node in 0..plan.servers() {
             if rng.chance(per_mille) {
-                let orders = [(begin, BEGIN_GROUP), (end, END_GROUP)];
+                let orders = [(begin, BEGIN_WAITING), (end, END_WAITING)];
                 (plan.faults).extend(orders.map(|(at, line)| (at, Fault::Command { node, line })));
             }
         }

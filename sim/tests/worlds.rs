@@ -3,7 +3,6 @@
 use reprise_sim::aim::Blow;
 use reprise_sim::checkers::Invariant;
 use reprise_sim::faults::Fault;
-use reprise_sim::node::Program;
 use reprise_sim::plan::{Kind, Plan};
 use reprise_sim::scenario;
 use reprise_sim::time::{MS, SEC};
@@ -120,7 +119,6 @@ fn failover_loses_only_writes_not_yet_replicated() {
         "acl.refused-in-exec",
         "core.served",
         "disk.wiped",
-        "group.ended",
         "link.cached-primary",
         "psync.accepted",
         "psync.no-backlog",
@@ -133,24 +131,14 @@ fn failover_loses_only_writes_not_yet_replicated() {
 }
 
 #[test]
-fn failover_loses_nothing_that_a_group_acknowledged() {
-    let marks = [
-        "core.served",
-        "group.fetch-failed",
-        "group.fetched",
-        "group.gave-up",
-        "group.no-quorum",
-        "link.cached-primary",
-        "psync.accepted",
-        "psync.too-far",
-    ];
+fn enough_replicas_have_each_write_that_is_acknowledged() {
+    let marks = ["link.cached-primary", "psync.accepted", "psync.too-far"];
     check_worlds(Kind::Synchronous, 300, &marks);
 }
 
 #[test]
-fn sentinels_agree_on_a_primary_and_lose_nothing() {
+fn sentinels_agree_on_a_primary() {
     let marks = [
-        "group.fetched",
         "psync.accepted",
         "sentinel.elected",
         "sentinel.failover",
@@ -228,7 +216,6 @@ fn leases_hold_until_clocks_differ_by_more_than_a_quarter() {
 fn slots_move_and_nothing_is_lost() {
     let marks = [
         "cluster.won",
-        "group.fetched",
         "migration.asked-in-vain",
         "migration.cancelled",
         "pubsub.slot-left",
@@ -244,13 +231,18 @@ fn slots_move_and_nothing_is_lost() {
 fn slots_move_key_by_key_and_nothing_is_lost() {
     let marks = [
         "keys.import-defended",
-        "keys.import-inherited",
         "keys.in-doubt",
         "keys.migrated",
-        "keys.migration-inherited",
         "keys.slot-moved",
     ];
     check_worlds(Kind::KeyByKey, 120, &marks);
+}
+
+#[test]
+fn a_new_leader_goes_on_with_the_slots_that_move_key_by_key() {
+    for mark in ["keys.import-inherited", "keys.migration-inherited"] {
+        check_rare_mark(Kind::Shards, mark, Plan::moves_keys);
+    }
 }
 
 #[test]
@@ -266,7 +258,6 @@ fn cluster_recovers_and_agrees_on_slots() {
         "cluster.won",
         "core.served",
         "disk.wiped",
-        "group.fetched",
         "psync.accepted",
         "psync.too-far",
         "stream.compared",
@@ -342,14 +333,6 @@ fn a_spare_replica_migrates_to_an_orphaned_primary() {
         };
         plan.faults = vec![(SEC, crash)];
         plan.chaos_until = plan.chaos_until.max(SEC + for_us);
-        // (No shard is synchronous, so none has to keep its replicas.)
-        for program in &mut plan.programs {
-            if let Program::Engine(directives) = program {
-                directives.retain(|(name, _)| {
-                    !["min-replicas-to-ack", "cluster-migration-barrier"].contains(name)
-                });
-            }
-        }
     });
     assert!(report.failures.is_empty(), "{}", report.describe_failures());
     assert!(report.marks.of("cluster.replica-migrates") > 0);

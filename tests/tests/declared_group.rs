@@ -7,7 +7,7 @@ mod shards;
 use reprise_tests::files::copy;
 use reprise_tests::server::{Launch, subject_is_oracle};
 use reprise_tests::wait::{SOON, eventually, until};
-use reprise_tests::{Server, Value, subject};
+use reprise_tests::{Server, Value, oracle, subject};
 use std::fs;
 use std::io::Write;
 
@@ -441,4 +441,29 @@ fn a_witness_lets_go_of_a_group_whose_disks_are_all_lost() {
     });
     servers[2].ok("GROUP JOIN");
     is_whole(&servers);
+}
+
+#[test]
+fn redis_reads_the_stream_and_the_files_of_a_group() {
+    let (Some(redis), Some(mut servers)) = (oracle(), group_of(subject)) else {
+        return;
+    };
+    let index = leader(&servers);
+    let (member, mut replica) = (&mut servers[index], redis.set("appendonly", "yes").start());
+    replica.ok(&format!("REPLICAOF 127.0.0.1 {}", member.port()));
+    until(SOON * 2, "Redis is connected, but no member", || {
+        info(member, "group_outsiders") == "1"
+    });
+    member.ok("SET key value");
+    until(SOON, "Redis has the write", || {
+        replica.run("GET key") == Value::bulk("value")
+    });
+    assert!(!replica.log().contains("CRITICAL"), "{}", replica.log());
+
+    member.terminate();
+    replica.kill();
+    fs::remove_dir_all(replica.path("appendonlydir")).expect("its own files");
+    fs::rename(member.path("appendonlydir"), replica.path("appendonlydir")).expect("ours");
+    replica.restart();
+    assert_eq!(replica.run("GET key"), Value::bulk("value"));
 }

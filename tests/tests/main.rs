@@ -15,7 +15,6 @@ mod demo;
 mod exchange;
 mod forward;
 mod full_sync;
-mod group;
 mod group_forward;
 mod limited_user;
 mod limits;

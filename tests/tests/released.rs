@@ -1,6 +1,7 @@
 //! Data of released versions can be loaded, and again after it was rewritten. The README in `tests/released/` describes
 //! the data. Redis 7.0 cannot read the folders with expiry of hash fields.
 
+use crate::declared_group::{addresses, configure};
 use reprise_tests::cluster::Cluster;
 use reprise_tests::files::{settle, with_aof};
 use reprise_tests::server::{Launch, RELEASED_GROUP_PORTS, free_port, replay, subject_is_oracle};
@@ -182,36 +183,69 @@ fn released_vectors_producers_and_items_are_loaded() {
     }
 }
 
-#[test]
-fn a_released_replication_group_goes_on() {
-    if subject_is_oracle() {
-        return;
-    }
-    let member = |old_port: u16, primary: Option<&Server>| {
-        let mut launch = with_aof("always").set("min-replicas-to-ack", "1");
-        if let Some(primary) = primary {
-            launch = launch.set("replicaof", &format!("127.0.0.1 {}", primary.port()));
-        }
-        launch.start_with_port(|dir, port| {
-            unpack(&format!("5ca9813f/group/{old_port}"), dir);
-            let file = |port| dir.join(format!("replication-{port}.conf"));
-            fs::rename(file(old_port), file(port)).unwrap();
-        })
-    };
-    let primary = member(13110, None);
-    let replicas = [13111, 13112].map(|port| member(port, Some(&primary)));
-    until(SOON * 2, "the group is complete", || {
-        let info = primary.run("INFO replication").text();
-        info.contains("group_spare_members:1")
-    });
-    for server in replicas.iter().chain([&primary]) {
-        until(SOON, "it has the data", || {
+/// Stopped servers with the files of the released replication group of `min-replicas-to-ack`; the first has led it.
+fn released_replication_group() -> [Server; 3] {
+    [13110, 13111, 13112].map(|old_port| {
+        let mut server = with_aof("always").set("min-replicas-to-ack", "1").start();
+        server.kill();
+        fs::remove_dir_all(server.path("appendonlydir")).expect("the files of an empty server");
+        unpack(&format!("5ca9813f/group/{old_port}"), server.dir());
+        let file = |port| server.path(&format!("replication-{port}.conf"));
+        fs::rename(file(old_port), file(server.port())).unwrap();
+        server
+    })
+}
+
+#[track_caller]
+fn has_the_data_and_takes_writes(servers: &[Server]) {
+    for server in servers {
+        until(SOON * 3, "it has the data", || {
             server.run("DEBUG DIGEST").text() == GROUP_DIGEST
         });
     }
-    until(SOON, "a write is accepted", || {
-        primary.run("SET new 1").is_ok()
+    until(SOON * 3, "a write is accepted", || {
+        servers[0].run("SET new 1").is_ok()
     });
+}
+
+#[test]
+fn a_released_replication_group_starts_only_when_the_weaker_promise_is_accepted() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut servers = released_replication_group();
+    let primary = servers[0].port();
+    for server in &mut servers {
+        let (log, file) = (
+            server.restart_fails(),
+            format!("replication-{}.conf", server.port()),
+        );
+        assert!(
+            log.contains("'group HOST:PORT ...'") && log.contains(&file),
+            "{log}"
+        );
+        fs::remove_file(server.path(&file)).unwrap();
+        server.restart();
+        assert!(!server.log().contains("invalid mark"), "{}", server.log());
+        if server.port() != primary {
+            server.ok(&format!("REPLICAOF 127.0.0.1 {primary}"));
+        }
+    }
+    has_the_data_and_takes_writes(&servers);
+}
+
+#[test]
+fn a_released_replication_group_becomes_a_group() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut servers = released_replication_group();
+    let line = format!("group {}", addresses(&servers));
+    for server in &mut servers {
+        configure(server, &line);
+        server.restart();
+    }
+    has_the_data_and_takes_writes(&servers);
 }
 
 #[test]

@@ -122,19 +122,13 @@ fn nothing_that_all_replicas_acknowledged_is_lost() {
     assert_eq!(writer.lost(primary), 0);
 }
 
-/// With one acknowledgement the two that are left go on, and lose nothing.
+/// With one acknowledgement the two that are left go on. The sentinels promote the replica that has the newer data.
 #[test]
 fn nothing_that_one_replica_acknowledged_is_lost() {
     let mut group = group(3, 3).start();
     let replicas = group.acknowledge_with(1);
     let writer = Writer::start(&group, "list", replicas);
     writer.goes_on();
-    if replicas == 0 {
-        until(SOON, "all are members", || {
-            let spare = |server: &Server| server.conn().info("replication", "group_spare_members");
-            group.servers.iter().all(|server| spare(server) == "1")
-        });
-    }
     group.servers[0].kill();
     let new = group.replaced(0);
     writer.goes_on();

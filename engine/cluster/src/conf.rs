@@ -11,7 +11,7 @@
 //! (Each node is on one line.) Empty lines are skipped. `[…->-…]` are slots that migrate away, `[…-<-…]` slots being
 //! imported, on this node's own line only. The key-value part was added in Redis 7.2; we read `shard-id` from it. The
 //! name of this node's own shard is in `vars`, because Redis 7.0 skips unknown keys there. More lines of
-//! `vars` are described in `imported.rs` and `origin.rs`.
+//! `vars` are described in `imported.rs` and `group_shard.rs`.
 
 use super::node::{Flags, Node, NodeId};
 use super::nodes::Nodes;

@@ -226,8 +226,7 @@ impl Cluster {
         }
         // Pongs renew leases (see state.rs), so ping those who give us one more often.
         let me = self.nodes.me();
-        let is_ours = node.primary == Some(self.nodes.my_key()) && self.settings.shard_failover;
-        let lessor = node.votes() && me.votes() || me.is_primary() && self.is_large() || is_ours;
+        let lessor = node.votes() && me.votes() || me.is_primary() && self.is_large();
         let pause = match self.settings.ping_interval_ms {
             0 if me.primary == Some(key) => self.primary_ping_ms(),
             0 => timeout / 2,

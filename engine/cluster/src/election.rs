@@ -43,8 +43,6 @@ pub(super) struct Election {
     /// Who has said in a trial that it would vote for us, and when the last trial began.
     supporters: BTreeSet<NodeKey>,
     tried_ms: Option<u64>,
-    /// The voters are the nodes of our shard, not the primaries.
-    by_shard: bool,
     /// How many attempts in a row have met a [`Rival::Stranger`].
     collisions: u32,
     /// Whether votes were requested.
@@ -125,8 +123,7 @@ impl Cluster {
         }
         let at = now.mono_ms();
         let manual = self.manual.may_start();
-        let by_shard = !manual && self.needs_shard_election(now);
-        if !self.is_needed(manual, by_shard) {
+        if !self.is_needed(manual) {
             if !self.manual.in_progress() {
                 // The primary may get a new lease: if it fails again, the whole wait begins anew.
                 self.election.reset();
@@ -146,9 +143,7 @@ impl Cluster {
         };
         if age.is_none_or(|age| age > retry_after)
             || (manual && !self.election.asked && !self.manual.scheduled)
-            || by_shard != self.election.by_shard
         {
-            self.election.by_shard = by_shard;
             return self.schedule(now, manual);
         }
         if !self.election.asked && !manual {
@@ -171,7 +166,7 @@ impl Cluster {
         if !self.election.asked {
             return self.ask_for_votes();
         }
-        if self.election.votes.len() >= self.votes_needed() {
+        if self.election.votes.len() >= self.quorum() {
             self.win(now);
         } else {
             self.log_obstacle(now, Obstacle::Votes);
@@ -209,20 +204,19 @@ impl Cluster {
         working.count() >= self.quorum()
     }
 
-    /// How many other nodes have to vote for us.
-    fn votes_needed(&self) -> usize {
-        match self.shard_quorum().filter(|_| self.election.by_shard) {
-            Some(quorum) => quorum - 1,
-            None => self.quorum(),
-        }
-    }
-
     /// Whether a node's vote counts in our election.
     fn is_voter(&self, key: NodeKey) -> bool {
-        match self.election.by_shard {
-            true => self.is_sibling(key) && key != self.nodes.my_key(),
-            false => self.nodes.get(key).is_some_and(|node| node.votes()),
-        }
+        self.nodes.get(key).is_some_and(|node| node.votes())
+    }
+
+    /// Whether a node is another replica of our primary.
+    fn is_sibling(&self, key: NodeKey) -> bool {
+        let primary = self.nodes.me().primary;
+        primary.is_some()
+            && self
+                .nodes
+                .get(key)
+                .is_some_and(|node| node.primary == primary)
     }
 
     /// Whether enough voters would vote for us; if not, asks those who have not said so. Redis cannot be asked, and is
@@ -244,7 +238,7 @@ impl Cluster {
                 ),
             }
         }
-        let passes = supporters >= self.votes_needed();
+        let passes = supporters >= self.quorum();
         let is_due = (self.election.tried_ms).is_none_or(|at| now.mono_ms() - at >= TRIAL_MS);
         if !passes
             && is_due
@@ -278,7 +272,7 @@ impl Cluster {
     }
 
     /// Whether our primary must be replaced, and we may do so.
-    fn is_needed(&self, manual: bool, by_shard: bool) -> bool {
+    fn is_needed(&self, manual: bool) -> bool {
         let me = self.nodes.me();
         let Some(primary) = me
             .primary
@@ -288,7 +282,7 @@ impl Cluster {
             return false;
         };
         !primary.slots.is_empty()
-            && (manual || ((primary.failed() || by_shard) && !self.settings.replica_no_failover))
+            && (manual || (primary.failed() && !self.settings.replica_no_failover))
     }
 
     /// Whether our data allows an election without an operator's command: it must belong to the shard, be no
@@ -503,9 +497,8 @@ impl Cluster {
                 self.election.rival.get_or_insert(Rival::Stranger);
             }
         }
-        // Only primaries with slots can vote, and only they count for the quorum; or else the shard's replicas.
-        let is_for_shard = self.is_sibling(candidate) && self.shard_quorum().is_some();
-        if !self.nodes.me().votes() && !is_for_shard {
+        // Only primaries with slots can vote, and only they count for the quorum.
+        if !self.nodes.me().votes() {
             return;
         }
         match self.refusal(now, candidate, request) {
@@ -580,13 +573,7 @@ impl Cluster {
             return Some("I don't know its master".into());
         };
         let primary = self.nodes.node(key);
-        if self.is_replica() {
-            let stands = is_real && self.election.is_waiting_for(self.current_epoch);
-            let refusal = self.shard_refusal(now, request);
-            if let Some(why) = refusal.or_else(|| stands.then(|| "I stand in this epoch".into())) {
-                return Some(why);
-            }
-        } else if !primary.failed() && !forced {
+        if !primary.failed() && !forced {
             return Some("its master is up".into());
         }
         // Leaders may follow each other at any pace.

@@ -70,7 +70,6 @@ mod seeds;
 pub mod series;
 mod settings;
 mod shard;
-mod shard_election;
 pub mod slots;
 mod sparse;
 mod state;
@@ -253,7 +252,6 @@ impl Cluster {
                 let conf = conf::parse(text)?;
                 self.load(now, conf);
                 self.load_imported(now, text);
-                self.data_origin.load(text);
                 self.group.load(text);
                 self.log(
                     LogLevel::Notice,
@@ -640,7 +638,6 @@ impl Cluster {
             let nodes = marked.as_ref().unwrap_or(&self.nodes);
             let mut text = conf::write(nodes, self.current_epoch, self.last_vote_epoch);
             self.write_imported(&mut text);
-            self.data_origin.write(&mut text);
             self.group.write(&mut text);
             let request = self.saver.begin(text);
             self.act(Action::Disk(request));

@@ -66,8 +66,8 @@ impl Cluster {
         self.reopen_migrating_among(now, &self.nodes.me().slots.clone());
     }
 
-    /// Takes slots from another primary of our replication group. Those whose keys were moving away go on with that.
-    pub fn inherit_slots(&mut self, now: Now, slots: &SlotSet) {
+    /// Takes slots from another primary of our group. Those whose keys were moving away go on with that.
+    pub(super) fn inherit_slots(&mut self, now: Now, slots: &SlotSet) {
         self.take_slots(now, slots);
         self.reopen_migrating_among(now, slots);
         self.settle(now);

@@ -212,7 +212,7 @@ impl Cluster {
     }
 
     /// The other primaries of our shard. There are some after two elections with different maps.
-    pub fn sibling_primaries(&self) -> impl Iterator<Item = &Node> {
+    fn sibling_primaries(&self) -> impl Iterator<Item = &Node> {
         let (me, shard) = (self.nodes.my_key(), Some(self.my_shard()));
         (self.nodes.iter())
             .filter(move |(key, node)| *key != me && node.is_primary() && node.shard == shard)

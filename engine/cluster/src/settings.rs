@@ -73,8 +73,6 @@ pub struct Settings {
     pub no_empty_promotion: bool,
     /// `rebalance` is on.
     pub balances: bool,
-    /// `shard-failover`: a majority of a shard's nodes can replace its primary.
-    pub shard_failover: bool,
     /// `seeds`: the hosts and bus ports at which to look for other nodes.
     pub seeds: Vec<(String, u16)>,
 }
@@ -114,7 +112,6 @@ impl Default for Settings {
             allow_pubsubshard_when_down: true,
             no_empty_promotion: false,
             balances: false,
-            shard_failover: false,
             seeds: Vec::new(),
         }
     }

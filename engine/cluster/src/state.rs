@@ -198,9 +198,7 @@ impl Cluster {
         // As long as no node owns a slot, contact with others is not needed.
         self.health.lease_until = match self.health.size {
             0 => u64::MAX,
-            _ => of_majority
-                .max(of_neighbours)
-                .min(until(self.answered_by_shard())),
+            _ => of_majority.max(of_neighbours),
         };
         self.health.size > 0 && self.health.lease_until >= at
     }

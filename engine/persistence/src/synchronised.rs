@@ -8,8 +8,6 @@ use reprise_base::face::Now;
 pub(super) struct Synchronised {
     /// The number of changes that a snapshot file must contain; `None` once some file has them.
     changes: Option<u64>,
-    /// How many of all changes stand for the keys of full synchronisations.
-    keys: u64,
 }
 
 impl Persistence {
@@ -25,15 +23,9 @@ impl Persistence {
     /// The keys are added to `changes`, so that save points replace the old snapshot beside an append-only file, too.
     pub fn save_synchronised(&mut self, now: Now, keys: u64, changes: &mut u64) {
         *changes += keys.max(1);
-        self.synchronised.keys += keys.max(1);
         self.synchronised.changes = Some(*changes);
         self.poll_synchronised();
         self.tick(now, *changes);
-    }
-
-    /// How much that has added to the number of changes so far.
-    pub fn synchronised_keys(&self) -> u64 {
-        self.synchronised.keys
     }
 
     /// Whether a start would find that data. If not, schedules a save, unless one is running or a rewrite is to do it.

@@ -4,7 +4,7 @@
 //! many replicas have acknowledged the journal up to its command. A server that has just become a primary shows nothing
 //! before they have acknowledged what it found, either: a journal that begins at 0 gets a PING for that, because an
 //! acknowledgement of 0 says that nothing is durable yet. If that takes longer than the time-out, replies leave
-//! alone until the replicas have caught up. Without a time-out, the [group](super::group) has to agree, too.
+//! alone until the replicas have caught up. In a [group](super::group), replies wait for its majority instead.
 
 use super::{Action, Replication};
 use reprise_base::Now;
@@ -35,17 +35,17 @@ impl Replication {
     pub fn allowed_replies(&self) -> u64 {
         // Those that waited when we became a replica must never leave. During a reload it takes long until they are dropped.
         let is_demotion = |action: &Action| matches!(action, Action::Demoted);
-        let is_declared = self.group.declared.is_active();
+        let is_declared = self.group.is_active();
         if (self.settings.min_replicas_to_ack > 0 || is_declared)
             && self.out.0.iter().any(is_demotion)
         {
             return 0;
         }
         if is_declared {
-            return self.group.declared.committed();
+            return self.group.committed();
         }
         match self.waits_for_replicas() && self.acknowledgements.alone_since_us.is_none() {
-            true => (self.acknowledgements.acked).min(self.group.committed(&self.settings)),
+            true => self.acknowledgements.acked,
             false => u64::MAX,
         }
     }
@@ -118,9 +118,7 @@ impl Replication {
     /// condition: the write is answered late.
     pub(super) fn can_be_acknowledged(&self) -> bool {
         let connected = self.serving.online_replicas() >= self.settings.min_replicas_to_ack;
-        self.settings.min_replicas_ack_timeout_ms > 0
-            || self.group.declared.is_active()
-            || connected && self.group.accepts_writes(&self.settings)
+        self.settings.min_replicas_ack_timeout_ms > 0 || self.group.is_active() || connected
     }
 
     /// For INFO: `waiting` for replicas or `alone`, and how often the time-out was reached.

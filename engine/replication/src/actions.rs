@@ -29,8 +29,6 @@ pub struct Settings {
     /// `replica-full-sync-buffer-limit`: how much of the stream may wait for a snapshot, in bytes; 0 is the hard limit of
     /// `client-output-buffer-limit replica`.
     pub full_sync_buffer_bytes: u64,
-    /// The file for this server's promise to its replication group.
-    pub group_file: String,
     /// `client-output-buffer-limit replica`: hard limit in bytes, 0 for none.
     pub output_hard_bytes: u64,
     /// Soft limit in bytes, 0 for none.
@@ -81,7 +79,6 @@ impl Default for Settings {
             diskless_sync_max_replicas: 0,
             dual_channel: false,
             full_sync_buffer_bytes: 0,
-            group_file: "replication-6379.conf".into(),
             output_hard_bytes: 256 << 20,
             output_soft_bytes: 64 << 20,
             output_soft_s: 60,

@@ -30,8 +30,8 @@
 //! - The **stream** arrives as [`Action::Stream`]. The engine executes complete commands and reports them, outside
 //!   MULTI, with [`Replication::applied`]. Only then are the bytes added to our journal and acknowledged. Report
 //!   executed commands before the link's end: bytes that were not applied by then are dropped and requested again.
-//! - **Groups** (`group/`): while [`Replication::has_group`], call [`Replication::update_group`] between turns, and pass
-//!   on [`Replication::poll_disk`]. Snapshots carry [`Replication::stamp`], and marks go to [`Replication::apply_mark`].
+//! - **Groups** (`group/`): call [`Replication::update_declared_group`] between turns, and pass on
+//!   [`Replication::poll_group_disk`]. Snapshots carry [`Replication::stamp`], and marks go to [`Replication::apply_mark`].
 //! - While [`Replication::following`] is true, append nothing else to the journal: a replica adds no writes of its
 //!   own.
 #![no_std]
@@ -50,6 +50,7 @@ mod replconf;
 mod replica;
 mod snapshot;
 mod unapplied;
+mod upgrade;
 
 #[cfg(test)]
 mod tests;
@@ -57,9 +58,6 @@ mod tests;
 pub use acknowledge::to_acknowledge;
 pub use actions::{Action, RdbInfo, Settings, Stats};
 pub use failover::FailoverRequest;
-pub use group::GROUP_QUESTION;
-#[doc(hidden)]
-pub use group::Reads;
 #[cfg(feature = "verify")]
 #[doc(hidden)]
 pub use group::declared::GroupProbe;
@@ -77,12 +75,12 @@ pub use primary::{Background, Filter, SyncReply, SyncRequest};
 pub use replconf::ReplconfReply;
 pub use replconf::{OTHER_NODE, meant_node};
 pub use unapplied::{note_command, note_text};
+pub use upgrade::weakened_failover;
 
 use actions::Outbox;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use group::Group;
 use primary::Serving;
 use replica::Following;
 use reprise_base::journal::Journal;
@@ -104,7 +102,7 @@ struct Context<'a> {
     now: Now,
     settings: &'a Settings,
     ids: &'a mut Ids,
-    group: &'a mut Group,
+    group: &'a mut Declared,
     journal: &'a mut Journal,
     stats: &'a mut Stats,
     out: &'a mut Outbox,
@@ -130,9 +128,7 @@ pub struct Replication {
     synced: Option<u64>,
     failover: Option<failover::Failover>,
     acknowledgements: acknowledge::Acknowledgements,
-    group: Group,
-    /// Where the history of our data stood when we last became a primary.
-    inherited: Option<RdbInfo>,
+    group: Declared,
     unapplied: Option<unapplied::Unapplied>,
     /// See [`Replication::take_note_change`].
     note_has_changed: bool,
@@ -152,8 +148,7 @@ impl Replication {
             synced: None,
             failover: None,
             acknowledgements: Default::default(),
-            group: Group::new(seed),
-            inherited: None,
+            group: Declared::new(seed),
             unapplied: None,
             note_has_changed: false,
         }
@@ -273,6 +268,13 @@ impl Replication {
     ) -> ReplconfReply {
         let (serving, following, mut cx) = self.split(now, journal);
         match (serving.replconf(&mut cx, conn, args), following) {
+            _ if args.contains(&upgrade::OLD_GROUP_CAPABILITY) && cx.expects_old_group() => {
+                return ReplconfReply::Error(
+                    ["NOMASTERLINK ", upgrade::OLD_GROUP_REFUSAL]
+                        .concat()
+                        .into(),
+                );
+            }
             (replconf::Next::Reply(reply), _) => return reply,
             (replconf::Next::Acknowledge, Some(following)) => following.send_ack(&mut cx),
             (replconf::Next::Probe(probe), Some(following)) => following.on_probe(&mut cx, probe),
@@ -321,24 +323,17 @@ impl Replication {
             let error = "NOMASTERLINK Can't SYNC while failing over";
             return SyncReply::Error(error.into());
         }
-        let fetches = self.fetches(request.conn);
         let (serving, following, mut cx) = self.split(now, journal);
         let report =
             (serving.replconf.get(&request.conn)).and_then(|options| options.report.as_ref());
-        if following.as_ref().is_some_and(|f| !f.is_connected()) && !fetches {
+        if following.as_ref().is_some_and(|f| !f.is_connected()) {
             let error = "NOMASTERLINK Can't SYNC while not connected with my master";
             return SyncReply::Error(error.into());
         }
-        if !cx.group.admits(report, cx.following) {
+        if report.is_some_and(|report| !cx.group.admits(report)) {
             return SyncReply::Error(group::NOT_NOW.into());
         }
         serving.sync(&mut cx, request)
-    }
-
-    /// Whether a client is the candidate of our replication group, and has announced that it fetches our data.
-    pub fn fetches(&self, conn: ConnId) -> bool {
-        (self.serving.replconf.get(&conn))
-            .is_some_and(|options| options.report == Some(group::Report::Fetch))
     }
 
     /// Whether a client has announced a port, as a replica does. Those that only fetch a snapshot announce none.
@@ -517,7 +512,6 @@ impl Replication {
             return;
         }
         journal.rebase(info.offset);
-        self.inherited = Some(info);
         let (serving, following, cx) = self.split(now, journal);
         match following {
             Some(following) => {
@@ -534,7 +528,6 @@ impl Replication {
 
     /// REPLICAOF host port: follows this primary from now on.
     pub fn set_primary(&mut self, now: Now, journal: &mut Journal, host: &str, port: u16) {
-        self.note_new_role(now);
         let (_, following, mut cx) = self.split(now, journal);
         match following {
             Some(following) => following.change_primary(&mut cx, host, port),
@@ -561,14 +554,9 @@ impl Replication {
 
     /// REPLICAOF NO ONE: becomes a primary with the current data.
     pub fn unset_primary(&mut self, now: Now, journal: &mut Journal) {
-        let inherited = self.rdb_info(journal);
-        if self.following() {
-            self.note_new_role(now);
-        }
         let Some(mut following) = self.following.take() else {
             return;
         };
-        self.inherited = inherited;
         let (serving, _, mut cx) = self.split(now, journal);
         following.stop_following(&mut cx);
         cx.ids.shift(cx.journal.end());
@@ -593,11 +581,10 @@ impl Replication {
 
     /// The primary that we were told to follow: host and port.
     pub fn primary(&self) -> Option<(&str, u16)> {
-        let is_own_choice = self.is_fetching()
-            || self.group.declared.is_active() && !self.group.declared.is_active_shard();
+        let is_own_choice = self.group.is_active() && !self.group.is_active_shard();
         let following = self.following.as_ref().filter(|_| !is_own_choice);
         (following.map(Following::primary))
-            .filter(|(host, _)| !host.is_empty() || !self.group.declared.is_active())
+            .filter(|(host, _)| !host.is_empty() || !self.group.is_active())
     }
 
     /// Whether the link to our primary is up (`master_link_status:up`).
@@ -680,11 +667,9 @@ impl Replication {
         cx.ids.renew();
     }
 
-    /// Whether a replication group may count on this server's data.
-    pub fn counts_for_group(&self) -> bool {
-        self.group.me.has_stamp()
-            || self.settings.min_replicas_to_ack > 0
-            || self.group.declared.is_active()
+    /// Whether replies to clients may have relied on this server's copy of the data.
+    pub fn holds_acknowledged_writes(&self) -> bool {
+        self.settings.min_replicas_to_ack > 0 || self.group.is_active()
     }
 
     /// Whether a snapshot is arriving for which the old data was deleted.

@@ -25,7 +25,7 @@ pub(super) use channel::{background_state, selected_db};
 use sync::FullSyncReason;
 pub use sync::{SyncReply, SyncRequest};
 
-use super::group::Report;
+use super::group::{Id, Report};
 use super::snapshot::Snapshot;
 use super::{Action, CRON_US, Context, Outbox, Settings, seconds, to_acknowledge};
 use alloc::collections::BTreeMap;
@@ -79,12 +79,6 @@ pub(super) struct ReplconfOptions {
     pub port: i64,
     /// Its name in the cluster, which is only compared.
     pub node: Option<[u8; 40]>,
-    /// Its data is that of the shard whose replica it is.
-    pub has_shard_data: bool,
-    /// It has keys from a replication group.
-    pub has_group_data: bool,
-    /// How many members that group has, if they may all have lost those keys; else 0.
-    pub group_size: usize,
     /// Its data [lacks something](super::unapplied), so it counts for nothing.
     pub is_incomplete: bool,
     pub eof: bool,
@@ -111,14 +105,6 @@ pub(super) struct ReplconfOptions {
     pub report: Option<Report>,
 }
 
-impl ReplconfOptions {
-    /// Where the replica listens, whose connection comes from `peer`.
-    pub fn address(&self, peer: &Address) -> (String, u16) {
-        let host = self.ip.clone().unwrap_or_else(|| peer_ip(peer));
-        (host, u16::try_from(self.port).unwrap_or(0))
-    }
-}
-
 fn peer_ip(peer: &Address) -> String {
     match peer {
         Address::Ip(addr) => addr.ip().to_string(),
@@ -132,9 +118,6 @@ impl Default for ReplconfOptions {
             ip: None,
             port: 0,
             node: None,
-            has_shard_data: false,
-            has_group_data: false,
-            group_size: 0,
             is_incomplete: false,
             eof: false,
             psync2: false,
@@ -200,8 +183,6 @@ pub(super) struct Link {
     /// have writes at offset 0: without a journal they do not move the offset.
     pub synced_offset: Option<u64>,
     pub ack_us: u64,
-    /// It counts for `min-replicas-to-ack`. A server that can be a member of our group does when it is one.
-    pub counts: bool,
     /// Whether it has been within its output limit at least once since it got its data.
     caught_up: bool,
     over_soft_since_us: Option<u64>,
@@ -213,7 +194,6 @@ impl Link {
         Link {
             conn: request.conn,
             client: request.client,
-            counts: replconf.report.is_none(),
             replconf,
             state: LinkState::WaitStart,
             since_us: now.mono_us,
@@ -230,10 +210,6 @@ impl Link {
             over_soft_since_us: None,
             peer_ip: peer_ip(request.peer),
         }
-    }
-
-    pub fn confirmed_offset(&self) -> u64 {
-        self.confirmed_offset
     }
 
     pub fn ip(&self) -> &str {
@@ -555,10 +531,6 @@ impl Serving {
         self.hold_stream = hold;
     }
 
-    pub fn holds_stream(&self) -> bool {
-        self.hold_stream
-    }
-
     fn online(&self) -> impl Iterator<Item = &Link> + Clone {
         self.links
             .iter()
@@ -590,7 +562,7 @@ impl Serving {
     }
 
     fn counting_servers(&self) -> impl Iterator<Item = &Link> + Clone {
-        (self.online_servers()).filter(|link| link.counts && !link.replconf.is_incomplete)
+        (self.online_servers()).filter(|link| !link.replconf.is_incomplete)
     }
 
     pub fn acked_by(&self, replicas: usize) -> u64 {
@@ -603,6 +575,21 @@ impl Serving {
         };
         let offsets = self.counting_servers().map(|link| link.confirmed_offset);
         offsets.filter(enough).max().unwrap_or(0)
+    }
+
+    /// Up to where a member of our group has acknowledged the journal.
+    pub fn acknowledged_by(&self, member: Id) -> u64 {
+        let is_its = |link: &&Link| {
+            link.replconf
+                .report
+                .is_some_and(|report| report.member == member)
+        };
+        let offsets = self
+            .links
+            .iter()
+            .filter(is_its)
+            .map(|link| link.confirmed_offset);
+        offsets.max().unwrap_or(0)
     }
 
     pub fn online_replicas(&self) -> usize {
@@ -724,7 +711,7 @@ impl Serving {
     /// Sends each link the journal, as far as its output buffer allows.
     pub fn pump(&mut self, cx: &mut Context<'_>) {
         // (Members of a declared group acknowledge unasked.)
-        let asks = cx.settings.min_replicas_to_ack > 0 && !cx.group.declared.is_active();
+        let asks = cx.settings.min_replicas_to_ack > 0 && !cx.group.is_active();
         if asks && !cx.following && !self.links.is_empty() {
             if cx.journal.end() == 0 && !self.hold_stream {
                 cx.journal.append_keepalive(PING);

@@ -4,7 +4,6 @@
 //! force, as in Redis.
 
 use super::Context;
-use super::group::{self, GROUP};
 use super::primary::{Filter, ReplconfOptions, Serving};
 use super::replica::{PROBE, Probe};
 use super::unapplied::INCOMPLETE;
@@ -29,15 +28,6 @@ pub(super) const ALL_HASH_FORMATS: &[u8] = b"all-hash-times";
 pub(super) const RDB_CHANNEL: &[u8] = b"rdb-channel-repl";
 /// The same in Valkey's way.
 pub(super) const DUAL_CHANNEL: &[u8] = b"dual-channel";
-
-/// In a cluster, a capability of a replica that knows its data to be its shard's: it has not brought it from another one.
-pub(super) const SHARD_DATA: &[u8] = b"shard-data";
-
-/// A capability of a replica that has keys from a replication group, even if it does not know its name there.
-pub(super) const GROUP_DATA: &[u8] = b"group-data";
-
-/// A capability that goes on with the number of that group's members, if the replica may have the last copy of its data.
-pub(super) const GROUP_SIZE: &str = "group-size=";
 
 /// In a cluster, a capability that goes on with the name of the node that the replica means. Its address may have passed to
 /// another server, which then refuses with [`OTHER_NODE`]. Redis and Valkey ignore it.
@@ -89,11 +79,6 @@ impl Serving {
                     let mut pairs = args[3..].as_chunks::<2>().0.iter();
                     pairs.find_map(|pair| pair[0].eq_ignore_ascii_case(name).then_some(pair[1]))
                 };
-                if let Some(report) = appended(GROUP).and_then(|text| group::parse(text).ok())
-                    && let Some(link) = self.link_mut(conn)
-                {
-                    link.replconf.report = Some(report);
-                }
                 if let Some(link) = self.link_mut(conn) {
                     link.replconf.is_incomplete = appended(INCOMPLETE).is_some();
                 }
@@ -136,12 +121,6 @@ impl ReplconfOptions {
                 DUAL_CHANNEL => self.knows_dual_channel = true,
                 RDB_CHANNEL => self.knows_rdb_channel = true,
                 INCOMPLETE => self.is_incomplete = true,
-                GROUP_DATA => self.has_group_data = true,
-                SHARD_DATA => self.has_shard_data = true,
-                other if other.starts_with(GROUP_SIZE.as_bytes()) => {
-                    let size = parse_i64(&other[GROUP_SIZE.len()..]);
-                    self.group_size = size.and_then(|n| n.try_into().ok()).unwrap_or(0);
-                }
                 // Any but a name is a capability of newer replicas: ignore it.
                 other => {
                     let name = other.strip_prefix(FROM_NODE.as_bytes());

@@ -17,7 +17,7 @@
 //! REPLCONF capa eof capa psync2 …        +OK (errors are ignored)
 //! REPLCONF capa … version 9.0.0          +OK (errors are ignored: Redis does not know this option)
 //! REPLCONF data-end n                    +OK (errors are ignored); only sent if just keepalives follow offset n
-//! REPLCONF GROUP report                  only if the primary has offered a [group](join)
+//! REPLCONF GROUP report                  only from a member of a [group](super::group)
 //! PSYNC id offset+1  or  PSYNC ? -1      +CONTINUE [id [data-end]], +FULLRESYNC id offset, an error, or the offer
 //!                                        to send the snapshot over a [second connection](channel)
 //! ```
@@ -29,7 +29,6 @@
 mod channel;
 mod full_sync;
 mod handshake;
-mod join;
 mod probe;
 mod stream;
 mod transfer;
@@ -37,7 +36,7 @@ mod transfer;
 pub(super) use probe::{PROBE, Probe};
 
 use super::failover::Handover;
-use super::group::{GROUP, Term};
+use super::group::Term;
 use super::id::ReplId;
 use super::payload::Payload;
 use super::primary::{Serving, lag_s};
@@ -50,7 +49,6 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use channel::{Channel, Dialect};
 use full_sync::FullSync;
-use join::Joining;
 use reprise_base::resp::write_command;
 use reprise_base::{ConnId, Now};
 use stream::Received;
@@ -123,11 +121,6 @@ pub(super) struct Following {
     owes_ack_of: Option<u64>,
     /// What we have last acknowledged on this link.
     acknowledged: u64,
-    joining: Joining,
-    /// The ID by which the primary knows our history, if that is not our current one.
-    earlier_id: Option<ReplId>,
-    /// How often we have begun to connect.
-    attempts: u64,
     load_failures: Option<LoadFailures>,
     full_sync: FullSync,
 }
@@ -184,6 +177,16 @@ enum Attempt {
     First,
 }
 
+impl Context<'_> {
+    /// Whether this replica acknowledges only what is on its disk.
+    fn syncs_first(&self) -> bool {
+        match self.group.is_active() {
+            true => self.group.syncs_first(),
+            false => self.settings.acks_when_durable,
+        }
+    }
+}
+
 impl Following {
     pub fn new(now: Now, host: &str, port: u16) -> Following {
         Following {
@@ -213,9 +216,6 @@ impl Following {
             avoids_channel: false,
             catching_up: None,
             acknowledged: 0,
-            joining: Joining::default(),
-            earlier_id: None,
-            attempts: 0,
             load_failures: None,
             full_sync: FullSync::default(),
         }
@@ -234,11 +234,6 @@ impl Following {
 
     pub fn is_connected(&self) -> bool {
         matches!(self.state, State::Connected { .. })
-    }
-
-    /// The next reply makes us send our options.
-    pub fn awaits_pong(&self) -> bool {
-        matches!(&self.state, State::Handshake(steps) if steps.front() == Some(&Step::Ping))
     }
 
     pub fn down_since(&self) -> Option<u64> {
@@ -341,7 +336,6 @@ impl Following {
         self.synced = false;
         self.avoids_channel = false;
         self.from_data_end = false;
-        self.earlier_id = None;
         self.load_failures = None;
         self.full_sync.is_ordered = true;
     }
@@ -423,7 +417,6 @@ impl Following {
         self.channel = None;
         self.catching_up = None;
         self.acknowledged = 0;
-        self.joining = Joining::default();
         self.state = State::Connect;
         self.line.clear();
         self.received.clear();
@@ -433,7 +426,7 @@ impl Following {
 
     /// Starts the first attempt to connect.
     pub fn connect(&mut self, cx: &mut Context<'_>) {
-        if !(self.host.is_empty() && cx.group.declared.is_active()) {
+        if !(self.host.is_empty() && cx.group.is_active()) {
             self.attempt(cx, Attempt::First);
         }
     }
@@ -462,7 +455,6 @@ impl Following {
             return;
         }
         self.attempt_us = cx.now.mono_us;
-        self.attempts += 1;
         let (host, port) = (&self.host, self.port);
         cx.out.notice(match attempt {
             Attempt::First => format!("Connecting to MASTER {host}:{port}"),
@@ -617,7 +609,7 @@ impl Following {
         match cx.synced {
             _ if cx.incomplete => 0,
             _ if self.is_unsaved() => 0,
-            _ if !cx.group.syncs_first(cx.settings) => end,
+            _ if !cx.syncs_first() => end,
             Some(synced) if synced >= cx.journal.data_end() => end,
             synced => synced.unwrap_or(0),
         }
@@ -637,7 +629,7 @@ impl Following {
 
     /// Acknowledges what was not durable yet when the primary asked.
     pub fn send_owed_ack(&mut self, cx: &mut Context<'_>) {
-        let waits = || !cx.incomplete && cx.group.syncs_first(cx.settings);
+        let waits = || !cx.incomplete && cx.syncs_first();
         let is_due = |offset| !waits() || cx.synced.is_some_and(|synced| synced >= offset);
         if self.owes_ack_of.is_some_and(is_due) && !self.is_unsaved() {
             self.send_ack(cx);
@@ -660,12 +652,10 @@ impl Following {
         let offset = offset.to_string();
         let synced = (cx.synced.filter(|_| !cx.incomplete)).map(|synced| synced.to_string());
         let incomplete = cx.incomplete.then(|| "1".to_string());
-        let report = self.take_unreported(cx).map(|report| report.to_string());
         let probe = probe.map(|probe| probe.to_string());
         let mut ack: Vec<&[u8]> = [b"REPLCONF", &b"ACK"[..], offset.as_bytes()].into();
         for (name, value) in [
             (&b"FACK"[..], &synced),
-            (GROUP, &report),
             (PROBE, &probe),
             (INCOMPLETE, &incomplete),
         ] {

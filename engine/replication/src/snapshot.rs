@@ -11,7 +11,6 @@
 //! After a streamed snapshot nothing is sent until the replica acknowledges it: a Redis replica that writes it to a
 //! file expects the mark at the very end of the received bytes.
 
-use super::group::Report;
 use super::primary::{Background, Filter, Link, LinkState, Serving, selected_db};
 use super::{Action, Context, Settings, seconds};
 use alloc::format;
@@ -105,7 +104,7 @@ impl Serving {
             .as_ref()
             .filter(|snapshot| snapshot.phase == Phase::Running)
             // A member may have acknowledged writes since the snapshot began.
-            .filter(|_| !cx.group.declared.is_active() && !cx.group.me.has_stamp())
+            .filter(|_| !cx.group.is_active())
             .filter(|snapshot| snapshot.filter == new.replconf.filter)
             .filter(|snapshot| snapshot.valkey_format == new.replconf.wants_valkey_format)
             .filter(|_| {
@@ -141,9 +140,7 @@ impl Serving {
         };
         let oldest = waiting().map(|link| link.since_us).min()?;
         let max = settings.diskless_sync_max_replicas;
-        // A candidate serves nobody until it has the data.
-        let urgent = waiting().any(|link| link.replconf.report == Some(Report::Fetch));
-        if urgent || !settings.diskless_sync || (max > 0 && waiting().count() >= max) {
+        if !settings.diskless_sync || (max > 0 && waiting().count() >= max) {
             return Some(0);
         }
         Some(oldest.saturating_add(seconds(settings.diskless_sync_delay_s)))

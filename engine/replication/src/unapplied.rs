@@ -4,7 +4,7 @@
 //!
 //! - it acknowledges nothing, and tells a Reprise why (`REPLCONF ACK 0 incomplete 1`);
 //! - it has the last place in every choice of a successor: by its priority for sentinels, by its offset in a cluster,
-//!   and in a replication group by its position, which stands still;
+//!   and in a group by its position, which stands still;
 //! - its snapshots and the base of its append-only file carry a note, by which a restarted server and its own replicas know
 //!   the same. That is `COUNT FIRST`, in the aux field [`reprise_base::rdb::UNAPPLIED_AUX`] or behind [`NOTE`].
 //!
@@ -106,7 +106,7 @@ impl Replication {
                 "This server lacks {commands} commands of its former master: its history begins anew"
             ));
             self.ids.renew();
-            (self.inherited, self.note_has_changed) = (None, true);
+            self.note_has_changed = true;
         }
     }
 

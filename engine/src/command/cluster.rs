@@ -408,9 +408,8 @@ pub(crate) fn reset(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     };
     let was_primary = !cluster.is_replica();
     cluster.reset(now, hard, keys)?;
-    // (A node that still replicates leaves its group when its data is deleted.)
-    let is_member = s.parts.replication.declared_group().is_active();
-    if was_primary && (is_member || s.parts.replication.primary().is_none()) {
+    // (A replica leaves its group when its data is deleted.)
+    if was_primary {
         (s.parts.replication).reset_group(now, &mut s.parts.keyspace.journal);
     }
     ok_when_durable(s)

@@ -1,4 +1,4 @@
-//! GROUP, of Reprise: the state of a replication group, and an operator's orders to it.
+//! GROUP, of Reprise: the state of a group, and an operator's orders to it.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -10,7 +10,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::parts::Server;
-use crate::replication::{GroupOrder, GroupView, MemberView};
+use crate::replication::{GroupOrder, MemberView};
 use crate::resp::Output;
 
 pub(super) const STARTING: CommandError =
@@ -87,12 +87,8 @@ pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `GROUP STATUS`.
 pub(crate) fn status(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let view = match inferred_group(s) {
-        Some(view) => view,
-        None => need_group(s).map(|()| s.parts.replication.declared_group().view(s.now))?,
-    };
-    // Without `group`, a follower hears only its primary.
-    let hears_all = s.parts.config.is_group_member() || view.state != "follower";
+    need_group(s)?;
+    let view = s.parts.replication.declared_group().view(s.now);
     let out = &mut s.session.out;
     out.map(9);
     text_field(out, "state", Some(view.state));
@@ -113,8 +109,7 @@ pub(crate) fn status(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         out.map(6);
         text_field(out, "address", address(&member.address).as_deref());
         text_field(out, "role", Some(member.role));
-        let is_known = hears_all || member.is_me || member.role == "leader";
-        text_field(out, "health", is_known.then(|| health(member)));
+        text_field(out, "health", Some(health(member)));
         text_field(
             out,
             "id",
@@ -124,12 +119,6 @@ pub(crate) fn status(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         number_field(out, "last-heard-ms", member.silent_ms);
     }
     Ok(())
-}
-
-/// The group of a server with `min-replicas-to-ack`, and without `group`.
-fn inferred_group(s: &Server<'_>) -> Option<GroupView> {
-    let view = s.parts.replication.inferred_group(s.now);
-    view.filter(|_| !s.parts.config.is_group_member())
 }
 
 fn address(endpoint: &Endpoint) -> Option<String> {
@@ -165,18 +154,9 @@ pub(crate) fn add(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     order(s, GroupOrder::Add(endpoint(args[2])?))
 }
 
-/// `GROUP REMOVE host:port`; without `group`, also `GROUP REMOVE name`.
+/// `GROUP REMOVE host:port`.
 pub(crate) fn remove(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    if inferred_group(s).is_none() || s.session.is(alert::TRUSTED) {
-        return order(s, GroupOrder::Remove(endpoint(args[2])?));
-    }
-    let journal = &mut s.parts.keyspace.journal;
-    (s.parts.replication.remove_member(s.now, journal, args[2])).map_err(CommandError::fixed)?;
-    let (start, offset) = (s.session.out.position(), journal.data_end());
-    s.session.out.ok();
-    s.session.out.hold(start, offset);
-    s.parts.sessions.clients.hold(s.session.conn, offset);
-    Ok(())
+    order(s, GroupOrder::Remove(endpoint(args[2])?))
 }
 
 /// `GROUP HANDOVER [host:port]`.
@@ -200,12 +180,7 @@ pub(crate) fn recover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `GROUP JOIN`.
 pub(crate) fn join(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    if inferred_group(s).is_none() || s.session.is(alert::TRUSTED) {
-        return order(s, GroupOrder::Join);
-    }
-    (s.parts.replication.yield_to_primary()).map_err(CommandError::fixed)?;
-    s.session.out.ok();
-    Ok(())
+    order(s, GroupOrder::Join)
 }
 
 /// `GROUP RESTORE file`.
@@ -251,8 +226,7 @@ const HELP: &[&str] = &[
     "ADD <host:port>",
     "    Make the server at this address a member, once it has caught up.",
     "REMOVE <host:port>",
-    "    Take the member at this address out of the group. Without the directive",
-    "    group, a member that is away may be named by its ID.",
+    "    Take the member at this address out of the group.",
     "HANDOVER [<host:port>]",
     "    Let another member lead, without losing a write.",
     "RECOVER [FORCE]",

@@ -171,7 +171,7 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if let Some(text) = mark_text(args).filter(|_| s.session.is(alert::TRUSTED)) {
         // (An incomplete replica does not have the data that the mark stands for.)
         if !parts.replication.has_unapplied() {
-            parts.replication.apply_mark(text, false);
+            parts.replication.apply_mark(text);
         }
         return Ok(());
     }
@@ -193,12 +193,12 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if meant_node(args).is_some_and(|name| !is_me(name)) {
         return Err(CommandError::fixed(OTHER_NODE));
     }
-    if let Some(status) = (parts.replication).group_report(s.now, (conn, &s.session.peer), args) {
+    if let Some(status) = parts.replication.group_report(conn, args) {
         s.session.out.simple(&status.map_err(CommandError::fixed)?);
         return Ok(());
     }
     match (parts.replication).replconf(s.now, &mut parts.keyspace.journal, conn, args) {
-        ReplconfReply::Ok => (s.session.out).simple(parts.replication.replconf_status(args)),
+        ReplconfReply::Ok => s.session.out.ok(),
         ReplconfReply::Silent => {}
         ReplconfReply::Error(error) => return Err(CommandError::text(error)),
     }

@@ -11,8 +11,7 @@ impl Engine {
     /// changed the journal, or left work for others.
     pub(super) fn run_calls(&mut self, now: Now, may_copy: bool) -> bool {
         let is_node = self.parts.cluster.is_some();
-        let has_called = self.roll_call.advance(&mut self.parts, now);
-        if !is_node && !self.parts.config.declares_group() && !has_called || self.boot.is_some() {
+        if !is_node && !self.parts.config.declares_group() || self.boot.is_some() {
             return false;
         }
         let parts = &mut self.parts;
@@ -44,7 +43,6 @@ impl Engine {
             }
         }
         has_heard
-            || has_called
             || self.parts.keyspace.journal.end() != before
             || is_node && !self.parts.in_cluster().is_quiet()
     }

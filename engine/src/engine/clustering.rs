@@ -72,7 +72,6 @@ pub(crate) fn settings(config: &Config) -> Settings {
         allow_pubsubshard_when_down: config.cluster_allow_pubsubshard_when_down,
         no_empty_promotion: false,
         balances: config.cluster_rebalance != config::ClusterRebalance::No,
-        shard_failover: config.cluster_shard_failover,
         seeds: config.cluster_seeds.bus_addresses(),
     }
 }
@@ -366,8 +365,8 @@ impl Engine {
             }
             moves::trim(&mut Context::of(&mut self.parts), foreign.iter().copied());
         }
-        // In a replication group the files may have news that came from another member, and that nodes.conf lacks.
-        let has_group = self.parts.replies_need_replicas();
+        // In a group the files may have news that came from another member, and that nodes.conf lacks.
+        let has_group = self.parts.replication.declared_group().is_active();
         // With `appendfsync always`, ASK has waited for the slot's mark in the file, but not for nodes.conf.
         let has_all_marks = self.parts.is(Conditions::STRICT);
         self.with_cluster(now, |cluster| {

@@ -40,8 +40,6 @@ pub(super) enum DiskOwner {
     Nobody,
     /// Persistence.
     Persistence,
-    /// The promise to a replication group.
-    Replication,
     /// A snapshot file that is sent to replicas.
     SyncFile,
 }
@@ -123,7 +121,6 @@ impl Engine {
             }
             Some(DiskOwner::ConfigFile) => self.on_config_file_reply(result),
             Some(DiskOwner::Group) => self.parts.replication.on_group_disk(now, result),
-            Some(DiskOwner::Replication) => self.parts.replication.on_disk(now, result),
             Some(DiskOwner::SyncFile) => self.on_sync_file_reply(now, result),
             Some(DiskOwner::Persistence) => {
                 self.parts.persistence.on_disk(now, result);

@@ -26,7 +26,6 @@ impl Engine {
     pub fn keep_earlier_pace(&mut self) {
         self.has_earlier_pace = true;
         self.parts.keyspace.has_old_vector_costs = true;
-        self.parts.replication.keep_earlier_rules();
         self.parts.persistence.limit_read_ahead(READ_AHEAD);
         if let Some(cluster) = &mut self.parts.cluster {
             cluster.keep_pings_dense();

@@ -56,7 +56,7 @@ impl Engine {
 
     fn flushes_first(&self) -> bool {
         self.parts.config.repl_diskless_load == ReplDisklessLoad::FlushBeforeLoad
-            && !self.parts.replication.counts_for_group()
+            && !self.parts.replication.holds_acknowledged_writes()
     }
 
     /// Keeps the snapshot that is arriving within the memory limit. True if it must not go on in this turn.

@@ -347,21 +347,15 @@ impl Engine {
         if is_whole && incoming.is_over() && incoming.is_only_checked {
             self.parts.persistence.received_end();
         }
-        if is_whole && self.may_finish_incoming() {
-            (self.parts.replication).on_snapshot_arrived(now, &mut self.parts.keyspace.journal);
-        }
         if self.may_finish_incoming() {
             self.finish_incoming(now);
         }
     }
 
     /// Whether a primary's data may take the place of ours now. A suspended script keeps the data with which it began,
-    /// and so do a reload, which would put it back, and a shutdown, whose files would be void. A member of a replication
-    /// group keeps it until it has left that on its disk.
+    /// and so do a reload, which would put it back, and a shutdown, whose files would be void.
     pub(super) fn may_replace_data(&self) -> bool {
-        !self.data_is_frozen()
-            && self.shutdown.is_none()
-            && !self.parts.replication.is_leaving_group()
+        !self.data_is_frozen() && self.shutdown.is_none()
     }
 
     /// How many bytes may be read from this connection now; the caller has `room` for so many. Reading from our

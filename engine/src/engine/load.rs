@@ -187,10 +187,10 @@ impl Engine {
         self.reload.is_none() && !self.parts.persistence.loads_on_trial()
     }
 
-    /// Handles the stamp or a mark of a replication group. A reload changes nothing of the server's place in it.
+    /// Handles the stamp or a mark of a group. A reload changes nothing of the server's place in it.
     fn load_mark(&mut self, text: &[u8]) {
         if self.loads_server_state() && !self.parts.replication.has_unapplied() {
-            self.parts.replication.apply_mark(text, true);
+            self.parts.replication.apply_mark(text);
         }
     }
 

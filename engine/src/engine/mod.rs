@@ -30,7 +30,6 @@ mod reload;
 mod replay;
 mod replicate;
 mod rewrite;
-mod roll_call;
 mod sentinel;
 mod shutdown;
 mod snapshot;
@@ -142,7 +141,6 @@ pub struct Engine {
     retirement: Option<Retirement>,
     /// The calls to the other members.
     hellos: Hellos,
-    roll_call: roll_call::RollCall,
     /// Its leader executes commands until either clock has this time.
     serves_until: Now,
     shard_news: ShardNews,
@@ -288,7 +286,6 @@ impl Engine {
             shutdown: None,
             retirement: None,
             hellos: Hellos::default(),
-            roll_call: Default::default(),
             serves_until: declared_group::NEVER,
             shard_news: ShardNews::default(),
             primary_stream: None,

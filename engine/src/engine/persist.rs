@@ -300,7 +300,7 @@ impl Engine {
             self.close_marked_clients(self.now);
         }
         let acknowledged = self.parts.replication.allowed_replies();
-        replica_gate::after_turn(&mut self.parts, self.now, durable.min(acknowledged));
+        replica_gate::after_turn(&mut self.parts, durable.min(acknowledged));
         // Also if nothing new became durable: a read may wait for an offset that was reached before.
         (self.parts.sessions.clients).release(durable.min(acknowledged));
     }

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::snapshot::Reader;
-use super::{DiskOwner, Engine, LinkKind};
+use super::{Engine, LinkKind};
 use crate::client::{Blocked, alert};
 use crate::config::{AppendFsync, Config};
 use crate::exec::parts::Conditions;
@@ -31,11 +31,6 @@ pub(crate) fn settings(config: &Config) -> Settings {
         diskless_sync_max_replicas: config.repl_diskless_sync_max_replicas as usize,
         dual_channel: config.dual_channel_replication_enabled,
         full_sync_buffer_bytes: config.replica_full_sync_buffer_limit,
-        // (With the port, so that servers may share a directory.)
-        group_file: match config.port {
-            0 => alloc::format!("replication-{}.conf", config.tls_port),
-            port => alloc::format!("replication-{port}.conf"),
-        },
         output_hard_bytes: limit.hard_bytes,
         output_soft_bytes: limit.soft_bytes,
         output_soft_s: limit.soft_seconds,
@@ -63,38 +58,11 @@ pub(crate) fn settings(config: &Config) -> Settings {
 }
 
 impl Engine {
-    /// Does the work of the replication group, if there is one.
+    /// Does the work of this server's group, if it has one.
     pub(super) fn update_group(&mut self, now: Now) {
-        if self.starting() {
-            return;
-        }
-        if self.parts.keyspace.changes > self.parts.persistence.synchronised_keys() {
-            self.parts.replication.note_changes();
-        }
-        if self.parts.replication.declared_group().has_work() {
+        if !self.starting() && self.parts.replication.declared_group().has_work() {
             self.update_declared_group(now);
         }
-        if self.parts.replication.has_group() {
-            self.advance_group(now);
-        }
-        if let Some(request) = self.parts.replication.poll_disk() {
-            self.disk(DiskOwner::Replication, request);
-        }
-    }
-
-    fn advance_group(&mut self, now: Now) {
-        let parts = &mut self.parts;
-        let synced = parts.persistence.synced_offset();
-        parts.replication.set_synced(synced);
-        let store = &parts.keyspace.store;
-        let is_blank = store.databases().iter().all(|database| database.is_empty());
-        if let Some(cluster) = &mut parts.cluster {
-            let is_ours = cluster.note_group(parts.replication.group_of_data());
-            let has_keys = |slot| store.slot_size(slot) > 0;
-            let has_keys = || !is_blank && cluster.shard_slots().iter().any(has_keys);
-            (parts.replication).set_shard_data(|| is_ours || has_keys());
-        }
-        (parts.replication).update_group(now, &mut parts.keyspace.journal, is_blank);
     }
 
     /// Performs the actions of replication until there are none left. True if there were any.
@@ -117,7 +85,7 @@ impl Engine {
             self.replication_action(now, action);
         }
         // A transfer can end in many ways.
-        if any && self.parts.is(Conditions::FETCHING) {
+        if any && self.parts.is(Conditions::AWAITS_DATA) {
             self.parts.update_conditions();
         }
         any

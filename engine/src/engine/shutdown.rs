@@ -270,8 +270,6 @@ impl Engine {
                     FlushState::Done if !conf || !is_saved => {}
                     // The server itself has written to the log meanwhile, such as a PING for replicas.
                     FlushState::Done if self.flush_rest() => {}
-                    FlushState::Done
-                        if !options.force && !self.parts.replication.finish_group_file() => {}
                     FlushState::Failed if !options.force => {
                         self.fail_shutdown("Writing to the append only file failed")
                     }
@@ -428,7 +426,6 @@ impl Engine {
         self.parts.pauses.shutdown_deadline_us = None;
         let failing_over = self.parts.replication.failing_over();
         self.parts.replication.hold_stream(failing_over);
-        self.parts.replication.resume_group();
         self.parts.persistence.end_flush();
         if aborted_jobs.save {
             self.parts.persistence.schedule_save();

@@ -12,7 +12,6 @@ mod first_base;
 mod flush_before_load;
 mod forward;
 mod full_disk;
-mod group;
 mod group_password;
 mod half_closed;
 mod hit_ratios;

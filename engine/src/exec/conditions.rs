@@ -42,8 +42,8 @@ bitflags::bitflags! {
         const HELD_REPLIES = Self::APPEND_ONLY.bits() | Self::STRICT.bits() | Self::ACKNOWLEDGED.bits();
         /// Commands are checked for whether a cluster could execute them (`cluster-compatibility-sample-ratio`).
         const COMPATIBILITY = 1 << 15;
-        /// We are to be a primary, but first get newer data from one of our replicas.
-        const FETCHING = 1 << 16;
+        /// Our data was deleted to make room for the primary's snapshot, which is still arriving.
+        const AWAITS_DATA = 1 << 16;
         /// A long write is being prepared: writes to its sources wait.
         const PREPARING = 1 << 17;
         /// We were promoted while the append-only file begins anew for another history, and has no base yet. A write would be
@@ -74,7 +74,7 @@ pub mod condition {
     }
     bits! {
         LOADING MAXMEMORY REPLICA CLUSTER MIN_REPLICAS DISK_ERROR PAUSED STRICT STALE SCRIPT MIGRATING
-        TRACKING_FULL IMPORT REHEARSAL ACKNOWLEDGED HELD_REPLIES COMPATIBILITY FETCHING PREPARING NO_BASE
+        TRACKING_FULL IMPORT REHEARSAL ACKNOWLEDGED HELD_REPLIES COMPATIBILITY AWAITS_DATA PREPARING NO_BASE
         LOCKS
     }
 }
@@ -144,10 +144,7 @@ impl Parts {
             (Conditions::APPEND_ONLY, config.appendonly),
             (Conditions::STRICT, strict),
             (Conditions::REPLICA, follows),
-            (
-                Conditions::FETCHING,
-                replication.is_fetching() || replication.loads_without_data(),
-            ),
+            (Conditions::AWAITS_DATA, replication.loads_without_data()),
             (Conditions::STALE, follows && !replication.link_up()),
             (Conditions::DISK_ERROR, disk_fails),
             (Conditions::NO_BASE, has_no_base && !follows && !disk_fails),

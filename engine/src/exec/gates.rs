@@ -182,11 +182,6 @@ fn needs_room(
         || command.is(flag::EXEC) && queued(session) & flag::DENYOOM != 0
 }
 
-/// Whether the candidate of a replication group asks for our newer data: we get no link until it has that.
-fn is_fetch(parts: &Parts, session: &Session, command: &Command) -> bool {
-    command.has_tip(tip::CONTINUES_STREAM) && parts.replication.fetches(session.conn)
-}
-
 /// The checks after `maxmemory`: whether the server's role and state allow the command.
 #[inline(never)]
 fn check_server(
@@ -218,7 +213,7 @@ fn check_server(
         {
             return Refuse(CommandError::text(gate.message()));
         }
-        if parts.is(Conditions::FETCHING) && lacks(flag::LOADING) {
+        if parts.is(Conditions::AWAITS_DATA) && lacks(flag::LOADING) {
             return refuse(LOADING);
         }
         if writes
@@ -241,7 +236,6 @@ fn check_server(
         if parts.is(Conditions::STALE)
             && !parts.config.replica_serve_stale_data
             && lacks(flag::STALE)
-            && !is_fetch(parts, session, command)
         {
             return refuse(
                 "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
@@ -315,7 +309,7 @@ fn check_server(
         && !trusted
     {
         let flags = if exec { own | queued(session) } else { own };
-        return replica_gate::check(parts, session, now, (command, flags), request.args);
+        replica_gate::set_reply_wait(parts, session, (command, flags), request.args);
     }
     Pass
 }

@@ -147,7 +147,7 @@ pub(crate) fn check_shard(
 
 fn has_data(parts: &Parts) -> bool {
     parts.replication.declared_group().has_data()
-        && !parts.is(Conditions::FETCHING)
+        && !parts.is(Conditions::AWAITS_DATA)
         && !parts.replication.is_incomplete()
 }
 

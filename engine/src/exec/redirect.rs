@@ -167,7 +167,7 @@ pub(crate) fn redirect(
             cluster.route(now, &channels)
         }
         // The key may be among those that are not loaded yet.
-        Route::Ask(_) if parts.is(Conditions::LOADING | Conditions::FETCHING) => {
+        Route::Ask(_) if parts.is(Conditions::LOADING | Conditions::AWAITS_DATA) => {
             return Some(CommandError::fixed(LOADING));
         }
         // The target would say that the key does not exist, or accept a write, and then receive the old value.

@@ -1,54 +1,33 @@
-//! The gate of a primary with `min-replicas-to-ack`: whether a command may read, and what its reply has to wait for.
+//! The gate of a primary with `min-replicas-to-ack`: what a command's reply has to wait for.
 
 use smallvec::SmallVec;
 
-use super::gates::Verdict;
 use super::parts::{Conditions, Parts};
 use super::table::{Command, flag};
 use super::used_keys::{each_use, names_all_it_uses};
-use crate::client::{ReplyWait, Session, alert};
-use crate::data::error::CommandError;
-use crate::face::Now;
-use crate::replication::{Reads, to_acknowledge};
+use crate::client::{ReplyWait, Session};
+use crate::replication::to_acknowledge;
 use crate::state::unacknowledged::UnacknowledgedKeys;
 
-const OUT_OF_TOUCH: &str = "MASTERDOWN This primary has lost touch with its replicas, and one of them may have replaced it";
-
-/// What becomes of a command that has passed the other gates. `flags`: its effective ones, or its transaction's.
-pub(super) fn check(
+/// Notes what the reply to a command waits for that has passed the other gates. `flags`: its effective ones, or its
+/// transaction's.
+pub(super) fn set_reply_wait(
     parts: &mut Parts,
     session: &mut Session,
-    now: Now,
     (command, flags): (&'static Command, u32),
     args: &[&[u8]],
-) -> Verdict {
+) {
     let may_run_writes =
         flags & (flag::SCRIPT | flag::MAY_REPLICATE) == flag::SCRIPT | flag::MAY_REPLICATE;
     let may_write = flags & flag::WRITE != 0 || may_run_writes;
-    let reads = flags & (flag::READONLY | flag::SCRIPT) != 0 && flags & flag::WRITE == 0;
-    if reads && !session.dirty_reads {
-        match parts.replication.reads(now) {
-            Reads::Serve => {}
-            Reads::Wait => {
-                if let Some(keys) = parts.keyspace.reader_mut::<UnacknowledgedKeys>() {
-                    keys.has_waiting_reads = true;
-                    return Verdict::Later;
-                }
-            }
-            Reads::Refuse => return Verdict::Refuse(CommandError::fixed(OUT_OF_TOUCH)),
-        }
-    }
-    let is_queued = session.is(alert::MULTI) && !command.is(flag::UNQUEUED);
-    let wait = if may_write && !is_queued {
-        ReplyWait::Confirmation
-    } else if reads && shows_only_acknowledged(parts, session, command, args) {
+    let only_reads = flags & (flag::READONLY | flag::SCRIPT) != 0 && !may_write;
+    let wait = if only_reads && shows_only_acknowledged(parts, session, command, args) {
         ReplyWait::ChangesAfter(parts.keyspace.journal.data_end())
     } else {
         ReplyWait::Journal
     };
     // A request of memcached's may pass the gates as several commands.
     session.reply_wait = session.reply_wait.and(wait);
-    Verdict::Pass
 }
 
 fn shows_only_acknowledged(
@@ -84,7 +63,7 @@ fn reads_acknowledged_keys(parts: &mut Parts, command: &Command, args: &[&[u8]])
 }
 
 /// After a turn: replies may show the journal up to this offset.
-pub(crate) fn after_turn(parts: &mut Parts, now: Now, acknowledged: u64) {
+pub(crate) fn after_turn(parts: &mut Parts, acknowledged: u64) {
     let is_needed =
         parts.is(Conditions::ACKNOWLEDGED) && !parts.replication.declared_group().is_active();
     let keyspace = &mut parts.keyspace;
@@ -100,12 +79,7 @@ pub(crate) fn after_turn(parts: &mut Parts, now: Now, acknowledged: u64) {
         keys.on_journalled(offset);
     }
     keys.on_acknowledged(acknowledged);
-    let retries = keys.has_waiting_reads && parts.replication.reads(now) != Reads::Wait;
-    keys.has_waiting_reads &= !retries;
     if !is_needed {
         keyspace.remove_reader::<UnacknowledgedKeys>();
-    }
-    if retries {
-        parts.retry_waiting_commands();
     }
 }

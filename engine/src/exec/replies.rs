@@ -78,8 +78,8 @@ pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64)
 fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u64) {
     let wait = match session.blocked {
         _ if !parts.is(Conditions::ACKNOWLEDGED) => ReplyWait::Unknown,
-        // Its command has not ended, and is confirmed when it does.
-        Some(_) => session.reply_wait.min(ReplyWait::Journal),
+        // Its command has not ended.
+        Some(_) => session.reply_wait,
         None => core::mem::take(&mut session.reply_wait),
     };
     if wait == ReplyWait::ChangesAfter(data_end) {
@@ -93,9 +93,6 @@ fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u6
     // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)
     if parts.replies_need_replicas() && !shows_unacknowledged(parts, session) {
         return;
-    }
-    if wait == ReplyWait::Confirmation {
-        parts.replication.confirm(&mut parts.keyspace.journal);
     }
     let offset = match parts.is(Conditions::ACKNOWLEDGED) {
         true => to_acknowledge(&parts.keyspace.journal),

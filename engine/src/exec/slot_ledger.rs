@@ -3,31 +3,19 @@
 
 use super::parts::{Conditions, Parts};
 use crate::cluster::{Cluster, DataState, ledger};
-use crate::config::Config;
 use crate::data::keyspace::Keyspace;
 use crate::face::{LogLevel, Now};
 use crate::replication::Replication;
 
-/// Whether this primary has the newest data of its shard. With `min-replicas-to-ack` that is certain only when its
-/// replicas follow it, and not while it follows another server itself: right after its election, or to fetch data. With
-/// `group-shards` it has to lead.
-pub(crate) fn has_newest_data(
-    config: &Config,
-    replication: &Replication,
-    cluster: Option<&Cluster>,
-) -> bool {
-    let is_elected = || cluster.is_some_and(|c| !c.is_replica());
-    let is_unready = || replication.following() && is_elected();
+/// Whether this node may take its data for its shard's newest. With `group-shards`, a primary has to lead for that.
+pub(crate) fn has_newest_data(replication: &Replication, cluster: Option<&Cluster>) -> bool {
     let group = replication.declared_group();
-    if group.is_active() {
-        return !is_elected() || group.is_established();
-    }
-    config.min_replicas_to_ack == 0 || replication.has_quorum() && !is_unready()
+    !group.is_active() || cluster.is_none_or(Cluster::is_replica) || group.is_established()
 }
 
 /// [`has_newest_data`] for this server.
 pub(crate) fn leads(parts: &Parts) -> bool {
-    has_newest_data(&parts.config, &parts.replication, parts.cluster.as_deref())
+    has_newest_data(&parts.replication, parts.cluster.as_deref())
 }
 
 /// After `CLUSTER SETSLOT`: replicas get the slot's mark before anything that follows from it.

@@ -99,7 +99,7 @@ impl Context<'_> {
 
     /// See [`has_newest_data`].
     pub(super) fn leads(&self) -> bool {
-        has_newest_data(self.config, self.replication, Some(self.cluster))
+        has_newest_data(self.replication, Some(self.cluster))
     }
 
     /// See [`journal_ledger`]. Its offset has to be [safe](Context::is_safe).
@@ -112,13 +112,12 @@ impl Context<'_> {
         !self.cluster.is_replica() && !self.replication.following()
     }
 
-    /// Whether replies wait for replicas without a time limit, so that a shard has one leader at most.
+    /// Whether this node's shard is a group, and so has one leader at most.
     pub(super) fn has_group(&self) -> bool {
-        self.config.min_replicas_to_ack > 0 && self.config.min_replicas_ack_timeout == 0
-            || self.replication.declared_group().is_active()
+        self.replication.declared_group().is_active()
     }
 
-    /// In a replication group: the slots of other primaries that are of our shard, or may be. Their keys here may be the only ones
+    /// In a group: the slots of other primaries that are of our shard, or may be. Their keys here may be the only ones
     /// that are up to date. (For keeping keys, the name of the shard is proof enough.)
     pub(super) fn slots_of_rivals(&self) -> SlotSet {
         if !self.has_group() {

@@ -25,7 +25,6 @@ pub(crate) mod rebalance;
 mod records;
 mod reports;
 pub(crate) mod retirement;
-mod reunion;
 pub(crate) mod slot_orders;
 pub(crate) mod takeover;
 pub(crate) mod transfer;
@@ -72,7 +71,6 @@ fn advance_migrations(cx: &mut Context<'_>, now: Now, may_copy: bool) {
     let is_period = now.mono_us >= cx.moves.next_period_us;
     if is_period {
         cx.moves.next_period_us = now.mono_us + PERIOD_US / 2;
-        reunion::advance(cx, now);
     }
     if is_period || cx.moves.rebalancer.is_busy() {
         rebalance::advance(cx, now);

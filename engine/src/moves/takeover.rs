@@ -1,7 +1,7 @@
 //! `CLUSTER FAILOVER TAKEOVER` on a replica whose map of slots may be old.
 //!
-//! No voter checks such a claim, so it also takes slots that the shard has given away, and their keys are lost. In a
-//! replication group the order therefore waits a moment for the owners of slots that the replica has not heard lately.
+//! No voter checks such a claim, so it also takes slots that the shard has given away, and their keys are lost. With
+//! `group-shards` or `min-replicas-to-ack` the order therefore waits a moment for the owners of slots that the replica has not heard lately.
 
 use alloc::string::String;
 
@@ -19,7 +19,8 @@ const UNHEARD: &str =
 
 /// Puts an order off if the map may be old; whether it was.
 pub(crate) fn postpone(cx: &mut Context<'_>, now: Now, caller: Caller) -> bool {
-    let waits = cx.has_group() && cx.cluster.ask_unheard_owners(now);
+    let prefers_safety = cx.has_group() || cx.config.min_replicas_to_ack > 0;
+    let waits = prefers_safety && cx.cluster.ask_unheard_owners(now);
     let until_us = now.mono_us + OWNER_WAIT_US;
     (cx.moves.takeovers).extend(waits.then_some(Takeover { caller, until_us }));
     waits

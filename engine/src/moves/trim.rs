@@ -32,11 +32,11 @@ pub(crate) fn has_old_keys(parts: &Parts, slot: u16) -> bool {
         && parts.keyspace.store.slot_size(slot) > 0
 }
 
-/// Has our copy of the keys deleted that another primary of our shard serves. In a replication group they stay: that one
-/// may yet have to fetch them.
+/// Has our copy of the keys deleted that another primary of our shard serves. In a group they stay: that one
+/// may not be the leader.
 pub(super) fn trim_split_shard(cx: &mut Context<'_>, now: Now) {
     let cluster = &*cx.cluster;
-    if cx.config.min_replicas_to_ack > 0 || cx.has_group() || !cluster.is_settled(now) {
+    if cx.has_group() || !cluster.is_settled(now) {
         return;
     }
     let is_left_over = |slot: &u16| {
@@ -64,7 +64,7 @@ pub(super) fn trim_split_shard(cx: &mut Context<'_>, now: Now) {
 }
 
 /// After a promotion: warns of keys whose slots have moved while we had no link. They are not deleted, because they may as
-/// well be the only copy of what a Redis was importing. (A replication group gets its newest data first.)
+/// well be the only copy of what a Redis was importing. (A group elects only a node with the newest data.)
 pub(crate) fn report_left_over_keys(cx: &mut Context<'_>) {
     let cluster = &*cx.cluster;
     let is_left_over = |slot: &u16| {

@@ -30,8 +30,6 @@ pub struct Moves {
     pub(crate) trimming: SlotSet,
     /// Our slots that were offered when the records were last looked at.
     pub(crate) offered: SlotSet,
-    /// Other primaries of this shard, which are asked for their replication group.
-    pub(crate) rivals: Vec<Rival>,
     pub(crate) takeovers: VecDeque<Takeover>,
     pub(crate) epoch_bumps: VecDeque<EpochBump>,
     pub(crate) slot_orders: Vec<SlotOrder>,
@@ -58,7 +56,6 @@ impl Moves {
             watches: BTreeMap::new(),
             trimming: SlotSet::new(),
             offered: SlotSet::new(),
-            rivals: Vec::new(),
             takeovers: VecDeque::new(),
             epoch_bumps: VecDeque::new(),
             slot_orders: Vec::new(),
@@ -239,15 +236,6 @@ impl Watch {
     pub fn on_question(&mut self) {
         self.is_asked = true;
     }
-}
-
-/// Another primary of this shard.
-#[derive(Debug)]
-pub(crate) struct Rival {
-    pub id: NodeId,
-    /// When it is asked, or its answer is given up, in monotonic microseconds.
-    pub due_us: u64,
-    pub question: Option<ConnId>,
 }
 
 /// A `CLUSTER FAILOVER TAKEOVER` that waits. It is carried out even if its caller leaves.

@@ -26,8 +26,6 @@ pub(crate) struct UnacknowledgedKeys {
     batches: VecDeque<(u64, u64)>,
     /// The offset of the last batch that was forgotten; `None` while any key may have changed.
     forgotten: Option<u64>,
-    /// A read waits until the primary knows that it has no successor.
-    pub has_waiting_reads: bool,
 }
 
 impl NoticeReader for UnacknowledgedKeys {
@@ -58,10 +56,7 @@ impl UnacknowledgedKeys {
     }
 
     fn add_all(&mut self) {
-        *self = UnacknowledgedKeys {
-            has_waiting_reads: self.has_waiting_reads,
-            ..UnacknowledgedKeys::default()
-        };
+        *self = UnacknowledgedKeys::default();
     }
 
     fn update_index(&mut self) {

@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn wait_may_count_only_replicas_that_have_come_far_enough() {
-        let (mut terms, mut history) = (PrimaryTerms::new([false; 3]), History::default());
+        let (mut terms, mut history) = (PrimaryTerms::new(3), History::default());
         let standing = Standing {
             loading: false,
             journalling: true,

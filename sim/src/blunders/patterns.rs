@@ -110,7 +110,7 @@ pub const CLUSTER: &[&str] = &[
     "CLUSTER SET-CONFIG-EPOCH $number",
     "CLUSTER SETSLOT $slot ((IMPORTING|MIGRATING|NODE) $node|STABLE) (TIMEOUT 50||)",
     "CONFIG SET cluster-announce-(ip|client-ipv4) ($host|'')",
-    "CONFIG SET cluster-(allow-cross-slot|shard-failover) (yes|no)",
+    "CONFIG SET cluster-allow-cross-slot (yes|no)",
     "CONFIG SET cluster-forward (yes|no)",
     "CONFIG SET cluster-rebalance (no|slots)",
     "CONFIG SET cluster-seeds ($host:6379|'')",

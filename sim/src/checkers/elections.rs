@@ -14,15 +14,6 @@ pub struct Elections {
     votes: BTreeMap<(u16, u64), BTreeMap<u16, bool>>,
 }
 
-/// Who may elect a primary.
-#[derive(Clone, Copy, Debug)]
-pub struct Electorate {
-    /// The number of primaries with slots, the one that is replaced included.
-    pub primaries: usize,
-    /// The number of the shard's nodes, if they may elect their primary themselves.
-    pub shard: Option<usize>,
-}
-
 impl Elections {
     /// A node has sent a packet to a peer. `is_primary`: it is one now. (A packet shows the role that was durable when
     /// it was made, and a node that has just been elected votes at once.)
@@ -33,30 +24,13 @@ impl Elections {
         }
     }
 
-    /// Checks a node that has become a primary in this epoch. `siblings`: the other replicas of its old primary. One of
-    /// them may win an earlier election before its vote is sent.
-    pub fn judge(
-        &self,
-        node: u16,
-        at: Micros,
-        epoch: u64,
-        electorate: Electorate,
-        siblings: &[u16],
-    ) -> Option<Violation> {
+    /// Checks a node that has become a primary in this epoch. `primaries`: how many have slots, the replaced one included.
+    pub fn judge(&self, node: u16, at: Micros, epoch: u64, primaries: usize) -> Option<Violation> {
         let voters = self.votes.get(&(node, epoch)).cloned().unwrap_or_default();
         let of_primaries = voters.values().filter(|is_primary| **is_primary).count();
-        // In its shard, the candidate has its own vote.
-        let is_of_shard =
-            |(voter, is_primary): &(&u16, &bool)| !**is_primary || siblings.contains(voter);
-        let of_shard = voters.iter().filter(is_of_shard).count() + 1;
-        let is_elected = of_primaries > electorate.primaries / 2
-            || electorate
-                .shard
-                .is_some_and(|nodes| nodes > 2 && of_shard > nodes / 2);
-        (!is_elected).then(|| {
+        (of_primaries <= primaries / 2).then(|| {
             let text = format!(
-                "n{node} is a primary in epoch {epoch} with the votes of {of_primaries} of {} primaries; its voters are {:?}",
-                electorate.primaries,
+                "n{node} is a primary in epoch {epoch} with the votes of {of_primaries} of {primaries} primaries; its voters are {:?}",
                 voters.keys()
             );
             Violation::new(Invariant::ElectedByMajority, at, text)
@@ -78,25 +52,17 @@ mod tests {
     }
 
     /// Whether n9 is elected in epoch 5 after these votes: voter, candidate, packet.
-    fn is_elected(votes: &[(u16, u16, Packet)], primaries: usize, shard: Option<usize>) -> bool {
+    fn is_elected(votes: &[(u16, u16, Packet)], primaries: usize) -> bool {
         let mut elections = Elections::default();
         for (voter, candidate, packet) in votes {
             elections.on_packet(*voter, false, *candidate, packet);
         }
-        elections
-            .judge(9, 0, 5, Electorate { primaries, shard }, &[8])
-            .is_none()
-    }
-
-    #[test]
-    fn a_sibling_votes_for_the_shard_though_it_has_become_a_primary() {
-        assert!(is_elected(&[(8, 9, vote(5))], 3, Some(3)));
-        assert!(!is_elected(&[(7, 9, vote(5))], 3, Some(3)));
+        elections.judge(9, 0, 5, primaries).is_none()
     }
 
     #[test]
     fn only_binding_votes_of_the_epoch_for_the_candidate_count_and_each_once() {
-        let with = |second, primaries| is_elected(&[(1, 9, vote(5)), second], primaries, None);
+        let with = |second, primaries| is_elected(&[(1, 9, vote(5)), second], primaries);
         assert!(with((2, 9, vote(5)), 3));
         assert!(!with((2, 9, vote(5)), 4));
         assert!(!with((1, 9, vote(5)), 3));
@@ -139,33 +105,6 @@ mod tests {
                 ..vote(5)
             },
         );
-        assert_eq!(
-            elections.judge(
-                9,
-                0,
-                5,
-                Electorate {
-                    primaries: 3,
-                    shard: None
-                },
-                &[]
-            ),
-            None
-        );
-    }
-
-    #[test]
-    fn a_shard_elects_with_a_majority_of_its_nodes_where_it_may() {
-        let votes = [(
-            4,
-            9,
-            Packet {
-                from_primary: false,
-                ..vote(5)
-            },
-        )];
-        assert!(is_elected(&votes, 3, Some(3)));
-        assert!(!is_elected(&votes, 3, Some(4)));
-        assert!(!is_elected(&votes, 3, None));
+        assert_eq!(elections.judge(9, 0, 5, 3), None);
     }
 }

@@ -15,12 +15,8 @@ pub struct PrimaryTerms {
     nodes: Vec<NodeState>,
     /// The newest term for each replication id.
     by_replid: BTreeMap<[u8; 40], u32>,
-    /// For each id that no primary had: the replica that took it, as one does at a restart.
-    replicas_by_replid: BTreeMap<[u8; 40], u16>,
     /// For each term: what its offsets mean.
     streams: Vec<Stream>,
-    /// The newest term of a synchronous node.
-    last_synchronous: Option<u32>,
 }
 
 /// The replication stream of a term.
@@ -34,9 +30,6 @@ struct Stream {
 
 #[derive(Clone, Debug, Default)]
 struct NodeState {
-    /// It belongs to the world's replication group, whose terms form one line: each continues the one before, whatever
-    /// data its node had, with all that is ever acknowledged there.
-    synchronous: bool,
     /// Its term, while it is a primary.
     term: Option<u32>,
     /// The term whose data it has, and how much of it.
@@ -50,18 +43,12 @@ struct NodeState {
 }
 
 impl PrimaryTerms {
-    /// For nodes none of which runs: of each, whether its replies wait for replicas.
-    pub fn new(synchronous: impl IntoIterator<Item = bool>) -> PrimaryTerms {
-        let node = |synchronous| NodeState {
-            synchronous,
-            ..NodeState::default()
-        };
+    /// For this many nodes, none of which runs.
+    pub fn new(nodes: usize) -> PrimaryTerms {
         PrimaryTerms {
-            nodes: synchronous.into_iter().map(node).collect(),
+            nodes: vec![NodeState::default(); nodes],
             by_replid: BTreeMap::new(),
-            replicas_by_replid: BTreeMap::new(),
             streams: Vec::new(),
-            last_synchronous: None,
         }
     }
 
@@ -73,7 +60,6 @@ impl PrimaryTerms {
         now: Micros,
         standing: &Standing,
     ) -> u32 {
-        self.note_fetched_data(node, standing);
         let state = &mut self.nodes[usize::from(node)];
         // (Also while it loads: a reload may begin in the turn in which it became a replica.)
         if let Some(term) = state.term.take_if(|_| !standing.primary) {
@@ -90,8 +76,6 @@ impl PrimaryTerms {
                 let author = author(&self.streams, term, standing.offset);
                 state.data = Some((author, Fork::Offset(standing.offset)));
                 state.held.insert(author);
-            } else {
-                (self.replicas_by_replid.entry(standing.replid)).or_insert(node);
             }
             return NO_TERM;
         }
@@ -112,10 +96,7 @@ impl PrimaryTerms {
                 });
                 let followed = continues.map(|(term, until)| (term, Fork::Offset(until)));
                 state.held.extend(followed.map(|(term, _)| term));
-                let parent = match state.synchronous {
-                    true => (self.last_synchronous.replace(term)).map(|last| (last, Fork::Nothing)),
-                    false => followed.or(state.data),
-                };
+                let parent = followed.or(state.data);
                 let parent = match (parent, state.handover.take()) {
                     // (A term that had ended before the order is not the one that was paused.)
                     (Some((old, Fork::Offset(offset))), Some(pause))
@@ -170,19 +151,6 @@ impl PrimaryTerms {
         }
     }
 
-    /// A new primary may have fetched its data from a replica, under an id that names no term.
-    fn note_fetched_data(&mut self, node: u16, standing: &Standing) {
-        let begins_term = standing.primary && !standing.loading && self.of(node).is_none();
-        let id = (standing.previous).filter(|(id, _)| begins_term && self.with_id(id).is_none());
-        let Some(&source) = id.and_then(|(id, _)| self.replicas_by_replid.get(&id)) else {
-            return;
-        };
-        let NodeState { data, held, .. } = self.nodes[usize::from(source)].clone();
-        let state = &mut self.nodes[usize::from(node)];
-        state.data = data.or(state.data);
-        state.held.extend(held);
-    }
-
     /// The offset that a copy of a term's data must have, to contain for certain all that the term did until `offset`.
     pub fn certain_offset(&self, term: u32, offset: u64) -> u64 {
         let stream = self.streams.get(term as usize);
@@ -213,11 +181,10 @@ impl PrimaryTerms {
         }
     }
 
-    /// The node has deleted the data with which its term began: for `CLUSTER RESET`, or because it has no slots. (A
-    /// replication group has to make up for that.)
+    /// The node has deleted the data with which its term began: for `CLUSTER RESET`, or because it has no slots.
     pub fn on_data_deleted(&self, history: &mut History, node: u16) {
         let state = &self.nodes[usize::from(node)];
-        if let Some(term) = state.term.filter(|_| !state.synchronous)
+        if let Some(term) = state.term
             && let Some((_, fork)) = &mut history.terms[term as usize].parent
         {
             *fork = Fork::Anything;
@@ -227,7 +194,7 @@ impl PrimaryTerms {
     /// The node has deleted its copy of these key groups. That shows if a `TAKEOVER` carries its data to their shard.
     pub fn on_copies_deleted(&self, history: &mut History, node: u16, groups: &[u16]) {
         let state = &self.nodes[usize::from(node)];
-        if let Some(term) = state.term.filter(|_| !state.synchronous) {
+        if let Some(term) = state.term {
             (history.deleted_copies).extend(groups.iter().map(|group| (term as usize, *group)));
         }
     }
@@ -306,7 +273,7 @@ mod tests {
 
     #[test]
     fn promotion_forks_at_the_applied_offset() {
-        let (mut terms, mut history) = (PrimaryTerms::new([false; 2]), History::default());
+        let (mut terms, mut history) = (PrimaryTerms::new(2), History::default());
         assert_eq!(
             terms.observe(&mut history, 0, 1, &standing(true, b'a', 10)),
             0
@@ -331,7 +298,7 @@ mod tests {
     #[test]
     fn a_pause_ends_early_only_if_the_old_primary_takes_over_again() {
         for (node, until) in [(0, 4), (1, 100)] {
-            let (mut terms, mut history) = (PrimaryTerms::new([false; 2]), History::default());
+            let (mut terms, mut history) = (PrimaryTerms::new(2), History::default());
             terms.observe(&mut history, 0, 1, &standing(true, b'a', 7));
             terms.observe(&mut history, 1, 2, &standing(false, b'a', 7));
             terms.on_promotion(1, Some(2..100));
@@ -343,22 +310,19 @@ mod tests {
     }
 
     #[test]
-    fn a_reset_excuses_losses_only_outside_a_replication_group() {
-        for (synchronous, fork) in [(false, Fork::Anything), (true, Fork::Nothing)] {
-            let (mut terms, mut history) =
-                (PrimaryTerms::new([synchronous; 2]), History::default());
-            terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
-            terms.observe(&mut history, 1, 2, &standing(false, b'a', 7));
-            terms.observe(&mut history, 1, 3, &standing(true, b'b', 7));
-            terms.on_data_deleted(&mut history, 1);
-            assert_eq!(history.terms[1].parent, Some((0, fork)));
-        }
+    fn a_reset_excuses_losses() {
+        let (mut terms, mut history) = (PrimaryTerms::new(2), History::default());
+        terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
+        terms.observe(&mut history, 1, 2, &standing(false, b'a', 7));
+        terms.observe(&mut history, 1, 3, &standing(true, b'b', 7));
+        terms.on_data_deleted(&mut history, 1);
+        assert_eq!(history.terms[1].parent, Some((0, Fork::Anything)));
     }
 
     #[test]
     fn replica_behind_a_promotion_has_the_data_of_the_term_before() {
         for (offset, parent) in [(7, 0), (9, 1)] {
-            let (mut terms, mut history) = (PrimaryTerms::new([false; 3]), History::default());
+            let (mut terms, mut history) = (PrimaryTerms::new(3), History::default());
             terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
             let promoted = Standing {
                 previous: Some(([b'a'; 40], 9)),
@@ -374,7 +338,7 @@ mod tests {
 
     #[test]
     fn writes_that_move_no_offset_may_be_missing_at_that_offset() {
-        let (mut terms, mut history) = (PrimaryTerms::new([false]), History::default());
+        let (mut terms, mut history) = (PrimaryTerms::new(1), History::default());
         let mut observe = |journalling, offset| {
             let standing = Standing {
                 journalling,
@@ -393,7 +357,7 @@ mod tests {
     #[test]
     fn a_handover_binds_only_the_term_that_was_paused() {
         let fork = |crash: Option<Micros>| {
-            let (mut terms, mut history) = (PrimaryTerms::new([false; 2]), History::default());
+            let (mut terms, mut history) = (PrimaryTerms::new(2), History::default());
             terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
             terms.observe(&mut history, 1, 2, &standing(false, b'a', 7));
             crash.inspect(|at| terms.gone(&mut history, 0, *at, Fork::Everything));
@@ -416,20 +380,8 @@ mod tests {
     }
 
     #[test]
-    fn synchronous_terms_form_one_line() {
-        let (mut terms, mut history) = (PrimaryTerms::new([true; 3]), History::default());
-        terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
-        for (node, replid) in [(1, b'b'), (2, b'c')] {
-            terms.observe(&mut history, node, 2, &standing(false, b'a', 7));
-            terms.observe(&mut history, node, 3, &standing(true, replid, 7));
-        }
-        assert_eq!(history.terms[1].parent, Some((0, Fork::Nothing)));
-        assert_eq!(history.terms[2].parent, Some((1, Fork::Nothing)));
-    }
-
-    #[test]
     fn restart_starts_a_term_that_continues_the_old_one() {
-        let (mut terms, mut history) = (PrimaryTerms::new([false; 1]), History::default());
+        let (mut terms, mut history) = (PrimaryTerms::new(1), History::default());
         terms.observe(&mut history, 0, 1, &standing(true, b'a', 0));
         terms.gone(&mut history, 0, 5, Fork::Time(3));
         assert_eq!(terms.of(0), None);
@@ -445,7 +397,7 @@ mod tests {
 
     #[test]
     fn a_reload_ends_a_term_only_with_a_demotion() {
-        let (mut terms, mut history) = (PrimaryTerms::new([false; 1]), History::default());
+        let (mut terms, mut history) = (PrimaryTerms::new(1), History::default());
         let reloading = |primary| Standing {
             loading: true,
             ..standing(primary, b'a', 0)
@@ -458,7 +410,7 @@ mod tests {
 
     #[test]
     fn a_primary_that_dies_in_a_reload_after_its_demotion_may_lose_writes() {
-        let (mut terms, mut history) = (PrimaryTerms::new([false; 1]), History::default());
+        let (mut terms, mut history) = (PrimaryTerms::new(1), History::default());
         let reloading = Standing {
             loading: true,
             ..standing(false, b'a', 10)
@@ -472,7 +424,7 @@ mod tests {
 
     #[test]
     fn full_sync_and_promotion_in_one_turn_are_recognised() {
-        let (mut terms, mut history) = (PrimaryTerms::new([false; 2]), History::default());
+        let (mut terms, mut history) = (PrimaryTerms::new(2), History::default());
         terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
         let promoted = Standing {
             previous: Some(([b'a'; 40], 8)),
@@ -483,26 +435,8 @@ mod tests {
     }
 
     #[test]
-    fn data_that_is_fetched_from_a_restarted_replica_is_that_of_its_term() {
-        let (mut terms, mut history) = (PrimaryTerms::new([false; 2]), History::default());
-        terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
-        terms.observe(&mut history, 1, 2, &standing(false, b'a', 7));
-        terms.gone(&mut history, 0, 3, Fork::Everything);
-        terms.gone(&mut history, 1, 3, Fork::Nothing);
-        terms.observe(&mut history, 0, 4, &standing(true, b'b', 0));
-        terms.observe(&mut history, 1, 4, &standing(false, b'c', 0));
-        terms.observe(&mut history, 0, 5, &standing(false, b'b', 0));
-        let fetched = Standing {
-            previous: Some(([b'c'; 40], 0)),
-            ..standing(true, b'd', 0)
-        };
-        terms.observe(&mut history, 0, 6, &fetched);
-        assert_eq!(history.terms[2].parent, Some((0, Fork::Anything)));
-    }
-
-    #[test]
     fn terms_followed_earlier_stay_in_the_files() {
-        let (mut terms, mut history) = (PrimaryTerms::new([false; 3]), History::default());
+        let (mut terms, mut history) = (PrimaryTerms::new(3), History::default());
         terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
         terms.observe(&mut history, 1, 1, &standing(true, b'b', 10));
         terms.observe(&mut history, 2, 2, &standing(false, b'a', 7));
@@ -515,7 +449,7 @@ mod tests {
 
     #[test]
     fn crash_before_serving_loses_nothing() {
-        let (mut terms, mut history) = (PrimaryTerms::new([false; 1]), History::default());
+        let (mut terms, mut history) = (PrimaryTerms::new(1), History::default());
         terms.observe(&mut history, 0, 1, &standing(true, b'a', 0));
         terms.gone(&mut history, 0, 5, Fork::Time(3));
         terms.gone(&mut history, 0, 9, Fork::Time(8));

@@ -422,12 +422,6 @@ impl Disk {
         self.files.repair(path, len as usize);
     }
 
-    /// Renames a file durably, as an operator does while no process runs.
-    pub fn rename(&mut self, from: &str, to: &str) {
-        self.files.rename(from, to).expect("the file exists");
-        self.files.sync_dir(".");
-    }
-
     fn half_done(&mut self) {
         self.first_failure = None;
 

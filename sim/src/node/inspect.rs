@@ -149,15 +149,7 @@ impl Node {
         }
     }
 
-    /// How many other members of its replication group may fail.
-    pub fn spare_members(&self) -> usize {
-        match &self.process {
-            Some(Process::Engine(engine)) => engine.spare_members(),
-            Some(Process::Toy(_)) | None => 0,
-        }
-    }
-
-    /// Whether it is a primary that too few members of its replication group follow.
+    /// Whether it is a primary that is not the established leader of its shard's group.
     pub fn lacks_quorum(&self) -> bool {
         matches!(&self.process, Some(Process::Engine(engine)) if engine.lacks_quorum())
     }

@@ -278,7 +278,6 @@ impl Node {
             Program::Toy(bug) => Process::Toy(Box::new(Toy::new(*bug))),
             Program::Engine(_) | Program::Sentinel(_) => {
                 let config = self.config(seed[0]);
-                self.rename_group_file(&config);
                 let rng = || Rng::from_state(self.seeds.next_u64());
                 self.recording = config.record.then(rng).map(Recording::new).map(Box::new);
                 // Without bylines a run must not depend on whether there is a change log.
@@ -302,20 +301,6 @@ impl Node {
         (self.shutdown_requested, self.shutdown_failed) = (false, false);
         self.log_is_switched = false;
         net.listen(self.id, &[PORT, BUS_PORT, MEMCACHED_PORT]);
-    }
-
-    /// What the manual asks of an operator who starts a member of a replication group on another port.
-    fn rename_group_file(&mut self, config: &Config) {
-        let port = match config.port {
-            0 => config.tls_port,
-            port => port,
-        };
-        let wanted = format!("replication-{port}.conf");
-        let is_promise = |path: &&str| path.starts_with("replication-") && path.ends_with(".conf");
-        let old = self.disk.paths().find(is_promise).map(String::from);
-        if let Some(old) = old.filter(|_| !self.disk.has(&wanted)) {
-            self.disk.rename(&old, &wanted);
-        }
     }
 
     /// Drops the process and its memory. The caller informs disk and network.

@@ -7,7 +7,7 @@ use crate::checkers::bans::Bans;
 use crate::checkers::candidacy::Candidacy;
 use crate::checkers::cluster::Cluster;
 use crate::checkers::descent::Descent;
-use crate::checkers::elections::{Elections, Electorate};
+use crate::checkers::elections::Elections;
 use crate::checkers::mandates::{Mandate, Mandates};
 use crate::checkers::ownership::Ownership;
 use crate::checkers::refusals::Reason;
@@ -115,14 +115,6 @@ impl View {
             .map(|(first, last, _)| last - first + 1)
             .sum::<u16>()
             == 16384
-    }
-
-    /// The replicas in the shard of a replica, itself included.
-    fn siblings(&self) -> impl Iterator<Item = &MemberProbe> {
-        let me = self.me();
-        let is_sibling =
-            move |member: &&MemberProbe| me.is_some_and(|me| me.follows == member.follows);
-        self.members.iter().filter(is_sibling)
     }
 }
 
@@ -236,8 +228,7 @@ impl World<'_> {
         let primary = view.me().and_then(|me| me.follows.as_deref());
         let failed = primary.filter(|id| view.has_failed(id)).and_then(number);
         if let Some(primary) = primary.and_then(number)
-            && self.plan.kind.moves_slots()
-            && (node.program.is_synchronous() || self.plan.kind == Kind::Shards)
+            && self.plan.kind == Kind::Shards
             && self.shards.on_follow(self.now, id, primary)
         {
             self.marks.hit("group.member-moved");
@@ -333,8 +324,7 @@ impl World<'_> {
             let text = format!("n{id} stands although it has cluster-replica-no-failover");
             return (self.violations).push(Violation::new(Invariant::Candidacy, self.now, text));
         }
-        // (A shard may have begun to elect before its primary counted as failed.)
-        if is_ordered || program.directive("cluster-shard-failover").is_some() {
+        if is_ordered {
             return;
         }
         let factor = program.directive("cluster-replica-validity-factor");
@@ -370,22 +360,10 @@ impl World<'_> {
             cluster.has_unelected_epochs = true;
             return;
         }
-        let by_shard =
-            self.plan.programs[usize::from(id)].directive("cluster-shard-failover") == Some("yes");
-        let electorate = Electorate {
-            primaries: before.owners.len().min(after.owners.len()),
-            shard: by_shard.then(|| before.siblings().count() + 1),
-        };
+        let primaries = before.owners.len().min(after.owners.len());
         let epoch = after.probe.config_epoch;
-        let siblings: Vec<u16> = before
-            .siblings()
-            .filter_map(|member| number(&member.id))
-            .collect();
-        self.violations.extend(
-            cluster
-                .elections
-                .judge(id, now, epoch, electorate, &siblings),
-        );
+        self.violations
+            .extend(cluster.elections.judge(id, now, epoch, primaries));
         if mandate == Mandate::Automatic {
             self.violations
                 .extend(cluster.descent.judge(id, now, standing, &after.own_slots()));

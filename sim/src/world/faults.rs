@@ -5,7 +5,6 @@ use crate::bus_damage::Damage;
 use crate::faults::{CLIENTS_BIT, Fault};
 use crate::history::Fork;
 use crate::network::{ConnRef, LinkSettings};
-use crate::node::Node;
 use crate::scenario::name;
 use crate::story::What;
 use crate::time::MS;
@@ -20,7 +19,6 @@ impl World<'_> {
     fn start_fault_now(&mut self, index: u32) {
         let (at, fault) = (self.now, self.schedule[index as usize]);
         if self.phase != Phase::Chaos
-            || self.begins_second_group(fault)
             || self.strikes_stranger(fault)
             || self.wipes_needed_member(fault)
             || self.spares_group(fault)
@@ -261,32 +259,6 @@ impl World<'_> {
         let mut nodes = ends.map_or_else(|| fault.nodes(), Vec::from);
         nodes.retain(|node| usize::from(*node) < self.nodes.len());
         nodes
-    }
-
-    /// Whether this is a promotion after which nothing is promised: see `docs/reference/replication.md`.
-    fn begins_second_group(&self, fault: Fault) -> bool {
-        let is_stranger = |node: &&Node| {
-            let files = node.disk.durable_image();
-            node.program.is_synchronous()
-                && !files.keys().any(|path| path.starts_with("replication-"))
-        };
-        match fault {
-            Fault::Promote { node }
-            | Fault::Command {
-                node,
-                line: "REPLICAOF NO ONE",
-            } => {
-                is_stranger(&&self.nodes[usize::from(node)])
-                    && self.nodes.iter().filter(is_stranger).count() > 1
-            }
-            // (With only some of the slots, it stays a second primary, unless it is of a group that has had a leader.)
-            Fault::Command { node, line } if line.starts_with("CLUSTER DELSLOTS") => {
-                let replica = &self.nodes[usize::from(node)];
-                let primary = replica.follows(&self.net).map(usize::from);
-                is_stranger(&replica) || primary.is_none_or(|id| self.nodes[id].lacks_quorum())
-            }
-            _ => false,
-        }
     }
 
     /// Ends a fault.

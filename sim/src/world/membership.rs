@@ -3,17 +3,16 @@
 use super::{Phase, World};
 use crate::faults::Fault;
 use crate::node::{Node, PORT, ip};
-use crate::resharding::shard_of;
 use crate::scenario::{name, number};
 use crate::time::{Micros, SEC};
-use crate::tuning::{END_GROUP, READMISSION};
+use crate::tuning::{END_WAITING, READMISSION};
 use std::collections::BTreeSet;
 
 /// How long the operator waits for Sentinels that were reset.
 const PATIENCE_US: Micros = 21 * SEC;
 
 impl World<'_> {
-    /// Resets a replica, unless its replication group cannot do without it.
+    /// Resets a replica, unless its group cannot do without it.
     pub(super) fn dismiss(&mut self, id: u16) {
         let node = &self.nodes[usize::from(id)];
         if self.is_needed(id) {
@@ -36,96 +35,27 @@ impl World<'_> {
         }
     }
 
-    /// Whether a node is a member that its replication group or its shard cannot do without.
+    /// Whether a node is a member that its shard's group cannot do without.
     fn is_needed(&self, id: u16) -> bool {
-        match self.has_group_shards() {
-            true => !self.shard_can_spare(id),
-            false => {
-                self.nodes[usize::from(id)].program.is_synchronous() && !self.group_can_spare_one()
-            }
-        }
+        self.has_group_shards() && !self.shard_can_spare(id)
     }
 
     /// Whether a fault would take its disk from such a member.
     pub(super) fn wipes_needed_member(&self, fault: Fault) -> bool {
-        matches!(fault, Fault::Wipe { node, .. } if self.is_needed(node)) && !self.has_group()
+        matches!(fault, Fault::Wipe { node, .. } if self.is_needed(node))
     }
 
-    /// Sends a node to another primary. A member of a replication group goes to whoever has that one's shard now, if it is a
+    /// Sends a node to another primary. A member of a group goes to whoever has that one's shard now, if it is a
     /// replica and its group can do without it.
     pub(super) fn order_to_follow(&mut self, id: u16, mut primary: u16) {
         let follows = |id: u16| self.nodes[usize::from(id)].follows(&self.net);
-        if self.nodes[usize::from(id)].program.is_synchronous() || self.has_group_shards() {
+        if self.has_group_shards() {
             if follows(id).is_none() || self.is_needed(id) {
                 return;
             }
             primary = follows(primary).unwrap_or(primary);
         }
         self.operate(id, format!("CLUSTER REPLICATE {}", name(primary)));
-    }
-
-    /// A member that was promoted in another shard before it had that one's data gets no quorum.
-    fn is_foreign_candidate(&self, id: u16) -> bool {
-        self.shards.of(id, self.now) != shard_of(id) && self.nodes[usize::from(id)].lacks_quorum()
-    }
-
-    /// Nor does one that has lost its disk, unless members follow it.
-    fn is_wiped_candidate(&self, id: u16) -> bool {
-        let node = &self.nodes[usize::from(id)];
-        let is_wipe =
-            |(_, fault): &(_, Fault)| matches!(fault, Fault::Wipe { node, .. } if *node == id);
-        self.plan.kind.moves_slots()
-            && self.plan.faults.iter().any(is_wipe)
-            && node.lacks_quorum()
-            && node.standing().is_some_and(|standing| standing.offset == 0)
-    }
-
-    /// If such a candidate has taken only some of the shard's slots, the operator gives them back to the shard's leader.
-    fn take_slots_from_outsiders(&mut self) {
-        for id in 0..self.nodes.len() as u16 {
-            let is_followed = |node: &Node| node.follows(&self.net) == Some(id);
-            let is_outsider = self.is_foreign_candidate(id) || self.is_wiped_candidate(id);
-            if !is_outsider || self.nodes.iter().any(is_followed) {
-                continue;
-            }
-            let shard = self.shards.of(id, self.now);
-            let leader = (self.nodes.iter())
-                .filter(|node| self.shards.of(node.id, self.now) == shard && !node.lacks_quorum())
-                .filter(|node| node.standing().is_some_and(|standing| !standing.loading))
-                .find_map(|node| Some((node.id, node.cluster().filter(|view| view.primary)?)));
-            let Some((leader, view)) = leader else {
-                continue;
-            };
-            let taken = view.slots.iter().filter(|(.., owner)| *owner == name(id));
-            let ranges =
-                String::from_iter(taken.map(|(first, last, _)| format!(" {first} {last}")));
-            if !ranges.is_empty() {
-                let order = format!(
-                    "CLUSTER DELSLOTSRANGE{ranges} ; CLUSTER ADDSLOTSRANGE{ranges} ; CLUSTER BUMPEPOCH"
-                );
-                self.marks.hit("operator.took-slots-back");
-                self.operate(leader, order);
-            }
-        }
-    }
-
-    /// If a candidate from another shard has replicas, the operator promotes one of them.
-    fn replace_foreign_candidates(&mut self) {
-        let mut replicas = self.nodes.iter().filter(|node| {
-            (node.follows(&self.net)).is_some_and(|id| self.is_foreign_candidate(id))
-                && node.standing().is_some_and(|standing| !standing.link_up)
-        });
-        let Some(replica) = replicas.next() else {
-            return;
-        };
-        // (A shard without slots holds no election.)
-        let owners = &self.owners[usize::from(replica.id)];
-        let order = match replica.follows(&self.net) {
-            Some(primary) if owners.contains(&primary) => "CLUSTER FAILOVER FORCE",
-            _ => "CLUSTER FAILOVER TAKEOVER",
-        };
-        self.marks.hit("group.foreign-candidate");
-        self.operate(replica.id, order.into());
     }
 
     /// Has a node that was reset meet the others, and follow whoever has the slots of its old shard now.
@@ -151,13 +81,9 @@ impl World<'_> {
             self.readmit(id);
         }
         self.undo_ordered_circles();
-        if !self.has_group_shards() {
-            self.take_slots_from_outsiders();
-            self.replace_foreign_candidates();
-        }
         self.redirect_unwatched_replicas();
         self.restore_forgotten_servers();
-        self.end_passing_groups();
+        self.end_passing_waits();
         self.end_lockouts();
     }
 
@@ -168,11 +94,11 @@ impl World<'_> {
         }
     }
 
-    /// Ends the replication groups that orders have begun.
-    fn end_passing_groups(&mut self) {
-        let ends = |(_, fault): &(_, Fault)| matches!(fault, Fault::Command { line, .. } if *line == END_GROUP);
+    /// Turns `min-replicas-to-ack` off where orders may have turned it on.
+    fn end_passing_waits(&mut self) {
+        let ends = |(_, fault): &(_, Fault)| matches!(fault, Fault::Command { line, .. } if *line == END_WAITING);
         if self.phase != Phase::Restart && self.plan.faults.iter().any(ends) {
-            (0..self.plan.servers()).for_each(|id| self.operate(id, END_GROUP.into()));
+            (0..self.plan.servers()).for_each(|id| self.operate(id, END_WAITING.into()));
         }
     }
 
@@ -192,8 +118,8 @@ impl World<'_> {
         }
     }
 
-    /// Sentinels find replicas only at a primary. One that they have missed stays with its old primary, and its replication
-    /// group waits for it: the operator sends it to the new one.
+    /// Sentinels find replicas only at a primary. One that they have missed stays with its old primary, and the new
+    /// one's replies may wait for it: the operator sends it there.
     fn redirect_unwatched_replicas(&mut self) {
         let Some(primary) = self.nodes.iter().find_map(Node::named_primary) else {
             return;

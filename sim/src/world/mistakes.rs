@@ -30,7 +30,7 @@ impl World<'_> {
     pub(super) fn begin_habit(&mut self, id: u16, mistake: Mistake) {
         let node = &self.nodes[usize::from(id)];
         // (A member needs its append-only file, and its files are never to be replaced.)
-        let is_member = ["group", "group-shards", "min-replicas-to-ack"]
+        let is_member = ["group", "group-shards"]
             .iter()
             .any(|name| node.program.directive(name).is_some());
         if !is_member && !node.is_stranger() && !node.disk.is_corrupted() {

@@ -27,7 +27,7 @@ use crate::full_load;
 use crate::history::{History, Outcome as Fate};
 use crate::marks::Marks;
 use crate::network::{NetEvent, Network};
-use crate::node::{Node, Program};
+use crate::node::Node;
 use crate::operator::Operator;
 use crate::panics;
 use crate::plan::{Kind, Plan};
@@ -214,7 +214,7 @@ struct World<'p> {
     habits: BTreeMap<u16, mistakes::Habit>,
     /// Replicas that were told to reset themselves, each with a slot of its shard.
     dismissed: BTreeMap<u16, u16>,
-    /// Kept only where each shard is a replication group.
+    /// Kept only where each shard is a group.
     shards: crate::resharding::Shards,
     /// For each node: the files of its last backup.
     backups: BTreeMap<u16, BTreeMap<String, Vec<u8>>>,
@@ -374,7 +374,7 @@ impl<'p> World<'p> {
             apps,
             cpu: Rng::new(seed, Concern::Cpu),
             history: History::default(),
-            terms: PrimaryTerms::new(plan.programs.iter().map(Program::is_synchronous)),
+            terms: PrimaryTerms::new(plan.programs.len()),
             replication: Replication::default(),
             stream: Stream::default(),
             copies: Copies::default(),

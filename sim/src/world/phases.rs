@@ -102,7 +102,6 @@ impl World<'_> {
                 .collect(),
             Kind::Group => self.choose_absent_members(),
             Kind::Shards => self.choose_absent_node(),
-            Kind::Synchronous if self.group_can_spare_one() => [self.intended_primary].into(),
             // A node with an older `nodes.conf` may need a particular replica to remind it.
             _ if self.marks.of("disk.rolled-back") > 0 => BTreeSet::new(),
             Kind::Cluster | Kind::VariedCluster => {
@@ -139,22 +138,14 @@ impl World<'_> {
         }
     }
 
-    /// Whether all members of the replication group know that the others could go on without any one of them.
-    pub(super) fn group_can_spare_one(&self) -> bool {
-        let mut members = self
-            .nodes
-            .iter()
-            .filter(|node| node.program.is_synchronous());
-        members.all(|node| node.spare_members() > 0 && !node.shutdown_requested)
-    }
-
     fn is_ever_forgotten(&self, id: u16) -> bool {
         let mut faults = self.plan.faults.iter();
         faults.any(|(_, fault)| matches!(fault, Fault::Forget { other, .. } if *other == id))
     }
 
     fn can_stay_away(&self, id: u16, kept_away: &BTreeSet<u16>, owners: &BTreeSet<u16>) -> bool {
-        if self.nodes[usize::from(id)].program.is_synchronous() && !self.group_can_spare_one() {
+        // Replies may need every replica of its shard.
+        if self.nodes[usize::from(id)].program.is_synchronous() {
             return false;
         }
         let mut without = kept_away.clone();
@@ -355,7 +346,6 @@ impl World<'_> {
             self.slow_load_at = now;
         }
         let limit = match self.phase {
-            Phase::Core if self.plan.kind.is_synchronous() => self.plan.recovery_us,
             Phase::Core if self.plan.layout.is_none() => 45 * SEC,
             // 15 node timeouts for contested elections, and time for clients to find the new primaries.
             Phase::Core => 15 * self.cluster.node_timeouts.end() + 15 * SEC,

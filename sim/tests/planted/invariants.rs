@@ -27,7 +27,7 @@ fn case(invariant: Invariant) -> (Bug, Kind, Stage) {
         OneStream => ("KeepsIdAtRestart", Kind::Replicated, with_save_points),
         PartialSync => ("ContinuesAnything", Kind::Replicated, unchanged),
         HonestAcks => ("AcknowledgesAhead", Kind::Replicated, unchanged),
-        FailoverLoss => ("LeadsWithOldData", Kind::Synchronous, unchanged),
+        FailoverLoss => ("CountsUnconfirmed", Kind::Synchronous, unchanged),
         LosslessHandover => ("HandsOverEarly", Kind::Cluster, with_lagging_replicas),
         HonestWait => ("CountsLaggingReplicas", Kind::VariedReplicated, unchanged),
         MinReplicas => ("IgnoresLag", Kind::VariedReplicated, unchanged),

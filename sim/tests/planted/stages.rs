@@ -52,31 +52,9 @@ pub fn with_script_debugger(plan: &mut Plan) {
         .collect();
 }
 
-/// Two servers take turns as the primary. The others follow the new one just long enough to vote for it, return to the
-/// old one, and follow the new one again.
-pub fn with_wavering_replicas(plan: &mut Plan) {
-    const FOLLOW: [&str; 2] = ["REPLICAOF 10.0.0.1 6379", "REPLICAOF 10.0.0.2 6379"];
-    plan.faults.clear();
-    for (round, at) in (1500..plan.chaos_until / MS).step_by(1500).enumerate() {
-        let (old, new) = (round % 2, 1 - round % 2);
-        let moment = (plan.net.link.latency_mean_us + plan.disk.sync_us) * (2 + round as u64 * 3);
-        let mut order = |after_us, node: usize, line| {
-            let node = node as u16;
-            plan.faults
-                .push((at * MS + after_us, Fault::Command { node, line }));
-        };
-        order(0, new, "REPLICAOF NO ONE");
-        for node in 2..plan.programs.len() {
-            order(0, node, FOLLOW[new]);
-            order(moment.min(500 * MS), node, FOLLOW[old]);
-            order(900 * MS, node, FOLLOW[new]);
-        }
-        order(900 * MS, old, FOLLOW[new]);
-    }
-}
-
-/// The replicas' disks are slow. Then power fails everywhere, and the replicas go on without the primary.
+/// The disks of a group's followers are slow. Then power fails everywhere, and they go on without the leader.
 pub fn with_replicas_left_alone(plan: &mut Plan) {
+    reprise_sim::group::stage(plan, 3, "always", &[]);
     let crash = |node, for_us| Fault::Crash {
         node,
         power: true,
@@ -93,7 +71,6 @@ pub fn with_replicas_left_alone(plan: &mut Plan) {
         plan.faults
             .extend([(1500 * MS, slow), (2000 * MS, crash(node, 10 * MS))]);
     }
-    plan.faults.push((2100 * MS, Fault::Promote { node: 1 }));
 }
 
 /// Slots move to the first shard from one whose disk is slow. While they wait for that disk, the target is cut off from
@@ -375,9 +352,7 @@ pub fn with_forwarded_flushes(plan: &mut Plan) {
 
 /// The nodes write no other file than `nodes.conf`, unless they are told to.
 pub fn without_logs(plan: &mut Plan) {
-    if !plan.programs.iter().any(|node| node.is_synchronous()) {
-        plan.configure("appendonly", "no");
-    }
+    plan.configure("appendonly", "no");
 }
 
 /// No request is longer than one read.

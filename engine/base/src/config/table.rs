@@ -753,10 +753,10 @@ directives! {
     min_replicas_to_write: u32 = 0, "min-replicas-to-write" / "min-slaves-to-write" => COUNT;
     /// Seconds since its last acknowledgement within which a replica counts for `min-replicas-to-write`.
     min_replicas_max_lag: u32 = 10, "min-replicas-max-lag" / "min-slaves-max-lag" => COUNT;
-    /// The reply to a write waits until this many replicas have it; 0 does not wait.
+    /// The reply to a write waits until this many replicas have it; 0 does not wait. A failover can still lose the write,
+    /// except with `group` or `group-shards`.
     min_replicas_to_ack: u32 = 0, "min-replicas-to-ack" => COUNT, [UNLISTED];
-    /// Milliseconds after which such a reply leaves without the replicas, so that a failover can lose the write; 0 for
-    /// never.
+    /// Milliseconds after which such a reply leaves without the replicas; 0 for never.
     min_replicas_ack_timeout: u32 = 0, "min-replicas-ack-timeout" => COUNT, [UNLISTED];
     /// The addresses of the members of this server's group, separated by spaces or commas. It changes the default of
     /// `appendonly` to `yes`, and that of `appendfsync` to `always`.
@@ -876,8 +876,7 @@ directives! {
     cluster_forward_timeout: u32 = 20_000, "cluster-forward-timeout" => Rule::range(1, INT_MAX), [UNLISTED];
     /// Whether a command may use keys of several slots, as long as one node has them all.
     cluster_allow_cross_slot: bool = false, "cluster-allow-cross-slot", [UNLISTED];
-    /// Whether a shard of three or more nodes elects its primary itself when no majority of the primaries is left.
-    cluster_shard_failover: bool = false, "cluster-shard-failover", [UNLISTED];
+    cluster_shard_failover: bool = false, "cluster-shard-failover", [IMMUTABLE | UNLISTED];
     /// Addresses, as `host:port[@bus-port]`, at which a node looks for the others while it is alone or misses one.
     cluster_seeds: Seeds = Seeds::default(), "cluster-seeds", [MULTI | UNLISTED];
     /// Whether loaded keys that belong to other nodes' slots are deleted, unless their slot is moving.

@@ -37,6 +37,10 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("array-sparse-kmax", NO_SLICES),
     ("array-sparse-kmin", NO_SLICES),
     ("bgsave-cpulist", NO_FORK),
+    (
+        "cluster-shard-failover",
+        "shards elect their primaries with group-shards, and yes needs that",
+    ),
     ("cluster-slot-migration-handoff-max-lag-bytes", WITHOUT_LAG),
     (
         "crash-memcheck-enabled",

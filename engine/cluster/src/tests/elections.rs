@@ -130,58 +130,6 @@ fn the_wait_begins_anew_however_briefly_the_primary_was_back() {
     assert_eq!(waits(&world), before + 1);
 }
 
-/// Three primaries with two replicas each, which do not migrate.
-fn three_by_three(shard_failover: bool) -> World {
-    let mut world = World::new(9, 8);
-    for host in 0..9 {
-        world.configure(host, |settings| {
-            (settings.shard_failover, settings.migration_barrier) = (shard_failover, 9);
-        });
-    }
-    world.create(3);
-    world
-}
-
-#[test]
-fn shards_replace_their_primaries_when_no_majority_of_them_is_left() {
-    for shard_failover in [false, true] {
-        let mut world = three_by_three(shard_failover);
-        (0..3).for_each(|host| world.crash(host));
-        // (Time for a second attempt: with equal data both replicas may stand at once.)
-        world.run(6 * TIMEOUT);
-        let primaries: Vec<usize> = (3..9)
-            .filter(|host| world.is_primary(*host))
-            .map(|host| host % 3)
-            .collect();
-        assert_eq!(primaries.len(), if shard_failover { 3 } else { 0 });
-        assert_eq!(world.settled(), shard_failover, "{}", world.log_text());
-    }
-}
-
-/// The primary still reaches the other primaries, so only the lease from its shard stops it.
-#[test]
-fn a_primary_stops_before_its_replicas_replace_it() {
-    let mut world = three_by_three(true);
-    world.partition(&[3, 6]);
-    // (Time for a second attempt: with equal data both may stand at once.)
-    world.until(6 * TIMEOUT, "one of them is promoted", |w| {
-        let is_replaced = w.is_primary(3) || w.is_primary(6);
-        assert!(!(is_replaced && w.writable(0, 0)), "writes would be lost");
-        is_replaced
-    });
-    world.heal();
-    world.until(6 * TIMEOUT, "all agree", World::settled);
-    assert!(!world.is_primary(0), "{}", world.log_text());
-}
-
-#[test]
-fn one_replica_of_two_is_no_majority() {
-    let mut world = three_by_three(true);
-    world.partition(&[3]);
-    world.run(5 * TIMEOUT);
-    assert!(!world.is_primary(3) && world.writable(0, 0));
-}
-
 #[test]
 fn an_incomplete_replica_stands_only_when_no_complete_one_is_left() {
     let mut world = World::with_two_replicas(3);

@@ -129,24 +129,6 @@ fn a_replica_without_its_shards_data_is_never_elected() {
 }
 
 #[test]
-fn a_replica_knows_its_shards_group_after_a_restart_until_it_is_sent_elsewhere() {
-    let mut world = World::with_two_replicas(1);
-    assert!(world.order(4, |c, _| c.note_group(Some(7))));
-    let restart = |world: &mut World| {
-        world.run(500);
-        world.crash(4);
-        world.start(4);
-        [Some(7), Some(8), None].map(|group| world.order(4, |c, _| c.note_group(group)))
-    };
-    assert_eq!(restart(&mut world), [true, false, false]);
-    let second = world.id(1);
-    world.hosts[1].frozen = true;
-    let sent = world.order(4, |c, now| c.replicate(now, second.as_bytes(), 0));
-    sent.expect("an order");
-    assert_eq!(restart(&mut world), [false; 3]);
-}
-
-#[test]
 fn a_link_to_the_old_primary_does_not_count_for_one_without_an_address() {
     let mut world = World::with_two_replicas(1);
     let second = world.id(1);

@@ -1,6 +1,6 @@
 //! Each reason for which a node refuses its vote.
 
-use super::bench::{Bench, OFFSET, REAL, REPLICA, SIBLING, STRANGER, THIRD, TIMEOUT, id};
+use super::bench::{Bench, OFFSET, REAL, REPLICA, SIBLING, STRANGER, TIMEOUT, id};
 use super::*;
 use crate::bus::Body;
 use crate::slots::SlotSet;
@@ -163,58 +163,6 @@ fn an_update_names_only_slots_that_are_claimed_and_durable() {
     bench.stalls = true;
     bench.run(|c, _| c.take_next_epoch());
     assert_eq!(update(&mut bench, 2), (3, "200-299".into()));
-}
-
-/// A replica that knows that its shard has to elect: its primary is silent, and so is the second one.
-fn voter_of_a_shard() -> Bench {
-    let mut bench = Bench::with(SIBLING, 3, &[REPLICA, SIBLING, THIRD]);
-    bench.c.settings.shard_failover = true;
-    (0..2).for_each(|node| bench.node(node).flags.set(Flags::PFAIL));
-    bench.pass(2 * TIMEOUT);
-    bench
-}
-
-#[test]
-fn a_replica_votes_in_its_shard_unless_its_own_data_is_newer() {
-    for (offset, is_granted) in [(OFFSET, true), (OFFSET - 1, false)] {
-        let mut bench = voter_of_a_shard();
-        bench.node(REPLICA).repl_offset = offset;
-        assert_eq!(grants(&mut bench, REPLICA, REAL), is_granted);
-    }
-}
-
-#[test]
-fn a_replica_votes_in_its_shard_only_when_its_primary_can_have_no_lease_from_it() {
-    let lease_ms = TIMEOUT + 2 * state::LEASE_SLACK_MS;
-    for (silent_ms, is_granted) in [(lease_ms, false), (lease_ms + 1, true)] {
-        let mut bench = voter_of_a_shard();
-        bench.node(0).data_received = Some(bench.now.mono_ms() - silent_ms);
-        assert_eq!(grants(&mut bench, REPLICA, REAL), is_granted);
-    }
-}
-
-#[test]
-fn the_primary_of_a_shard_of_two_needs_no_lease_from_its_replica() {
-    let mut bench = Bench::with(0, 3, &[REPLICA]);
-    bench.c.settings.shard_failover = true;
-    bench.node(REPLICA).lease = None;
-    bench.run(Cluster::update_state);
-    assert!(bench.c.is_settled(bench.now));
-}
-
-#[test]
-fn a_replica_that_stands_in_its_shard_has_given_its_vote_to_itself() {
-    let mut bench = voter_of_a_shard();
-    bench.votes([REPLICA, THIRD], TRIAL);
-    bench.until("Starting a failover election", 1000).unwrap();
-    bench.hear(REPLICA, Body::AuthRequest, |_| {});
-    assert!(!has_voted(&mut bench, REPLICA));
-    assert!(grants(&mut bench, REPLICA, TRIAL));
-    // Three of the four are a majority, and the primaries have no say.
-    bench.votes([2, REPLICA], REAL);
-    assert!(bench.c.is_replica());
-    bench.votes([THIRD], REAL);
-    assert!(!bench.c.is_replica());
 }
 
 #[test]

@@ -10,8 +10,6 @@ pub enum ReplyWait {
     ChangesAfter(u64),
     /// All that is in the journal.
     Journal,
-    /// The same, and a mark that is sent after its command.
-    Confirmation,
 }
 
 impl ReplyWait {

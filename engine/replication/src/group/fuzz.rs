@@ -2,7 +2,6 @@
 
 use super::declared::fuzz::{Record, Status, play};
 use super::message::{Answer, Report};
-use super::promise::Promise;
 use super::stamp::{Malformed, Mark, parse};
 use alloc::string::ToString;
 use core::fmt::{Debug, Display};
@@ -14,7 +13,6 @@ pub fn round_trips(data: &[u8]) -> usize {
         round_trip::<Mark>,
         round_trip::<Report>,
         round_trip::<Answer>,
-        round_trip::<Promise>,
         round_trip::<Status>,
     ];
     play(data);

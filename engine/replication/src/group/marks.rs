@@ -1,7 +1,9 @@
 //! A leader's marks: which of them are committed, and when the members may change.
 
-use super::stamp::{Id, Mark, Position, Roster, Stamp, Term};
+use super::stamp::{Id, Mark, Position, Roster, Stamp, Term, mark_command};
 use alloc::collections::VecDeque;
+use alloc::string::ToString;
+use reprise_base::journal::Journal;
 
 /// Offsets are the journal's, and each is the end of a mark.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -20,6 +22,13 @@ pub struct Marks {
 pub trait Log {
     /// Returns the offset after the mark.
     fn append_mark(&mut self, mark: &Mark) -> u64;
+}
+
+impl Log for Journal {
+    fn append_mark(&mut self, mark: &Mark) -> u64 {
+        self.append_command(&mark_command(&mark.to_string()));
+        self.end()
+    }
 }
 
 impl Marks {
@@ -73,7 +82,7 @@ impl Marks {
         let held_by = |roster: &Roster| {
             let offsets = || roster.voters().map(&held);
             let holders = |at: u64| roster.votes_of(|id| held(id) >= at);
-            let enough = offsets().filter(|at| holders(*at) >= stamp.copies(roster));
+            let enough = offsets().filter(|at| holders(*at) >= roster.quorum());
             enough.max().unwrap_or(0)
         };
         let held = stamp.rosters().map(held_by).min().unwrap_or(0);

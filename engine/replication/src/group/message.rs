@@ -1,15 +1,13 @@
-//! What a replica and its primary say about their group before PSYNC.
+//! The step of the replication handshake in which a follower and its leader make sure that they are in the same term.
 //!
 //! ```text
-//! REPLCONF capa all-hash-times …     +OK, +OK group or +OK unknown: an offer
-//! REPLCONF GROUP report              +answer, +NONE, or an error: not now
-//! ```
+//! REPLCONF GROUP report     +answer, or an error
 //!
-//! The second line follows `+OK group`, and is repeated whenever the answer has changed the report. A replica that
-//! joins while its link is up appends `GROUP report` to an acknowledgement.
+//! report    position `intact` member group term
+//! answer    group position term
+//! ```
 
-use super::promise::Promise;
-use super::stamp::{Id, Malformed, Position, Roster, Term};
+use super::stamp::{Id, Malformed, Position, Term};
 use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
@@ -17,140 +15,53 @@ use core::str::FromStr;
 /// The option of REPLCONF that carries a report.
 pub const GROUP: &[u8] = b"group";
 
-/// Asks a primary for its `Answer`, and promises nothing.
-pub const GROUP_QUESTION: [&[u8]; 3] = [b"REPLCONF", GROUP, b"-"];
+/// The error for a follower whose term this server does not lead. The follower asks again.
+pub const NOT_NOW: &str = "NOMASTERLINK The replication group is not ready";
 
-/// The status that answers a report if there is no group.
-pub const NONE: &str = "NONE";
-
-/// Whether a server's data belongs to a group.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Offer {
-    /// It does.
-    Group,
-    /// It does not. Redis and Valkey say so, too.
-    #[default]
-    None,
-    /// The server is a replica that has yet to get its data, or the first mark of its group.
-    Unknown,
-}
-
-/// What a replica says of itself.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Report {
-    /// `fetch`: it is a candidate, and wants our data because it is newer.
-    Fetch,
-    /// `position memory promise [leaders]`.
-    Member(Member),
-    /// `-`: it has no durable promise.
-    Outsider,
-}
-
-/// The report of a server with a durable promise. It is a vote for the leader of the promise's term.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Member {
+/// What a follower says of itself before PSYNC.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Report {
     pub position: Position,
-    pub memory: Memory,
-    pub promise: Promise,
-    /// Those whose terms it has promised since it has had no stamp.
-    pub leaders: Option<Roster>,
+    pub member: Id,
+    pub group: Id,
+    /// The term that the follower has promised on its disk.
+    pub term: Term,
 }
 
-impl Member {
-    /// Whether it knows of servers that may have its group's data.
-    pub fn knows_others(&self) -> bool {
-        let mut leaders = self.leaders.iter().flat_map(Roster::members);
-        leaders.any(|leader| *leader != self.promise.member)
-            || matches!(self.memory, Memory::Restarted(Some(_)))
-    }
-}
-
-/// Whether a member's position tells what it has acknowledged.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Memory {
-    /// `intact`: it has all of that, or newer data.
-    Intact,
-    /// It has restarted, and may have lost some. Those who had it, too, are in this roster, the last one that it knew;
-    /// `restarted` if it knew none.
-    Restarted(Option<Roster>),
-}
-
-/// What a server says of itself to a replica: `group position [term [inherited]]`.
+/// What the leader answers to a report of its own term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Answer {
     pub group: Id,
     pub position: Position,
-    /// The term that the replica is to promise; `None` from a server that is a replica itself.
-    pub term: Option<Term>,
-    /// The position at which it was elected.
-    pub inherited: Option<Position>,
-}
-
-impl Answer {
-    /// Whether it is a candidate's, in a group that has had a leader.
-    pub fn awaits_members(&self) -> bool {
-        self.term.is_some() && self.inherited.is_none() && self.position != Position::default()
-    }
-}
-
-impl Offer {
-    /// The status that says it.
-    pub fn status(self) -> &'static str {
-        match self {
-            Offer::Group => "OK group",
-            Offer::None => "OK",
-            Offer::Unknown => "OK unknown",
-        }
-    }
-
-    /// The offer in a line of reply.
-    pub fn of(line: &[u8]) -> Offer {
-        let is = |offer: &Offer| line.strip_prefix(b"+") == Some(offer.status().as_bytes());
-        let offers = [Offer::Group, Offer::Unknown];
-        offers.into_iter().find(is).unwrap_or_default()
-    }
+    pub term: Term,
 }
 
 impl FromStr for Report {
     type Err = Malformed;
 
     fn from_str(text: &str) -> Result<Report, Malformed> {
-        match text.splitn(3, ' ').collect::<Vec<_>>()[..] {
-            ["fetch"] => Ok(Report::Fetch),
-            ["-"] => Ok(Report::Outsider),
-            [position, memory, rest] => {
-                let parts = rest.rsplit_once(' ').filter(|(_, last)| last.contains('/'));
-                Ok(Report::Member(Member {
-                    position: position.parse()?,
-                    memory: match memory {
-                        "intact" => Memory::Intact,
-                        "restarted" => Memory::Restarted(None),
-                        roster => Memory::Restarted(Some(roster.parse()?)),
-                    },
-                    promise: parts.map_or(rest, |(promise, _)| promise).parse()?,
-                    leaders: parts.map(|(_, leaders)| leaders.parse()).transpose()?,
-                }))
-            }
-            _ => Err(Malformed),
-        }
+        let [position, "intact", member, group, term] = Vec::from_iter(text.splitn(5, ' '))[..]
+        else {
+            return Err(Malformed);
+        };
+        Ok(Report {
+            position: position.parse()?,
+            member: member.parse()?,
+            group: group.parse()?,
+            term: term.parse()?,
+        })
     }
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Report::Fetch => f.write_str("fetch"),
-            Report::Member(member) => {
-                let memory: &dyn fmt::Display = match &member.memory {
-                    Memory::Intact => &"intact",
-                    Memory::Restarted(None) => &"restarted",
-                    Memory::Restarted(Some(roster)) => roster,
-                };
-                write!(f, "{} {memory} {}", member.position, member.promise)?;
-                (member.leaders.iter()).try_for_each(|leaders| write!(f, " {leaders}"))
-            }
-            Report::Outsider => f.write_str("-"),
-        }
+        let Report {
+            position,
+            member,
+            group,
+            term,
+        } = self;
+        write!(f, "{position} intact {member} {group} {term}")
     }
 }
 
@@ -158,21 +69,37 @@ impl FromStr for Answer {
     type Err = Malformed;
 
     fn from_str(text: &str) -> Result<Answer, Malformed> {
-        let mut words = text.split(' ');
+        let [group, position, term] = Vec::from_iter(text.splitn(3, ' '))[..] else {
+            return Err(Malformed);
+        };
         Ok(Answer {
-            group: words.next().ok_or(Malformed)?.parse()?,
-            position: words.next().ok_or(Malformed)?.parse()?,
-            term: words.next().map(str::parse).transpose()?,
-            inherited: words.next().map(str::parse).transpose()?,
+            group: group.parse()?,
+            position: position.parse()?,
+            term: term.parse()?,
         })
     }
 }
 
 impl fmt::Display for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.group, self.position)?;
-        let Some(term) = self.term else { return Ok(()) };
-        write!(f, " {term}")?;
-        self.inherited.map_or(Ok(()), |from| write!(f, " {from}"))
+        write!(f, "{} {} {}", self.group, self.position, self.term)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use alloc::string::ToString;
+
+    /// Members of different releases form one group during an upgrade.
+    #[test]
+    fn the_texts_are_those_of_released_versions() {
+        let report =
+            "3.0000000000000001.7 intact 0000000000000002 00000000000000aa 4.0000000000000001";
+        let parsed: Report = report.parse().unwrap();
+        assert_eq!((parsed.member, parsed.term.number), (Id(2), 4));
+        assert_eq!(parsed.to_string(), report);
+        let answer = "00000000000000aa 4.0000000000000001.0 4.0000000000000001";
+        assert_eq!(answer.parse::<Answer>().unwrap().to_string(), answer);
     }
 }

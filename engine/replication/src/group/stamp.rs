@@ -2,13 +2,13 @@
 //! snapshots, so it is exactly as durable as the data is.
 //!
 //! ```text
-//! stamp     group position roster [roster] [= seats]     the second roster is the next one, while the members change
+//! stamp     group position roster [roster] = seats       the second roster is the next one, while the members change
 //! position  term.index                                   the last mark that the data contains
 //! term      number.leader
 //! roster    quorum/member,member,…[+member,member,…]     after the plus is the panel, which only a shard may have
 //! ```
 //!
-//! Only a declared group has [seats](super::seats).
+//! The [seats](super::seats) have their own grammar.
 //! Groups and members are 16 hexadecimal digits, the other numbers are decimal. A *mark* is the command
 //! `REPLCONF GETACK * MARK text`. Its text is a whole stamp, only the next index, or `-` if the group has ended. Redis
 //! and Valkey do not read beyond `GETACK`.
@@ -65,7 +65,7 @@ pub struct Stamp {
     pub roster: Roster,
     /// The roster that replaces the other one. Until then elections and writes need both.
     pub next: Option<Roster>,
-    pub seats: Option<Seats>,
+    pub seats: Seats,
 }
 
 /// What a mark says.
@@ -80,31 +80,23 @@ pub enum Mark {
 }
 
 impl Roster {
-    /// The roster for writes that wait for so many replicas. Its quorum is the least that meets every write, but not
-    /// less than a write needs anyway.
-    pub fn new(mut members: Vec<Id>, replicas_to_ack: usize) -> Roster {
-        members.sort_unstable();
-        members.dedup();
-        let all = members.len();
-        let quorum = all.saturating_sub(replicas_to_ack);
-        let quorum = quorum.max(replicas_to_ack.saturating_add(1)).min(all);
-        let panel = Vec::new();
-        Roster {
-            members,
-            panel,
-            quorum,
-        }
-    }
-
     /// The roster in which more than half of the members make a leader.
     pub fn majority(members: Vec<Id>) -> Roster {
         Roster::with_panel(members, Vec::new())
     }
 
-    /// The same with a panel, which may have some of the members in it.
+    /// The roster in which more than half of the votes make a leader. The panel may have some of the members in it.
     pub fn with_panel(members: Vec<Id>, panel: Vec<Id>) -> Roster {
-        let mut roster = Roster::new(members, 0);
-        roster.panel = Roster::new(panel, 0).members;
+        let [members, panel] = [members, panel].map(|mut ids| {
+            ids.sort_unstable();
+            ids.dedup();
+            ids
+        });
+        let mut roster = Roster {
+            members,
+            panel,
+            quorum: 0,
+        };
         roster.quorum = roster.votes() / 2 + 1;
         roster
     }
@@ -151,11 +143,6 @@ impl Roster {
     pub fn quorum(&self) -> usize {
         self.quorum
     }
-
-    /// How many members must have a write, so that every quorum contains one of them.
-    pub fn copies(&self) -> usize {
-        self.members.len() - self.quorum + 1
-    }
 }
 
 impl Stamp {
@@ -164,23 +151,14 @@ impl Stamp {
         core::iter::once(&self.roster).chain(&self.next)
     }
 
-    /// How many members of one of its rosters must have a write. A declared group promises a majority.
-    pub fn copies(&self, roster: &Roster) -> usize {
-        match self.seats {
-            Some(_) => roster.quorum(),
-            None => roster.copies(),
-        }
-    }
-
     /// Whether a member is in a roster, or holds a seat.
     pub fn names(&self, member: Id) -> bool {
-        self.rosters().any(|roster| roster.contains(member))
-            || self.seats.iter().any(|seats| seats.of(member).is_some())
+        self.rosters().any(|roster| roster.contains(member)) || self.seats.of(member).is_some()
     }
 
     /// The group and its generation. Only positions of the same lineage say which data is newer.
     pub fn lineage(&self) -> (Id, u64) {
-        (self.group, self.seats.as_ref().map_or(0, |s| s.generation))
+        (self.group, self.seats.generation)
     }
 }
 
@@ -273,7 +251,11 @@ impl FromStr for Mark {
                 index => number(index).map(Mark::Index),
             };
         }
-        text.parse().map(Mark::Whole)
+        match text.contains(" = ") {
+            true => text.parse().map(Mark::Whole),
+            // Earlier releases wrote stamps without seats for `min-replicas-to-ack`. That data belongs to no group now.
+            false => Ok(Mark::End),
+        }
     }
 }
 
@@ -281,10 +263,7 @@ impl FromStr for Stamp {
     type Err = Malformed;
 
     fn from_str(text: &str) -> Result<Stamp, Malformed> {
-        let (text, seats) = match text.split_once(" = ") {
-            Some((text, seats)) => (text, Some(seats.parse()?)),
-            None => (text, None),
-        };
+        let (text, seats) = text.split_once(" = ").ok_or(Malformed)?;
         let words: Vec<&str> = text.split(' ').collect();
         let (group, position, roster, next) = match words[..] {
             [group, position, roster] => (group, position, roster, None),
@@ -296,13 +275,10 @@ impl FromStr for Stamp {
             position: position.parse()?,
             roster: roster.parse()?,
             next: next.map(str::parse).transpose()?,
-            seats,
+            seats: seats.parse()?,
         };
         let is_majority = |roster: &Roster| 2 * roster.quorum > roster.votes();
-        let valid = match stamp.seats {
-            Some(_) => stamp.rosters().all(is_majority),
-            None => stamp.rosters().all(|roster| roster.panel.is_empty()),
-        };
+        let valid = stamp.rosters().all(is_majority);
         valid.then_some(stamp).ok_or(Malformed)
     }
 }
@@ -340,7 +316,7 @@ impl fmt::Display for Stamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.group, self.position)?;
         (self.rosters()).try_for_each(|roster| write!(f, " {roster}"))?;
-        self.seats.iter().try_for_each(|s| write!(f, " = {s}"))
+        write!(f, " = {}", self.seats)
     }
 }
 
@@ -358,24 +334,6 @@ impl fmt::Display for Mark {
 mod tests {
     use super::*;
     use alloc::string::ToString;
-
-    fn roster(members: u64, replicas_to_ack: usize) -> Roster {
-        Roster::new((1..=members).map(Id).collect(), replicas_to_ack)
-    }
-
-    #[test]
-    fn quorums_meet_each_other_and_every_write() {
-        for members in 1..10 {
-            for replicas in 1..10 {
-                let roster = roster(members as u64, replicas);
-                assert!(roster.quorum() * 2 > members);
-                assert!(roster.quorum() + roster.copies() > members);
-                assert!(roster.copies() <= replicas + 1, "no more than was asked");
-            }
-        }
-        let quorums = [(2, 1), (3, 1), (3, 2), (5, 1), (5, 2)];
-        assert_eq!(quorums.map(|(m, n)| roster(m, n).quorum()), [2, 2, 3, 4, 3]);
-    }
 
     #[test]
     fn a_majority_of_the_panel_has_one_vote() {
@@ -396,14 +354,13 @@ mod tests {
 
     #[test]
     fn marks_are_read_as_they_were_written() {
-        let whole = "00000000000000aa 3.0000000000000001.7 2/0000000000000001,0000000000000002 1/0000000000000001";
-        let declared = alloc::format!(
-            "{whole} = 0 0000000000000001@a:1,w0000000000000002@[::1]:2,-@10.0.0.3:6379"
+        let without_seats = "00000000000000aa 3.0000000000000001.7 2/0000000000000001,0000000000000002 1/0000000000000001";
+        assert_eq!(without_seats.parse(), Ok(Mark::End));
+        let whole = alloc::format!(
+            "{without_seats} = 0 0000000000000001@a:1,w0000000000000002@[::1]:2,-@10.0.0.3:6379"
         );
-        let shard = declared.replacen("02 ", "02+0000000000000001,0000000000000003 ", 1);
-        let (without_seats, _) = shard.split_once(" = ").unwrap();
-        assert_eq!(without_seats.parse::<Mark>(), Err(Malformed));
-        for text in ["-", "12", whole, &declared, &shard] {
+        let shard = whole.replacen("02 ", "02+0000000000000001,0000000000000003 ", 1);
+        for text in ["-", "12", &whole, &shard] {
             assert_eq!(text.parse::<Mark>().unwrap().to_string(), text);
             assert_eq!(mark_text(&mark_command(text)), Some(text.as_bytes()));
         }
@@ -414,16 +371,11 @@ mod tests {
             ("aa ", "a "),
             (".7", ".18446744073709551615"),
             (" 1/", " 1/0000000000000001 1/"),
-        ] {
-            let text = whole.replacen(good, bad, 1);
-            assert_eq!(text.parse::<Mark>(), Err(Malformed), "{text}");
-        }
-        for (good, bad) in [
             ("2/", "1/"),
             ("10.0.0.3:6379", "a:1"),
             ("-@", "0000000000000001@"),
         ] {
-            let text = declared.replacen(good, bad, 1);
+            let text = whole.replacen(good, bad, 1);
             assert_eq!(text.parse::<Mark>(), Err(Malformed), "{text}");
         }
     }

@@ -11,9 +11,9 @@ use reprise_base::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, Ope
 const MAX_BYTES: u64 = 1 << 20;
 
 /// Delay in milliseconds before a file that could not be read is tried again.
-pub(super) const RETRY_MS: u64 = 1000;
+const RETRY_MS: u64 = 1000;
 
-/// See the module's documentation. There is one request for the disk at a time.
+/// The file, and the one request for the disk that may be under way for it.
 #[derive(Debug)]
 pub struct StateFile {
     id: FileId,
@@ -28,10 +28,6 @@ pub struct StateFile {
 enum State {
     /// It may be read from this time on, in monotonic milliseconds.
     Unread(u64),
-    /// To be deleted; deleting it, and then making that durable.
-    Unwanted,
-    Removing,
-    SyncingRemoval,
     Opening,
     Reading,
     /// With the result of reading.
@@ -46,7 +42,6 @@ enum State {
 pub enum Done {
     /// The file has this text, which is empty if there is no file.
     Read(String),
-    Removed,
     /// The text that was last asked for is durable.
     Saved,
 }
@@ -60,15 +55,6 @@ impl StateFile {
             is_failing: false,
             request: None,
         }
-    }
-
-    pub fn path(&self) -> &str {
-        &self.path
-    }
-
-    pub fn is_being_read(&self) -> bool {
-        use State::{Closing, Opening, Reading, Syncing};
-        matches!(self.state, Opening | Reading | Closing(_) | Syncing(_))
     }
 
     pub fn is_failing(&self) -> bool {
@@ -91,21 +77,8 @@ impl StateFile {
         }
     }
 
-    /// Deletes the file; false if it has been read, or is being read.
-    pub fn discard(&mut self) -> bool {
-        let is_unread = matches!(self.state, State::Unread(_));
-        if is_unread {
-            self.state = State::Unwanted;
-        }
-        is_unread
-    }
-
     /// The next request for the disk.
-    pub fn poll(&mut self, path: &str) -> Option<DiskRequest> {
-        if let State::Unwanted = self.state {
-            (self.path, self.state) = (path.into(), State::Removing);
-            return Some(DiskRequest::Remove { path: path.into() });
-        }
+    pub fn poll(&mut self) -> Option<DiskRequest> {
         self.request.take()
     }
 
@@ -138,13 +111,6 @@ impl StateFile {
             core::mem::replace(&mut self.state, State::Unread(0)),
             result,
         ) {
-            (State::Removing, Ok(_)) => {
-                self.state = State::SyncingRemoval;
-                self.request = Some(sync_name(&self.path));
-                return Some(Done::Removed);
-            }
-            // Most servers have no such file, and some cannot write to their directory.
-            (State::Removing | State::SyncingRemoval, _) => {}
             (State::Opening, Ok(DiskReply::Opened { len })) => {
                 self.state = State::Reading;
                 let (offset, len) = (0, len.min(MAX_BYTES) as u32);
@@ -197,9 +163,39 @@ impl StateFile {
     fn fail(&mut self, verb: &str, error: &DiskError, out: &mut Outbox) {
         if !core::mem::replace(&mut self.is_failing, true) {
             out.warning(format!(
-                "Can't {verb} {}: {}. Until that works, this server takes no part in its replication group",
+                "Can't {verb} {}: {}. Until that works, this server takes no part in its group",
                 self.path, error.message
             ));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The last process may have died between renaming the file and syncing its directory.
+    #[test]
+    fn a_file_counts_as_read_only_when_its_directory_is_synced() {
+        let (mut file, out) = (StateFile::new(FileId(1)), &mut Outbox::default());
+        let broken = DiskError {
+            kind: DiskErrorKind::Io,
+            written: 0,
+            message: "Input/output error".into(),
+        };
+        for (now_ms, synced) in [(0, Err(broken)), (RETRY_MS, Ok(DiskReply::Done))] {
+            file.advance(now_ms, "a/b.conf", String::new);
+            let opened = DiskReply::Opened { len: 4 };
+            for reply in [opened, DiskReply::Data("text".into()), DiskReply::Done] {
+                assert!(file.on_disk(now_ms, Ok(reply), out).is_none());
+            }
+            assert_eq!(file.poll(), Some(DiskRequest::SyncDir { path: "a".into() }));
+            let is_synced = synced.is_ok();
+            let done = file.on_disk(now_ms, synced, out);
+            assert_eq!(
+                matches!(done, Some(Done::Read(text)) if text == "text"),
+                is_synced
+            );
         }
     }
 }

@@ -58,9 +58,7 @@ impl Replication {
     /// In a group, the election is the order.
     pub fn unordered_history(&self) -> Option<ReplId> {
         let following = self.following.as_ref()?;
-        let stays_in_group = self.group.declared.is_active()
-            || self.group.me.has_stamp() && !following.leaves_group();
-        let is_ordered = following.is_ordered() || stays_in_group;
+        let is_ordered = following.is_ordered() || self.group.is_active();
         (following.incoming_history()).filter(|id| !is_ordered && *id != self.ids.current())
     }
 

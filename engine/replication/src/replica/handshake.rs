@@ -2,13 +2,12 @@
 
 use super::{Dialect, Following, Probe, State, Step, parse_origin};
 use crate::failover::Handover;
-use crate::group::Offer;
+use crate::group::GROUP;
 use crate::id::ReplId;
 use crate::primary::Serving;
-use crate::replconf::{
-    ALL_HASH_FORMATS, DUAL_CHANNEL, GROUP_DATA, GROUP_SIZE, OTHER_NODE, RDB_CHANNEL, SHARD_DATA,
-};
+use crate::replconf::{ALL_HASH_FORMATS, DUAL_CHANNEL, OTHER_NODE, RDB_CHANNEL};
 use crate::unapplied::INCOMPLETE;
+use crate::upgrade::{OLD_GROUP_OFFER, OLD_GROUP_REFUSAL};
 use crate::{Action, Context};
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -25,7 +24,8 @@ pub(super) const VERSION: [&[u8]; 5] =
 /// acknowledgements for as long as it lasts.
 const PASSING_ERRORS: [&[u8]; 4] = [b"-NOMASTERLINK", b"-LOADING", b"-BUSY", b"-MASTERDOWN"];
 
-/// After so many refusals in a row, our user is meant to have no `REPLCONF`: outside groups we do without, as Redis does.
+/// After this many refusals in a row, our user is meant to have no `REPLCONF`. We then do without, as Redis does, unless
+/// replies wait for our acknowledgements.
 const MOST_REFUSALS: u32 = 30;
 
 /// Whether the reply is an error that does not come from the command itself, such as `NOAUTH`.
@@ -38,7 +38,7 @@ impl Following {
         let text = || String::from_utf8_lossy(line);
         let error = line.first() == Some(&b'-');
         match step {
-            Step::Ping if !(is_pong(line) || cx.group.is_fetching() && has_data(line)) => {
+            Step::Ping if !is_pong(line) => {
                 let line = format!("Error reply to PING from master: '{}'", text());
                 return self.retry_later(cx, line);
             }
@@ -58,7 +58,7 @@ impl Following {
                 let line = "Another node has the address of our master. Waiting for its new one";
                 return self.retry_later(cx, line.into());
             }
-            // It has said nothing of its group. And if it let us in a moment later, the link would lack our options.
+            // If the primary let us in a moment later, the link would lack our options.
             Step::Port | Step::Ip | Step::Capa | Step::Version
                 if is_refusal(line) && self.insists_on_options(cx) =>
             {
@@ -77,26 +77,50 @@ impl Following {
                     text()
                 ));
             }
-            Step::Version => {
-                self.joining.offer = Offer::of(line);
-                if !is_refusal(line) {
-                    self.refusals = 0;
-                }
+            Step::Version if line == OLD_GROUP_OFFER && cx.expects_old_group() => {
+                return self.retry_later(
+                    cx,
+                    format!("Not synchronizing with the master: {OLD_GROUP_REFUSAL}"),
+                );
             }
+            Step::Version if !is_refusal(line) => self.refusals = 0,
             Step::DataEnd => self.data_end_unknown = error,
             Step::Group => return self.handle_group_reply(cx, line),
             _ => {}
         }
         if matches!(&self.state, State::Handshake(steps) if steps.is_empty()) {
-            self.join(cx);
+            match cx.group.is_active() {
+                true => self.report_to_leader(cx),
+                false => self.ask_for_synchronization(cx),
+            }
+        }
+    }
+
+    fn report_to_leader(&mut self, cx: &mut Context<'_>) {
+        let Some(report) = cx.group.report() else {
+            cx.out
+                .notice("Not synchronizing with the master yet: its term is over");
+            return self.cut(cx);
+        };
+        self.send(cx, &[b"REPLCONF", GROUP, report.to_string().as_bytes()]);
+        self.state = State::Handshake([Step::Group].into());
+    }
+
+    fn handle_group_reply(&mut self, cx: &mut Context<'_>, line: &[u8]) {
+        if line.starts_with(b"-ERR") {
+            let text = String::from_utf8_lossy(line);
+            self.retry_later(cx, format!("Unable to join the group: {text}"));
+        } else if cx.group.on_answer(line) {
+            self.ask_for_synchronization(cx);
+        } else {
+            cx.out
+                .notice("Not synchronizing with the master yet: it does not lead the group");
+            self.cut(cx);
         }
     }
 
     fn insists_on_options(&self, cx: &Context<'_>) -> bool {
-        let needs_group = cx.group.me.has_stamp()
-            || cx.settings.min_replicas_to_ack > 0
-            || cx.group.declared.is_active();
-        needs_group || self.refusals < MOST_REFUSALS
+        cx.settings.min_replicas_to_ack > 0 || cx.group.is_active() || self.refusals < MOST_REFUSALS
     }
 
     /// Sends everything that does not depend on a reply.
@@ -115,7 +139,6 @@ impl Following {
             self.send(cx, &[b"REPLCONF", b"ip-address", ip.as_bytes()]);
             steps.push_back(Step::Ip);
         }
-        let group_size = (cx.group.size_to_claim()).map(|size| format!("{GROUP_SIZE}{size}"));
         let mut capabilities: Vec<&[u8]> =
             [&b"REPLCONF"[..], b"capa", b"eof", b"capa", b"psync2"].to_vec();
         if settings.rdb_channel && !self.avoids_channel {
@@ -123,15 +146,6 @@ impl Following {
         }
         if settings.dual_channel && !self.avoids_channel {
             capabilities.extend([&b"capa"[..], DUAL_CHANNEL]);
-        }
-        if cx.group.has_group_data() {
-            capabilities.extend([&b"capa"[..], GROUP_DATA]);
-        }
-        if let Some(size) = &group_size {
-            capabilities.extend([&b"capa"[..], size.as_bytes()]);
-        }
-        if cx.group.has_shard_data {
-            capabilities.extend([&b"capa"[..], SHARD_DATA]);
         }
         if cx.incomplete {
             capabilities.extend([&b"capa"[..], INCOMPLETE]);
@@ -168,13 +182,13 @@ impl Following {
         Some(words.into_iter().flatten().collect())
     }
 
-    pub(super) fn ask_for_synchronization(&mut self, cx: &mut Context<'_>) {
+    fn ask_for_synchronization(&mut self, cx: &mut Context<'_>) {
         if self.resume.is_some() {
             let end = match self.from_data_end {
                 true => cx.journal.data_end(),
                 false => cx.journal.end(),
             };
-            let replid = self.earlier_id.take().unwrap_or(cx.ids.current());
+            let replid = cx.ids.current();
             let offset = (end + 1).to_string();
             cx.out.notice(format!(
                 "Trying a partial resynchronization (request {replid}:{offset})."
@@ -214,11 +228,6 @@ impl Following {
             if !accepted {
                 return self.retry_later(cx, format!("Reply to PSYNC FAILOVER: {text}"));
             }
-            if cx.group.me.has_stamp() {
-                // It is a candidate now, and needs our vote.
-                self.cut(cx);
-                return self.connect(cx);
-            }
         }
         if let Some(dialect) = channel {
             self.open_channel(cx, dialect);
@@ -231,7 +240,7 @@ impl Following {
                 "Master is currently unable to PSYNC but should be in the future: {text}"
             ));
             self.cut(cx);
-        } else if self.joining.offer == Offer::Group || cx.group.declared.is_active() {
+        } else if cx.group.is_active() {
             // A member must acknowledge offsets.
             self.retry_later(cx, format!("Unexpected reply to PSYNC from master: {text}"));
         } else {
@@ -281,12 +290,6 @@ impl Following {
             let line = format!("Unexpected reply to PSYNC from master: {line}");
             return self.retry_later(cx, line);
         };
-        self.depart(cx);
-        if self.is_leaving(cx.group) {
-            // The next handshake waits for the disk.
-            self.cut(cx);
-            return self.connect(cx);
-        }
         cx.out
             .notice("Successful partial resynchronization with master.");
         let mut words = line.split(|byte| *byte == b' ').skip(1);
@@ -327,11 +330,6 @@ impl Following {
             self.send_ack_with(cx, Some(probe));
         }
     }
-}
-
-/// Whether a server that refuses PING with this error can still give its data to a candidate.
-fn has_data(line: &[u8]) -> bool {
-    line.starts_with(b"-MASTERDOWN") || line.starts_with(b"-MISCONF")
 }
 
 /// Whether a reply to PING allows the handshake to continue: any status reply, or an error that asks for a password.

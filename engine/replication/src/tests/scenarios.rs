@@ -356,21 +356,13 @@ fn replicas_share_one_snapshot() {
 /// A member may have acknowledged writes that such a snapshot lacks, and would vote without them.
 #[test]
 fn nobody_joins_a_running_snapshot_in_a_group() {
-    joins_no_running_snapshot(|world| {
-        world.nodes[0].repl.start_in_group(world.now);
-        world.promote(0);
-    });
-    let stamp = b"00000000000000aa 3.0000000000000001.7 1/0000000000000001";
-    joins_no_running_snapshot(|world| world.nodes[0].repl.apply_mark(stamp, false));
-}
-
-fn joins_no_running_snapshot(make_member: impl FnOnce(&mut World)) {
     let disk = Settings {
         diskless_sync: false,
         ..settings()
     };
     let mut world = World::new(3, disk);
-    make_member(&mut world);
+    world.nodes[0].repl.start_in_group(world.now);
+    world.promote(0);
     world.nodes[0].hold_snapshots = true;
     world.follow(1, 0);
     world.settle(usize::MAX);

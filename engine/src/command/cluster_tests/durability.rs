@@ -196,27 +196,6 @@ fn setslot_reports_a_failed_save_that_it_has_waited_for() {
     assert_eq!(server.replies(), "+OK");
 }
 
-/// The mark would be in no journal, and the data that the node fetches later would close the slot again.
-#[test]
-fn a_member_that_has_only_just_been_elected_opens_no_slot() {
-    let config = Config {
-        cluster_enabled: true,
-        port: 21790,
-        min_replicas_to_ack: 1,
-        ..Config::default()
-    };
-    let mut server = Server::with_conf(config, REPLICA);
-    server.advance(1000);
-    // Replication hears of the promotion when that is durable.
-    server.disk = Disk::Hangs;
-    // (In a transaction the order does not wait for the other nodes.)
-    let replies = ["MULTI", "CLUSTER FAILOVER TAKEOVER", "EXEC"].map(|line| server.run(line));
-    assert_eq!(replies, ["+OK", "+QUEUED", "*1 +OK"]);
-    let order = "CLUSTER SETSLOT 7 MIGRATING 1111111111111111111111111111111111111111";
-    let refused = "-NOREPLICAS Not enough good replicas to write.";
-    assert_eq!(server.run(order), refused);
-}
-
 /// redis-cli's rebalance sends SETSLOT also to a node that it has emptied before.
 #[test]
 fn emptied_primary_accepts_setslot() {

@@ -266,7 +266,7 @@ fn a_deposed_primary_acknowledges_nothing() {
     assert!(node.closed.contains(&client(0)), "{:?}", node.closed);
 }
 
-/// With a time-out there is no group, which would hold back the replies, too.
+/// (With a time-out, a write without replicas is executed, and its reply waits.)
 #[test]
 fn acknowledgements_do_not_outlast_a_time_as_a_replica() {
     let lines = "repl-diskless-sync-delay 0\nmin-replicas-to-ack 1\nmin-replicas-ack-timeout 60000";
@@ -325,4 +325,91 @@ fn a_replica_that_syncs_always_acknowledges_what_is_durable() {
     let late = String::from_utf8(node.sent(conn)).unwrap();
     let end = 1000 + set.len() + ask.len();
     assert!(late.contains(&format!("ACK\r\n$4\r\n{end}\r\n")), "{late}");
+}
+
+/// A primary whose replica, client 1, has acknowledged this write.
+fn primary_after(line: &str) -> Node {
+    let mut node = primary(1);
+    assert_eq!(node.run(line), "");
+    let end = written(&node);
+    acknowledge(&mut node, 1, &format!("{end}"));
+    assert_eq!(node.heard(0), "+OK");
+    node
+}
+
+/// The reply that a new client gets at once to the last of these lines.
+fn ask(node: &mut Node, lines: &[&str]) -> String {
+    let n = 100 + node.engine.parts.sessions.clients.iter().count() as u32;
+    node.join(n);
+    lines
+        .iter()
+        .fold(String::new(), |_, line| node.send(n, line))
+}
+
+#[test]
+fn a_write_that_waits_holds_up_only_reads_of_its_keys() {
+    let mut node = primary_after("MSET old 1 gone 1 renamed 1");
+    node.feed(0, b"SET k 1\r\nDEL gone\r\nRENAME renamed target\r\n", 0);
+    node.lose(client(1));
+    node.advance(5000);
+    assert_eq!(ask(&mut node, &["GET old"]), "$1 1");
+    assert_eq!(ask(&mut node, &["MGET old missing"]), "*2 $1 1 $-1");
+    assert_eq!(ask(&mut node, &["MULTI", "GET old", "EXEC"]), "*1 $1 1");
+    for line in [
+        "GET k",
+        "MGET old k",
+        "EXISTS gone",
+        "GET renamed",
+        "GET target",
+        "DBSIZE",
+        "SORT_RO missing BY *",
+        "EVAL_RO \"return redis.call('get', 'k')\" 1 old",
+    ] {
+        assert_eq!(ask(&mut node, &[line]), "", "{line}");
+    }
+    assert_eq!(ask(&mut node, &["MULTI", "GET old", "GET k", "EXEC"]), "");
+    assert_eq!(node.heard(0), "");
+}
+
+#[test]
+fn a_read_waits_for_a_flush_and_for_an_expiry() {
+    for line in ["FLUSHDB", "SWAPDB 0 1", "PING"] {
+        let mut node = primary_after("SET old 1");
+        assert_eq!(node.run("DEBUG SET-ACTIVE-EXPIRE 0"), "+OK");
+        assert_eq!(node.run("SET k 1 PX 100"), "");
+        let end = written(&node);
+        acknowledge(&mut node, 1, &format!("{end}"));
+        assert_eq!(node.heard(0), "+OK");
+        node.run(line);
+        node.advance(200);
+        let expected = if line == "PING" { "$1 1" } else { "" };
+        assert_eq!(ask(&mut node, &["GET old"]), expected, "{line}");
+        assert_eq!(ask(&mut node, &["GET k"]), "", "{line}");
+    }
+}
+
+/// In earlier releases these settings made a replication group, whose failovers lost nothing.
+#[test]
+fn a_server_does_not_replicate_with_the_group_of_an_earlier_release_unawares() {
+    for (lines, is_refused) in [
+        ("min-replicas-to-ack 1", true),
+        (
+            "min-replicas-to-ack 1\nmin-replicas-ack-timeout 1000",
+            false,
+        ),
+        ("", false),
+    ] {
+        let mut node = Node::start(config(lines), Disk::default());
+        let reply = node.run("REPLCONF capa eof capa group-data");
+        assert_eq!(reply.starts_with("-NOMASTERLINK"), is_refused, "{reply}");
+        assert_eq!(node.run("REPLICAOF 10.0.0.9 7000"), "+OK");
+        let conn = node.connected();
+        node.receive(conn, b"+PONG\r\n+OK\r\n+OK\r\n+OK group\r\n");
+        let asks = node.sent(conn).windows(5).any(|word| word == b"PSYNC");
+        assert_eq!(asks, !is_refused, "{lines}");
+        assert_eq!(
+            node.logged("runs an earlier release"),
+            usize::from(is_refused)
+        );
+    }
 }

@@ -57,7 +57,7 @@ fn after_a_failed_transfer_neither_the_history_nor_the_files_go_on() {
 }
 
 #[test]
-fn a_member_of_a_group_keeps_its_data() {
+fn a_replica_that_replies_wait_for_keeps_its_data() {
     let settings = "repl-diskless-load flush-before-load\nmin-replicas-to-ack 1";
     let (node, ..) = short_of_room(settings, Some(1 << 30));
     assert!(node.engine.incoming.is_some());

@@ -96,7 +96,7 @@ fn an_incomplete_replica_has_the_last_priority() {
 fn an_incomplete_replica_keeps_its_position_in_a_group() {
     let mark = |node: &mut Node, link, index: u32| {
         let (group, member) = ("00000000000000aa", "00000000000000bb");
-        let text = format!("{group} 1.{member}.{index} 1/{member}");
+        let text = format!("{group} 1.{member}.{index} 1/{member} = 0 {member}@a:1");
         let mut bytes = Vec::new();
         write_command(&mut bytes, &crate::replication::mark_command(&text));
         node.receive(link, &bytes);

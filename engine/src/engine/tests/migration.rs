@@ -407,14 +407,14 @@ fn a_target_that_refuses_writes_says_whether_it_has_taken_slots() {
     assert_eq!(target.run(&outcome), "+DROPPED");
     let begin = format!("CLUSTER TRANSFER BEGIN {} {OTHER} 15495", "5".repeat(40));
     assert!(target.run(&begin).starts_with("-NOREPLICAS"));
-    // Without its quorum it may have been replaced.
+    // Without its replicas it may have been replaced.
     let mut target = node(false, "min-replicas-to-ack 1");
     assert!(target.run(&outcome).starts_with("-NOREPLICAS"));
 }
 
 /// It may have lost its disk, and an operator would take its slot for empty.
 #[test]
-fn a_primary_without_its_quorum_does_not_say_which_keys_a_slot_has() {
+fn a_primary_without_its_replicas_does_not_say_which_keys_a_slot_has() {
     for (question, answer) in [
         ("CLUSTER GETKEYSINSLOT 15495 10", "*0"),
         ("CLUSTER COUNTKEYSINSLOT 15495", ":0"),

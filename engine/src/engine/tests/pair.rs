@@ -54,18 +54,6 @@ impl Pair {
         }
     }
 
-    /// Answers if the node has asked the other primary for its replication group. Returns whether it has.
-    pub fn answer_group_question(&mut self, answer: &str) -> bool {
-        while let Some(conn) = self.node.asked_for.pop_front() {
-            self.node.open(conn);
-            if self.node.sent(conn).ends_with(b"$1\r\n-\r\n") {
-                self.node.receive(conn, answer.as_bytes());
-                return true;
-            }
-        }
-        false
-    }
-
     /// The pings and pongs that the node has sent to the other primary since the last call: the slots that each claims, and
     /// whether it announces a question.
     pub fn sent_pings(&mut self) -> Vec<(String, bool)> {

@@ -797,7 +797,7 @@ fn a_replica_is_loading_until_it_has_data_of_its_primary() {
 }
 
 #[test]
-fn only_outside_groups_does_a_replica_do_without_replconf_in_the_end() {
+fn a_replica_does_without_replconf_in_the_end_unless_replies_wait_for_it() {
     for (lines, expected) in [("", Some(30)), ("min-replicas-to-ack 1", None)] {
         let settings = config(&format!("replicaof 10.0.0.9 7000\n{lines}"));
         let mut node = Node::start(settings, Disk::default());

@@ -141,7 +141,7 @@ fn the_last_order_of_a_transaction_counts() {
 
 /// Its reply would not wait for replicas.
 #[test]
-fn a_transaction_that_writes_does_not_demote_the_primary_of_a_group() {
+fn a_transaction_that_writes_does_not_demote_a_primary_whose_replies_wait() {
     let mut node = Node::start(config(""), Disk::default());
     let lines =
         "MULTI ; CONFIG SET min-replicas-to-ack 1 ; INCR a ; REPLICAOF 10.0.0.9 7000 ; EXEC";

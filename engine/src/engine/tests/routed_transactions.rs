@@ -72,7 +72,7 @@ fn a_cursor_is_no_missing_key() {
     assert!(got.contains("{a}here"), "{got}");
 }
 
-/// The leader of a replication group, whose replica (client 1) has acknowledged everything.
+/// A primary with `min-replicas-to-ack`, whose replica (client 1) has acknowledged everything.
 fn leader() -> Node {
     let mut node = Pair::new("repl-diskless-sync-delay 0\nmin-replicas-to-ack 1").node;
     replica_of(&mut node, 1);

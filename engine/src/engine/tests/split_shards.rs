@@ -3,13 +3,14 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::group::report;
 use super::node::{Node, client, config};
 use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, Says, claim, pong};
-use super::replica::{acknowledge, replica_of, snapshot};
+use super::replica::snapshot;
 use crate::cluster::bus::{self, Body, Packet};
 use crate::cluster::node::{Flags, NodeId};
 use reprise_test_disk::{Disk, Loss};
+
+const GROUP_SHARDS: &str = "appendonly yes\ngroup-shards yes";
 
 #[test]
 fn taken_keys_outlast_the_late_claim_of_a_replica_that_was_elected_unseen() {
@@ -117,12 +118,9 @@ fn keys_that_came_one_by_one_outlast_such_a_claim() {
 
 #[test]
 fn keys_are_deleted_whose_slot_another_primary_of_the_shard_has() {
-    for (replicas_to_ack, is_kept) in [(0, false), (1, true)] {
-        let mut pair = Pair::new("");
+    for (settings, is_kept) in [("", false), (GROUP_SHARDS, true)] {
+        let mut pair = Pair::new(settings);
         assert_eq!(pair.node.run("SET {b}old 1"), "+OK");
-        // In a replication group the other one may have to fetch them.
-        let group = format!("min-replicas-to-ack {replicas_to_ack} min-replicas-ack-timeout 1");
-        assert_eq!(pair.node.run(&format!("CONFIG SET {group}")), "+OK");
         let shard = pair.node.run("CLUSTER MYSHARDID");
         let shard = &shard[shard.len() - 40..];
         pair.answer_for(500, &claim(OTHER, "8000-16383", 1, shard));
@@ -132,35 +130,6 @@ fn keys_are_deleted_whose_slot_another_primary_of_the_shard_has() {
             .node
             .logged("Deleting 1 keys in 1 slots that another primary");
         assert_eq!(lines, usize::from(!is_kept));
-    }
-}
-
-/// A node may have the shard's name and data of its own, which it would lose as a replica.
-#[test]
-fn the_slots_of_another_primary_of_the_shard_are_claimed_only_if_it_is_of_the_group() {
-    for is_member in [true, false] {
-        let mut pair = Pair::new("repl-diskless-sync-delay 0\nmin-replicas-to-ack 1");
-        replica_of(&mut pair.node, 1);
-        acknowledge(&mut pair.node, 1, "0");
-        assert_eq!(pair.node.info("group_state"), "leader");
-        pair.node.join(2);
-        let ours = pair.node.send(2, "REPLCONF GROUP -");
-        let group = match is_member {
-            true => &ours[1..17],
-            false => "000000000000000b",
-        };
-        let shard = pair.node.run("CLUSTER MYSHARDID");
-        let pong = claim(OTHER, "8000-16383", 1, &shard[shard.len() - 40..]);
-        let is_asked = (0..100).any(|_| {
-            pair.answer_for(100, &pong);
-            pair.answer_group_question(&format!("+{group} 0.0000000000000000.0\r\n"))
-        });
-        assert!(is_asked);
-        pair.answer_for(100, &pong);
-        let claims = pair
-            .node
-            .logged("is a second primary of this replication group");
-        assert_eq!(claims, usize::from(is_member));
     }
 }
 
@@ -233,12 +202,9 @@ fn a_primary_that_leaves_its_newest_slots_to_its_successor_ends_their_subscripti
     assert!(pair.node.heard(0).contains("sunsubscribe"));
 }
 
-/// The leader of a replication group. The node that does not answer is a replica of `primary`.
+/// The leader of a group. The node that does not answer is a replica of `primary`.
 fn leader_with_ledger(ledger: &str, primary: &str) -> Pair {
-    let mut pair =
-        Pair::with_replica_of(primary, "repl-diskless-sync-delay 0\nmin-replicas-to-ack 1");
-    replica_of(&mut pair.node, 1);
-    acknowledge(&mut pair.node, 1, "0");
+    let mut pair = Pair::with_replica_of(primary, GROUP_SHARDS);
     assert_eq!(pair.node.info("group_state"), "leader");
     pair.load_ledger(ledger);
     pair
@@ -266,11 +232,7 @@ fn a_group_remembers_a_move_until_an_absent_member_is_forgotten() {
 #[test]
 fn a_leader_that_has_only_found_taken_slots_in_its_data_defends_them() {
     let mut pair = leader_with_ledger(&format!("taken {MIGRATION} {OTHER} 3300"), OTHER);
-    for _ in 0..3 {
-        pair.answer_for(100, &claim(OTHER, "8000-16383", 1, OTHER));
-        let offset = pair.node.info("master_repl_offset");
-        acknowledge(&mut pair.node, 1, &offset);
-    }
+    pair.answer_for(300, &claim(OTHER, "8000-16383", 1, OTHER));
     pair.answer_for(200, &claim(OTHER, "3300 8000-16383", 9, OTHER));
     let me = pair.node.engine.parts.in_cluster().nodes().me();
     assert_eq!((me.slots.text(), me.config_epoch), ("0-7999".into(), 10));
@@ -291,7 +253,7 @@ fn new_replica(settings: &str) -> Pair {
 }
 
 #[test]
-fn a_takeover_in_a_group_waits_until_the_owners_of_slots_have_answered() {
+fn a_takeover_with_waiting_replies_waits_until_the_owners_of_slots_have_answered() {
     let mut pair = new_replica("min-replicas-to-ack 1");
     assert_eq!(pair.node.run("CLUSTER FAILOVER TAKEOVER"), "");
     pair.node.advance(1000);
@@ -402,31 +364,6 @@ fn a_replaced_primary_stays_in_its_shard_although_another_takes_its_last_slots()
     assert!(pair.node.heard(0).contains("sunsubscribe"));
     assert_eq!(pair.node.logged("myself as a replica of"), 1);
     assert_eq!(pair.node.logged(&format!("a replica of {REPLICA}")), 1);
-}
-
-/// At the target the client would miss the key, or create it a second time.
-#[test]
-fn a_source_sends_nobody_to_the_target_for_a_key_that_it_may_be_fetching() {
-    let mut node = Pair::new("").node;
-    assert_eq!(
-        node.run(&format!("CLUSTER SETSLOT 3300 MIGRATING {OTHER}")),
-        "+OK"
-    );
-    assert_eq!(node.run("CLUSTER SAVECONFIG"), "+OK");
-    let settings = "cluster-enabled yes\nmin-replicas-to-ack 1";
-    let mut node = node.restart_as(config(settings), Loss::All, 0);
-    let link = node.connected();
-    let mut pair = Pair { node, link };
-    pair.answer_for(5500, &claim(OTHER, "8000-16383", 1, OTHER));
-    let node = &mut pair.node;
-    node.join(1);
-    assert_eq!(node.send(1, "REPLCONF listening-port 7001"), "+OK");
-    let answer = node.send(1, "REPLCONF GROUP -");
-    let (group, term) = (&answer[1..17], "3.000000000000000c");
-    report(node, 1, &format!("{term}.7"), group, term);
-    assert_eq!(node.info("group_state"), "fetching");
-    let reply = node.run("GET {b}");
-    assert!(reply.starts_with("-LOADING"), "{reply}");
 }
 
 fn my_shard(pair: &Pair) -> String {

@@ -203,9 +203,9 @@ impl<'a> Run<'a> {
                 }
                 (Call::PollEffect, None) => drop(engine.poll_effect()),
                 (Call::PollOutput, None) => drop(engine.poll_output()),
-                (Call::Sent(conn, _), Some(stand_in)) => {
+                (Call::Sent(conn, len), Some(stand_in)) => {
                     self.sends.iter_mut().for_each(|sends| sends.on_sent(conn));
-                    stand_in.on_sent(engine, now, conn);
+                    stand_in.on_sent(engine, now, conn, len);
                 }
                 (Call::Sent(conn, len), None) => {
                     let diverged =
@@ -234,10 +234,15 @@ impl<'a> Run<'a> {
         reads: &[(ConnId, &[u8])],
         block: &mut Reader<'_>,
     ) -> Result<(), Failure> {
-        if let Some(stand_in) = &mut self.stand_in {
-            reads.iter().for_each(|read| stand_in.on_received(read.0));
-        }
-        let mut turn = engine.receive(reads);
+        let filtered = Vec::from_iter(reads.iter().filter_map(|&(conn, bytes)| {
+            let Some(stand_in) = &mut self.stand_in else {
+                return Some((conn, bytes.into()));
+            };
+            stand_in.on_received(conn);
+            Some((conn, stand_in.old_group.filter(conn, bytes)?))
+        }));
+        let reads = Vec::from_iter(filtered.iter().map(|(conn, bytes)| (*conn, &bytes[..])));
+        let mut turn = engine.receive(&reads);
         self.after_call(turn.engine(), self.log.len())?;
         let mut was_suspended = false;
         while let Some(call) = self.next(block)? {

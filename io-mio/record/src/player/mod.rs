@@ -2,6 +2,7 @@
 
 mod calls;
 mod changes;
+mod old_group;
 mod sends;
 mod stand_in;
 

@@ -10,7 +10,9 @@
 //! * Unless each reply waits for a sync, releases differ in how often they write and sync the append-only file. Those
 //!   requests succeed at once, and the answers that are left over let other work on files end a little earlier.
 //! * Nothing may end later: once the recording has a reply that this engine still owes, the disk catches up.
+//! * Earlier releases looked once for a file that this one does not know. That "not found" must fail no other request.
 
+use super::old_group::OldGroup;
 use reprise_engine::config::AppendFsync;
 use reprise_engine::{
     ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine, Input, Now, OpId,
@@ -33,6 +35,9 @@ pub(super) struct StandIn {
     /// The last of these reports. It changes nothing, so it takes the place of an answer that the engine does not get:
     /// work that any input causes is done at the same call.
     threads: ThreadsReport,
+    /// A "not found" has come that no request of this engine was waiting for.
+    has_missed_file: bool,
+    pub old_group: OldGroup,
     /// Something was recorded that cannot be repeated, so the data may differ from now on.
     pub has_diverged: bool,
 }
@@ -64,9 +69,10 @@ impl StandIn {
         }
     }
 
-    /// The recorded engine has sent bytes to a connection.
-    pub fn on_sent(&mut self, engine: &mut Engine, now: Now, conn: ConnId) {
+    /// The recorded engine has sent this many bytes to a connection.
+    pub fn on_sent(&mut self, engine: &mut Engine, now: Now, conn: ConnId, len: usize) {
         while self.unanswered.contains(&conn) && self.complete_oldest(engine, now) {}
+        self.has_diverged |= self.old_group.differs(conn, len);
     }
 
     /// Takes all effects and all output.
@@ -85,6 +91,7 @@ impl StandIn {
         }
         while let Some(conn) = engine.poll_output() {
             let len = engine.output(conn).map(<[u8]>::len).sum();
+            self.old_group.on_output(engine, conn);
             engine.sent(conn, len);
             self.unanswered.remove(&conn);
         }
@@ -109,7 +116,13 @@ impl StandIn {
         match result {
             Ok(DiskReply::Done) => {}
             Ok(_) => while !fits(&self.requests) && self.complete_oldest(engine, now) {},
-            Err(error) if error.kind == DiskErrorKind::NotFound => {}
+            Err(error) if error.kind == DiskErrorKind::NotFound => {
+                let is_expected =
+                    (self.requests.front()).is_some_and(|(_, request)| may_miss_its_file(request));
+                if !is_expected && !std::mem::replace(&mut self.has_missed_file, true) {
+                    return engine.handle(now, Input::Threads(self.threads.clone()));
+                }
+            }
             // If it is not known what has failed, it is not known which writes were refused.
             Err(_) => self.has_diverged |= self.paces_its_log(engine) || self.requests.is_empty(),
         }
@@ -144,6 +157,20 @@ impl StandIn {
         self.drain(engine, now);
         true
     }
+}
+
+/// Whether "not found" is an ordinary answer to a request.
+fn may_miss_its_file(request: &DiskRequest) -> bool {
+    use DiskRequest::{List, Open, Remove};
+    matches!(
+        request,
+        List { .. }
+            | Remove { .. }
+            | Open {
+                mode: OpenMode::Read,
+                ..
+            }
+    )
 }
 
 /// Whether a request can have this result.

@@ -9,7 +9,7 @@ import { lag, picture } from "./picture.js";
 
 const HEALTH = { ok: "good", "catching-up": "doubtful", absent: "failed" };
 
-/** From INFO. A group of `min-replicas-to-ack` has no such field. */
+/** Whether the server with this INFO is a member of a group. */
 export const isGroupMember = (info) => "group_has_leader" in info;
 
 export async function readGroup(session) {

@@ -1,10 +1,7 @@
 //! What a member's decisions mean for replication: which role the server has, whom it admits, and what it acknowledges.
 
-use super::super::leader::member_of;
 use super::super::marks::Log;
-use super::super::member::Next;
-use super::super::message::{self, Answer, Memory, Report};
-use super::super::promise::Promise;
+use super::super::message::{Answer, GROUP, NOT_NOW, Report};
 use super::super::retention::Policy;
 use super::super::stamp::{Id, Mark, parse};
 use super::super::state_file::Done;
@@ -22,7 +19,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Write};
 use reprise_base::journal::Journal;
 use reprise_base::random::Random;
-use reprise_base::{DiskError, DiskReply, DiskRequest, Now, info_lines};
+use reprise_base::{ConnId, DiskError, DiskReply, DiskRequest, Now, info_lines};
 
 /// An obstacle is logged when it has lasted for so many microseconds.
 const WARN_AFTER_US: u64 = 2_000_000;
@@ -44,61 +41,46 @@ impl Declared {
 
     // ── The handshake: it only makes sure that both sides are in the same term ──────────────────
 
-    /// As a follower: what we report.
-    pub(crate) fn report(&self) -> Next {
-        let voter = self.member.as_ref().map(|member| &member.voter);
-        let Some((voter, term)) = voter.and_then(|voter| Some((voter, voter.durable_term()?)))
-        else {
-            return Next::Retry("its term is over");
-        };
-        Next::Report(Report::Member(message::Member {
+    /// As a follower: our report; `None` if our term is over.
+    pub(crate) fn report(&self) -> Option<Report> {
+        let voter = &self.member.as_ref()?.voter;
+        Some(Report {
             position: voter.position(),
-            memory: Memory::Intact,
-            promise: Promise {
-                member: voter.name(),
-                group: voter.stamp().map(|stamp| stamp.group).unwrap_or_default(),
-                term,
-            },
-            leaders: None,
-        }))
-    }
-
-    /// As a leader: whether a replica with this report may have our data. Others than members always may.
-    pub(crate) fn admits(&self, report: Option<&Report>) -> bool {
-        let leader = self.member.as_ref().filter(|m| m.leadership.is_some());
-        match report {
-            Some(Report::Member(theirs)) => {
-                leader.is_some_and(|m| m.voter.term() == theirs.promise.term)
-            }
-            Some(_) => false,
-            None => true,
-        }
-    }
-
-    /// As a leader: our answer to a member.
-    pub(crate) fn answer(&self, report: &Report) -> Option<Answer> {
-        let stamp = self.stamp().filter(|_| self.admits(Some(report)))?;
-        Some(Answer {
-            group: stamp.group,
-            position: stamp.position,
-            term: Some(stamp.position.term),
-            inherited: None,
+            member: voter.name(),
+            group: voter.stamp().map(|stamp| stamp.group).unwrap_or_default(),
+            term: voter.durable_term()?,
         })
     }
 
-    /// As a follower: the server has replied to our report with this line.
-    pub(crate) fn on_answer(&mut self, line: &[u8]) -> Next {
+    /// Whether we lead the term of a follower's report, so that it may have our data.
+    pub(crate) fn admits(&self, report: &Report) -> bool {
+        let leader = self.member.as_ref().filter(|m| m.leadership.is_some());
+        leader.is_some_and(|m| m.voter.term() == report.term)
+    }
+
+    /// As a leader: our answer to a follower.
+    fn answer(&self, report: &Report) -> Option<Answer> {
+        let stamp = self.stamp().filter(|_| self.admits(report))?;
+        Some(Answer {
+            group: stamp.group,
+            position: stamp.position,
+            term: stamp.position.term,
+        })
+    }
+
+    /// As a follower: the server has replied to our report with this line. True if it leads our term.
+    pub(crate) fn on_answer(&mut self, line: &[u8]) -> bool {
         let answer = line
             .strip_prefix(b"+")
             .and_then(|text| parse::<Answer>(text).ok());
         match (answer, &mut self.member) {
             (Some(answer), Some(Member { voter, .. }))
-                if answer.term.is_some() && answer.term == voter.durable_term() =>
+                if Some(answer.term) == voter.durable_term() =>
             {
                 voter.on_admitted(answer.position);
-                Next::Synchronise
+                true
             }
-            _ => Next::Retry("it does not lead the group"),
+            _ => false,
         }
     }
 
@@ -147,26 +129,62 @@ impl Replication {
     #[doc(hidden)]
     #[inline]
     pub fn declared_group(&self) -> &Declared {
-        &self.group.declared
+        &self.group
     }
 
     /// The same, to pass on directives and statuses.
     #[doc(hidden)]
     pub fn declared_group_mut(&mut self) -> &mut Declared {
-        &mut self.group.declared
+        &mut self.group
     }
 
     /// At startup, before data is loaded: the configuration declares a group.
     #[doc(hidden)]
     pub fn start_in_group(&mut self, now: Now) {
-        self.group.declared.is_active = true;
+        self.group.is_active = true;
         self.following = Some(Following::new(now, "", 0));
+    }
+
+    /// The status or error for `REPLCONF GROUP report`; `None` if that is not the command.
+    pub fn group_report(
+        &mut self,
+        conn: ConnId,
+        args: &[&[u8]],
+    ) -> Option<Result<String, &'static str>> {
+        let [_, option, text] = args else { return None };
+        let is_report = option.eq_ignore_ascii_case(GROUP) && !self.serving.is_replica(conn);
+        is_report.then(|| {
+            let report = parse(text).map_err(|_| "ERR Invalid replication group report")?;
+            let answer = self.group.answer(&report).ok_or(NOT_NOW)?;
+            self.serving.replconf.entry(conn).or_default().report = Some(report);
+            Ok(answer.to_string())
+        })
+    }
+
+    /// The stamp of the present data, for a snapshot.
+    pub fn stamp(&self) -> Option<String> {
+        self.group.stamp().map(ToString::to_string)
+    }
+
+    /// The data has reached a mark with this text, in the primary's stream or in our own files.
+    pub fn apply_mark(&mut self, text: &[u8]) {
+        let mark = parse(text).unwrap_or_else(|_| {
+            self.out
+                .warning("The data has an invalid mark of its group");
+            Mark::End
+        });
+        self.group.apply(mark);
+    }
+
+    /// The data was replaced by the primary's snapshot, which has this stamp.
+    pub fn replace_stamp(&mut self, text: Option<&[u8]>) {
+        self.apply_mark(text.unwrap_or(b"-"));
     }
 
     /// Has an order carried out for the client with this ID. [`GroupEvent::Outcome`] answers it.
     #[doc(hidden)]
     pub fn order_group(&mut self, now: Now, client: u64, order: GroupOrder) {
-        let declared = &mut self.group.declared;
+        let declared = &mut self.group;
         declared.orders.push_back(Pending {
             order,
             client,
@@ -178,7 +196,7 @@ impl Replication {
     /// Whether this server leads, and could have a backup replace the data now.
     #[doc(hidden)]
     pub fn may_restore(&self, now: Now) -> bool {
-        let declared = &self.group.declared;
+        let declared = &self.group;
         let is_free = |member: &Member| member.serves_for_us(now) > 0 && !member.has_duties();
         declared.orders.is_empty() && declared.member.as_ref().is_some_and(is_free)
     }
@@ -190,10 +208,10 @@ impl Replication {
         let (serving, _, mut cx) = self.split(now, journal);
         serving.disconnect_all(&mut cx);
         serving.drop_backlog();
-        let declared = &mut cx.group.declared;
+        let declared = &mut cx.group;
         let member = declared.member.as_mut().expect("it leads");
         let stamp = member.voter.stamp().cloned().expect("it leads");
-        (member.voter).begin_change(stamp.roster, stamp.seats.expect("it leads"), cx.journal);
+        (member.voter).begin_change(stamp.roster, stamp.seats, cx.journal);
         declared.orders.push_front(Pending {
             order: GroupOrder::Restore(file),
             client,
@@ -207,14 +225,13 @@ impl Replication {
     #[doc(hidden)]
     #[must_use]
     pub fn poll_group_disk(&mut self) -> Option<DiskRequest> {
-        let declared = &mut self.group.declared;
-        declared.file.poll(&declared.settings.path)
+        self.group.file.poll()
     }
 
     /// Handles the answer to that request.
     #[doc(hidden)]
     pub fn on_group_disk(&mut self, now: Now, result: Result<DiskReply, DiskError>) {
-        let declared = &mut self.group.declared;
+        let declared = &mut self.group;
         match declared.file.on_disk(now.mono_ms(), result, &mut self.out) {
             Some(Done::Read(text)) => {
                 let (record, others) = witnesses::read_file(&text);
@@ -234,7 +251,7 @@ impl Replication {
                     declared.witnesses.on_saved(others);
                 }
             }
-            Some(Done::Removed) | None => {}
+            None => {}
         }
         declared.is_stirred = true;
     }
@@ -242,7 +259,7 @@ impl Replication {
     /// Does a declared group's work. Call it between commands, before the journal is written to the append-only file.
     #[doc(hidden)]
     pub fn update_declared_group(&mut self, now: Now, journal: &mut Journal, facts: Facts) {
-        if !self.group.declared.settings.is_set() {
+        if !self.group.settings.is_set() {
             return self.leave_declared_group(journal);
         }
         let local = Local {
@@ -251,19 +268,19 @@ impl Replication {
             is_healthy: false,
             is_incomplete: self.has_unapplied(),
             is_primary: !self.following(),
-            may_found: self.group.declared.is_active || !self.following() && self.has_quorum(),
+            may_found: self.group.is_active || !self.following() && self.has_quorum(),
             history: self.ids.current(),
             offset: journal.end(),
         };
         if let Some(mut member) =
-            (self.group.declared.member.take()).or_else(|| self.begin_member(now, local))
+            (self.group.member.take()).or_else(|| self.begin_member(now, local))
         {
             self.update_member(&mut member, now, journal, local);
-            self.group.declared.member = Some(member);
+            self.group.member = Some(member);
         }
-        self.group.declared.advance_file(now);
+        self.group.advance_file(now);
         if let (_, Some(following), mut cx) = self.split(now, journal)
-            && cx.group.declared.is_active
+            && cx.group.is_active
         {
             following.acknowledge_data(&mut cx);
         }
@@ -272,7 +289,7 @@ impl Replication {
     /// The data is a backup of a group, or of a member that has left. As a primary it must not pass for a member later.
     /// A replica's data stays a true copy.
     fn leave_declared_group(&mut self, journal: &mut Journal) {
-        if !self.following() && self.group.declared.stamp.take().is_some() {
+        if !self.following() && self.group.stamp.take().is_some() {
             let text = "The data is of a group, but the directive is not set: this server is on its own from now on";
             self.out.warning(text);
             journal.append_mark(&Mark::End);
@@ -280,8 +297,11 @@ impl Replication {
     }
 
     /// `CLUSTER RESET`: this node has left its shard, and is a primary whose data is gone or about to go.
-    pub(in super::super) fn leave_shard(&mut self, now: Now, journal: &mut Journal) {
-        let declared = &mut self.group.declared;
+    pub fn reset_group(&mut self, now: Now, journal: &mut Journal) {
+        if !self.group.is_active {
+            return;
+        }
+        let declared = &mut self.group;
         let committed = declared.committed();
         if let Some(member) = &mut declared.member {
             if member.leadership.is_some() {
@@ -298,7 +318,7 @@ impl Replication {
     }
 
     fn begin_member(&mut self, now: Now, local: Local) -> Option<Member> {
-        let declared = &mut self.group.declared;
+        let declared = &mut self.group;
         let is_known = !declared.settings.is_shard || declared.shard.is_some();
         let (saved, others) = declared.read.take_if(|_| is_known)?;
         let mut random = Random::new(declared.seed, "declared group");
@@ -335,7 +355,7 @@ impl Replication {
         journal: &mut Journal,
         mut local: Local,
     ) {
-        let declared = &mut self.group.declared;
+        let declared = &mut self.group;
         let is_slow = declared.note_sync(now.mono_us, &member.voter, self.synced, journal);
         let policy = Policy::of(self.settings.acks_when_durable, local.facts.is_stopping);
         member.voter.on_synced(declared.synced.position, policy);
@@ -375,9 +395,9 @@ impl Replication {
         member.next_us = (now_us + settings.heartbeat_us()).min(next_absence.unwrap_or(u64::MAX));
         member.note_own_address();
         let (serving, _, mut cx) = self.split(now, journal);
-        if let Some(mut pending) = cx.group.declared.orders.pop_front() {
+        if let Some(mut pending) = cx.group.orders.pop_front() {
             let outcome = pending.advance(member, &mut cx, serving);
-            let declared = &mut cx.group.declared;
+            let declared = &mut cx.group;
             match outcome {
                 Some(outcome) => declared
                     .events
@@ -387,7 +407,7 @@ impl Replication {
         }
         if let Some(resignation) = member.lead(&mut cx, serving) {
             let committed = resignation.committed;
-            (cx.group.declared.events).push_back(GroupEvent::Unconfirmed { committed });
+            (cx.group.events).push_back(GroupEvent::Unconfirmed { committed });
             serving.disconnect_all(&mut cx);
         }
         if member.leadership.is_none() {
@@ -405,14 +425,14 @@ impl Replication {
     }
 
     fn take_office(&mut self, member: &mut Member, now: Now, journal: &mut Journal) {
-        self.activate();
+        self.group.is_active = true;
         self.unset_primary(now, journal);
         let (serving, _, mut cx) = self.split(now, journal);
         // Only links that have reported this term may count.
         let reported = serving
             .links
             .iter()
-            .filter(|link| member_of(link).is_some());
+            .filter(|link| link.replconf.report.is_some());
         for conn in reported.map(|link| link.conn).collect::<Vec<_>>() {
             serving.disconnect(&mut cx, conn);
         }
@@ -424,17 +444,9 @@ impl Replication {
         self.out.notice(format!("Leading the group in term {term}"));
     }
 
-    /// From now on the group decides our role, and we are in no other.
-    fn activate(&mut self) {
-        if !core::mem::replace(&mut self.group.declared.is_active, true) {
-            self.group.me.leave();
-            self.group.step_down();
-        }
-    }
-
     /// From now on the cluster decides our role again.
     fn deactivate(&mut self, member: &mut Member) {
-        if core::mem::take(&mut self.group.declared.is_active) {
+        if core::mem::take(&mut self.group.is_active) {
             let text =
                 "This node's primary has no group-shards: a failover can lose acknowledged writes";
             self.out.warning(text);
@@ -444,7 +456,7 @@ impl Replication {
 
     /// Makes this server the replica of the member's leader, or of nobody.
     fn follow_member(&mut self, member: &Member, now: Now, journal: &mut Journal) {
-        let (leader, was_active) = (member.followed(), self.group.declared.is_active);
+        let (leader, was_active) = (member.followed(), self.group.is_active);
         let leader = leader.and_then(|address| match &member.shard {
             Some(shard) => (shard.nodes.get(address)).map(|(host, port)| (host.as_str(), *port)),
             None => Some((address.host.as_str(), address.port)),
@@ -456,7 +468,7 @@ impl Replication {
         {
             return;
         }
-        self.activate();
+        self.group.is_active = true;
         let (host, port) = leader.unwrap_or(("", 0));
         let term = leader.map(|_| member.voter.term());
         let is_same = |f: &Following| was_active && f.primary() == (host, port) && f.term == term;
@@ -485,7 +497,7 @@ impl Replication {
 
     /// Tells the other members, waiting clients and the log what they have to know.
     fn report_state(&mut self, member: &mut Member, now: Now) {
-        let (declared, now_us) = (&mut self.group.declared, now.mono_us);
+        let (declared, now_us) = (&mut self.group, now.mono_us);
         if let Some(status) = member.status(now) {
             declared.addresses = member.addresses();
             member.peers.forget_addresses_except(&declared.addresses);
@@ -526,9 +538,12 @@ impl Replication {
         }
     }
 
-    /// The fields of INFO.
-    pub(crate) fn info_declared_group(&self, now: Now, out: &mut String) -> fmt::Result {
-        let view = self.group.declared.view(now);
+    /// The group's fields of INFO.
+    pub(crate) fn info_group(&self, now: Now, out: &mut String) -> fmt::Result {
+        if !self.group.is_active {
+            return Ok(());
+        }
+        let view = self.group.view(now);
         let voters = view.members.iter().filter(|member| member.votes);
         let names: Vec<&str> = voters.map(|member| member.name.as_str()).collect();
         let links = self.serving.online_servers();
@@ -540,7 +555,7 @@ impl Replication {
             "group_members:{}", names.join(",");
             "group_quorum:{}", view.quorum;
             "group_spare_members:{}", view.spare;
-            "group_outsiders:{}", links.filter(|link| member_of(link).is_none()).count();
+            "group_outsiders:{}", links.filter(|link| link.replconf.report.is_none()).count();
             "group_leader:{}", view.leader.as_ref().map(ToString::to_string).unwrap_or_default();
             "group_has_leader:{}", u8::from(view.leader.is_some());
             "group_absent_members:{}", view.members.len() - view.members.iter().filter(is_there).count();

@@ -32,7 +32,7 @@ pub fn charter(group: Id, roster: Vec<Id>, seats: Seats) -> Stamp {
         position: Position::default(),
         roster: Roster::majority(roster),
         next: None,
-        seats: Some(seats),
+        seats,
     }
 }
 

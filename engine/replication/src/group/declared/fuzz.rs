@@ -63,7 +63,7 @@ impl Server {
         let mut replication = Replication::new(Settings::default(), [0; 32], now);
         let addresses = Vec::from(["a:1", "b:2", "c:3"].map(address));
         let is_witness = record.as_ref().is_some_and(|record| record.is_witness);
-        replication.group.declared.configure(GroupSettings {
+        replication.group.configure(GroupSettings {
             digest: founding::digest(&addresses),
             addresses,
             is_shard: false,
@@ -74,8 +74,8 @@ impl Server {
             may_lead: !is_witness,
         });
         replication.start_in_group(now);
-        replication.apply_mark(stamp, true);
-        replication.group.declared.read = Some((record, Vec::new()));
+        replication.apply_mark(stamp);
+        replication.group.read = Some((record, Vec::new()));
         Server {
             replication,
             journal: Journal::new(0),
@@ -84,7 +84,7 @@ impl Server {
     }
 
     fn take(&mut self, line: &[u8]) {
-        let (now, declared) = (self.now, &mut self.replication.group.declared);
+        let (now, declared) = (self.now, &mut self.replication.group);
         if let Ok(status) = parse::<Status>(line) {
             let _ = declared.hear(now, status.address.as_ref(), line);
         } else if let Some(order) = order(&String::from_utf8_lossy(line)) {
@@ -92,7 +92,7 @@ impl Server {
         } else if parse::<Mark>(line).is_ok()
             && (declared.member.as_ref()).is_some_and(|member| member.followed().is_some())
         {
-            self.replication.apply_mark(line, false);
+            self.replication.apply_mark(line);
         }
     }
 
@@ -107,7 +107,7 @@ impl Server {
         replication.set_synced(Some(self.journal.end()));
         replication.update_declared_group(now, &mut self.journal, facts);
         replication.out.0.clear();
-        let declared = &mut replication.group.declared;
+        let declared = &mut replication.group;
         let voter = &mut declared.member.as_mut().expect("it has started").voter;
         let record = voter.record().clone();
         assert_eq!(record.to_string().parse().as_ref(), Ok(&record));
@@ -116,7 +116,7 @@ impl Server {
             let _ = declared.hear(now, Some(&address("a:1")), own.as_bytes());
         }
         let _ = (declared.serves_for_us(now), declared.leader());
-        (replication.info_declared_group(now, &mut String::new())).expect("a string takes all");
+        (replication.info_group(now, &mut String::new())).expect("a string takes all");
     }
 }
 
@@ -140,10 +140,10 @@ mod tests {
         let founder = format!(
             "process={b};serial=1;sent=0;lease=0;name={b};term=1.{b};offset=0;is=candidate"
         );
-        let declared = &mut server.replication.group.declared;
+        let declared = &mut server.replication.group;
         declared.hear(server.now, None, founder.as_bytes()).unwrap();
         server.turn();
-        let status = server.replication.group.declared.next_status(server.now);
+        let status = server.replication.group.next_status(server.now);
         assert!(status.unwrap().contains(&format!("supports={b}")));
     }
 
@@ -151,7 +151,7 @@ mod tests {
     fn a_member_without_data_keeps_its_name_when_it_is_told_to_join() {
         let mut server = Server::start(None, b"-");
         server.turn();
-        let name = |server: &Server| server.replication.group.declared.view(server.now).name;
+        let name = |server: &Server| server.replication.group.view(server.now).name;
         let before = name(&server);
         server.take(b"join");
         server.turn();

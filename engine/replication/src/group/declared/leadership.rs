@@ -1,6 +1,5 @@
 //! What a leader does: it commits, keeps the roster, and hands over or steps down.
 
-use super::super::leader::acknowledged_by;
 use super::super::seats::{Seat, Seats};
 use super::super::stamp::{Id, Roster, Stamp};
 use super::member::Member;
@@ -109,7 +108,7 @@ impl Member {
                 .follower(member)
                 .is_some_and(|status| match status.ballot.is_witness {
                     true => is_kin(status),
-                    false => acknowledged_by(member, serving) >= recent,
+                    false => serving.acknowledged_by(member) >= recent,
                 })
     }
 
@@ -136,7 +135,7 @@ impl Member {
             |id| match witnesses.iter().find(|(witness, _)| *witness == id) {
                 Some((_, held)) => *held,
                 None if id == name => own,
-                None => acknowledged_by(id, serving),
+                None => serving.acknowledged_by(id),
             },
         );
         if was_idle
@@ -234,7 +233,7 @@ impl Member {
         };
         let holders = seats.filter_map(|seat| seat.holder).filter(can);
         let fitness = |id| self.follower(id).map(|status| status.fitness);
-        holders.max_by_key(|id| (fitness(*id), acknowledged_by(*id, serving)))
+        holders.max_by_key(|id| (fitness(*id), serving.acknowledged_by(*id)))
     }
 
     pub fn begin_handover(&mut self, cx: &mut Context<'_>, successor: Id) {
@@ -262,7 +261,7 @@ impl Member {
         }
         let (successor, until_us) = self.office().handover?;
         let marks = self.voter.marks()?;
-        let has_all = successor == name || acknowledged_by(successor, serving) >= marks.last;
+        let has_all = successor == name || serving.acknowledged_by(successor) >= marks.last;
         if marks.first_pending().is_none() && has_all && self.local.facts.is_quiet {
             return Some(successor);
         }
@@ -293,7 +292,7 @@ impl Member {
     fn keeps_up(&self, status: &Status, now_us: u64, serving: &Serving) -> bool {
         let waiting = self.voter.marks().and_then(|marks| marks.first_pending());
         let overdue = waiting.filter(|_| self.stalled_us(now_us) >= self.settings.timeout_us);
-        let has = |mark| acknowledged_by(status.member(), serving) >= mark;
+        let has = |mark| serving.acknowledged_by(status.member()) >= mark;
         status.ballot.is_witness || overdue.is_none_or(has)
     }
 
@@ -328,8 +327,7 @@ impl Member {
             && !self.office().is_handing_over()
             && let Some(mut seats) = self.seats().cloned()
             && let Some(roster) = self.plan(&mut seats, now_us, serving)
-            && (self.voter.stamp())
-                .is_some_and(|s| s.roster != roster || s.seats.as_ref() != Some(&seats))
+            && (self.voter.stamp()).is_some_and(|s| s.roster != roster || s.seats != seats)
         {
             self.voter.begin_change(roster, seats, cx.journal);
         }

@@ -181,7 +181,7 @@ impl Member {
         let stamps = leaders.filter_map(|status| status.ballot.stamp.as_ref());
         let stamps = (stamps.filter(|stamp| self.voter.may_take(stamp))).chain(self.voter.stamp());
         for stamp in stamps {
-            let seats = stamp.seats.iter().flat_map(|seats| &seats.all);
+            let seats = stamp.seats.all.iter();
             addresses.extend(seats.map(|seat| seat.address.clone()));
             // A member may have moved.
             let holders = self.peers.present().filter(|s| stamp.names(s.member()));
@@ -207,7 +207,7 @@ impl Member {
     // ── What it knows ───────────────────────────────────────────────────────────────────────────
 
     pub fn seats(&self) -> Option<&Seats> {
-        self.voter.stamp()?.seats.as_ref()
+        Some(&self.voter.stamp()?.seats)
     }
 
     /// Where a server answers; its seat's address, if it does so there.
@@ -269,7 +269,7 @@ impl Member {
     /// Whether a group names us, or has a seat at our address.
     pub fn is_invited(&self, stamp: &Stamp) -> bool {
         let name = self.voter.name();
-        let mut seats = stamp.seats.iter().flat_map(|seats| &seats.all);
+        let mut seats = stamp.seats.all.iter();
         stamp.names(name) || seats.any(|seat| self.peers.at(&seat.address) == Some(name))
     }
 
@@ -328,7 +328,7 @@ impl Member {
         if let Some(stamp) = &status.for_witness {
             self.voter.witness(stamp);
         }
-        let seat = (ballot.stamp.as_ref()).and_then(|stamp| stamp.seats.as_ref()?.of(leader));
+        let seat = (ballot.stamp.as_ref()).and_then(|stamp| stamp.seats.of(leader));
         if let Some(address) = self
             .peers
             .address_of(leader, seat.map(|seat| &seat.address))

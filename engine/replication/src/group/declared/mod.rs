@@ -219,7 +219,7 @@ impl GroupSettings {
 }
 
 impl Declared {
-    pub(super) fn new(seed: [u8; 32]) -> Declared {
+    pub(crate) fn new(seed: [u8; 32]) -> Declared {
         Declared {
             settings: GroupSettings::default(),
             seed,
@@ -474,27 +474,26 @@ impl Declared {
         }
     }
 
-    /// The data has reached a mark. Returns what that means for a group that is not declared.
-    pub(super) fn apply(&mut self, mark: Mark) -> Mark {
+    /// The data has reached a mark.
+    fn apply(&mut self, mark: Mark) {
         let voter = self.member.as_mut().map(|member| &mut member.voter);
-        let (stamp, other) = match mark {
+        let stamp = match mark {
             Mark::Index(index) => {
                 match (voter, &mut self.stamp) {
                     (Some(voter), _) => voter.on_index(index),
                     (None, Some(stamp)) => stamp.position.index = index,
                     (None, None) => {}
                 }
-                return mark;
+                return;
             }
-            Mark::Whole(stamp) if stamp.seats.is_some() => (Some(stamp), Mark::End),
-            other => (None, other),
+            Mark::Whole(stamp) => Some(stamp),
+            Mark::End => None,
         };
         match voter {
             Some(voter) => voter.on_stamp(stamp),
             None => self.stamp = stamp,
         }
         self.is_stirred = true;
-        other
     }
 }
 

@@ -112,7 +112,7 @@ impl Member {
                     "founding needs all nodes of the shard, and {node} does not answer. If it is gone for good, use CLUSTER FORGET"
                 ));
             };
-            let seats = status.ballot.stamp.as_ref().and_then(|s| s.seats.as_ref());
+            let seats = status.ballot.stamp.as_ref().map(|stamp| &stamp.seats);
             let is_ours = seats.is_some_and(|seats| seats.index_of(&shard.me).is_some());
             let has_data = status.applicant.is_some_and(|a| a.has_data);
             if is_ours || has_data && self.local.facts.is_blank {

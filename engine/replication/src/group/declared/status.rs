@@ -124,14 +124,6 @@ impl<'a> Fields<'a> {
         number(self.text(name).ok_or(Malformed)?)
     }
 
-    /// A stamp, which has to be a declared group's.
-    fn stamp(&self, name: &str) -> Result<Option<Stamp>, Malformed> {
-        match self.optional::<Stamp>(name)? {
-            Some(stamp) if stamp.seats.is_none() => Err(Malformed),
-            stamp => Ok(stamp),
-        }
-    }
-
     fn is(&self, flag: &str) -> bool {
         (self.text("is")).is_some_and(|flags| flags.split(',').any(|word| word == flag))
     }
@@ -150,7 +142,7 @@ impl FromStr for Status {
                 (_, true) => Standing::Candidate,
                 _ => Standing::Follower,
             },
-            stamp: fields.stamp("stamp")?,
+            stamp: fields.optional("stamp")?,
             is_intact: fields.is("intact"),
             is_witness: fields.is("witness"),
         };
@@ -184,7 +176,7 @@ impl FromStr for Status {
             is_saving: fields.is("saving"),
             proves: fields.is("proving"),
             offset: fields.number("offset")?,
-            for_witness: fields.stamp("keep")?,
+            for_witness: fields.optional("keep")?,
             applicant: fields.optional("list")?.map(applicant).transpose()?,
         })
     }

@@ -74,7 +74,7 @@ impl Member {
         // A follower's own stamp may be old.
         let leaders = self.other_leader().filter(|_| self.leadership.is_none());
         let stamp = leaders.map_or(self.voter.stamp(), |status| status.ballot.stamp.as_ref());
-        let seats = stamp.and_then(|stamp| stamp.seats.as_ref());
+        let seats = stamp.map(|stamp| &stamp.seats);
         let listed = || self.settings.addresses.iter().cloned().map(Seat::vacant);
         let mut seats = seats.map_or_else(|| listed().collect(), |seats| seats.all.clone());
         // A shard has no use for its witnesses unless they are on its panel.

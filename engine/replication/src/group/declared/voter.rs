@@ -427,7 +427,7 @@ impl Voter {
     pub fn begin_change(&mut self, roster: Roster, seats: Seats, log: &mut impl Log) {
         let is_settled = self.is_settled();
         if let Some((marks, stamp)) = self.leading().filter(|_| is_settled) {
-            stamp.seats = Some(seats);
+            stamp.seats = seats;
             marks.begin_change(stamp, roster, log);
             self.changed = self.position();
         }

@@ -3,7 +3,7 @@
 use super::*;
 
 fn is_handing_over(bench: &Bench) -> bool {
-    bench.replication.group.declared.is_handing_over()
+    bench.replication.group.is_handing_over()
 }
 
 fn hand_over_to_b(bench: &mut Bench) {
@@ -164,11 +164,7 @@ fn members_do_not_change_during_a_handover_or_without_a_reason() {
     bench.facts.is_quiet = false;
     hand_over_to_b(&mut bench);
     let old = bench.other(C).address.replace("d:4".parse().unwrap());
-    bench
-        .replication
-        .group
-        .declared
-        .on_unreachable(&old.unwrap());
+    bench.replication.group.on_unreachable(&old.unwrap());
     bench
         .member()
         .settings

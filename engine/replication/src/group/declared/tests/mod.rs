@@ -4,8 +4,7 @@ mod elections;
 mod leading;
 mod leases;
 
-use super::super::message::{self, Memory, Report};
-use super::super::promise::Promise;
+use super::super::message::Report;
 use super::super::stamp::{Id, Position, Stamp, Term};
 use super::lease::LONGEST_US;
 use super::member::Member;
@@ -58,7 +57,7 @@ impl Bench {
             unix_us: 1_700_000_000_000_000,
         };
         let mut replication = Replication::new(Settings::default(), [0; 32], now);
-        replication.group.declared.configure(GroupSettings {
+        replication.group.configure(GroupSettings {
             addresses: Vec::from(["a:1", "b:2", "c:3"].map(|text| text.parse().unwrap())),
             timeout_us: TIMEOUT_US,
             command_timeout_us: COMMAND_TIMEOUT_US,
@@ -66,9 +65,9 @@ impl Bench {
             ..GroupSettings::default()
         });
         replication.start_in_group(now);
-        replication.apply_mark(stamp.as_bytes(), true);
+        replication.apply_mark(stamp.as_bytes());
         let record = format!("name {A}\nterm 1.{B}\nfloor 1.{B}.0\ncomplete yes");
-        replication.group.declared.read = Some((record.parse().ok(), Vec::new()));
+        replication.group.read = Some((record.parse().ok(), Vec::new()));
         let part = if c.starts_with('w') {
             "witness"
         } else {
@@ -126,7 +125,7 @@ impl Bench {
     }
 
     fn member(&mut self) -> &mut Member {
-        self.replication.group.declared.member.as_mut().unwrap()
+        self.replication.group.member.as_mut().unwrap()
     }
 
     fn other(&mut self, id: Id) -> &mut Status {
@@ -139,11 +138,11 @@ impl Bench {
     }
 
     fn leads(&self) -> bool {
-        self.replication.group.declared.leads()
+        self.replication.group.leads()
     }
 
     fn serves_for_us(&self) -> u64 {
-        self.replication.group.declared.serves_for_us(self.now)
+        self.replication.group.serves_for_us(self.now)
     }
 
     fn serves(&self) -> bool {
@@ -160,12 +159,12 @@ impl Bench {
         for status in (self.others.iter_mut()).filter(|s| !self.silent.contains(&s.member())) {
             status.serial += 1;
             let (from, text) = (status.address.as_ref(), status.to_string());
-            (replication.group.declared.hear(now, from, text.as_bytes())).unwrap();
+            (replication.group.hear(now, from, text.as_bytes())).unwrap();
         }
         for _ in 0..3 {
             replication.set_synced(Some(self.journal.end()));
             replication.update_declared_group(now, &mut self.journal, self.facts);
-            let declared = &mut replication.group.declared;
+            let declared = &mut replication.group;
             let member = declared.member.as_mut().unwrap();
             member.voter.on_saved(member.voter.record().clone());
             member.peers.note_answer(&"a:1".parse().unwrap(), Some(A));
@@ -192,16 +191,12 @@ impl Bench {
     /// These members have A's whole journal.
     fn acknowledge(&mut self, members: &[Id]) {
         for &member in members {
-            let report = Report::Member(message::Member {
+            let report = Report {
                 position: Position::default(),
-                memory: Memory::Intact,
-                promise: Promise {
-                    member,
-                    group: A,
-                    term: term(2, A),
-                },
-                leaders: None,
-            });
+                member,
+                group: A,
+                term: term(2, A),
+            };
             let serving = &mut self.replication.serving;
             serving.pretend_link(self.now, member.0, report, self.journal.end());
         }

@@ -1,0 +1,70 @@
+//! Plays the inputs of a server that was in a replication group of `min-replicas-to-ack`, which earlier releases formed.
+//!
+//! This engine knows no such group. As a replica it gets the handshake without the group's lines. As a primary it accepts
+//! writes whenever enough replicas are connected, whereas the recorded one also had to be elected. The recording has the
+//! lengths of the replies, which show where only one of the two has refused a write.
+
+use reprise_engine::{ConnId, Engine};
+use std::borrow::Cow;
+use std::collections::HashMap;
+
+const OFFER: &[u8] = b"+OK group\r\n";
+const REFUSAL: &[u8] = b"-NOREPLICAS Not enough good replicas to write.\r\n";
+
+#[derive(Default)]
+pub(super) struct OldGroup {
+    /// The link to a primary that has offered a group, until its reply to PSYNC.
+    joining: Option<ConnId>,
+    /// For each client: this engine's output since the recorded one last sent any.
+    outputs: HashMap<ConnId, Output>,
+}
+
+#[derive(Default)]
+struct Output {
+    len: usize,
+    has_refusal: bool,
+}
+
+impl OldGroup {
+    /// What this engine gets of a recorded read.
+    pub fn filter<'a>(&mut self, conn: ConnId, bytes: &'a [u8]) -> Option<Cow<'a, [u8]>> {
+        let lines = || bytes.split_inclusive(|byte| *byte == b'\n');
+        let is_handshake = conn.is_outgoing() && lines().all(|line| line.starts_with(b"+"));
+        if is_handshake && lines().any(|line| line == OFFER) {
+            self.joining = Some(conn);
+            let plain = lines().flat_map(|line| if line == OFFER { b"+OK\r\n" } else { line });
+            return Some(plain.copied().collect());
+        }
+        if self.joining == Some(conn) {
+            // An answer to a member's report begins with the name of the group.
+            let name = bytes.get(1..17);
+            if is_handshake && name.is_some_and(|name| name.iter().all(u8::is_ascii_hexdigit)) {
+                return None;
+            }
+            self.joining.take_if(|_| bytes != b"+OK\r\n");
+        }
+        Some(bytes.into())
+    }
+
+    /// This engine has output for a connection.
+    pub fn on_output(&mut self, engine: &Engine, conn: ConnId) {
+        let config = engine.config();
+        if config.min_replicas_to_ack > 0 && config.min_replicas_ack_timeout == 0 {
+            let bytes = Vec::from_iter(engine.output(conn).flatten().copied());
+            let output = self.outputs.entry(conn).or_default();
+            output.len += bytes.len();
+            output.has_refusal |= bytes.windows(REFUSAL.len()).any(|part| part == REFUSAL);
+        }
+    }
+
+    /// The recorded engine has sent so many bytes. True if only one of the two engines has refused a write.
+    pub fn differs(&mut self, conn: ConnId, len: usize) -> bool {
+        let is_compared = !self.outputs.is_empty();
+        let ours = self
+            .outputs
+            .get_mut(&conn)
+            .map(std::mem::take)
+            .unwrap_or_default();
+        is_compared && ours.len != len && (ours.has_refusal || len == REFUSAL.len())
+    }
+}
