@@ -102,7 +102,7 @@ groups:
         expr: changes(redis_replication_group_term{job!=""}[30m]) > 8
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has seen more than eight elections in half an hour"}
-      # Of a declared group only the leader reports it.
+      # Only the leader reports it.
       - alert: RepriseGroupHasNoSpare
         expr: redis_replication_group_spare_members{job!=""} == 0 unless on (job, instance) redis_replication_group_is_leader{job!=""} == 0
         for: 10m
