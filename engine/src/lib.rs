@@ -24,33 +24,26 @@
 //! A runtime needs [`config`] besides. Tools read what a server has stored with [`rdb`] (snapshots), [`persistence`]
 //! (append-only files) and [`changes`] (recordings); [`resp`] quotes words and writes requests.
 //!
-//! The other modules are the engine's inside, and hidden here. Programs that use them go on working.
+//! The other modules are public for the simulator, the tools and the tests. Any of their items may change.
 #![no_std]
 
 extern crate alloc;
 
-#[doc(hidden)]
 pub mod command;
 #[cfg(test)]
 mod data_tests;
 mod engine;
-#[doc(hidden)]
 pub mod exec;
 mod executor;
 mod forward;
 #[cfg(any(test, feature = "fuzz"))]
-#[doc(hidden)]
 pub mod fuzz;
 mod key_import;
 mod memcached_commands;
 mod migrate;
 mod moves;
-#[doc(hidden)]
-pub mod planted;
 #[cfg(feature = "verify")]
-#[doc(hidden)]
 pub mod probe;
-#[doc(hidden)]
 pub mod registry;
 mod scripting;
 mod state;
@@ -58,21 +51,14 @@ mod state;
 mod testing;
 mod turn;
 
-#[doc(hidden)]
 pub use reprise_base::{acl, journal, memcached};
 use reprise_base::{certificates, face, random, saver};
 pub use reprise_base::{changes, config, rdb, resp};
-#[doc(hidden)]
 pub use reprise_cluster as cluster;
-#[doc(hidden)]
 pub use reprise_keyspace::{client, data, snapshot, store};
-#[doc(inline)]
 pub use reprise_persistence as persistence;
-#[doc(hidden)]
 pub use reprise_replication as replication;
-#[doc(hidden)]
 pub use reprise_script as script;
-#[doc(hidden)]
 pub use reprise_sentinel as sentinel;
 
 pub use certificates::{CertificateReport, CertificatesReport};
@@ -86,5 +72,4 @@ pub mod undo {
     pub use crate::state::undo::{Fingerprint, Question, Rights, Task, digest_of_words, is_label};
 }
 
-#[doc(hidden)]
 pub use reprise_base::value;

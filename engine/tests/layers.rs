@@ -22,7 +22,7 @@ const LAYERS: &[&[&str]] = &[
 const WITH_HANDLE: &[&str] = &["key_import", "memcached_commands", "migrate", "scripting"];
 
 /// What is there for tests and the simulator alone.
-const HARNESS: &[&str] = &["fuzz", "planted", "probe", "testing"];
+const HARNESS: &[&str] = &["fuzz", "probe", "testing"];
 
 /// The most modules in one circle.
 const CIRCLE_MAX: usize = 5;

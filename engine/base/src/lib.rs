@@ -1,6 +1,6 @@
 //! What all parts of Reprise's engine build on: data structures, protocols, directives, inputs and effects, file formats.
 //!
-//! Programs use `reprise-engine`, which re-exports what they may rely on.
+//! The runtime and the tools reach this crate through `reprise-engine`.
 #![no_std]
 
 extern crate alloc;

@@ -57,7 +57,6 @@ impl Random {
     }
 
     /// The next `count` words, which stay in the stream.
-    #[doc(hidden)]
     pub fn peek(&mut self, count: usize) -> &[u64] {
         self.peeked.drain(..core::mem::take(&mut self.next));
         let missing = self.peeked.len()..count;
@@ -66,7 +65,6 @@ impl Random {
     }
 
     /// How many words were taken.
-    #[doc(hidden)]
     #[inline]
     pub fn position(&self) -> u64 {
         self.position

@@ -43,7 +43,6 @@ pub struct GroupRole {
 
 /// What a node's group has to know of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ShardMap {
     /// The shard's primary.
     pub primary: Option<NodeId>,

@@ -28,19 +28,10 @@ impl NodeId {
         name.iter().fold(true, is_valid).then_some(NodeId(name))
     }
 
-    /// A new random name, from a generator of `rand_core` 0.9.
-    pub fn random(rng: &mut impl rand_core_0_9::RngCore) -> NodeId {
-        NodeId::of_bytes(|raw| rng.fill_bytes(raw))
-    }
-
     /// A new random name.
     pub(crate) fn draw(rng: &mut impl Rng) -> NodeId {
-        NodeId::of_bytes(|raw| rng.fill_bytes(raw))
-    }
-
-    fn of_bytes(fill: impl FnOnce(&mut [u8])) -> NodeId {
         let mut raw = [0u8; 20];
-        fill(&mut raw);
+        rng.fill_bytes(&mut raw);
         let mut name = [0u8; 40];
         for (pair, byte) in name.as_chunks_mut::<2>().0.iter_mut().zip(raw) {
             pair[0] = b"0123456789abcdef"[usize::from(byte >> 4)];

@@ -173,38 +173,6 @@ impl Cluster {
         Route::Moved(self.endpoint(owner, request))
     }
 
-    /// Whether a client that is blocked on a key of this slot can stay blocked here; otherwise the error for it.
-    pub fn route_blocked(
-        &self,
-        now: Now,
-        slot: u16,
-        write: bool,
-        readonly_session: bool,
-        client: ClientSide,
-    ) -> Route {
-        if self.state(now) == State::Fail {
-            return DOWN;
-        }
-        let Some(owner) = self.nodes.slots.owner(slot) else {
-            return UNBOUND;
-        };
-        let importing = self.nodes.slots.importing.contains_key(&slot);
-        if owner == self.nodes.my_key()
-            || importing
-            || self.reads_here(owner, write, readonly_session)
-        {
-            return Route::Local;
-        }
-        Route::Moved(self.endpoint(
-            owner,
-            &RouteRequest {
-                slot,
-                client,
-                ..RouteRequest::default()
-            },
-        ))
-    }
-
     fn refuse_when_down(&self, now: Now, owner: NodeKey, request: &RouteRequest) -> Option<Route> {
         // Our own claim counts for clients once it is durable.
         if owner == self.nodes.my_key() && self.promotion_pending() {

@@ -50,7 +50,6 @@ impl Sparse {
 
 impl Cluster {
     /// Makes this node ping as earlier releases did, so that their recordings play: an answer fits only its own ping.
-    #[doc(hidden)]
     pub fn keep_pings_dense(&mut self) {
         self.sparse.is_disabled = true;
     }

@@ -14,7 +14,6 @@ pub(crate) const BYTES: usize = 512 << 20;
 
 /// A query asks for too much.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum LimitError {
     /// It takes too long.
     #[error("the path takes too much work")]

@@ -1,6 +1,5 @@
 //! What a row of the command table is made of: flags, ACL categories, and where the keys are.
 
-#[doc(hidden)]
 pub mod tip;
 
 use crate::data::keys::ParsedKeys;
@@ -143,7 +142,6 @@ impl KeySpec {
     /// # Errors
     /// The number of keys is invalid, or greater than the number of words.
     #[inline]
-    #[doc(hidden)]
     pub fn positions<'a>(
         &self,
         words: usize,
@@ -210,7 +208,7 @@ macro_rules! named_bits {
         #[allow(missing_docs)]
         pub mod $module {
             $(pub const $name: $int = 1 << $bit;)*
-            $($($(#[$own_doc])* #[doc(hidden)] pub const $own: $int = 1 << $own_bit;)*)?
+            $($($(#[$own_doc])* pub const $own: $int = 1 << $own_bit;)*)?
             /// Each bit with its name for COMMAND INFO and ACL.
             pub const NAMES: &[($int, &str)] = &[$(($name, $text)),*];
         }

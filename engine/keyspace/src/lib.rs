@@ -1,6 +1,6 @@
 //! The keys of Reprise's engine, the clients that use them, the commands on them, and their snapshots.
 //!
-//! Programs use `reprise-engine`, which re-exports what they may rely on.
+//! The runtime and the tools reach this crate through `reprise-engine`.
 #![no_std]
 
 extern crate alloc;

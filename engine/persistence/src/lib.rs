@@ -48,11 +48,9 @@ pub(crate) mod tests;
 pub use aof::FlushState;
 pub use aof_reader::{Command, CommandReader, Next};
 pub use aof_sum::{is_own_note, read_previous};
-#[doc(hidden)]
 pub use file::LOAD as LOAD_FILE;
 pub use info::{AofInfo, Info, LoadingInfo, Walked};
 pub use load::{LoadItem, Source};
-#[doc(hidden)]
 pub use load::{READ_AHEAD, is_snapshot};
 pub use manifest::{Manifest, ManifestError};
 pub use outbox::Action;
@@ -305,7 +303,6 @@ impl Persistence {
     }
 
     /// Loads the values of these registered types.
-    #[doc(hidden)]
     pub fn with_types(self, types: Types) -> Persistence {
         Persistence { types, ..self }
     }
@@ -434,14 +431,12 @@ impl Persistence {
     }
 
     /// The same for all that [`Decoder::next_batch`](reprise_base::rdb::Decoder::next_batch) returns.
-    #[doc(hidden)]
     pub fn next_batch(&mut self) -> Option<(bool, Batch<'_>)> {
         let load = self.load.as_mut()?;
         Some((load.is_base(), load.next_batch(&mut self.last_load)?))
     }
 
     /// Takes the strings of the data that the next [`on_disk`](Persistence::on_disk) brings.
-    #[doc(hidden)]
     pub fn offer_decompressed(&mut self, decompressed: Decompressed) {
         if let Some(load) = &mut self.load {
             load.offered = decompressed;
@@ -449,7 +444,6 @@ impl Persistence {
     }
 
     /// Has the load of a snapshot that has just begun read this file.
-    #[doc(hidden)]
     pub fn load_from(&mut self, file: &str) {
         if let Some(load) = &mut self.load {
             load.backup = Some(file.into());
@@ -457,7 +451,6 @@ impl Persistence {
     }
 
     /// Has the load that has just begun read only so many pieces ahead.
-    #[doc(hidden)]
     pub fn limit_read_ahead(&mut self, pieces: usize) {
         if let Some(load) = &mut self.load {
             load.read_ahead = pieces;
@@ -466,7 +459,6 @@ impl Persistence {
 
     /// Makes a new instance load and save as releases up to `0.1.0+8` did, for the player of their recordings: without
     /// markers, without a lock on the snapshot, and without files for a full synchronisation.
-    #[doc(hidden)]
     pub fn keep_earlier_files(&mut self) {
         self.save.is_unmarked = true;
         if let Some(load) = &mut self.load {

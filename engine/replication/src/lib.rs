@@ -59,9 +59,7 @@ pub use acknowledge::to_acknowledge;
 pub use actions::{Action, RdbInfo, Settings, Stats};
 pub use failover::FailoverRequest;
 #[cfg(feature = "verify")]
-#[doc(hidden)]
 pub use group::declared::GroupProbe;
-#[doc(hidden)]
 pub use group::declared::{
     Declared, Facts, GroupEvent, GroupOrder, GroupSettings, GroupView, MemberView, NOT_LEADER,
     Shard, ShardRole, forgotten_membership,

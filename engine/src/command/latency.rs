@@ -9,13 +9,11 @@ use core::fmt::Write as _;
 
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
+use crate::data::histogram::Histogram;
 use crate::data::stats::CommandStats;
 use crate::exec::parts::Server;
 use crate::face::Now;
 use crate::state::latency::Series;
-// Their paths in the first release.
-#[doc(hidden)]
-pub use crate::state::latency::{Histogram, Latency};
 
 /// `LATENCY LATEST`. <https://redis.io/commands/latency-latest/>
 pub(crate) fn latest(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
@@ -277,6 +275,7 @@ const HELP: &[&str] = &[
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::state::latency::Latency;
     use crate::state::latency::SAMPLES_MAX;
 
     #[test]

@@ -26,7 +26,7 @@ mod group_sentinel;
 mod hotkeys;
 mod info;
 mod introspection;
-pub mod latency;
+mod latency;
 mod lolwut;
 pub(crate) mod memory;
 mod memory_scan;
@@ -46,7 +46,7 @@ mod rows;
 mod sentinel;
 #[cfg(test)]
 mod server_tests;
-pub mod slowlog;
+mod slowlog;
 mod undo;
 
 use alloc::string::String;
@@ -55,26 +55,13 @@ pub(crate) use cluster_trim::slots_to_trim;
 pub(crate) use config::{confirm_append_only, reconfigured};
 pub(crate) use config_reload::reload as reload_config;
 pub(crate) use metrics::render as metrics;
-#[doc(hidden)]
 pub use metrics::{METRICS, Metric, MetricKind};
 pub(crate) use replication::wait_state;
 
-// Their paths in the first release.
-pub use crate::data::limits::{hash_limits, list_limits, zset_limits};
-pub use crate::data::{access, effects, error, stats};
-pub use crate::exec::describe::{address, describe};
+use crate::exec::describe::describe;
 use crate::exec::parts::Parts;
-pub use crate::exec::redact::redacted;
-pub use crate::exec::{evict, execute, gates, nested, table, transaction};
+use crate::exec::table;
 use crate::face::Now;
-pub use crate::snapshot::{digest, examine};
-
-/// What commands have access to.
-pub mod context {
-    pub use crate::data::context::{Data, Overdue, Text};
-    pub use crate::exec::parts::{Parts, Server, condition};
-    pub use crate::state::requests::{Pause, ReloadSource, ShutdownWish, Told, Wish};
-}
 
 /// All commands, for parsing the configuration and ACL rules.
 pub fn catalogue() -> crate::acl::Catalogue {

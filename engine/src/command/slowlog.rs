@@ -5,9 +5,7 @@ use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::parts::{Parts, Server};
 use crate::resp::Output;
-// Their paths in the first release.
-#[doc(hidden)]
-pub use crate::state::slowlog::{Limits, SlowLog, Totals};
+use crate::state::slowlog::SlowLog;
 
 /// `SLOWLOG GET [count]`. <https://redis.io/commands/slowlog-get/>
 pub(crate) fn get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {

@@ -22,7 +22,6 @@ const READ_AHEAD: usize = 2;
 
 impl Engine {
     /// Makes a new engine keep the pace of releases up to `0.1.0+3`.
-    #[doc(hidden)]
     pub fn keep_earlier_pace(&mut self) {
         self.has_earlier_pace = true;
         self.parts.keyspace.has_old_vector_costs = true;
@@ -33,13 +32,11 @@ impl Engine {
     }
 
     /// Makes a new engine account for strings as releases up to `0.1.0+6` did.
-    #[doc(hidden)]
     pub fn keep_earlier_sizes(&mut self) {
         self.parts.keyspace.store.keep_earlier_sizes();
     }
 
     /// Makes a new engine ask the disk what releases up to `0.1.0+8` did when they loaded and saved.
-    #[doc(hidden)]
     pub fn keep_earlier_files(&mut self) {
         self.parts.persistence.keep_earlier_files();
     }

@@ -53,14 +53,12 @@ impl Engine {
     }
 
     /// Whether the server loads its files.
-    #[doc(hidden)]
     pub fn is_loading(&self) -> bool {
         self.parts.persistence.loading()
     }
 
     /// May be called right before an [`Input::Disk`](crate::Input::Disk) with data of the file that is being loaded, with
     /// [`Decompressed::of`] that data. This saves the engine time, and changes nothing that it does.
-    #[doc(hidden)]
     pub fn offer_decompressed(&mut self, decompressed: Decompressed) {
         self.parts.persistence.offer_decompressed(decompressed);
     }

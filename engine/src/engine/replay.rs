@@ -163,7 +163,6 @@ impl Engine {
     }
 
     /// A key's entry, also if it has expired.
-    #[doc(hidden)]
     pub fn entry(&self, db: usize, key: &[u8]) -> Option<EntryRef<'_>> {
         let store = &self.parts.keyspace.store;
         store.databases().get(db)?;
@@ -172,13 +171,11 @@ impl Engine {
     }
 
     /// A key's value as MIGRATE sends it.
-    #[doc(hidden)]
     pub fn payload(&self, db: usize, key: &[u8]) -> Option<Vec<u8>> {
         Some(dump::payload(self.entry(db, key)?, &self.parts.config))
     }
 
     /// All keys with their databases, also those that have expired.
-    #[doc(hidden)]
     pub fn all_keys(&self) -> Vec<(usize, Vec<u8>)> {
         let mut keys = Vec::new();
         for (db, database) in self.parts.keyspace.store.databases().iter().enumerate() {
@@ -191,7 +188,6 @@ impl Engine {
     }
 
     /// The keys that a write on this one may change without naming them, and those whose writes may change it.
-    #[doc(hidden)]
     pub fn linked_keys(&self, db: usize, key: &[u8]) -> Vec<Vec<u8>> {
         match self.entry(db, key) {
             Some(_) => links::linked_keys(&self.parts.keyspace.store, &self.parts.config, db, key),
@@ -200,7 +196,6 @@ impl Engine {
     }
 
     /// The code of the function libraries, by their names.
-    #[doc(hidden)]
     pub fn libraries_by_name(&self) -> BTreeMap<Vec<u8>, Vec<u8>> {
         let named = |code: &[u8]| Some((libraries::name(code).ok()?, code.to_vec()));
         (self.parts.keyspace.store.functions())
@@ -209,7 +204,6 @@ impl Engine {
     }
 
     /// The commands that make the definitions of indexes, with their databases.
-    #[doc(hidden)]
     pub fn index_commands(&self) -> Vec<(usize, Vec<Vec<u8>>)> {
         let (store, mut all) = (&self.parts.keyspace.store, Vec::new());
         for db in 0..store.databases().len() {

@@ -5,7 +5,6 @@ use crate::config::AppendFsync;
 
 bitflags::bitflags! {
     /// Conditions that commands may have to respect. Usually none is set.
-    #[doc(hidden)]
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct Conditions: u32 {
         /// Data is being loaded.
@@ -63,19 +62,6 @@ bitflags::bitflags! {
         const SENTINEL = 1 << 25;
         /// Writes to some keys wait.
         const LOCKS = Self::MIGRATING.bits() | Self::PREPARING.bits();
-    }
-}
-
-/// The conditions as numbers, for programs that name them.
-#[doc(hidden)]
-pub mod condition {
-    macro_rules! bits {
-        ($($name:ident)*) => { $(pub const $name: u32 = super::Conditions::$name.bits();)* };
-    }
-    bits! {
-        LOADING MAXMEMORY REPLICA CLUSTER MIN_REPLICAS DISK_ERROR PAUSED STRICT STALE SCRIPT MIGRATING
-        TRACKING_FULL IMPORT REHEARSAL ACKNOWLEDGED HELD_REPLIES COMPATIBILITY AWAITS_DATA PREPARING NO_BASE
-        LOCKS
     }
 }
 

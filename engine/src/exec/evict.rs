@@ -27,7 +27,7 @@ use crate::data::access;
 use crate::face::Now;
 use crate::state::adaptive::Choice;
 use crate::state::eviction::Candidate;
-pub use crate::state::eviction::Pool;
+use crate::state::eviction::Pool;
 use crate::state::hit_ratios::Memory;
 use crate::store::{Database, Key, Place, Store};
 

@@ -27,7 +27,6 @@ use crate::state::transaction::Transaction;
 
 /// How a request has fared at the gates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Gated {
     /// It was executed or queued.
     Passed,

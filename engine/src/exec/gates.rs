@@ -31,7 +31,6 @@ pub enum Verdict {
     Refuse(CommandError),
 }
 
-pub use super::request::unknown_command;
 use Verdict::{Later, Pass, Refuse};
 
 fn refuse(text: &'static str) -> Verdict {

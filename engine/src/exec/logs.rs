@@ -8,7 +8,7 @@ use super::table::{Command, flag, key};
 use crate::client::Session;
 use crate::config::Config;
 use crate::face::Now;
-pub use crate::state::logs::Logs;
+use crate::state::logs::Logs;
 use crate::state::slowlog::{Limits, SlowLog};
 
 /// A command that has ended, or was suspended.

@@ -12,16 +12,16 @@ mod blocking_tests;
 pub(crate) mod client_memory;
 pub(crate) mod compatibility;
 pub(crate) mod compression;
-pub mod conditions;
+pub(crate) mod conditions;
 pub(crate) mod config_confirmation;
 mod database_use;
 pub(crate) mod demotion;
-pub mod describe;
-pub mod evict;
-pub mod execute;
+pub(crate) mod describe;
+pub(crate) mod evict;
+pub(crate) mod execute;
 pub(crate) mod field_upkeep;
 pub(crate) mod forwardable;
-pub mod gates;
+pub(crate) mod gates;
 pub(crate) mod http;
 pub(crate) mod indexes;
 pub(crate) mod invariants;
@@ -32,20 +32,20 @@ mod known_tests;
 pub(crate) mod leader_gate;
 mod locks;
 pub(crate) mod login;
-pub mod logs;
+pub(crate) mod logs;
 pub(crate) mod long;
 pub(crate) mod monitor;
-pub mod nested;
+pub(crate) mod nested;
 mod notified_key;
 pub(crate) mod own_keys;
-pub mod parts;
+pub(crate) mod parts;
 pub(crate) mod peer_keys;
 pub(crate) mod permission;
 pub(crate) mod propagated;
 pub(crate) mod pubsub;
 #[cfg(test)]
 mod pubsub_tests;
-pub mod redact;
+pub(crate) mod redact;
 pub(crate) mod redirect;
 pub(crate) mod replica_gate;
 pub(crate) mod replies;
@@ -62,18 +62,6 @@ pub mod table;
 pub(crate) mod tracking;
 #[cfg(test)]
 mod tracking_tests;
-pub mod transaction;
+pub(crate) mod transaction;
 pub(crate) mod unwritten;
 pub(crate) mod used_keys;
-
-// Released paths of what has moved.
-#[doc(hidden)]
-pub use crate::state::{calls, latency, requests, slowlog, suspended};
-#[doc(hidden)]
-pub mod forward {
-    pub use crate::state::forwarding::Forwarding;
-}
-#[doc(hidden)]
-pub mod moves {
-    pub use crate::state::moves::Moves;
-}

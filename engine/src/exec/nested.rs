@@ -1,8 +1,7 @@
-//! Which of the commands that scripts call are measured; [`Nested`] estimates the others.
+//! Which of the commands that scripts call are measured; [`Nested`](crate::state::nested::Nested) estimates the others.
 
 use super::table::{Command, flag};
 use crate::data::stats::CommandStats;
-pub use crate::state::nested::Nested;
 use crate::state::nested::timed;
 
 /// A command without the FAST flag is measured so many times before its calls are estimated.
@@ -14,9 +13,6 @@ const LONG_US: u64 = 64;
 /// One in so many calls is measured: of commands without the FAST flag, and of those with it.
 const ONE_IN: u64 = 64;
 const FAST_ONE_IN: u64 = 1024;
-
-#[doc(hidden)]
-pub use needs_own_step as is_apart;
 
 /// Whether a command that a script calls gets a step of its own, to be measured.
 #[inline]

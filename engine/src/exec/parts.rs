@@ -1,6 +1,6 @@
 //! The engine's state, as commands on the server and the executor see it.
 
-pub use super::conditions::{Conditions, condition};
+pub use super::conditions::Conditions;
 use crate::data::keyspace::Keyspace;
 pub use crate::state::logs::Logs;
 pub use crate::state::suspended::Suspended;

@@ -17,7 +17,7 @@ use crate::data::long::Allowed;
 use crate::face::Now;
 use crate::state::long::{Begun, KeptRequest};
 use crate::state::transaction::Admission;
-pub use crate::state::transaction::Transaction;
+use crate::state::transaction::Transaction;
 
 /// `MULTI`. <https://redis.io/commands/multi/>
 pub(crate) fn multi(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {

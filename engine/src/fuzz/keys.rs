@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use super::{START, World};
 use crate::Listener;
-use crate::command::effects::encode;
 use crate::resp::split_words;
+use crate::resp::write_command;
 
 /// What there is, and who asks. The default user is switched off, so that nobody can become it.
 const SETUP: &[&str] = &[
@@ -68,7 +68,7 @@ pub(super) fn touched(data: &[u8]) -> usize {
 fn request(words: &[Vec<u8>]) -> Vec<u8> {
     let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
     let mut bytes = Vec::new();
-    encode(&mut bytes, &words);
+    write_command(&mut bytes, &words);
     bytes
 }
 

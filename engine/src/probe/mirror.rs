@@ -45,7 +45,6 @@ impl NoticeReader for Mirror {
 
 impl Engine {
     /// From now on, keeps a mirror of the data from the store's notices, which [`Engine::invariants`] compares with the store.
-    #[doc(hidden)]
     pub fn keep_mirror(&mut self) {
         (self.parts.keyspace).add_reader(Box::new(Mirror::default()));
     }

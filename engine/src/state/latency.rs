@@ -4,7 +4,6 @@ use alloc::collections::{BTreeMap, VecDeque};
 
 use crate::face::Now;
 
-pub use crate::data::histogram::Histogram;
 /// Samples that are kept per event.
 pub(crate) const SAMPLES_MAX: usize = 160;
 

@@ -76,12 +76,6 @@ impl Nested {
         self.apart = false;
     }
 
-    #[doc(hidden)]
-    #[deprecated = "use `needs_own_step`"]
-    pub fn is_apart(&self) -> bool {
-        self.needs_own_step()
-    }
-
     /// Whether this step consists of a single call.
     #[inline]
     pub fn needs_own_step(&self) -> bool {

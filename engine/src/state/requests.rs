@@ -7,10 +7,6 @@ use core::ops::Range;
 use crate::config::{Config, ShutdownFlags};
 use crate::face::ConnId;
 
-// Their released names.
-#[doc(hidden)]
-pub use {DeferredRequest as Wish, PendingConfigChange as Told, ShutdownOptions as ShutdownWish};
-
 /// The options of SHUTDOWN.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ShutdownOptions {

@@ -8,7 +8,6 @@ use crate::face::ConnId;
 impl Turn<'_> {
     /// If the last step has ended a script or a transaction, whose client has sent more: asks `ends`, with the client and
     /// its unsent bytes, whether the rest is to wait for the next turn. Returns the answer.
-    #[doc(hidden)]
     pub fn postpone_after_script(&mut self, ends: impl FnOnce(ConnId, u64) -> bool) -> bool {
         let last = (self.at.checked_sub(1)).and_then(|at| self.scratch.batch.requests.get(at));
         let Some(item) = last.filter(|_| self.exec.is_none()) else {

@@ -3,8 +3,8 @@
 use crate::progress::Progress;
 use crate::stats::Stats;
 use crate::{Code, version, words};
-use reprise_engine::command::examine::Examiner;
 use reprise_engine::rdb::{Decoder, Event, RdbError};
+use reprise_engine::snapshot::examine::Examiner;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::process::ExitCode;

@@ -1,6 +1,6 @@
 //! Statistics of a snapshot: counts by type, and the largest keys of each type.
 
-use reprise_engine::command::examine::Examined;
+use reprise_engine::snapshot::examine::Examined;
 use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Write};

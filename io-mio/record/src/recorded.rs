@@ -264,7 +264,6 @@ impl Recorded {
     }
 
     /// See [`Engine::offer_decompressed`]. It changes only speed, so it is not recorded.
-    #[doc(hidden)]
     pub fn offer_decompressed(&mut self, decompressed: Decompressed) {
         self.tapped.engine.offer_decompressed(decompressed);
     }

@@ -124,7 +124,6 @@ impl Historian {
                     self.delete(plan);
                 }
             }
-            _ => {}
         }
     }
 

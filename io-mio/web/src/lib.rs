@@ -59,7 +59,6 @@ pub fn serve(
 }
 
 /// Serves `/metrics` on `listener`, on threads of its own. `text` is called for each request; `None` refuses it.
-#[doc(hidden)]
 pub fn serve_metrics(
     listener: TcpListener,
     text: impl Fn() -> Option<String> + Send + Sync + 'static,

@@ -24,8 +24,8 @@ use crate::toy::Toy;
 use allocator::Allocator;
 use memchr::memmem::Finder;
 use process::Process;
-use reprise_engine::command::table::Index;
 use reprise_engine::config::Config;
+use reprise_engine::exec::table::Index;
 use reprise_engine::{
     Address, CertificateNames, ConnId, Effect, Engine, Input, Listener, LogLevel, Status, Timer,
 };

@@ -147,7 +147,6 @@ impl Catalogue {
 
     /// Hides the commands from this number on, which a server may get later. Categories include them all along, so
     /// that users then have the rights that their rules say.
-    #[doc(hidden)]
     #[must_use]
     pub fn hiding_from(mut self, number: usize) -> Catalogue {
         self.hidden = self.rows.len().saturating_sub(number);

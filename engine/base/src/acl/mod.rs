@@ -109,7 +109,6 @@ impl Acl {
     }
 
     /// Lets rules name the commands that the catalogue has hidden.
-    #[doc(hidden)]
     pub fn reveal_commands(&mut self) {
         self.catalogue.reveal();
     }

@@ -180,7 +180,6 @@ impl Selector {
     }
 
     /// Whether it permits this access to a key: [`READ`], [`WRITE`], both, or neither.
-    #[doc(hidden)]
     #[inline]
     pub fn permits_key(&self, name: &[u8], needs: u8) -> bool {
         self.all_keys || self.keys.iter().any(|key| key.permits(name, needs))
@@ -191,7 +190,6 @@ impl Selector {
     }
 
     /// Whether it permits a command in every database and with any first argument, so that only keys and channels matter.
-    #[doc(hidden)]
     #[inline]
     pub fn permits_command(&self, number: u16) -> bool {
         (self.all_commands || self.commands.has(number)) && self.databases.is_all()

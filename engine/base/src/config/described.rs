@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 
 /// A directive for readers.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Described {
     /// The heading under which its row stands.
     pub topic: &'static str,
@@ -25,7 +24,6 @@ pub struct Described {
 
 impl Directive {
     /// What the manual says of it.
-    #[doc(hidden)]
     pub fn described(&self) -> Described {
         let config = Config::default();
         let value = self.value(&config);

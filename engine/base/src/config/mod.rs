@@ -33,7 +33,6 @@ mod without_effect;
 
 pub use choices::*;
 pub use data_types::{CompactionPolicy, CompactionRule, ErrorRate, ValueDifference};
-#[doc(hidden)]
 pub use described::Described;
 pub use file::SentinelLine;
 pub use group::{Endpoint, GroupAddresses, MAX_GROUP_MEMBERS};

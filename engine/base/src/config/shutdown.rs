@@ -25,7 +25,6 @@ pub struct ShutdownFlags {
 
 /// What a primary of a cluster does about its slots before it shuts down.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct SlotHandover {
     /// Do not exit with slots, unless forced to.
     pub safe: bool,

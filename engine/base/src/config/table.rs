@@ -109,7 +109,6 @@ macro_rules! directives {
             /// `safe` and `failover` of `shutdown-on-sigterm`.
             pub handover_on_sigterm: SlotHandover,
             /// See [`Config::evicts_adaptively`].
-            #[doc(hidden)]
             pub maxmemory_adaptive: bool,
             /// `maxmemory` in percent of `available_memory`, if it was given so.
             pub maxmemory_percent: Option<u8>,

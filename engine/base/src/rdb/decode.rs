@@ -167,7 +167,6 @@ impl Decoder {
     }
 
     /// Decodes the values of these registered types, and the data of modules that is taken over.
-    #[doc(hidden)]
     pub fn with_types(self, types: Types) -> Decoder {
         Decoder {
             types,
@@ -221,7 +220,6 @@ impl Decoder {
     }
 
     /// The same, with [`Decompressed::of`] these bytes. That saves time, and changes nothing else.
-    #[doc(hidden)]
     pub fn feed_decompressed(&mut self, bytes: &[u8], decompressed: Decompressed) {
         if self.at > 0 {
             self.update_checksum();

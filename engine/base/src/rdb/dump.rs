@@ -8,7 +8,6 @@
 //! them from any client.
 
 use super::checksum::Checksum;
-#[doc(hidden)]
 pub use super::foreign::describe_inconvertible;
 use super::stream::kind_of;
 use super::{Decoder, Encoder, Event, Options, Origin, Value, ValueView, checksum, kind};
@@ -208,7 +207,6 @@ pub fn restore(payload: &[u8]) -> Result<Value, DumpError> {
 }
 
 /// Like [`restore`], with these registered types.
-#[doc(hidden)]
 pub fn restore_with(payload: &[u8], types: Types) -> Result<Value, DumpError> {
     let (body, origin) = verified(payload)?;
     let mut decoder = Decoder::object(body, origin).with_types(types);

@@ -179,7 +179,6 @@ impl Encoder {
     }
 
     /// Writes an aux field whose value is not worth compressing.
-    #[doc(hidden)]
     pub fn plain_aux(&mut self, name: &str, value: &[u8]) {
         self.out.push(op::AUX);
         self.string(name.as_bytes());
@@ -296,7 +295,6 @@ impl Encoder {
     }
 
     /// Starts a key with a value of a registered type; all steps of its [`Saving`] must come next.
-    #[doc(hidden)]
     pub fn registered(&mut self, key: &[u8], meta: &KeyMeta, info: &TypeInfo) {
         self.meta(meta);
         self.out.push(info.rdb_type().0);

@@ -48,7 +48,6 @@ pub(super) fn describe_module_type(name: &[u8; 9]) -> String {
 }
 
 /// Says what the value of a DUMP payload is, if it has a type that cannot be converted.
-#[doc(hidden)]
 pub fn describe_inconvertible(payload: &[u8]) -> Option<String> {
     const LENGTH_OF_64_BITS: u8 = 0x81;
     let id = payload.strip_prefix(&[kind::MODULE_2, LENGTH_OF_64_BITS])?;

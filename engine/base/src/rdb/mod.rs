@@ -54,7 +54,6 @@ mod legacy;
 mod list;
 mod module_aux;
 pub(crate) mod reader;
-#[doc(hidden)]
 pub mod record;
 pub(crate) mod steps;
 mod stream;
@@ -67,16 +66,13 @@ mod tests;
 
 pub use crate::value::lzf;
 pub use checksum::checksum;
-#[doc(hidden)]
 pub use decode::{BATCH_KEYS, Batch, BatchKey, BatchValue, Elements};
 pub use decode::{Decoder, PLAIN_KEYS, Plain, PlainValue};
-#[doc(hidden)]
 pub use decompressed::Decompressed;
 pub use encode::{Encoder, Header, KeyMeta, Options, ReplicationPoint, ValueView};
 pub use event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
 pub use facts::{Facts, LoadedReplication};
 pub use list::ListPart;
-#[doc(hidden)]
 pub use module_aux::{ModuleAux, ModuleField};
 pub use stream::StreamPosition;
 pub use text::{HeldText, TextPosition};
@@ -94,7 +90,6 @@ pub const UNAPPLIED_AUX: &str = "reprise-unapplied";
 /// The aux field with a record of a module's index (`engine/keyspace/src/module/definitions.rs`). Other servers skip it.
 pub const INDEX_AUX: &str = "reprise-index";
 /// The name of the [`Event::Aux`] with a [`ModuleAux`]. Only a decoder with the server's types reports it.
-#[doc(hidden)]
 pub const MODULE_AUX: &str = "module-aux";
 /// The version for hashes with expiring fields; Redis 7.4 and later read it.
 pub const VERSION_WITH_TIMES: u32 = 12;

@@ -1,6 +1,5 @@
 //! Decoding requests and encoding replies (RESP2 and RESP3); no knowledge of commands.
 
-#[doc(hidden)]
 pub mod command_error;
 mod decode;
 mod error;
@@ -23,7 +22,6 @@ pub use lines::{lines, wide_encoding};
 pub use output::Output;
 pub use push::Push;
 pub use reply::{InvalidReply, RawReply, ReplyFramer, ReplyHead};
-#[doc(hidden)]
 pub use request::word_positions;
 pub use request::{write_command, write_header, write_word};
 pub use user_data::{unmarked, user_data, user_error};

@@ -140,7 +140,6 @@ impl Output {
     }
 
     /// Removes all that is held back.
-    #[doc(hidden)]
     pub fn drop_held(&mut self) {
         if let Some(&(position, _)) = self.holds.front() {
             self.holds.clear();
@@ -154,7 +153,6 @@ impl Output {
     }
 
     /// The journal offset that the last hold waits for, and so all that is written from now on.
-    #[doc(hidden)]
     #[inline]
     pub fn last_hold(&self) -> Option<u64> {
         self.holds.back().map(|&(_, need)| need)

@@ -42,7 +42,6 @@ impl ReplyFramer {
 }
 
 /// The line with which an element of a reply begins.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct ReplyHead<'a> {
     /// The first byte.
@@ -141,13 +140,11 @@ impl<'a> RawReply<'a> {
     }
 
     /// The text of a status.
-    #[doc(hidden)]
     pub fn status(self) -> Option<&'a [u8]> {
         self.line(b'+')
     }
 
     /// The bytes of a string.
-    #[doc(hidden)]
     pub fn bulk(self) -> Option<&'a [u8]> {
         (self.0.starts_with(b"$")).then(|| self.body().strip_suffix(b"\r\n"))?
     }
@@ -158,7 +155,6 @@ impl<'a> RawReply<'a> {
     }
 
     /// The elements of an array that is not null.
-    #[doc(hidden)]
     pub fn array(self) -> Option<Vec<RawReply<'a>>> {
         let is_array = self.0.starts_with(b"*") && !self.0.starts_with(b"*-");
         is_array.then(|| RawReply::all_in(self.body()).collect())

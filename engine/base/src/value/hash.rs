@@ -271,7 +271,6 @@ impl Hash {
     }
 
     /// Prefetches the values of a small hash.
-    #[doc(hidden)]
     #[inline]
     pub fn prefetch(&self) {
         if let Shape::Plain(Form::Pack(values) | Form::Templated { values, .. }) = &self.0 {

@@ -211,7 +211,6 @@ impl HashTable {
 
     /// The value of a field without a copy: the leaf that has it, and where. As with a clone of the table, the next write
     /// to that leaf copies it.
-    #[doc(hidden)]
     pub fn share(&self, field: &[u8]) -> Option<(Rc<[u8]>, core::ops::Range<usize>)> {
         let hash = self.hash(field);
         let leaf = self.root.as_ref()?.leaf(hash);

@@ -168,7 +168,6 @@ pub fn forget_count(bytes: &mut [u8]) {
 }
 
 /// MurmurHash64A (Austin Appleby, public domain).
-#[doc(hidden)]
 #[inline]
 pub fn murmur64a(bytes: &[u8], seed: u64) -> u64 {
     const M: u64 = 0xc6a4_a793_5bd1_e995;

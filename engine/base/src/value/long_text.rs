@@ -194,7 +194,6 @@ impl LongText {
     }
 
     /// Prefetches the block that says where the bytes are.
-    #[doc(hidden)]
     #[inline]
     pub fn prefetch_header(&self) {
         // (The reference counts are before it.)

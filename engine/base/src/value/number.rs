@@ -267,7 +267,6 @@ pub fn write_score(out: &mut Vec<u8>, value: f64) {
 }
 
 /// Appends a double with up to `precision` significant digits, from 1 to 17, as C's `%.*g` does.
-#[doc(hidden)]
 pub fn write_significant(out: &mut Vec<u8>, value: f64, precision: usize) {
     let precision = precision.clamp(1, 17);
     if value.is_nan() {

@@ -158,7 +158,6 @@ impl Pack {
     }
 
     /// Prefetches the first elements.
-    #[doc(hidden)]
     #[inline]
     pub fn prefetch(&self) {
         prefetch_lines(self.bytes.as_ptr(), self.bytes.len().min(256));

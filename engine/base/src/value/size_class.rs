@@ -22,7 +22,6 @@ pub fn size_class(n: usize) -> usize {
 
 /// The same for blocks that never grow. From 256 bytes to 4 KiB the server's allocator has further classes
 /// (`io-mio/build.rs`): multiples of 32 up to 1024, of 64 up to 2048, then of 128.
-#[doc(hidden)]
 #[inline]
 pub fn fine_size_class(n: usize) -> usize {
     match n {

@@ -19,8 +19,7 @@ use super::pack::Pack;
 use super::sample;
 pub use ahead::fetch;
 use alloc::boxed::Box;
-use alloc::vec::Vec;
-use core::ops::{Deref, Range};
+use core::ops::Range;
 use small::SmallIter;
 use tree::Bound;
 
@@ -449,21 +448,6 @@ impl ZSet {
             Form::Pack(pack) => small::append(pack, member, score),
             Form::Tree(tree) => tree.add(tree.hash(member), member, score),
         }
-    }
-
-    /// Creates a sorted set from distinct members, in the small encoding if they fit.
-    pub fn from_members<M: Deref<Target = [u8]>>(
-        mut members: Vec<(M, f64)>,
-        limits: &Limits,
-    ) -> ZSet {
-        members.sort_unstable_by(|a, b| leaf::order((a.1, &*a.0), (b.1, &*b.0)));
-        let longest = members.iter().map(|m| m.0.len()).max();
-        let mut set = ZSet::new();
-        set.make_room(members.len(), longest.unwrap_or(0), limits);
-        for (member, score) in &members {
-            set.append(member, *score);
-        }
-        set
     }
 
     /// Moves the blocks of a part, which begins at chunk `from`; returns where the next begins. See [`Mover`].

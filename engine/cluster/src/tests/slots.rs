@@ -315,14 +315,6 @@ fn reads_on_replicas_and_in_a_failed_cluster() {
         ),
         Route::Local
     );
-    assert_eq!(
-        world
-            .c(3)
-            .route_blocked(world.now(), 3, true, false, Default::default())
-            .error()
-            .unwrap(),
-        "MOVED 3 10.0.0.0:6379"
-    );
     // Without a majority nothing is served, or only reads.
     world.crash(1);
     world.crash(2);
@@ -334,12 +326,6 @@ fn reads_on_replicas_and_in_a_failed_cluster() {
     world.until(3 * TIMEOUT, "and knows", |w| {
         w.decided(0, &Decision::StateChanged { ok: false })
     });
-    assert_eq!(
-        world
-            .c(0)
-            .route_blocked(world.now(), 3, true, false, Default::default()),
-        Route::Down("CLUSTERDOWN The cluster is down")
-    );
     let mut settings = world.hosts[0].settings.clone();
     settings.allow_reads_when_down = true;
     world.order(0, |c, now| c.set_settings(now, settings));

@@ -21,12 +21,8 @@ use crate::face::ConnId;
 pub use census::Census;
 pub use events::{KeyEvent, KeyEvents, NotifiedKey, Publication, Subkeys};
 pub use invariants::check_indexes;
-#[doc(hidden)]
 pub use reply_wait::ReplyWait;
 pub use session::{Blocked, Multi, Queued, ReplyMode, Session, WaitCondition, alert};
-// Its released name.
-#[doc(hidden)]
-pub use session::WaitCondition as WaitWish;
 pub use subscriptions::{Channels, Scope, Subscriptions};
 pub use waits::{Null, WaitKind, Waiting, Waits};
 pub use watch::{Watched, Watches};
@@ -288,7 +284,6 @@ impl Clients {
     }
 
     /// The clients whose replies may wait for the journal, some of them more than once. They are never released.
-    #[doc(hidden)]
     pub fn take_waiting(&mut self) -> impl Iterator<Item = ConnId> + use<> {
         let waiting = core::mem::take(&mut self.awaiting_journal);
         waiting.into_iter().map(|(_, conn)| conn)

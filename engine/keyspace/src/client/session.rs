@@ -47,10 +47,8 @@ pub mod alert {
     /// It speaks memcached's protocol.
     pub const MEMCACHED: u32 = 1 << 13;
     /// It is another member of our group, which forwards the commands of its clients.
-    #[doc(hidden)]
     pub const FORWARDED: u32 = 1 << 14;
     /// Each of those commands is one word: a request in memcached's protocol.
-    #[doc(hidden)]
     pub const FORWARDED_MEMCACHED: u32 = 1 << 15;
     /// Its user is restricted by ACL rules.
     pub const LIMITED: u32 = 1 << 16;
@@ -282,12 +280,10 @@ pub struct Session {
     /// CLIENT DIRTY-READS: its reads do not wait for replicas.
     pub dirty_reads: bool,
     /// What the gates have found out for the reply that comes next.
-    #[doc(hidden)]
     pub reply_wait: ReplyWait,
     /// CLIENT FORWARD; `None`: as `cluster-forward` says.
     pub forwards: Option<bool>,
     /// It is another node, which has taken on the user of its client.
-    #[doc(hidden)]
     pub acts_for_client: bool,
     /// It has sent writes that were forwarded, since its last WAIT.
     pub has_forwarded_writes: bool,

@@ -189,32 +189,6 @@ impl Watches {
         }
     }
 
-    /// A key changed.
-    #[deprecated = "the store gives notice of its changes"]
-    pub fn touch(&mut self, db: usize, key: &[u8]) {
-        self.key_changed(db, key, Signal::All, || None);
-    }
-
-    /// A key changed in a way that cannot unblock a client.
-    #[deprecated = "the store gives notice of its changes"]
-    pub fn touch_watchers(&mut self, db: usize, key: &[u8]) {
-        self.key_changed(db, key, Signal::Watchers, || None);
-    }
-
-    /// A key was deleted by the server itself: it expired or was evicted.
-    #[deprecated = "the store gives notice of its changes"]
-    pub fn touch_by_nobody(&mut self, db: usize, key: &[u8]) {
-        self.key_changed(db, key, Signal::ByServer, || None);
-    }
-
-    /// A key changed together with its whole database; blocked clients and caches are not informed.
-    #[deprecated = "the store gives notice of its changes"]
-    pub fn touch_in_database(&mut self, db: usize, key: &[u8]) {
-        if let Some(entry) = self.keys.get_mut(&(db, key.to_vec())) {
-            entry.version += 1;
-        }
-    }
-
     /// All data was replaced.
     pub fn touch_all(&mut self) {
         self.keys.values_mut().for_each(|entry| entry.version += 1);

@@ -19,7 +19,6 @@ use crate::random::Random;
 use crate::store::{Place, Store};
 
 /// The LFU counter of a new key: above 0, so that new keys are not the first to be evicted.
-#[doc(hidden)]
 pub const INITIAL_COUNTER: u32 = 5;
 
 /// All bits of an access field.
@@ -34,7 +33,6 @@ const LOADED_IDLE_MAX_S: u64 = 21 * 86_400;
 
 /// What an adaptive policy knows of a key, besides the time of its last use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Standing {
     /// The key is not on probation, and no use of it is known.
     Unused,
@@ -88,7 +86,6 @@ pub(crate) fn after_adaptive_use(now: Now, access: u32) -> u32 {
 }
 
 /// The bits of [`idle_s`] that are the idle time. Keys keep their standing when an adaptive policy is replaced by another.
-#[doc(hidden)]
 pub fn idle_mask(store: &Store) -> u32 {
     match store.usage.was_adaptive {
         true => ADAPTIVE_IDLE_MASK,

@@ -276,7 +276,6 @@ impl Data<'_> {
 
     /// Whether a deadline that has passed already deletes its key or field. Otherwise it is stored.
     #[inline]
-    #[doc(hidden)]
     pub fn obeys_past_deadlines(&self) -> bool {
         self.overdue == Overdue::Delete && !self.config.import_mode
     }

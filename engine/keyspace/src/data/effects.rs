@@ -12,8 +12,6 @@ use crate::changes::{Bylines, Cause, ChangeLog};
 use crate::journal::{Audience, Journal};
 use crate::resp::RawReply;
 use pending::Pending;
-// Its path in the first release.
-pub use crate::resp::write_command as encode;
 
 const MULTI: &[u8] = b"*1\r\n$5\r\nMULTI\r\n";
 const EXEC: &[u8] = b"*1\r\n$4\r\nEXEC\r\n";
@@ -362,7 +360,7 @@ mod tests {
                 model.append_raw(MULTI);
                 for (db, audience, len) in commands {
                     let (words, mut raw) = ([&b"SET"[..], b"key", &alloc::vec![7; len]], Vec::new());
-                    encode(&mut raw, &words);
+                    crate::resp::write_command(&mut raw, &words);
                     effects.audience = audience;
                     effects.also(db, &words);
                     model.select(db as u32);

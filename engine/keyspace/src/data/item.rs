@@ -148,7 +148,6 @@ pub fn fetched(d: &mut Data<'_>, place: Place) {
 }
 
 /// Looks up a key of any type to delete it.
-#[doc(hidden)]
 pub fn find_to_delete(d: &mut Data<'_>, key: Key<'_>) -> Option<Place> {
     let found = d.lookup_no_stats(key);
     if found.is_none() {

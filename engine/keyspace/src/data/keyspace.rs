@@ -46,19 +46,15 @@ pub struct Keyspace {
     /// What a long command has left to do, or has prepared.
     pub long: Handover,
     /// VSIM counts a comparison as the work that it was without vector instructions. Only for old recordings.
-    #[doc(hidden)]
     pub has_old_vector_costs: bool,
     /// Set for the handler of a query.
-    #[doc(hidden)]
     pub scope: Option<Scope>,
     /// For moves of slots.
-    #[doc(hidden)]
     pub used_links: UsedLinks,
     readers: Vec<Box<dyn NoticeReader>>,
 }
 
 /// Something outside of the store that follows the data by its notices. A module has an [`Index`](crate::store::Index) instead.
-#[doc(hidden)]
 pub trait NoticeReader: Any {
     /// Called for each notice in order, when the command or step that left it has ended.
     fn read(&mut self, notice: Notice<'_>, store: &Store);
@@ -135,7 +131,6 @@ impl Keyspace {
 
     /// Passes the store's notices to all that listen. To be called after each command; [`Keyspace::write`] does it for
     /// other writes.
-    #[doc(hidden)]
     #[inline(always)]
     pub fn deliver_notices(&mut self) {
         if self.store.queued_notices() > 0 {
@@ -160,7 +155,6 @@ impl Keyspace {
 
     /// Has the store give notices if anybody listens. To be called when a client begins to wait for keys or to cache
     /// them; that the last has stopped is found out at the next write.
-    #[doc(hidden)]
     pub fn update_listeners(&mut self) {
         self.store.want_notices(self.has_listeners());
     }
@@ -170,14 +164,12 @@ impl Keyspace {
     }
 
     /// Starts to watch a key; returns its version.
-    #[doc(hidden)]
     pub fn watch(&mut self, db: usize, key: &[u8]) -> u64 {
         self.store.want_notices(true);
         self.watches.watch_in(&self.store, db, key)
     }
 
     /// Adds a reader. Its first notice is [`Notice::AllReplaced`].
-    #[doc(hidden)]
     pub fn add_reader(&mut self, mut reader: Box<dyn NoticeReader>) {
         reader.read(Notice::AllReplaced, &self.store);
         self.readers.push(reader);
@@ -185,26 +177,22 @@ impl Keyspace {
     }
 
     /// The reader of this type.
-    #[doc(hidden)]
     pub fn reader<R: NoticeReader>(&self) -> Option<&R> {
         (self.readers.iter()).find_map(|reader| (&**reader as &dyn Any).downcast_ref())
     }
 
     /// The same, to change it.
-    #[doc(hidden)]
     pub fn reader_mut<R: NoticeReader>(&mut self) -> Option<&mut R> {
         (self.readers.iter_mut()).find_map(|reader| (&mut **reader as &mut dyn Any).downcast_mut())
     }
 
     /// Drops the reader of this type.
-    #[doc(hidden)]
     pub fn remove_reader<R: NoticeReader>(&mut self) {
         (self.readers).retain(|reader| !(&**reader as &dyn Any).is::<R>());
         self.update_listeners();
     }
 
     /// Changes the store outside of a command on data, and delivers the notices with this signal.
-    #[doc(hidden)]
     pub fn write<R>(&mut self, signal: Signal, write: impl FnOnce(&mut Store) -> R) -> R {
         let result = self.store.with_signal(signal, write);
         self.deliver_notices();
@@ -215,7 +203,6 @@ impl Keyspace {
     ///
     /// # Panics
     /// One is.
-    #[doc(hidden)]
     pub fn check_notices(&self) {
         assert_eq!(self.store.queued_notices(), 0, "notices are delivered");
         let is_heard = self.store.wants_notices() || !self.has_listeners();

@@ -94,11 +94,14 @@ impl Product {
 /// What may go on in steps, of a command that is no plain request of a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Allowed {
+    /// Long reads may go on in steps.
     pub reads: bool,
+    /// Long writes may go on in steps.
     pub writes: bool,
 }
 
 impl Allowed {
+    /// Whether any command may go on in steps.
     pub fn any(self) -> bool {
         self.reads || self.writes
     }
@@ -119,7 +122,9 @@ pub struct Handover {
 
 /// The keys of a command, and their values when it began.
 pub struct Views {
+    /// The database of the keys.
     pub db: usize,
+    /// The names of the keys.
     pub keys: Vec<Box<[u8]>>,
     values: Vec<Option<Object>>,
     /// For a command that looks up other keys, too.
@@ -129,6 +134,7 @@ pub struct Views {
 }
 
 impl Views {
+    /// Clones the values of these keys, which shares their memory.
     pub fn new(db: usize, keys: &[&[u8]], values: &Values<'_>) -> Views {
         Views {
             db,

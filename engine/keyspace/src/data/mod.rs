@@ -4,13 +4,11 @@ pub mod access;
 pub mod allowance;
 pub mod bitmap;
 mod blocks;
-#[doc(hidden)]
 pub mod collection;
 pub mod comparison;
 pub mod context;
 pub mod counter;
 pub(crate) mod draft;
-#[doc(hidden)]
 pub mod draw;
 pub mod effects;
 pub mod expire;
@@ -33,13 +31,10 @@ pub mod list_blocking;
 pub mod list_move;
 pub mod list_pop;
 pub mod list_search;
-#[doc(hidden)]
 pub mod long;
 pub mod lookups;
 pub mod object;
-#[doc(hidden)]
 pub mod pace;
-#[doc(hidden)]
 pub mod restart;
 pub mod scan;
 pub mod set;
@@ -48,7 +43,6 @@ pub mod sort;
 pub mod stats;
 pub mod stream;
 pub mod string;
-#[doc(hidden)]
 pub mod string_options;
 pub(crate) mod texts;
 pub mod waiting;

@@ -34,7 +34,6 @@ const STEPS_PER_ELEMENT: u64 = 10;
 ///
 /// # Errors
 /// It is not a number, or plainly a negative one.
-#[doc(hidden)]
 pub fn cursor(arg: &[u8]) -> Result<u64, CommandError> {
     const INVALID: CommandError = CommandError::fixed("ERR invalid cursor");
     let text = arg.split(|&b| b == 0).next().unwrap_or(arg);

@@ -28,7 +28,6 @@ impl Data<'_> {
     }
 
     /// Changes a key's expiry.
-    #[doc(hidden)]
     pub fn set_deadline(&mut self, key: Key<'_>, place: Place, deadline: Option<u64>) {
         self.keyspace.effects.dirty += 1;
         (self.keyspace.store).set_deadline(self.db, key, place, deadline);
@@ -55,14 +54,12 @@ impl Data<'_> {
     }
 
     /// Counts one write as so many changes, at least one.
-    #[doc(hidden)]
     #[inline]
     pub fn count_as(&mut self, changes: usize) {
         self.keyspace.effects.dirty += changes as u64 - 1;
     }
 
     /// Calls `write`, which also returns its number of changes. If there are none, clients hear nothing of it.
-    #[doc(hidden)]
     #[inline(always)]
     pub fn counted<R>(&mut self, write: impl FnOnce(&mut Self) -> (R, usize)) -> R {
         self.write_as(|d| match write(d) {
@@ -72,7 +69,6 @@ impl Data<'_> {
     }
 
     /// Calls `write`, which counts as no change, and of which clients hear nothing.
-    #[doc(hidden)]
     #[inline(always)]
     pub fn quietly<R>(&mut self, write: impl FnOnce(&mut Self) -> R) -> R {
         self.counted(|d| (write(d), 0))

@@ -58,7 +58,6 @@ impl UsedLinks {
 
 impl Data<'_> {
     /// A write on `key` must call this before it reads or writes a linked key.
-    #[doc(hidden)]
     pub fn use_link(&mut self, key: &[u8], linked: &[u8]) {
         let used = &mut self.keyspace.used_links;
         if used.are_wanted {

@@ -217,20 +217,17 @@ impl Writer {
     }
 
     /// Writes these before the keys.
-    #[doc(hidden)]
     pub fn with_records(self, records: Option<Records>) -> Writer {
         Writer { records, ..self }
     }
 
     /// Notes for [`Writer::take_starts`] where each key's [record](rdb::record) begins, and where the last one ends.
-    #[doc(hidden)]
     pub fn with_starts(self, is_wanted: bool) -> Writer {
         let starts = is_wanted.then(Vec::new);
         Writer { starts, ..self }
     }
 
     /// Those positions in the bytes of [`Writer::take`], with which this is to be called.
-    #[doc(hidden)]
     pub fn take_starts(&mut self, out: &mut Vec<usize>) {
         if let Some(starts) = &mut self.starts {
             out.append(starts);
@@ -238,7 +235,6 @@ impl Writer {
     }
 
     /// Takes idle times from these bits of the access fields: see [`access::idle_mask`].
-    #[doc(hidden)]
     pub fn with_idle_mask(self, idle_mask: u32) -> Writer {
         Writer { idle_mask, ..self }
     }

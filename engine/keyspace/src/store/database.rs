@@ -132,7 +132,6 @@ impl Database {
     }
 
     /// The types that have keys, by the names that TYPE replies.
-    #[doc(hidden)]
     pub fn footprints_by_type(&self) -> Vec<(&'static str, Footprint)> {
         let keys = self.len();
         let of_no_key = self.indexes.bytes() + self.field_times.len() * DEADLINE_BYTES;

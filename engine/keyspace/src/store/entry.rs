@@ -418,7 +418,6 @@ impl<'a> EntryRef<'a> {
     }
 
     /// Lends the value to `read`, and keeps no copy of a compressed one.
-    #[doc(hidden)]
     #[inline]
     pub fn read<R>(self, read: impl FnOnce(ValueRef<'_>) -> R) -> R {
         let loaded;
@@ -432,7 +431,6 @@ impl<'a> EntryRef<'a> {
     }
 
     /// Like [`EntryRef::read`] for a collection or a registered type; `None` for a string, which is not loaded.
-    #[doc(hidden)]
     #[inline]
     pub fn read_collection<R>(self, read: impl FnOnce(&Object) -> R) -> Option<R> {
         if self.resident().is_err_and(ColdRef::is_string) {
@@ -460,14 +458,12 @@ impl<'a> EntryRef<'a> {
     }
 
     /// The value's type in replies of TYPE.
-    #[doc(hidden)]
     #[inline]
     pub fn type_name(self) -> &'static str {
         (self.resident()).map_or_else(ColdRef::type_name, ValueRef::type_name)
     }
 
     /// See [`ValueRef::next_time`].
-    #[doc(hidden)]
     #[inline]
     pub fn next_time(self) -> Option<u64> {
         self.resident().ok()?.next_time()
@@ -559,7 +555,6 @@ impl<'a> EntryRef<'a> {
     }
 
     /// The value, if it is an [`Object`]. A compressed one is expanded as by [`EntryRef::value`].
-    #[doc(hidden)]
     #[inline(always)]
     pub fn object(self) -> Option<&'a Object> {
         match self.resident() {

@@ -155,7 +155,6 @@ impl Indexes {
     }
 }
 
-#[doc(hidden)]
 impl Store {
     /// A database's index of this type; `None` stands for an empty one.
     pub fn index<I: Index>(&self, db: usize) -> Option<&I> {

@@ -23,17 +23,14 @@ mod table;
 mod types;
 mod usage;
 
-#[doc(hidden)]
 pub use compression::{CompressedTotals, CompressionCounts, CompressionReport};
 pub use database::{DEADLINE_BYTES, Database};
 pub use defrag::Pass;
-#[doc(hidden)]
 pub use entry::RegisteredCollection;
 pub(crate) use entry::WHOLE_INLINE_MAX;
 pub use entry::{
     Collection, Entry, EntryRef, INLINE_MAX, Object, OwnedValue, Parts, Value, ValueRef,
 };
-#[doc(hidden)]
 pub use indexes::{Index, NewIndex};
 pub use item::ItemMeta;
 pub use key::{Hasher, Key};
@@ -47,7 +44,5 @@ pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
 pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};
 pub use table::{Located, Sampler, Sweep, same_key};
 pub use table::{POSITION_ZEROS, Place, Table};
-#[doc(hidden)]
 pub use types::Footprint;
-#[doc(hidden)]
 pub use usage::{Arrivals, KeySample, Usage, Use, UseEvent};

@@ -17,21 +17,32 @@ const KEPT_NOTICES: usize = 256;
 const KEPT_KEY_BYTES: usize = 16 << 10;
 
 /// What has changed. Its reader finds the store as it is after all queued notices.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Notice<'a> {
     /// A key was created or written. Its value may be the same as before.
-    KeyWritten { db: usize, key: &'a [u8] },
+    KeyWritten {
+        /// The key's database.
+        db: usize,
+        /// The key's name.
+        key: &'a [u8],
+    },
     /// A key was removed.
-    KeyRemoved { db: usize, key: &'a [u8] },
+    KeyRemoved {
+        /// The key's database.
+        db: usize,
+        /// The key's name.
+        key: &'a [u8],
+    },
     /// A database was emptied, or swapped with another.
-    DatabaseReplaced { db: usize },
+    DatabaseReplaced {
+        /// The number of the database.
+        db: usize,
+    },
     /// All databases were replaced by those of a snapshot, or by empty ones.
     AllReplaced,
 }
 
 /// Which clients hear of a change.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signal {
     /// Those that watch the key, cache it or are blocked on it. The default.
@@ -93,7 +104,6 @@ impl Notices {
     }
 }
 
-#[doc(hidden)]
 impl Store {
     /// Says whether anybody listens to notices.
     pub(crate) fn want_notices(&mut self, wanted: bool) {

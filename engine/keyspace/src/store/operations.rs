@@ -48,7 +48,6 @@ pub struct Store {
     pub(super) notices: Notices,
     pub(super) garbage: Garbage,
     /// New keys, and the uses of a sample of keys.
-    #[doc(hidden)]
     pub usage: Usage,
     pub(super) compression: Compression,
     /// Strings of up to so many bytes are stored in their entries.
@@ -99,13 +98,11 @@ impl Store {
     }
 
     /// Gives an empty store the modules whose indexes it keeps.
-    #[doc(hidden)]
     pub fn with_modules(self, modules: &'static [&'static Module]) -> Store {
         Store { modules, ..self }
     }
 
     /// An empty store that can take the place of this one.
-    #[doc(hidden)]
     pub fn blank(&self) -> Store {
         Store {
             compression: self.compression.blank(),
@@ -115,7 +112,6 @@ impl Store {
     }
 
     /// Makes an empty store give strings the sizes that releases up to `0.1.0+6` did, so that it evicts as they did.
-    #[doc(hidden)]
     pub fn keep_earlier_sizes(&mut self) {
         self.inline_max = INLINE_MAX;
     }
@@ -128,18 +124,6 @@ impl Store {
     /// Ends with [`Store::clear_request_buffer`].
     pub fn set_request_buffer(&mut self, request: LongText) {
         self.lent = Some(request);
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "use `set_request_buffer`"]
-    pub fn lend(&mut self, request: LongText) {
-        self.set_request_buffer(request);
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "use `clear_request_buffer`"]
-    pub fn end_loan(&mut self) {
-        self.clear_request_buffer();
     }
 
     /// The request has been executed; its buffer is no longer available.
@@ -209,11 +193,6 @@ impl Store {
         self.functions_version += 1;
     }
 
-    /// Whether this function library is stored.
-    pub fn holds_function(&self, library: &[u8]) -> bool {
-        self.functions.contains(library)
-    }
-
     /// Removes a function library.
     pub fn drop_function(&mut self, library: &[u8]) {
         if self.functions.remove(library) {
@@ -243,7 +222,6 @@ impl Store {
     }
 
     /// Like [`Store::find_entry`], for a key that once was at `place`.
-    #[doc(hidden)]
     #[inline]
     pub fn find_again(
         &self,
@@ -308,7 +286,6 @@ impl Store {
     }
 
     /// Sets the access field of an entry that has not been used.
-    #[doc(hidden)]
     #[inline]
     pub fn set_access(&mut self, db: usize, place: Place, access: u32) {
         self.databases[db].table.entry_mut(place).set_access(access);
@@ -590,7 +567,6 @@ impl Store {
 
     /// Like [`Store::modify`], for a value that has the type `C`.
     #[inline]
-    #[doc(hidden)]
     pub fn modify_collection<C: Collection, R>(
         &mut self,
         db: usize,

@@ -13,7 +13,6 @@ use super::table::Table;
 const CORE: [&str; 5] = ["list", "set", "zset", "hash", "stream"];
 
 /// A number of keys, and the sum of what MEMORY USAGE replies for them.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Footprint {
     /// The number of keys.

@@ -4,7 +4,6 @@ use MetricKind::{Counter, Gauge, Summary};
 
 /// The definition of one metric.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Metric {
     /// Its name, without the prefix `redis_`.
     pub name: &'static str,
@@ -19,7 +18,6 @@ pub struct Metric {
 
 /// Prometheus's types of metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum MetricKind {
     /// A number that only rises.
     Counter,

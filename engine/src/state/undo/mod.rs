@@ -25,7 +25,6 @@ pub fn is_label(word: &[u8]) -> bool {
 
 /// What the runtime is to do.
 #[derive(Debug)]
-#[non_exhaustive]
 #[must_use]
 pub enum Task {
     /// Answer with `Engine::answer`.
@@ -38,7 +37,6 @@ pub enum Task {
 
 /// A HISTORY or UNDO command that only the recording can answer.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Question {
     /// The id of the client that waits.
     pub client: u64,

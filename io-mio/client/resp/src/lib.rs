@@ -5,8 +5,6 @@
 //!
 //! Source: <https://redis.io/docs/latest/develop/reference/protocol-spec/>.
 
-#![doc(hidden)]
-
 mod head;
 mod parser;
 

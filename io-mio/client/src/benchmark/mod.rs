@@ -9,7 +9,6 @@
 
 mod client;
 mod compare;
-#[doc(hidden)]
 pub mod comparison;
 mod cpu;
 mod error;
@@ -44,7 +43,6 @@ use std::process::ExitCode;
 use std::sync::atomic::AtomicBool;
 use suite::Suite;
 
-#[doc(hidden)]
 pub use {generator::Generator, latency::Measurement, pipeline::Batch};
 
 /// The options, for help, manual pages and completions.

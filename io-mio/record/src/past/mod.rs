@@ -79,7 +79,6 @@ impl Gap {
 
 /// Why a question has no answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// See [`Past::cancel_on`].
     #[error("it was cancelled")]

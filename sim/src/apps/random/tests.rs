@@ -5,8 +5,8 @@ use super::{seal, words};
 use crate::grammar::Grammar;
 use crate::resp::{self, Reply};
 use crate::rng::Rng;
-use reprise_engine::command::table::{Index, flag};
 use reprise_engine::config::Config;
+use reprise_engine::exec::table::{Index, flag};
 use reprise_engine::{
     Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine, Input,
     Listener, Now,

@@ -78,7 +78,6 @@ pub enum Elements<'a> {
 impl Decoder {
     /// What follows, as far as it takes the fast path. `None` says nothing about the input; call
     /// [`Decoder::next_event`].
-    #[doc(hidden)]
     pub fn next_batch(&mut self) -> Option<Batch<'_>> {
         if self.failed.is_some() || self.available() < self.wanted {
             return None;

@@ -1,4 +1,5 @@
-//! Many keys with short strings at once, borrowed from the input buffer, for programs that read snapshots.
+//! Many keys with short strings at once, borrowed from the input buffer, as earlier releases loaded them. Their
+//! recordings are played at that pace.
 
 use super::super::reader::{ReadResult, Reader, StringHeader};
 use super::super::{KeyMeta, kind};

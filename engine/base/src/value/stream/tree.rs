@@ -267,7 +267,6 @@ impl<K: Ord, V> Tree<K, V> {
 
     /// Moves the nodes that begin with this key, and has `move_key` see its copies and the bounds of these nodes. So a call
     /// for each key moves each node once. Returns the key's value, unless a clone shares it.
-    #[doc(hidden)]
     pub fn defrag(
         &mut self,
         key: &K,

@@ -52,7 +52,7 @@ impl Found {
         Found::new(0.0, element)
     }
 
-    #[doc(hidden)]
+    /// Replaces the distance.
     #[inline]
     pub fn set_distance(&mut self, distance: f32) {
         *self = Found::new(distance, self.element());
@@ -159,7 +159,6 @@ pub struct Graph {
 }
 
 /// The most links of an element on a level, for `m` links of a new one.
-#[doc(hidden)]
 pub fn capacity(level: usize, m: usize) -> usize {
     if level == 0 { 2 * m } else { m }
 }
@@ -395,7 +394,6 @@ impl Graph {
     }
 
     /// Moves the links of an element.
-    #[doc(hidden)]
     pub fn defrag(&mut self, element: usize, mover: &mut Mover<'_>) {
         let Some(Node { ground, above }) = self.nodes.defrag(element, mover) else {
             return;

@@ -31,7 +31,6 @@ pub use search::Search;
 pub use search::Searching;
 
 // For the vector fields of search indexes.
-#[doc(hidden)]
 pub use {kernel::encoded, metric::Metric, paged::Paged, search::GraphSearch};
 
 use graph::{Graph, MAX_LEVEL};

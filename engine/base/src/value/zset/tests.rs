@@ -3,6 +3,7 @@ use crate::value::element::Element;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec;
+use alloc::vec::Vec;
 use proptest::prelude::*;
 
 const LIMITS: Limits = Limits {

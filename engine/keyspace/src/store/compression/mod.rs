@@ -282,7 +282,6 @@ impl Store {
     }
 
     /// Drops the expanded copies that entries have made for their readers. To be called after each command.
-    #[doc(hidden)]
     #[inline(always)]
     pub fn unload(&mut self) {
         let codec = self.compression.codec.as_ref();
@@ -323,7 +322,6 @@ impl Store {
     }
 
     /// The figures of compression.
-    #[doc(hidden)]
     pub fn compression_report(&self) -> CompressionReport {
         let state = &self.compression;
         let families = state.codec.iter().flat_map(|codec| &codec.families);
@@ -346,7 +344,6 @@ impl Store {
     }
 
     /// Resets [`CompressionReport::counts`].
-    #[doc(hidden)]
     pub fn reset_compression_counts(&mut self) {
         self.compression.counts = CompressionCounts::default();
     }

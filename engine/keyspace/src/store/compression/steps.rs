@@ -182,7 +182,6 @@ impl Compression {
     }
 }
 
-#[doc(hidden)]
 impl Store {
     /// Gives compression its settings and the time. To be called before its steps.
     pub fn prepare_compression(&mut self, config: &Config, now: Now) {

@@ -94,7 +94,6 @@ collections! {
 }
 
 /// Makes a registered type a [`Collection`].
-#[doc(hidden)]
 pub trait RegisteredCollection: DataType + Clone + Default {}
 
 impl RegisteredCollection for VectorSet {}

@@ -29,7 +29,6 @@ const ENTRIES_MIN: usize = 4096;
 /// Takes samples of tables as [`Table::sample`] does, and prefetches the coming ones. The longer it has been the only
 /// user of the random stream, the further it looks ahead.
 #[derive(Debug, Default)]
-#[doc(hidden)]
 pub struct Sampler {
     /// The database of the last sample, and the stream's position after it.
     last: (usize, u64),

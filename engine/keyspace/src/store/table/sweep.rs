@@ -14,13 +14,11 @@ const PASSES: u8 = 8;
 
 /// The position of a sweep.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct Sweep {
     pass: u8,
     segment: usize,
 }
 
-#[doc(hidden)]
 impl Table {
     /// The number of steps after which a sweep begins again.
     pub fn sweep_steps(&self) -> usize {

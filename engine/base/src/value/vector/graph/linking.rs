@@ -25,7 +25,6 @@ impl Graph {
     }
 
     /// Like [`Graph::insert`]. An element that finds a twin stays on level 0.
-    #[doc(hidden)]
     pub fn insert_by(&mut self, level: usize, m: usize, effort: usize, metric: &impl Metric) {
         let new = self.len() as u32;
         self.push(Links::default(), Vec::new());
@@ -152,7 +151,6 @@ impl Graph {
     }
 
     /// Like [`Graph::remove`]. A twin takes over the element's levels and links.
-    #[doc(hidden)]
     pub fn remove_by(&mut self, element: u32, m: usize, metric: &impl Metric) {
         let (top, was_entry) = (self.level(element), self.entry() == element);
         let heir = self.linked_twin(element, metric);
