@@ -517,7 +517,7 @@ impl Server {
 
     /// Executes the requests that were read, and those that can continue after an event.
     fn execute(&mut self) {
-        let mut reads: SmallVec<[(ConnId, &[u8]); 64]> = self.arena.reads().collect();
+        let mut reads: SmallVec<(ConnId, &[u8]), 64> = self.arena.reads().collect();
         for arena in self.threads.arenas() {
             reads.extend(arena.reads());
         }
@@ -736,7 +736,7 @@ impl Server {
         let (mut written, most) = (0, if is_behind { WRITE_TO_CATCH_UP } else { WRITE });
         while written < most {
             let mut room = most - written;
-            let slices: SmallVec<[IoSlice<'_>; SLICES]> = self
+            let slices: SmallVec<IoSlice<'_>, SLICES> = self
                 .engine
                 .output(id)
                 .take(SLICES)

@@ -4,7 +4,7 @@ use smallvec::SmallVec;
 
 /// See the module's documentation.
 #[derive(Debug)]
-pub struct SmallSet<T>(SmallVec<[T; 4]>);
+pub struct SmallSet<T>(SmallVec<T, 4>);
 
 impl<T> Default for SmallSet<T> {
     fn default() -> Self {
@@ -52,7 +52,7 @@ impl<T: Ord> Extend<T> for SmallSet<T> {
 
 impl<T> IntoIterator for SmallSet<T> {
     type Item = T;
-    type IntoIter = smallvec::IntoIter<[T; 4]>;
+    type IntoIter = smallvec::IntoIter<T, 4>;
 
     fn into_iter(self) -> Self::IntoIter {
         self.0.into_iter()

@@ -421,7 +421,7 @@ impl Persistence {
 
     /// The next keys with short strings from a snapshot, and whether that is the base of an append-only file (see
     /// [`LoadItem::Snapshot`]). If there are none, call [`poll_load`](Persistence::poll_load).
-    pub fn plain_keys(&mut self) -> (bool, SmallVec<[Plain<'_>; PLAIN_KEYS]>) {
+    pub fn plain_keys(&mut self) -> (bool, SmallVec<Plain<'_>, PLAIN_KEYS>) {
         let Some(load) = &mut self.load else {
             return (false, SmallVec::new());
         };

@@ -123,7 +123,7 @@ impl TDigest {
             let batch;
             (batch, values) = values.split_at(values.len().min(self.batch_len()));
             let batch = batch.iter().copied().map(Centroid::single);
-            let mut sorted: SmallVec<[_; 8]> = batch.clone().collect();
+            let mut sorted: SmallVec<_, 8> = batch.clone().collect();
             sorted.sort_unstable_by(|a, b| a.mean.total_cmp(&b.mean));
             self.absorb(&sorted, batch, pace).await;
         }

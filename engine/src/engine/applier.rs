@@ -97,7 +97,7 @@ impl Applier {
             return (building.add_elements(elements, *left, &limits)).map_err(|why| corrupt(&why));
         }
         let table = store.database(db).table();
-        let names: SmallVec<[Key<'_>; BATCH_KEYS]> = (batch.keys.iter())
+        let names: SmallVec<Key<'_>, BATCH_KEYS> = (batch.keys.iter())
             .map(|key| store.hasher().key(key.name))
             .inspect(|name| table.prefetch_segment(name.hash))
             .collect();

@@ -171,7 +171,7 @@ impl Engine {
             let rest = &link.bytes[done..];
             let len = match decode(rest, &mut link.partial, &mut link.args, &limits) {
                 Ok(Decoded::Command { len, canonical }) => {
-                    let words: smallvec::SmallVec<[&[u8]; 8]> =
+                    let words: smallvec::SmallVec<&[u8], 8> =
                         link.args.drain(..).map(|a| a.of(rest)).collect();
                     let command = self.parts.index.find_original(words[0]);
                     let raw = canonical.then_some(&rest[..len]);

@@ -112,7 +112,7 @@ fn retry(parts: &mut Parts, now: Now, conn: ConnId) {
         Some(Blocked::Keys(waiting)) if !session.is(alert::CLOSING) => waiting.clone(),
         _ => return parts.sessions.clients.put(session),
     };
-    let args: smallvec::SmallVec<[&[u8]; 8]> =
+    let args: smallvec::SmallVec<&[u8], 8> =
         (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
     let number = usize::from(waiting.number);
     let command = parts.index.all()[number];

@@ -506,7 +506,7 @@ fn execute_renamed(
     command: &'static Command,
     request: &Request<'_>,
 ) {
-    let mut args: smallvec::SmallVec<[&[u8]; 8]> = request.args.into();
+    let mut args: smallvec::SmallVec<&[u8], 8> = request.args.into();
     args[0] = command.first_name().as_bytes();
     let request = Request {
         args: &args,

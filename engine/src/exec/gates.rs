@@ -357,7 +357,7 @@ pub(super) fn queued_commands(
 fn queued_requests<'a>(
     parts: &Parts,
     session: &'a Session,
-) -> impl Iterator<Item = (&'static Command, SmallVec<[&'a [u8]; 8]>)> {
+) -> impl Iterator<Item = (&'static Command, SmallVec<&'a [u8], 8>)> {
     let queue = session.multi.iter().flat_map(|multi| &multi.queue);
     queue.map(|queued| {
         let args = queued.args.iter().map(|arg| arg.of(&queued.request));

@@ -4,7 +4,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::database_use::databases;
 use super::parts::{Parts, Server};
@@ -21,7 +21,7 @@ use crate::registry;
 use crate::resp::c_string;
 
 /// The keys that a command uses, and how. Empty if the arguments are contradictory: then the command will fail.
-fn keys(command: &Command, args: &[&[u8]]) -> SmallVec<[KeyUse; 2]> {
+fn keys(command: &Command, args: &[&[u8]]) -> SmallVec<KeyUse, 2> {
     let mut found = SmallVec::new();
     let returned = if returns_data(command, args) {
         acl::READ
@@ -126,7 +126,7 @@ pub(super) fn verdict_for(
     };
     let keys = match parts.index.shape(number).uses {
         _ if user.ignores_keys() => SmallVec::new(),
-        Uses::AllKeys(needs) => smallvec![KeyUse { at: 0, needs }],
+        Uses::AllKeys(needs) => SmallVec::from([KeyUse { at: 0, needs }]),
         _ => keys(command, args),
     };
     let question = Question {

@@ -42,7 +42,7 @@ fn shows_only_acknowledged(
                 && multi.queue.iter().all(|queued| {
                     let command = parts.index.all()[usize::from(queued.number)];
                     let args = queued.args.iter().map(|arg| arg.of(&queued.request));
-                    reads_acknowledged_keys(parts, command, &SmallVec::<[_; 8]>::from_iter(args))
+                    reads_acknowledged_keys(parts, command, &SmallVec::<_, 8>::from_iter(args))
                 })
         }
         _ => reads_acknowledged_keys(parts, command, args),

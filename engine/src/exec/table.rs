@@ -144,7 +144,7 @@ impl Command {
         if let Some(parser) = self.key_parser
             && self.arity_ok(words)
         {
-            let all: SmallVec<[&[u8]; 16]> = (0..words).map(&word).collect();
+            let all: SmallVec<&[u8], 16> = (0..words).map(&word).collect();
             if let Some(found) = parser(&all) {
                 for (range, spec) in found {
                     range.for_each(|i| emit(i, self.keys[spec].flags));

@@ -177,7 +177,7 @@ pub(crate) fn begin(
         start,
         interrupted: false,
         gone: None,
-        word: SmallVec::from_slice(word),
+        word: SmallVec::from(word),
         multi,
         next: 0,
         last_key: None,

@@ -28,7 +28,7 @@ pub(super) enum Right {
     Settings,
 }
 
-type Rights = SmallVec<[Right; 4]>;
+type Rights = SmallVec<Right, 4>;
 
 impl Right {
     /// The commands that do the same: any of them will do. A refusal names the first.
@@ -75,7 +75,7 @@ fn find(executor: &Executor<'_>, name: &[&[u8]]) -> Option<(usize, &'static Comm
     Some((executor.commands().number(subcommand), subcommand))
 }
 
-fn with_key<'a>(name: &[&'a [u8]], key: &'a [u8]) -> SmallVec<[&'a [u8]; 3]> {
+fn with_key<'a>(name: &[&'a [u8]], key: &'a [u8]) -> SmallVec<&'a [u8], 3> {
     name.iter().copied().chain([key]).collect()
 }
 

@@ -32,7 +32,7 @@ impl Call<'_> {
             let words: Words<'_> = [&b"mget"[..]].iter().chain(keys).copied().collect();
             self.run(&words, hash, |d| {
                 for some in keys.chunks(PREFETCHED) {
-                    let some: SmallVec<[_; PREFETCHED]> = some.iter().map(|k| d.key(k)).collect();
+                    let some: SmallVec<_, PREFETCHED> = some.iter().map(|k| d.key(k)).collect();
                     d.prefetch(&some);
                     some.into_iter().for_each(|key| read(d, key));
                 }
@@ -48,9 +48,9 @@ impl Call<'_> {
         with_cas: bool,
         time: i32,
     ) -> Result<(), Stop> {
-        let commands: SmallVec<[[&[u8]; 2]; 4]> = keys.iter().map(|key| [b"getex", *key]).collect();
+        let commands: SmallVec<[&[u8]; 2], 4> = keys.iter().map(|key| [b"getex", *key]).collect();
         let admitted = commands.iter().map(|words| self.admit(words));
-        for command in admitted.collect::<Result<SmallVec<[_; 4]>, _>>()? {
+        for command in admitted.collect::<Result<SmallVec<_, 4>, _>>()? {
             self.run_admitted(command, |d| {
                 let key = d.key(command.args[1]);
                 let found = item::lookup_no_touch(d, key);

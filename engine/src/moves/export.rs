@@ -172,7 +172,7 @@ impl Export {
         while let Ok(Decoded::Command { len, .. }) =
             decode(rest, &mut Partial::default(), &mut args, &limits)
         {
-            let words: SmallVec<[&[u8]; 8]> = args.drain(..).map(|arg| arg.of(rest)).collect();
+            let words: SmallVec<&[u8], 8> = args.drain(..).map(|arg| arg.of(rest)).collect();
             self.on_command(cx, &rest[..len], &words);
             rest = &rest[len..];
         }
@@ -204,8 +204,7 @@ impl Export {
             return;
         }
         let store = &cx.keyspace.store;
-        let (mut keys, mut changed) =
-            (SmallVec::<[&[u8]; 4]>::new(), SmallVec::<[&[u8]; 4]>::new());
+        let (mut keys, mut changed) = (SmallVec::<&[u8], 4>::new(), SmallVec::<&[u8], 4>::new());
         // (A command with contradictory arguments is not journalled.)
         let _ = command.each_key(
             words.len(),

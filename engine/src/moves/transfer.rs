@@ -196,7 +196,7 @@ impl Import {
             else {
                 return Err("the source has sent something that is no command".into());
             };
-            let words: SmallVec<[&[u8]; 8]> = args.drain(..).map(|arg| arg.of(rest)).collect();
+            let words: SmallVec<&[u8], 8> = args.drain(..).map(|arg| arg.of(rest)).collect();
             self.execute(parts, now, &words, canonical.then_some(&rest[..len]))?;
             rest = &rest[len..];
         }

@@ -77,7 +77,7 @@ pub(super) fn start(
     let running = Running {
         vm: Some(vm),
         kind: call.kind,
-        name: SmallVec::from_slice(call.name),
+        name: SmallVec::from(call.name),
         session: session_for(executor.own_mut(), caller, now),
         number: executor
             .commands()

@@ -104,7 +104,7 @@ fn command(
     through: bool,
 ) -> bool {
     let words = vm.io.words.borrow();
-    let mut args = SmallVec::<[&[u8]; 16]>::new();
+    let mut args = SmallVec::<&[u8], 16>::new();
     words.iter().for_each(|word| args.push(word));
     let (args, reply) = (&args[..], &mut *vm.io.reply.borrow_mut());
     reply.clear();

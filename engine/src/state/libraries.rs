@@ -56,7 +56,7 @@ impl Libraries {
 
     /// The function with this name, in any case.
     pub fn function(&self, name: &[u8]) -> Option<&Rc<Declared>> {
-        let mut small: SmallVec<[u8; 64]> = SmallVec::from_slice(name);
+        let mut small: SmallVec<u8, 64> = SmallVec::from(name);
         small.make_ascii_lowercase();
         self.by_name.get(&small[..])
     }

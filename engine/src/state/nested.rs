@@ -24,7 +24,7 @@ const UNKNOWN_NS: f64 = 500.0;
 #[derive(Debug, Default)]
 pub struct Nested {
     /// Command numbers, and the number of calls of each.
-    calls: SmallVec<[(u16, u32); 8]>,
+    calls: SmallVec<(u16, u32), 8>,
     /// Scripts that have begun.
     scripts: u32,
     apart: bool,
@@ -69,7 +69,7 @@ impl Nested {
 
     /// Leaves out the last call: it goes on in steps, which are measured.
     pub fn take_back(&mut self, number: usize) {
-        self.calls.retain(|(called, calls)| {
+        self.calls.retain_mut(|(called, calls)| {
             *calls -= u32::from(usize::from(*called) == number);
             *calls > 0
         });
@@ -97,7 +97,7 @@ impl Nested {
     }
 
     fn share_out(&mut self, stats: &mut Stats, micros: u64, tracking: bool) {
-        let mut parts: SmallVec<[f64; 8]> = SmallVec::new();
+        let mut parts: SmallVec<f64, 8> = SmallVec::new();
         let mut sum = SCRIPT_NS * f64::from(self.scripts);
         for &(number, calls) in &self.calls {
             let part = expected_ns(&stats.commands[usize::from(number)]) * f64::from(calls);

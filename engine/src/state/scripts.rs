@@ -122,7 +122,7 @@ pub struct Running {
     /// Which interpreter it needs.
     pub kind: Kind,
     /// The script's SHA-1, or the function's name.
-    pub name: SmallVec<[u8; 40]>,
+    pub name: SmallVec<u8, 40>,
     /// The session that executes its commands.
     pub(crate) session: Box<Session>,
     /// The number of the command that started it (EVAL, FCALL, …).

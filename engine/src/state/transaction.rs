@@ -37,7 +37,7 @@ pub struct Transaction {
     pub interrupted: bool,
     /// The session, if its connection was closed meanwhile: the transaction is completed nevertheless.
     pub gone: Option<Box<Session>>,
-    pub(crate) word: SmallVec<[u8; 8]>,
+    pub(crate) word: SmallVec<u8, 8>,
     pub(crate) multi: Box<Multi>,
     pub(crate) next: usize,
     /// The index of the last command whose first key was hashed, and the hash.

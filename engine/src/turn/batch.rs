@@ -389,7 +389,7 @@ impl Turn<'_> {
     fn prefetch_elements(&self) {
         // (Remember the last collection: often many requests use the same one.)
         let mut last = None;
-        let mut members = SmallVec::<[_; BATCH]>::new();
+        let mut members = SmallVec::<_, BATCH>::new();
         fetch(self.scratch.batch.requests.iter().filter_map(|item| {
             let RequestKind::Command {
                 args, shape, hash, ..

@@ -217,7 +217,7 @@ fn write(file: Option<&File>, data: &[Bytes]) -> Answer {
     // Index of the next piece, and how much of it is written.
     let (mut next, mut offset) = (0, 0);
     while next < data.len() {
-        let slices: SmallVec<[IoSlice<'_>; PIECES]> = data[next..]
+        let slices: SmallVec<IoSlice<'_>, PIECES> = data[next..]
             .iter()
             .take(PIECES)
             .enumerate()

@@ -498,8 +498,8 @@ impl Node {
                 std::hint::black_box((engine.metrics(now), engine.crash_report()));
             }
         }
-        let mut taken = SmallVec::<[_; 4]>::new();
-        let mut reads = SmallVec::<[(ConnId, Cow<'_, [u8]>); 4]>::new();
+        let mut taken = SmallVec::<_, 4>::new();
+        let mut reads = SmallVec::<(ConnId, Cow<'_, [u8]>), 4>::new();
         self.readable.extend(std::mem::take(&mut self.unread));
         let mut waiting = std::mem::take(&mut self.readable).into_iter();
         while let Some(end) = waiting.next() {
@@ -535,7 +535,7 @@ impl Node {
                 break;
             }
         }
-        let slices: SmallVec<[_; 4]> = reads.iter().map(|(conn, b)| (*conn, &**b)).collect();
+        let slices: SmallVec<_, 4> = reads.iter().map(|(conn, b)| (*conn, &**b)).collect();
         let stall = process.receive(&slices, self.replays, || {
             at += cost(machine.cpu, self.slowness);
             self.clock.now(at)
@@ -638,7 +638,7 @@ impl Node {
                 }
             }
             let stamp = (machine.stamp)(process.standing());
-            let mut outputs: SmallVec<[ConnId; 8]> = SmallVec::new();
+            let mut outputs: SmallVec<ConnId, 8> = SmallVec::new();
             outputs.extend(std::mem::take(&mut self.writers));
             process.add_outputs(&mut outputs);
             for conn in outputs {

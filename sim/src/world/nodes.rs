@@ -64,7 +64,7 @@ impl World<'_> {
         let (story, options) = (RefCell::new(&mut self.story), self.options);
         let observed = &mut self.observed[usize::from(id)];
         let copies = &mut self.copies;
-        let mut packets = SmallVec::<[_; 4]>::new();
+        let mut packets = SmallVec::<_, 4>::new();
         let mut found = None;
         let mut disk_due = Vec::new();
         let mut stamp = |standing: Standing| {
@@ -142,7 +142,7 @@ impl World<'_> {
             lines.push(text.to_owned());
         };
         let mut watcher = is_sentinel.then(|| self.watchers.entry(id).or_default());
-        let mut heard = SmallVec::<[_; 4]>::new();
+        let mut heard = SmallVec::<_, 4>::new();
         let mut read = |end: EndRef, peer: Host, bytes: &[u8]| {
             if options.messages {
                 story.borrow_mut().on_read(now, end, bytes.len());

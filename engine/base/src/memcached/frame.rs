@@ -89,7 +89,7 @@ impl Frame {
         match self {
             Frame::Whole { line } => Some(words(&bytes[..line as usize]).collect()),
             Frame::Packet { .. } => Packet::parse(bytes)
-                .map(|packet| Words::from_slice(&[packet.name().as_bytes(), packet.key])),
+                .map(|packet| Words::from(&[packet.name().as_bytes(), packet.key])),
             Frame::Oversized { .. } | Frame::LongLine | Frame::Foreign => None,
         }
     }

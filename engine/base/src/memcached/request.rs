@@ -16,7 +16,7 @@ const ON_ITEMS: &str =
     "add append cas decr delete gat gats get gets incr ma md me mg ms prepend replace set touch";
 
 /// The words of a line.
-pub type Words<'a> = SmallVec<[&'a [u8]; 8]>;
+pub type Words<'a> = SmallVec<&'a [u8], 8>;
 
 /// How a value is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

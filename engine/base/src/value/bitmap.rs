@@ -51,7 +51,7 @@ impl Operation {
 const BLOCK: usize = 8192;
 
 /// The sources of an operation.
-pub type Sources<'a> = SmallVec<[&'a [u8]; 8]>;
+pub type Sources<'a> = SmallVec<&'a [u8], 8>;
 
 /// Drops sources that have no bytes from `start` on and so make no difference there: all but the first source and one other.
 pub fn drop_ended(sources: &mut Sources<'_>, start: usize) {
@@ -68,7 +68,7 @@ pub fn combine(operation: Operation, sources: &[&[u8]]) -> Vec<u8> {
     let len = sources.iter().map(|source| source.len()).max().unwrap_or(0);
     let mut out = alloc::vec![0u8; len];
     let mut twice = [0u8; BLOCK];
-    let mut sources = Sources::from_slice(sources);
+    let mut sources = Sources::from(sources);
     for (number, block) in out.chunks_mut(BLOCK).enumerate() {
         let (start, len) = (number * BLOCK, block.len());
         drop_ended(&mut sources, start);

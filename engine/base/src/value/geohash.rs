@@ -273,7 +273,7 @@ impl Area {
     }
 
     /// The score ranges that contain the area's positions: minimum, inclusive, and maximum, exclusive, in search order.
-    pub fn ranges(&self) -> SmallVec<[(f64, f64); 9]> {
+    pub fn ranges(&self) -> SmallVec<(f64, f64), 9> {
         let reach = match self.form {
             Form::Circle { radius } => radius,
             Form::Box { width, height } => {
@@ -306,7 +306,7 @@ fn estimated_step(mut metres: f64, latitude: f64) -> u32 {
 }
 
 /// The score ranges of the cells that cover an area, which lies within `metres` of its centre and within `wanted`.
-fn ranges_around(centre: Position, metres: f64, wanted: &Extent) -> SmallVec<[(f64, f64); 9]> {
+fn ranges_around(centre: Position, metres: f64, wanted: &Extent) -> SmallVec<(f64, f64), 9> {
     let cell_at = |step| Cell::of(centre, step, LONGITUDES, LATITUDES);
     let mut cell = cell_at(estimated_step(metres, centre.latitude));
     let reaches = |east, north| cell.neighbour(east, north).extent();

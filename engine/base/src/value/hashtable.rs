@@ -56,10 +56,10 @@ pub const TOGETHER: usize = 32;
 pub fn fetch<'a>(lookups: impl IntoIterator<Item = Ahead<'a>>) {
     let mut lookups = lookups.into_iter();
     loop {
-        let mut some = SmallVec::<[Ahead<'a>; TOGETHER]>::new();
+        let mut some = SmallVec::<Ahead<'a>, TOGETHER>::new();
         (lookups.by_ref().take(TOGETHER)).for_each(|ahead| some.push(ahead));
         // A short loop of its own, so that the processor goes down through the nodes for several at once.
-        let leaves: SmallVec<[&Leaf; TOGETHER]> = some
+        let leaves: SmallVec<&Leaf, TOGETHER> = some
             .iter()
             .map(|ahead| ahead.root.leaf(ahead.hash))
             .collect();
@@ -363,7 +363,7 @@ impl HashTable {
                     last = found.range.end().map(|end| (end - 1) >> CURSOR_SHIFT);
                 }
             } else {
-                let mut entries: SmallVec<[(u64, Place); leaf::MAX_ENTRIES]> = leaf
+                let mut entries: SmallVec<(u64, Place), { leaf::MAX_ENTRIES }> = leaf
                     .iter()
                     .map(|place| (self.hash(leaf.pair(&place).0), place))
                     .filter(|(hash, _)| *hash >= from)
@@ -449,7 +449,7 @@ fn hash_with(key: (u64, u64), field: &[u8]) -> u64 {
 #[derive(Clone)]
 pub struct Iter<'a> {
     /// The path of nodes to the leaf, each with the index of its next child.
-    path: SmallVec<[(&'a Node, usize); 8]>,
+    path: SmallVec<(&'a Node, usize), 8>,
     leaf: Option<LeafIter<'a>>,
     at: Position,
 }

@@ -105,7 +105,7 @@ impl Run {
     }
 }
 
-type Patch = smallvec::SmallVec<[u8; 8]>;
+type Patch = smallvec::SmallVec<u8, 8>;
 
 fn values(value: u8, len: usize) -> u8 {
     128 | (value - 1) << 2 | (len - 1) as u8

@@ -6,7 +6,7 @@ use alloc::string::ToString;
 use reprise_base::resp::Output;
 use reprise_keyspace::data::context::{Data, Overdue};
 use reprise_keyspace::data::error::CommandError;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::errors::{NO_KEY, NOT_UTF8, WRONG_KEY_TYPE};
 use crate::Document;
@@ -42,7 +42,7 @@ pub(super) struct Rules {
     pub size_limit: Option<usize>,
 }
 
-pub(super) type Values<'a> = SmallVec<[Value<'a>; 2]>;
+pub(super) type Values<'a> = SmallVec<Value<'a>, 2>;
 
 impl Rules {
     #[inline]
@@ -137,7 +137,7 @@ impl<'a> Call<'a> {
     ) -> Result<Result<Values<'v>, CommandError>, LimitError> {
         if let Some(value) = simple::find(path, root, drop) {
             self.work.spend(4 + path.len()).await?;
-            return Ok(Ok(smallvec![value]));
+            return Ok(Ok(SmallVec::from([value])));
         }
         Ok(match self.path(path).await {
             Ok(path) => Ok(path

@@ -7,7 +7,7 @@ use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::keys::ParsedKeys;
 use reprise_keyspace::store::Place;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::call::{Call, Slot};
 use super::errors::{FORMAT_IN_RESP2, NO_PATH, REPLY_FORMAT, wrong_arity};
@@ -22,7 +22,7 @@ const SPACING_MAX: usize = 1024;
 
 /// The options of JSON.GET, which may be anywhere among its paths.
 struct Options<'a> {
-    paths: SmallVec<[&'a [u8]; 2]>,
+    paths: SmallVec<&'a [u8], 2>,
     style: Style<'a>,
     format: Format,
 }
@@ -185,7 +185,7 @@ pub(super) fn mget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.lookup_read(d.key(key));
     }
     // The lookup of an expired key deletes it, which may move others.
-    let places: SmallVec<[_; 16]> = keys
+    let places: SmallVec<_, 16> = keys
         .iter()
         .map(|key| d.lookup_no_stats(d.key(key)))
         .collect();
@@ -233,7 +233,7 @@ async fn get_of_each(mut call: Call<'_>) -> Outcome {
 
 /// Clients are told only of the first key, as by Redis.
 pub(super) fn mget_keys(args: &[&[u8]]) -> Option<ParsedKeys> {
-    Some(smallvec![(1..args.len() - 1, 0)])
+    Some(SmallVec::from([(1..args.len() - 1, 0)]))
 }
 
 /// `JSON.RESP key [path]`. <https://redis.io/commands/json.resp/>

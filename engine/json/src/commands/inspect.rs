@@ -6,7 +6,7 @@
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::keys::ParsedKeys;
-use smallvec::smallvec;
+use smallvec::SmallVec;
 
 use super::call::Call;
 use super::errors::{NO_ARRAY, NO_KEY, NO_OBJECT, NO_PATH, expected, integer, wrong_arity};
@@ -275,8 +275,8 @@ async fn tell_memory(mut call: Call<'_>) -> Outcome {
 pub(super) fn debug_keys(args: &[&[u8]]) -> Option<ParsedKeys> {
     let has_key = args.len() > 2 && args[1].eq_ignore_ascii_case(b"memory");
     Some(if has_key {
-        smallvec![(2..3, 0)]
+        SmallVec::from([(2..3, 0)])
     } else {
-        smallvec![]
+        SmallVec::new()
     })
 }

@@ -153,7 +153,7 @@ fn attempt<R>(
 ) -> Option<Result<R, CommandError>> {
     let (rules, start) = (Rules::of(d), d.out.position());
     let slot = |place: &Option<Place>| slot(&d.keyspace.store, d.db, *place);
-    let slots: SmallVec<[Slot<'_>; 2]> = places.iter().map(slot).collect();
+    let slots: SmallVec<Slot<'_>, 2> = places.iter().map(slot).collect();
     let result = step(pin!(function(call(
         args,
         &slots,
@@ -253,6 +253,6 @@ pub(super) fn notify(d: &mut Data<'_>, event: &'static str, key: Key<'_>) {
 
 /// Journals a command of these words in place of the running one.
 pub(super) fn journal(d: &mut Data<'_>, first: &[&[u8]], others: &[&[u8]]) {
-    let words: SmallVec<[&[u8]; 8]> = first.iter().chain(others).copied().collect();
+    let words: SmallVec<&[u8], 8> = first.iter().chain(others).copied().collect();
     d.keyspace.effects.instead(d.db, &words);
 }

@@ -4,7 +4,7 @@ use core::cmp::Ordering;
 use core::ops::Range;
 
 use reprise_keyspace::data::error::CommandError;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::call::Call;
 use super::editor::{Editor, Located, Plan, Spelling, other_bytes};
@@ -12,9 +12,9 @@ use crate::path::simple;
 use crate::value::{Edit, Scratch, Step, Value};
 
 pub(super) struct Targets<'a> {
-    pub list: SmallVec<[Target<'a>; 1]>,
+    pub list: SmallVec<Target<'a>, 1>,
     /// Those of all targets.
-    steps: SmallVec<[Step<'a>; 4]>,
+    steps: SmallVec<Step<'a>, 4>,
     /// Whether Redis would have found the same.
     pub is_portable: bool,
     /// Whether one may be within another.
@@ -151,7 +151,7 @@ pub(super) enum Order {
 /// What a write has to say of its matches.
 pub(super) struct Answers<A> {
     /// In the order of the matches; `None` for those that it does not apply to.
-    pub all: SmallVec<[Option<A>; 1]>,
+    pub all: SmallVec<Option<A>, 1>,
     /// The index of the one that was edited last.
     last: Option<usize>,
 }
@@ -191,7 +191,7 @@ pub(super) async fn change_targets<A>(
         targets.sort(call).await;
     }
     let mut answers = Answers {
-        all: smallvec![],
+        all: SmallVec::new(),
         last: None,
     };
     answers.all.resize_with(targets.list.len(), || None);

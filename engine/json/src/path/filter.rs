@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use core::cmp::Ordering;
 
 use reprise_keyspace::data::pace::BYTES_PER_UNIT;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::compare::{Numbers, are_equal};
 use super::regex::Flavor;
@@ -22,7 +22,7 @@ enum Term<'t> {
 }
 
 /// Only in Redis's forms can there be more than one.
-type Terms<'t> = SmallVec<[Term<'t>; 1]>;
+type Terms<'t> = SmallVec<Term<'t>, 1>;
 
 impl<'t> Term<'t> {
     fn view(self) -> View<'t> {
@@ -93,10 +93,10 @@ impl<'a> Search<'a, '_> {
         'a: 't,
     {
         Ok(match operand {
-            Operand::Literal(node) => smallvec![Term::Value(node.value())],
+            Operand::Literal(node) => SmallVec::from([Term::Value(node.value())]),
             Operand::Query(query) => self.query(query, current).await?,
             Operand::Count(query) => {
-                smallvec![Term::Count(self.query(query, current).await?.len())]
+                SmallVec::from([Term::Count(self.query(query, current).await?.len())])
             }
             Operand::Value(query) => match self.query(query, current).await? {
                 only if only.len() == 1 => only,
@@ -143,7 +143,7 @@ impl<'a> Search<'a, '_> {
                 None => return Ok(Terms::new()),
             }
         }
-        Ok(smallvec![Term::Value(value)])
+        Ok(SmallVec::from([Term::Value(value)]))
     }
 
     /// The number of characters or items.

@@ -17,7 +17,7 @@ use super::text::{Scratch, TextBuf};
 use super::{Form, Value};
 
 /// Where a value is: the index of an item for each level.
-pub(crate) type Position = SmallVec<[usize; 8]>;
+pub(crate) type Position = SmallVec<usize, 8>;
 
 /// A change of one value, whose kind and indexes the caller has checked.
 #[derive(Debug)]
@@ -159,7 +159,7 @@ fn edit_container(container: &mut Container, edit: &Edit, trash: &mut Trash) {
 
 /// A packed value after an edit; `None` if it cannot stay packed.
 fn edit_packed(all: &[u8], position: &[usize], edit: &Edit) -> Option<Vec<u8>> {
-    let (mut parents, mut old) = (SmallVec::<[&[u8]; 8]>::new(), all);
+    let (mut parents, mut old) = (SmallVec::<&[u8], 8>::new(), all);
     for &index in position {
         parents.push(old);
         old = Run::of(old).from(index).next().expect("it was found").1;

@@ -9,7 +9,7 @@ use core::{mem, slice};
 
 use reprise_base::data_type::Mover;
 use reprise_base::value::copy_on_write::make_mut;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::Item;
 use super::node::{Node, Trash};
@@ -48,7 +48,7 @@ pub(super) struct Single {
     pub node: Node,
 }
 
-type Pieces = SmallVec<[Piece; 3]>;
+type Pieces = SmallVec<Piece, 3>;
 
 /// An item packed for a run, if it fits into one.
 fn pack(name: Option<Text<'_>>, node: &Node) -> Option<Vec<u8>> {
@@ -178,7 +178,7 @@ impl Sequence {
         for run in self.runs(bytes) {
             self.change(self.len, |leaf, _, _| {
                 let end = leaf.pieces.len();
-                leaf.splice(end..end, smallvec![run]);
+                leaf.splice(end..end, SmallVec::from([run]));
             });
         }
     }
@@ -356,14 +356,15 @@ impl Sequence {
             && branch.pieces.len() > BRANCH_MAX
         {
             let (first, second) = branch.pieces.split_at(branch.pieces.len() / 2);
-            let halves = smallvec![self.branch(first.to_vec()), self.branch(second.to_vec())];
+            let halves =
+                SmallVec::from([self.branch(first.to_vec()), self.branch(second.to_vec())]);
             self.splice(at..at + 1, halves);
         }
         for at in (at.saturating_sub(1)..at + 2).rev() {
             if let Some([piece, next]) = self.pieces.get(at..at + 2)
                 && let Some(joined) = piece.joined(next)
             {
-                self.splice(at..at + 2, smallvec![joined]);
+                self.splice(at..at + 2, SmallVec::from([joined]));
             }
         }
     }

@@ -13,7 +13,7 @@ pub(crate) enum Event<'a> {
 
 pub(crate) struct Walk<'a> {
     first: Option<Value<'a>>,
-    open: SmallVec<[(Kind, Items<'a>); 4]>,
+    open: SmallVec<(Kind, Items<'a>), 4>,
 }
 
 impl<'a> Walk<'a> {

@@ -89,10 +89,10 @@ pub struct Listener<'a> {
 }
 
 /// Short keys lie in the nodes of their tree: a search would miss the cache for each key that it compares.
-type TrackedKey = SmallVec<[u8; 32]>;
+type TrackedKey = SmallVec<u8, 32>;
 
 /// The ids of the clients that have read a key, sorted.
-type Readers = SmallVec<[u64; 2]>;
+type Readers = SmallVec<u64, 2>;
 
 /// The clients registered for a prefix, and the keys changed since the last broadcast.
 #[derive(Debug, Default)]
@@ -106,7 +106,7 @@ struct Prefix {
 struct Change {
     /// The id of the client that made the last.
     by: u64,
-    databases: SmallVec<[usize; 2]>,
+    databases: SmallVec<usize, 2>,
 }
 
 /// The keys that clients may have cached. See the module's documentation.
@@ -219,7 +219,7 @@ impl Tracking {
             Some(readers) => readers,
             None => {
                 self.key_bytes += key.len();
-                self.keys.entry(TrackedKey::from_slice(key)).or_default()
+                self.keys.entry(TrackedKey::from(key)).or_default()
             }
         };
         if let Err(at) = readers.binary_search(&id) {

@@ -281,7 +281,7 @@ pub fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     let prepared = long::prepared_string(d, names);
-    let mut there: SmallVec<[Option<Key<'_>>; 8]> = SmallVec::new();
+    let mut there: SmallVec<Option<Key<'_>>, 8> = SmallVec::new();
     for name in names {
         let key = d.key(name);
         let found = d.lookup_read(key);
@@ -290,11 +290,11 @@ pub fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
         there.push(found.map(|_| key));
     }
-    let texts: SmallVec<[Option<Text<'_>>; 8]> = there
+    let texts: SmallVec<Option<Text<'_>>, 8> = there
         .into_iter()
         .map(|key| Text::of(d.value(d.keyspace.store.find(d.db, key?)?)))
         .collect();
-    let sources: SmallVec<[&[u8]; 8]> = texts
+    let sources: SmallVec<&[u8], 8> = texts
         .iter()
         .map(|text| text.as_ref().map_or(&b""[..], |text| text))
         .collect();
@@ -329,7 +329,7 @@ fn bytes_to_combine(d: &Data<'_>, keys: &[&[u8]]) -> usize {
 async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pace) -> Vec<u8> {
     let len = sources.iter().map(|source| source.len()).max().unwrap_or(0);
     let mut result = Vec::with_capacity(len);
-    let (mut sources, step_units) = (bitmap::Sources::from_slice(sources), pace.left());
+    let (mut sources, step_units) = (bitmap::Sources::from(sources), pace.left());
     while result.len() < len {
         let start = result.len();
         bitmap::drop_ended(&mut sources, start);
@@ -338,7 +338,7 @@ async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pa
         let parts = sources
             .iter()
             .map(|s| &s[start.min(s.len())..end.min(s.len())]);
-        let parts: SmallVec<[&[u8]; 8]> = parts.collect();
+        let parts: SmallVec<&[u8], 8> = parts.collect();
         result.extend_from_slice(&bitmap::combine(operation, &parts));
         pace.spend(units * (TO_FRESH_MEMORY + sources.len())).await;
     }

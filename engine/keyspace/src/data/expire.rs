@@ -101,9 +101,9 @@ fn set_deadline(d: &mut Data<'_>, args: &[&[u8]], unit: TimeUnit, command: &str)
         d.notify(NotifyEvents::GENERIC, "expire", args[1]);
         if unit != PXAT {
             let digits = ItoaBuffer::new(ms);
-            let mut words: SmallVec<[&[u8]; 8]> =
-                smallvec::smallvec![&b"PEXPIREAT"[..], args[1], &digits[..]];
-            words.extend_from_slice(&args[3..]);
+            let mut words: SmallVec<&[u8], 8> =
+                SmallVec::from([&b"PEXPIREAT"[..], args[1], &digits[..]]);
+            words.extend_from_slice_copy(&args[3..]);
             d.keyspace.effects.instead(d.db, &words);
         }
     }

@@ -29,7 +29,7 @@ fn count_keys(
         n += i64::from(visit(d, key));
     } else {
         for run in args[1..].chunks(16) {
-            let keys: SmallVec<[Key<'_>; 16]> = run.iter().map(|k| d.key(k)).collect();
+            let keys: SmallVec<Key<'_>, 16> = run.iter().map(|k| d.key(k)).collect();
             d.prefetch(&keys);
             for key in keys {
                 n += i64::from(visit(d, key));

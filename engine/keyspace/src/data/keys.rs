@@ -5,7 +5,7 @@ use core::ops::Range;
 use smallvec::SmallVec;
 
 /// Ranges of arguments that are keys, each with the index of the key specification that has their flags.
-pub type ParsedKeys = SmallVec<[(Range<usize>, usize); 2]>;
+pub type ParsedKeys = SmallVec<(Range<usize>, usize), 2>;
 
 /// The positions of an option in a command with invalid syntax, found as Redis does it: from argument `from` on,
 /// skipping the values of other options (`values`: option names, with their number of values).

@@ -221,7 +221,7 @@ fn values_of<'a>(
     store: &'a Store,
     (db, due_before): (usize, u64),
     keys: &[&[u8]],
-) -> Result<SmallVec<[Option<&'a Object>; 8]>, CommandError> {
+) -> Result<SmallVec<Option<&'a Object>, 8>, CommandError> {
     let value = |key: &&[u8]| {
         let place = store.find(db, store.hasher().key(key));
         let entry = place.map(|place| store.entry(db, place));
@@ -241,7 +241,7 @@ fn values_of<'a>(
 /// [`CommandError::WRONG_TYPE`], for the first value that `accepts` does not.
 pub fn look_up(d: &mut Data<'_>, keys: &[&[u8]], accepts: fn(&Object) -> bool) -> Outcome {
     for names in keys.chunks(16) {
-        let keys: SmallVec<[_; 16]> = names.iter().map(|name| d.key(name)).collect();
+        let keys: SmallVec<_, 16> = names.iter().map(|name| d.key(name)).collect();
         d.prefetch(&keys);
         for key in keys {
             match d.lookup_read(key).map(|place| d.value(place)) {

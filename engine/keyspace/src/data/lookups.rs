@@ -86,9 +86,8 @@ impl Lookups {
         d.db = old.db;
         while spent <= units && !asked.is_empty() {
             let count = asked.len().min(PREFETCHED);
-            let part: SmallVec<[_; PREFETCHED]> = asked.drain(..count).collect();
-            let keys: SmallVec<[_; PREFETCHED]> =
-                part.iter().map(|(name, _)| d.key(name)).collect();
+            let part: SmallVec<_, PREFETCHED> = asked.drain(..count).collect();
+            let keys: SmallVec<_, PREFETCHED> = part.iter().map(|(name, _)| d.key(name)).collect();
             d.prefetch(&keys);
             for (key, (_, pattern)) in keys.into_iter().zip(&part) {
                 let found = self.find(d, &old, key, *pattern);

@@ -12,7 +12,7 @@ use core::ops::Range;
 use core::pin::{Pin, pin};
 use core::task::{Context, Poll, Waker};
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use crate::resp::Output;
 use crate::store::Object;
@@ -155,8 +155,8 @@ impl Pace {
             return;
         }
         // Parts that are still to be sorted, and how often each may be divided by a guessed pivot.
-        let mut parts: SmallVec<[_; 4]> =
-            smallvec![(0..items.len(), 2 * items.len().max(1).ilog2())];
+        let mut parts: SmallVec<_, 4> =
+            SmallVec::from([(0..items.len(), 2 * items.len().max(1).ilog2())]);
         while let Some((part, guesses)) = parts.pop() {
             let (start, end) = (wanted.start.max(part.start), wanted.end.min(part.end));
             if start >= end {

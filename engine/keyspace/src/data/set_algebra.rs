@@ -28,7 +28,7 @@ use crate::value::set::{Limits, Set};
 /// Sets of up to this many members are assumed to be in the CPU cache, and not prefetched.
 const MAX_UNPREFETCHED: usize = 4096;
 
-type Sets<'d> = SmallVec<[Option<&'d Set>; 8]>;
+type Sets<'d> = SmallVec<Option<&'d Set>, 8>;
 
 fn is_set(value: &Object) -> bool {
     matches!(value, Object::Set(_))
@@ -67,7 +67,7 @@ fn same(a: &Set, b: &Set) -> bool {
 }
 
 /// Keeps the members of a batch that are in `set` (`inside`), or that are not.
-fn retain(batch: &mut SmallVec<[Entry<'_>; BATCH]>, set: &Set, inside: bool) {
+fn retain(batch: &mut SmallVec<Entry<'_>, BATCH>, set: &Set, inside: bool) {
     if batch.len() > 1 && set.len() > MAX_UNPREFETCHED {
         fetch(batch.iter().filter_map(|m| set.ahead(&m.text())));
     }
@@ -84,7 +84,7 @@ async fn select<'a>(
     mut emit: impl FnMut(Entry<'a>) -> bool,
 ) {
     let mut members = first.iter();
-    let mut batch: SmallVec<[Entry<'_>; BATCH]> = SmallVec::new();
+    let mut batch: SmallVec<Entry<'_>, BATCH> = SmallVec::new();
     loop {
         batch.clear();
         batch.extend(members.by_ref().take(BATCH));
@@ -106,14 +106,14 @@ async fn select<'a>(
 
 /// Calls `emit` with the members that are in all sets, until it returns `false`.
 async fn intersect<'a>(sets: &Sets<'a>, pace: &mut Pace, emit: impl FnMut(Entry<'a>) -> bool) {
-    let all: Option<SmallVec<[&Set; 8]>> = sets.iter().copied().collect();
+    let all: Option<SmallVec<&Set, 8>> = sets.iter().copied().collect();
     // A missing key counts as an empty set.
     let Some(mut all) = all else { return };
     all.sort_by_key(|set| set.len());
     let Some((first, others)) = all.split_first() else {
         return;
     };
-    let others: SmallVec<[&Set; 8]> = others.iter().copied().filter(|s| !same(s, first)).collect();
+    let others: SmallVec<&Set, 8> = others.iter().copied().filter(|s| !same(s, first)).collect();
     select(first, &others, true, pace, emit).await;
 }
 
@@ -122,16 +122,16 @@ enum Difference<'a> {
     /// The result is empty.
     Empty,
     /// Look up each member of the first set in the others.
-    Select(&'a Set, SmallVec<[&'a Set; 8]>),
+    Select(&'a Set, SmallVec<&'a Set, 8>),
     /// Remove the members of the others from a clone of the first set.
-    Remove(&'a Set, SmallVec<[&'a Set; 8]>),
+    Remove(&'a Set, SmallVec<&'a Set, 8>),
 }
 
 fn difference<'a>(sets: &Sets<'a>) -> Difference<'a> {
     let Some((Some(first), others)) = sets.split_first() else {
         return Difference::Empty;
     };
-    let mut others: SmallVec<[&Set; 8]> = others.iter().copied().flatten().collect();
+    let mut others: SmallVec<&Set, 8> = others.iter().copied().flatten().collect();
     if others.iter().any(|set| same(set, first)) {
         return Difference::Empty;
     }
@@ -191,7 +191,7 @@ async fn unite_while(
 }
 
 /// The sets that exist.
-fn existing<'a>(sets: &Sets<'a>) -> SmallVec<[&'a Set; 8]> {
+fn existing<'a>(sets: &Sets<'a>) -> SmallVec<&'a Set, 8> {
     sets.iter().copied().flatten().collect()
 }
 

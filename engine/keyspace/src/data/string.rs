@@ -260,7 +260,7 @@ pub fn mget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             (allowance.get_or_insert_with(|| allowance_for_values(d, &args[1..])))
                 .grow_to(written)?;
         }
-        let keys: smallvec::SmallVec<[Key<'_>; 16]> = run.iter().map(|k| d.key(k)).collect();
+        let keys: smallvec::SmallVec<Key<'_>, 16> = run.iter().map(|k| d.key(k)).collect();
         d.prefetch(&keys);
         for key in keys {
             let found = d.lookup_read(key);
@@ -323,7 +323,7 @@ fn pairs(args: &[&[u8]], command: &str) -> Outcome {
 
 fn put_all(d: &mut Data<'_>, args: &[&[u8]]) {
     for run in args[1..].chunks(32) {
-        let keys: smallvec::SmallVec<[Key<'_>; 16]> =
+        let keys: smallvec::SmallVec<Key<'_>, 16> =
             run.iter().step_by(2).map(|k| d.key(k)).collect();
         d.prefetch(&keys);
         for (key, [_, value]) in keys.into_iter().zip(run.as_chunks().0) {
@@ -367,8 +367,8 @@ pub fn msetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.notify(NotifyEvents::STRING, "set", key.bytes);
         // Journalled as commands that older servers know.
         let digits;
-        let mut set: smallvec::SmallVec<[&[u8]; 5]> =
-            smallvec::smallvec![&b"SET"[..], pair[0], pair[1]];
+        let mut set: smallvec::SmallVec<&[u8], 5> =
+            smallvec::SmallVec::from([&b"SET"[..], pair[0], pair[1]]);
         match deadline {
             Deadline::At(at) => {
                 digits = ItoaBuffer::new(at as i64);

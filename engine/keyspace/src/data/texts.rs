@@ -7,8 +7,8 @@ use crate::value::listpack::Entry;
 /// Texts in a fixed order. A few short ones need no allocation.
 #[derive(Default)]
 pub(crate) struct Texts {
-    bytes: SmallVec<[u8; 64]>,
-    ends: SmallVec<[usize; 4]>,
+    bytes: SmallVec<u8, 64>,
+    ends: SmallVec<usize, 4>,
 }
 
 impl Texts {
@@ -20,7 +20,7 @@ impl Texts {
 
     /// Appends the text of an element.
     pub(crate) fn push(&mut self, element: Entry<'_>) {
-        self.bytes.extend_from_slice(&element.text());
+        self.bytes.extend_from_slice_copy(&element.text());
         self.ends.push(self.bytes.len());
     }
 

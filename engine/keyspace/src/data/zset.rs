@@ -270,7 +270,7 @@ fn add(d: &mut Data<'_>, args: &[&[u8]], conditions: Conditions) -> Outcome {
         return Err(CommandError::SYNTAX);
     }
     c.check(pairs.len() / 2)?;
-    let mut scores = smallvec::SmallVec::<[f64; 8]>::with_capacity(pairs.len() / 2);
+    let mut scores = smallvec::SmallVec::<f64, 8>::with_capacity(pairs.len() / 2);
     for pair in pairs.as_chunks::<2>().0 {
         scores.push(parse_f64(pair[0]).ok_or(CommandError::NOT_FLOAT)?);
     }

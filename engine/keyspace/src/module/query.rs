@@ -44,7 +44,7 @@ pub type Reply = Pin<Box<dyn Future<Output = Result<Output, CommandError>>>>;
 #[derive(Debug, Default)]
 pub struct Scope {
     /// The name of the client's user, whatever its rights.
-    pub user_name: SmallVec<[u8; 24]>,
+    pub user_name: SmallVec<u8, 24>,
     /// In a cluster, the keys that count here.
     share: Option<Rc<Share>>,
     /// The reply is a part for [`Merge`].
@@ -175,7 +175,7 @@ impl Finder {
         d.db = old.db;
         let mut values = Vec::with_capacity(asked.len());
         for names in asked.chunks(PREFETCHED) {
-            let keys: SmallVec<[_; PREFETCHED]> = names.iter().map(|name| d.key(name)).collect();
+            let keys: SmallVec<_, PREFETCHED> = names.iter().map(|name| d.key(name)).collect();
             d.prefetch(&keys);
             let find = |key: Key<'_>| old.settled(key.bytes).unwrap_or_else(|| find(d, &old, key));
             values.extend(keys.into_iter().map(find));

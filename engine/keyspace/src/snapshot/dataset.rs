@@ -701,7 +701,7 @@ fn add_scored(
     for some in members.chunks(TOGETHER) {
         if set.len() >= PREFETCH_MIN_ELEMENTS {
             let lookups = some.iter().filter_map(|(member, _)| set.ahead(member));
-            zset::fetch(&lookups.collect::<SmallVec<[_; TOGETHER]>>());
+            zset::fetch(&lookups.collect::<SmallVec<_, TOGETHER>>());
         }
         let is_new = |&(member, score): &(&[u8], f64)| {
             set.set(member, score, &limits.zset) == Updated::Added

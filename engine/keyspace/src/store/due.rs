@@ -48,8 +48,7 @@ impl Store {
             let database = &self.databases[db];
             let due = database.deadlines.iter().take_while(|d| d.0 < now_ms);
             let due = due.filter(|d| !self.hides_hash(d.1));
-            let due: SmallVec<[(u64, u64); LOOKUPS]> =
-                due.take(LOOKUPS.min(most - count)).collect();
+            let due: SmallVec<(u64, u64), LOOKUPS> = due.take(LOOKUPS.min(most - count)).collect();
             if due.is_empty() {
                 break;
             }

@@ -356,7 +356,7 @@ fn step(
     db: usize,
     visit: &mut impl FnMut(SnapshotItem<'_>),
 ) -> Option<u64> {
-    let mut marked: smallvec::SmallVec<[Place; 32]> = smallvec::SmallVec::new();
+    let mut marked: smallvec::SmallVec<Place, 32> = smallvec::SmallVec::new();
     let hash_of = |key: &[u8]| hasher.hash(key);
     let next = table.walk_once(from, hash_of, |place, entry| {
         if entry.marked() {

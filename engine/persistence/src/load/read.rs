@@ -176,7 +176,7 @@ impl Load {
     }
 
     /// The same for keys with short strings.
-    pub fn plain_keys(&mut self, last: &mut Figures) -> SmallVec<[Plain<'_>; PLAIN_KEYS]> {
+    pub fn plain_keys(&mut self, last: &mut Figures) -> SmallVec<Plain<'_>, PLAIN_KEYS> {
         let decoder = decoder(&self.stage, &mut self.reading);
         let keys = decoder.map(Decoder::plain_keys).unwrap_or_default();
         self.figures.keys += keys.len() as u64;

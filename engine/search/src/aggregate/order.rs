@@ -41,7 +41,7 @@ impl PartialOrd for Directed {
 }
 
 /// What decides the place of a row.
-pub type SortKey = SmallVec<[Directed; 2]>;
+pub type SortKey = SmallVec<Directed, 2>;
 
 pub fn sort_key(order: &[SortBy], row: &[Value]) -> SortKey {
     let directed = |by: &SortBy| Directed {

@@ -119,7 +119,7 @@ impl Expression {
         property: impl Fn(usize) -> &'v Value,
     ) -> Result<(Value, usize), CommandError> {
         const PARSED: &str = "the parser has put the operands first";
-        let mut stack = SmallVec::<[Value; 8]>::new();
+        let mut stack = SmallVec::<Value, 8>::new();
         // A text is built in a buffer, and then copied.
         let mut handled = Handled {
             bytes: 0,

@@ -118,7 +118,7 @@ impl Value {
 
     /// This value and all that are in it, each list before its items.
     pub fn walk(&self) -> impl Iterator<Item = &Value> {
-        let mut open: SmallVec<[_; 4]> = SmallVec::from_iter([slice::from_ref(self).iter()]);
+        let mut open: SmallVec<_, 4> = SmallVec::from_iter([slice::from_ref(self).iter()]);
         core::iter::from_fn(move || {
             loop {
                 let Some(value) = open.last_mut()?.next() else {

@@ -57,7 +57,7 @@ impl Dictionary {
 
     /// The terms from this one on, in order.
     pub fn iter_from(&self, first: &[u8]) -> impl Iterator<Item = (&[u8], TermId)> + use<'_> {
-        (self.numbers.iter_from(&Word::from_slice(first))).map(|(word, id)| (&word[..], *id))
+        (self.numbers.iter_from(&Word::from(first))).map(|(word, id)| (&word[..], *id))
     }
 
     /// The number of a term, which is added if it is new. Then it has to get a posting.
@@ -82,12 +82,12 @@ impl Dictionary {
     fn add(&mut self, word: &[u8], stem: Option<TermId>) -> TermId {
         self.bytes += word_bytes(word);
         let id = self.terms.insert(Term {
-            word: Word::from_slice(word),
+            word: Word::from(word),
             postings: Postings::default(),
             with_stem: 0,
             stem,
         });
-        self.numbers.insert(Word::from_slice(word), id);
+        self.numbers.insert(Word::from(word), id);
         id
     }
 
@@ -182,7 +182,7 @@ impl Dictionary {
 }
 
 fn word_bytes(word: &[u8]) -> usize {
-    match word.len() > Word::new().inline_size() {
+    match word.len() > Word::inline_size() {
         true => 2 * size_class(word.len()),
         false => 0,
     }

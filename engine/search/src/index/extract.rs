@@ -12,7 +12,7 @@ use reprise_base::value::hash::Hash;
 use reprise_base::value::listpack::Entry;
 use reprise_base::value::number::parse_f64;
 use reprise_json::{Value, View};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::document::Extras;
 use crate::schema::{Definition, Field, FieldKind};
@@ -26,13 +26,13 @@ const BYTES_MAX: usize = 4 << 20;
 /// What each string, number or place counts for besides.
 const VALUE_BYTES: usize = 16;
 
-pub(super) type Strings<'a> = SmallVec<[Cow<'a, [u8]>; 1]>;
+pub(super) type Strings<'a> = SmallVec<Cow<'a, [u8]>, 1>;
 
 /// The value of a field.
 pub(super) enum Extracted<'a> {
     Missing,
     Strings(Strings<'a>),
-    Numbers(SmallVec<[f64; 1]>),
+    Numbers(SmallVec<f64, 1>),
     Vectors(Vectors),
 }
 
@@ -114,10 +114,10 @@ fn of_hash<'a>(hash: &'a Hash, field: &Field, room: &mut Room) -> Result<Extract
     Ok(match field.kind {
         FieldKind::Numeric => {
             let number = parse_f64(&text).ok_or_else(|| invalid("numeric value", &text))?;
-            Extracted::Numbers(smallvec![number])
+            Extracted::Numbers(SmallVec::from([number]))
         }
-        FieldKind::Geo => Extracted::Numbers(smallvec![place(&text)?]),
-        _ => Extracted::Strings(smallvec![text]),
+        FieldKind::Geo => Extracted::Numbers(SmallVec::from([place(&text)?])),
+        _ => Extracted::Strings(SmallVec::from([text])),
     })
 }
 

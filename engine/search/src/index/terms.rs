@@ -12,8 +12,8 @@ use crate::text::{DERIVED, Language, Word, lower_case, sound, tokens};
 
 /// The term of the words with this stem, other than the stem itself.
 pub fn stem_term(stem: &[u8]) -> Word {
-    let mut term = Word::from_slice(&[DERIVED]);
-    term.extend_from_slice(stem);
+    let mut term = Word::from([DERIVED]);
+    term.extend_from_slice_copy(stem);
     term
 }
 
@@ -87,7 +87,7 @@ pub fn sort_text(field: &Field, text: &[u8]) -> Word {
         }
     );
     match field.is_unnormalized || is_case_sensitive {
-        true => Word::from_slice(text),
+        true => Word::from(text),
         false => lower_case(text),
     }
 }

@@ -94,7 +94,7 @@ impl Evaluator<'_> {
         among: Among<'_>,
         pace: &mut Pace,
     ) -> Vec<Match> {
-        let mut order = SmallVec::<[_; 8]>::from_iter(parts);
+        let mut order = SmallVec::<_, 8>::from_iter(parts);
         order.sort_by_key(|part| part.estimate);
         let mut matches = self.matches(order[0], among, pace).await;
         for part in &order[1..] {

@@ -6,7 +6,7 @@ use core::cell::Cell;
 
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::boxed;
 use super::tree::{Kind, Node, Proximity, Query};
@@ -44,7 +44,7 @@ pub enum Step<'a> {
 pub struct Term<'a> {
     pub word: &'a [u8],
     /// At least one. A document's frequency is the highest that it has in them.
-    pub lists: SmallVec<[List<'a>; 2]>,
+    pub lists: SmallVec<List<'a>, 2>,
     /// How many documents have it, in any field.
     pub documents: usize,
     /// `None` for text.
@@ -107,7 +107,7 @@ impl<'a> Plan<'a> {
     }
 
     fn of_list(word: &'a [u8], list: List<'a>, tag_field: Option<usize>) -> Plan<'a> {
-        let (lists, documents) = (smallvec![list], list.postings.len());
+        let (lists, documents) = (SmallVec::from([list]), list.postings.len());
         Plan::of(
             Step::Term(Term {
                 word,

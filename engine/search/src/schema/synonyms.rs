@@ -18,7 +18,7 @@ pub struct Synonyms {
 
 impl Synonyms {
     pub fn add(&mut self, group: &[u8], word: &[u8]) {
-        let (group, word) = (Word::from_slice(group), lower_case(word));
+        let (group, word) = (Word::from(group), lower_case(word));
         let bytes = 2 * (2 * size_of::<(Word, Word)>() + group.len() + word.len());
         if (self.by_word.insert((word.clone(), group.clone()), ())).is_none() {
             self.by_group.insert((group, word), ());
@@ -58,6 +58,6 @@ impl Synonyms {
 }
 
 fn partners<'a>(pairs: &'a Tree<(Word, Word), ()>, of: &'a [u8]) -> impl Iterator<Item = &'a Word> {
-    (pairs.iter_from(&(Word::from_slice(of), Word::new())))
+    (pairs.iter_from(&(Word::from(of), Word::new())))
         .map_while(move |((first, second), ())| (**first == *of).then_some(second))
 }

@@ -95,7 +95,7 @@ fn name_bytes(name: &[u8]) -> usize {
 }
 
 fn word_bytes(word: &[u8]) -> usize {
-    let is_inline = word.len() <= Word::new().inline_size();
+    let is_inline = word.len() <= Word::inline_size();
     size_of::<Word>() * 3 / 2 + if is_inline { 0 } else { size_class(word.len()) }
 }
 

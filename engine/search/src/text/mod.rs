@@ -15,7 +15,7 @@ pub use phonetic::sound;
 pub use stop_words::StopWords;
 
 /// A word or a tag. Most need no allocation.
-pub type Word = SmallVec<[u8; 16]>;
+pub type Word = SmallVec<u8, 16>;
 
 /// No word has this byte, and no UTF-8. In a dictionary, stems begin with it, and sounds with two of it.
 pub const DERIVED: u8 = 0xff;
@@ -73,7 +73,7 @@ pub fn normalized(written: &[u8]) -> Word {
 /// Letter by letter, so that a prefix stays one. What is not UTF-8 is kept.
 pub fn lower_case(text: &[u8]) -> Word {
     if text.is_ascii() {
-        let mut word = Word::from_slice(text);
+        let mut word = Word::from(text);
         word.make_ascii_lowercase();
         return word;
     }
@@ -82,9 +82,9 @@ pub fn lower_case(text: &[u8]) -> Word {
         for letter in chunk.valid().chars().flat_map(char::to_lowercase) {
             // The two small forms of sigma have one capital.
             let letter = if letter == 'ς' { 'σ' } else { letter };
-            word.extend_from_slice(letter.encode_utf8(&mut [0; 4]).as_bytes());
+            word.extend_from_slice_copy(letter.encode_utf8(&mut [0; 4]).as_bytes());
         }
-        word.extend_from_slice(chunk.invalid());
+        word.extend_from_slice_copy(chunk.invalid());
     }
     word
 }

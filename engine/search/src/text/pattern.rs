@@ -112,7 +112,7 @@ pub fn edit_distance(a: &[u8], b: &[u8], most: usize) -> Option<usize> {
 
 /// The same; or the length of a prefix of `b` with which every word needs more than `most` edits.
 fn edits(a: &[u8], b: &[u8], most: usize) -> Result<usize, usize> {
-    let mut row: SmallVec<[usize; 32]> = (0..=letters(a).count()).collect();
+    let mut row: SmallVec<usize, 32> = (0..=letters(a).count()).collect();
     let mut prefix = 0;
     for letter in letters(b) {
         let mut diagonal = row[0];

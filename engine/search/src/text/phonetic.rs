@@ -27,7 +27,7 @@ pub fn sound(word: &[u8]) -> Option<Word> {
     place.at += usize::from(place.has(0, "gn|kn|pn|wr|ps"));
     while place.at < word.len() && code.len() < CODE_MAX {
         let (sound, letters) = place.sound();
-        code.extend_from_slice(sound.as_bytes());
+        code.extend_from_slice_copy(sound.as_bytes());
         place.at += letters;
     }
     code.truncate(CODE_MAX);

@@ -75,7 +75,7 @@ impl VectorIndex {
     /// the hash's former memory.
     pub fn put(&mut self, doc: u32, mut vectors: Vectors) {
         let size = self.state.options.space.size();
-        let mut numbers: SmallVec<[u32; 1]> = self.state.numbers_of(doc).collect();
+        let mut numbers: SmallVec<u32, 1> = self.state.numbers_of(doc).collect();
         if numbers.is_empty() && vectors.is_empty() {
             return;
         }
@@ -86,7 +86,7 @@ impl VectorIndex {
         let state = Rc::make_mut(&mut self.state);
         numbers.sort_by_key(|number| state.vectors.at(*number).bytes(size));
         vectors.sort_by(|a, b| a.bytes(size).cmp(b.bytes(size)));
-        let (mut removed, mut added) = (SmallVec::<[u32; 1]>::new(), Vectors::new());
+        let (mut removed, mut added) = (SmallVec::<u32, 1>::new(), Vectors::new());
         let mut vectors = vectors.into_iter().peekable();
         for number in numbers {
             let old = state.vectors.at(number).bytes(size);
@@ -135,7 +135,7 @@ impl VectorIndex {
         let Some(state) = Rc::get_mut(&mut self.state) else {
             return;
         };
-        let numbers: SmallVec<[u32; 1]> = state.numbers_of(doc).collect();
+        let numbers: SmallVec<u32, 1> = state.numbers_of(doc).collect();
         for number in numbers {
             if let Some(vector) = state.vectors.defrag(number as usize, mover) {
                 vector.defrag(leaf.take(), mover);

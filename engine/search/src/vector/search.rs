@@ -205,7 +205,7 @@ impl<'a> Search<'a> {
     async fn compare(&mut self, mut vectors: impl Iterator<Item = &'a Vector>, pace: &mut Pace) {
         let space = self.state.options.space;
         loop {
-            let batch: SmallVec<[_; BATCH]> = vectors.by_ref().take(BATCH).collect();
+            let batch: SmallVec<_, BATCH> = vectors.by_ref().take(BATCH).collect();
             if batch.is_empty() {
                 return;
             }

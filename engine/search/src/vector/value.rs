@@ -9,13 +9,13 @@ use reprise_base::value::hash::Hash;
 use reprise_base::value::mover::Mover;
 use reprise_base::value::size_class::size_class;
 use reprise_json::{Value, View};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::distance::Space;
 use super::options::VectorOptions;
 
 /// The vectors of one field of a document: none if it is missing, and several if a JSON path matches several.
-pub type Vectors = SmallVec<[Vector; 1]>;
+pub type Vectors = SmallVec<Vector, 1>;
 
 /// A vector of the right size, whose components are finite.
 #[derive(Clone, Debug)]
@@ -115,7 +115,7 @@ impl VectorOptions {
         let shared = hash.as_table().and_then(|table| table.share(field));
         let shared = shared.and_then(|(leaf, at)| Some((leaf, u32::try_from(at.start).ok()?)));
         let (block, start) = shared.unwrap_or_else(|| (text[..].into(), 0));
-        Ok(smallvec![self.checked(block, start)?])
+        Ok(SmallVec::from([self.checked(block, start)?]))
     }
 
     /// The vectors in what a JSON path matches: arrays of numbers. Nulls are left out.

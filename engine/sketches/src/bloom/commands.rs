@@ -161,7 +161,7 @@ fn add_items(
     let mut refused_at = None;
     let changed = filter::update(d, (key, place), |bloom: &mut Bloom, out, allowance| {
         // The reply ends with the first item for which the filter is full, so its length is not known yet.
-        let mut results = smallvec::SmallVec::<[_; 64]>::new();
+        let mut results = smallvec::SmallVec::<_, 64>::new();
         for (at, item) in args.iter().enumerate().skip(first) {
             let result = bloom.add(item, allowance);
             results.push(result);

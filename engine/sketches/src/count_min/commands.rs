@@ -82,7 +82,7 @@ pub(crate) fn incrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         let number = parse_i64(word).ok_or(CommandError::fixed("CMS: Cannot parse number"))?;
         u64::try_from(number).map_err(|_| CommandError::fixed("CMS: Number cannot be negative"))
     };
-    let increments: SmallVec<[u64; 8]> = pairs.iter().map(increment).collect::<Result<_, _>>()?;
+    let increments: SmallVec<u64, 8> = pairs.iter().map(increment).collect::<Result<_, _>>()?;
     edit_and_reply(d, key, place, |sketch: &mut CountMin, out, _| {
         out.array(pairs.len());
         for ([item, _], increment) in pairs.iter().zip(increments) {

@@ -205,7 +205,7 @@ impl Centroids {
 pub(super) struct Builder {
     runs: Vec<Run>,
     /// Those of the last run.
-    open: SmallVec<[Centroid; 64]>,
+    open: SmallVec<Centroid, 64>,
 }
 
 impl Builder {

@@ -39,7 +39,7 @@ fn compression(word: &[u8]) -> Result<u64, CommandError> {
 fn numbers<T>(
     args: &[&[u8]],
     parse: impl Fn(&[u8]) -> Result<T, CommandError>,
-) -> Result<SmallVec<[T; 8]>, CommandError> {
+) -> Result<SmallVec<T, 8>, CommandError> {
     args[2..].iter().map(|word| parse(word)).collect()
 }
 

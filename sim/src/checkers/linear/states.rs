@@ -8,12 +8,12 @@ use super::parts::{self, Part};
 use crate::history::Op;
 use crate::model::Keyspace;
 use foldhash::fast::FixedState;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use std::collections::HashMap;
 use std::rc::Rc;
 
 /// For each part: the number of its state.
-pub(super) type State = SmallVec<[u32; 8]>;
+pub(super) type State = SmallVec<u32, 8>;
 
 /// The parts of a group, and all states in which they were seen.
 pub(super) struct States<'a> {
@@ -23,7 +23,7 @@ pub(super) struct States<'a> {
 }
 
 /// The states of a part on which an operation was tried, each with those to which it leads.
-type Tried = HashMap<u32, SmallVec<[u32; 4]>, FixedState>;
+type Tried = HashMap<u32, SmallVec<u32, 4>, FixedState>;
 
 /// An operation, and what is known of it for each part that it concerns.
 pub(super) struct Transitions<'a> {
@@ -44,7 +44,7 @@ impl<'a> States<'a> {
     /// The group without keys.
     pub fn empty(&mut self) -> State {
         let empty = self.number(Keyspace::default());
-        smallvec![empty; self.parts.len()]
+        std::iter::repeat_n(empty, self.parts.len()).collect()
     }
 
     /// For an operation that was not tried yet.
@@ -60,8 +60,8 @@ impl<'a> States<'a> {
     }
 
     /// The states after an operation; none if the client's replies are impossible in `state`.
-    pub fn after(&mut self, op: &mut Transitions<'_>, state: &State) -> SmallVec<[State; 2]> {
-        let mut all: SmallVec<[State; 2]> = smallvec![State::from_slice(state)];
+    pub fn after(&mut self, op: &mut Transitions<'_>, state: &State) -> SmallVec<State, 2> {
+        let mut all: SmallVec<State, 2> = SmallVec::from([state.clone()]);
         for (part, tried) in &mut op.tried {
             let before = state[*part];
             let next =
@@ -72,7 +72,7 @@ impl<'a> States<'a> {
             for index in 0..all.len() {
                 for other in others {
                     all[index][*part] = *other;
-                    all.push(State::from_slice(&all[index]));
+                    all.push(all[index].clone());
                 }
                 all[index][*part] = *first;
             }
@@ -88,7 +88,7 @@ impl<'a> States<'a> {
         Vec::from_iter(parts.filter(|text| !text.is_empty())).join(", ")
     }
 
-    fn execute(&mut self, effect: &Effect<'_>, part: usize, before: u32) -> SmallVec<[u32; 4]> {
+    fn execute(&mut self, effect: &Effect<'_>, part: usize, before: u32) -> SmallVec<u32, 4> {
         let mut numbers = SmallVec::new();
         for next in effect.outcomes(&self.parts[part], &self.by_number[before as usize]) {
             let number = self.number(next);

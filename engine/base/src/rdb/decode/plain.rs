@@ -39,7 +39,7 @@ pub enum PlainValue<'a> {
 impl Decoder {
     /// The following keys as long as they have short, uncompressed string values. An empty result says nothing about
     /// the input; call [`Decoder::next_event`].
-    pub fn plain_keys(&mut self) -> SmallVec<[Plain<'_>; PLAIN_KEYS]> {
+    pub fn plain_keys(&mut self) -> SmallVec<Plain<'_>, PLAIN_KEYS> {
         let mut keys = SmallVec::new();
         if !matches!(self.state, State::Item)
             || self.failed.is_some()

@@ -48,7 +48,7 @@ impl Polygon {
     }
 
     /// The score ranges that contain the polygon's positions: see [`Area::ranges`](super::Area::ranges).
-    pub fn ranges(&self) -> SmallVec<[(f64, f64); 9]> {
+    pub fn ranges(&self) -> SmallVec<(f64, f64), 9> {
         let bounds = |axis: fn(&Position) -> f64| {
             let values = self.vertices.iter().map(axis);
             let (least, most) = (f64::INFINITY, f64::NEG_INFINITY);

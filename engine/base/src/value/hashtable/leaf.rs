@@ -384,7 +384,7 @@ impl Leaf {
         if place.value.len() == value.len() {
             return self.bytes_mut()[place.value.clone()].copy_from_slice(value);
         }
-        let field: SmallVec<[u8; 64]> = SmallVec::from_slice(&self.0[place.field.clone()]);
+        let field: SmallVec<u8, 64> = SmallVec::from(&self.0[place.field.clone()]);
         let (old, new) = (place.size(), entry_size(field.len(), value.len()));
         let used = self.used() - old + new;
         if used > self.0.len() {
@@ -454,7 +454,7 @@ impl Leaf {
         let knows = (self.depth()..self.depth() + u8::BITS).contains(&bit);
         let depth = if knows { self.depth() } else { bit };
         // The new `next_bits` and the position of each entry.
-        let mut entries: SmallVec<[(u8, Range<usize>); MAX_ENTRIES]> = SmallVec::new();
+        let mut entries: SmallVec<(u8, Range<usize>), MAX_ENTRIES> = SmallVec::new();
         let mut start = self.data();
         for index in 0..self.count() {
             let end = start + self.size_at(index, start);

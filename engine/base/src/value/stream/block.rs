@@ -258,7 +258,7 @@ impl Block {
         base: StreamId,
         mut which: impl FnMut(&Item<'_>) -> Option<bool>,
     ) -> u64 {
-        let mut marks = SmallVec::<[_; 4]>::new();
+        let mut marks = SmallVec::<_, 4>::new();
         for item in self.items(base) {
             if item.is_deleted() {
                 // Already deleted entries only matter for where to stop.

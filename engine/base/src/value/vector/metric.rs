@@ -19,8 +19,8 @@ pub trait Metric {
     fn measure(&self, from: u32, others: &mut [Found]);
 
     /// Some elements with their distances from one.
-    fn measured(&self, from: u32, others: impl Iterator<Item = u32>) -> SmallVec<[Found; 32]> {
-        let mut others: SmallVec<_> = others.map(Found::unmeasured).collect();
+    fn measured(&self, from: u32, others: impl Iterator<Item = u32>) -> SmallVec<Found, 32> {
+        let mut others: SmallVec<_, _> = others.map(Found::unmeasured).collect();
         self.measure(from, &mut others);
         others
     }

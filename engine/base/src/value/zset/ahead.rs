@@ -28,7 +28,7 @@ impl ZSet {
 /// Prefetches the index entries of all lookups, then the slots of their leaves, and then the leaves.
 pub fn fetch(lookups: &[Ahead<'_>]) {
     lookups.iter().for_each(|ahead| ahead.1.prefetch());
-    let mut leaves = SmallVec::<[_; TOGETHER]>::new();
+    let mut leaves = SmallVec::<_, TOGETHER>::new();
     for Ahead(tree, lookup) in lookups {
         if let Some(leaf) = lookup.leaves().next().map(|number| tree.leaf(number)) {
             probe::prefetch_at(leaf);

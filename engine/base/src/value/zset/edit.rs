@@ -147,7 +147,7 @@ impl Tree {
             }
             let leaf = self.leaf(place.leaf);
             let n = left.min(leaf.count() - place.at);
-            let hashes: smallvec::SmallVec<[u32; 64]> = (place.at..place.at + n)
+            let hashes: smallvec::SmallVec<u32, 64> = (place.at..place.at + n)
                 .map(|at| self.hash(leaf.member(at)).0)
                 .collect();
             hashes.iter().for_each(|hash| self.index.prefetch(*hash));
@@ -297,7 +297,7 @@ impl Tree {
         }
         let cut = leaf.middle();
         let bound = leaf.score(cut);
-        let hashes: smallvec::SmallVec<[u32; 64]> = (cut..count)
+        let hashes: smallvec::SmallVec<u32, 64> = (cut..count)
             .map(|at| self.hash(leaf.member(at)).0)
             .collect();
         hashes.iter().for_each(|hash| self.index.prefetch(*hash));
@@ -399,7 +399,7 @@ impl Tree {
         }
         let count = right.iter().map(|child| child.count).sum();
         let bound = right[0].bound;
-        let numbers: smallvec::SmallVec<[u32; FANOUT]> =
+        let numbers: smallvec::SmallVec<u32, FANOUT> =
             right.iter().map(|child| child.number).collect();
         let new = self.new_node(Node {
             parent,
@@ -540,7 +540,7 @@ impl Tree {
                 (right.number, left.number)
             };
             let moved = self.leaf(lose);
-            let hashes: smallvec::SmallVec<[u32; 64]> = (0..moved.count())
+            let hashes: smallvec::SmallVec<u32, 64> = (0..moved.count())
                 .map(|at| self.hash(moved.member(at)).0)
                 .collect();
             for hash in hashes {

@@ -89,8 +89,8 @@ impl Segment {
         let count = self.entries().len();
         let full = self.0.as_ref().is_none_or(|words| words.len() == count + 1);
         if full {
-            let mut entries: smallvec::SmallVec<[u64; 128]> =
-                smallvec::SmallVec::from_slice(self.entries());
+            let mut entries: smallvec::SmallVec<u64, 128> =
+                smallvec::SmallVec::from(self.entries());
             entries.insert(at, entry);
             *self = Segment::of(&entries);
             return;
@@ -302,9 +302,8 @@ impl Index {
         };
         let count = self.segments.len();
         let segment = self.segments.get_mut(count - (1 << count.ilog2()));
-        let mut entries: smallvec::SmallVec<[u64; 128]> =
-            smallvec::SmallVec::from_slice(segment.entries());
-        entries.extend_from_slice(last.entries());
+        let mut entries: smallvec::SmallVec<u64, 128> = smallvec::SmallVec::from(segment.entries());
+        entries.extend_from_slice_copy(last.entries());
         self.memory -= segment.memory_bytes() + last.memory_bytes();
         *segment = Segment::of(&entries);
         self.memory += segment.memory_bytes();

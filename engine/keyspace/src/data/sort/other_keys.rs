@@ -36,7 +36,7 @@ fn look_up<R>(
             field,
         } => (before, after, field),
     };
-    let name: smallvec::SmallVec<[u8; 128]> = [before, element, after]
+    let name: smallvec::SmallVec<u8, 128> = [before, element, after]
         .into_iter()
         .flatten()
         .copied()
@@ -45,7 +45,7 @@ fn look_up<R>(
     let Some(place) = d.lookup_read(key) else {
         return emit(d, None);
     };
-    let value: Option<smallvec::SmallVec<[u8; 128]>> =
+    let value: Option<smallvec::SmallVec<u8, 128>> =
         KeyPattern::read(d.value(place), field, d.due_before());
     emit(d, value.as_deref())
 }
@@ -55,7 +55,7 @@ fn look_up_weights(d: &mut Data<'_>, items: &mut Items, alpha: bool, by: Pattern
     let mut all = true;
     let mut allowance = d.allowance_to_reply().beyond(items.buffer.len());
     for i in 0..items.list.len() {
-        let element: smallvec::SmallVec<[u8; 64]> = items.text(&items.list[i]).into();
+        let element: smallvec::SmallVec<u8, 64> = items.text(&items.list[i]).into();
         look_up(d, by, &element, |_, value| {
             all &= value.is_none_or(|weight| items.weigh(i, weight, alpha));
         });

@@ -210,7 +210,7 @@ fn journal(
         return;
     }
     let (length, first);
-    let mut words = SmallVec::<[&[u8]; 16]>::from_slice(args);
+    let mut words = SmallVec::<&[u8], 16>::from(args);
     if let Some(id) = id {
         words[o.id_at] = id;
     }

@@ -31,7 +31,7 @@ pub fn xack(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.int(0);
         return Ok(());
     };
-    let mut ids = SmallVec::<[_; 16]>::with_capacity(args.len() - 3);
+    let mut ids = SmallVec::<_, 16>::with_capacity(args.len() - 3);
     for arg in &args[3..] {
         ids.push(strict_id(arg)?);
     }

@@ -29,7 +29,7 @@ use crate::value::number::parse_i64;
 use crate::value::stream::{Entries, Stream, StreamId};
 
 /// Something for each stream of a request.
-type PerStream<T> = SmallVec<[T; 4]>;
+type PerStream<T> = SmallVec<T, 4>;
 
 /// What MAXCOUNT and MAXSIZE leave for the rest of the reply.
 struct Allowance {

@@ -93,13 +93,13 @@ impl Queue {
     }
 
     /// Takes the first places: a group, or fewer if their values are larger than `most_bytes`.
-    pub fn take(&mut self, most_bytes: usize) -> SmallVec<[Waiting; GROUP]> {
+    pub fn take(&mut self, most_bytes: usize) -> SmallVec<Waiting, GROUP> {
         let Some(batch) = self.batches.front_mut() else {
             return SmallVec::new();
         };
         let left = &batch.places[batch.taken..];
         let count = (most_bytes * left.len() / batch.value_bytes.max(1)).clamp(1, GROUP);
-        let group = SmallVec::from_slice(&left[..count.min(left.len())]);
+        let group = SmallVec::from(&left[..count.min(left.len())]);
         let value_bytes = batch.value_bytes * group.len() / left.len();
         batch.taken += group.len();
         batch.value_bytes -= value_bytes;

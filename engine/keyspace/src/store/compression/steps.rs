@@ -426,7 +426,7 @@ impl Store {
     /// Goes on with the sweep, if there is one; returns the work.
     fn sweep_bucket(&mut self, ceiling: usize) -> Option<usize> {
         let (db, position) = self.compression.sweep.next?;
-        let mut places = SmallVec::<[Place; 16]>::new();
+        let mut places = SmallVec::<Place, 16>::new();
         let next = self.databases[db].table.walk(position, |place, entry| {
             prefetch_lines(entry.address(), 0);
             places.push(place);

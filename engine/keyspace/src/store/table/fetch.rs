@@ -17,7 +17,7 @@ const ENTRY_BYTES: usize = 128;
 /// Most bytes of a long string that are prefetched. The processor follows a longer copy by itself.
 const TEXT_BYTES: usize = 512;
 
-type Batch<T> = SmallVec<[T; 32]>;
+type Batch<T> = SmallVec<T, 32>;
 
 /// Prefetches what several lookups will read. Call it before the first lookup, with the segments already prefetched
 /// ([`Table::prefetch_segment`]).

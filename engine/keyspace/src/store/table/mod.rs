@@ -331,7 +331,7 @@ impl Table {
         &mut self,
         position: u64,
         mover: &mut Mover<'_>,
-    ) -> (SmallVec<[Place; 16]>, Option<u64>) {
+    ) -> (SmallVec<Place, 16>, Option<u64>) {
         let index = self.segment_index(position);
         let segment = &mut self.segments[index];
         let home = segment.home(segment.tag(position));

@@ -139,7 +139,7 @@ impl Table {
             (!mem::replace(&mut is_begun[at], true)).then_some(Series { segment, next })
         };
         let starts = (0..words.len()).step_by(words.len().div_ceil(SERIES).max(1));
-        let mut all: SmallVec<[Series; SERIES]> = starts.filter_map(&mut begin).collect();
+        let mut all: SmallVec<Series, SERIES> = starts.filter_map(&mut begin).collect();
         let mut all = &mut all[..];
         let mut slots = [&ptr::null_mut(); SERIES];
         while !all.is_empty() {

@@ -182,7 +182,7 @@ impl<'a> Reader<'a> {
             distance: self.number()?,
             sort_key: match (self.number()?, self.bytes()?) {
                 (Some(number), _) => SortKey::Number(number),
-                (None, Some(text)) => SortKey::Text(Word::from_slice(text)),
+                (None, Some(text)) => SortKey::Text(Word::from(text)),
                 (None, None) => SortKey::Missing,
             },
             payload: self.bytes()?.map(Vec::from),

@@ -170,7 +170,7 @@ impl Order {
                 let key = |id| match view.index.sort_value(id, field, view.due_before) {
                     SortValue::Missing => SortKey::Missing,
                     SortValue::Number(number) => SortKey::Number(number),
-                    SortValue::Text(text) => SortKey::Text(Word::from_slice(text)),
+                    SortValue::Text(text) => SortKey::Text(Word::from(text)),
                 };
                 return Ok(documents.map(key).collect());
             }

@@ -116,7 +116,7 @@ impl<'a> Parser<'a> {
         loop {
             self.count_node()?;
             let pattern = self.tag(if keeps_case {
-                Word::from_slice
+                |text| Word::from(text)
             } else {
                 lower_case
             })?;
