@@ -1,6 +1,9 @@
 //! What a row of the command table is made of: flags, ACL categories, and where the keys are.
 
+mod properties;
 pub mod tip;
+
+pub use properties::Properties;
 
 use crate::data::keys::ParsedKeys;
 

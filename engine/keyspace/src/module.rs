@@ -8,7 +8,7 @@ pub mod query;
 
 use alloc::string::String;
 
-use crate::command_spec::{KeyParser, KeySpec, flag, tip};
+use crate::command_spec::{KeyParser, KeySpec, Properties, flag};
 use crate::data::context::DataHandler;
 use crate::data_type::TypeInfo;
 use crate::store::NewIndex;
@@ -99,8 +99,10 @@ pub struct ModuleCommand {
     pub keys: &'static [KeySpec],
     /// Finds the keys, where the command's options decide which words are keys.
     pub key_parser: Option<KeyParser>,
-    /// Command tips, as in COMMAND INFO, and [private ones](crate::command_spec::tip).
+    /// Command tips, as in COMMAND INFO.
     pub tips: &'static [&'static str],
+    /// What the engine has to know of it besides.
+    pub properties: Properties,
     /// Executes it.
     pub handler: DataHandler,
     /// What COMMAND DOCS says.
@@ -110,7 +112,7 @@ pub struct ModuleCommand {
 impl ModuleCommand {
     /// Whether it is a [query].
     pub const fn is_query(&self) -> bool {
-        self.has_tip(tip::QUERY)
+        self.has(Properties::QUERY)
     }
 
     /// Whether it changes data or definitions.
@@ -118,16 +120,9 @@ impl ModuleCommand {
         self.flags & flag::WRITE != 0
     }
 
-    /// Whether it has this tip.
-    pub const fn has_tip(&self, tip: &str) -> bool {
-        let mut tips = self.tips;
-        while let [first, rest @ ..] = tips {
-            if first.as_bytes().eq_ignore_ascii_case(tip.as_bytes()) {
-                return true;
-            }
-            tips = rest;
-        }
-        false
+    /// Whether it has any of these properties.
+    pub const fn has(&self, properties: Properties) -> bool {
+        self.properties.intersects(properties)
     }
 }
 
@@ -151,13 +146,13 @@ pub struct ModuleDoc {
 /// Makes the [`ModuleCommand`]s of a module. A row is
 ///
 /// ```text
-/// "name" arity [FLAGS] [CATEGORIES "own category"?] [key specs] [tips] handler (, key parser)?
+/// "name" arity [FLAGS] [CATEGORIES "own category"?] [key specs] [tips PROPERTIES] handler (, key parser)?
 ///     => "NAME" "since" "complexity" "summary" "syntax" (deprecated "since" "replacement")?;
 /// ```
 #[macro_export]
 macro_rules! module_commands {
     ($($name:literal $arity:literal [$($flag:ident)*] [$($category:ident)* $($own:literal)?] [$($key:expr),*]
-       [$($tip:expr),*] $handler:expr $(, $key_parser:expr)?
+       [$($tip:literal),* $($property:ident)*] $handler:expr $(, $key_parser:expr)?
        => $upper:literal $since:literal $complexity:literal $summary:literal $syntax:literal
        $(deprecated $gone:literal $instead:literal)?;)*) => {
         &[$($crate::module::ModuleCommand {
@@ -169,6 +164,8 @@ macro_rules! module_commands {
             keys: &[$($key),*],
             key_parser: $crate::module_commands!(@option $($key_parser)?),
             tips: &[$($tip),*],
+            properties: $crate::command_spec::Properties::empty()
+                $(.union($crate::command_spec::Properties::$property))*,
             handler: $handler,
             doc: $crate::module::ModuleDoc {
                 name: $upper,

@@ -3,7 +3,6 @@
 //! Unlike Redis's, the keys say which permission they need, and `CMS.MERGE` names its sources.
 
 use reprise_keyspace::command_spec::key::{ACCESS, DELETE, INSERT, RO, RW, UPDATE};
-use reprise_keyspace::command_spec::tip::QUICK;
 use reprise_keyspace::command_spec::{at, numbered};
 use reprise_keyspace::module::ModuleCommand;
 use reprise_keyspace::module_commands;

@@ -8,7 +8,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::exec::parts::Server;
 use crate::exec::permission::key_flags as key_flags_in;
-use crate::exec::table::{Begin, Command, Find, Index, KeySpec, flag, key, tip};
+use crate::exec::table::{Begin, Command, Find, Index, KeySpec, flag, key};
 use crate::registry::CATEGORIES;
 use crate::resp::Output;
 use crate::value::glob::glob_match;
@@ -108,9 +108,8 @@ fn write_info(out: &mut Output, command: &Command) {
     out.int(last);
     out.int(step);
     write_names(out, CATEGORIES, command.categories, "@");
-    let tips = || command.tips.iter().filter(|tip| tip::is_public(tip));
-    out.set(tips().count());
-    tips().for_each(|tip| out.bulk(tip.as_bytes()));
+    out.set(command.tips.len());
+    (command.tips.iter()).for_each(|tip| out.bulk(tip.as_bytes()));
     out.set(command.keys.len());
     command
         .keys

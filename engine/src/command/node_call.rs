@@ -8,7 +8,7 @@ use crate::exec::leader_gate::needs_leader;
 use crate::exec::parts::Server;
 use crate::exec::permission;
 use crate::exec::request::resolve;
-use crate::exec::table::{flag, tip};
+use crate::exec::table::{Properties, flag};
 use crate::forward::node_call;
 use crate::state::calls::Peer;
 
@@ -54,7 +54,7 @@ fn call(s: &mut Server<'_>, peer: Peer, id: Option<NodeId>, words: &[&[u8]]) -> 
     let found = resolve(words, s.parts.index.find(words[0]))?;
     // In a group, a read would wait for the leader.
     let is_local = s.parts.cluster.is_some() || !needs_leader(found.1);
-    if !found.1.has_tip(tip::CALLABLE) || !is_local {
+    if !found.1.has(Properties::CALLABLE) || !is_local {
         return Err(CommandError::fixed(
             "ERR This command cannot be sent to another node",
         ));

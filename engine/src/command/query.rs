@@ -14,7 +14,7 @@ use crate::data::pace::{Pace, at_once};
 use crate::exec::parts::Server;
 use crate::exec::permission;
 use crate::exec::request::wrong_arity;
-use crate::exec::table::{Command, tip};
+use crate::exec::table::{Command, Properties};
 use crate::face::Now;
 use crate::forward::define::{self, CHECK, KEEP};
 use crate::forward::query::{Assignment, Coverage};
@@ -108,7 +108,7 @@ fn hides_keys_from_node(s: &Server<'_>, args: &[&[u8]]) -> bool {
 
 /// Whether a node is only asked for the version of its definitions.
 fn is_check(command: &Command, words: &[&[u8]]) -> bool {
-    command.has_tip(tip::DEFINES) && words.last() == Some(&CHECK)
+    command.has(Properties::DEFINES) && words.last() == Some(&CHECK)
 }
 
 /// Calls the module's handler.

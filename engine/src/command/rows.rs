@@ -1,4 +1,4 @@
-//! The rows of the command table: name, arity, flags, ACL categories, keys, tips, handler.
+//! The rows of the command table: name, arity, flags, ACL categories, keys, tips and properties, handler.
 //!
 //! The facts are those of COMMAND INFO in Redis 7.0.
 
@@ -23,7 +23,7 @@ use crate::exec::table::key::{
     VARIABLE_FLAGS,
 };
 use crate::exec::table::{
-    Command, Index, at, commands, hidden, keyword, numbered, numbered_by, span, tip, unknown,
+    Command, Index, Properties, at, commands, hidden, keyword, numbered, numbered_by, span, unknown,
 };
 use crate::exec::{monitor, pubsub, tracking, transaction};
 use crate::migrate;
@@ -93,11 +93,14 @@ const fn row_of(command: &ModuleCommand) -> Command {
         keys: command.keys,
         key_parser: command.key_parser,
         tips: command.tips,
+        properties: command.properties,
         handler: match () {
             () if command.is_query() => Server(super::query::run),
-            () if command.has_tip(tip::SCOPED) => Server(super::query::run_scoped),
-            () if command.has_tip(tip::DEFINES) => Server(super::query::define),
-            () if command.has_tip(tip::CONFIGURES) => Server(super::module::configure_by_command),
+            () if command.has(Properties::SCOPED) => Server(super::query::run_scoped),
+            () if command.has(Properties::DEFINES) => Server(super::query::define),
+            () if command.has(Properties::CONFIGURES) => {
+                Server(super::module::configure_by_command)
+            }
             () => Data(command.handler),
         },
         subcommands: &[],
@@ -106,7 +109,7 @@ const fn row_of(command: &ModuleCommand) -> Command {
 
 static STRING: &[Command] = &commands! {
     "get" 2 [READONLY FAST] [READ STRING FAST] [at(1, RO | ACCESS)] [] Data(string::get);
-    "set" -3 [WRITE DENYOOM] [WRITE STRING SLOW] [at(1, RW | ACCESS | UPDATE | VARIABLE_FLAGS)] [tip::QUICK] Data(string::set);
+    "set" -3 [WRITE DENYOOM] [WRITE STRING SLOW] [at(1, RW | ACCESS | UPDATE | VARIABLE_FLAGS)] [QUICK] Data(string::set);
     "setnx" 3 [WRITE DENYOOM FAST] [WRITE STRING FAST] [at(1, OW | INSERT)] [] Data(string::setnx);
     "setex" 4 [WRITE DENYOOM] [WRITE STRING SLOW] [at(1, OW | UPDATE)] [] Data(string::setex);
     "psetex" 4 [WRITE DENYOOM] [WRITE STRING SLOW] [at(1, OW | UPDATE)] [] Data(string::psetex);
@@ -135,31 +138,31 @@ static STRING: &[Command] = &commands! {
 };
 
 static REPLICATION: &[Command] = &commands! {
-    "replicaof" 3 [NO_ASYNC_LOADING ADMIN NOSCRIPT STALE] [ADMIN SLOW DANGEROUS] [] [tip::CHANGES_PRIMARY] Server(replication::replicaof);
-    "slaveof" 3 [NO_ASYNC_LOADING ADMIN NOSCRIPT STALE] [ADMIN SLOW DANGEROUS] [] [tip::CHANGES_PRIMARY] Server(replication::slaveof);
+    "replicaof" 3 [NO_ASYNC_LOADING ADMIN NOSCRIPT STALE] [ADMIN SLOW DANGEROUS] [] [CHANGES_PRIMARY] Server(replication::replicaof);
+    "slaveof" 3 [NO_ASYNC_LOADING ADMIN NOSCRIPT STALE] [ADMIN SLOW DANGEROUS] [] [CHANGES_PRIMARY] Server(replication::slaveof);
     "failover" -1 [ADMIN NOSCRIPT STALE] [ADMIN SLOW DANGEROUS] [] [] Server(replication::failover);
-    "replconf" -1 [ADMIN NOSCRIPT LOADING STALE ALLOW_BUSY] [ADMIN SLOW DANGEROUS] [] [tip::FROM_REPLICA] Server(replication::replconf);
-    "psync" -3 [NO_ASYNC_LOADING ADMIN NO_MULTI NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [tip::CONTINUES_STREAM] Server(replication::psync);
+    "replconf" -1 [ADMIN NOSCRIPT LOADING STALE ALLOW_BUSY] [ADMIN SLOW DANGEROUS] [] [FROM_REPLICA] Server(replication::replconf);
+    "psync" -3 [NO_ASYNC_LOADING ADMIN NO_MULTI NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [CONTINUES_STREAM] Server(replication::psync);
     "sync" 1 [NO_ASYNC_LOADING ADMIN NO_MULTI NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(replication::sync);
-    "role" 1 [NOSCRIPT LOADING STALE FAST] [ADMIN FAST DANGEROUS] [] [tip::SHOWS] Server(replication::role);
-    "wait" 3 [BLOCKING] [SLOW BLOCKING CONNECTION] [] ["request_policy:all_shards", "response_policy:agg_min", tip::NEEDS_LEADER] Server(replication::wait);
-    "waitaof" 4 [BLOCKING] [SLOW BLOCKING CONNECTION] [] ["request_policy:all_shards", "response_policy:agg_min", tip::NEEDS_LEADER] Server(replication::waitaof);
+    "role" 1 [NOSCRIPT LOADING STALE FAST] [ADMIN FAST DANGEROUS] [] [SHOWS] Server(replication::role);
+    "wait" 3 [BLOCKING] [SLOW BLOCKING CONNECTION] [] ["request_policy:all_shards", "response_policy:agg_min" NEEDS_LEADER] Server(replication::wait);
+    "waitaof" 4 [BLOCKING] [SLOW BLOCKING CONNECTION] [] ["request_policy:all_shards", "response_policy:agg_min" NEEDS_LEADER] Server(replication::waitaof);
     "group" -2 [] [SLOW] [] [] Container => GROUP;
 };
 
 static GROUP: &[Command] = &commands! {
-    "group|add" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::add);
+    "group|add" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [NEEDS_LEADER] Server(group::add);
     "group|call" -4 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] ["nondeterministic_output"] Server(node_call::in_group);
-    "group|forward" -5 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [tip::FROM_MEMBER] Server(group::forward);
-    "group|handover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::handover);
-    "group|hello" -3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [tip::FROM_MEMBER] Server(group::hello);
+    "group|forward" -5 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(group::forward);
+    "group|handover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [NEEDS_LEADER] Server(group::handover);
+    "group|hello" -3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(group::hello);
     "group|help" 2 [LOADING STALE] [SLOW] [] [] Server(group::help);
     "group|join" 2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::join);
-    "group|prove" 5 [NOSCRIPT NO_MULTI LOADING STALE NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [SLOW CONNECTION] [] [tip::FROM_MEMBER] Server(group_proof::prove);
+    "group|prove" 5 [NOSCRIPT NO_MULTI LOADING STALE NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [SLOW CONNECTION] [] [FROM_MEMBER] Server(group_proof::prove);
     "group|recover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::recover);
-    "group|remove" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::remove);
+    "group|remove" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [NEEDS_LEADER] Server(group::remove);
     "group|restore" 3 [ADMIN NOSCRIPT NO_MULTI STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::restore);
-    "group|status" 2 [NOSCRIPT LOADING STALE] [SLOW] [] ["nondeterministic_output", tip::SHOWS] Server(group::status);
+    "group|status" 2 [NOSCRIPT LOADING STALE] [SLOW] [] ["nondeterministic_output" SHOWS] Server(group::status);
 };
 
 static LIST: &[Command] = &commands! {
@@ -192,11 +195,11 @@ static LIST: &[Command] = &commands! {
 };
 
 static TRANSACTION: &[Command] = &commands! {
-    "multi" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [] [tip::BEGINS_TRANSACTION] Server(transaction::multi);
+    "multi" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [] [BEGINS_TRANSACTION] Server(transaction::multi);
     "exec" 1 [NOSCRIPT LOADING STALE SKIP_SLOWLOG EXEC UNQUEUED] [SLOW TRANSACTION] [] [] Server(transaction::exec);
     "discard" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [] [] Server(transaction::discard);
-    "watch" -2 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [span(1, -1, 1, RO)] [tip::WATCHES] Server(transaction::watch);
-    "unwatch" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY] [FAST TRANSACTION] [] [tip::ANY_NODE] Server(transaction::unwatch);
+    "watch" -2 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [span(1, -1, 1, RO)] [WATCHES] Server(transaction::watch);
+    "unwatch" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY] [FAST TRANSACTION] [] [ANY_NODE] Server(transaction::unwatch);
 };
 
 static CLIENT: &[Command] = &commands! {
@@ -214,7 +217,7 @@ static CLIENT: &[Command] = &commands! {
     "client|id" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(client::id);
     "client|info" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] ["nondeterministic_output"] Server(client::info);
     "client|kill" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::kill);
-    "client|list" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] ["nondeterministic_output", tip::SHOWS] Server(client::list);
+    "client|list" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] ["nondeterministic_output" SHOWS] Server(client::list);
     "client|no-evict" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::no_evict);
     "client|reply" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(client::reply);
     "client|setinfo" 4 [NOSCRIPT LOADING STALE ALLOW_SUSPENDED] [SLOW CONNECTION] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(client::setinfo);
@@ -225,14 +228,14 @@ static CLIENT: &[Command] = &commands! {
 };
 
 static CONNECTION: &[Command] = &commands! {
-    "ping" -1 [FAST NO_STATE ALLOW_SUBSCRIBED ALLOW_SUSPENDED] [FAST CONNECTION] [] ["request_policy:all_shards", "response_policy:all_succeeded", tip::ANY_NODE, tip::REPORTS_DISK_ERROR, tip::SHOWS] Server(connection::ping);
-    "echo" 2 [LOADING STALE FAST NO_STATE ALLOW_SUSPENDED] [FAST CONNECTION] [] [tip::ANY_NODE, tip::SHOWS] Server(connection::echo);
+    "ping" -1 [FAST NO_STATE ALLOW_SUBSCRIBED ALLOW_SUSPENDED] [FAST CONNECTION] [] ["request_policy:all_shards", "response_policy:all_succeeded" ANY_NODE REPORTS_DISK_ERROR SHOWS] Server(connection::ping);
+    "echo" 2 [LOADING STALE FAST NO_STATE ALLOW_SUSPENDED] [FAST CONNECTION] [] [ANY_NODE SHOWS] Server(connection::echo);
     "hello" -1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::hello);
     "auth" -2 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::auth);
     "quit" -1 [ALLOW_BUSY NOSCRIPT LOADING STALE FAST NO_AUTH UNQUEUED ALLOW_SUBSCRIBED ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::quit);
     "reset" 1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY UNQUEUED ALLOW_SUBSCRIBED] [FAST CONNECTION] [] [] Server(connection::reset);
     "select" 2 [LOADING STALE FAST SELECT NO_STATE ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::select);
-    "client" -2 [] [SLOW] [] [tip::KEEPS_CACHING] Container => CLIENT;
+    "client" -2 [] [SLOW] [] [KEEPS_CACHING] Container => CLIENT;
 };
 
 static PERSISTENCE: &[Command] = &commands! {
@@ -253,13 +256,13 @@ static GENERIC: &[Command] = &commands! {
     "randomkey" 1 [READONLY] [KEYSPACE READ SLOW] [] ["request_policy:all_shards", "response_policy:special", "nondeterministic_output"] Data(scan::randomkey);
     "rename" 3 [WRITE] [KEYSPACE WRITE SLOW] [at(1, RW | ACCESS | DELETE), at(2, OW | UPDATE)] [] Data(generic::rename);
     "renamenx" 3 [WRITE FAST] [KEYSPACE WRITE FAST] [at(1, RW | ACCESS | DELETE), at(2, OW | INSERT)] [] Data(generic::renamenx);
-    "copy" -3 [WRITE DENYOOM] [KEYSPACE WRITE SLOW] [at(1, RO | ACCESS | OTHER_DB), at(2, OW | UPDATE | OTHER_DB)] [tip::DB_OPTION] Data(generic::copy);
+    "copy" -3 [WRITE DENYOOM] [KEYSPACE WRITE SLOW] [at(1, RO | ACCESS | OTHER_DB), at(2, OW | UPDATE | OTHER_DB)] [DB_OPTION] Data(generic::copy);
     "move" 3 [WRITE FAST] [KEYSPACE WRITE FAST] [at(1, RW | ACCESS | UPDATE | OTHER_DB)] [] Data(generic::move_key);
     "touch" -2 [READONLY FAST] [KEYSPACE READ FAST] [span(1, -1, 1, RO)] ["request_policy:multi_shard", "response_policy:agg_sum"] Data(generic::touch);
     "dbsize" 1 [READONLY FAST ALL_SHARDS] [KEYSPACE READ FAST] [] ["request_policy:all_shards", "response_policy:agg_sum"] Data(generic::dbsize);
-    "flushdb" -1 [WRITE ALL_SHARDS] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded", tip::WRITES_DATABASE, tip::WRITES_ALL_KEYS] Data(generic::flushdb);
-    "flushall" -1 [WRITE ALL_DBS ALL_SHARDS] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded", tip::WRITES_DATABASE, tip::WRITES_ALL_KEYS] Server(persistence::flushall);
-    "swapdb" 3 [WRITE FAST] [KEYSPACE WRITE FAST DANGEROUS] [] [tip::WRITES_DATABASE, tip::SWAPS_DATABASES] Data(generic::swapdb);
+    "flushdb" -1 [WRITE ALL_SHARDS] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded" WRITES_DATABASE WRITES_ALL_KEYS] Data(generic::flushdb);
+    "flushall" -1 [WRITE ALL_DBS ALL_SHARDS] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded" WRITES_DATABASE WRITES_ALL_KEYS] Server(persistence::flushall);
+    "swapdb" 3 [WRITE FAST] [KEYSPACE WRITE FAST DANGEROUS] [] [WRITES_DATABASE SWAPS_DATABASES] Data(generic::swapdb);
     "object" -2 [] [SLOW] [] [] Container => OBJECT;
 };
 
@@ -274,8 +277,8 @@ static OBJECT: &[Command] = &commands! {
 static DUMP: &[Command] = &commands! {
     "dump" 2 [READONLY] [KEYSPACE READ SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(dump::dump);
     "restore" -4 [WRITE DENYOOM] [KEYSPACE WRITE SLOW DANGEROUS] [at(1, OW | UPDATE)] [] Data(restore::restore);
-    "migrate" -6 [WRITE MOVABLE_KEYS] [KEYSPACE WRITE SLOW DANGEROUS] [at(3, RW | ACCESS | DELETE | SENT), keyword("KEYS", -2, -1, 1, 0, RW | ACCESS | DELETE | INCOMPLETE | SENT)] ["nondeterministic_output", tip::BOUND_TO_NODE] Server(migrate::migrate), migrate::keys;
-    "restore-asking" -4 [WRITE DENYOOM ASKING] [KEYSPACE WRITE SLOW DANGEROUS] [at(1, OW | UPDATE)] [tip::BOUND_TO_NODE] Data(restore::restore);
+    "migrate" -6 [WRITE MOVABLE_KEYS] [KEYSPACE WRITE SLOW DANGEROUS] [at(3, RW | ACCESS | DELETE | SENT), keyword("KEYS", -2, -1, 1, 0, RW | ACCESS | DELETE | INCOMPLETE | SENT)] ["nondeterministic_output" BOUND_TO_NODE] Server(migrate::migrate), migrate::keys;
+    "restore-asking" -4 [WRITE DENYOOM ASKING] [KEYSPACE WRITE SLOW DANGEROUS] [at(1, OW | UPDATE)] [BOUND_TO_NODE] Data(restore::restore);
 };
 
 static EXPIRE: &[Command] = &commands! {
@@ -301,8 +304,8 @@ static STREAM: &[Command] = &commands! {
     "xsetid" -3 [WRITE DENYOOM FAST] [WRITE STREAM FAST] [at(1, RW | UPDATE)] [] Data(stream::add::xsetid);
     "xack" -4 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | UPDATE)] [] Data(stream::pending::xack);
     "xpending" -3 [READONLY] [READ STREAM SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(stream::pending::xpending);
-    "xclaim" -6 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | UPDATE)] ["nondeterministic_output", tip::RETURNS_DATA] Data(stream::claim::xclaim);
-    "xautoclaim" -6 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | DELETE)] ["nondeterministic_output", tip::RETURNS_DATA] Data(stream::claim::xautoclaim);
+    "xclaim" -6 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | UPDATE)] ["nondeterministic_output" RETURNS_DATA] Data(stream::claim::xclaim);
+    "xautoclaim" -6 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | DELETE)] ["nondeterministic_output" RETURNS_DATA] Data(stream::claim::xautoclaim);
     "xinfo" -2 [] [SLOW] [] [] Container => XINFO;
     "xdel" -3 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | DELETE)] [] Data(stream::delete::xdel);
     "xdelex" -5 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | DELETE)] [] Data(stream::delete::xdelex);
@@ -411,7 +414,7 @@ static COMMAND: &[Command] = &commands! {
 };
 
 static CONFIG: &[Command] = &commands! {
-    "config|get" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(config::get);
+    "config|get" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(config::get);
     "config|help" 2 [LOADING STALE] [SLOW] [] [] Server(config::help);
     "config|resetstat" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(config::resetstat);
     "config|rewrite" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(config::rewrite);
@@ -423,33 +426,33 @@ static ACL: &[Command] = &commands! {
     "acl|deluser" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(acl::deluser);
     "acl|dryrun" -4 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(acl::dryrun);
     "acl|genpass" -2 [NOSCRIPT LOADING STALE] [SLOW] [] [] Server(acl::genpass);
-    "acl|getuser" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(acl::getuser);
+    "acl|getuser" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(acl::getuser);
     "acl|help" 2 [LOADING STALE] [SLOW] [] [] Server(acl::help);
-    "acl|list" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(acl::list);
+    "acl|list" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(acl::list);
     "acl|load" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(acl::load);
-    "acl|log" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS, tip::READS_ALL_KEYS] Server(acl::log);
+    "acl|log" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS READS_ALL_KEYS] Server(acl::log);
     "acl|save" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(acl::save);
     "acl|setuser" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(acl::setuser);
-    "acl|users" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(acl::users);
+    "acl|users" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(acl::users);
     "acl|whoami" 2 [NOSCRIPT LOADING STALE] [SLOW] [] [] Server(acl::whoami);
 };
 
 static SERVER: &[Command] = &commands! {
     "acl" -2 [] [SLOW] [] [] Container => ACL;
     "command" -1 [LOADING STALE] [SLOW CONNECTION] [] ["nondeterministic_output_order"] Server(introspection::all) => COMMAND;
-    "info" -1 [LOADING STALE ALLOW_SUSPENDED] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special", tip::SHOWS, tip::CALLABLE] Server(info::info);
-    "time" 1 [LOADING STALE FAST NO_STATE ALLOW_SUSPENDED] [FAST] [] ["nondeterministic_output", tip::ANY_NODE, tip::SHOWS] Server(info::time);
-    "debug" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::READS_ALL_KEYS, tip::WRITES_ALL_KEYS] Server(debug::debug);
+    "info" -1 [LOADING STALE ALLOW_SUSPENDED] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special" SHOWS CALLABLE] Server(info::info);
+    "time" 1 [LOADING STALE FAST NO_STATE ALLOW_SUSPENDED] [FAST] [] ["nondeterministic_output" ANY_NODE SHOWS] Server(info::time);
+    "debug" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [READS_ALL_KEYS WRITES_ALL_KEYS] Server(debug::debug);
     "config" -2 [] [SLOW] [] [] Container => CONFIG;
 };
 
 static CLUSTER_GROUP: &[Command] = &commands! {
     "cluster" -2 [] [SLOW] [] [] Container => CLUSTER;
     "clusterscan" -2 [READONLY] [KEYSPACE READ SLOW] [at(1, NOT_KEY)] ["nondeterministic_output", "request_policy:special", "response_policy:special"] Server(cluster_scan::clusterscan);
-    "asking" 1 [FAST] [FAST CONNECTION] [] [tip::ASKS] Server(cluster::asking);
+    "asking" 1 [FAST] [FAST CONNECTION] [] [ASKS] Server(cluster::asking);
     "readonly" 1 [FAST LOADING STALE] [FAST CONNECTION] [] [] Server(cluster::readonly);
     "readwrite" 1 [FAST LOADING STALE] [FAST CONNECTION] [] [] Server(cluster::readwrite);
-    "trimslots" -5 [WRITE ALL_DBS] [KEYSPACE WRITE SLOW DANGEROUS] [] [tip::TRIMS_SLOTS, tip::WRITES_ALL_KEYS] Server(cluster_trim::trimslots);
+    "trimslots" -5 [WRITE ALL_DBS] [KEYSPACE WRITE SLOW DANGEROUS] [] [TRIMS_SLOTS WRITES_ALL_KEYS] Server(cluster_trim::trimslots);
 };
 
 static CLUSTER: &[Command] = &commands! {
@@ -457,59 +460,59 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|addslotsrange" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::addslotsrange);
     "cluster|bumpepoch" 2 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster::bumpepoch);
     "cluster|count-failure-reports" 3 [ADMIN STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster::count_failure_reports);
-    "cluster|countkeysinslot" 3 [STALE] [SLOW] [] [tip::READS_SLOT, tip::SHOWS] Server(cluster::countkeysinslot);
+    "cluster|countkeysinslot" 3 [STALE] [SLOW] [] [READS_SLOT SHOWS] Server(cluster::countkeysinslot);
     "cluster|delslots" -3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::delslots);
     "cluster|delslotsrange" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::delslotsrange);
     "cluster|failover" -2 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::failover);
-    "cluster|flushslot" -3 [WRITE ADMIN NO_ASYNC_LOADING ALL_DBS] [KEYSPACE WRITE ADMIN SLOW DANGEROUS] [] [tip::WRITES_ALL_KEYS] Server(cluster::flushslot);
+    "cluster|flushslot" -3 [WRITE ADMIN NO_ASYNC_LOADING ALL_DBS] [KEYSPACE WRITE ADMIN SLOW DANGEROUS] [] [WRITES_ALL_KEYS] Server(cluster::flushslot);
     "cluster|flushslots" 2 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::flushslots);
     "cluster|forget" 3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::forget);
-    "cluster|getkeysinslot" 4 [STALE] [SLOW] [] ["nondeterministic_output", tip::READS_SLOT, tip::SHOWS, tip::READS_ALL_KEYS] Server(cluster::getkeysinslot);
+    "cluster|getkeysinslot" 4 [STALE] [SLOW] [] ["nondeterministic_output" READS_SLOT SHOWS READS_ALL_KEYS] Server(cluster::getkeysinslot);
     "cluster|help" 2 [LOADING STALE] [SLOW] [] [] Server(cluster::help);
-    "cluster|info" 2 [STALE] [SLOW] [] ["nondeterministic_output", tip::SHOWS] Server(cluster::info);
-    "cluster|keyslot" 3 [STALE] [SLOW] [] [tip::SHOWS] Server(cluster::keyslot);
-    "cluster|links" 2 [STALE] [SLOW] [] ["nondeterministic_output", tip::SHOWS] Server(cluster::links);
+    "cluster|info" 2 [STALE] [SLOW] [] ["nondeterministic_output" SHOWS] Server(cluster::info);
+    "cluster|keyslot" 3 [STALE] [SLOW] [] [SHOWS] Server(cluster::keyslot);
+    "cluster|links" 2 [STALE] [SLOW] [] ["nondeterministic_output" SHOWS] Server(cluster::links);
     "cluster|meet" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::meet);
     "cluster|myshardid" 2 [STALE] [SLOW] [] ["nondeterministic_output"] Server(cluster::myshardid);
-    "cluster|myid" 2 [STALE] [SLOW] [] [tip::SHOWS] Server(cluster::myid);
-    "cluster|nodes" 2 [STALE] [SLOW] [] ["nondeterministic_output", tip::SHOWS] Server(cluster::nodes);
+    "cluster|myid" 2 [STALE] [SLOW] [] [SHOWS] Server(cluster::myid);
+    "cluster|nodes" 2 [STALE] [SLOW] [] ["nondeterministic_output" SHOWS] Server(cluster::nodes);
     "cluster|replicas" 3 [ADMIN STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster::replicas);
     "cluster|replicate" -3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::replicate);
     "cluster|reset" -2 [ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::reset);
     "cluster|saveconfig" 2 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::saveconfig);
     "cluster|set-config-epoch" 3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::set_config_epoch);
-    "cluster|setslot" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [tip::ASSIGNS_SLOT] Server(cluster::setslot);
-    "cluster|shards" 2 [LOADING STALE] [SLOW] [] ["nondeterministic_output", tip::SHOWS] Server(cluster::shards);
+    "cluster|setslot" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [ASSIGNS_SLOT] Server(cluster::setslot);
+    "cluster|shards" 2 [LOADING STALE] [SLOW] [] ["nondeterministic_output" SHOWS] Server(cluster::shards);
     "cluster|slaves" 3 [ADMIN STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster::slaves);
     "cluster|call" -4 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] ["nondeterministic_output"] Server(node_call::in_cluster);
     "cluster|slot-stats" -4 [STALE] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards"] Server(cluster_stats::slot_stats);
     "cluster|migrateslots" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::migrateslots);
     "cluster|getslotmigrations" 2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster_moves::getslotmigrations);
     "cluster|cancelslotmigrations" 2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::cancelslotmigrations);
-    "cluster|migration" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [tip::CONTROLS_MIGRATION] Server(cluster_moves::migration);
+    "cluster|migration" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [CONTROLS_MIGRATION] Server(cluster_moves::migration);
     "cluster|drain" -2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::drain);
     "cluster|import-from" -4 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT] [WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster::import_from);
     "cluster|peer" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::peer);
     "cluster|syncslots" -3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::syncslots);
-    "cluster|transfer" -3 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT ALL_DBS] [WRITE ADMIN SLOW DANGEROUS] [] [tip::TRANSFERS_SLOTS] Server(cluster_moves::transfer);
-    "cluster|slots" 2 [LOADING STALE] [SLOW] [] ["nondeterministic_output", tip::SHOWS] Server(cluster::slots);
+    "cluster|transfer" -3 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT ALL_DBS] [WRITE ADMIN SLOW DANGEROUS] [] [TRANSFERS_SLOTS] Server(cluster_moves::transfer);
+    "cluster|slots" 2 [LOADING STALE] [SLOW] [] ["nondeterministic_output" SHOWS] Server(cluster::slots);
 };
 
 static PUBSUB_GROUP: &[Command] = &commands! {
-    "publish" 3 [PUBSUB LOADING STALE FAST MAY_REPLICATE] [PUBSUB FAST] [] [tip::ANY_NODE] Server(pubsub::publish);
+    "publish" 3 [PUBSUB LOADING STALE FAST MAY_REPLICATE] [PUBSUB FAST] [] [ANY_NODE] Server(pubsub::publish);
     "spublish" 3 [PUBSUB LOADING STALE FAST MAY_REPLICATE] [PUBSUB FAST] [at(1, NOT_KEY)] [] Server(pubsub::spublish);
-    "psubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [tip::SUBSCRIBES_TO_PATTERNS] Server(pubsub::psubscribe);
+    "psubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [SUBSCRIBES_TO_PATTERNS] Server(pubsub::psubscribe);
     "punsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::punsubscribe);
-    "ssubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [tip::BOUND_TO_NODE, tip::SUBSCRIBES] Server(pubsub::ssubscribe);
-    "subscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [tip::SUBSCRIBES] Server(pubsub::subscribe);
-    "sunsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [tip::BOUND_TO_NODE] Server(pubsub::sunsubscribe);
+    "ssubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [BOUND_TO_NODE SUBSCRIBES] Server(pubsub::ssubscribe);
+    "subscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [SUBSCRIBES] Server(pubsub::subscribe);
+    "sunsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [BOUND_TO_NODE] Server(pubsub::sunsubscribe);
     "unsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::unsubscribe);
     "pubsub" -2 [] [SLOW] [] [] Container => PUBSUB;
 };
 
 static PUBSUB: &[Command] = &commands! {
-    "pubsub|channels" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [tip::SHOWS] Server(pubsub::channels);
-    "pubsub|numsub" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [tip::SHOWS] Server(pubsub::numsub);
+    "pubsub|channels" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [SHOWS] Server(pubsub::channels);
+    "pubsub|numsub" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [SHOWS] Server(pubsub::numsub);
     "pubsub|numpat" 2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::numpat);
     "pubsub|shardnumsub" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::shardnumsub);
     "pubsub|help" 2 [LOADING STALE] [SLOW] [] [] Server(pubsub::help);
@@ -526,70 +529,70 @@ static OBSERVATION: &[Command] = &commands! {
     "hotkeys" -2 [] [SLOW] [] [] Container => HOTKEYS;
     "history" -2 [] [SLOW] [] [] Container => HISTORY;
     "undo" -2 [] [SLOW] [] [] Container => UNDO;
-    "monitor" 1 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::READS_ALL_KEYS] Server(monitor::monitor);
+    "monitor" 1 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [READS_ALL_KEYS] Server(monitor::monitor);
 };
 
 static SLOWLOG: &[Command] = &commands! {
     "slowlog|help" 2 [LOADING STALE] [SLOW] [] [] Server(slowlog::help);
     "slowlog|reset" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(slowlog::reset);
-    "slowlog|len" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output", tip::SHOWS] Server(slowlog::len);
-    "slowlog|get" -2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output", tip::SHOWS, tip::READS_ALL_KEYS] Server(slowlog::get);
+    "slowlog|len" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output" SHOWS] Server(slowlog::len);
+    "slowlog|get" -2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output" SHOWS READS_ALL_KEYS] Server(slowlog::get);
 };
 
 static HISTORY: &[Command] = &commands! {
-    "history|changes" -2 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::ask);
+    "history|changes" -2 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output" READS_RECORDING CALLABLE] Server(undo::ask);
     "history|help" 2 [LOADING STALE] [SLOW] [] [] Server(undo::history_help);
-    "history|info" 2 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::ask);
-    "history|key" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [at(2, RO | ACCESS)] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::ask);
+    "history|info" 2 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output" READS_RECORDING CALLABLE] Server(undo::ask);
+    "history|key" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [at(2, RO | ACCESS)] ["nondeterministic_output" READS_RECORDING CALLABLE] Server(undo::ask);
 };
 
 static UNDO: &[Command] = &commands! {
-    "undo|count" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING] Server(undo::ask);
-    "undo|define" -7 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS] [] [tip::CALLABLE] Server(undo::steps::define);
-    "undo|delete" -6 [WRITE NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | DELETE)] [tip::CALLABLE] Server(undo::steps::delete);
-    "undo|end" 3 [NOSCRIPT STALE] [READ SLOW DANGEROUS] [] [tip::READS_RECORDING, tip::CALLABLE] Server(undo::end);
-    "undo|function" -5 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS SCRIPTING] [] [tip::CALLABLE] Server(undo::steps::function);
+    "undo|count" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output" READS_RECORDING] Server(undo::ask);
+    "undo|define" -7 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS] [] [CALLABLE] Server(undo::steps::define);
+    "undo|delete" -6 [WRITE NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | DELETE)] [CALLABLE] Server(undo::steps::delete);
+    "undo|end" 3 [NOSCRIPT STALE] [READ SLOW DANGEROUS] [] [READS_RECORDING CALLABLE] Server(undo::end);
+    "undo|function" -5 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS SCRIPTING] [] [CALLABLE] Server(undo::steps::function);
     "undo|help" 2 [LOADING STALE] [SLOW] [] [] Server(undo::undo_help);
-    "undo|next" -4 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::next);
-    "undo|plan" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output", tip::READS_RECORDING, tip::CALLABLE] Server(undo::plan);
-    "undo|restore" -8 [WRITE DENYOOM NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | UPDATE)] [tip::CALLABLE] Server(undo::steps::restore);
+    "undo|next" -4 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output" READS_RECORDING CALLABLE] Server(undo::next);
+    "undo|plan" -3 [NOSCRIPT BLOCKING STALE] [READ SLOW BLOCKING DANGEROUS] [] ["nondeterministic_output" READS_RECORDING CALLABLE] Server(undo::plan);
+    "undo|restore" -8 [WRITE DENYOOM NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | UPDATE)] [CALLABLE] Server(undo::steps::restore);
     "undo|watch" 2 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] [] Server(undo::watch);
 };
 
 static HOTKEYS: &[Command] = &commands! {
-    "hotkeys|start" -2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special", tip::READS_ALL_KEYS] Server(hotkeys::start);
-    "hotkeys|get" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:special", "response_policy:special", tip::READS_ALL_KEYS] Server(hotkeys::get);
-    "hotkeys|stop" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special", tip::READS_ALL_KEYS] Server(hotkeys::stop);
+    "hotkeys|start" -2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS] Server(hotkeys::start);
+    "hotkeys|get" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:special", "response_policy:special" READS_ALL_KEYS] Server(hotkeys::get);
+    "hotkeys|stop" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS] Server(hotkeys::stop);
     "hotkeys|help" 2 [LOADING STALE] [SLOW] [] [] Server(hotkeys::help);
-    "hotkeys|reset" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special", tip::READS_ALL_KEYS] Server(hotkeys::reset);
+    "hotkeys|reset" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS] Server(hotkeys::reset);
 };
 
 static LATENCY: &[Command] = &commands! {
     "latency|graph" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"] Server(latency::graph);
     "latency|doctor" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"] Server(latency::doctor);
-    "latency|latest" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special", tip::SHOWS] Server(latency::latest);
+    "latency|latest" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" SHOWS] Server(latency::latest);
     "latency|histogram" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"] Server(latency::histogram);
     "latency|help" 2 [LOADING STALE] [SLOW] [] [] Server(latency::help);
     "latency|reset" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum"] Server(latency::reset);
-    "latency|history" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special", tip::SHOWS] Server(latency::history);
+    "latency|history" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" SHOWS] Server(latency::history);
 };
 
 static ZSET: &[Command] = &commands! {
     "bzmpop" -5 [WRITE BLOCKING MOVABLE_KEYS] [WRITE SORTEDSET SLOW BLOCKING] [numbered(2, RW | ACCESS | DELETE)] [] Data(zset::bzmpop);
     "bzpopmax" -3 [WRITE BLOCKING FAST] [WRITE SORTEDSET FAST BLOCKING] [span(1, -2, 1, RW | ACCESS | DELETE)] [] Data(zset::bzpopmax);
     "bzpopmin" -3 [WRITE BLOCKING FAST] [WRITE SORTEDSET FAST BLOCKING] [span(1, -2, 1, RW | ACCESS | DELETE)] [] Data(zset::bzpopmin);
-    "zadd" -4 [WRITE DENYOOM FAST] [WRITE SORTEDSET FAST] [at(1, RW | UPDATE)] [tip::ELEMENT_AFTER_SCORE, tip::RETURNS_INCREMENTED] Data(zset::zadd);
+    "zadd" -4 [WRITE DENYOOM FAST] [WRITE SORTEDSET FAST] [at(1, RW | UPDATE)] [ELEMENT_AFTER_SCORE RETURNS_INCREMENTED] Data(zset::zadd);
     "zcard" 2 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO)] [] Data(zset::zcard);
     "zcount" 4 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [] Data(zset::zcount);
     "zdiff" -3 [READONLY MOVABLE_KEYS] [READ SORTEDSET SLOW] [numbered(1, RO | ACCESS)] [] Data(zset::zdiff);
     "zdiffstore" -4 [WRITE DENYOOM MOVABLE_KEYS] [WRITE SORTEDSET SLOW] [at(1, OW | UPDATE), numbered(2, RO | ACCESS)] [] Data(zset::zdiffstore);
-    "zincrby" 4 [WRITE DENYOOM FAST] [WRITE SORTEDSET FAST] [at(1, RW | ACCESS | UPDATE)] [tip::ELEMENT_AFTER_SCORE] Data(zset::zincrby);
+    "zincrby" 4 [WRITE DENYOOM FAST] [WRITE SORTEDSET FAST] [at(1, RW | ACCESS | UPDATE)] [ELEMENT_AFTER_SCORE] Data(zset::zincrby);
     "zinter" -3 [READONLY MOVABLE_KEYS] [READ SORTEDSET SLOW] [numbered(1, RO | ACCESS)] [] Data(zset::zinter);
     "zintercard" -3 [READONLY MOVABLE_KEYS] [READ SORTEDSET SLOW] [numbered(1, RO | ACCESS)] [] Data(zset::zintercard);
     "zinterstore" -4 [WRITE DENYOOM MOVABLE_KEYS] [WRITE SORTEDSET SLOW] [at(1, OW | UPDATE), numbered(2, RO | ACCESS)] [] Data(zset::zinterstore);
     "zlexcount" 4 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [] Data(zset::zlexcount);
     "zmpop" -4 [WRITE MOVABLE_KEYS] [WRITE SORTEDSET SLOW] [numbered(1, RW | ACCESS | DELETE)] [] Data(zset::zmpop);
-    "zmscore" -3 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [tip::ELEMENT_AFTER_KEY] Data(zset::zmscore);
+    "zmscore" -3 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [ELEMENT_AFTER_KEY] Data(zset::zmscore);
     "zpopmax" -2 [WRITE FAST] [WRITE SORTEDSET FAST] [at(1, RW | ACCESS | DELETE)] [] Data(zset::zpopmax);
     "zpopmin" -2 [WRITE FAST] [WRITE SORTEDSET FAST] [at(1, RW | ACCESS | DELETE)] [] Data(zset::zpopmin);
     "zrandmember" -2 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(zset::zrandmember);
@@ -597,17 +600,17 @@ static ZSET: &[Command] = &commands! {
     "zrangebylex" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrangebylex);
     "zrangebyscore" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrangebyscore);
     "zrangestore" -5 [WRITE DENYOOM] [WRITE SORTEDSET SLOW] [at(1, OW | UPDATE), at(2, RO | ACCESS)] [] Data(zset::zrangestore);
-    "zrank" -3 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [tip::ELEMENT_AFTER_KEY] Data(zset::zrank);
-    "zrem" -3 [WRITE FAST] [WRITE SORTEDSET FAST] [at(1, RW | DELETE)] [tip::ELEMENT_AFTER_KEY] Data(zset::zrem);
+    "zrank" -3 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [ELEMENT_AFTER_KEY] Data(zset::zrank);
+    "zrem" -3 [WRITE FAST] [WRITE SORTEDSET FAST] [at(1, RW | DELETE)] [ELEMENT_AFTER_KEY] Data(zset::zrem);
     "zremrangebylex" 4 [WRITE] [WRITE SORTEDSET SLOW] [at(1, RW | DELETE)] [] Data(zset::zremrangebylex);
     "zremrangebyrank" 4 [WRITE] [WRITE SORTEDSET SLOW] [at(1, RW | DELETE)] [] Data(zset::zremrangebyrank);
     "zremrangebyscore" 4 [WRITE] [WRITE SORTEDSET SLOW] [at(1, RW | DELETE)] [] Data(zset::zremrangebyscore);
     "zrevrange" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrevrange);
     "zrevrangebylex" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrevrangebylex);
     "zrevrangebyscore" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrevrangebyscore);
-    "zrevrank" -3 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [tip::ELEMENT_AFTER_KEY] Data(zset::zrevrank);
+    "zrevrank" -3 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [ELEMENT_AFTER_KEY] Data(zset::zrevrank);
     "zscan" -3 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(zset::zscan);
-    "zscore" 3 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [tip::ELEMENT_AFTER_KEY] Data(zset::zscore);
+    "zscore" 3 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [ELEMENT_AFTER_KEY] Data(zset::zscore);
     "zunion" -3 [READONLY MOVABLE_KEYS] [READ SORTEDSET SLOW] [numbered(1, RO | ACCESS)] [] Data(zset::zunion);
     "zunionstore" -4 [WRITE DENYOOM MOVABLE_KEYS] [WRITE SORTEDSET SLOW] [at(1, OW | UPDATE), numbered(2, RO | ACCESS)] [] Data(zset::zunionstore);
 };
@@ -628,22 +631,22 @@ static GEO: &[Command] = &commands! {
 static SCRIPTING: &[Command] = &commands! {
     "eval" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(eval::eval);
     "eval_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(eval::eval_ro);
-    "evalsha" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [tip::SCRIPT_BY_DIGEST] Server(eval::evalsha);
-    "evalsha_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [tip::SCRIPT_BY_DIGEST] Server(eval::evalsha_ro);
+    "evalsha" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [SCRIPT_BY_DIGEST] Server(eval::evalsha);
+    "evalsha_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [SCRIPT_BY_DIGEST] Server(eval::evalsha_ro);
     "script" -2 [] [SLOW] [] [] Container => SCRIPT;
-    "fcall" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [tip::SCRIPT_BY_NAME] Server(function::fcall);
-    "fcall_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [tip::SCRIPT_BY_NAME] Server(function::fcall_ro);
+    "fcall" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [SCRIPT_BY_NAME] Server(function::fcall);
+    "fcall_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [SCRIPT_BY_NAME] Server(function::fcall_ro);
     "function" -2 [] [SLOW] [] [] Container => FUNCTION;
 };
 
 static SCRIPT: &[Command] = &commands! {
     "script|help" 2 [LOADING STALE] [SLOW SCRIPTING] [] [] Server(eval::help);
-    "script|exists" -3 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:agg_logical_and", tip::SHOWS, tip::READS_SCRIPTS] Server(eval::exists);
+    "script|exists" -3 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:agg_logical_and" SHOWS READS_SCRIPTS] Server(eval::exists);
     "script|debug" 3 [NOSCRIPT] [SLOW SCRIPTING] [] [] Server(eval::debug);
-    "script|load" 3 [NOSCRIPT STALE] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded", tip::CHANGES_SCRIPTS, tip::LOADS_SCRIPT] Server(eval::load);
-    "script|flush" -2 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded", tip::CHANGES_SCRIPTS] Server(eval::flush);
-    "script|show" 3 [NOSCRIPT] [SLOW SCRIPTING] [] [tip::READS_SCRIPTS] Server(eval::show);
-    "script|kill" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:one_succeeded", tip::NEEDS_LEADER] Server(eval::kill);
+    "script|load" 3 [NOSCRIPT STALE] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded" CHANGES_SCRIPTS LOADS_SCRIPT] Server(eval::load);
+    "script|flush" -2 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded" CHANGES_SCRIPTS] Server(eval::flush);
+    "script|show" 3 [NOSCRIPT] [SLOW SCRIPTING] [] [READS_SCRIPTS] Server(eval::show);
+    "script|kill" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:one_succeeded" NEEDS_LEADER] Server(eval::kill);
 };
 
 static FUNCTION: &[Command] = &commands! {
@@ -651,18 +654,18 @@ static FUNCTION: &[Command] = &commands! {
     "function|delete" 3 [WRITE NOSCRIPT] [WRITE SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(function::delete);
     "function|flush" -2 [WRITE NOSCRIPT] [WRITE SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(function::flush);
     "function|restore" -3 [WRITE DENYOOM NOSCRIPT] [WRITE SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(function::restore);
-    "function|dump" 2 [NOSCRIPT] [SLOW SCRIPTING] [] [tip::READS_SCRIPTS] Server(function::dump);
+    "function|dump" 2 [NOSCRIPT] [SLOW SCRIPTING] [] [READS_SCRIPTS] Server(function::dump);
     "function|help" 2 [LOADING STALE] [SLOW SCRIPTING] [] [] Server(function::help);
-    "function|list" -2 [NOSCRIPT] [SLOW SCRIPTING] [] ["nondeterministic_output_order", tip::SHOWS, tip::READS_SCRIPTS] Server(function::list);
-    "function|kill" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:one_succeeded", tip::NEEDS_LEADER] Server(function::kill);
-    "function|stats" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special", tip::NEEDS_LEADER] Server(function::stats);
+    "function|list" -2 [NOSCRIPT] [SLOW SCRIPTING] [] ["nondeterministic_output_order" SHOWS READS_SCRIPTS] Server(function::list);
+    "function|kill" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:one_succeeded" NEEDS_LEADER] Server(function::kill);
+    "function|stats" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special" NEEDS_LEADER] Server(function::stats);
 };
 
 static COMMANDLOG: &[Command] = &commands! {
     "commandlog|help" 2 [LOADING STALE] [SLOW] [] [] Server(slowlog::command_help);
     "commandlog|reset" 3 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(slowlog::command_reset);
     "commandlog|len" 3 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"] Server(slowlog::command_len);
-    "commandlog|get" -4 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output", tip::SHOWS, tip::READS_ALL_KEYS] Server(slowlog::command_get);
+    "commandlog|get" -4 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output" SHOWS READS_ALL_KEYS] Server(slowlog::command_get);
 };
 
 static MEMORY: &[Command] = &commands! {
@@ -670,8 +673,8 @@ static MEMORY: &[Command] = &commands! {
     "memory|help" 2 [LOADING STALE] [SLOW] [] [] Server(memory::help);
     "memory|malloc-stats" 2 [] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"] Server(memory::malloc_stats);
     "memory|purge" 2 [] [SLOW] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(memory::purge);
-    "memory|scan" -3 [READONLY NOSCRIPT] [KEYSPACE READ SLOW] [] ["nondeterministic_output", tip::CALLABLE] Server(memory_scan::scan);
-    "memory|stats" 2 [] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special", tip::SHOWS] Server(memory::stats);
+    "memory|scan" -3 [READONLY NOSCRIPT] [KEYSPACE READ SLOW] [] ["nondeterministic_output" CALLABLE] Server(memory_scan::scan);
+    "memory|stats" 2 [] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special" SHOWS] Server(memory::stats);
     "memory|usage" -3 [READONLY] [READ SLOW] [at(2, RO)] [] Data(memory::usage);
 };
 

@@ -15,7 +15,7 @@ use crate::exec::propagated::{Origin, fatal_disk_error, fatal_error, keep_transa
 use crate::exec::request::Request;
 use crate::exec::selection::MissingDb;
 use crate::exec::slot_keys;
-use crate::exec::table::{Handler, flag, tip};
+use crate::exec::table::{Handler, Properties, flag};
 use crate::exec::{authors, execute, replies, rest, transaction};
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
 use crate::resp::{Arg, Decoded, Limits, Partial, decode};
@@ -253,7 +253,8 @@ impl Engine {
 /// If the command is a TRIMSLOTS, deletes some of its keys. True if it has to come again, because there are more.
 #[inline]
 fn trim_ahead(parts: &mut Parts, session: &Session, now: Now, request: Request<'_>) -> bool {
-    let is_trim = (request.command).is_some_and(|(_, command)| command.has_tip(tip::TRIMS_SLOTS));
+    let is_trim =
+        (request.command).is_some_and(|(_, command)| command.has(Properties::TRIMS_SLOTS));
     if !is_trim || session.multi.is_some() {
         return false;
     }

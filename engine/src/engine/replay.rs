@@ -9,7 +9,7 @@ use crate::client::{Session, alert};
 use crate::config::{Config, ProtectedAction};
 use crate::exec::parts::Conditions;
 use crate::exec::request::Request;
-use crate::exec::table::{Command, flag, tip};
+use crate::exec::table::{Command, Properties, flag};
 use crate::exec::{execute, request};
 use crate::face::{Address, Checkpoint, ConnId, Listener, Now};
 use crate::rdb::Origin;
@@ -90,7 +90,7 @@ impl Engine {
             .and_then(|name| parts.index.find_original(name));
         let is_showing = |command: &Command| match (command.name, words.get(1)) {
             ("debug", Some(sub)) => SHOWING_DEBUG.iter().any(|s| s.eq_ignore_ascii_case(sub)),
-            _ => command.is(flag::READONLY) || command.has_tip(tip::SHOWS),
+            _ => command.is(flag::READONLY) || command.has(Properties::SHOWS),
         };
         match found.map(|_| request::resolve(words, found)) {
             _ if db >= parts.keyspace.store.databases().len() => {

@@ -2,7 +2,7 @@
 //! commands would fail there.
 
 use super::parts::Parts;
-use super::table::{Command, flag, key, tip};
+use super::table::{Command, Properties, flag, key};
 use crate::client::Session;
 use crate::cluster::slot_of;
 use crate::value::number::parse_i64;
@@ -22,13 +22,13 @@ fn is_possible(parts: &Parts, session: &Session, command: &Command, args: &[&[u8
         _ if command.is(flag::SELECT) => {
             return args.get(1).and_then(|word| parse_i64(word)) == Some(0);
         }
-        _ if command.has_tip(tip::DB_OPTION) => {
+        _ if command.has(Properties::DB_OPTION) => {
             let mut options = args.iter().skip(3);
             if options.any(|word| word.eq_ignore_ascii_case(b"db")) {
                 return false;
             }
         }
-        _ if command.has_key(key::OTHER_DB) || command.has_tip(tip::SWAPS_DATABASES) => {
+        _ if command.has_key(key::OTHER_DB) || command.has(Properties::SWAPS_DATABASES) => {
             return false;
         }
         _ if command.reads_unnamed_keys() => {

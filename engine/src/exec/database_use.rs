@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::table::{Command, category, flag, key, tip};
+use super::table::{Command, Properties, category, flag, key};
 use crate::acl::DatabaseUse;
 use crate::value::number::parse_i64;
 
@@ -24,10 +24,10 @@ pub(super) fn databases(
     };
     let mut uses: Vec<DatabaseUse> = match command {
         _ if command.is(flag::SELECT) => named(1).into_iter().collect(),
-        _ if command.has_tip(tip::SWAPS_DATABASES) => {
+        _ if command.has(Properties::SWAPS_DATABASES) => {
             [1, 2].into_iter().filter_map(named).collect()
         }
-        _ if command.has_tip(tip::DB_OPTION) => (4..args.len())
+        _ if command.has(Properties::DB_OPTION) => (4..args.len())
             .filter(|&at| args[at - 1].eq_ignore_ascii_case(b"db"))
             .filter_map(named)
             .collect(),
@@ -49,14 +49,14 @@ fn uses_all(command: &Command, args: &[&[u8]]) -> bool {
             .is_some_and(|word| word.eq_ignore_ascii_case(name))
     };
     command.is(flag::ALL_DBS)
-        || command.has_tip(tip::READS_ALL_KEYS)
-        || command.has_tip(tip::CONTROLS_MIGRATION) && !action_is(b"status")
+        || command.has(Properties::READS_ALL_KEYS)
+        || command.has(Properties::CONTROLS_MIGRATION) && !action_is(b"status")
 }
 
 /// Whether the command works on its client's database: it has keys, or a category for that.
 fn uses_current(command: &Command) -> bool {
     const ON_KEYS: u32 = category::KEYSPACE | category::READ | category::WRITE;
-    !command.has_tip(tip::SWAPS_DATABASES)
+    !command.has(Properties::SWAPS_DATABASES)
         && (command.categories & ON_KEYS != 0
             || command
                 .keys

@@ -8,7 +8,7 @@ pub use super::replies::cut_talking_replica;
 use super::replies::{after_reply, finish_refusal, wait_for_pause};
 pub use super::request::{Request, resolve};
 use super::request::{find, wrong_arity};
-use super::table::{Command, Handler, flag, tip};
+use super::table::{Command, Handler, Properties, flag};
 use super::{
     authors, blocking, evict, gates, long, monitor, own_keys, propagated, request, tracking,
     transaction,
@@ -84,7 +84,9 @@ fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Req
         cut_talking_replica(parts, session, now, start);
     }
     // ASKING holds for one command, or for one transaction.
-    let again = request.command.is_some_and(|(_, c)| c.has_tip(tip::ASKS));
+    let again = request
+        .command
+        .is_some_and(|(_, c)| c.has(Properties::ASKS));
     let kept = session.blocked.as_deref() == Some(&Blocked::Paused);
     if !session.is(alert::MULTI) && !again && !kept {
         session.set(alert::ASKING, false);
@@ -242,7 +244,7 @@ pub fn reject(
     if let Some((number, command)) = command {
         parts.stats.commands[number].rejected += 1;
         // A node that forwards a transaction has sent the rest already, which must not run as single commands.
-        if command.has_tip(tip::BEGINS_TRANSACTION) && session.forwards == Some(false) {
+        if command.has(Properties::BEGINS_TRANSACTION) && session.forwards == Some(false) {
             session.set(alert::CLOSING, true);
         }
         // An EXEC that is refused discards its transaction.

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::parts::Parts;
-use super::table::{Begin, Command, Find, KeySpec, tip};
+use super::table::{Begin, Command, Find, KeySpec, Properties, tip};
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::state::forwarding::Merge;
@@ -44,7 +44,7 @@ pub(crate) fn merge_by_tips(command: &Command) -> Option<Merge> {
 
 /// Whether a command that this node has refused with `error` can be forwarded, or queued for a transaction that can be.
 pub(crate) fn is_possible(command: &Command, is_queued: bool, error: &CommandError) -> bool {
-    !command.has_tip(tip::BOUND_TO_NODE)
+    !command.has(Properties::BOUND_TO_NODE)
         && (*error != CROSS_SLOT || !is_queued && division(command).is_some())
 }
 

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::long::interleaving;
 use super::parts::{Conditions, Parts};
 use super::request::Request;
-use super::table::{Command, flag, tip};
+use super::table::{Command, Properties, flag};
 use super::{compatibility, evict, leader_gate, locks, permission, replica_gate, rest, tracking};
 use super::{redirect, request, sentinel_gate};
 use crate::acl::Context;
@@ -207,7 +207,7 @@ fn check_server(
     let writes = any(flag::WRITE);
     if !trusted {
         if parts.is(Conditions::DISK_ERROR)
-            && (writes || command.has_tip(tip::REPORTS_DISK_ERROR))
+            && (writes || command.has(Properties::REPORTS_DISK_ERROR))
             && let Some(gate) = parts.persistence.write_gate()
         {
             return Refuse(CommandError::text(gate.message()));
@@ -260,7 +260,8 @@ fn check_server(
         return Refuse(busy);
     }
     if parts.is(Conditions::PAUSED) && !trusted && !session.is(alert::REPLICA) {
-        let all = parts.pauses.pause.is_some_and(|p| p.all) && !command.has_tip(tip::FROM_MEMBER);
+        let all =
+            parts.pauses.pause.is_some_and(|p| p.all) && !command.has(Properties::FROM_MEMBER);
         let waits = |(command, flags)| is_paused(parts, command, flags);
         if all
             || writes
@@ -316,8 +317,8 @@ fn check_server(
 /// Whether a request makes a replica a primary.
 fn promotes(command: &Command, args: &[&[u8]]) -> bool {
     let has = |at: usize, word: &[u8]| args.get(at).is_some_and(|it| it.eq_ignore_ascii_case(word));
-    command.has_tip(tip::CHANGES_PRIMARY) && has(2, b"one")
-        || command.has_tip(tip::CONTINUES_STREAM) && has(3, b"failover")
+    command.has(Properties::CHANGES_PRIMARY) && has(2, b"one")
+        || command.has(Properties::CONTINUES_STREAM) && has(3, b"failover")
         || command.name == "cluster|failover"
 }
 
@@ -329,7 +330,7 @@ fn queues_promotion(parts: &Parts, session: &Session) -> bool {
 fn lacks_replicas(parts: &Parts, now: Now, command: &Command, request: &Request<'_>) -> bool {
     // It writes no key, and the source of a migration serves its slots to nobody until it has the answer.
     let is_question = || {
-        command.has_tip(tip::TRANSFERS_SLOTS) && request.args[2].eq_ignore_ascii_case(b"outcome")
+        command.has(Properties::TRANSFERS_SLOTS) && request.args[2].eq_ignore_ascii_case(b"outcome")
     };
     !(parts.replication.writes_allowed(now) || is_question() && parts.replication.has_quorum())
 }
@@ -340,8 +341,8 @@ fn is_paused(parts: &Parts, command: &Command, flags: u32) -> bool {
     let is_by_client =
         parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
     let opens_slot =
-        command.has_tip(tip::ASSIGNS_SLOT) && (!is_by_client || parts.replies_need_replicas());
-    let is_journalled = command.has_tip(tip::CHANGES_SCRIPTS) && parts.config.declares_group();
+        command.has(Properties::ASSIGNS_SLOT) && (!is_by_client || parts.replies_need_replicas());
+    let is_journalled = command.has(Properties::CHANGES_SCRIPTS) && parts.config.declares_group();
     opens_slot || is_journalled || flags & (flag::WRITE | flag::MAY_REPLICATE) != 0
 }
 

@@ -5,7 +5,7 @@ use alloc::format;
 use super::gates::{LOADING, READ_ONLY, Verdict, queued_commands};
 use super::parts::{Conditions, Parts};
 use super::request::effective_flags;
-use super::table::{Command, flag, tip};
+use super::table::{Command, Properties, flag};
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 
@@ -19,13 +19,11 @@ enum Need {
 }
 
 fn need(command: &Command, flags: u32) -> Need {
-    let tips = [tip::NEEDS_LEADER, tip::CHANGES_SCRIPTS, tip::WATCHES];
-    let reads = [tip::READS_SCRIPTS, tip::READS_RECORDING];
-    if changes(flags) || tips.iter().any(|tip| command.has_tip(tip)) {
+    let of_leader = Properties::NEEDS_LEADER | Properties::CHANGES_SCRIPTS | Properties::WATCHES;
+    let reads = Properties::READS_SCRIPTS | Properties::READS_RECORDING;
+    if changes(flags) || command.has(of_leader) {
         Need::Leader
-    } else if flags & (flag::READONLY | flag::SCRIPT) != 0
-        || reads.iter().any(|tip| command.has_tip(tip))
-    {
+    } else if flags & (flag::READONLY | flag::SCRIPT) != 0 || command.has(reads) {
         Need::Data
     } else {
         Need::Nothing
@@ -121,12 +119,10 @@ pub(crate) fn check_shard(
         return by_map;
     }
     let need = |(command, flags): (&Command, u32)| match need(command, flags) {
-        _ if command.has_tip(tip::ASSIGNS_SLOT) || command.has_tip(tip::READS_SLOT) => Need::Leader,
+        _ if command.has(Properties::ASSIGNS_SLOT | Properties::READS_SLOT) => Need::Leader,
         // Messages go by the bus, and each node has its own scripts.
-        _ if command.publishes() || command.has_tip(tip::NEEDS_LEADER) => Need::Nothing,
-        _ if command.has_tip(tip::CHANGES_SCRIPTS) || command.has_tip(tip::READS_SCRIPTS) => {
-            Need::Nothing
-        }
+        _ if command.publishes() || command.has(Properties::NEEDS_LEADER) => Need::Nothing,
+        _ if command.has(Properties::CHANGES_SCRIPTS | Properties::READS_SCRIPTS) => Need::Nothing,
         need => need,
     };
     let need = match command.is(flag::EXEC) {
@@ -154,7 +150,7 @@ fn has_data(parts: &Parts) -> bool {
 /// Orders to the group need no lease, and a script is killed where it runs.
 fn concerns_this_server(parts: &Parts, session: &Session, command: &Command) -> bool {
     let has_script = parts.suspended.script.is_some() && !session.is(alert::FORWARDED);
-    command.has_tip(tip::NEEDS_LEADER)
+    command.has(Properties::NEEDS_LEADER)
         && match parts.replication.declared_group().leads() {
             true => command.is(flag::ADMIN | flag::ALLOW_BUSY),
             false => command.is(flag::ALLOW_BUSY) && has_script,

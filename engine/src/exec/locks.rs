@@ -9,7 +9,7 @@ use reprise_keyspace::module::links::linked_keys;
 
 use super::parts::{Conditions, Parts};
 use super::request::Request;
-use super::table::{Command, flag, key, tip};
+use super::table::{Command, Properties, flag, key};
 use crate::client::{Session, alert};
 
 /// Whether a command must wait because it may write a locked key. `flags` are the command's, or those that its
@@ -75,14 +75,14 @@ fn writes_locked_key<'a>(
     words: usize,
     word: impl Fn(usize) -> &'a [u8],
 ) -> bool {
-    if command.has_tip(tip::CHANGES_PRIMARY) {
+    if command.has(Properties::CHANGES_PRIMARY) {
         return parts.long.holds_stream();
     }
     if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 {
         return false;
     }
     let may_write_any_key = command.is(flag::SCRIPT) && !command.is(flag::READONLY)
-        || command.has_tip(tip::WRITES_DATABASE);
+        || command.has(Properties::WRITES_DATABASE);
     if may_write_any_key && parts.is(Conditions::MIGRATING) {
         return true;
     }

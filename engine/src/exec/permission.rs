@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 
 use super::database_use::databases;
 use super::parts::{Parts, Server};
-use super::table::{Command, Uses, access, flag, key, tip};
+use super::table::{Command, Properties, Uses, access, flag, key};
 use crate::acl::{
     self, Acl, ChannelUse, Context, Denied, Entry, KeyUse, Question, Reason, User, UserId,
 };
@@ -46,8 +46,8 @@ fn returns_data(command: &Command, args: &[&[u8]]) -> bool {
     let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
     let is_option = |word: &&&[u8]| ["nx", "xx", "gt", "lt", "ch"].iter().any(|it| is(word, it));
     let after_options = || args.iter().skip(2).find(|word| !is_option(word));
-    command.has_tip(tip::RETURNS_DATA)
-        || command.has_tip(tip::RETURNS_INCREMENTED)
+    command.has(Properties::RETURNS_DATA)
+        || command.has(Properties::RETURNS_INCREMENTED)
             && after_options().is_some_and(|it| is(it, "incr"))
 }
 
@@ -91,8 +91,8 @@ fn only_reads_bits(args: &[&[u8]]) -> bool {
 fn channels(command: &Command, args: &[&[u8]]) -> Vec<ChannelUse> {
     let (count, is_pattern) = match command {
         _ if command.publishes() => (1, false),
-        _ if command.has_tip(tip::SUBSCRIBES) => (usize::MAX, false),
-        _ if command.has_tip(tip::SUBSCRIBES_TO_PATTERNS) => (usize::MAX, true),
+        _ if command.has(Properties::SUBSCRIBES) => (usize::MAX, false),
+        _ if command.has(Properties::SUBSCRIBES_TO_PATTERNS) => (usize::MAX, true),
         _ => return Vec::new(),
     };
     let words = (1..args.len()).take(count);

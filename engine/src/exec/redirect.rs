@@ -7,7 +7,7 @@ use super::forwardable::{self, CROSS_SLOT};
 use super::gates::{LOADING, Verdict};
 use super::parts::{Conditions, Parts};
 use super::request::{self, Request};
-use super::table::{Command, flag, key, tip};
+use super::table::{Command, Properties, flag, key};
 use crate::client::{Session, alert};
 use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
 use crate::data::error::CommandError;
@@ -52,7 +52,7 @@ fn check_keys(
     let is_queued = session.is(alert::MULTI) && !command.is(flag::UNQUEUED);
     let is_doomed =
         session.multi.as_ref().is_none_or(|multi| multi.aborted) && command.is(flag::EXEC);
-    let is_misplaced = session.is(alert::MULTI) && command.has_tip(tip::WATCHES);
+    let is_misplaced = session.is(alert::MULTI) && command.has(Properties::WATCHES);
     let forwards = forwardable::is_on(parts, session);
     let Some(error) = error else {
         if is_queued && command.is(flag::ALL_SHARDS) {

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::format;
 
 use super::parts::{Conditions, Parts};
-use super::table::{flag, tip};
+use super::table::{Properties, flag};
 use super::{forwardable, pubsub, tracking, unwritten};
 use crate::client::{Blocked, ReplyMode, ReplyWait, Session, alert};
 use crate::face::{LogLevel, Now};
@@ -125,14 +125,14 @@ fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
         _ if is_leader && command.is(flag::EXEC) => true,
         // Scripts and functions are a part of a group's data.
         _ if is_leader
-            && (command.has_tip(tip::READS_SCRIPTS) || command.has_tip(tip::CHANGES_SCRIPTS)) =>
+            && (command.has(Properties::READS_SCRIPTS | Properties::CHANGES_SCRIPTS)) =>
         {
             true
         }
         _ if command.is(flag::EXEC) => session.transaction_flags & (flag::READONLY | changes) != 0,
-        _ if command.has_tip(tip::ASSIGNS_SLOT) => true,
+        _ if command.has(Properties::ASSIGNS_SLOT) => true,
         // An operator gives a slot away when it seems empty.
-        _ if command.has_tip(tip::READS_SLOT) => read_waits(),
+        _ if command.has(Properties::READS_SLOT) => read_waits(),
         // Only the number of subscribers.
         _ if command.publishes() => false,
         _ => command.flags & flag::READONLY != 0 && read_waits() || command.flags & changes != 0,

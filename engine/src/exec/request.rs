@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::parts::Parts;
-use super::table::{Command, flag, tip};
+use super::table::{Command, Properties, flag};
 use crate::data::error::CommandError;
 use crate::resp::{Arg, shown};
 use crate::script;
@@ -113,7 +113,7 @@ pub fn resolve(
 /// Whether a node of the cluster may have added words to a command. Its handler checks the number of the others.
 #[cold]
 fn may_be_from_node(command: &Command, words: usize) -> bool {
-    let is_for_shards = command.has_tip(tip::QUERY) || command.has_tip(tip::DEFINES);
+    let is_for_shards = command.has(Properties::QUERY | Properties::DEFINES);
     is_for_shards && words > command.arity.unsigned_abs() as usize
 }
 
@@ -167,10 +167,10 @@ pub(crate) fn effective_flags(parts: &Parts, command: &'static Command, args: &[
 
 fn flags_of_script(parts: &Parts, command: &'static Command, args: &[&[u8]]) -> u32 {
     let declared = match args.get(1) {
-        Some(sha) if command.has_tip(tip::SCRIPT_BY_DIGEST) => script::sha_of(sha)
+        Some(sha) if command.has(Properties::SCRIPT_BY_DIGEST) => script::sha_of(sha)
             .and_then(|sha| parts.scripts.cache.get(&sha))
             .map(|script| script.flags),
-        Some(name) if command.has_tip(tip::SCRIPT_BY_NAME) => parts
+        Some(name) if command.has(Properties::SCRIPT_BY_NAME) => parts
             .scripts
             .libraries
             .function(name)

@@ -4,7 +4,7 @@
 use alloc::boxed::Box;
 
 use super::parts::{Conditions, Parts};
-use super::table::{Command, flag, tip};
+use super::table::{Command, Properties, flag};
 use crate::client::{Blocked, Session};
 
 /// So many rests fit into one heartbeat.
@@ -41,7 +41,7 @@ pub(super) fn must_wait(parts: &Parts, command: &Command) -> bool {
     suspended.owns_data()
         && suspended.busy().is_none()
         && suspended.interleaving.is_none()
-        && !(command.is(flag::ALLOW_SUSPENDED) || command.has_tip(tip::FROM_REPLICA))
+        && !(command.is(flag::ALLOW_SUSPENDED) || command.has(Properties::FROM_REPLICA))
 }
 
 /// Lets those commands go on when it has ended, or has run for so long that they get BUSY.

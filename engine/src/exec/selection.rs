@@ -7,7 +7,7 @@ use super::execute;
 use super::parts::Parts;
 use super::propagated::is_from_primary;
 use super::request::Request;
-use super::table::{Handler, flag, tip};
+use super::table::{Handler, Properties, flag};
 use crate::client::Session;
 use crate::data::error::CommandError;
 use crate::value::number::parse_i64;
@@ -47,8 +47,8 @@ impl MissingDb {
             }
         }
         let Some(db) = self.0 else { return false };
-        let uses_it =
-            matches!(command.handler, Handler::Data(_)) && !command.has_tip(tip::SWAPS_DATABASES);
+        let uses_it = matches!(command.handler, Handler::Data(_))
+            && !command.has(Properties::SWAPS_DATABASES);
         if uses_it {
             let error = CommandError::text(format!("ERR There is no DB {db} here"));
             let start = session.out.position();

@@ -43,8 +43,10 @@ pub struct Command {
     pub keys: &'static [KeySpec],
     /// Finds the keys, where the command's options decide which words are keys.
     pub key_parser: Option<KeyParser>,
-    /// Command tips, as in COMMAND INFO, and [private ones](tip).
+    /// Command tips, as in COMMAND INFO.
     pub tips: &'static [&'static str],
+    /// What the engine has to know of it besides.
+    pub properties: Properties,
     /// How it is executed.
     pub handler: Handler,
     /// Its subcommands.
@@ -52,7 +54,7 @@ pub struct Command {
 }
 
 macro_rules! commands {
-    ($($name:literal $arity:literal [$($flag:ident)*] [$($category:ident)*] [$($key:expr),*] [$($tip:expr),*]
+    ($($name:literal $arity:literal [$($flag:ident)*] [$($category:ident)*] [$($key:expr),*] [$($tip:literal),* $($property:ident)*]
        $handler:expr $(=> $subcommands:ident)? $(, $key_parser:expr)?;)*) => {
         [$($crate::exec::table::Command {
             name: $name,
@@ -62,6 +64,8 @@ macro_rules! commands {
             keys: &[$($key),*],
             key_parser: commands!(@parser $($key_parser)?),
             tips: &[$($tip),*],
+            properties: $crate::exec::table::Properties::empty()
+                $(.union($crate::exec::table::Properties::$property))*,
             handler: $handler,
             subcommands: commands!(@subs $($subcommands)?),
         }),*]
@@ -84,6 +88,12 @@ impl Command {
     #[inline]
     pub(crate) fn has_key(&self, flags: u16) -> bool {
         self.keys.iter().any(|spec| spec.flags & flags != 0)
+    }
+
+    /// Whether it has any of these properties.
+    #[inline]
+    pub fn has(&self, properties: Properties) -> bool {
+        self.properties.intersects(properties)
     }
 
     /// Whether it has this [tip].
@@ -110,8 +120,8 @@ impl Command {
     /// Whether it is a command on data, which leaves its connection and the server alone.
     #[inline]
     pub(crate) fn is_on_data(&self) -> bool {
-        let has_scope = |tip: &&str| [tip::QUERY, tip::SCOPED, tip::DEFINES].contains(tip);
-        matches!(self.handler, Handler::Data(_)) || self.tips.iter().any(has_scope)
+        let with_scope = Properties::QUERY | Properties::SCOPED | Properties::DEFINES;
+        matches!(self.handler, Handler::Data(_)) || self.has(with_scope)
     }
 
     /// Whether it may change keys itself. PFCOUNT does without being a write.
@@ -196,9 +206,9 @@ impl Command {
     pub fn element(&self) -> Option<(usize, usize)> {
         let of_elements = category::SET | category::HASH;
         let is_lookup = self.is(flag::FAST) && self.categories & of_elements != 0;
-        match self.has_tip(tip::ELEMENT_AFTER_SCORE) {
+        match self.has(Properties::ELEMENT_AFTER_SCORE) {
             true => Some((1, 3)),
-            false => (is_lookup || self.has_tip(tip::ELEMENT_AFTER_KEY)).then_some((1, 2)),
+            false => (is_lookup || self.has(Properties::ELEMENT_AFTER_KEY)).then_some((1, 2)),
         }
     }
 

@@ -9,7 +9,7 @@ use alloc::collections::{BTreeSet, VecDeque};
 use super::client_memory;
 use super::describe::redirection;
 use super::parts::{Conditions, Parts, Server};
-use super::table::{Command, flag, tip};
+use super::table::{Command, Properties, flag};
 use crate::client::tracking::{Listener, Mode, Notice, Tracking};
 use crate::client::{Blocked, Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
@@ -273,7 +273,7 @@ pub(crate) fn script_mode(caller: &Session) -> Option<Box<Mode>> {
 pub(crate) fn end_caching(session: &mut Session, command: Option<&Command>) {
     let kept = session.is(alert::MULTI)
         || session.blocked.as_deref() == Some(&Blocked::Paused)
-        || command.is_some_and(|command| command.has_tip(tip::KEEPS_CACHING));
+        || command.is_some_and(|command| command.has(Properties::KEEPS_CACHING));
     if let Some(mode) = session.tracking.as_mut().filter(|_| !kept) {
         mode.caching = false;
     }

@@ -21,7 +21,7 @@ use bytes::Bytes;
 use crate::client::{Blocked, Clients, Session};
 use crate::data::error::CommandError;
 use crate::exec::parts::Parts;
-use crate::exec::table::{Command, flag, tip};
+use crate::exec::table::{Command, Properties, flag};
 use crate::exec::{execute, replies};
 use crate::face::{ConnId, Now};
 use crate::state::calls::Calls;
@@ -62,7 +62,7 @@ pub(crate) fn begin(
     args: &[&[u8]],
 ) -> Result<(), CommandError> {
     let plan = plan::of(parts, session, command, args)?;
-    let takes_watch = command.is(flag::EXEC) || command.has_tip(tip::WATCHES);
+    let takes_watch = command.is(flag::EXEC) || command.has(Properties::WATCHES);
     let watch = takes_watch
         .then(|| parts.forwarding.watches.remove(&session.conn))
         .flatten();

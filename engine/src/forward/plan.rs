@@ -13,7 +13,7 @@ use crate::cluster::{Cluster, slot_of};
 use crate::data::error::CommandError;
 use crate::exec::forwardable::{CROSS_SLOT, division, merge_by_tips, not_in_transaction};
 use crate::exec::parts::Parts;
-use crate::exec::table::{Command, flag, tip};
+use crate::exec::table::{Command, Properties, flag, tip};
 use crate::random::Random;
 use crate::resp::{RawReply, write_command, write_word};
 use crate::state::cursors::Cursors;
@@ -106,12 +106,12 @@ pub(super) fn of(
                 .push(part(Target::Slot(slot_of(&cursor)), &words));
             plan.merge = Merge::Scan;
         }
-        _ if command.has_tip(tip::QUERY) || command.has_tip(tip::DEFINES) => {
+        _ if command.has(Properties::QUERY | Properties::DEFINES) => {
             let slots = query::served_slots(parts.in_cluster());
             if slots.is_empty() {
                 return Err(DOWN);
             }
-            let defines = command.has_tip(tip::DEFINES);
+            let defines = command.has(Properties::DEFINES);
             let gathering = match defines && !deletes_keys(parts, session, command, args) {
                 true => define::check(parts.in_cluster(), args),
                 false => Gathering::new(args, slots),
@@ -130,7 +130,7 @@ pub(super) fn of(
             (plan.parts, plan.merge) = divide(args, step, merge);
         }
         None => {
-            let watches = command.has_tip(tip::WATCHES);
+            let watches = command.has(Properties::WATCHES);
             let slot = slot.ok_or(CommandError::SYNTAX)?;
             if watches && watched.is_some_and(|watched| watched != slot) {
                 return Err(CROSS_SLOT);
@@ -181,7 +181,7 @@ fn divide(args: &[&[u8]], step: usize, mut merge: Merge) -> (Vec<Part>, Merge) {
 
 /// An EVALSHA as EVAL, if this node has the script: the client has loaded it only here.
 pub(super) fn with_script(parts: &Parts, command: &Command, args: &[&[u8]]) -> Option<Vec<u8>> {
-    if !command.has_tip(tip::SCRIPT_BY_DIGEST) {
+    if !command.has(Properties::SCRIPT_BY_DIGEST) {
         return None;
     }
     let name = name_with_script(command);
@@ -215,8 +215,8 @@ fn transaction(
             .map(|arg| arg.of(&queued.request))
             .collect();
         let own = first_slot(command, words.len(), |i| words[i]);
-        let works_anywhere = command.has_tip(tip::ANY_NODE) || command.is(flag::SCRIPT);
-        if own.is_none() && !works_anywhere || command.has_tip(tip::BOUND_TO_NODE) {
+        let works_anywhere = command.has(Properties::ANY_NODE) || command.is(flag::SCRIPT);
+        if own.is_none() && !works_anywhere || command.has(Properties::BOUND_TO_NODE) {
             return Err(not_in_transaction(command));
         }
         slot = slot.or(own);

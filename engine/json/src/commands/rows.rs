@@ -1,7 +1,6 @@
 //! The commands: name, arity, flags, ACL categories, keys, tips and handler; then their documentation.
 
 use reprise_keyspace::command_spec::key::{ACCESS, RO, RW, UPDATE};
-use reprise_keyspace::command_spec::tip::QUICK;
 use reprise_keyspace::command_spec::{at, span, unknown};
 use reprise_keyspace::module::ModuleCommand;
 use reprise_keyspace::module_commands;

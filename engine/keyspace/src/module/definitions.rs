@@ -1,6 +1,6 @@
 //! Definitions: what a module's [index](crate::store::Index) is told by commands, and cannot derive from the keys.
 //!
-//! They are a part of their database's data. A command with the tip [`DEFINES`](crate::command_spec::tip::DEFINES) changes
+//! They are a part of their database's data. A command with the property [`DEFINES`](crate::command_spec::Properties::DEFINES) changes
 //! them, and is journalled like any write. Snapshots hold them as *records* before the keys:
 //!
 //! ```text

@@ -1,6 +1,6 @@
 //! Queries: reads that find their keys in an [index](crate::store::Index) instead of naming them.
 //!
-//! The handler of a command with the tip [`QUERY`](crate::command_spec::tip::QUERY) takes its [`Scope`], clones its index,
+//! The handler of a command with the property [`QUERY`](crate::command_spec::Properties::QUERY) takes its [`Scope`], clones its index,
 //! and [replies](reply) in steps from the values as they were when it began.
 //!
 //! In a cluster each shard gets the command and replies a *part*, in a form that is up to the module. The node that the
@@ -64,7 +64,7 @@ impl Scope {
     /// That of the running query.
     pub fn take(d: &mut Data<'_>) -> Scope {
         let scope = d.keyspace.scope.take();
-        scope.expect("the command has the tip of a query")
+        scope.expect("the command is a query")
     }
 
     /// Whether this server answers for a key that it has. If not, the key does not exist for the query. If so, no other

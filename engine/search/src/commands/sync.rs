@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 
 use reprise_base::face::Now;
 use reprise_base::resp::write_command;
-use reprise_keyspace::command_spec::tip;
+use reprise_keyspace::command_spec::Properties;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::module::definitions::{Command, Version};
@@ -103,7 +103,7 @@ pub fn sync(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 fn execute(d: &mut Data<'_>, words: &[&[u8]]) -> Outcome {
     let name = public_name(words.first().ok_or(CommandError::SYNTAX)?);
     let row = (crate::MODULE.commands.iter())
-        .find(|row| is(name, row.name) && row.has_tip(tip::DEFINES))
+        .find(|row| is(name, row.name) && row.has(Properties::DEFINES))
         .filter(|row| words.len() >= row.arity.unsigned_abs() as usize)
         .filter(|_| !deletes_keys(&d.keyspace.store, d.db, words));
     let (row, start) = (row.ok_or(CommandError::SYNTAX)?, d.out.position());

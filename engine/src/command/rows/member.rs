@@ -3,7 +3,7 @@
 use super::GROUPS;
 use crate::command::group_sentinel;
 use crate::exec::table::Handler::{Container, Server};
-use crate::exec::table::{Command, Index, commands, tip};
+use crate::exec::table::{Command, Index, commands};
 use alloc::vec::Vec;
 
 impl Index {
@@ -22,18 +22,18 @@ static OF_MEMBERS: &[Command] = &commands! {
 /// They are answered also while data is loaded or a script runs.
 static SENTINEL: &[Command] = &commands! {
     "sentinel|ckquorum" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(group_sentinel::ckquorum);
-    "sentinel|failover" -3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group_sentinel::failover);
+    "sentinel|failover" -3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [NEEDS_LEADER] Server(group_sentinel::failover);
     "sentinel|get-master-addr-by-name" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(group_sentinel::get_master_addr_by_name);
     "sentinel|get-primary-addr-by-name" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(group_sentinel::get_master_addr_by_name);
     "sentinel|help" 2 [LOADING STALE] [SLOW] [] [] Server(group_sentinel::help);
-    "sentinel|master" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [tip::SHOWS] Server(group_sentinel::master);
-    "sentinel|masters" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [tip::SHOWS] Server(group_sentinel::masters);
+    "sentinel|master" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(group_sentinel::master);
+    "sentinel|masters" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(group_sentinel::masters);
     "sentinel|myid" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(group_sentinel::myid);
-    "sentinel|primaries" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [tip::SHOWS] Server(group_sentinel::masters);
-    "sentinel|primary" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [tip::SHOWS] Server(group_sentinel::master);
-    "sentinel|replicas" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [tip::SHOWS] Server(group_sentinel::replicas);
-    "sentinel|sentinels" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [tip::SHOWS] Server(group_sentinel::sentinels);
-    "sentinel|slaves" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [tip::SHOWS] Server(group_sentinel::replicas);
+    "sentinel|primaries" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(group_sentinel::masters);
+    "sentinel|primary" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(group_sentinel::master);
+    "sentinel|replicas" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(group_sentinel::replicas);
+    "sentinel|sentinels" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(group_sentinel::sentinels);
+    "sentinel|slaves" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(group_sentinel::replicas);
 };
 
 #[cfg(test)]

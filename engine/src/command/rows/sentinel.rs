@@ -4,7 +4,7 @@ use super::{ACL, CLIENT, COMMAND, introspection};
 use crate::command::{connection, info, persistence, sentinel};
 use crate::exec::pubsub;
 use crate::exec::table::Handler::{Container, Server};
-use crate::exec::table::{Command, Index, commands, tip};
+use crate::exec::table::{Command, Index, commands};
 use alloc::vec::Vec;
 
 static GROUPS: &[&[Command]] = &[SENTINEL_MODE];
@@ -17,19 +17,19 @@ impl Index {
 }
 
 static SENTINEL_MODE: &[Command] = &commands! {
-    "ping" -1 [FAST NO_STATE ALLOW_SUBSCRIBED ALLOW_SUSPENDED] [FAST CONNECTION] [] ["request_policy:all_shards", "response_policy:all_succeeded", tip::REPORTS_DISK_ERROR, tip::SHOWS] Server(connection::ping);
+    "ping" -1 [FAST NO_STATE ALLOW_SUBSCRIBED ALLOW_SUSPENDED] [FAST CONNECTION] [] ["request_policy:all_shards", "response_policy:all_succeeded" REPORTS_DISK_ERROR SHOWS] Server(connection::ping);
     "hello" -1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::hello);
     "auth" -2 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::auth);
-    "client" -2 [] [SLOW] [] [tip::KEEPS_CACHING] Container => CLIENT_IN_SENTINEL;
+    "client" -2 [] [SLOW] [] [KEEPS_CACHING] Container => CLIENT_IN_SENTINEL;
     "acl" -2 [] [SLOW] [] [] Container => ACL;
     "command" -1 [LOADING STALE] [SLOW CONNECTION] [] ["nondeterministic_output_order"] Server(introspection::all) => COMMAND;
-    "info" -1 [LOADING STALE ALLOW_SUSPENDED] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special", tip::SHOWS] Server(info::info);
-    "role" 1 [NOSCRIPT LOADING STALE FAST] [ADMIN FAST DANGEROUS] [] [tip::SHOWS] Server(sentinel::role);
+    "info" -1 [LOADING STALE ALLOW_SUSPENDED] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special" SHOWS] Server(info::info);
+    "role" 1 [NOSCRIPT LOADING STALE FAST] [ADMIN FAST DANGEROUS] [] [SHOWS] Server(sentinel::role);
     "shutdown" -1 [ADMIN NOSCRIPT LOADING STALE NO_MULTI ALLOW_BUSY] [ADMIN SLOW DANGEROUS] [] [] Server(persistence::shutdown);
     "publish" 3 [PUBSUB LOADING STALE FAST MAY_REPLICATE] [PUBSUB FAST] [] [] Server(sentinel::publish);
-    "subscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [tip::SUBSCRIBES] Server(pubsub::subscribe);
+    "subscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [SUBSCRIBES] Server(pubsub::subscribe);
     "unsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::unsubscribe);
-    "psubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [tip::SUBSCRIBES_TO_PATTERNS] Server(pubsub::psubscribe);
+    "psubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [SUBSCRIBES_TO_PATTERNS] Server(pubsub::psubscribe);
     "punsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::punsubscribe);
     "sentinel" -2 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Container => SENTINEL;
 };
@@ -49,17 +49,17 @@ static SENTINEL: &[Command] = &commands! {
     "sentinel|info-cache" -3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::info_cache);
     "sentinel|is-master-down-by-addr" 6 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::is_master_down_by_addr);
     "sentinel|is-primary-down-by-addr" 6 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::is_master_down_by_addr);
-    "sentinel|master" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(sentinel::master);
-    "sentinel|masters" 2 [ADMIN] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(sentinel::masters);
+    "sentinel|master" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(sentinel::master);
+    "sentinel|masters" 2 [ADMIN] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(sentinel::masters);
     "sentinel|monitor" 6 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::monitor);
     "sentinel|myid" 2 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::myid);
     "sentinel|pending-scripts" 2 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::pending_scripts);
     "sentinel|primaries" 2 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::masters);
     "sentinel|primary" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::master);
     "sentinel|remove" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::remove);
-    "sentinel|replicas" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(sentinel::replicas);
+    "sentinel|replicas" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(sentinel::replicas);
     "sentinel|reset" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::reset);
-    "sentinel|sentinels" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [tip::SHOWS] Server(sentinel::sentinels);
+    "sentinel|sentinels" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(sentinel::sentinels);
     "sentinel|set" -5 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::set);
     "sentinel|simulate-failure" -3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::simulate_failure);
     "sentinel|slaves" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::replicas);

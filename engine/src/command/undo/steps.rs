@@ -12,7 +12,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::generic;
 use crate::data::item::Versions;
 use crate::exec::parts::Server;
-use crate::exec::table::tip;
+use crate::exec::table::Properties;
 use crate::exec::{permission, request};
 use crate::scripting::function;
 use crate::snapshot::restore::restore as restore_key;
@@ -232,7 +232,7 @@ pub(in crate::command) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome 
         (checked_label(args[2])?, &args[3..5], args[5], &args[6..]);
     let (_, command) = request::resolve(words, s.parts.index.find_original(words[0]))?;
     let (store, db) = (&s.parts.keyspace.store, s.session.db);
-    if !command.has_tip(tip::DEFINES)
+    if !command.has(Properties::DEFINES)
         || definitions::all(store).any(|(_, module)| (module.deletes_keys)(store, db, words))
     {
         return Err(CommandError::SYNTAX);

@@ -15,7 +15,7 @@ use reprise_keyspace::module::links::linked_keys;
 use crate::client::{Blocked, Session, alert};
 use crate::exec::evict;
 use crate::exec::parts::{Conditions, Parts};
-use crate::exec::table::{Command, Handler, flag, key, tip};
+use crate::exec::table::{Command, Handler, Properties, flag, key};
 use crate::exec::used_keys::{add_command, each_use, names_all_it_uses};
 use crate::face::{ConnId, Now};
 use crate::state::long::{Begun, Call, Interleaving, PartOf};
@@ -119,7 +119,7 @@ pub(crate) fn admits(
     args: &[&[u8]],
 ) -> bool {
     if session.is(!(alert::ORDINARY | alert::UNAUTHENTICATED | alert::SUBSCRIBED)) {
-        return session.is(alert::REPLICA) && command.has_tip(tip::FROM_REPLICA);
+        return session.is(alert::REPLICA) && command.has(Properties::FROM_REPLICA);
     }
     // (A primary that has been demoted meanwhile journals the rest of the suspended request, and nothing else.)
     let is_open = !interleaving.locked.has_all() && !parts.is(Conditions::REPLICA);

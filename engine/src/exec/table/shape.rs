@@ -1,6 +1,6 @@
 //! What every request needs to know of its command's row, worked out once.
 
-use super::{Command, Handler, flag, key, tip};
+use super::{Command, Handler, Properties, flag, key};
 use crate::acl::{READ, WRITE};
 
 /// See the module's documentation.
@@ -31,11 +31,12 @@ pub(crate) enum Uses {
 
 impl Shape {
     pub fn of(command: &Command) -> Shape {
-        let has = |tip, needs| if command.has_tip(tip) { needs } else { 0 };
-        let all_keys = has(tip::READS_ALL_KEYS, READ)
-            | has(tip::WRITES_ALL_KEYS, WRITE)
-            | has(tip::SWAPS_DATABASES, READ | WRITE);
-        let returned = has(tip::RETURNS_DATA, READ) | has(tip::RETURNS_INCREMENTED, READ);
+        let has = |property, needs| if command.has(property) { needs } else { 0 };
+        let all_keys = has(Properties::READS_ALL_KEYS, READ)
+            | has(Properties::WRITES_ALL_KEYS, WRITE)
+            | has(Properties::SWAPS_DATABASES, READ | WRITE);
+        let returned =
+            has(Properties::RETURNS_DATA, READ) | has(Properties::RETURNS_INCREMENTED, READ);
         let uses = match command.keys {
             _ if all_keys != 0 => Uses::AllKeys(all_keys),
             _ if command.is(flag::PUBSUB) => Uses::More,
@@ -48,7 +49,7 @@ impl Shape {
             key: command.first_key().unwrap_or(0) as u8,
             element: command.element().map_or(0, |(_, element)| element as u8),
             is_quick: matches!(command.handler, Handler::Data(_))
-                && (command.is(flag::FAST) || command.has_tip(tip::QUICK)),
+                && (command.is(flag::FAST) || command.has(Properties::QUICK)),
             uses,
         }
     }

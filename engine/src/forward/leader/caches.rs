@@ -11,7 +11,7 @@ use bytes::Bytes;
 use crate::client::{Session, alert};
 use crate::exec::parts::Parts;
 use crate::exec::permission;
-use crate::exec::table::{Command, flag, tip};
+use crate::exec::table::{Command, Properties, flag};
 use crate::forward::plan;
 use crate::script::{self, Sha};
 
@@ -60,7 +60,7 @@ pub(super) fn prepare_script(
     command: &Command,
     args: &[&[u8]],
 ) -> (Option<Sha>, Option<Vec<u8>>) {
-    if command.is(flag::SCRIPT) && command.has_tip(tip::SCRIPT_BY_DIGEST) {
+    if command.is(flag::SCRIPT) && command.has(Properties::SCRIPT_BY_DIGEST) {
         let sent = &parts.forwarding.relays.sent_scripts;
         let sha = script::sha_of(args[1]).filter(|sha| !sent.contains(sha));
         let instead = (sha.filter(|_| may_send_source(parts, session, command, args)))
@@ -68,8 +68,8 @@ pub(super) fn prepare_script(
         return (sha.filter(|_| instead.is_some()), instead);
     }
     let body = match command.is(flag::SCRIPT) {
-        true if !command.has_tip(tip::SCRIPT_BY_NAME) => args[1],
-        false if command.has_tip(tip::LOADS_SCRIPT) => args[2],
+        true if !command.has(Properties::SCRIPT_BY_NAME) => args[1],
+        false if command.has(Properties::LOADS_SCRIPT) => args[2],
         _ => return (None, None),
     };
     let sha = script::sha1hex(body);

@@ -11,7 +11,7 @@ use crate::client::{Queued, Session};
 use crate::data::error::CommandError;
 use crate::exec::forwardable::not_in_transaction;
 use crate::exec::parts::Parts;
-use crate::exec::table::{Command, flag, tip};
+use crate::exec::table::{Command, Properties, flag};
 use crate::exec::{execute, leader_gate, tracking};
 use crate::face::Now;
 use crate::forward::plan::{self, error};
@@ -51,7 +51,7 @@ impl Exchange<'_> {
     }
 
     fn is_watch(&self) -> bool {
-        self.first_is(|command| command.has_tip(tip::WATCHES))
+        self.first_is(|command| command.has(Properties::WATCHES))
     }
 
     /// The commands of the client's transaction.
@@ -91,8 +91,8 @@ impl Exchange<'_> {
         let means_the_same = |command: &Command| {
             leader_gate::needs_leader(command)
                 || command.is(flag::NO_STATE)
-                || command.has_tip(tip::ANY_NODE)
-                || command.has_tip(tip::SHOWS)
+                || command.has(Properties::ANY_NODE)
+                || command.has(Properties::SHOWS)
         };
         let (flawed, _) = self
             .queued()

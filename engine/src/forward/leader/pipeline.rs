@@ -10,7 +10,7 @@ use crate::client::{Session, alert};
 use crate::exec::gates::Verdict;
 use crate::exec::parts::Parts;
 use crate::exec::request::resolve;
-use crate::exec::table::{Command, flag, tip};
+use crate::exec::table::{Command, Properties, flag};
 use crate::exec::{leader_gate, permission};
 use crate::resp::{Decoded, Limits, Partial, decode};
 use crate::state::long::KeptRequest;
@@ -48,7 +48,7 @@ pub(super) fn command_of(parts: &Parts, entry: &Entry) -> Option<&'static Comman
 
 /// Whether it has a relay of its own: it needs the connection that watches keys, or is an order.
 fn goes_alone(command: &Command) -> bool {
-    command.is(flag::EXEC | flag::ADMIN) || command.has_tip(tip::WATCHES)
+    command.is(flag::EXEC | flag::ADMIN) || command.has(Properties::WATCHES)
 }
 
 /// Whether no request may follow this one.
