@@ -290,7 +290,7 @@ impl Engine {
                 .functions()
                 .for_each(|f| encoder.function(f));
         }
-        let access = match config.maxmemory_policy {
+        let access = match config.maxmemory_policy.without_adaptation() {
             MaxmemoryPolicy::AllkeysLru | MaxmemoryPolicy::VolatileLru => {
                 AccessMeta::Idle(now.access_clock())
             }

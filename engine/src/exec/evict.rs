@@ -123,7 +123,7 @@ fn evictable_bytes(parts: &Parts) -> u64 {
     let count =
         |of: fn(&Database) -> usize| store.databases().iter().map(of).sum::<usize>() as u128;
     let keys = count(Database::len);
-    let evictable = match parts.config.maxmemory_policy {
+    let evictable = match parts.config.maxmemory_policy.without_adaptation() {
         NoEviction => 0,
         VolatileLfu | VolatileLru | VolatileRandom | VolatileTtl => count(Database::expires),
         _ => keys,
@@ -277,10 +277,7 @@ struct Victim {
 
 /// Finds a key to evict.
 fn victim(parts: &mut Parts, now: Now) -> Option<Victim> {
-    use MaxmemoryPolicy::{
-        AllkeysLfu, AllkeysLru, AllkeysRandom, NoEviction, VolatileLfu, VolatileLru,
-        VolatileRandom, VolatileTtl,
-    };
+    use MaxmemoryPolicy::*;
     let (pool, store) = (&mut parts.pool, &mut parts.keyspace.store);
     if parts.config.evicts_adaptively()
         && let Some(Choice { db, hash, place }) = pool.adaptive.choose(store, &parts.config, now)
@@ -296,12 +293,13 @@ fn victim(parts: &mut Parts, now: Now) -> Option<Victim> {
     let policy = parts.config.maxmemory_policy;
     match policy {
         NoEviction => None,
-        AllkeysLru | AllkeysLfu | VolatileLru | VolatileLfu | VolatileTtl => by_score(
+        AllkeysAdaptive | AllkeysLru | AllkeysLfu | VolatileAdaptive | VolatileLru
+        | VolatileLfu | VolatileTtl => by_score(
             &mut parts.pool,
             &mut parts.keyspace,
             &parts.config,
             now,
-            policy,
+            policy.without_adaptation(),
         ),
         AllkeysRandom | VolatileRandom => {
             let count = parts.keyspace.store.databases().len();

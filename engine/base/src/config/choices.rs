@@ -1,7 +1,7 @@
 //! Directives whose value is one of a few words (enumerations).
 
-use super::described;
 use super::setting::{Origin, Reason, Rule, Setting, single};
+use super::{Config, described};
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -131,6 +131,9 @@ choices! {
         AllkeysLfu = "allkeys-lfu",
         AllkeysRandom = "allkeys-random",
         NoEviction = "noeviction",
+        ;
+        AllkeysAdaptive = "allkeys-adaptive",
+        VolatileAdaptive = "volatile-adaptive",
     }
 
     /// Whether the OOM killer's score of the process is adjusted, and relative to what.
@@ -192,4 +195,50 @@ choices! {
 
     /// Whether to try loading snapshots of unknown versions.
     VersionCheck { Strict = "strict", Relaxed = "relaxed", }
+}
+
+impl MaxmemoryPolicy {
+    /// The policy of Redis that is nearest to this one: for an adaptive policy, LRU on the same keys.
+    pub fn without_adaptation(self) -> MaxmemoryPolicy {
+        match self {
+            MaxmemoryPolicy::AllkeysAdaptive => MaxmemoryPolicy::AllkeysLru,
+            MaxmemoryPolicy::VolatileAdaptive => MaxmemoryPolicy::VolatileLru,
+            other => other,
+        }
+    }
+}
+
+impl Config {
+    /// Whether `maxmemory-policy` is `allkeys-adaptive` or `volatile-adaptive`.
+    #[inline]
+    pub fn evicts_adaptively(&self) -> bool {
+        use MaxmemoryPolicy::{AllkeysAdaptive, VolatileAdaptive};
+        matches!(self.maxmemory_policy, AllkeysAdaptive | VolatileAdaptive)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{Directive, rewrite::rewrite};
+    use super::*;
+    use alloc::format;
+
+    const DIRECTIVE: &str = "maxmemory-policy";
+
+    #[test]
+    fn adaptive_policies_are_shown_rewritten_and_told_from_lru() {
+        let directive = Directive::find(DIRECTIVE.as_bytes()).unwrap();
+        let mut config = Config::default();
+        for given in ["ALLKEYS-adaptive", "allkeys-lru", "volatile-adaptive"] {
+            let (before, shown) = (config.clone(), given.to_lowercase());
+            directive.replace(&mut config, given.as_bytes()).unwrap();
+            assert!(!directive.is_same(&before, &config));
+            assert_eq!(directive.value(&config), shown.as_bytes());
+            assert_eq!(config.evicts_adaptively(), shown.ends_with("adaptive"));
+            let file = String::from_utf8(rewrite(b"", &config, None, false)).unwrap();
+            assert!(file.contains(&format!("{DIRECTIVE} {shown}\n")));
+        }
+        assert!(directive.replace(&mut config, b"adaptive").is_err());
+        assert!(config.evicts_adaptively());
+    }
 }

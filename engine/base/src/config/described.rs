@@ -36,8 +36,7 @@ impl Directive {
         Described {
             topic: self.topic,
             meaning: self.description.trim(),
-            accepted: (self.of)(&config).accepted(&self.rule)
-                + &super::adaptive::accepted(self.name),
+            accepted: (self.of)(&config).accepted(&self.rule),
             default,
             is_protected: self.has(PROTECTED),
         }

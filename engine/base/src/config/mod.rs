@@ -4,7 +4,6 @@
 //! [`Config::set_many`] (CONFIG SET), [`file::Loader`] (configuration file and command line) and [`rewrite::rewrite`]
 //! (CONFIG REWRITE). Names, values and error messages are those of Redis 8.8.
 
-mod adaptive;
 mod checks;
 mod choices;
 mod comments;
@@ -170,9 +169,7 @@ impl Directive {
 
     /// The value, if a second field of the configuration has a part of it.
     fn value_of_two_fields(&self, config: &Config) -> Option<Vec<u8>> {
-        shutdown::value(config, self.name)
-            .or_else(|| adaptive::value(config, self.name))
-            .or_else(|| memory_share::value(config, self.name))
+        shutdown::value(config, self.name).or_else(|| memory_share::value(config, self.name))
     }
 
     /// The value as CONFIG GET shows it.
@@ -202,13 +199,12 @@ impl Directive {
     }
 
     fn set(&self, config: &mut Config, args: &[&[u8]], origin: Origin) -> Result<(), Reason> {
-        if adaptive::set(config, self.name, args) || memory_share::set(config, self.name, args)? {
+        if memory_share::set(config, self.name, args)? {
             return Ok(());
         }
         let outcome = (self.of_mut)(config).set(args, &self.rule, origin);
         outcome.map_err(|reason| self.reworded(config, args, reason))?;
         shutdown::set_handover(config, self.name, args);
-        adaptive::unset(config, self.name);
         Ok(())
     }
 }

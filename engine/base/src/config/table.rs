@@ -108,8 +108,6 @@ macro_rules! directives {
             pub handover_on_sigint: SlotHandover,
             /// `safe` and `failover` of `shutdown-on-sigterm`.
             pub handover_on_sigterm: SlotHandover,
-            /// See [`Config::evicts_adaptively`].
-            pub maxmemory_adaptive: bool,
             /// `maxmemory` in percent of `available_memory`, if it was given so.
             pub maxmemory_percent: Option<u8>,
             /// The container's limit or the machine's memory in bytes; 0 if unknown. See [`Config::set_available_memory`].
@@ -138,7 +136,6 @@ macro_rules! directives {
                     modules: Vec::new(),
                     handover_on_sigint: SlotHandover::default(),
                     handover_on_sigterm: SlotHandover::default(),
-                    maxmemory_adaptive: false,
                     maxmemory_percent: None,
                     available_memory: 0,
                     is_everysec_chosen: false,

@@ -51,7 +51,10 @@ fn lfu(d: &Data<'_>) -> bool {
 
 fn lru(d: &Data<'_>) -> bool {
     use MaxmemoryPolicy::{AllkeysLru, VolatileLru};
-    matches!(d.config.maxmemory_policy, AllkeysLru | VolatileLru)
+    matches!(
+        d.config.maxmemory_policy.without_adaptation(),
+        AllkeysLru | VolatileLru
+    )
 }
 
 /// `OBJECT ENCODING key`. <https://redis.io/commands/object-encoding/>

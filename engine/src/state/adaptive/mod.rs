@@ -113,9 +113,10 @@ impl Adaptive {
     pub fn configure(&mut self, store: &mut Store, config: &Config) {
         store.usage.was_adaptive |= config.evicts_adaptively();
         let wanted = match config.maxmemory_policy {
-            _ if !config.evicts_adaptively() || config.maxmemory == 0 => Arrivals::None,
-            MaxmemoryPolicy::VolatileLru => Arrivals::Expiring,
-            _ => Arrivals::All,
+            _ if config.maxmemory == 0 => Arrivals::None,
+            MaxmemoryPolicy::AllkeysAdaptive => Arrivals::All,
+            MaxmemoryPolicy::VolatileAdaptive => Arrivals::Expiring,
+            _ => Arrivals::None,
         };
         if wanted != store.usage.wanted_arrivals() {
             *self = Adaptive::default();

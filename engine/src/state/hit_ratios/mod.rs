@@ -59,14 +59,12 @@ enum OfPolicy {
 
 fn rule(config: &Config) -> Option<Rule> {
     use MaxmemoryPolicy::*;
-    let recency = match config.evicts_adaptively() {
-        true => Order::Adaptive,
-        false => Order::Lru,
-    };
     let (order, is_volatile) = match config.maxmemory_policy {
         NoEviction => return None,
-        AllkeysLru => (recency, false),
-        VolatileLru => (recency, true),
+        AllkeysAdaptive => (Order::Adaptive, false),
+        VolatileAdaptive => (Order::Adaptive, true),
+        AllkeysLru => (Order::Lru, false),
+        VolatileLru => (Order::Lru, true),
         AllkeysLfu => (Order::Lfu, false),
         VolatileLfu => (Order::Lfu, true),
         AllkeysRandom => (Order::Random, false),
