@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 
 use crate::client::{Blocked, alert};
-use crate::config::{ShutdownFlags, SlotHandover};
+use crate::config::ShutdownFlags;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::generic::flush;
 use crate::exec::parts::{Conditions, Parts, Server};
@@ -153,7 +153,7 @@ pub(crate) fn lastsave(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 /// `SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]`. <https://redis.io/commands/shutdown/>
 pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let (mut options, mut handover) = (ShutdownFlags::default(), SlotHandover::default());
+    let mut options = ShutdownFlags::default();
     let mut abort = false;
     for word in &args[1..] {
         let is = |name: &[u8]| word.eq_ignore_ascii_case(name);
@@ -162,8 +162,8 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             () if is(b"save") => options.save = true,
             () if is(b"now") => options.now = true,
             () if is(b"force") => options.force = true,
-            () if is(b"safe") => handover.safe = true,
-            () if is(b"failover") => handover.failover = true,
+            () if is(b"safe") => options.safe = true,
+            () if is(b"failover") => options.failover = true,
             () if is(b"abort") => abort = true,
             () => return Err(CommandError::SYNTAX),
         }
@@ -183,7 +183,7 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         s.session.out.ok();
         return Ok(());
     }
-    if handover.failover && s.parts.cluster.is_none() {
+    if options.failover && s.parts.cluster.is_none() {
         return Err(CommandError::fixed(
             "ERR SHUTDOWN FAILOVER is only supported in cluster mode.",
         ));
@@ -201,8 +201,8 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if s.parts.is(Conditions::LOADING) {
         options.nosave = true;
     }
-    if !retirement::begin(s.parts, s.now, (options, handover), false) {
-        (s.parts.pending.requests).push_back(DeferredRequest::Shutdown(options.into()));
+    if !retirement::begin(s.parts, s.now, options, false) {
+        (s.parts.pending.requests).push_back(DeferredRequest::Shutdown(options));
     }
     s.session.blocked = Some(Box::new(Blocked::Shutdown));
     s.parts.sessions.blocked.push(s.session.conn);

@@ -7,12 +7,12 @@ pub(super) use shard::ShardNews;
 use super::shutdown::Asker;
 use super::{DiskOwner, Engine};
 use crate::client::{Blocked, alert};
+use crate::config::ShutdownFlags;
 use crate::exec::parts::Conditions;
 use crate::exec::rest;
 use crate::face::{ConnId, Effect, LogLevel, Now};
 use crate::replication::{Declared, Facts, GroupEvent};
 use crate::state::caller::Caller;
-use crate::state::requests::ShutdownOptions;
 use crate::{forward, memcached_commands};
 use alloc::vec::Vec;
 
@@ -29,7 +29,7 @@ pub(super) const NEVER: Now = Now {
 /// A shutdown that waits until another member leads.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Retirement {
-    options: ShutdownOptions,
+    options: ShutdownFlags,
     asker: Asker,
     /// In monotonic microseconds.
     until_us: u64,
@@ -192,7 +192,7 @@ impl Engine {
     pub(super) fn begin_retirement(
         &mut self,
         now: Now,
-        options: ShutdownOptions,
+        options: ShutdownFlags,
         asker: Asker,
     ) -> bool {
         let group = self.parts.replication.declared_group();

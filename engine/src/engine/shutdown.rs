@@ -5,11 +5,11 @@ use alloc::format;
 
 use super::Engine;
 use crate::client::Blocked;
+use crate::config::ShutdownFlags;
 use crate::exec::parts::Conditions;
 use crate::face::{Effect, LogLevel, Now, Status};
 use crate::moves::retirement;
 use crate::persistence::FlushState;
-use crate::state::requests::ShutdownOptions;
 
 const NO_FIRST_BASE: &str = "Writing initial AOF, can't exit.";
 
@@ -40,7 +40,7 @@ pub(super) enum Asker {
 /// A shutdown in progress.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Shutdown {
-    options: ShutdownOptions,
+    options: ShutdownFlags,
     asker: Asker,
     pub stage: Stage,
     aborted_jobs: AbortedJobs,
@@ -71,12 +71,12 @@ impl Engine {
             return;
         };
         let config = &self.parts.config;
-        let (flags, handover) = match signal {
-            "SIGINT" => (config.shutdown_on_sigint, config.handover_on_sigint),
-            _ => (config.shutdown_on_sigterm, config.handover_on_sigterm),
+        let flags = match signal {
+            "SIGINT" => config.shutdown_on_sigint,
+            _ => config.shutdown_on_sigterm,
         };
-        if !retirement::begin(&mut self.parts, now, (flags, handover), true) {
-            self.shut_down(now, flags.into(), Asker::Signal);
+        if !retirement::begin(&mut self.parts, now, flags, true) {
+            self.shut_down(now, flags, Asker::Signal);
         }
     }
 
@@ -88,7 +88,7 @@ impl Engine {
                     true => Asker::Signal,
                     false => Asker::Client,
                 };
-                self.shut_down(now, retired.flags.into(), asker);
+                self.shut_down(now, retired.flags, asker);
             }
             Some(Err(why)) if self.shutdown.is_none() => {
                 self.parts.log(LogLevel::Warning, why);
@@ -100,7 +100,7 @@ impl Engine {
     }
 
     /// Begins a shutdown.
-    pub(super) fn shut_down(&mut self, now: Now, options: ShutdownOptions, asker: Asker) {
+    pub(super) fn shut_down(&mut self, now: Now, options: ShutdownFlags, asker: Asker) {
         if self.parts.sentinel.is_some() {
             return self.shut_down_sentinel();
         }
@@ -190,7 +190,7 @@ impl Engine {
     }
 
     /// Whether such a shutdown writes a final snapshot.
-    fn saves_at(&self, options: ShutdownOptions) -> bool {
+    fn saves_at(&self, options: ShutdownFlags) -> bool {
         let points = !self.parts.config.save.0.is_empty();
         !options.nosave && (options.save || points) && !self.parts.is(Conditions::LOADING)
     }

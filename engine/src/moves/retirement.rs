@@ -9,7 +9,7 @@ use alloc::string::String;
 use super::context::Context;
 use crate::cluster::Cluster;
 use crate::cluster::node::{Flags, Node};
-use crate::config::{ShutdownFlags, SlotHandover};
+use crate::config::ShutdownFlags;
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::state::calls::{Calls, Peer};
@@ -19,25 +19,19 @@ use crate::state::moves::{Moves, Retirement};
 const GRACE_MS: u64 = 1000;
 
 /// Takes over a shutdown if its flags ask for that; whether it has.
-pub(crate) fn begin(
-    parts: &mut Parts,
-    now: Now,
-    (flags, handover): (ShutdownFlags, SlotHandover),
-    is_by_signal: bool,
-) -> bool {
+pub(crate) fn begin(parts: &mut Parts, now: Now, flags: ShutdownFlags, is_by_signal: bool) -> bool {
     let owns_slots = parts.cluster.as_deref().is_some_and(has_slots);
-    if !owns_slots || !(handover.failover || handover.safe) {
+    if !owns_slots || !(flags.failover || flags.safe) {
         return false;
     }
     let running = (parts.moves.retirement.take()).and_then(|earlier| earlier.failover);
     let failover = match running {
-        None if handover.failover => ask_replica(&mut Context::of(parts), now),
+        None if flags.failover => ask_replica(&mut Context::of(parts), now),
         running => running,
     };
     parts.moves.retirement = Some(Retirement {
         flags,
         is_by_signal,
-        is_safe: handover.safe,
         failover,
     });
     true
@@ -72,7 +66,7 @@ pub(crate) fn poll(parts: &mut Parts, now: Now) -> Option<Result<Retirement, &'s
     }
     let retirement = end(&mut parts.moves, &mut parts.calls)?;
     Some(
-        match owns_slots && retirement.is_safe && !retirement.flags.force {
+        match owns_slots && retirement.flags.safe && !retirement.flags.force {
             true => Err(
                 "This is a master with slots, and the cluster could go down without it. Can't exit.",
             ),

@@ -268,7 +268,6 @@ pub(crate) struct SlotOrder {
 pub(crate) struct Retirement {
     pub flags: ShutdownFlags,
     pub is_by_signal: bool,
-    pub is_safe: bool,
     /// The connection to the replica, and when we stop waiting for it (monotonic microseconds).
     pub failover: Option<(ConnId, u64)>,
 }

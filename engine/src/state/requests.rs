@@ -7,30 +7,6 @@ use core::ops::Range;
 use crate::config::{Config, ShutdownFlags};
 use crate::face::ConnId;
 
-/// The options of SHUTDOWN.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ShutdownOptions {
-    /// Save even without save points.
-    pub save: bool,
-    /// Do not save even with save points.
-    pub nosave: bool,
-    /// Do not wait for lagging replicas.
-    pub now: bool,
-    /// Exit even if saving fails.
-    pub force: bool,
-}
-
-impl From<ShutdownFlags> for ShutdownOptions {
-    fn from(flags: ShutdownFlags) -> ShutdownOptions {
-        ShutdownOptions {
-            save: flags.save,
-            nosave: flags.nosave,
-            now: flags.now,
-            force: flags.force,
-        }
-    }
-}
-
 /// A request of a command that is performed at the end of the turn, before its client's next request but after the rest
 /// of a transaction or script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +45,7 @@ pub enum DeferredRequest {
     /// SAVE.
     Save,
     /// SHUTDOWN.
-    Shutdown(ShutdownOptions),
+    Shutdown(ShutdownFlags),
 }
 
 /// A configuration change that the runtime has not confirmed yet.

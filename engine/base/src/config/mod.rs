@@ -41,7 +41,7 @@ pub use networks::Networks;
 pub use period::Period;
 pub use seeds::Seeds;
 pub use setting::parse_memory;
-pub use shutdown::{ShutdownFlags, SlotHandover};
+pub use shutdown::ShutdownFlags;
 pub use slot_stats::SlotStatsEnabled;
 pub use special::*;
 pub use table::{Config, Directive};
@@ -164,12 +164,8 @@ impl Directive {
 
     /// The value as CONFIG SET takes it.
     fn value(&self, config: &Config) -> Vec<u8> {
-        (self.value_of_two_fields(config)).unwrap_or_else(|| (self.of)(config).value(&self.rule))
-    }
-
-    /// The value, if a second field of the configuration has a part of it.
-    fn value_of_two_fields(&self, config: &Config) -> Option<Vec<u8>> {
-        shutdown::value(config, self.name).or_else(|| memory_share::value(config, self.name))
+        memory_share::value(config, self.name)
+            .unwrap_or_else(|| (self.of)(config).value(&self.rule))
     }
 
     /// The value as CONFIG GET shows it.
@@ -182,7 +178,7 @@ impl Directive {
 
     /// The value as CONFIG REWRITE writes it; `default` is the default as CONFIG GET shows it.
     fn rewritten(&self, config: &Config, default: &[u8]) -> Rewritten {
-        match self.value_of_two_fields(config) {
+        match memory_share::value(config, self.name) {
             Some(value) => Rewritten::one(value.clone(), value != default),
             None => (self.of)(config).rewritten(&self.rule, default),
         }
@@ -203,9 +199,7 @@ impl Directive {
             return Ok(());
         }
         let outcome = (self.of_mut)(config).set(args, &self.rule, origin);
-        outcome.map_err(|reason| self.reworded(config, args, reason))?;
-        shutdown::set_handover(config, self.name, args);
-        Ok(())
+        outcome.map_err(|reason| self.reworded(config, args, reason))
     }
 }
 

@@ -1,16 +1,12 @@
 //! `shutdown-on-sigint` and `shutdown-on-sigterm`: the options of SHUTDOWN, for signals.
-//!
-//! Each has two fields of [`Config`], one for Redis's words and one for Valkey's: programs build [`ShutdownFlags`] by its
-//! fields, so it can get no more.
 
-use super::Config;
 use super::choices::must_be_one_of;
 use super::setting::{Origin, Reason, Rule, Setting};
 use super::special::joined;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
-/// `shutdown-on-sigint`, `shutdown-on-sigterm`: how a signal shuts down the server.
+/// How SHUTDOWN or a signal shuts down the server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ShutdownFlags {
     /// Save even without save points.
@@ -21,14 +17,9 @@ pub struct ShutdownFlags {
     pub now: bool,
     /// Exit even if saving fails.
     pub force: bool,
-}
-
-/// What a primary of a cluster does about its slots before it shuts down.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct SlotHandover {
-    /// Do not exit with slots, unless forced to.
+    /// In a cluster, do not exit with slots, unless forced to.
     pub safe: bool,
-    /// Have a replica take over first.
+    /// In a cluster, have a replica take over first.
     pub failover: bool,
 }
 
@@ -41,11 +32,13 @@ impl Setting for ShutdownFlags {
         }
         for word in args {
             match word.to_ascii_lowercase().as_slice() {
-                b"default" | b"safe" | b"failover" => {}
+                b"default" => {}
                 b"save" => flags.save = true,
                 b"nosave" => flags.nosave = true,
                 b"now" => flags.now = true,
                 b"force" => flags.force = true,
+                b"safe" => flags.safe = true,
+                b"failover" => flags.failover = true,
                 _ => return Err(must()),
             }
         }
@@ -57,55 +50,27 @@ impl Setting for ShutdownFlags {
     }
 
     fn value(&self, _: &Rule) -> Vec<u8> {
-        words(*self, SlotHandover::default())
-    }
-}
-
-/// The value of a directive, if it is one of these.
-pub(super) fn value(config: &Config, name: &str) -> Option<Vec<u8>> {
-    match name {
-        "shutdown-on-sigint" => Some(words(config.shutdown_on_sigint, config.handover_on_sigint)),
-        "shutdown-on-sigterm" => Some(words(
-            config.shutdown_on_sigterm,
-            config.handover_on_sigterm,
-        )),
-        _ => None,
-    }
-}
-
-/// Sets the second field of a directive, if it is one of these.
-pub(super) fn set_handover(config: &mut Config, name: &str, args: &[&[u8]]) {
-    let field = match name {
-        "shutdown-on-sigint" => &mut config.handover_on_sigint,
-        "shutdown-on-sigterm" => &mut config.handover_on_sigterm,
-        _ => return,
-    };
-    let has = |word: &[u8]| args.iter().any(|arg| arg.eq_ignore_ascii_case(word));
-    (field.safe, field.failover) = (has(b"safe"), has(b"failover"));
-}
-
-fn words(flags: ShutdownFlags, handover: SlotHandover) -> Vec<u8> {
-    let all = [
-        (flags.save, "save"),
-        (flags.nosave, "nosave"),
-        (flags.now, "now"),
-        (flags.force, "force"),
-        (handover.safe, "safe"),
-        (handover.failover, "failover"),
-    ];
-    match joined((all.iter().filter(|(on, _)| *on)).map(|(_, word)| word.to_string())) {
-        text if text.is_empty() => b"default".to_vec(),
-        text => text,
+        let all = [
+            (self.save, "save"),
+            (self.nosave, "nosave"),
+            (self.now, "now"),
+            (self.force, "force"),
+            (self.safe, "safe"),
+            (self.failover, "failover"),
+        ];
+        match joined((all.iter().filter(|(on, _)| *on)).map(|(_, word)| word.to_string())) {
+            text if text.is_empty() => b"default".to_vec(),
+            text => text,
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Directive, rewrite::rewrite};
-    use super::*;
+    use super::super::{Config, Directive, rewrite::rewrite};
 
     #[test]
-    fn the_words_of_both_fields_are_shown_and_rewritten() {
+    fn the_words_of_valkey_are_shown_and_rewritten() {
         let (directive, mut config) = (Directive::find(b"shutdown-on-sigterm"), Config::default());
         let directive = directive.unwrap();
         for (given, shown) in [("FAILOVER", "failover"), ("safe now", "now safe")] {

@@ -28,7 +28,7 @@ use super::networks::Networks;
 use super::period::Period;
 use super::seeds::Seeds;
 use super::setting::{Rule, Setting, Unit};
-use super::shutdown::{ShutdownFlags, SlotHandover};
+use super::shutdown::ShutdownFlags;
 use super::slot_stats::SlotStatsEnabled;
 use super::special::{
     BindList, Dir, NotifyEvents, OomScores, OutputLimits, Percentiles, ReplicaOf, SavePoints,
@@ -104,10 +104,6 @@ macro_rules! directives {
             pub renamed_commands: Vec<(Vec<u8>, Vec<u8>)>,
             /// `loadmodule` lines: the words after `loadmodule`.
             pub modules: Vec<Vec<Vec<u8>>>,
-            /// `safe` and `failover` of `shutdown-on-sigint`.
-            pub handover_on_sigint: SlotHandover,
-            /// `safe` and `failover` of `shutdown-on-sigterm`.
-            pub handover_on_sigterm: SlotHandover,
             /// `maxmemory` in percent of `available_memory`, if it was given so.
             pub maxmemory_percent: Option<u8>,
             /// The container's limit or the machine's memory in bytes; 0 if unknown. See [`Config::set_available_memory`].
@@ -134,8 +130,6 @@ macro_rules! directives {
                     users: Vec::new(),
                     renamed_commands: Vec::new(),
                     modules: Vec::new(),
-                    handover_on_sigint: SlotHandover::default(),
-                    handover_on_sigterm: SlotHandover::default(),
                     maxmemory_percent: None,
                     available_memory: 0,
                     is_everysec_chosen: false,
