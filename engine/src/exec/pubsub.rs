@@ -284,9 +284,7 @@ pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session
         tracking::deliver(parts, None, now);
     }
     let chosen = parts.config.notify_keyspace_events;
-    let (publications, subkeys) = parts.keyspace.events.take_with_subkeys();
-    let (mut subkeys, mut events) = (subkeys.into_iter().peekable(), 0);
-    for publication in publications {
+    for publication in parts.keyspace.events.take() {
         let event = match publication {
             Publication::Event(event) => event,
             Publication::Message {
@@ -305,8 +303,6 @@ pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session
                 continue;
             }
         };
-        let subkeys = subkeys.next_if(|subkeys| subkeys.event == events);
-        events += 1;
         if parts.sessions.channels.nobody_listens() {
             continue;
         }
@@ -322,8 +318,8 @@ pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session
         if chosen.contains(NotifyEvents::KEYEVENT) {
             tell("keyevent", event.name.as_bytes(), &event.key);
         }
-        if let Some(subkeys) = subkeys {
-            tell_of_fields(chosen, &event, &subkeys.fields, tell);
+        if !event.fields.is_empty() {
+            tell_of_fields(chosen, &event, tell);
         }
     }
 }
@@ -331,8 +327,9 @@ pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session
 /// Has `tell` publish an event on the channels that name its fields: their kind, the rest of their name, the message.
 fn tell_of_fields(
     chosen: NotifyEvents,
-    KeyEvent { name, key, .. }: &KeyEvent,
-    fields: &[Vec<u8>],
+    KeyEvent {
+        name, key, fields, ..
+    }: &KeyEvent,
     mut tell: impl FnMut(&str, &[u8], &[u8]),
 ) {
     let counted = |text: &Vec<u8>| [alloc::format!("{}:", text.len()).as_bytes(), text].concat();

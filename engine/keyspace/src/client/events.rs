@@ -17,6 +17,8 @@ pub struct KeyEvent {
     pub name: &'static str,
     /// The key.
     pub key: Vec<u8>,
+    /// The fields of a hash that the event is about, if `notify-keyspace-events` selects a channel that names them.
+    pub fields: Vec<Vec<u8>>,
 }
 
 /// The key that a published message tells of.
@@ -48,18 +50,6 @@ pub enum Publication {
 #[derive(Debug, Default)]
 pub struct KeyEvents {
     list: Vec<Publication>,
-    /// How many of them are events.
-    events: usize,
-    subkeys: Vec<Subkeys>,
-}
-
-/// The fields that an event is about. They are kept apart because a [`KeyEvent`] can get no further field: programs may make one.
-#[derive(Debug)]
-pub struct Subkeys {
-    /// How many events come before that one.
-    pub event: usize,
-    /// At least one.
-    pub fields: Vec<Vec<u8>>,
 }
 
 impl KeyEvents {
@@ -74,10 +64,14 @@ impl KeyEvents {
         key: &[u8],
     ) {
         if !chosen.is_empty() && chosen.contains(class) {
-            let key = key.to_vec();
-            self.list
-                .push(Publication::Event(KeyEvent { db, name, key }));
-            self.events += 1;
+            let (key, fields) = (key.to_vec(), Vec::new());
+            let event = KeyEvent {
+                db,
+                name,
+                key,
+                fields,
+            };
+            self.list.push(Publication::Event(event));
         }
     }
 
@@ -90,11 +84,12 @@ impl KeyEvents {
         name: &'static str,
         fields: &mut dyn Iterator<Item = &[u8]>,
     ) {
-        let event = self.events;
+        let before = self.list.len();
         self.note(chosen, NotifyEvents::HASH, db, name, key);
-        if self.events > event && chosen.has_subkeys() {
-            let fields = Vec::from_iter(fields.map(<[u8]>::to_vec));
-            (self.subkeys).extend((!fields.is_empty()).then_some(Subkeys { event, fields }));
+        if chosen.has_subkeys()
+            && let Some(Publication::Event(event)) = self.list.get_mut(before)
+        {
+            event.fields.extend(fields.map(<[u8]>::to_vec));
         }
     }
 
@@ -121,12 +116,6 @@ impl KeyEvents {
 
     /// Removes and returns the publications, in order.
     pub fn take(&mut self) -> Vec<Publication> {
-        self.take_with_subkeys().0
-    }
-
-    /// The same, and the fields of those events that have any, in order.
-    pub fn take_with_subkeys(&mut self) -> (Vec<Publication>, Vec<Subkeys>) {
-        let KeyEvents { list, subkeys, .. } = core::mem::take(self);
-        (list, subkeys)
+        core::mem::take(&mut self.list)
     }
 }

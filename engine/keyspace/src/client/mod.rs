@@ -19,7 +19,7 @@ use alloc::vec::Vec;
 use crate::face::ConnId;
 
 pub use census::Census;
-pub use events::{KeyEvent, KeyEvents, NotifiedKey, Publication, Subkeys};
+pub use events::{KeyEvent, KeyEvents, NotifiedKey, Publication};
 pub use invariants::check_indexes;
 pub use reply_wait::ReplyWait;
 pub use session::{Blocked, Multi, Queued, ReplyMode, Session, WaitCondition, alert};
