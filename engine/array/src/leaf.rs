@@ -9,6 +9,8 @@
 
 use alloc::vec::Vec;
 
+use reprise_base::value::varint;
+
 /// An index, and the value there.
 pub(crate) type Element<'a> = (u64, &'a [u8]);
 
@@ -39,19 +41,6 @@ impl<'a> Elements<'a> {
         }
         self
     }
-
-    #[inline]
-    fn number(&mut self) -> Option<u64> {
-        let (mut number, mut shift) = (0, 0);
-        loop {
-            let byte = *self.rest.split_off_first()?;
-            number |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Some(number);
-            }
-            shift += 7;
-        }
-    }
 }
 
 impl<'a> Iterator for Elements<'a> {
@@ -59,8 +48,12 @@ impl<'a> Iterator for Elements<'a> {
 
     #[inline]
     fn next(&mut self) -> Option<Element<'a>> {
-        let head = self.number()?;
-        let index = self.after + if head & 1 == 1 { self.number()? } else { 0 };
+        let head = varint::take(&mut self.rest)?;
+        let holes = match head & 1 {
+            0 => 0,
+            _ => varint::take(&mut self.rest)?,
+        };
+        let index = self.after + holes;
         self.after = index + 1;
         Some((index, self.rest.split_off(..(head >> 1) as usize)?))
     }
@@ -78,20 +71,13 @@ impl Packer {
     /// Adds an element behind all others.
     pub fn push(&mut self, (index, value): Element<'_>) {
         let holes = index - self.after;
-        self.number((value.len() as u64) << 1 | u64::from(holes > 0));
+        let head = (value.len() as u64) << 1 | u64::from(holes > 0);
+        varint::push(&mut self.bytes, head);
         if holes > 0 {
-            self.number(holes);
+            varint::push(&mut self.bytes, holes);
         }
         self.bytes.extend_from_slice(value);
         self.after = index + 1;
-    }
-
-    fn number(&mut self, mut number: u64) {
-        while number >= 0x80 {
-            self.bytes.push(number as u8 | 0x80);
-            number >>= 7;
-        }
-        self.bytes.push(number as u8);
     }
 }
 

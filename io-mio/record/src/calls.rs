@@ -17,7 +17,8 @@
 
 use crate::passwords::Lookout;
 use reprise_engine::changes::Extent;
-use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_difference, put_number};
+use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_difference};
+use reprise_engine::value::varint;
 use reprise_engine::{
     CertificatesReport, ConnId, DefragReport, Engine, Input, Now, RecordingReport, TurnReport,
     WasteReport,
@@ -134,7 +135,7 @@ impl CallWriter {
 
     pub fn receive(&mut self, reads: &[(ConnId, &[u8])]) {
         self.tag(RECEIVE);
-        put_number(&mut self.bytes, reads.len() as u64);
+        varint::push(&mut self.bytes, reads.len() as u64);
         for (conn, bytes) in reads {
             self.conn(*conn);
             put_bytes(&mut self.bytes, bytes);
@@ -155,7 +156,7 @@ impl CallWriter {
         self.output_sum = add_output(self.output_sum, engine, conn, len).unwrap_or_default();
         self.tag(SENT);
         self.conn(conn);
-        put_number(&mut self.bytes, len as u64);
+        varint::push(&mut self.bytes, len as u64);
     }
 
     pub fn count_turns(&mut self, turns: TurnReport) {
@@ -168,7 +169,7 @@ impl CallWriter {
         } = turns;
         self.tag(COUNT_TURNS);
         for number in [count, total_us, requests_us, ticks_us, longest_us] {
-            put_number(&mut self.bytes, number);
+            varint::push(&mut self.bytes, number);
         }
     }
 
@@ -190,8 +191,8 @@ impl CallWriter {
     }
 
     fn conn(&mut self, conn: ConnId) {
-        put_number(&mut self.bytes, conn.to_bits() & u64::from(u32::MAX));
-        put_number(&mut self.bytes, conn.to_bits() >> 32);
+        varint::push(&mut self.bytes, conn.to_bits() & u64::from(u32::MAX));
+        varint::push(&mut self.bytes, conn.to_bits() >> 32);
     }
 
     fn value(&mut self, value: &impl Serialize) {

@@ -21,10 +21,11 @@ pub use byline::{Bylines, byline_text};
 pub use read::{Change, Decoder, Effect, rewrite, stands_alone};
 
 use crate::resp::write_command;
+use crate::value::varint;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
-use wire::{difference, put_bytes, put_difference, put_number, put_numbers};
+use wire::{difference, put_bytes, put_difference, put_numbers};
 
 const COMMAND: u8 = 0;
 const SIGNATURE: u8 = 1;
@@ -151,7 +152,7 @@ impl ChangeLog {
         self.cause = if is_mixed { Cause::Request } else { cause };
         let len = raw.map_or_else(|| encoded_len(words), <[u8]>::len);
         put_numbers(&mut self.bytes, [COMMAND.into(), db as u64, cause as u64]);
-        put_number(&mut self.bytes, len as u64);
+        varint::push(&mut self.bytes, len as u64);
         let start = self.bytes.len();
         match raw {
             Some(raw) => self.bytes.extend_from_slice(raw),
@@ -205,8 +206,8 @@ impl ChangeLog {
         let elapsed = difference(&mut self.last.0, unix_us);
         let advanced = difference(&mut self.last.1, offset);
         put_numbers(&mut self.bytes, [SIGNATURE.into(), elapsed]);
-        put_number(&mut self.bytes, advanced);
-        put_number(&mut self.bytes, id);
+        varint::push(&mut self.bytes, advanced);
+        varint::push(&mut self.bytes, id);
         put_bytes(&mut self.bytes, command);
         put_bytes(&mut self.bytes, &self.scripts);
         self.scripts.clear();
@@ -282,7 +283,7 @@ fn encoded_len(words: &[&[u8]]) -> usize {
 
 fn put_author(out: &mut Vec<u8>, author: &Author) {
     out.push(AUTHOR);
-    put_number(out, author.id);
+    varint::push(out, author.id);
     out.push(author.protocol as u8);
     for text in [&author.address, &author.name, &author.user] {
         put_bytes(out, text);

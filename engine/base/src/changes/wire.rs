@@ -2,15 +2,7 @@
 
 use alloc::vec::Vec;
 
-/// Appends a number.
-#[inline]
-pub fn put_number(out: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        out.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    out.push(number as u8);
-}
+use crate::value::varint;
 
 /// Appends numbers: at once, if each takes one byte.
 #[inline(always)]
@@ -23,7 +15,7 @@ pub(super) fn put_numbers<const N: usize>(out: &mut Vec<u8>, numbers: [u64; N]) 
 
 #[inline(never)]
 fn put_each(out: &mut Vec<u8>, numbers: &[u64]) {
-    numbers.iter().for_each(|number| put_number(out, *number));
+    numbers.iter().for_each(|number| varint::push(out, *number));
 }
 
 /// The difference of a number from `last`, which it then replaces, in the form in which it is written.
@@ -36,13 +28,13 @@ pub(super) fn difference(last: &mut u64, number: u64) -> u64 {
 /// Appends a number as its difference from `last`, which it then replaces.
 #[inline]
 pub fn put_difference(out: &mut Vec<u8>, last: &mut u64, number: u64) {
-    put_number(out, difference(last, number));
+    varint::push(out, difference(last, number));
 }
 
 /// Appends bytes with their length.
 #[inline]
 pub fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
-    put_number(out, bytes.len() as u64);
+    varint::push(out, bytes.len() as u64);
     // (Even to copy nothing is a call.)
     if !bytes.is_empty() {
         out.extend_from_slice(bytes);
@@ -65,18 +57,11 @@ impl<'a> Reader<'a> {
         self.0.split_off_first().copied()
     }
 
-    /// Reads what [`put_number`] wrote.
+    /// Reads what [`varint::push`] wrote.
     #[inline]
     pub fn number<T: TryFrom<u64>>(&mut self) -> Result<T, Malformed> {
-        let mut number = 0;
-        for shift in (0..64).step_by(7) {
-            let byte = self.tag().ok_or(Malformed)?;
-            number |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return T::try_from(number).map_err(|_| Malformed);
-            }
-        }
-        Err(Malformed)
+        let number = varint::take(&mut self.0).ok_or(Malformed)?;
+        T::try_from(number).map_err(|_| Malformed)
     }
 
     /// Reads what [`put_difference`] wrote.
@@ -105,7 +90,7 @@ mod tests {
             let (mut together, mut single) = (Vec::new(), Vec::new());
             put_numbers(&mut together, numbers);
             for number in numbers {
-                put_number(&mut single, number);
+                varint::push(&mut single, number);
             }
             assert_eq!(together, single);
         }
@@ -116,7 +101,7 @@ mod tests {
         let numbers = [0, 127, 128, u64::MAX, 5, 1 << 63, 4];
         let (mut out, mut last) = (Vec::new(), 0);
         for number in numbers {
-            put_number(&mut out, number);
+            varint::push(&mut out, number);
             put_difference(&mut out, &mut last, number);
         }
         put_bytes(&mut out, b"end");

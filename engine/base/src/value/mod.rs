@@ -29,5 +29,6 @@ pub mod size_class;
 pub mod slot;
 pub mod slot_set;
 pub mod stream;
+pub mod varint;
 pub mod vector;
 pub mod zset;

@@ -6,10 +6,12 @@
 //! bytes     length, and so many bytes
 //! ```
 //!
-//! Counts and lengths take seven bits a byte, the lowest first.
+//! Counts and lengths are varints.
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
+
+use reprise_base::value::varint;
 
 use super::container::Container;
 use super::node::{Content, Large, Node};
@@ -51,22 +53,14 @@ impl Node {
     }
 }
 
-fn push_count(out: &mut Vec<u8>, mut count: usize) {
-    while count >= 0x80 {
-        out.push(count as u8 | 0x80);
-        count >>= 7;
-    }
-    out.push(count as u8);
-}
-
 fn push_bytes(out: &mut Vec<u8>, head: &[u8], bytes: &[u8]) {
     out.extend_from_slice(head);
-    push_count(out, bytes.len());
+    varint::push(out, bytes.len() as u64);
     out.extend_from_slice(bytes);
 }
 
 fn push_sequence(out: &mut Vec<u8>, sequence: &Sequence) {
-    push_count(out, sequence.pieces().len());
+    varint::push(out, sequence.pieces().len() as u64);
     for piece in sequence.pieces() {
         match piece {
             Piece::Run(items, bytes) => push_bytes(out, &[RUN, *items], bytes),
@@ -93,10 +87,7 @@ impl<'a> Reader<'a> {
     }
 
     fn count(&mut self) -> usize {
-        match self.byte() {
-            last @ ..0x80 => last.into(),
-            low => usize::from(low & 0x7f) | self.count() << 7,
-        }
+        varint::take(&mut self.0).expect("it was written whole") as usize
     }
 
     fn bytes(&mut self) -> &'a [u8] {

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use reprise_base::value::mover::Mover;
 use reprise_base::value::size_class::size_class;
+use reprise_base::value::varint;
 
 use super::dictionary::TermId;
 
@@ -185,7 +186,7 @@ impl Item {
 impl Terms {
     pub(super) fn new(fingerprint: u64, sort_text: Option<&[u8]>, items: &[Item]) -> Terms {
         let mut bytes = Vec::from(fingerprint.to_le_bytes());
-        push_varint(&mut bytes, sort_text.map_or(0, |it| it.len() as u64 + 1));
+        varint::push(&mut bytes, sort_text.map_or(0, |it| it.len() as u64 + 1));
         bytes.extend_from_slice(sort_text.unwrap_or_default());
         for item in items {
             let number = match *item {
@@ -193,7 +194,7 @@ impl Terms {
                 Item::Word(id) => 2 * u64::from(id) + 1,
                 Item::Derived(id) => 2 * u64::from(id) + 2,
             };
-            push_varint(&mut bytes, number);
+            varint::push(&mut bytes, number);
         }
         Terms(bytes[..].into())
     }
@@ -205,7 +206,7 @@ impl Terms {
     /// The sort text, and the bytes of the items.
     fn parts(&self) -> (Option<&[u8]>, &[u8]) {
         let mut rest = &self.0[size_of::<u64>()..];
-        let len = take_varint(&mut rest).and_then(|it| (it as usize).checked_sub(1));
+        let len = varint::take(&mut rest).and_then(|it| (it as usize).checked_sub(1));
         (len.and_then(|len| rest.split_off(..len)), rest)
     }
 
@@ -217,7 +218,7 @@ impl Terms {
     pub fn items(&self) -> impl Iterator<Item = Item> {
         let mut rest = self.parts().1;
         core::iter::from_fn(move || {
-            Some(match take_varint(&mut rest)? {
+            Some(match varint::take(&mut rest)? {
                 0 => Item::Gap,
                 odd if odd % 2 == 1 => Item::Word((odd / 2) as TermId),
                 even => Item::Derived((even / 2 - 1) as TermId),
@@ -228,26 +229,5 @@ impl Terms {
     /// Its size in bytes, which is a measure of the time to read it.
     pub fn size(&self) -> usize {
         self.0.len()
-    }
-}
-
-fn push_varint(bytes: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        bytes.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    bytes.push(number as u8);
-}
-
-#[inline]
-fn take_varint(bytes: &mut &[u8]) -> Option<u64> {
-    let (mut number, mut shift) = (0, 0);
-    loop {
-        let byte = *bytes.split_off_first()?;
-        number |= u64::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return Some(number);
-        }
-        shift += 7;
     }
 }

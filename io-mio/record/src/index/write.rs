@@ -4,8 +4,9 @@ use super::filter::{Builder, Token};
 use super::summary::Summary;
 use super::{Entry, InputsEnd, KeySegment, SEGMENT_BYTES};
 use crate::file::{self, Content, Encoder, Header, Kind, MAGIC};
-use reprise_engine::changes::{self, wire};
+use reprise_engine::changes;
 use reprise_engine::rdb::record;
+use reprise_engine::value::varint;
 use std::fs::File;
 use std::io::{self, Write};
 use std::mem::{replace, take};
@@ -107,7 +108,7 @@ impl IndexedFile {
         for &start in starts {
             let in_segment = keys.segment.len + start as u64;
             let distance = in_segment - replace(&mut keys.last_start, in_segment);
-            wire::put_number(&mut keys.starts, distance);
+            varint::push(&mut keys.starts, distance);
             if let Some(head) = record::head(&part[start..]) {
                 keys.db = head.db.unwrap_or(keys.db);
                 keys.filter.add(Token::key(&head.name));

@@ -7,8 +7,9 @@
 use crate::describe::Map;
 use crate::failure::Result;
 use crate::request::Request;
-use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_number};
+use reprise_engine::changes::wire::{Malformed, Reader, put_bytes};
 use reprise_engine::resp::Output;
+use reprise_engine::value::varint;
 use reprise_record::{Directory, past};
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -120,7 +121,7 @@ impl<'a> Draft<'a> {
         let bytes = &mut self.bytes;
         bytes.clear();
         put_bytes(bytes, item.kind.as_bytes());
-        put_number(bytes, item.db as u64);
+        varint::push(bytes, item.db as u64);
         put_bytes(bytes, item.name);
         for text in [
             item.value_type,
@@ -129,10 +130,10 @@ impl<'a> Draft<'a> {
         ] {
             put_bytes(bytes, text.as_bytes());
         }
-        put_number(bytes, item.is_exact.into());
-        put_number(bytes, item.steps.len() as u64);
+        varint::push(bytes, item.is_exact.into());
+        varint::push(bytes, item.steps.len() as u64);
         for step in &item.steps {
-            put_number(bytes, step.len() as u64);
+            varint::push(bytes, step.len() as u64);
             step.iter().for_each(|word| put_bytes(bytes, word));
         }
         let len = bytes.len() as u64;
