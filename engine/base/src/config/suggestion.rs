@@ -1,7 +1,7 @@
 //! "Did you mean …?": the known directive closest to an unknown name.
 
 use super::table::DIRECTIVES;
-use alloc::vec::Vec;
+use crate::value::edit_distance::edits;
 
 /// Names that only configuration files can contain.
 const FILE_ONLY: [&str; 3] = ["include", "rename-command", "user"];
@@ -15,39 +15,16 @@ pub(super) fn directive(name: &[u8]) -> Option<&'static str> {
         4..=6 => 1,
         _ => 2,
     };
+    let distance =
+        |known: &str| edits::<true, _>(known.bytes(), name.iter().copied(), max_distance);
     DIRECTIVES
         .iter()
         .flat_map(|directive| [directive.name, directive.alias])
         .chain(FILE_ONLY)
-        .map(|known| (distance(&name, known.as_bytes()), known))
+        .filter_map(|known| Some((distance(known)?, known)))
         .filter(|(distance, _)| (1..=max_distance).contains(distance))
         .min()
         .map(|(_, known)| known)
-}
-
-/// Edit distance (optimal string alignment): insertions, deletions, substitutions, and swaps of neighbouring letters.
-/// `usize::MAX` if the lengths differ by more than 2.
-fn distance(one: &[u8], other: &[u8]) -> usize {
-    if one.len().abs_diff(other.len()) > 2 {
-        return usize::MAX;
-    }
-    // Rows of the distance matrix: `above` is directly above `row`, `two_above` one further up.
-    let mut two_above: Vec<usize> = Vec::new();
-    let mut above: Vec<usize> = (0..=other.len()).collect();
-    for (i, a) in one.iter().enumerate() {
-        let mut row = Vec::with_capacity(above.len());
-        row.push(i + 1);
-        for (j, b) in other.iter().enumerate() {
-            let changed = above[j] + usize::from(a != b);
-            let mut least = changed.min(above[j + 1] + 1).min(row[j] + 1);
-            if i > 0 && j > 0 && *a == other[j - 1] && one[i - 1] == *b {
-                least = least.min(two_above[j - 1] + 1);
-            }
-            row.push(least);
-        }
-        two_above = core::mem::replace(&mut above, row);
-    }
-    above[other.len()]
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ pub mod bitmap;
 mod compact_bytes;
 pub mod copy_on_write;
 mod digits;
+pub mod edit_distance;
 mod element;
 pub mod float_text;
 pub mod geohash;

@@ -1,6 +1,6 @@
 //! Patterns that stand for many words or tags.
 
-use smallvec::SmallVec;
+use reprise_base::value::edit_distance;
 
 use super::{DERIVED, Word};
 
@@ -72,7 +72,7 @@ fn letter_len(text: &[u8]) -> usize {
     1 + text[1..].iter().take_while(|it| **it >> 6 == 2).count()
 }
 
-fn letters(mut text: &[u8]) -> impl Iterator<Item = &[u8]> {
+fn letters(mut text: &[u8]) -> impl Iterator<Item = &[u8]> + Clone {
     core::iter::from_fn(move || {
         let len = (!text.is_empty()).then(|| letter_len(text))?;
         text.split_off(..len)
@@ -110,24 +110,11 @@ pub fn edit_distance(a: &[u8], b: &[u8], most: usize) -> Option<usize> {
     (distance <= most).then_some(distance)
 }
 
-/// The same; or the length of a prefix of `b` with which every word needs more than `most` edits.
+/// The Levenshtein distance; or the length of a prefix of `b` with which every word needs more than `most` edits.
 fn edits(a: &[u8], b: &[u8], most: usize) -> Result<usize, usize> {
-    let mut row: SmallVec<usize, 32> = (0..=letters(a).count()).collect();
     let mut prefix = 0;
-    for letter in letters(b) {
-        let mut diagonal = row[0];
-        row[0] += 1;
-        for (at, other) in letters(a).enumerate() {
-            let replaced = diagonal + usize::from(letter != other);
-            diagonal = row[at + 1];
-            row[at + 1] = replaced.min(diagonal + 1).min(row[at] + 1);
-        }
-        prefix += letter.len();
-        if row.iter().all(|it| *it > most) {
-            return Err(prefix);
-        }
-    }
-    Ok(row[row.len() - 1])
+    let counted = letters(b).inspect(|letter| prefix += letter.len());
+    edit_distance::edits::<false, _>(letters(a), counted, most).ok_or(prefix)
 }
 
 #[cfg(test)]
