@@ -11,8 +11,8 @@ use core::cmp::Reverse;
 
 use reprise_base::data_type::Mover;
 use reprise_base::siphash::siphash;
+use reprise_base::value::ordered_map::OrderedMap;
 use reprise_base::value::size_class::size_class;
-use reprise_base::value::stream::tree::Tree;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_keyspace::store::{Collection, Hasher, Index, Object, Table};
 
@@ -34,7 +34,7 @@ const LEAF_POSTINGS: usize = 32;
 /// See the module's documentation. Clones are cheap.
 #[derive(Clone, Default)]
 pub struct LabelIndex {
-    postings: Tree<Posting, ()>,
+    postings: OrderedMap<Posting, ()>,
     secret: (u64, u64),
     name_bytes: usize,
     /// The labels of the value that is being changed.

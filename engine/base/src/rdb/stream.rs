@@ -33,8 +33,9 @@ use super::event::Value;
 use super::kind;
 use super::reader::{ReadResult, Reader, corrupt};
 use super::steps::InSteps;
+use crate::value::ordered_map::OrderedMap;
 use crate::value::stream::{
-    Block, Group, Idempotency, MessageKey, Name, Pending, Stream, StreamId, tree::Tree,
+    Block, Group, Idempotency, MessageKey, Name, Pending, Stream, StreamId,
 };
 
 /// Name of the aux field with the times at which the consumers of the next stream last received an entry.
@@ -94,7 +95,7 @@ enum Next {
 }
 
 fn after<'a, K: Ord, V>(
-    tree: &'a Tree<K, V>,
+    tree: &'a OrderedMap<K, V>,
     last: &Option<K>,
 ) -> impl Iterator<Item = (&'a K, &'a V)> {
     match last {
@@ -308,7 +309,7 @@ struct PartialGroup {
     name: Vec<u8>,
     group: Group,
     /// Pending entries whose consumer is not known yet.
-    unowned: Tree<StreamId, (i64, u64)>,
+    unowned: OrderedMap<StreamId, (i64, u64)>,
     /// The consumer that is being decoded.
     owner: Name,
 }
@@ -525,7 +526,7 @@ impl Builder {
         self.group = Some(PartialGroup {
             name,
             group: Group::new(last_id, entries_read),
-            unowned: Tree::default(),
+            unowned: OrderedMap::default(),
             owner: Name::from(&b""[..]),
         });
         Ok(pending)

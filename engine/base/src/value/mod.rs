@@ -23,6 +23,7 @@ pub mod longdouble;
 pub mod lzf;
 pub mod mover;
 pub mod number;
+pub mod ordered_map;
 pub mod pack;
 pub mod sample;
 pub mod set;

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use reprise_base::siphash::siphash;
 use reprise_base::value::mover::Mover;
-use reprise_base::value::stream::tree::Tree;
+use reprise_base::value::ordered_map::OrderedMap;
 
 use super::DocumentId;
 use super::dictionary::{Dictionary, LEAF_ENTRIES};
@@ -29,7 +29,7 @@ pub struct Contents {
     pub text: Dictionary,
     pub(super) fields: Vec<FieldIndex>,
     /// The documents by the hashes of their keys.
-    keys: Tree<(u64, DocumentId), ()>,
+    keys: OrderedMap<(u64, DocumentId), ()>,
     secret: (u64, u64),
     /// All keys begin with so many equal bytes.
     common_prefix: usize,
@@ -94,7 +94,7 @@ impl Contents {
             documents: Slots::default(),
             text: Dictionary::default(),
             fields: Vec::new(),
-            keys: Tree::default(),
+            keys: OrderedMap::default(),
             secret,
             totals: Totals::default(),
             field_bytes: 0,

@@ -1,8 +1,8 @@
 //! The terms of an index's text, or the tags of one field, each with a number and its postings.
 
 use reprise_base::value::mover::Mover;
+use reprise_base::value::ordered_map::OrderedMap;
 use reprise_base::value::size_class::size_class;
-use reprise_base::value::stream::tree::Tree;
 
 use super::DocumentId;
 use super::postings::{Posting, Postings};
@@ -18,7 +18,7 @@ pub(super) const LEAF_ENTRIES: usize = 32;
 /// See the module's documentation.
 #[derive(Clone, Default)]
 pub struct Dictionary {
-    numbers: Tree<Word, TermId>,
+    numbers: OrderedMap<Word, TermId>,
     terms: Slots<Term>,
     postings: usize,
     /// What the terms own.

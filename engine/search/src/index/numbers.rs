@@ -3,14 +3,14 @@
 use core::ops::RangeInclusive;
 
 use reprise_base::value::mover::Mover;
-use reprise_base::value::stream::tree::Tree;
+use reprise_base::value::ordered_map::OrderedMap;
 
 use super::DocumentId;
 use super::dictionary::LEAF_ENTRIES;
 
 /// See the module's documentation.
 #[derive(Clone, Default)]
-pub struct Numbers(Tree<(u64, DocumentId), ()>);
+pub struct Numbers(OrderedMap<(u64, DocumentId), ()>);
 
 impl Numbers {
     pub fn len(&self) -> usize {

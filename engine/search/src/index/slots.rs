@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use reprise_base::value::copy_on_write::make_mut;
 use reprise_base::value::mover::Mover;
-use reprise_base::value::stream::tree::Tree;
+use reprise_base::value::ordered_map::OrderedMap;
 
 const PAGE: usize = 256;
 
@@ -16,7 +16,7 @@ const PAGE: usize = 256;
 pub struct Slots<T> {
     pages: Vec<Rc<Page<T>>>,
     /// The pages that have room.
-    open: Tree<u32, ()>,
+    open: OrderedMap<u32, ()>,
     len: usize,
     /// The sum of the pages' lengths.
     slots: usize,
@@ -33,7 +33,7 @@ impl<T> Default for Slots<T> {
     fn default() -> Self {
         Slots {
             pages: Vec::new(),
-            open: Tree::default(),
+            open: OrderedMap::default(),
             len: 0,
             slots: 0,
         }

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use reprise_base::value::stream::tree::Tree;
+use reprise_base::value::ordered_map::OrderedMap;
 
 use crate::text::{Word, lower_case};
 
@@ -10,9 +10,9 @@ use crate::text::{Word, lower_case};
 #[derive(Clone, Debug, Default)]
 pub struct Synonyms {
     /// (word, group).
-    by_word: Tree<(Word, Word), ()>,
+    by_word: OrderedMap<(Word, Word), ()>,
     /// (group, word).
-    by_group: Tree<(Word, Word), ()>,
+    by_group: OrderedMap<(Word, Word), ()>,
     bytes: usize,
 }
 
@@ -57,7 +57,10 @@ impl Synonyms {
     }
 }
 
-fn partners<'a>(pairs: &'a Tree<(Word, Word), ()>, of: &'a [u8]) -> impl Iterator<Item = &'a Word> {
+fn partners<'a>(
+    pairs: &'a OrderedMap<(Word, Word), ()>,
+    of: &'a [u8],
+) -> impl Iterator<Item = &'a Word> {
     (pairs.iter_from(&(Word::from(of), Word::new())))
         .map_while(move |((first, second), ())| (**first == *of).then_some(second))
 }

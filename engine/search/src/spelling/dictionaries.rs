@@ -3,8 +3,8 @@
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 
+use reprise_base::value::ordered_map::OrderedMap;
 use reprise_base::value::size_class::size_class;
-use reprise_base::value::stream::tree::Tree;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::Outcome;
 use reprise_keyspace::data::long::{self, Views};
@@ -14,7 +14,7 @@ use crate::catalog;
 use crate::text::Word;
 
 /// Words as they were given. Clones are cheap.
-pub type Dictionary = Tree<Word, ()>;
+pub type Dictionary = OrderedMap<Word, ()>;
 
 /// Those of a database. None is empty.
 #[derive(Clone, Default)]

@@ -11,8 +11,8 @@ use alloc::rc::Rc;
 use alloc::string::String;
 
 use reprise_base::data_type::{DataType, Mover, Purpose, Saver, ShowElement, TypeInfo};
+use reprise_base::value::ordered_map::OrderedMap;
 use reprise_base::value::size_class::size_class;
-use reprise_base::value::stream::tree::Tree;
 use reprise_keyspace::module::ModuleType;
 use reprise_keyspace::store::RegisteredCollection;
 
@@ -51,7 +51,7 @@ type Name = (Rc<[u8]>, Rc<[u8]>);
 /// The value of a key.
 #[derive(Clone, Debug, Default)]
 pub struct Suggestions {
-    all: Tree<Name, Suggestion>,
+    all: OrderedMap<Name, Suggestion>,
     /// The memory of texts and payloads.
     bytes: usize,
     /// How far defragmentation has come.

@@ -6,7 +6,7 @@ use core::cell::RefCell;
 use core::iter::successors;
 
 use reprise_base::value::mover::Mover;
-use reprise_base::value::stream::tree::Tree;
+use reprise_base::value::ordered_map::OrderedMap;
 use reprise_base::value::vector::Paged;
 use reprise_base::value::vector::graph::{Graph, MAX_LEVEL};
 use smallvec::SmallVec;
@@ -30,7 +30,7 @@ pub(super) struct State {
     pub vectors: Paged<Vector>,
     pub graph: Graph,
     /// The document and the number of each vector.
-    by_doc: Tree<(u32, u32), ()>,
+    by_doc: OrderedMap<(u32, u32), ()>,
     /// How many documents have a vector.
     pub docs: usize,
     /// The memory of the vectors that are not shared with a hash.
@@ -192,7 +192,7 @@ impl State {
             options,
             vectors: Paged::default(),
             graph: Graph::default(),
-            by_doc: Tree::default(),
+            by_doc: OrderedMap::default(),
             docs: 0,
             own_memory: 0,
         }

@@ -22,7 +22,7 @@ use core::future::Future;
 use core::mem;
 use core::pin::Pin;
 
-use reprise_base::value::stream::tree::Tree;
+use reprise_base::value::ordered_map::OrderedMap;
 use reprise_base::value::vector::graph::{Graph, MAX_LEVEL, capacity};
 use reprise_base::value::vector::{Found, Links, Metric, Paged};
 use reprise_keyspace::data::pace::{LOOKUP, Pace, step};
@@ -263,7 +263,7 @@ async fn restore(
 ) -> Result<Option<State>, DamagedGraph> {
     saved.validate(&old.options, &mut pace).await?;
     let (space, mut new) = (old.options.space, State::new(old.options));
-    let mut unplaced = Tree::default();
+    let mut unplaced = OrderedMap::default();
     for (number, vector) in (0u32..).zip(old.vectors.iter()) {
         unplaced.insert((vector.fingerprint(space.size()), number), ());
         pace.spend(LOOKUP + space.units(2)).await;

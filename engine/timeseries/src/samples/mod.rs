@@ -19,7 +19,7 @@ use core::ops::{Range, RangeInclusive};
 
 use reprise_base::data_type::Mover;
 use reprise_base::value::copy_on_write::make_mut;
-use reprise_base::value::stream::tree::Tree;
+use reprise_base::value::ordered_map::OrderedMap;
 
 pub use chunk::{Capacity, Chunk};
 use chunk::{ClosedChunk, OpenChunk};
@@ -50,7 +50,7 @@ pub struct Samples {
 
 #[derive(Clone, Debug, Default)]
 struct Closed {
-    chunks: Tree<u64, ClosedChunk>,
+    chunks: OrderedMap<u64, ClosedChunk>,
     samples: usize,
     bytes: usize,
 }
@@ -69,7 +69,7 @@ impl Samples {
 
     /// The same for chunks.
     pub fn stored_chunks(&self) -> usize {
-        self.tree().map_or(0, Tree::len) + usize::from(self.last.is_some())
+        self.tree().map_or(0, OrderedMap::len) + usize::from(self.last.is_some())
     }
 
     /// The numbers of samples from this time on, and of the chunks that have them.
@@ -176,7 +176,7 @@ impl Samples {
         Some(self.open.view(self.last?))
     }
 
-    fn tree(&self) -> Option<&Tree<u64, ClosedChunk>> {
+    fn tree(&self) -> Option<&OrderedMap<u64, ClosedChunk>> {
         self.closed.as_ref().map(|closed| &closed.chunks)
     }
 }
@@ -223,7 +223,7 @@ impl Samples {
         const CHUNKS_PER_CALL: usize = 4;
         self.floor = self.floor.max(time);
         for _ in 0..CHUNKS_PER_CALL {
-            match self.tree().and_then(Tree::first) {
+            match self.tree().and_then(OrderedMap::first) {
                 Some((&last, _)) if last < self.floor => drop(self.take_closed(last)),
                 _ => return,
             }
@@ -262,7 +262,7 @@ impl Samples {
             return self.add_closed_chunks(&samples, capacity);
         }
         if samples.is_empty()
-            && let Some((&last, chunk)) = self.tree().and_then(Tree::last)
+            && let Some((&last, chunk)) = self.tree().and_then(OrderedMap::last)
         {
             samples.extend(chunk.view(last).samples());
             self.take_closed(last);

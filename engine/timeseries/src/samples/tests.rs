@@ -76,7 +76,7 @@ proptest! {
         let all = filled(samples.iter().copied());
         all.invariants();
         prop_assert_eq!(bits(all.iter_from(0)), bits(samples));
-        prop_assert!(all.tree().into_iter().flat_map(Tree::iter).all(|(_, chunk)| chunk.memory() <= 1024));
+        prop_assert!(all.tree().into_iter().flat_map(OrderedMap::iter).all(|(_, chunk)| chunk.memory() <= 1024));
     }
 
     #[test]

@@ -7,8 +7,8 @@ use core::ops::RangeInclusive;
 use super::block::{Block, Item, Items};
 use super::group::{Group, UNKNOWN};
 use super::id::StreamId;
-use super::tree::{Iter, Tree};
 use crate::value::listpack::SAFE_BYTES;
+use crate::value::ordered_map::{Iter, OrderedMap};
 
 /// Maximum size of a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ pub struct Trim {
 /// The entries of a stream.
 #[derive(Clone, Debug, Default)]
 pub struct Entries {
-    blocks: Tree<StreamId, Rc<Block>>,
+    blocks: OrderedMap<StreamId, Rc<Block>>,
     /// Memory of the blocks.
     block_bytes: usize,
     length: u64,
@@ -634,7 +634,7 @@ impl<'a> Iterator for Range<'a> {
 /// Iterates over a range of entries in reverse.
 #[derive(Clone, Debug)]
 pub struct RangeBack<'a> {
-    blocks: &'a Tree<StreamId, Rc<Block>>,
+    blocks: &'a OrderedMap<StreamId, Rc<Block>>,
     /// The id of the block that is being read, and its entries.
     current: Option<(StreamId, Items<'a>)>,
     start: StreamId,

@@ -3,7 +3,7 @@
 use alloc::rc::Rc;
 
 use super::id::StreamId;
-use super::tree::{Iter, Tree};
+use crate::value::ordered_map::{Iter, OrderedMap};
 
 /// The name of a group or consumer, shared by all references.
 pub type Name = Rc<[u8]>;
@@ -70,12 +70,12 @@ pub struct Consumer {
     /// Time at which it last received or claimed an entry, or [`NEVER`].
     pub active_ms: i64,
     /// The ids of its pending entries; details are in [`Group::pending`].
-    pending: Tree<StreamId, ()>,
+    pending: OrderedMap<StreamId, ()>,
 }
 
 impl Consumer {
     /// The ids of its pending entries.
-    pub fn pending(&self) -> &Tree<StreamId, ()> {
+    pub fn pending(&self) -> &OrderedMap<StreamId, ()> {
         &self.pending
     }
 }
@@ -87,12 +87,12 @@ pub struct Group {
     pub last_id: StreamId,
     /// Number of entries read, or [`UNKNOWN`]. Deleted entries count as read.
     pub entries_read: i64,
-    pending: Tree<StreamId, Pending>,
+    pending: OrderedMap<StreamId, Pending>,
     /// The pending entries that nobody owns, in the order in which they were released.
-    released: Tree<u64, StreamId>,
+    released: OrderedMap<u64, StreamId>,
     /// The other pending entries by time of delivery. Built when it is first needed.
-    by_time: Option<Tree<(i64, StreamId), ()>>,
-    consumers: Tree<Name, Consumer>,
+    by_time: Option<OrderedMap<(i64, StreamId), ()>>,
+    consumers: OrderedMap<Name, Consumer>,
     /// Memory of the consumers' names.
     name_bytes: usize,
 }
@@ -121,21 +121,21 @@ impl Group {
         Group {
             last_id,
             entries_read,
-            pending: Tree::default(),
-            released: Tree::default(),
+            pending: OrderedMap::default(),
+            released: OrderedMap::default(),
             by_time: None,
-            consumers: Tree::default(),
+            consumers: OrderedMap::default(),
             name_bytes: 0,
         }
     }
 
     /// The pending entries.
-    pub fn pending(&self) -> &Tree<StreamId, Pending> {
+    pub fn pending(&self) -> &OrderedMap<StreamId, Pending> {
         &self.pending
     }
 
     /// The consumers by name.
-    pub fn consumers(&self) -> &Tree<Name, Consumer> {
+    pub fn consumers(&self) -> &OrderedMap<Name, Consumer> {
         &self.consumers
     }
 
@@ -162,7 +162,7 @@ impl Group {
         let consumer = Consumer {
             seen_ms: now_ms,
             active_ms: NEVER,
-            pending: Tree::default(),
+            pending: OrderedMap::default(),
         };
         self.consumers.insert(Rc::clone(&shared), consumer);
         self.name_bytes += name.len() + 16;
@@ -271,7 +271,7 @@ impl Group {
         latest_ms: i64,
     ) -> (impl Iterator<Item = StreamId> + use<>, Option<i64>) {
         let by_time = self.by_time.get_or_insert_with(|| {
-            let mut by_time = Tree::default();
+            let mut by_time = OrderedMap::default();
             for (id, pending) in self.pending.iter() {
                 if let Holder::Consumer(_, delivered_ms) = pending.holder {
                     by_time.insert((delivered_ms, *id), ());
@@ -359,7 +359,7 @@ impl Group {
             let pending = self.pending.get(id);
             assert_eq!(pending.map(Pending::delivered_ms), Some(*delivered_ms));
         }
-        let ordered = self.by_time.as_ref().map_or(owned, Tree::len);
+        let ordered = self.by_time.as_ref().map_or(owned, OrderedMap::len);
         assert_eq!(ordered, owned);
         let names: usize = self.consumers.iter().map(|(n, _)| n.len() + 16).sum();
         assert_eq!(names, self.name_bytes);
@@ -368,12 +368,12 @@ impl Group {
 
 /// Iterates over a map that it owns.
 struct Steps<K, V> {
-    map: Tree<K, V>,
+    map: OrderedMap<K, V>,
     last: Option<K>,
 }
 
 impl<K, V> Steps<K, V> {
-    fn new(map: Tree<K, V>) -> Steps<K, V> {
+    fn new(map: OrderedMap<K, V>) -> Steps<K, V> {
         Steps { map, last: None }
     }
 }
@@ -395,7 +395,7 @@ impl<K: Ord + Copy, V: Copy> Iterator for Steps<K, V> {
 /// The consumer groups of a stream, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Groups {
-    tree: Tree<Name, Group>,
+    tree: OrderedMap<Name, Group>,
     /// Memory of the names and groups.
     bytes: usize,
 }

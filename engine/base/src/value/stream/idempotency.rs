@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::group::Name;
 use super::id::StreamId;
-use super::tree::Tree;
+use crate::value::ordered_map::OrderedMap;
 use xxhash_rust::xxh3::Xxh3;
 
 /// Identifies a message: the names that the producer gave itself and the message.
@@ -42,7 +42,7 @@ pub struct Idempotency {
     pub added: u64,
     /// Number of repeated messages ever refused.
     pub duplicates: u64,
-    producers: Tree<Name, Producer>,
+    producers: OrderedMap<Name, Producer>,
     /// The producer that was examined last for old messages.
     examined: Option<Name>,
     messages: usize,
@@ -53,9 +53,9 @@ pub struct Idempotency {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Producer {
     /// The entry of each message.
-    entries: Tree<Name, StreamId>,
+    entries: OrderedMap<Name, StreamId>,
     /// The same, oldest first.
-    by_age: Tree<(StreamId, Name), ()>,
+    by_age: OrderedMap<(StreamId, Name), ()>,
 }
 
 impl Producer {
@@ -82,7 +82,7 @@ impl Idempotency {
             max_size,
             added: 0,
             duplicates: 0,
-            producers: Tree::default(),
+            producers: OrderedMap::default(),
             examined: None,
             messages: 0,
             bytes: 0,

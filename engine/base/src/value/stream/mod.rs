@@ -9,7 +9,6 @@ pub mod entries;
 pub mod group;
 pub mod id;
 pub mod idempotency;
-pub mod tree;
 
 #[cfg(test)]
 mod tests;

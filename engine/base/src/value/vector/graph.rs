@@ -25,7 +25,7 @@ use super::paged::Paged;
 use crate::value::copy_on_write::make_mut;
 use crate::value::hashtable::prefetch_lines;
 use crate::value::mover::Mover;
-use crate::value::stream::tree::Tree;
+use crate::value::ordered_map::OrderedMap;
 
 /// The highest level.
 pub const MAX_LEVEL: usize = 15;
@@ -153,7 +153,7 @@ struct Node {
 pub struct Graph {
     nodes: Paged<Node>,
     /// Elements with levels above 0, as `MAX_LEVEL - level` and number; the first is where searches begin.
-    tops: Tree<(u8, u32), ()>,
+    tops: OrderedMap<(u8, u32), ()>,
     /// Number of links, each way counted.
     links: usize,
 }

@@ -22,7 +22,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use crate::value::mover::Mover;
-use crate::value::stream::tree::Tree;
+use crate::value::ordered_map::OrderedMap;
 pub use code::{Code, Quantisation};
 pub use filter::Filter;
 pub use graph::{Found, Links};
@@ -75,7 +75,7 @@ pub struct VectorSet {
     vectors: Paged<Code>,
     elements: Paged<Element>,
     graph: Graph,
-    names: Tree<Name, u32>,
+    names: OrderedMap<Name, u32>,
     /// How many elements have attributes.
     described: usize,
     /// Bytes of all names and attributes.

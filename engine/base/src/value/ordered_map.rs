@@ -20,9 +20,9 @@ use core::borrow::Borrow;
 /// Maximum number of entries in a leaf, and of children in an inner node.
 const FANOUT: usize = 32;
 
-/// An ordered map. See the module's documentation.
+/// An ordered map whose clones share their nodes.
 #[derive(Debug)]
-pub struct Tree<K, V> {
+pub struct OrderedMap<K, V> {
     root: Option<Rc<Node<K, V>>>,
     len: usize,
 }
@@ -33,26 +33,26 @@ enum Node<K, V> {
     Inner(Vec<(K, Rc<Node<K, V>>)>),
 }
 
-impl<K, V> Clone for Tree<K, V> {
+impl<K, V> Clone for OrderedMap<K, V> {
     fn clone(&self) -> Self {
-        Tree {
+        OrderedMap {
             root: self.root.clone(),
             len: self.len,
         }
     }
 }
 
-impl<K: Ord, V: PartialEq> PartialEq for Tree<K, V> {
+impl<K: Ord, V: PartialEq> PartialEq for OrderedMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
         self.len == other.len && self.iter().eq(other.iter())
     }
 }
 
-impl<K: Ord, V: Eq> Eq for Tree<K, V> {}
+impl<K: Ord, V: Eq> Eq for OrderedMap<K, V> {}
 
-impl<K, V> Default for Tree<K, V> {
+impl<K, V> Default for OrderedMap<K, V> {
     fn default() -> Self {
-        Tree { root: None, len: 0 }
+        OrderedMap { root: None, len: 0 }
     }
 }
 
@@ -73,7 +73,7 @@ where
         .saturating_sub(1)
 }
 
-impl<K: Ord, V> Tree<K, V> {
+impl<K: Ord, V> OrderedMap<K, V> {
     /// Number of entries.
     pub fn len(&self) -> usize {
         self.len
@@ -378,7 +378,7 @@ struct Put<K, V> {
     split: Option<(K, Rc<Node<K, V>>)>,
 }
 
-impl<K: Ord + Clone, V: Clone> Tree<K, V> {
+impl<K: Ord + Clone, V: Clone> OrderedMap<K, V> {
     /// Inserts an entry; returns the replaced value.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         let Some(root) = &mut self.root else {
@@ -589,7 +589,7 @@ fn join<K: Clone, V: Clone>(left: &mut Rc<Node<K, V>>, right: Rc<Node<K, V>>) {
 /// Iterates over the entries. Holds one leaf, and looks up the next one after its end.
 #[derive(Clone, Debug)]
 pub struct Iter<'a, K, V> {
-    tree: &'a Tree<K, V>,
+    tree: &'a OrderedMap<K, V>,
     leaf: &'a [(K, V)],
     at: usize,
 }
@@ -616,7 +616,7 @@ mod tests {
 
     #[test]
     fn filling_in_order_gives_full_nodes() {
-        let mut tree = Tree::default();
+        let mut tree = OrderedMap::default();
         for i in 0..10_000u32 {
             assert_eq!(tree.insert(i, i), None);
         }
@@ -633,7 +633,7 @@ mod tests {
 
     #[test]
     fn clones_share_unchanged_nodes() {
-        let mut tree = Tree::default();
+        let mut tree = OrderedMap::default();
         (0..10_000u32).for_each(|i| drop(tree.insert(i, Rc::new(i))));
         let copy = tree.clone();
         *tree.get_mut(&5000).unwrap() = Rc::new(1);
@@ -648,7 +648,7 @@ mod tests {
 
     #[test]
     fn trees_are_freed_in_steps() {
-        let mut tree = Tree::default();
+        let mut tree = OrderedMap::default();
         for i in 0..10_000u32 {
             tree.insert(i, i);
         }
@@ -666,7 +666,7 @@ mod tests {
     proptest! {
         #[test]
         fn tree_behaves_like_a_map(ops in prop::collection::vec((0u8..10, 0u16..400, any::<u8>()), 1..1500)) {
-            let (mut tree, mut model) = (Tree::<u16, u8>::default(), BTreeMap::<u16, u8>::new());
+            let (mut tree, mut model) = (OrderedMap::<u16, u8>::default(), BTreeMap::<u16, u8>::new());
             let mut copies = Vec::new();
             for (i, (op, key, value)) in ops.into_iter().enumerate() {
                 match op {
