@@ -5,6 +5,8 @@
 //! at any time.
 
 use crate::sys;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use reprise_engine::LogLevel;
 use reprise_engine::config::{
     Config, LogFormat, LogLevel as Threshold, LogTimestampFormat, SyslogFacility,
@@ -14,12 +16,11 @@ use std::ffi::CString;
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::sync::atomic::{AtomicU8, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-const MONTHS: [&str; 12] = [
-    "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
-];
+/// The local time zone. It is read once, so that no later line waits for its file.
+static LOCAL_ZONE: LazyLock<TimeZone> = LazyLock::new(TimeZone::system);
 
 /// The log, shared by all threads.
 pub struct Logger {
@@ -148,7 +149,7 @@ fn lock(form: &Mutex<Form>) -> MutexGuard<'_, Form> {
 impl Form {
     fn line(self, level: LogLevel, role: char, now: Duration, text: &str) -> String {
         let pid = std::process::id();
-        let time = timestamp(self.times, now);
+        let time = timestamp(self.times, now, &LOCAL_ZONE);
         let (mark, level) = match level {
             LogLevel::Debug => ('.', "debug"),
             LogLevel::Verbose => ('-', "verbose"),
@@ -182,27 +183,15 @@ impl Form {
 }
 
 /// A Unix time in one of the forms of `log-timestamp-format`.
-fn timestamp(form: LogTimestampFormat, unix: Duration) -> String {
-    let millis = unix.subsec_millis();
-    if form == LogTimestampFormat::Milliseconds {
-        return unix.as_millis().to_string();
-    }
-    let t = sys::local_time(unix.as_secs() as i64);
-    let clock = format!("{:02}:{:02}:{:02}.{millis:03}", t.hour, t.minute, t.second);
-    if form == LogTimestampFormat::Legacy {
-        let month = MONTHS.get(t.month).unwrap_or(&"???");
-        return format!("{:02} {month} {} {clock}", t.day, t.year);
-    }
-    let sign = if t.utc_offset_s < 0 { '-' } else { '+' };
-    let offset = t.utc_offset_s.abs() / 60;
-    format!(
-        "{}-{:02}-{:02}T{clock}{sign}{:02}:{:02}",
-        t.year,
-        t.month + 1,
-        t.day,
-        offset / 60,
-        offset % 60
-    )
+fn timestamp(form: LogTimestampFormat, unix: Duration, zone: &TimeZone) -> String {
+    let format = match form {
+        LogTimestampFormat::Milliseconds => return unix.as_millis().to_string(),
+        LogTimestampFormat::Legacy => "%d %b %Y %T%.3f",
+        LogTimestampFormat::Iso8601 => "%FT%T%.3f%:z",
+    };
+    let time = Timestamp::from_millisecond(unix.as_millis() as i64).unwrap_or(Timestamp::MAX);
+    let local = time.to_zoned_datetime(zone.clone());
+    local.strftime(format).to_string()
 }
 
 fn facility(facility: SyslogFacility) -> i32 {
@@ -299,6 +288,16 @@ mod tests {
             .next()
             .unwrap();
         assert_eq!(time.len(), "2025-01-02T03:04:05.678+00:00".len(), "{time}");
+    }
+
+    #[test]
+    fn times_are_local_and_have_three_decimals() {
+        use LogTimestampFormat::{Iso8601, Legacy, Milliseconds};
+        let newfoundland = TimeZone::posix("NST3:30").unwrap();
+        let at = |form, us| timestamp(form, Duration::from_micros(us), &newfoundland);
+        assert_eq!(at(Legacy, 86_400_000_000), "01 Jan 1970 20:30:00.000");
+        assert_eq!(at(Iso8601, 86_401_020_999), "1970-01-01T20:30:01.020-03:30");
+        assert_eq!(at(Milliseconds, 86_401_020_999), "86401020");
     }
 
     #[test]

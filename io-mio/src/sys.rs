@@ -208,44 +208,6 @@ pub fn yield_to_others() {
     }
 }
 
-/// A time in the local time zone, for log lines.
-pub struct LocalTime {
-    /// 1 to 31.
-    pub day: i32,
-    /// 0 for January.
-    pub month: usize,
-    /// The full year.
-    pub year: i32,
-    /// 0 to 23.
-    pub hour: i32,
-    /// 0 to 59.
-    pub minute: i32,
-    /// 0 to 60.
-    pub second: i32,
-    /// How far the time zone is ahead of UTC, in seconds.
-    pub utc_offset_s: i64,
-}
-
-/// The local time of a Unix time in seconds.
-pub fn local_time(unix: i64) -> LocalTime {
-    let time: libc::time_t = unix as libc::time_t;
-    let mut parts = MaybeUninit::<libc::tm>::zeroed();
-    // SAFETY: zero is a valid tm (its zone pointer is not read here); both pointers are valid.
-    let parts = unsafe {
-        libc::localtime_r(&time, parts.as_mut_ptr());
-        parts.assume_init()
-    };
-    LocalTime {
-        day: parts.tm_mday,
-        month: parts.tm_mon as usize,
-        year: parts.tm_year + 1900,
-        hour: parts.tm_hour,
-        minute: parts.tm_min,
-        second: parts.tm_sec,
-        utc_offset_s: parts.tm_gmtoff as i64,
-    }
-}
-
 /// The soft and hard limits for open files.
 pub fn open_files_limit() -> io::Result<(u64, u64)> {
     let mut limit = libc::rlimit {

@@ -1,13 +1,9 @@
 //! Times as people type them.
 
-use jiff::civil::{Date, Time};
+use jiff::civil::{Date, DateTime, Time};
 use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ZonedDateTime};
-use std::time::{Duration, UNIX_EPOCH};
-
-/// The last time that has a year of four digits, in Unix microseconds.
-const LAST_US: u64 = 253_402_300_799_999_999;
 
 const EXPECTED: &str = "expected a time such as 09:29, 10m, \"yesterday 14:00\", \"2026-03-01 09:29:30\" or 2026-03-01T08:29:30Z";
 
@@ -29,8 +25,20 @@ pub fn parse(text: &str, now_us: u64) -> Result<u64, String> {
 
 /// A Unix time in UTC, as [`parse`] takes it.
 pub fn show(unix_us: u64) -> String {
-    let time = UNIX_EPOCH + Duration::from_micros(unix_us.min(LAST_US));
-    humantime::format_rfc3339_micros(time).to_string()
+    let time = i64::try_from(unix_us)
+        .ok()
+        .and_then(|us| Timestamp::from_microsecond(us).ok());
+    format!("{:.6}", time.unwrap_or(Timestamp::MAX))
+}
+
+/// The Unix time, in microseconds, of a date with a time to the second and no zone, taken as UTC.
+pub(crate) fn parse_as_utc(text: &str) -> Option<u64> {
+    // Only with all leading zeros, as lists have it.
+    text.get(16..19)
+        .filter(|seconds| seconds.starts_with(':'))?;
+    let forms = ["%F %T%.f", "%FT%T%.f"];
+    let time = (forms.iter()).find_map(|form| DateTime::strptime(form, text).ok())?;
+    u64::try_from(TimeZone::UTC.to_timestamp(time).ok()?.as_microsecond()).ok()
 }
 
 /// Whether local time is UTC at this Unix time.
@@ -157,6 +165,22 @@ mod tests {
             ("2026-03-01T09:30:00+02:00", "2026-03-01T07:30:00Z"),
         ] {
             assert_eq!(at(text).as_deref(), Ok(expected), "{text}");
+        }
+    }
+
+    #[test]
+    fn times_are_shown_in_utc_and_read_back_without_their_zone() {
+        assert_eq!(show(0), "1970-01-01T00:00:00.000000Z");
+        assert_eq!(show(86_401_250_000), "1970-01-02T00:00:01.250000Z");
+        assert!(show(u64::MAX).starts_with("9999-12-"));
+        for (text, expected) in [
+            ("1970-01-02T00:00:01", Some(86_401_000_000)),
+            ("1970-01-02 00:00:01.25", Some(86_401_250_000)),
+            ("1970-01-02 00:00:01.25+02:00", None),
+            ("1970-01-02 0:00:01.25", None),
+            ("1970-01-02 00:00", None),
+        ] {
+            assert_eq!(parse_as_utc(text), expected, "{text}");
         }
     }
 

@@ -85,10 +85,7 @@ pub(super) fn point(text: &str) -> Result<Stop, String> {
     }
     let unix_us = |time: SystemTime| Some(time.duration_since(UNIX_EPOCH).ok()?.as_micros() as u64);
     // A date with a time to the second is in UTC, as those of the lists are.
-    // (The library overlooks a zone after a fraction.)
-    let has_no_zone = (text.bytes().skip(19)).all(|byte| byte == b'.' || byte.is_ascii_digit());
-    let as_listed = humantime::parse_rfc3339_weak(text).ok().and_then(unix_us);
-    let as_listed = as_listed.filter(|_| has_no_zone);
+    let as_listed = time::parse_as_utc(text);
     let now_us = unix_us(SystemTime::now()).unwrap_or(0);
     let at_us = (as_listed.map_or_else(|| time::parse(text, now_us), Ok))
         .map_err(|why| format!("{why}; a change (3-1742); or an offset (88123)"))?;
