@@ -4,7 +4,7 @@
 //! pool, as Redis does since 3.0. The random policies take any key. The `volatile-` policies take only keys that
 //! expire. The index of deadlines would give the exact order of expiry, but that is worse: where deadlines have
 //! little to do with use, the exact order evicts every new key that would be the next to expire, however often it is
-//! read, and a cache had half as many hits (`hit_ratio`).
+//! read, and a cache had half as many hits.
 //!
 //! The adaptive policies (`state/adaptive/`) draw no samples, unless their own search finds nothing in its time.
 //!
