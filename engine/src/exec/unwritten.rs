@@ -6,12 +6,12 @@
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
-use core::ops::Range;
 
+use super::config_confirmation::waits_for_runtime;
 use super::leader_gate;
 use super::parts::{Conditions, Parts};
 use super::table::flag;
-use crate::client::{Session, alert};
+use crate::client::{Blocked, Session, alert};
 use crate::face::ConnId;
 use crate::state::sessions::UnwrittenReply;
 
@@ -29,9 +29,14 @@ pub(super) fn note(parts: &mut Parts, session: &Session, start: u64, offset: u64
         false => command.flags,
     };
     if leader_gate::changes(flags) && !command.publishes() {
+        // The reply to EXEC may still get the results of its long reads, or the refusal of its CONFIG SET.
+        let will_change = command.is(flag::EXEC)
+            && (session.blocked.as_deref() == Some(&Blocked::Steps)
+                || waits_for_runtime(&parts.pending, session.conn));
         parts.sessions.unwritten.push_back(UnwrittenReply {
             conn: session.conn,
             place: start..session.out.position(),
+            will_change,
             offset,
         });
     }
@@ -69,25 +74,27 @@ fn fail(parts: &mut Parts) {
         "IOERR The command may have been executed, but a restart would undo it ({})",
         gate.message()
     );
-    let mut places: BTreeMap<ConnId, Vec<Range<u64>>> = BTreeMap::new();
+    let mut replies: BTreeMap<ConnId, Vec<UnwrittenReply>> = BTreeMap::new();
     for reply in core::mem::take(&mut parts.sessions.unwritten) {
         if reply.offset > written {
-            places.entry(reply.conn).or_default().push(reply.place);
+            replies.entry(reply.conn).or_default().push(reply);
         }
     }
     let clients = &mut parts.sessions.clients;
-    for (conn, mut places) in places {
+    for (conn, mut replies) in replies {
         let Some(session) = clients.get_mut(conn) else {
             continue;
         };
         // Without a reply there is no acknowledgement. (Memcached's reply is made later.)
         let first_held = session.out.sent() + session.out.sendable();
-        places.retain(|place| place.start >= first_held && !place.is_empty());
-        if session.is(alert::MEMCACHED) || !places.is_empty() && knows_positions(session) {
+        replies.retain(|reply| reply.place.start >= first_held && !reply.place.is_empty());
+        let is_irreplaceable =
+            |reply: &UnwrittenReply| reply.will_change || knows_positions(session);
+        if session.is(alert::MEMCACHED) || replies.iter().any(is_irreplaceable) {
             clients.doom(conn);
         } else {
-            replace(session, &places, &error);
-            places.iter().for_each(|_| parts.stats.error(&error));
+            replace(session, &replies, &error);
+            replies.iter().for_each(|_| parts.stats.error(&error));
         }
     }
 }
@@ -97,13 +104,13 @@ fn knows_positions(session: &Session) -> bool {
     session.blocked.is_some() || session.is(alert::MUTED | alert::MULTI)
 }
 
-fn replace(session: &mut Session, places: &[Range<u64>], error: &str) {
-    let Some(first) = places.first().map(|place| place.start) else {
+fn replace(session: &mut Session, replies: &[UnwrittenReply], error: &str) {
+    let Some(first) = replies.first().map(|reply| reply.place.start) else {
         return;
     };
     let old = session.out.take_back(first);
     let mut kept = 0;
-    for place in places {
+    for UnwrittenReply { place, .. } in replies {
         session.out.raw(&old[kept..(place.start - first) as usize]);
         session.out.error(error);
         kept = (place.end - first) as usize;

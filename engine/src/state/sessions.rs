@@ -34,6 +34,8 @@ pub(crate) struct UnwrittenReply {
     pub conn: ConnId,
     /// Where it is in the connection's output.
     pub place: Range<u64>,
+    /// The reply was not final when `place` was noted, so its end is unknown.
+    pub will_change: bool,
     /// The journal offset that it waits for.
     pub offset: u64,
 }
