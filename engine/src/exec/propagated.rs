@@ -61,10 +61,22 @@ pub(crate) fn note_error(
         log_error(parts, origin.roles(), command, error);
         if is_from_primary(parts) {
             (parts.replication).count_unapplied(|| describe(command, error));
+        } else if origin == Origin::File && names_missing_database(error) {
+            parts.persistence.reject_load(format!(
+                "The append-only file uses a database that this server does not have. Nothing was changed. Start with the \
+                 'databases' and 'cluster-enabled' that it was written with (now {} and {})",
+                parts.keyspace.store.databases().len(),
+                if parts.config.cluster_enabled { "yes" } else { "no" },
+            ));
         }
     } else if session.is(alert::REPLICA) {
         log_error(parts, ("master", "replica"), command, error);
     }
+}
+
+/// Whether SELECT, MOVE, COPY or SWAPDB has failed for its database. What follows would land in another.
+fn names_missing_database(error: &CommandError) -> bool {
+    error.0 == CommandError::DB_INDEX.0 || error.0.ends_with(b"is not allowed in cluster mode")
 }
 
 /// After a command of a primary or a file. If it could not be queued, its transaction goes on without it: the others

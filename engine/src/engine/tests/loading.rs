@@ -146,3 +146,20 @@ fn functions_are_replaced_by_those_of_the_file() {
     let list = node.run("FUNCTION LIST");
     assert!(list.contains("one") && !list.contains("two"), "{list}");
 }
+
+#[test]
+fn a_log_with_a_database_that_is_missing_now_is_refused() {
+    for (commands, db) in [(["SELECT 3", "SET k 1"], 3), (["SET k 1", "MOVE k 2"], 2)] {
+        for fewer in ["databases 2", "cluster-enabled yes"] {
+            let mut node = Node::start(config("appendonly yes"), Disk::default());
+            commands.iter().for_each(|line| drop(node.run(line)));
+            let settings = config(&format!("appendonly yes\n{fewer}"));
+            let node = node.restart_as(settings, Loss::Nothing, 1);
+            assert_eq!(node.exited, Some(1), "{commands:?} {fewer}");
+            assert_eq!(node.logged("a database that this server does not have"), 1);
+            let mut node = node.restart_as(config("appendonly yes"), Loss::Nothing, 1);
+            node.run(&format!("SELECT {db}"));
+            assert_eq!(node.run("GET k"), "$1 1");
+        }
+    }
+}
