@@ -26,20 +26,20 @@ mod rewrite;
 mod room;
 mod steps;
 
-pub(super) use steps::manifest_requests;
+pub(super) use steps::{dir_failure, manifest_requests};
 
 use super::aof_sum::{self, RunningChecksum};
 use super::appender::{Appender, Conditions, Verdict};
 use super::chain::Chain;
 use super::manifest::{Entry, Manifest};
 use super::order::{Extent, Order};
-use super::outbox::{Action, Outbox};
+use super::outbox::{Action, Answer, Outbox};
 use super::stream::{Stream, StreamWait};
 use super::{Fsync, Settings, file, lock};
 use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use reprise_base::face::{DiskError, DiskReply, DiskRequest, FileId, Now};
+use reprise_base::face::{DiskRequest, FileId, Now};
 use reprise_base::journal::Journal;
 use steps::{Purpose, Step, manifest_steps};
 
@@ -565,7 +565,7 @@ impl Aof {
         &mut self,
         now: Now,
         wait: Wait,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         settings: &Settings,
         snapshotting: bool,
         outbox: &mut Outbox,

@@ -7,7 +7,7 @@
 //! Replies wait for the write under every policy, so no write is put off: neither to gather more, nor for a sync.
 
 use super::aof_sum::{self, NOTE_BYTES, RunningChecksum};
-use super::outbox::{Outbox, Ticket};
+use super::outbox::{Answer, Outbox, Ticket};
 use super::policy::{Failure, RETRY_MS, Remedy, SLOW_SYNC_MS, remedy};
 use super::{Fsync, aof};
 use alloc::collections::VecDeque;
@@ -16,7 +16,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
-use reprise_base::face::{DiskError, DiskReply, DiskRequest, FileId, Now};
+use reprise_base::face::{DiskRequest, FileId, Now};
 use reprise_base::journal::Journal;
 
 /// Largest write: it bounds the loss from a torn batch, and is enough to keep a fast disk busy. A longer backlog is written
@@ -329,7 +329,7 @@ impl Appender {
     pub fn on_write(
         &mut self,
         now: Now,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         conditions: Conditions,
         outbox: &mut Outbox,
     ) -> Verdict {
@@ -386,11 +386,7 @@ impl Appender {
     }
 
     /// Handles the answer to the truncation after a failed write.
-    pub fn on_truncate(
-        &mut self,
-        result: Result<DiskReply, DiskError>,
-        outbox: &mut Outbox,
-    ) -> Verdict {
+    pub fn on_truncate(&mut self, result: Answer, outbox: &mut Outbox) -> Verdict {
         let Flight::Truncate { partial, to, fatal } = self.flight else {
             return Verdict::Fine;
         };
@@ -421,7 +417,7 @@ impl Appender {
     /// Handles the answer to a sync.
     pub fn on_sync(
         &mut self,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         conditions: Conditions,
         outbox: &mut Outbox,
     ) -> Verdict {

@@ -3,9 +3,9 @@
 //!
 //! Crash safety depends on this order, and the list that is passed in shows it in one place.
 
-use super::outbox::{Outbox, Ticket};
+use super::outbox::{Answer, Outbox, Ticket};
 use alloc::collections::VecDeque;
-use reprise_base::face::{DiskError, DiskReply, DiskRequest};
+use reprise_base::face::{DiskError, DiskRequest};
 
 /// A chain of disk operations; each step has a name for error messages.
 #[derive(Debug)]
@@ -43,12 +43,7 @@ impl<S: Copy> Chain<S> {
     }
 
     /// Handles the answer to the current step and sends the next.
-    pub fn on_disk(
-        &mut self,
-        result: &Result<DiskReply, DiskError>,
-        ticket: Ticket,
-        outbox: &mut Outbox,
-    ) -> Progress<S> {
+    pub fn on_disk(&mut self, result: &Answer, ticket: Ticket, outbox: &mut Outbox) -> Progress<S> {
         if let (Err(error), Some(step)) = (result, self.current) {
             self.steps.clear();
             return Progress::Failed(step, error.clone());

@@ -334,17 +334,17 @@ impl Persistence {
                 self.aof
                     .on_disk(now, wait, result, settings, snapshotting, outbox)
             }
-            Ticket::Load(wait) => {
-                if let Some(load) = &mut self.load {
-                    load.on_disk(now, wait, result, settings, outbox);
-                }
-            }
+            Ticket::LoadPiece | Ticket::LoadStep => match &mut self.load {
+                Some(load) if ticket == Ticket::LoadPiece => load.on_piece(result, outbox),
+                Some(load) => load.on_step(now, result, settings, outbox),
+                None => {}
+            },
             Ticket::Save(wait) => {
                 let order = &mut self.aof.order;
                 (self.save).on_disk(now, wait, result, order, settings, outbox)
             }
             Ticket::Received(wait) => self.received.on_disk(wait, result, outbox),
-            Ticket::SetAside(wait) => self.set_aside.on_disk(now, wait, result, settings, outbox),
+            Ticket::SetAside(wait) => self.on_set_aside(now, wait, result),
             Ticket::Nobody => {}
         }
         (self.save).commit(&mut self.aof, &self.settings, &mut self.outbox);

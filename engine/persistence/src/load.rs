@@ -32,7 +32,7 @@ use super::aof_reader::{Command, CommandReader};
 use super::chain::Chain;
 use super::manifest::{Manifest, ManifestError};
 use super::order::Order;
-use super::outbox::{Action, Outbox, Ticket};
+use super::outbox::{Action, Answer, Outbox, Ticket};
 use super::{Settings, aof, file, lock};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -40,7 +40,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use choose::{Comparison, Survey};
 use reprise_base::data_type::Types;
-use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, Now, OpenMode};
+use reprise_base::face::{DiskErrorKind, DiskReply, DiskRequest, Now, OpenMode};
 use reprise_base::rdb::{Decoder, Decompressed, Event, Facts};
 use tail::Tail;
 
@@ -56,15 +56,6 @@ const MAX_MANIFEST: u64 = 16 << 20;
 /// Whether a file that begins with these bytes is a snapshot.
 pub fn is_snapshot(head: &[u8]) -> bool {
     SIGNATURES.iter().any(|magic| head.starts_with(magic))
-}
-
-/// What a disk answer during loading is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Wait {
-    /// The current step.
-    Step,
-    /// A piece of the current file.
-    Piece,
 }
 
 /// Which files to load.
@@ -322,18 +313,9 @@ impl Load {
 
     // ---- disk answers
 
-    pub fn on_disk(
-        &mut self,
-        now: Now,
-        wait: Wait,
-        result: Result<DiskReply, DiskError>,
-        settings: &Settings,
-        outbox: &mut Outbox,
-    ) {
-        let decompressed = core::mem::take(&mut self.offered);
-        if wait == Wait::Piece {
-            return self.on_piece(result, decompressed, outbox);
-        }
+    /// Handles the answer to any request but the read of a piece.
+    pub fn on_step(&mut self, now: Now, result: Answer, settings: &Settings, outbox: &mut Outbox) {
+        self.offered = Decompressed::default();
         match core::mem::replace(&mut self.stage, Stage::Deciding) {
             Stage::LockDir => {
                 self.dir_locked = result.is_ok();
@@ -350,8 +332,7 @@ impl Load {
             Stage::OpenManifest => self.on_manifest_open(result, settings, outbox),
             Stage::ReadManifest => match result {
                 Ok(DiskReply::Data(text)) => {
-                    self.stage = Stage::CloseManifest(text);
-                    self.send(DiskRequest::Close { file: file::LOAD }, outbox);
+                    self.close(Stage::CloseManifest(text), outbox);
                 }
                 _ => self.refuse_manifest(
                     ManifestError {
@@ -371,8 +352,7 @@ impl Load {
             },
             Stage::OpenOldStyle => match result {
                 Ok(_) => {
-                    self.stage = Stage::CloseOldStyle;
-                    self.send(DiskRequest::Close { file: file::LOAD }, outbox);
+                    self.close(Stage::CloseOldStyle, outbox);
                 }
                 Err(error) => self.on_no_old_style(error, settings, outbox),
             },
@@ -441,7 +421,17 @@ impl Load {
         );
     }
 
+    fn close(&mut self, stage: Stage, outbox: &mut Outbox) {
+        self.ask(stage, DiskRequest::Close { file: file::LOAD }, outbox);
+    }
+
+    /// Sends a request whose answer belongs to this stage.
+    fn ask(&mut self, stage: Stage, request: DiskRequest, outbox: &mut Outbox) {
+        self.stage = stage;
+        self.send(request, outbox);
+    }
+
     fn send(&self, request: DiskRequest, outbox: &mut Outbox) {
-        outbox.disk(request, Ticket::Load(Wait::Step));
+        outbox.disk(request, Ticket::LoadStep);
     }
 }

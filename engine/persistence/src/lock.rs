@@ -18,11 +18,11 @@
 
 use super::Settings;
 use super::file;
-use super::outbox::Outbox;
+use super::outbox::{Answer, Outbox};
 use super::policy::LOCK_TIMEOUT_MS;
 use alloc::format;
 use alloc::string::{String, ToString};
-use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId};
+use reprise_base::face::{DiskErrorKind, DiskReply, DiskRequest, FileId};
 
 /// The lock on the working directory.
 pub(super) fn lock_dir() -> DiskRequest {
@@ -71,11 +71,7 @@ pub(super) fn refusal(settings: &Settings, why: &str) -> String {
 
 /// Evaluates the answer to locking the append-only file: an error if another server has it. Continues with a warning
 /// if locking is not possible here.
-pub(super) fn judge(
-    result: Result<DiskReply, DiskError>,
-    settings: &Settings,
-    outbox: &mut Outbox,
-) -> Result<DiskReply, DiskError> {
+pub(super) fn judge(result: Answer, settings: &Settings, outbox: &mut Outbox) -> Answer {
     let Err(error) = result else { return result };
     if error.kind == DiskErrorKind::Locked {
         return Err(error);

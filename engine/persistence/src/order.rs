@@ -314,7 +314,7 @@ impl Order {
         let is_obsolete = |it: &mut Marker| !self.log_is_foreign && !stays(&it.snapshot);
         for marker in self.markers.extract_if(.., is_obsolete) {
             let path = marker.path(settings);
-            outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);
+            outbox.remove(path);
         }
     }
 }

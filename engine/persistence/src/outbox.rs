@@ -3,10 +3,13 @@
 //! The disk answers appends in their order, and all other requests in theirs, so a queue of tickets is enough to route the
 //! answers.
 
-use super::{aof, load, save, set_aside, stream};
+use super::{aof, save, set_aside, stream};
 use alloc::collections::VecDeque;
 use alloc::string::String;
-use reprise_base::face::{DiskRequest, LogLevel};
+use reprise_base::face::{DiskError, DiskReply, DiskRequest, FileId, LogLevel};
+
+/// The disk's answer to a request.
+pub(super) type Answer = Result<DiskReply, DiskError>;
 
 /// An action that the engine must execute, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,7 +56,10 @@ pub enum Action {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ticket {
     Aof(aof::Wait),
-    Load(load::Wait),
+    /// A piece of the file that is being loaded.
+    LoadPiece,
+    /// The current step of loading.
+    LoadStep,
     Received(stream::StreamWait),
     Save(save::Wait),
     SetAside(set_aside::Wait),
@@ -79,6 +85,16 @@ impl Outbox {
     pub fn disk(&mut self, request: DiskRequest, ticket: Ticket) {
         self.actions.push_back(Action::Disk(request));
         self.tickets.push_back(ticket);
+    }
+
+    /// Closes a file; nobody waits for that.
+    pub fn close(&mut self, file: FileId) {
+        self.disk(DiskRequest::Close { file }, Ticket::Nobody);
+    }
+
+    /// Deletes a file; nobody waits for that.
+    pub fn remove(&mut self, path: String) {
+        self.disk(DiskRequest::Remove { path }, Ticket::Nobody);
     }
 
     pub fn log(&mut self, level: LogLevel, text: String) {

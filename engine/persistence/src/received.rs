@@ -2,13 +2,12 @@
 //!
 //! The file only bridges the time between freeing the old data and loading the new. No start reads it.
 
-use super::outbox::{Outbox, Ticket};
+use super::outbox::{Answer, Outbox, Ticket};
 use super::stream::{Stream, StreamProgress, StreamWait};
 use super::{Persistence, Settings, file};
 use alloc::string::String;
 use bytes::Bytes;
 use core::mem;
-use reprise_base::face::{DiskError, DiskReply, DiskRequest};
 
 /// The temporary file.
 #[derive(Debug, Default)]
@@ -63,12 +62,7 @@ impl ReceivedFile {
         }
     }
 
-    pub(super) fn on_disk(
-        &mut self,
-        wait: StreamWait,
-        result: Result<DiskReply, DiskError>,
-        outbox: &mut Outbox,
-    ) {
+    pub(super) fn on_disk(&mut self, wait: StreamWait, result: Answer, outbox: &mut Outbox) {
         let (State::Writing(stream) | State::Closing(stream)) = &mut self.state else {
             return;
         };
@@ -85,7 +79,7 @@ impl ReceivedFile {
     fn remove(&mut self, outbox: &mut Outbox) {
         match mem::take(&mut self.state) {
             State::Writing(stream) | State::Closing(stream) => stream.abort(outbox),
-            State::Complete(path) => outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody),
+            State::Complete(path) => outbox.remove(path),
             State::Absent | State::Failed(_) => {}
         }
     }

@@ -12,7 +12,7 @@ use super::aof::Aof;
 use super::chain::{Chain, Progress};
 use super::file;
 use super::order::{Fingerprint, Order, SnapshotId};
-use super::outbox::{Action, Outbox, Ticket};
+use super::outbox::{Action, Answer, Outbox, Ticket};
 use super::policy::SAVE_RETRY_MS;
 use super::stream::{Stream, StreamOp, StreamProgress, StreamWait};
 use super::{Settings, lock};
@@ -20,7 +20,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
-use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, Now};
+use reprise_base::face::{DiskErrorKind, DiskReply, DiskRequest, Now};
 
 /// Which operation of a save a disk answer belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -300,7 +300,7 @@ impl Save {
         &mut self,
         now: Now,
         wait: Wait,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         order: &mut Order,
         settings: &Settings,
         outbox: &mut Outbox,
@@ -369,7 +369,7 @@ impl Save {
                         ),
                         Step::SyncDir => format!("Write error saving DB on disk(fsyncFileDir): {why}"),
                     });
-                        outbox.disk(DiskRequest::Remove { path: temp }, Ticket::Nobody);
+                        outbox.remove(temp);
                         self.fail(now, outbox);
                     }
                 }

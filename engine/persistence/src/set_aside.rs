@@ -8,7 +8,7 @@
 //! that has the data: see [`surplus`].
 
 use super::chain::{Chain, Progress};
-use super::outbox::{Outbox, Ticket};
+use super::outbox::{Answer, Outbox, Ticket};
 use super::policy::SAVE_RETRY_MS;
 use super::stream::{Stream, StreamProgress, StreamWait};
 use super::{Persistence, Settings, file, received};
@@ -72,38 +72,43 @@ pub(super) struct SetAside {
 }
 
 impl SetAside {
-    pub fn on_disk(
+    /// Goes on after an answer of the disk. Returns the error that ends the attempt, if any.
+    fn advance(
         &mut self,
-        now: Now,
         wait: Wait,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         settings: &Settings,
         outbox: &mut Outbox,
-    ) {
+    ) -> Option<DiskError> {
         if let Ok(DiskReply::Names(names)) = &result {
             self.numbers = Vec::from_iter(names.iter().filter_map(|it| number_in(settings, it)));
             self.numbers.sort_unstable();
             self.kept_changes.take_if(|_| self.numbers.is_empty());
         }
-        let failure = match (wait, &mut self.stage) {
+        match (wait, &mut self.stage) {
             (Wait::Stream(wait), Stage::Writing(stream)) => match stream.on_disk(wait, result) {
                 StreamProgress::Going => None,
                 StreamProgress::Finished => {
                     self.stage = Stage::Numbering(stream.path.clone());
-                    return list(Wait::Numbers, outbox);
+                    list(Wait::Numbers, outbox);
+                    None
                 }
                 StreamProgress::Failed(_, error) => Some(error),
             },
             (Wait::Numbers, Stage::Numbering(temp)) if result.is_ok() => {
                 let temp = mem::take(temp);
-                return self.rename(temp, settings, outbox);
+                self.rename(temp, settings, outbox);
+                None
             }
             (Wait::Numbers, Stage::Numbering(_)) => result.err(),
             (Wait::Rename, Stage::Renaming(_, number, chain)) => {
                 let number = *number;
                 match chain.on_disk(&result, Ticket::SetAside(Wait::Rename), outbox) {
                     Progress::Going => None,
-                    Progress::Done => return self.succeed(number, settings, outbox),
+                    Progress::Done => {
+                        self.succeed(number, settings, outbox);
+                        None
+                    }
                     Progress::Failed((), error) => Some(error),
                 }
             }
@@ -119,15 +124,6 @@ impl SetAside {
                 None
             }
             _ => None,
-        };
-        if let Some(error) = failure {
-            outbox.warn(format!(
-                "Can't set this replica's data aside in {}: {}. The master's data is not loaded until that succeeds. \
-                 To give the old data up instead, send REPLICAOF NO ONE, and then REPLICAOF with the master's address",
-                settings.dir, error.message
-            ));
-            self.failed_ms = Some(now.mono_ms());
-            self.remove_temp(outbox);
         }
     }
 
@@ -157,7 +153,7 @@ impl SetAside {
             let path = name_of(settings, number);
             let ticket = Ticket::SetAside(Wait::Size(number));
             outbox.disk(DiskRequest::Open { file, path, mode }, ticket);
-            outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
+            outbox.close(file);
         }
         self.stage = Stage::Measuring(Vec::new(), self.numbers.len());
     }
@@ -166,7 +162,7 @@ impl SetAside {
         for &number in surplus {
             let path = name_of(settings, number);
             outbox.warn(format!("Deleting {path}: too much data is set aside"));
-            outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);
+            outbox.remove(path);
         }
         self.numbers.retain(|number| !surplus.contains(number));
         self.stage = Stage::Idle;
@@ -176,7 +172,7 @@ impl SetAside {
         match mem::take(&mut self.stage) {
             Stage::Writing(stream) => stream.abort(outbox),
             Stage::Numbering(path) | Stage::Renaming(path, ..) => {
-                outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);
+                outbox.remove(path);
             }
             Stage::Idle | Stage::Measuring(..) => {}
         }
@@ -184,6 +180,19 @@ impl SetAside {
 }
 
 impl Persistence {
+    pub(super) fn on_set_aside(&mut self, now: Now, wait: Wait, result: Answer) {
+        let (aside, settings, outbox) = (&mut self.set_aside, &self.settings, &mut self.outbox);
+        if let Some(error) = aside.advance(wait, result, settings, outbox) {
+            outbox.warn(format!(
+                "Can't set this replica's data aside in {}: {}. The master's data is not loaded until that succeeds. \
+                 To give the old data up instead, send REPLICAOF NO ONE, and then REPLICAOF with the master's address",
+                settings.dir, error.message
+            ));
+            aside.failed_ms = Some(now.mono_ms());
+            aside.remove_temp(outbox);
+        }
+    }
+
     /// Opens a file for data that is set aside. `changes`: the number of changes that it contains. False if another is
     /// in progress, or the last has just failed.
     pub fn begin_set_aside(&mut self, now: Now, changes: u64) -> bool {
@@ -273,7 +282,7 @@ impl Persistence {
             (self.received.is_absent()).then(|| received::temp_path(&self.settings)),
         ];
         for path in unused.into_iter().flatten() {
-            (self.outbox).disk(DiskRequest::Remove { path }, Ticket::Nobody);
+            self.outbox.remove(path);
         }
     }
 }

@@ -3,12 +3,12 @@
 //! The owner renames the file when it is complete. Pieces are sent without waiting for answers, but the producer asks
 //! [`Stream::wants_more`] first, so memory stays bounded however slow the disk is.
 
-use super::outbox::{Outbox, Ticket};
+use super::outbox::{Answer, Outbox, Ticket};
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec;
 use bytes::Bytes;
-use reprise_base::face::{DiskError, DiskReply, DiskRequest, FileId, OpenMode};
+use reprise_base::face::{DiskError, DiskRequest, FileId, OpenMode};
 
 /// Bytes between incremental syncs, so that the last sync is short (Redis: 4 MB).
 const SYNC_EVERY: u64 = 4 << 20;
@@ -134,11 +134,7 @@ impl Stream {
 
     /// Handles the answer to an operation of this stream. After an error the owner must call
     /// [`abort`](Stream::abort).
-    pub fn on_disk(
-        &mut self,
-        wait: StreamWait,
-        result: Result<DiskReply, DiskError>,
-    ) -> StreamProgress {
+    pub fn on_disk(&mut self, wait: StreamWait, result: Answer) -> StreamProgress {
         if wait.stream != self.number {
             return StreamProgress::Going;
         }
@@ -163,9 +159,9 @@ impl Stream {
     pub fn abort(self, outbox: &mut Outbox) {
         // The open may still be in flight, but the file must be closed only once.
         if !self.ended {
-            outbox.disk(DiskRequest::Close { file: self.file }, Ticket::Nobody);
+            outbox.close(self.file);
         }
-        outbox.disk(DiskRequest::Remove { path: self.path }, Ticket::Nobody);
+        outbox.remove(self.path);
     }
 
     fn ticket(&self, op: StreamOp) -> Ticket {

@@ -3,10 +3,10 @@
 use super::super::appender::{Appender, Verdict};
 use super::super::chain::{Chain, Progress};
 use super::super::manifest::Manifest;
-use super::super::outbox::{Action, Outbox, Ticket};
+use super::super::outbox::{Action, Answer, Outbox, Ticket};
 use super::super::policy::{Failure, RETRY_MS, Remedy, remedy};
 use super::super::{Settings, file, lock};
-use super::steps::{Purpose, Step, failure_text, manifest_steps};
+use super::steps::{Purpose, Step, failure_text, file_name, manifest_steps, sync_dir};
 use super::{Aof, PreparedIncrement, Stage, State, Wait};
 use alloc::format;
 use alloc::string::String;
@@ -15,11 +15,17 @@ use core::mem;
 use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, Now};
 
 /// Treats "not found" as success when removing a file, or moving it aside.
-fn ignore_not_found(result: Result<DiskReply, DiskError>) -> Result<DiskReply, DiskError> {
+fn ignore_not_found(result: Answer) -> Answer {
     match result {
         Err(error) if error.kind == DiskErrorKind::NotFound => Ok(DiskReply::Done),
         other => other,
     }
+}
+
+/// Closes and removes a new increment whose rewrite has failed or was aborted.
+fn discard_increment(file: FileId, path: String, outbox: &mut Outbox) {
+    outbox.close(file);
+    outbox.remove(path);
 }
 
 impl Aof {
@@ -36,7 +42,7 @@ impl Aof {
     pub(super) fn on_chain(
         &mut self,
         now: Now,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         settings: &Settings,
         outbox: &mut Outbox,
     ) -> Verdict {
@@ -88,7 +94,7 @@ impl Aof {
             } => {
                 let len = if created { 0 } else { last };
                 self.settled_bytes = self.settled_bytes.saturating_sub(len);
-                let name = path.rsplit('/').next().unwrap_or_default();
+                let name = file_name(&path);
                 let verb = if created { "Creating" } else { "Opening" };
                 outbox.notice(format!("{verb} AOF incr file {name} on server start"));
                 let mut appender = Appender::new(file, path, len, offset, self.inherited_db, now);
@@ -100,25 +106,19 @@ impl Aof {
                 outbox.push(Action::Ready);
                 self.clean_up(settings, outbox);
             }
-            Purpose::Rotate {
-                target,
-                file,
-                path,
-                at,
-                db,
-            } => {
+            Purpose::Rotate { target, file, path } => {
                 self.manifest = target;
                 if self.rewrite.is_none() {
-                    return self.abandon_rotation(file, path, outbox);
+                    return discard_increment(file, path, outbox);
                 }
                 let prepared = PreparedIncrement { file, path };
-                self.begin_increment(now, prepared, at, db, outbox);
+                self.begin_increment(now, prepared, outbox);
             }
             Purpose::Prepare { target, file, path } => {
                 self.manifest = target;
                 if self.state != State::On {
                     // The append-only file was switched off or restarted meanwhile.
-                    return outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
+                    return outbox.close(file);
                 }
                 self.prepared = Some(PreparedIncrement { file, path });
                 if self.scheduled {
@@ -133,7 +133,7 @@ impl Aof {
             } => {
                 self.switched(now, target, base_len, increment_path, outbox);
                 self.prove_manifest(settings, outbox);
-                let name = base_path.rsplit('/').next().unwrap_or_default();
+                let name = file_name(&base_path);
                 outbox.notice(format!(
                     "Successfully renamed the temporary AOF base file {} into {name}",
                     settings.temp_base_path()
@@ -156,23 +156,19 @@ impl Aof {
         }
     }
 
-    /// Closes and removes a new increment whose rewrite was aborted meanwhile.
-    fn abandon_rotation(&mut self, file: FileId, path: String, outbox: &mut Outbox) {
-        outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
-        outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);
-    }
-
-    /// Continues the journal from offset `at` in an empty increment; `db` is the journal's selected database there.
-    /// The rewrite then writes its base.
+    /// Continues the journal in an empty increment, from the offset of the rewrite, which then writes its base.
     pub(super) fn begin_increment(
         &mut self,
         now: Now,
         PreparedIncrement { file, path }: PreparedIncrement,
-        at: u64,
-        db: Option<u32>,
         outbox: &mut Outbox,
     ) {
-        let name = path.rsplit('/').next().unwrap_or_default();
+        let Some(rewrite) = &mut self.rewrite else {
+            return;
+        };
+        rewrite.stage = Stage::Base;
+        let (at, db) = (rewrite.at, rewrite.db);
+        let name = file_name(&path);
         outbox.notice(format!(
             "Creating AOF incr file {name} on background rewrite"
         ));
@@ -187,9 +183,6 @@ impl Aof {
         // Bytes journaled since `at` have been waiting for a sync already.
         appender.last_sync_ms = last_sync_ms.unwrap_or(appender.last_sync_ms);
         self.appender = Some(appender);
-        if let Some(rewrite) = &mut self.rewrite {
-            rewrite.stage = Stage::Base;
-        }
     }
 
     pub(super) fn switched(
@@ -256,18 +249,8 @@ impl Aof {
             step,
             Step::OpenManifest | Step::WriteManifest | Step::SyncManifest | Step::RenameManifest
         ) {
-            outbox.disk(
-                DiskRequest::Close {
-                    file: file::MANIFEST,
-                },
-                Ticket::Nobody,
-            );
-            outbox.disk(
-                DiskRequest::Remove {
-                    path: settings.temp_manifest_path(),
-                },
-                Ticket::Nobody,
-            );
+            outbox.close(file::MANIFEST);
+            outbox.remove(settings.temp_manifest_path());
         }
         // After the manifest's rename its files must stay, even if a retry of the directory sync fails at an earlier
         // step.
@@ -282,12 +265,10 @@ impl Aof {
         }
         match purpose {
             Purpose::Rotate { file, path, .. } => {
-                outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
-                outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);
+                discard_increment(file, path, outbox);
             }
             Purpose::Prepare { file, path, .. } => {
-                outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
-                outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);
+                discard_increment(file, path, outbox);
                 // If the append-only file was restarted meanwhile, its first rewrite is still needed.
                 self.scheduled &= self.state != State::On;
                 self.count_failure(outbox);
@@ -312,10 +293,9 @@ impl Aof {
                 );
                 let renamed = increment_path.or((!may_have_strays).then_some(base_path));
                 for path in [settings.temp_base_path()].into_iter().chain(renamed) {
-                    outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);
+                    outbox.remove(path);
                 }
-                let path = settings.append_dirname.clone();
-                outbox.disk(DiskRequest::SyncDir { path }, Ticket::Nobody);
+                outbox.disk(sync_dir(settings), Ticket::Nobody);
             }
             Purpose::Start { .. } | Purpose::Manifest { .. } | Purpose::Lock => {}
         }
@@ -339,8 +319,7 @@ impl Aof {
             let path = settings.aof_path(&entry.name);
             steps.push((Step::RemoveHistory, DiskRequest::Remove { path }));
         }
-        let path = settings.append_dirname.clone();
-        steps.push((Step::SyncFiles, DiskRequest::SyncDir { path }));
+        steps.push((Step::SyncFiles, sync_dir(settings)));
         steps.extend(manifest_steps(settings, &target));
         self.start_chain(Purpose::Manifest { target }, steps, outbox);
     }

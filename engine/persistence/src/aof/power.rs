@@ -1,9 +1,11 @@
 //! Switching on and off: opening at startup, `appendonly` at run time, and restarting for a new replication history.
 
 use super::super::order::Extent;
-use super::super::outbox::{Action, Outbox, Ticket};
+use super::super::outbox::{Action, Outbox};
 use super::super::{Settings, file};
-use super::steps::{Purpose, Step, create_increment, empty_snapshot, manifest_steps, open};
+use super::steps::{
+    Purpose, Step, create_increment, empty_snapshot, file_name, manifest_steps, open, sync_dir,
+};
 use super::{Aof, PreparedIncrement, Sizes, State};
 use alloc::string::String;
 use alloc::{format, vec};
@@ -78,12 +80,7 @@ impl Aof {
             steps.extend(self.marker_steps(0, settings));
         }
         // Sync the directory even if nothing changed: a crashed process may have left names that are not durable yet.
-        steps.push((
-            Step::SyncFiles,
-            DiskRequest::SyncDir {
-                path: settings.append_dirname.clone(),
-            },
-        ));
+        steps.push((Step::SyncFiles, sync_dir(settings)));
         if target != self.manifest || sizes.manifest_is_old {
             steps.extend(manifest_steps(settings, &target));
         }
@@ -247,7 +244,7 @@ impl Aof {
     /// Closes the increment prepared for the next rewrite. Its empty file stays.
     fn close_prepared(&mut self, outbox: &mut Outbox) {
         if let Some(PreparedIncrement { file, .. }) = self.prepared.take() {
-            outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
+            outbox.close(file);
         }
     }
 
@@ -255,33 +252,18 @@ impl Aof {
         if let Some(appender) = self.appender.take() {
             self.settled_bytes += appender.len;
             self.figures.delayed_syncs += appender.delayed_syncs;
-            outbox.disk(
-                DiskRequest::Close {
-                    file: appender.file,
-                },
-                Ticket::Nobody,
-            );
+            outbox.close(appender.file);
         }
     }
 
     pub(super) fn remove_first_increment(&mut self, outbox: &mut Outbox) {
         if let Some(appender) = self.appender.take() {
-            outbox.disk(
-                DiskRequest::Close {
-                    file: appender.file,
-                },
-                Ticket::Nobody,
-            );
-            let name = appender.path.rsplit('/').next().unwrap_or_default();
+            outbox.close(appender.file);
+            let name = file_name(&appender.path);
             outbox.notice(format!(
                 "Removing the temp incr aof file {name} in the background"
             ));
-            outbox.disk(
-                DiskRequest::Remove {
-                    path: appender.path,
-                },
-                Ticket::Nobody,
-            );
+            outbox.remove(appender.path);
         }
     }
 }

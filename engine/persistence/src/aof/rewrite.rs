@@ -1,18 +1,18 @@
 //! The rewrite: when it starts, and the steps from the old increment to the new base.
 
 use super::super::aof_sum::{NOTE_BYTES, RunningChecksum};
-use super::super::outbox::{Action, Outbox, Ticket};
+use super::super::outbox::{Action, Answer, Outbox, Ticket};
 use super::super::policy::{FAILURES_BEFORE_BACKOFF, MAX_BACKOFF_STEPS};
 use super::super::stream::{Stream, StreamOp, StreamProgress, StreamWait};
 use super::super::{Fsync, Settings, file};
-use super::steps::{Purpose, Step, create_increment, manifest_steps};
+use super::steps::{Purpose, Step, create_increment, manifest_steps, sync_dir};
 use super::{Aof, Rewrite, Stage, State, Wait};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
-use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now};
+use reprise_base::face::{DiskRequest, Now};
 
 impl Aof {
     /// Requests a rewrite as soon as possible, ignoring the backoff after failures (BGREWRITEAOF).
@@ -26,13 +26,17 @@ impl Aof {
         self.scheduled && self.chain.is_some() && self.backoff_since_ms.is_none()
     }
 
-    /// Whether a rewrite should start now. Call only while no snapshot is being written.
-    pub fn due(&mut self, now: Now, settings: &Settings, outbox: &mut Outbox) -> bool {
-        if self.rewriting()
+    /// Whether work on the files keeps a rewrite from beginning.
+    fn is_busy(&self) -> bool {
+        self.rewriting()
             || self.chain.is_some()
             || self.retry.is_some()
             || matches!(self.state, State::Closing | State::Starting)
-        {
+    }
+
+    /// Whether a rewrite should start now. Call only while no snapshot is being written.
+    pub fn due(&mut self, now: Now, settings: &Settings, outbox: &mut Outbox) -> bool {
+        if self.is_busy() {
             return false;
         }
         let clears_error = self.clears_error(settings);
@@ -115,11 +119,7 @@ impl Aof {
         settings: &Settings,
         outbox: &mut Outbox,
     ) -> bool {
-        if self.rewriting()
-            || self.chain.is_some()
-            || self.retry.is_some()
-            || matches!(self.state, State::Closing | State::Starting)
-        {
+        if self.is_busy() {
             return false;
         }
         self.backoff_since_ms = None;
@@ -190,8 +190,7 @@ impl Aof {
         let path = settings.aof_path(&target.add_increment(&settings.append_filename).name);
         let mut steps = self.dir_steps(settings);
         steps.extend(create_increment(file, &path));
-        let path_of_dir = settings.append_dirname.clone();
-        steps.push((Step::SyncFiles, DiskRequest::SyncDir { path: path_of_dir }));
+        steps.push((Step::SyncFiles, sync_dir(settings)));
         steps.extend(manifest_steps(settings, &target));
         self.start_chain(Purpose::Prepare { target, file, path }, steps, outbox);
     }
@@ -250,12 +249,7 @@ impl Aof {
             if let Some(base) = rewrite.base.take() {
                 base.abort(outbox);
             } else if rewrite.stage != Stage::Switch {
-                outbox.disk(
-                    DiskRequest::Remove {
-                        path: rewrite.base_path,
-                    },
-                    Ticket::Nobody,
-                );
+                outbox.remove(rewrite.base_path);
             }
             if let Some(appender) = &mut self.appender {
                 appender.limit = u64::MAX;
@@ -313,12 +307,11 @@ impl Aof {
                         return;
                     }
                 }
-                let (at, db) = (rewrite.at, rewrite.db);
                 if self.mark_durable_end(settings, outbox) {
                     return;
                 }
                 match self.prepared.take() {
-                    Some(prepared) => self.begin_increment(now, prepared, at, db, outbox),
+                    Some(prepared) => self.begin_increment(now, prepared, outbox),
                     None => self.rotate(settings, outbox),
                 }
             }
@@ -375,22 +368,11 @@ impl Aof {
             return;
         };
         rewrite.stage = Stage::Rotate;
-        let (at, db) = (rewrite.at, rewrite.db);
         let target = self.manifest.clone();
         let mut steps = self.dir_steps(settings);
         let path = settings.temp_increment_path();
         steps.extend(create_increment(file, &path));
-        self.start_chain(
-            Purpose::Rotate {
-                target,
-                file,
-                path,
-                at,
-                db,
-            },
-            steps,
-            outbox,
-        );
+        self.start_chain(Purpose::Rotate { target, file, path }, steps, outbox);
     }
 
     /// Moves aside the increments that no manifest lists. Beside the new base and a manifest with an older increment,
@@ -406,8 +388,7 @@ impl Aof {
             steps.push((Step::MoveStray, DiskRequest::Rename { from, to }));
         }
         if !steps.is_empty() {
-            let path = settings.append_dirname.clone();
-            steps.push((Step::MoveStray, DiskRequest::SyncDir { path }));
+            steps.push((Step::MoveStray, sync_dir(settings)));
         }
         steps
     }
@@ -460,12 +441,7 @@ impl Aof {
             let from = appender.path.clone();
             // Loading treats an increment that no manifest lists as damage, unless a newer base exists: so rename the
             // base first.
-            steps.push((
-                Step::SyncFiles,
-                DiskRequest::SyncDir {
-                    path: settings.append_dirname.clone(),
-                },
-            ));
+            steps.push((Step::SyncFiles, sync_dir(settings)));
             steps.push((
                 Step::RenameIncrement,
                 DiskRequest::Rename {
@@ -477,12 +453,7 @@ impl Aof {
         }
         target.retire_increments(usize::from(self.state != State::Off));
         // Sync the directory first: the names must be durable before a manifest lists them.
-        steps.push((
-            Step::SyncFiles,
-            DiskRequest::SyncDir {
-                path: settings.append_dirname.clone(),
-            },
-        ));
+        steps.push((Step::SyncFiles, sync_dir(settings)));
         steps.extend(manifest_steps(settings, &target));
         self.start_chain(
             Purpose::Switch {
@@ -496,12 +467,7 @@ impl Aof {
         );
     }
 
-    pub(super) fn on_base(
-        &mut self,
-        wait: StreamWait,
-        result: Result<DiskReply, DiskError>,
-        outbox: &mut Outbox,
-    ) {
+    pub(super) fn on_base(&mut self, wait: StreamWait, result: Answer, outbox: &mut Outbox) {
         let Some(rewrite) = &mut self.rewrite else {
             return;
         };

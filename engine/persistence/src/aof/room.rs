@@ -9,11 +9,11 @@
 //! The free space is the answer to a disk request, so recordings and the simulator have it like any other. Between two
 //! answers it is estimated from what the append-only file has written.
 
-use super::super::outbox::{Outbox, Ticket};
+use super::super::outbox::{Answer, Outbox, Ticket};
 use super::super::policy::FAILURES_BEFORE_BACKOFF;
 use super::super::{Persistence, Settings};
 use super::{Aof, State, Wait};
-use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now};
+use reprise_base::face::{DiskReply, DiskRequest, Now};
 
 /// A log that has grown by less since its last rewrite is not rewritten for space.
 const MIN_GROWTH_BYTES: u64 = 256 << 10;
@@ -81,7 +81,7 @@ impl Aof {
         }
     }
 
-    pub(super) fn on_space(&mut self, result: Result<DiskReply, DiskError>) {
+    pub(super) fn on_space(&mut self, result: Answer) {
         self.room.is_measuring = false;
         let used = self.room.measured.map_or(0, |(_, used)| used);
         self.room.capacity_bytes = match result {

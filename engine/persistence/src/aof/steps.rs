@@ -3,7 +3,7 @@
 use super::super::manifest::Manifest;
 use super::super::{Settings, file, lock};
 use alloc::format;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec;
 use bytes::Bytes;
 use reprise_base::face::{DiskRequest, FileId, Now, OpenMode};
@@ -43,13 +43,11 @@ pub(super) enum Purpose {
         last: u64,
         before_last: Option<(u64, u64)>,
     },
-    /// Continues the journal in the next increment from offset `at` on.
+    /// Creates the increment that collects writes until the first base is complete.
     Rotate {
         target: Manifest,
         file: FileId,
         path: String,
-        at: u64,
-        db: Option<u32>,
     },
     /// Replaces the old files by the new base.
     Switch {
@@ -90,6 +88,23 @@ pub(super) fn open(file: FileId, path: &str, mode: OpenMode) -> DiskRequest {
         path: path.into(),
         mode,
     }
+}
+
+/// Makes the names in the directory of the append-only file durable.
+pub(super) fn sync_dir(settings: &Settings) -> DiskRequest {
+    let path = settings.append_dirname.clone();
+    DiskRequest::SyncDir { path }
+}
+
+/// A path without its directory.
+pub(super) fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or_default()
+}
+
+/// The log message if the directory of the append-only file cannot be made.
+pub(crate) fn dir_failure(settings: &Settings, why: &str) -> String {
+    let dir = &settings.append_dirname;
+    format!("Can't open or create append-only dir {dir}: {why}")
 }
 
 /// Creates an empty increment and opens it for append, so that writes continue correctly after a truncation. A crash
@@ -136,12 +151,7 @@ pub(super) fn manifest_steps(settings: &Settings, target: &Manifest) -> [(Step, 
             },
         ),
         (Step::RenameManifest, DiskRequest::Rename { from, to }),
-        (
-            Step::SyncDir,
-            DiskRequest::SyncDir {
-                path: settings.append_dirname.clone(),
-            },
-        ),
+        (Step::SyncDir, sync_dir(settings)),
     ]
 }
 
@@ -169,18 +179,15 @@ pub(super) fn failure_text(
 ) -> String {
     let dir = &settings.append_dirname;
     let manifest = format!("{}.manifest", settings.append_filename);
-    let name = |path: &str| path.rsplit('/').next().unwrap_or_default().to_string();
     let increment = match purpose {
         Purpose::Start { path, .. }
         | Purpose::Rotate { path, .. }
-        | Purpose::Prepare { path, .. } => name(path),
-        Purpose::Switch { increment_path, .. } => {
-            increment_path.as_deref().map(name).unwrap_or_default()
-        }
-        Purpose::Manifest { .. } | Purpose::Lock => String::new(),
+        | Purpose::Prepare { path, .. } => file_name(path),
+        Purpose::Switch { increment_path, .. } => increment_path.as_deref().map_or("", file_name),
+        Purpose::Manifest { .. } | Purpose::Lock => "",
     };
     match step {
-        Step::MakeDir => format!("Can't open or create append-only dir {dir}: {why}"),
+        Step::MakeDir => dir_failure(settings, why),
         Step::Lock => lock::refusal(settings, why),
         Step::OpenIncrement => format!("Can't open the append-only file {increment}: {why}"),
         Step::SyncIncrement => format!("Fail to fsync the AOF file: {why}"),

@@ -13,13 +13,14 @@
 //! since either may be the only copy of something.
 
 use super::super::order::{Extent, Fingerprint, HEAD_BYTES, Later, SnapshotId, TAIL_BYTES};
-use super::super::outbox::{Action, Outbox, Ticket};
+use super::super::outbox::{Action, Answer, Outbox, Ticket};
 use super::super::{DEFAULT_DB_FILENAME, Settings, file, lock};
+use super::refuse::no_length;
 use super::{Figures, Load, Stage};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, OpenMode};
+use reprise_base::face::{DiskErrorKind, DiskReply, DiskRequest, OpenMode};
 use reprise_base::rdb::{Decoder, Event, Facts};
 
 /// What is known about the files so far.
@@ -37,6 +38,13 @@ pub(super) struct Survey {
     /// When the snapshot, and any part of the append-only file, was last written to, in Unix microseconds.
     snapshot_us: u64,
     log_us: Option<u64>,
+}
+
+impl Survey {
+    /// The stage of loading that waits for the answer to this step.
+    fn at(self, step: Step) -> Stage {
+        Stage::Survey(Survey { step, ..self })
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -81,7 +89,7 @@ fn sync_length(path: String, outbox: &mut Outbox) {
     let (file, mode) = (file::IDLE_INCREMENT, OpenMode::Append);
     outbox.disk(DiskRequest::Open { file, path, mode }, Ticket::Nobody);
     outbox.disk(DiskRequest::Sync { file }, Ticket::Nobody);
-    outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
+    outbox.close(file);
 }
 
 /// What an operator can do if the server cannot choose.
@@ -132,15 +140,18 @@ impl Load {
             Some((_, name)) => (Step::Measure, settings.aof_path(name)),
             None => (Step::Open, settings.db_filename.clone()),
         };
-        self.stage = Stage::Survey(Survey { step, ..survey });
         let (file, mode) = (file::SURVEY, OpenMode::Read);
-        self.send(DiskRequest::Open { file, path, mode }, outbox);
+        self.ask(
+            survey.at(step),
+            DiskRequest::Open { file, path, mode },
+            outbox,
+        );
     }
 
     pub(super) fn on_survey(
         &mut self,
         mut survey: Survey,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         settings: &Settings,
         outbox: &mut Outbox,
     ) {
@@ -161,10 +172,7 @@ impl Load {
                         }
                     }
                     Err(error) if error.kind != DiskErrorKind::NotFound => {
-                        let why = error.message;
-                        let text =
-                            format!("Unable to obtain the AOF file {name} length. stat: {why}");
-                        return self.refuse([text], outbox);
+                        return self.refuse([no_length(&name, &error.message)], outbox);
                     }
                     // (Loading reports a part that is missing.)
                     _ => return self.open_next(survey, settings, outbox),
@@ -210,8 +218,7 @@ impl Load {
                 return self.ask_time(survey, outbox);
             }
         };
-        self.stage = Stage::Survey(Survey { step, ..survey });
-        self.send(request, outbox);
+        self.ask(survey.at(step), request, outbox);
     }
 
     fn on_identified(&mut self, mut survey: Survey, settings: &Settings, outbox: &mut Outbox) {
@@ -282,9 +289,8 @@ impl Load {
 
     fn ask_time(&mut self, survey: Survey, outbox: &mut Outbox) {
         let path = survey.paths.last().cloned().unwrap_or_default();
-        let step = Step::Time;
-        self.stage = Stage::Survey(Survey { step, ..survey });
-        self.send(DiskRequest::Modified { path }, outbox);
+        let request = DiskRequest::Modified { path };
+        self.ask(survey.at(Step::Time), request, outbox);
     }
 
     /// Times do not survive every copy, so they can only confirm the configuration.
@@ -386,13 +392,12 @@ impl Load {
     /// With `appendonly no`: locks the append-only file all the same. Our snapshots are later than it only as long as
     /// nobody else writes to it. If another server has the lock, the file is not ours.
     pub(super) fn claim_log(&mut self, settings: &Settings, outbox: &mut Outbox) {
-        self.stage = Stage::ClaimLog;
-        self.send(lock::lock_aof(settings), outbox);
+        self.ask(Stage::ClaimLog, lock::lock_aof(settings), outbox);
     }
 
     pub(super) fn on_log_claimed(
         &mut self,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         settings: &Settings,
         outbox: &mut Outbox,
     ) {

@@ -3,11 +3,11 @@
 use super::super::chain::{Chain, Progress};
 use super::super::manifest::{Entry, ManifestError};
 use super::super::order::Order;
-use super::super::outbox::{Outbox, Ticket};
+use super::super::outbox::{Answer, Outbox, Ticket};
 use super::super::policy::LOCK_TIMEOUT_MS;
 use super::super::{Settings, aof, file, lock};
-use super::refuse::remedies;
-use super::{File, Kind, Load, MAX_MANIFEST, Source, Stage, Upgrade, Wait};
+use super::refuse::{no_length, remedies, unreadable_log, unreadable_snapshot};
+use super::{File, Kind, Load, MAX_MANIFEST, Source, Stage, Upgrade};
 use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -25,32 +25,19 @@ impl Load {
         if !self.append_only {
             return self.lock_snapshot(settings, outbox);
         }
-        self.stage = Stage::MakeDir;
         let path = settings.append_dirname.clone();
-        self.send(DiskRequest::MakeDir { path }, outbox);
+        self.ask(Stage::MakeDir, DiskRequest::MakeDir { path }, outbox);
     }
 
-    pub(super) fn on_dir_made(
-        &mut self,
-        result: Result<DiskReply, DiskError>,
-        settings: &Settings,
-        outbox: &mut Outbox,
-    ) {
+    pub(super) fn on_dir_made(&mut self, result: Answer, settings: &Settings, outbox: &mut Outbox) {
         if let Err(error) = result {
-            let (dir, why) = (&settings.append_dirname, error.message);
-            let text = format!("Can't open or create append-only dir {dir}: {why}");
+            let text = aof::dir_failure(settings, &error.message);
             return self.refuse([text, settings.unwritable_advice()], outbox);
         }
-        self.stage = Stage::Lock;
-        self.send(lock::lock_aof(settings), outbox);
+        self.ask(Stage::Lock, lock::lock_aof(settings), outbox);
     }
 
-    pub(super) fn on_lock(
-        &mut self,
-        result: Result<DiskReply, DiskError>,
-        settings: &Settings,
-        outbox: &mut Outbox,
-    ) {
+    pub(super) fn on_lock(&mut self, result: Answer, settings: &Settings, outbox: &mut Outbox) {
         match lock::judge(result, settings, outbox) {
             Ok(_) => {
                 self.locked = true;
@@ -64,15 +51,14 @@ impl Load {
         if settings.save_points.is_empty() || !self.chooses {
             return self.list_dir(settings, outbox);
         }
-        self.stage = Stage::LockSnapshot;
         let name = &settings.db_filename;
         let request = lock::lock_snapshot(file::SNAPSHOT_LOCK, name, LOCK_TIMEOUT_MS);
-        self.send(request, outbox);
+        self.ask(Stage::LockSnapshot, request, outbox);
     }
 
     pub(super) fn on_snapshot_lock(
         &mut self,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         settings: &Settings,
         outbox: &mut Outbox,
     ) {
@@ -90,17 +76,11 @@ impl Load {
     }
 
     pub(super) fn list_dir(&mut self, settings: &Settings, outbox: &mut Outbox) {
-        self.stage = Stage::ListDir;
         let path = settings.append_dirname.clone();
-        self.send(DiskRequest::List { path }, outbox);
+        self.ask(Stage::ListDir, DiskRequest::List { path }, outbox);
     }
 
-    pub(super) fn on_listed(
-        &mut self,
-        result: Result<DiskReply, DiskError>,
-        settings: &Settings,
-        outbox: &mut Outbox,
-    ) {
+    pub(super) fn on_listed(&mut self, result: Answer, settings: &Settings, outbox: &mut Outbox) {
         let dir = &settings.append_dirname;
         self.names = match result {
             Ok(DiskReply::Names(names)) => Some(names),
@@ -149,14 +129,14 @@ impl Load {
 
     pub(super) fn on_manifest_open(
         &mut self,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         settings: &Settings,
         outbox: &mut Outbox,
     ) {
         match result {
             Ok(DiskReply::Opened { len }) if len <= MAX_MANIFEST => {
-                self.stage = Stage::ReadManifest;
-                self.send(
+                self.ask(
+                    Stage::ReadManifest,
                     DiskRequest::Read {
                         file: file::LOAD,
                         offset: 0,
@@ -205,13 +185,18 @@ impl Load {
     fn find_file(&mut self, name: String, outbox: &mut Outbox) {
         self.files = vec![File {
             path: name.clone(),
-            name: name.clone(),
+            name,
             len: 0,
             full_len: None,
             kind: Kind::Base,
         }];
-        self.stage = Stage::Size(0);
-        self.open(&name, outbox);
+        self.ask_size(0, outbox);
+    }
+
+    /// Opens the file with this index, for its size.
+    fn ask_size(&mut self, index: usize, outbox: &mut Outbox) {
+        self.stage = Stage::Size(index);
+        self.open(&self.files[index].path, outbox);
     }
 
     /// There is no append-only file from before Redis 7, or it cannot be read. The latter is refused: starting
@@ -225,8 +210,7 @@ impl Load {
         if error.kind == DiskErrorKind::NotFound || !self.wants_old_style(settings) {
             return self.list_files(settings, outbox);
         }
-        let (name, why) = (&settings.append_filename, error.message);
-        let text = format!("Fatal error: can't open the append log file {name} for reading: {why}");
+        let text = unreadable_log(&settings.append_filename, &error.message);
         self.refuse([text], outbox);
     }
 
@@ -283,18 +267,18 @@ impl Load {
         };
         steps.push((Upgrade::Move, rename));
         steps.extend(sync_dirs.map(|path| (Upgrade::Move, DiskRequest::SyncDir { path })));
-        self.stage = Stage::Upgrade(Chain::start(steps, Ticket::Load(Wait::Step), outbox));
+        self.stage = Stage::Upgrade(Chain::start(steps, Ticket::LoadStep, outbox));
     }
 
     pub(super) fn on_upgrade(
         &mut self,
         mut chain: Chain<Upgrade>,
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         settings: &Settings,
         outbox: &mut Outbox,
     ) {
         let (name, dir) = (&settings.append_filename, &settings.append_dirname);
-        match chain.on_disk(&result, Ticket::Load(Wait::Step), outbox) {
+        match chain.on_disk(&result, Ticket::LoadStep, outbox) {
             Progress::Going => self.stage = Stage::Upgrade(chain),
             Progress::Done => {
                 outbox.notice(format!(
@@ -305,9 +289,7 @@ impl Load {
             Progress::Failed(step, error) => {
                 let why = error.message;
                 let text = match step {
-                    Upgrade::MakeDir => {
-                        format!("Can't open or create append-only dir {dir}: {why}")
-                    }
+                    Upgrade::MakeDir => aof::dir_failure(settings, &why),
                     Upgrade::Manifest => {
                         format!(
                             "Error trying to write the temporary AOF manifest file temp-{name}.manifest: {why}"
@@ -347,11 +329,7 @@ impl Load {
                 self.find_snapshot(settings, outbox);
             }
             None => self.finish(outbox),
-            Some(first) => {
-                let path = first.path.clone();
-                self.stage = Stage::Size(0);
-                self.open(&path, outbox);
-            }
+            Some(_) => self.ask_size(0, outbox),
         }
     }
 
@@ -417,18 +395,12 @@ impl Load {
         names.filter(|name| !is_history(name)).collect()
     }
 
-    pub(super) fn on_size(
-        &mut self,
-        index: usize,
-        result: Result<DiskReply, DiskError>,
-        outbox: &mut Outbox,
-    ) {
+    pub(super) fn on_size(&mut self, index: usize, result: Answer, outbox: &mut Outbox) {
         match result {
             Ok(DiskReply::Opened { len }) => {
                 self.files[index].len = len;
                 self.figures.total_bytes += len;
-                self.stage = Stage::CloseSized(index);
-                self.send(DiskRequest::Close { file: file::LOAD }, outbox);
+                self.close(Stage::CloseSized(index), outbox);
             }
             Err(error)
                 if !self.append_only
@@ -440,17 +412,10 @@ impl Load {
                 self.finish(outbox);
             }
             Err(error) if !self.append_only => {
-                self.refuse(
-                    [format!(
-                        "Fatal error loading the DB: {}. Exiting.",
-                        error.message
-                    )],
-                    outbox,
-                );
+                self.refuse([unreadable_snapshot(&error.message)], outbox);
             }
             Err(error) => {
-                let (name, why) = (&self.files[index].name, error.message);
-                let text = format!("Unable to obtain the AOF file {name} length. stat: {why}");
+                let text = no_length(&self.files[index].name, &error.message);
                 self.refuse([text], outbox);
             }
             Ok(_) => self.refuse(["Unexpected answer of the disk".into()], outbox),
@@ -464,10 +429,8 @@ impl Load {
         settings: &Settings,
         outbox: &mut Outbox,
     ) {
-        if let Some(next) = self.files.get(index) {
-            let path = next.path.clone();
-            self.stage = Stage::Size(index);
-            return self.open(&path, outbox);
+        if index < self.files.len() {
+            return self.ask_size(index, outbox);
         }
         let stray = |file: &&File| file.kind == Kind::Unlisted && file.len > 0;
         if let Some(stray) = self.files.iter().find(stray) {

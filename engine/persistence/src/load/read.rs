@@ -1,12 +1,12 @@
 //! Reads one file after the other, and tells truncated files from damaged ones.
 
 use super::super::aof_reader::{Command, CommandReader, Next};
-use super::super::outbox::{Outbox, Ticket};
+use super::super::outbox::{Answer, Outbox, Ticket};
 use super::super::{Settings, aof_sum, file};
-use super::refuse::remedies;
+use super::refuse::{remedies, unreadable_log, unreadable_snapshot};
 use super::tail::Tail;
 use super::{
-    Figures, File, Form, Found, Kind, Load, LoadItem, PIECE, Reading, SIGNATURES, Stage, Wait,
+    Figures, File, Form, Found, Kind, Load, LoadItem, PIECE, Reading, SIGNATURES, Stage,
     is_snapshot,
 };
 use alloc::boxed::Box;
@@ -14,7 +14,7 @@ use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now};
+use reprise_base::face::{DiskReply, DiskRequest, Now};
 use reprise_base::rdb::{Batch, Decoder, Decompressed, Event, PLAIN_KEYS, Plain};
 use smallvec::SmallVec;
 
@@ -49,12 +49,7 @@ impl Load {
         self.finish(outbox);
     }
 
-    pub(super) fn on_file_open(
-        &mut self,
-        now: Now,
-        result: Result<DiskReply, DiskError>,
-        outbox: &mut Outbox,
-    ) {
+    pub(super) fn on_file_open(&mut self, now: Now, result: Answer, outbox: &mut Outbox) {
         let this = &self.files[self.current];
         match result {
             Ok(DiskReply::Opened { len }) if len == this.full_len.unwrap_or(this.len) => {
@@ -81,9 +76,9 @@ impl Load {
             Err(error) => {
                 let (name, why) = (&this.name, error.message);
                 let text = if self.append_only {
-                    format!("Fatal error: can't open the append log file {name} for reading: {why}")
+                    unreadable_log(name, &why)
                 } else {
-                    format!("Fatal error loading the DB: {why}. Exiting.")
+                    unreadable_snapshot(&why)
                 };
                 self.refuse([text], outbox);
             }
@@ -106,18 +101,15 @@ impl Load {
                 offset: reading.next_offset,
                 len: len as u32,
             };
-            outbox.disk(request, Ticket::Load(Wait::Piece));
+            outbox.disk(request, Ticket::LoadPiece);
             reading.next_offset += len;
             reading.read_lens.push_back(len);
         }
     }
 
-    pub(super) fn on_piece(
-        &mut self,
-        result: Result<DiskReply, DiskError>,
-        decompressed: Decompressed,
-        outbox: &mut Outbox,
-    ) {
+    /// Handles the answer to the read of a piece.
+    pub fn on_piece(&mut self, result: Answer, outbox: &mut Outbox) {
+        let decompressed = core::mem::take(&mut self.offered);
         let Some(reading) = &mut self.reading else {
             return;
         };
@@ -133,7 +125,7 @@ impl Load {
         let text = if self.append_only {
             format!("Unrecoverable error reading the append only file {name}: {why}")
         } else {
-            format!("Fatal error loading the DB: {why}. Exiting.")
+            unreadable_snapshot(&why)
         };
         self.refuse([text], outbox);
     }
@@ -393,7 +385,7 @@ impl Load {
             let valid = reading.valid;
             return self.truncate(valid, "", outbox);
         }
-        outbox.disk(DiskRequest::Close { file: file::LOAD }, Ticket::Nobody);
+        outbox.close(file::LOAD);
         self.next_file(now, outbox);
     }
 
@@ -469,7 +461,7 @@ impl Load {
         outbox.warn(format!(
             "!!! Truncating the AOF {name} at offset {valid} !!!"
         ));
-        outbox.disk(DiskRequest::Close { file: file::LOAD }, Ticket::Nobody);
+        outbox.close(file::LOAD);
         self.stage = Stage::Truncating {
             len: valid,
             allowed_by,
@@ -481,7 +473,7 @@ impl Load {
         &mut self,
         now: Now,
         (len, allowed_by): (u64, &'static str),
-        result: Result<DiskReply, DiskError>,
+        result: Answer,
         outbox: &mut Outbox,
     ) {
         let this = &mut self.files[self.current];

@@ -4,12 +4,11 @@
 use super::super::Settings;
 use super::super::file;
 use super::super::manifest::ManifestError;
-use super::super::outbox::{Action, Outbox, Ticket};
+use super::super::outbox::{Action, Outbox};
 use super::{Form, Found, Load};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec;
-use reprise_base::face::DiskRequest;
 use reprise_base::rdb;
 
 /// What to do about a file that is not as it was written.
@@ -19,6 +18,21 @@ pub(super) fn remedies(settings: &Settings) -> String {
         "Nothing was changed. If it is damaged, use a backup; reprise-check-aof {manifest} shows what a repair would drop. \
          If you have edited it, run: reprise-check-aof --accept-edits {manifest}"
     )
+}
+
+/// Redis's message for a part of the append-only file whose length is unknown.
+pub(super) fn no_length(name: &str, why: &str) -> String {
+    format!("Unable to obtain the AOF file {name} length. stat: {why}")
+}
+
+/// The same for one that cannot be opened.
+pub(super) fn unreadable_log(name: &str, why: &str) -> String {
+    format!("Fatal error: can't open the append log file {name} for reading: {why}")
+}
+
+/// The same for a snapshot that cannot be read.
+pub(super) fn unreadable_snapshot(why: &str) -> String {
+    format!("Fatal error loading the DB: {why}. Exiting.")
 }
 
 impl Load {
@@ -55,7 +69,7 @@ impl Load {
         }
         self.stage = super::Stage::Failed;
         if self.reading.take().is_some() {
-            outbox.disk(DiskRequest::Close { file: file::LOAD }, Ticket::Nobody);
+            outbox.close(file::LOAD);
         }
         outbox.push(Action::LoadFailed);
     }
@@ -129,7 +143,7 @@ impl Load {
                         "Error reading the RDB base file {}, AOF loading aborted",
                         file.name
                     ),
-                    _ => "Fatal error loading the DB: Invalid argument. Exiting.".into(),
+                    _ => unreadable_snapshot("Invalid argument"),
                 };
                 vec![kind.to_string(), last]
             }
