@@ -25,7 +25,7 @@ pub(crate) fn prove(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             by_connector,
             address,
         };
-        if let Some(key) = (keys.iter().flatten()).find(|key| proof(true).is_proven(key, &proofs)) {
+        if let Some(key) = keys.iter().find(|key| proof(true).is_proven(key, &proofs)) {
             s.session.out.bulk(&proof(false).prove(key));
             return Ok(());
         }

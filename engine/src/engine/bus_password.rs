@@ -11,7 +11,9 @@ impl Engine {
     /// Tells the cluster the current passwords. Called when the configuration changes, and before each new link of the bus.
     pub(super) fn update_bus_keys(&mut self, now: Now) {
         if self.parts.cluster.is_some() {
-            let keys = peer_keys::accepted(&self.parts.config, &self.parts.acl, b"cluster|meet");
+            let (config, acl, meet) = (&self.parts.config, &self.parts.acl, b"cluster|meet");
+            let keys = (!peer_keys::needs_none(config, acl, meet))
+                .then(|| peer_keys::accepted(config, acl, meet));
             self.with_cluster(now, |cluster| cluster.set_keys(now, keys));
         }
     }

@@ -182,7 +182,7 @@ pub(super) const CORE: &[Doc] = &[
     doc("GROUP HELLO", "0.1.0", "server", "O(N) with N members.", "Used between members, to exchange their state.", "status [node]").system(),
     doc("GROUP HELP", "0.1.0", "server", "O(N) with N members.", "Lists the subcommands of GROUP.", ""),
     doc("GROUP JOIN", "0.1.0", "server", "O(N) with N members.", "Lets the group replace this server's own data.", ""),
-    doc("GROUP PROVE", "0.1.0", "server", "O(N) with N passwords.", "Used between members, to show that they know the password before one logs in.", "challenge proof second-proof").system(),
+    doc("GROUP PROVE", "0.2.0", "server", "O(N) with N passwords.", "Used between members, to show that they know the password before one logs in.", "challenge proof second-proof").system(),
     doc("GROUP RECOVER", "0.1.0", "server", "O(N) with N members.", "Goes on from this server's data, without a majority that is gone for good.", "[FORCE]"),
     doc("GROUP REMOVE", "0.1.0", "server", "O(N) with N members.", "Takes a member out of the group.", "address"),
     doc("GROUP RESTORE", "0.1.0", "server", "O(N) with N keys.", "Replaces the data of all members by that of a snapshot file.", "file"),

@@ -71,6 +71,47 @@ fn only_a_server_that_knows_the_password_at_its_own_address_is_sent_it() {
     }
 }
 
+/// In each step the caller is ahead of the member that it calls, and then behind it.
+#[test]
+fn a_password_can_be_set_and_changed_member_by_member() {
+    let setting = [
+        "ACL SETUSER peer on >secret +@all ~* &*",
+        "CONFIG SET masteruser peer masterauth secret",
+        "CONFIG SET requirepass secret",
+    ];
+    let changing = [
+        "ACL SETUSER default >secret",
+        "CONFIG SET masterauth secret",
+        "CONFIG SET requirepass secret",
+    ];
+    for (first, steps) in [("\"\"", setting), ("old", changing)] {
+        let after = |done: usize| {
+            let mut node = member("127.0.0.1:6379", &format!("requirepass {first}"));
+            node.run("AUTH old");
+            (steps[..done].iter()).for_each(|step| assert_eq!(node.run(step), "+OK"));
+            node
+        };
+        for (own, other) in [(1, 0), (0, 1), (2, 1), (1, 2), (3, 2), (2, 3)] {
+            let (mut caller, mut called) = (after(own), after(other));
+            // This connection was requested before the steps.
+            let early = caller.connected();
+            caller.lose(early);
+            let (conn, request) = call(&mut caller);
+            if String::from_utf8_lossy(&request).contains("PROVE") {
+                caller.receive(conn, &answer(&mut called, &request));
+                let login = caller.sent(conn);
+                assert_eq!(
+                    answer(&mut called, &login),
+                    b"+OK\r\n",
+                    "{first} {own} {other}"
+                );
+            } else {
+                assert!(first != "old" && own < 2);
+            }
+        }
+    }
+}
+
 #[test]
 fn a_stranger_is_not_sent_the_password() {
     let mut node = member("127.0.0.1:6379", "");
