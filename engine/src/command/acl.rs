@@ -186,11 +186,17 @@ pub(crate) fn dryrun(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(request::wrong_arity(command));
     }
     let verdict = permission::verdict(s.parts, (user, s.session.db), (number, command), words);
+    let (acl, db) = (&s.parts.acl, s.session.db);
+    let limited = crate::acl::LimitedUser { acl, id: user };
+    let foreign = permission::definitions_refusal(s.parts, (limited, db), command, words);
     let out = &mut s.session.out;
     let word = |at: usize| c_string(words.get(at).copied().unwrap_or_default());
     let no = &[b"User ", c_string(name), b" has no permissions to "].concat()[..];
     match verdict {
-        Ok(()) => out.ok(),
+        Ok(()) => match foreign {
+            None => out.ok(),
+            Some(it) => out.bulk(&[no, b"access the keys of '", word(it.at), b"'"].concat()),
+        },
         Err(Denied::Command) => {
             let name = command.name.as_bytes();
             out.bulk(&[no, b"run the '", name, b"' command"].concat());

@@ -3,6 +3,7 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use reprise_keyspace::module::definitions::Refusal;
 
 use smallvec::SmallVec;
 
@@ -226,13 +227,7 @@ pub(crate) fn check_definitions(
     let Some(user) = s.session.limited_user(&s.parts.acl) else {
         return Ok(());
     };
-    let (module, row) = registry::find_command(command.name).expect("it is a module's");
-    let (db, store) = (s.session.db, &s.parts.keyspace.store);
-    let Some(definitions) = module.across_keys.definitions else {
-        return Ok(());
-    };
-    let rights = user.key_rights(Some(db), args);
-    let Err(refusal) = (definitions.check_rights)(store, db, row, args, &rights) else {
+    let Some(refusal) = definitions_refusal(s.parts, (user, s.session.db), command, args) else {
         return Ok(());
     };
     let user = s.parts.acl.name(s.session.user).to_vec();
@@ -240,6 +235,20 @@ pub(crate) fn check_definitions(
     let (context, object) = (context_of(s.session), args[refusal.at]);
     log_denial(s.parts, s.now, Reason::Key, context, object, &user, client);
     Err(refusal.error)
+}
+
+/// Why a user may not use or make the definitions that a command names, such as a search index.
+pub(crate) fn definitions_refusal(
+    parts: &Parts,
+    (user, db): (acl::LimitedUser<'_>, usize),
+    command: &Command,
+    args: &[&[u8]],
+) -> Option<Refusal> {
+    let (module, row) = registry::find_command(command.name)?;
+    let names_any = row.is_query() || row.has(Properties::SCOPED) || row.has(Properties::DEFINES);
+    let definitions = module.across_keys.definitions.filter(|_| names_any)?;
+    let rights = user.key_rights(Some(db), args);
+    (definitions.check_rights)(&parts.keyspace.store, db, row, args, &rights).err()
 }
 
 fn context_of(session: &Session) -> Context {

@@ -53,6 +53,25 @@ fn a_foreign_index_is_neither_used_nor_changed() {
 }
 
 #[test]
+fn a_dry_run_applies_the_rule_on_indexes() {
+    let node = &mut shared_server("", "~app:* +@all");
+    for line in USES
+        .iter()
+        .chain(CHANGES)
+        .filter(|it| !it.contains("_SYNC"))
+    {
+        let reply = node.run(&alloc::format!("ACL DRYRUN app {line}"));
+        assert!(reply.contains("to access the keys of"), "{line}: {reply}");
+    }
+    talk(
+        node,
+        "ACL DRYRUN app FT.SEARCH own * => OK
+         ACL DRYRUN app FT.CREATE x PREFIX 1 app:d SCHEMA t TEXT => OK
+         ACL DRYRUN default FT.DROPINDEX foreign => OK",
+    );
+}
+
+#[test]
 fn who_may_read_its_keys_uses_an_index_and_does_not_change_it() {
     let node = &mut shared_server("", "%R~* ~app:* +@all");
     for line in USES {
