@@ -156,6 +156,10 @@ impl Config {
         if self.is_group_member() && !named.contains(&"appendfsync") {
             self.appendfsync = AppendFsync::Always;
         }
+        // Members, and nodes that announce their TLS port, could not reach each other without TLS.
+        let has_tls_peers = self.declares_group() || self.cluster_enabled && self.tls_cluster;
+        let is_tls_only = self.port == 0 && self.tls_port != 0;
+        self.tls_replication |= has_tls_peers && is_tls_only && !named.contains(&"tls-replication");
         self.is_everysec_chosen =
             named.contains(&"appendfsync") && self.appendfsync == AppendFsync::EverySec;
     }
@@ -264,6 +268,20 @@ mod tests {
                 let file = Vec::from_iter(str::from_utf8(&file).unwrap().lines());
                 assert_eq!(load(&file).unwrap().appendonly, is_on, "{file:?}");
             }
+        }
+    }
+
+    #[test]
+    fn peers_without_a_plain_port_replicate_over_tls() {
+        for (lines, uses_tls) in [
+            (&["port 0", "group a:1"][..], true),
+            (&["port 0", "cluster-enabled yes", "tls-cluster yes"], true),
+            (&["port 0", "group a:1", "tls-replication no"], false),
+            (&["port 0", "replicaof a 1"], false),
+            (&["group a:1"], false),
+        ] {
+            let config = load(&[&["tls-port 1"], lines].concat()).unwrap();
+            assert_eq!(config.tls_replication, uses_tls, "{lines:?}");
         }
     }
 
