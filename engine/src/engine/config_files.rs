@@ -79,7 +79,10 @@ impl Engine {
                 .filter(|name| names.contains(name));
             let differing = Vec::from_iter(differing);
             files.read.restore(&written, &differing);
-            files.read.users = written.users;
+            // An option hides the line that was written for its user, so that line cannot have been edited.
+            let is_option = |words: &Vec<Vec<u8>>| fresh.option_users.contains(&words[0]);
+            files.read.users.retain(is_option);
+            (files.read.users).extend(written.users.into_iter().filter(|it| !is_option(it)));
         }
         let is_edited = |it: &&Directive| files.versions().all(|known| !it.is_same(known, &fresh));
         let edited: Vec<&Directive> = Directive::all().iter().filter(is_edited).collect();

@@ -179,12 +179,16 @@ impl Engine {
         if is_revoked && (has_users || !self.stored_users().require_password(&config.requirepass)) {
             config.requirepass.clear();
         }
-        let users = has_users.then(|| user_lines(&parts.acl, &config));
+        let stored = self.config_files.stored();
+        let mut users = has_users.then(|| user_lines(&parts.acl, &config));
+        config.users = declarations(&config, users.as_deref().unwrap_or_default());
+        if let Some(lines) = users.as_mut().filter(|_| config.sentinel_mode) {
+            omit_unchanged_users(lines, &mut config, &parts.acl, stored);
+        }
         let included = config.included.as_ref().map(|i| &i.config.sentinel[..]);
         let sentinel = beside_included(sentinel.unwrap_or_default(), included.unwrap_or_default());
-        let (users, stored) = (users.as_deref(), self.config_files.stored());
+        let users = users.as_deref();
         let text = rewrite::rewrite_with_state(&old, &config, stored, users, all, &sentinel);
-        config.users = declarations(&config, users.unwrap_or_default());
         self.config_files.begin_rewrite(config);
         let open = DiskRequest::Open {
             file: FILE,
@@ -258,6 +262,20 @@ fn user_lines(acl: &Acl, config: &Config) -> Vec<Vec<u8>> {
     let deleted = names.filter(|name| acl.find(name).is_none());
     let deleted = deleted.map(|name| [b"user ", &name[..], b" reset"].concat());
     differing.chain(deleted).collect()
+}
+
+/// Leaves only the `lines` of users that commands have changed, and gives the others in `config` their `stored` declarations.
+/// A sentinel rewrites its file at any time, which must not undo an edit that waits for a reload or a restart.
+fn omit_unchanged_users(lines: &mut Vec<Vec<u8>>, config: &mut Config, acl: &Acl, stored: &Config) {
+    let mut unchanged = acl.initial();
+    // After an error or a conflict the user differs, and gets a line.
+    let _ = unchanged.declare(&stored.users);
+    let _ = unchanged.require_password(&stored.requirepass);
+    let is_changed = |name: &[u8]| acl.named(name) != unchanged.named(name);
+    lines.retain(|line| (line.split(|&byte| byte == b' ').nth(1)).is_some_and(is_changed));
+    config.users.retain(|words| is_changed(&words[0]));
+    let kept = stored.users.iter().filter(|words| !is_changed(&words[0]));
+    config.users.extend(kept.cloned());
 }
 
 /// The users that the files declare if the main one has these lines. A later declaration replaces an earlier one.

@@ -217,6 +217,38 @@ fn a_sentinel_does_not_overwrite_an_edited_password() {
 }
 
 #[test]
+fn a_sentinel_writes_only_the_users_that_commands_have_changed() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut sentinel = (subject().arg("--sentinel"))
+        .set("user ann", "on >a1")
+        .set("user bob", "on >b1")
+        .set("user eve", "on >e1")
+        .set("user joe", "on >j1")
+        .start();
+    sentinel.ok("ACL SETUSER bob resetpass >b2");
+    sentinel.ok("ACL DELUSER joe");
+    replace(&sentinel, "server.conf", ">a1", ">a2");
+    replace(
+        &sentinel,
+        "server.conf",
+        "user eve on >e1",
+        "user kim on >k1",
+    );
+    for apply in [|it: &mut Server| reload(it), restart] {
+        sentinel.ok("SENTINEL FLUSHCONFIG");
+        sentinel.ok("SENTINEL FLUSHCONFIG");
+        apply(&mut sentinel);
+        let logins = [
+            "ann a1", "ann a2", "bob b1", "bob b2", "eve e1", "joe j1", "kim k1",
+        ];
+        let accepted = Vec::from_iter(logins.into_iter().filter(|it| accepts(&sentinel, it)));
+        assert_eq!(accepted, ["ann a2", "bob b2", "kim k1"]);
+    }
+}
+
+#[test]
 fn a_rewrite_keeps_protected_mode_where_it_is_off_by_default() {
     if subject_is_oracle() {
         return;

@@ -181,3 +181,17 @@ fn a_file_that_is_half_written_opens_no_server() {
         assert!(server.run("PING").is_error());
     }
 }
+
+#[test]
+fn a_user_of_the_command_line_keeps_its_changes() {
+    if subject_is_oracle() {
+        return;
+    }
+    let server = subject().arg("--user app on >old").start();
+    server.ok("ACL SETUSER app resetpass >new");
+    for _ in 0..2 {
+        server.ok("CONFIG REWRITE");
+        reload(&server);
+        assert!(accepts(&server, "app new") && !accepts(&server, "app old"));
+    }
+}

@@ -92,7 +92,8 @@ impl Acl {
         edits
     }
 
-    fn named(&self, name: &[u8]) -> Option<&User> {
+    /// The user of this name.
+    pub fn named(&self, name: &[u8]) -> Option<&User> {
         self.user(self.find(name)?)
     }
 }

@@ -359,6 +359,9 @@ impl Loader {
             .map_err(|why| String::from_utf8_lossy(&why).into_owned())?;
         self.users.insert(user.clone(), self.source());
         self.config.users.push(values.to_vec());
+        if self.in_options && self.depth == 0 {
+            self.config.option_users.push(user.clone());
+        }
         if self.depth > 0 {
             self.included().declare_user(values);
         }

@@ -46,7 +46,8 @@ pub fn rewrite(old: &[u8], config: &Config, users: Option<&[Vec<u8>]>, force_all
 }
 
 /// The same for a running server, which knows that its files gave the values of `stored`. The file of a sentinel also
-/// contains its state: lines of its options that are not among `sentinel` are removed.
+/// contains its state: lines of its options that are not among `sentinel` are removed. Its `user` lines stay, unless
+/// `config` declares that user otherwise than `stored`; `users` has only the lines of those.
 pub fn rewrite_with_state(
     old: &[u8],
     config: &Config,
@@ -102,6 +103,9 @@ pub fn rewrite_with_state(
         }
         rewriter.blank_leftovers(directive.name.as_bytes());
     }
+    if config.sentinel_mode {
+        rewriter.keep_users(|name| declaration(config, name) == declaration(stored, name));
+    }
     if (config.included.as_ref()).is_some_and(|included| !included.config.users.is_empty()) {
         rewriter.blank_before_includes(b"user");
     }
@@ -127,6 +131,11 @@ pub fn rewrite_with_state(
         rewriter.blank_sentinel_leftovers();
     }
     rewriter.text()
+}
+
+/// The `user` line that counts for a user.
+fn declaration<'a>(config: &'a Config, name: &[u8]) -> Option<&'a Vec<Vec<u8>>> {
+    config.users.iter().rfind(|words| words[0] == name)
 }
 
 /// What `sentinel` lines begin with.
@@ -205,6 +214,16 @@ impl Rewriter {
                 self.lines.push(line);
             }
             None => {}
+        }
+    }
+
+    /// Leaves the lines of the users with such names as they are.
+    fn keep_users(&mut self, is_kept: impl Fn(&[u8]) -> bool) {
+        if let Some(places) = self.line_numbers.get_mut(&b"user"[..]) {
+            places.retain(|&place| {
+                let (words, _) = split_line(&self.lines[place]).unwrap_or_default();
+                !words.get(1).is_some_and(|name| is_kept(name))
+            });
         }
     }
 

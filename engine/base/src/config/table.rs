@@ -100,6 +100,8 @@ macro_rules! directives {
             pub os: String,
             /// `user` lines: the words after `user`.
             pub users: Vec<Vec<Vec<u8>>>,
+            /// The names of the users that options declare, whatever the files say of them.
+            pub option_users: Vec<Vec<u8>>,
             /// `rename-command` lines: old and new name; an empty new name removes the command.
             pub renamed_commands: Vec<(Vec<u8>, Vec<u8>)>,
             /// `loadmodule` lines: the words after `loadmodule`.
@@ -128,6 +130,7 @@ macro_rules! directives {
                     executable: String::new(),
                     os: String::new(),
                     users: Vec::new(),
+                    option_users: Vec::new(),
                     renamed_commands: Vec::new(),
                     modules: Vec::new(),
                     maxmemory_percent: None,
