@@ -250,6 +250,68 @@ fn a_user_has_no_more_rights_on_other_nodes() {
 }
 
 #[test]
+fn commands_on_all_keys_reach_an_open_slot_at_a_new_primary() {
+    let Some(mut cluster) = cluster(3, 0, node) else {
+        return;
+    };
+    let new = (node().set("cluster-enabled", "yes")).start();
+    new.ok(&format!(
+        "CLUSTER MEET 127.0.0.1 {}",
+        cluster.nodes[0].port()
+    ));
+    cluster.nodes.push(new);
+    cluster.settle(4);
+    let [asked, source, _, target] = [0, 1, 2, 3].map(|at| &cluster.nodes[at]);
+    let id = |node: &Server| node.run("CLUSTER MYID").text();
+    for node in &cluster.nodes {
+        node.ok("ACL SETUSER app on >a ~* +@read +@write");
+        until(SOON, "the handshakes are over", || {
+            !node.run("CLUSTER NODES").text().contains("handshake")
+        });
+    }
+    let mut conn = asked.conn();
+    conn.ok("AUTH app a");
+    conn.ok("MSET a 1 b 2 c 3 {c}gone 4");
+    target.ok(&format!("CLUSTER SETSLOT 7365 IMPORTING {}", id(source)));
+    source.ok(&format!("CLUSTER SETSLOT 7365 MIGRATING {}", id(target)));
+    source.ok(&format!(
+        "MIGRATE 127.0.0.1 {} {{c}}gone 0 5000",
+        target.port()
+    ));
+    assert_eq!(conn.run("GET {c}gone"), Value::bulk("4"));
+    assert_eq!(conn.run("DBSIZE"), Value::Int(4));
+    let mut keys = Vec::from_iter(conn.ok("KEYS *").items().iter().map(Value::text));
+    keys.sort();
+    assert_eq!(keys, ["a", "b", "c", "{c}gone"]);
+    conn.ok("FLUSHALL");
+    assert_eq!(conn.run("EXISTS a b c"), Value::Int(0));
+    assert_eq!(target.run("CLUSTER COUNTKEYSINSLOT 7365"), Value::Int(0));
+}
+
+#[test]
+fn commands_on_all_keys_see_each_key_once_while_slots_move() {
+    let Some(cluster) = cluster(3, 0, node) else {
+        return;
+    };
+    let mut conn = cluster.nodes[0].conn();
+    conn.ok("MSET a 1 b 2 c 3");
+    let (mut source, mut target) = (&cluster.nodes[1], &cluster.nodes[2]);
+    for _ in 0..10 {
+        let id = target.run("CLUSTER MYID").text();
+        let order = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 7365 7365 NODE {id}");
+        until(SOON, "the move begins", || source.run(&order).is_ok());
+        until(SOON, "the slot has moved", || {
+            for _ in 0..20 {
+                assert_eq!(conn.run("DBSIZE"), Value::Int(3));
+                assert_eq!(conn.ok("KEYS *").items().len(), 3);
+            }
+            !source.run("CLUSTER INFO").text().contains("active_tasks")
+        });
+        (source, target) = (target, source);
+    }
+}
+
+#[test]
 fn commands_are_forwarded_to_redis_also_while_it_migrates() {
     let Some((one, two)) = oracle().zip(oracle()).filter(|_| !subject_is_oracle()) else {
         return;

@@ -462,6 +462,7 @@ pub(crate) fn transfer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 ///
 /// - `PUSH id target slots` begins a migration, and is answered at its end;
 /// - `WEIGHTS MEMORY | LOAD` is for `cluster-rebalance`;
+/// - `HOLDINGS slots importable` is for commands on [all keys](crate::forward::sweep);
 /// - `USER name` has the connection work with a user's rights, for commands that are forwarded.
 pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let source = cluster(s)?.nodes().me().id;
@@ -492,6 +493,9 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         {
             let weights = rebalance::weights(s.parts, is(measure, "load"));
             s.session.out.bulk(weights.as_bytes());
+        }
+        [word, slots, importable] if is(word, "holdings") => {
+            super::query::holdings(s, slots, importable)?;
         }
         [word, user] if is(word, "user") => {
             act_for(s, user, "node that has the key")?;

@@ -251,6 +251,11 @@ pub(crate) fn definitions_refusal(
     (definitions.check_rights)(&parts.keyspace.store, db, row, args, &rights).err()
 }
 
+/// Whether a node sends this command beside those that it forwards. Its client cannot have sent it, and needs no right to it.
+fn is_added_by_node(command: &Command, args: &[&[u8]]) -> bool {
+    command.name == "asking" || command.name == "cluster|peer" && args[2] == b"HOLDINGS"
+}
+
 fn context_of(session: &Session) -> Context {
     match session.is(alert::MULTI) {
         _ if session.is_script() => Context::Lua,
@@ -272,6 +277,9 @@ fn check_and_log(
     let Err(denied) = verdict(parts, (session.user, session.db), named, args) else {
         return Ok(());
     };
+    if session.acts_for_client && is_added_by_node(named.1, args) {
+        return Ok(());
+    }
     let word = |at: usize| args.get(at).copied().unwrap_or_default();
     let (reason, object) = match denied {
         Denied::Command => (Reason::Command, named.1.name.as_bytes()),

@@ -14,6 +14,7 @@ mod plan;
 pub(crate) mod query;
 mod request;
 mod spread;
+pub(crate) mod sweep;
 
 use alloc::boxed::Box;
 use bytes::Bytes;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use super::{define, query};
 use crate::client::{Multi, Session};
-use crate::cluster::{Cluster, slot_of};
+use crate::cluster::slot_of;
 use crate::data::error::CommandError;
 use crate::exec::forwardable::{CROSS_SLOT, division, merge_by_tips, not_in_transaction};
 use crate::exec::parts::Parts;
@@ -18,6 +18,7 @@ use crate::random::Random;
 use crate::resp::{RawReply, write_command, write_word};
 use crate::state::cursors::Cursors;
 use crate::state::forwarding::{Defining, Gathering, Merge, Part, Target};
+use crate::state::sweep::Sweep;
 use crate::{registry, script};
 
 const DOWN: CommandError = CommandError::fixed("CLUSTERDOWN The cluster is down");
@@ -120,8 +121,9 @@ pub(super) fn of(
             plan.defining = defines.then(|| Defining::new(args));
         }
         _ if command.is(flag::ALL_SHARDS) => {
-            plan.parts = for_all_shards(parts.in_cluster(), args)?;
-            plan.merge = merge_by_tips(command).unwrap_or(Merge::Concatenate);
+            let merge = merge_by_tips(command).unwrap_or(Merge::Concatenate);
+            let sweep = Sweep::new(parts.in_cluster(), args, merge).ok_or(DOWN)?;
+            plan.merge = Merge::Sweep(Box::new(sweep));
         }
         Some((step, merge)) => {
             if !(args.len() - 1).is_multiple_of(step) {
@@ -148,16 +150,6 @@ fn deletes_keys(parts: &Parts, session: &Session, command: &Command, args: &[&[u
     let (module, _) = registry::find_command(command.name).expect("it is a module's");
     let definitions = module.across_keys.definitions.expect("it changes them");
     (definitions.deletes_keys)(&parts.keyspace.store, session.db, args)
-}
-
-/// The same command for each shard that there is now.
-fn for_all_shards(cluster: &Cluster, words: &[&[u8]]) -> Result<Vec<Part>, CommandError> {
-    let shards = cluster.nodes().by_name().filter(|node| node.votes());
-    let parts = Vec::from_iter(shards.map(|node| part(Target::Shard(node.id), words)));
-    match parts.is_empty() {
-        true => Err(DOWN),
-        false => Ok(parts),
-    }
 }
 
 /// One command for each slot.
@@ -277,7 +269,7 @@ pub(super) fn merge(
     }
     Some(Bytes::from(match merge {
         Merge::Same | Merge::Watch | Merge::Abort => return replies.first().cloned(),
-        Merge::Query(_) => unreachable!("its module merges it"),
+        Merge::Query(_) | Merge::Sweep(_) => unreachable!("it is merged round by round"),
         Merge::Sum => {
             let sum = raw().try_fold(0i64, |sum, reply| sum.checked_add(reply.integer()?))?;
             format!(":{sum}\r\n").into_bytes()

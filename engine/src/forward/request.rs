@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 use super::plan::{self, Plan, error};
 use super::query::Progress;
+use super::sweep;
 use crate::client::Session;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{ClientSide, Cluster};
@@ -166,7 +167,9 @@ impl Request {
     fn may_have_written(&self) -> bool {
         let mut replies = self.states.iter().filter_map(|state| state.reply.as_ref());
         self.writes
-            && (!self.legs.is_empty() || replies.any(|reply| RawReply(reply).error().is_none()))
+            && (!self.legs.is_empty()
+                || matches!(&self.merge, Merge::Sweep(sweep) if sweep.has_run)
+                || replies.any(|reply| RawReply(reply).error().is_none()))
     }
 
     fn advance_parts(&mut self, cx: &mut Context<'_>, now: Now, client: ConnId) -> Option<Answer> {
@@ -202,6 +205,21 @@ impl Request {
 
     /// No round is under way. `None` if another one is needed.
     fn join(&mut self, cx: &mut Context<'_>) -> Option<Answer> {
+        if let Merge::Sweep(sweep) = &mut self.merge {
+            let states = core::mem::take(&mut self.states);
+            match sweep.end_round(cx.cluster, &states) {
+                sweep::Progress::Reply(reply) => return Some(Answer::Reply(reply)),
+                sweep::Progress::Plain(states) => {
+                    (self.states, self.merge) = (states, sweep.merge.clone())
+                }
+                sweep::Progress::Incomplete => {
+                    if !states.is_empty() && states.iter().all(|state| state.reply.is_some()) {
+                        self.obstacle = "some slots are still moving".into();
+                    }
+                    return None;
+                }
+            }
+        }
         let Merge::Query(gathering) = &mut self.merge else {
             let replies = self.states.iter().map(|state| state.reply.clone());
             let replies = replies.collect::<Option<Vec<Bytes>>>()?;
@@ -296,8 +314,10 @@ impl Request {
     }
 
     fn send_round(&mut self, cx: &mut Context<'_>, now: Now, client: ConnId) {
-        if let Merge::Query(gathering) = &self.merge {
-            self.states = unsent(gathering.requests(cx.cluster));
+        match &self.merge {
+            Merge::Query(gathering) => self.states = unsent(gathering.requests(cx.cluster)),
+            Merge::Sweep(sweep) => self.states = unsent(sweep.requests(cx.cluster)),
+            _ => {}
         }
         cx.forwarding.retries += u64::from(self.rounds > 0);
         self.rounds += 1;

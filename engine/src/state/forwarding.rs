@@ -14,6 +14,7 @@ use super::cursors::Cursors;
 use super::forwarding_pool::{Identity, Lease, Pool};
 use super::relays::Relays;
 use super::spreading::Spreading;
+use super::sweep::Sweep;
 use crate::cluster::node::NodeId;
 use crate::face::ConnId;
 use crate::value::slot_set::SlotSet;
@@ -249,6 +250,8 @@ pub(crate) enum Merge {
     Scan,
     /// They are the parts of a module's query, and decide what the next round asks.
     Query(Box<Gathering>),
+    /// They tell which slots a command on all keys has reached, and decide what the next round asks.
+    Sweep(Box<Sweep>),
     /// It is WATCH's: the connection is kept for the transaction.
     Watch,
     /// The transaction fails without being sent, since a watched key has moved.

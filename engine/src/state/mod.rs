@@ -31,6 +31,7 @@ pub mod sessions;
 pub mod slowlog;
 pub(crate) mod spreading;
 pub mod suspended;
+pub(crate) mod sweep;
 pub mod transaction;
 pub mod transfers;
 pub(crate) mod unacknowledged;

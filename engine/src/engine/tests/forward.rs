@@ -8,6 +8,7 @@ use super::node::{Node, client};
 use crate::face::ConnId;
 use crate::forward::query::{Coverage, end_reply};
 use crate::resp::Output;
+use crate::testing::shown;
 use crate::value::slot_set::SlotSet;
 
 const MOVED: &[u8] = b"-MOVED 15495 127.0.0.1:1\r\n";
@@ -164,9 +165,52 @@ fn a_write_that_loses_one_connection_closes_the_others() {
     }
 }
 
+/// Has a node answer the command between two questions for its holdings, which are these slots with one key.
+fn answer_sweep(node: &mut Node, call: ConnId, [before, after]: [&str; 2], reply: &str) {
+    let holdings = |slots: &str| format!("*3\r\n:1\r\n${}\r\n{slots}\r\n:1\r\n", slots.len());
+    node.sent(call);
+    node.receive(
+        call,
+        [&holdings(before), reply, &holdings(after)]
+            .concat()
+            .as_bytes(),
+    );
+}
+
+/// Slot 15495, that of `a`, leaves the other node while that executes the command, and comes back later.
+#[test]
+fn a_command_on_all_keys_is_repeated_for_a_slot_that_was_away() {
+    let list = |first, second| format!("*2\r\n$1\r\n{first}\r\n$1\r\n{second}\r\n");
+    for (line, [own, first, second], expected) in [
+        ("FLUSHALL", ["+OK\r\n"; 3], "+OK\r\n"),
+        (
+            "KEYS *",
+            [&list('a', 'c'), "*1\r\n$1\r\nb\r\n", &list('a', 'b')],
+            &list('b', 'a'),
+        ),
+    ] {
+        let (mut node, [other, me]) = divided(line);
+        answer_sweep(&mut node, me, ["0"; 2], own);
+        answer_sweep(&mut node, other, ["1-16383", "1-15494 15496-16383"], first);
+        for slots in ["", "15495"] {
+            let asked = shown(&node.sent(other));
+            assert!(
+                asked.contains("15495-15495") && !asked.contains(&line[..4]),
+                "{asked}"
+            );
+            let holdings = format!("*3\r\n:1\r\n${}\r\n{slots}\r\n:0\r\n", slots.len());
+            node.receive(other, holdings.as_bytes());
+            assert_eq!(node.heard(0), "");
+        }
+        assert!(shown(&node.sent(other)).contains(&line[..4]) && node.sent(me).is_empty());
+        answer_sweep(&mut node, other, ["15495"; 2], second);
+        assert_eq!(node.heard(0), shown(expected.as_bytes()));
+    }
+}
+
 #[test]
 fn the_error_of_a_divided_write_says_if_a_part_was_executed() {
-    let answer = |line, replies: [&str; 2]| {
+    let answer = |line: &str, replies: [&str; 2]| {
         let (mut node, calls) = divided(line);
         for (call, reply) in calls.into_iter().zip(replies) {
             node.receive(call, &[reply.as_bytes(), b"\r\n"].concat());
@@ -175,7 +219,9 @@ fn the_error_of_a_divided_write_says_if_a_part_was_executed() {
     };
     let in_part = "-OOM (other parts of the command may have been executed)";
     assert_eq!(answer("MSET a 1 06S 2", ["-OOM", "+OK"]), in_part);
-    assert_eq!(answer("FLUSHALL", ["+OK", "-OOM"]), in_part);
+    let unknown = "-ERR syntax error";
+    let flushed = ["+OK", "-OOM"].map(|reply| [unknown, reply, unknown].join("\r\n"));
+    assert_eq!(answer("FLUSHALL", [&flushed[0], &flushed[1]]), in_part);
     assert_eq!(answer("MSET a 1 06S 2", ["-OOM", "-OOM"]), "-OOM");
     assert_eq!(answer("EXISTS a 06S", ["-BUSY", ":1"]), "-BUSY");
 }
