@@ -208,7 +208,10 @@ fn bus(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, Failed> {
         && config.masterauth.is_empty()
         && config.aclfile.is_empty()
         && config.users.is_empty());
-    let closed = has_logins || config.tls_cluster || !config.cluster_allowed_peers.is_empty();
+    let closed = has_logins
+        || config.protected_mode
+        || config.tls_cluster
+        || !config.cluster_allowed_peers.is_empty();
     if !closed && open.iter().any(|(_, open)| open.is_reachable()) {
         log.warning(&format!(
             "WARNING: whoever can reach port {port} can take part in the cluster. Give its nodes a password with \

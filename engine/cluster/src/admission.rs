@@ -273,7 +273,7 @@ impl Cluster {
         ]
     }
 
-    fn is_trusted(&self, address: &str) -> bool {
+    pub(super) fn is_trusted(&self, address: &str) -> bool {
         let trusted = &self.settings.trusted_peers;
         !trusted.is_empty() && trusted.contains(address)
     }

@@ -25,6 +25,23 @@ impl Cluster {
         false
     }
 
+    /// Whether protected mode refuses a peer on another machine: the bus has no other guard, and no known node is there.
+    pub fn refuses_unprotected(&mut self, now: Now, address: &str) -> bool {
+        let is_guarded = self.has_password()
+            || self.settings.tls_cluster
+            || !self.settings.allowed_peers.is_empty()
+            || self.is_trusted(address);
+        if is_guarded || self.nodes.iter().any(|(_, node)| node.ip == address) {
+            return false;
+        }
+        let text = format!(
+            "Refusing a cluster node connection from {address}, because this node is in protected mode. Give the nodes \
+             a password with 'requirepass', or set 'protected-mode no'."
+        );
+        self.report_refusal(now, text);
+        true
+    }
+
     /// Logs why a peer was refused, unless another refusal was logged recently.
     pub(super) fn report_refusal(&mut self, now: Now, text: String) {
         let now_ms = now.mono_ms();

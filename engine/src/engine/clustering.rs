@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::links::LinkKind;
 use super::{DiskOwner, Engine};
 use crate::changes::Cause;
-use crate::client::{Blocked, Scope};
+use crate::client::{Blocked, Scope, limits};
 use crate::cluster::{
     Action, ClientAddress, Cluster, Decision, EndpointType, Settings, View, slot_of,
 };
@@ -127,10 +127,19 @@ impl Engine {
             return;
         }
         self.update_bus_keys(now);
+        let parts = &self.parts;
+        let is_exposed = limits::exposure(&parts.config, parts.acl.is_open(), peer).is_some();
+        let mut is_refused = false;
         self.links.add(conn, LinkKind::Bus);
         self.with_cluster(now, |cluster| {
-            cluster.on_accepted(now, conn, &ip(peer), &ip(local))
+            is_refused = is_exposed && cluster.refuses_unprotected(now, &ip(peer));
+            if !is_refused {
+                cluster.on_accepted(now, conn, &ip(peer), &ip(local));
+            }
         });
+        if is_refused {
+            self.close(conn);
+        }
     }
 
     /// A cluster bus connection that we opened is established.

@@ -42,6 +42,35 @@ pub fn node(owns: bool, settings: &str) -> Node {
     node
 }
 
+#[test]
+fn protected_mode_keeps_strangers_off_the_bus() {
+    for (line, host, is_refused) in [
+        ("PING", [10, 0, 0, 9], true),
+        ("PING", [127, 0, 0, 1], false),
+        ("CLUSTER MEET 10.0.0.9 6379", [10, 0, 0, 9], false),
+        ("CONFIG SET protected-mode no", [10, 0, 0, 9], false),
+        ("CONFIG SET requirepass secret", [10, 0, 0, 9], false),
+        (
+            "CONFIG SET cluster-allowed-peers 10.0.0.0/8",
+            [10, 0, 0, 9],
+            false,
+        ),
+    ] {
+        let mut node = node(true, "");
+        assert!(node.run(line).starts_with('+'), "{line}");
+        let accepted = Input::Accepted {
+            conn: client(5),
+            listener: Listener::Bus,
+            peer: Address::Ip((host, 50_005).into()),
+            local: Address::Ip(([10, 0, 0, 1], 16379).into()),
+        };
+        node.engine.handle(node.now, accepted);
+        node.settle();
+        assert_eq!(node.closed.contains(&client(5)), is_refused, "{line}");
+        assert_eq!(node.logged("in protected mode"), usize::from(is_refused));
+    }
+}
+
 /// A cluster bus connection whose peer does not read is closed at `cluster-link-sendbuf-limit`.
 #[test]
 fn bus_link_is_closed_at_its_buffer_limit() {
