@@ -4,7 +4,7 @@
 //! four levels each. But a page fault must then clear 2 MiB, which makes for the longest turns, and a small server
 //! needs some megabytes more. So huge pages are allowed when the process has reached a certain size, and neither during a
 //! snapshot or a long command, which must not slow down other clients, nor after [defragmentation](crate::defrag) has
-//! left holes. When they are first allowed, a thread converts the memory that is mapped already. While they are,
+//! left holes, nor near the end of the [headroom](crate::pressure). When they are first allowed, a thread converts the memory that is mapped already. While they are,
 //! [`prefault`] maps them ahead.
 //!
 //! The allocator returns only what it has used, not the rest of a huge page. So when defragmentation has left holes, a thread

@@ -289,7 +289,8 @@ impl Server {
             let unnoticed = self.engine.snapshot_under_way() && self.engine.config().disable_thp;
             let busy = self.threads.in_use();
             let has_holes = self.defrag.has_left_holes();
-            let needs_small_pages = unnoticed || self.historian.is_busy();
+            let needs_small_pages =
+                unnoticed || self.historian.is_busy() || self.pressure.needs_small_pages();
             (self.environment.pages).update(self.rss_bytes, busy, needs_small_pages, has_holes);
             (self.environment.pages).pause(self.engine.has_long_command());
             end_us = self.clock.mono_us();

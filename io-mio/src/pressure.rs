@@ -20,6 +20,10 @@ use std::time::Duration;
 /// See [`WasteReport::base_bytes`]: code, stacks, buffers and the rounding to huge pages take up to half of it.
 const BASE_BYTES: u64 = 48 << 20;
 
+/// The process gets no new huge pages when less than so many bytes of its headroom are left: each of the allocator's fronts
+/// may hold two of them that are mostly blank.
+const HUGE_PAGES_BYTES: u64 = 32 << 20;
+
 /// A round begins when so many percent of the headroom are taken, and has to end before so many are.
 const BEGIN_PERCENT: u64 = 60;
 const END_PERCENT: u64 = 90;
@@ -146,6 +150,8 @@ pub struct Pressure {
     low: Reading,
     /// That pass has returned nothing. Memory that comes and goes must not cause one after the other, so `low` stays.
     was_futile: bool,
+    /// See [`HUGE_PAGES_BYTES`].
+    needs_small_pages: bool,
     /// The time until a retry, and when that is.
     retry_after_us: u64,
     retry_us: u64,
@@ -163,6 +169,7 @@ impl Pressure {
             round: None,
             low: Reading::default(),
             was_futile: false,
+            needs_small_pages: false,
             retry_after_us: RETRY_US.0,
             retry_us: 0,
             measure_us: 0,
@@ -180,6 +187,11 @@ impl Pressure {
         self.report.available_bytes = available_bytes;
         self.report.waste_bytes = rss_bytes.saturating_sub(engine.data_bytes());
         engine.report_waste(self.report);
+    }
+
+    /// Whether the headroom that is left is too little for new huge pages.
+    pub fn needs_small_pages(&self) -> bool {
+        self.needs_small_pages
     }
 
     /// When [`Pressure::update`] has to be called even if nothing happens. During a pass, its steps cause turns.
@@ -202,12 +214,14 @@ impl Pressure {
         }
         let Some(marks) = Marks::of(engine) else {
             (self.round, self.measure_us) = (None, now_us + INTERVAL_US);
+            self.needs_small_pages = false;
             return;
         };
         // (Before the measurement, which then has all that was returned.)
         let is_purged = self.purger.wait(Duration::ZERO);
         let waste = rss_bytes().saturating_sub(engine.data_bytes());
         let held = engine.held_bytes(waste);
+        self.needs_small_pages = held.saturating_add(HUGE_PAGES_BYTES) > marks.at(100);
         if !self.was_futile || held <= marks.at(BEGIN_PERCENT) {
             self.low.held = self.low.held.min(held);
             self.low.waste = self.low.waste.min(waste);

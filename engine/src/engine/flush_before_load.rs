@@ -115,6 +115,11 @@ impl Engine {
                 && self.headroom_bytes().is_some_and(exceeds)
     }
 
+    /// Whether our primary's snapshot is arriving.
+    pub fn receives_snapshot(&self) -> bool {
+        self.incoming.is_some()
+    }
+
     /// The memory of the part of a snapshot that has been loaded.
     pub(super) fn incoming_bytes(&self) -> u64 {
         self.incoming.as_ref().map_or(0, |it| it.bytes())

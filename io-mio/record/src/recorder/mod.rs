@@ -1,6 +1,6 @@
-//! Decides when files begin and end, and passes what was recorded to the [`writer`]'s thread. It never waits for the disk:
-//! if that fails or falls behind, recording stops, and begins again with a new snapshot. It pauses in the same way while the
-//! disk has no [room](crate::space) for it.
+//! Decides when files begin and end, and passes what was recorded to the [`writer`]'s thread. If the disk fails or
+//! falls behind, recording stops, and begins again with a new snapshot. It pauses in the same way while the disk has no
+//! [room](crate::space) for it. Only a server that loads data near `maxmemory` waits for the disk.
 //!
 //! A new file can be played only when its snapshot is complete. Until then the file before it goes on. The file that begins
 //! with the process has its inputs, so it needs no other before it: it gets a snapshot whenever the data has been loaded.
@@ -22,6 +22,7 @@ use retention::Limits;
 use std::mem::take;
 use std::path::Path;
 use std::sync::mpsc::Sender;
+use std::time::Duration;
 use writer::{Fill, Halt, Job, Writer};
 
 /// What was recorded is passed on when it has so many bytes, or has waited for so long. Each turn of the writer's thread costs
@@ -34,6 +35,9 @@ const LINGER_US: u64 = 10_000;
 /// `maxmemory` has room for, recording stops.
 const SNAPSHOT_BACKLOG_BYTES: usize = 2 << 20;
 const BACKLOG_BYTES: usize = 128 << 20;
+
+/// How long a server that loads data waits for the disk before recording stops.
+const LOAD_PATIENCE: Duration = Duration::from_secs(2);
 
 /// A snapshot that the disk takes nothing of for so long is given up: saves and replicas wait for it.
 const STALL_US: u64 = 10_000_000;
@@ -382,11 +386,25 @@ impl Recorder {
         let is_late = (self.next).is_some_and(|(_, at)| self.now.mono_us > at + STALL_US);
         let is_stalled = is_late && self.is_disk_busy();
         let backlog = writer.backlog_without_largest();
-        let is_behind =
-            is_stalled || backlog > SNAPSHOT_BACKLOG_BYTES && backlog > most_backlog(tapped);
+        let is_behind = is_stalled
+            || backlog > SNAPSHOT_BACKLOG_BYTES
+                && (backlog > most_backlog(tapped) || !self.keeps_up_with_load(writer, tapped));
         let why = (writer.take_halt())
             .or_else(|| is_behind.then(|| Halt::Failed("the disk does not keep up".into())))?;
         self.is_recording().then_some(why)
+    }
+
+    /// Data is loaded faster than its inputs are recorded, and the loader's buffers need the headroom. So this waits until the
+    /// backlog fits into half of what the data leaves of `maxmemory`. False if it has waited in vain.
+    fn keeps_up_with_load(&self, writer: &Writer, tapped: &Tapped) -> bool {
+        let engine = &tapped.engine;
+        let maxmemory = engine.config().maxmemory;
+        let loads = engine.is_loading() || engine.receives_snapshot();
+        if maxmemory == 0 || !loads || !self.is_recording() {
+            return true;
+        }
+        let unused = maxmemory.saturating_sub(engine.data_bytes()) as usize;
+        writer.wait_for_backlog(SNAPSHOT_BACKLOG_BYTES + unused / 2, LOAD_PATIENCE)
     }
 
     fn fail(&mut self, tapped: &mut Tapped, why: Halt) {
@@ -562,6 +580,8 @@ impl Recorder {
         let snapshot_bytes = self.snapshot_size.estimate(tapped.engine.data_bytes());
         let demand = Demand::of(&tapped.engine, snapshot_bytes);
         self.send(Job::Prune(limits, demand, self.now.unix_us));
+        // A burst leaves many large buffers, which would stay in turn for ever.
+        self.writer.iter().for_each(Writer::free_spare_buffers);
     }
 
     fn continue_snapshot(&mut self, tapped: &mut Tapped) {

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{self, Receiver, Sender, SyncSender};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// How long a process that ends waits for the thread.
 const FINISH_PATIENCE: Duration = Duration::from_secs(5);
@@ -173,6 +173,23 @@ impl Writer {
 
     pub fn spare_buffer(&self) -> Option<Vec<u8>> {
         self.spare.try_recv().ok()
+    }
+
+    pub fn free_spare_buffers(&self) {
+        self.spare.try_iter().for_each(drop);
+    }
+
+    /// Waits until the [backlog](Writer::backlog_without_largest) has at most so many bytes. False if `patience` ends first.
+    pub fn wait_for_backlog(&self, bytes: usize, patience: Duration) -> bool {
+        let start = Instant::now();
+        while self.backlog_without_largest() > bytes {
+            if start.elapsed() > patience {
+                return false;
+            }
+            std::thread::sleep(Duration::from_millis(1));
+            self.free_spare_buffers();
+        }
+        true
     }
 
     /// Bytes that wait to be written.
