@@ -95,6 +95,41 @@ fn a_short_request_makes_no_value_or_reply_beyond_the_limit() {
 }
 
 #[test]
+fn a_request_that_names_a_value_many_times_is_refused() {
+    let text = "x".repeat(15_000);
+    for step in [0, 100, 1_000_000] {
+        let mut e = engine_after(&[
+            &format!("HSET h f {text}"),
+            &format!("XADD s 1-1 f {text}"),
+            "XGROUP CREATE s g 0",
+            "XREADGROUP GROUP g c STREAMS s >",
+            "FT.CREATE idx ON HASH SCHEMA other TAG",
+            &format!("CONFIG SET maxmemory 1mb long-command-step {step}"),
+        ]);
+        let streams = |n| format!("STREAMS{}{}", " s".repeat(n), " 0".repeat(n));
+        let returned = |n| {
+            let fields = String::from_iter((0..n).map(|n| format!(" f AS f{n}")));
+            format!("FT.SEARCH idx * RETURN {}{fields}", 3 * n)
+        };
+        assert_refused(
+            &mut e,
+            &[
+                &format!("XREAD {}", streams(2000)),
+                &format!("XREADGROUP GROUP g c {}", streams(2000)),
+                &format!("HGETEX h EX 100 FIELDS 2000{}", " f".repeat(2000)),
+                &returned(2000),
+                &format!("COMMAND DOCS{}", " cluster".repeat(6000)),
+                &script(
+                    "local w = {} for i = 1, 2000 do w[i], w[2000 + i] = 's', 0 end return redis.pcall('xread', 'streams', unpack(w))",
+                ),
+            ],
+        );
+        assert!(run(&mut e, &format!("XREAD {}", streams(200))).starts_with("*200 "));
+        assert!(run(&mut e, &returned(200)).starts_with("*3 :1 $1 h *400 "));
+    }
+}
+
+#[test]
 fn results_that_are_stored_share_what_is_left_with_running_commands() {
     let mut e = engine_after(&[
         &script(

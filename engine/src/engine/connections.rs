@@ -130,6 +130,7 @@ impl Engine {
                     parts.is_in_foreground_save()
                         || self.save_wanted
                         || session.memcached.cursor.is_some()
+                        || is_patient && session.must_read_first
                 }
                 Some(
                     Blocked::AclFile

@@ -667,7 +667,10 @@ impl Engine {
             return self.links.advance(conn, n);
         };
         session.out.advance(n);
-        if session.is(alert::REPLICA | alert::CLOSING) || self.parts.sessions.clients.weighs() {
+        if session.is(alert::REPLICA | alert::CLOSING)
+            || session.must_read_first
+            || self.parts.sessions.clients.weighs()
+        {
             self.output_has_shrunk(conn);
         }
     }
@@ -688,6 +691,8 @@ impl Engine {
         if session.is(alert::CLOSING) && session.out.pending() == 0 {
             self.remove_client(conn);
             self.parts.pending.outbox.push_back(Effect::Close { conn });
+        } else if session.must_read_first {
+            crate::exec::reply_memory::resume_if_read(&mut self.parts, conn);
         }
     }
 

@@ -10,8 +10,8 @@ pub use super::request::{Request, resolve};
 use super::request::{find, wrong_arity};
 use super::table::{Command, Handler, Properties, flag};
 use super::{
-    authors, blocking, evict, gates, long, monitor, own_keys, propagated, request, tracking,
-    transaction,
+    authors, blocking, evict, gates, long, monitor, own_keys, propagated, reply_memory, request,
+    tracking, transaction,
 };
 use crate::client::{Blocked, Multi, Queued, Session, alert};
 use crate::data::allowance::NO_MEMORY;
@@ -389,22 +389,53 @@ pub(crate) fn execute(
         (number, command),
         request,
         #[inline(always)]
-        |parts, session| match command.handler {
-            Handler::Data(handler) => handler(
-                &mut parts.data(session, now, request.first_hash),
-                request.args,
-            ),
-            Handler::Server(handler) => handler(
-                &mut Server {
-                    now,
-                    parts,
-                    session,
-                },
-                request.args,
-            ),
-            Handler::Container => Err(wrong_arity(command)),
+        |parts, session| {
+            if reply_memory::needs_limit(command, request.args) && parts.is(Conditions::MAXMEMORY) {
+                // (A copy, so that the request itself can stay in registers.)
+                return run_handler_limited(parts, session, now, command, &{ *request });
+            }
+            run_handler(parts, session, now, command, request)
         },
     );
+}
+
+#[inline(always)]
+fn run_handler(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Outcome {
+    match command.handler {
+        Handler::Data(handler) => handler(
+            &mut parts.data(session, now, request.first_hash),
+            request.args,
+        ),
+        Handler::Server(handler) => handler(
+            &mut Server {
+                now,
+                parts,
+                session,
+            },
+            request.args,
+        ),
+        Handler::Container => Err(wrong_arity(command)),
+    }
+}
+
+#[inline(never)]
+fn run_handler_limited(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Outcome {
+    let run = |parts: &mut Parts, session: &mut Session| {
+        run_handler(parts, session, now, command, request)
+    };
+    reply_memory::run_limited(parts, session, now, (command, request.args), run)
 }
 
 /// Runs a command's handler; replies with its error, and journals and tracks what it did.

@@ -10,7 +10,7 @@ use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::{Command, Properties, flag};
 use super::{compatibility, evict, leader_gate, locks, permission, replica_gate, rest, tracking};
-use super::{redirect, request, sentinel_gate};
+use super::{redirect, reply_memory, request, sentinel_gate};
 use crate::acl::Context;
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
@@ -21,7 +21,7 @@ use crate::face::Now;
 pub enum Verdict {
     /// The command may be executed.
     Pass,
-    /// The command has to wait for the end of a pause, or for its keys.
+    /// The command has to wait for the end of a pause, for its keys, or for memory.
     Later,
     /// Another cluster node serves the keys, or none does; EXEC discards its transaction.
     Redirect(CommandError),
@@ -92,6 +92,12 @@ pub fn check(
             return verdict;
         }
         if parts.is(Conditions::MAXMEMORY) {
+            if session.out.pending() > reply_memory::UNCHECKED_BYTES
+                && reply_memory::must_read_first(parts, session)
+            {
+                session.must_read_first = true;
+                return Later;
+            }
             let fits = evict::make_room(parts, now);
             if parts.keyspace.watches.tracking.any_due() {
                 tracking::deliver(parts, Some(session), now);

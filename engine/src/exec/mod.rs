@@ -49,6 +49,7 @@ pub(crate) mod redact;
 pub(crate) mod redirect;
 pub(crate) mod replica_gate;
 pub(crate) mod replies;
+pub(crate) mod reply_memory;
 pub(crate) mod request;
 pub(crate) mod rest;
 pub(crate) mod revocation;

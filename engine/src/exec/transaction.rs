@@ -6,12 +6,13 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 use super::long::inner;
-use super::parts::{Parts, Server};
+use super::parts::{Conditions, Parts, Server};
 use super::request::{Request, with_words};
 use super::table::{Command, flag};
-use super::{evict, execute, permission, replies, revocation};
+use super::{evict, execute, permission, replies, reply_memory, revocation};
 use crate::acl::Context;
 use crate::client::{Multi, Queued, Session, Watched, alert};
+use crate::data::allowance::NO_MEMORY;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Allowed;
 use crate::face::Now;
@@ -49,6 +50,11 @@ pub(crate) fn step(
     now: Now,
     must_wait: impl FnOnce(&mut Parts, &Session, Now, &'static Command, &[&[u8]]) -> bool,
 ) -> bool {
+    if session.out.pending() > reply_memory::UNCHECKED_BYTES
+        && refuses_next_read(transaction, parts, session)
+    {
+        return true;
+    }
     let Some(queued) = transaction.multi.queue.get(transaction.next) else {
         return false;
     };
@@ -85,6 +91,35 @@ pub(crate) fn step(
     true
 }
 
+/// Answers the next command with an error if it is a read, and the replies so far have taken all memory that they may.
+#[cold]
+fn refuses_next_read(
+    transaction: &mut Transaction,
+    parts: &mut Parts,
+    session: &mut Session,
+) -> bool {
+    let queued = transaction.multi.queue.get(transaction.next);
+    let Some(number) = queued.map(|queued| usize::from(queued.number)) else {
+        return false;
+    };
+    let is_refused = parts.is(Conditions::MAXMEMORY)
+        && parts.index.all()[number].is(flag::READONLY)
+        && session.out.position() - transaction.start > output_bytes_max(transaction, parts);
+    if is_refused {
+        parts.stats.commands[number].rejected += 1;
+        parts.stats.error(&NO_MEMORY.0);
+        session.out.error(&NO_MEMORY.0);
+        transaction.next += 1;
+    }
+    is_refused
+}
+
+fn output_bytes_max(transaction: &mut Transaction, parts: &Parts) -> u64 {
+    let (multi, db) = (&transaction.multi, transaction.db);
+    *(transaction.output_bytes_max)
+        .get_or_insert_with(|| reply_memory::transaction_bytes_max(parts, multi, db))
+}
+
 /// The hash of the first key of the command at this index. `last` is the last key that was hashed: most transactions work on one.
 #[inline]
 fn hash_first_key(
@@ -119,10 +154,18 @@ pub(crate) fn postpone(transaction: Transaction, parts: &mut Parts, session: &mu
 
 /// Commits the transaction after its last command ([`execute::end_exec`] counts EXEC itself). Returns the word
 /// EXEC as the client wrote it, for MONITOR; empty if there are no monitors.
-pub(crate) fn end(transaction: Transaction, parts: &mut Parts, session: &mut Session) -> Box<[u8]> {
+pub(crate) fn end(
+    mut transaction: Transaction,
+    parts: &mut Parts,
+    session: &mut Session,
+) -> Box<[u8]> {
     commit(parts, session);
     if !transaction.reads.is_empty() {
-        inner::reply_later(parts, session, transaction.reads.into_iter());
+        let bytes_max = match parts.is(Conditions::MAXMEMORY) && transaction.reads.len() > 1 {
+            true => output_bytes_max(&mut transaction, parts),
+            false => u64::MAX,
+        };
+        inner::reply_later(parts, session, transaction.reads.into_iter(), bytes_max);
     }
     match parts.sessions.monitors.is_empty() {
         true => Box::default(),
@@ -185,6 +228,7 @@ pub(crate) fn begin(
         is_plain,
         can_be_repeated: true,
         reads: Vec::new(),
+        output_bytes_max: None,
         write: None,
     }));
     true

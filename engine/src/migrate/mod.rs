@@ -14,6 +14,7 @@
 mod tests;
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -283,7 +284,9 @@ pub(crate) fn build_commands(
     } else {
         b"RESTORE"
     };
-    for (index, name) in options.keys.iter().enumerate() {
+    let mut seen = BTreeSet::new();
+    // A key that is named again is sent once, or a short request could make any number of copies.
+    for (index, name) in (options.keys.iter().enumerate()).filter(|(_, name)| seen.insert(*name)) {
         let Some(place) = store.find(options.db, store.hasher().key(name)) else {
             continue;
         };

@@ -85,6 +85,8 @@ pub(crate) struct Call {
     pub micros: u64,
     pub longest_us: u64,
     pub reply_bytes: u64,
+    /// A read fails if its client has more than so many bytes to read when it ends.
+    pub unread_bytes_max: u64,
     /// Invalidations that have to follow its reply.
     pub notices: VecDeque<Notice>,
 }
@@ -103,6 +105,7 @@ impl Call {
             micros: 0,
             longest_us: 0,
             reply_bytes: 0,
+            unread_bytes_max: u64::MAX,
             notices: VecDeque::new(),
         }
     }

@@ -50,6 +50,8 @@ pub struct Transaction {
     pub(crate) can_be_repeated: bool,
     /// Its long reads, and where their replies belong in the client's output.
     pub(crate) reads: Vec<(u64, Box<Begun>)>,
+    /// With a reply of so many bytes, its further reads fail. It is worked out when it is first needed.
+    pub(crate) output_bytes_max: Option<u64>,
     /// Its next write, if that has to be prepared.
     pub(crate) write: Option<Box<Begun>>,
 }

@@ -19,7 +19,7 @@ pub use error::{c_string, error_text, shown};
 pub use line::{field_name_byte, list_value};
 pub use line::{is_host, is_node_address, is_one_line, is_plain_name, one_line};
 pub use lines::{lines, wide_encoding};
-pub use output::Output;
+pub use output::{Output, ReplyLimit};
 pub use push::Push;
 pub use reply::{InvalidReply, RawReply, ReplyFramer, ReplyHead};
 pub use request::word_positions;

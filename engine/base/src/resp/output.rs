@@ -5,6 +5,7 @@
 //! is durable up to an offset.
 
 use alloc::collections::VecDeque;
+use alloc::rc::Weak;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
@@ -28,11 +29,19 @@ const TAIL_KEEP: usize = 16 * 1024;
 /// In place of a journal offset: the hold of [`Output::suspend`], which no offset releases.
 const SUSPENDED: u64 = u64::MAX;
 
+/// Bounds the memory of a reply: see [`Output::set_limit`].
+pub trait ReplyLimit {
+    /// Whether the reply may keep so many more bytes. Once it has said no, it always does.
+    fn admits(&self, bytes: usize) -> bool;
+}
+
 #[derive(Debug)]
 enum Chunk {
     Owned(Vec<u8>),
     Shared(Bytes),
     Value(LongText),
+    /// The number of bytes that a [`ReplyLimit`] has not admitted.
+    Dropped(usize),
 }
 
 impl Chunk {
@@ -41,6 +50,7 @@ impl Chunk {
             Chunk::Owned(b) => b,
             Chunk::Shared(b) => b,
             Chunk::Value(b) => b,
+            Chunk::Dropped(_) => &[],
         }
     }
 }
@@ -58,6 +68,8 @@ pub struct Output {
     sent: u64,
     /// Pairs of position and journal offset: bytes from the position on must wait for the offset.
     holds: VecDeque<(u64, u64)>,
+    /// The limit of the reply that is being written, and the position at which that begins.
+    limit: Option<(Weak<dyn ReplyLimit>, u64)>,
     /// Whether replies are encoded in RESP3.
     pub resp3: bool,
 }
@@ -86,7 +98,7 @@ impl Output {
         let (mut all, mut own) = (0, 0);
         for chunk in &self.chunks {
             let is_own = match chunk {
-                Chunk::Owned(_) => continue,
+                Chunk::Owned(_) | Chunk::Dropped(_) => continue,
                 Chunk::Shared(bytes) => bytes.is_unique(),
                 Chunk::Value(text) => text.is_unique(),
             };
@@ -239,6 +251,12 @@ impl Output {
             let Some(chunk) = self.chunks.pop_back() else {
                 return;
             };
+            if let Chunk::Dropped(len) = chunk {
+                let cut = excess.min(len);
+                (self.written, excess) = (self.written - cut as u64, excess - cut);
+                (self.chunks).extend((cut < len).then(|| Chunk::Dropped(len - cut)));
+                continue;
+            }
             let bytes = chunk.bytes();
             self.written -= bytes.len() as u64;
             self.tail = bytes.to_vec();
@@ -262,12 +280,31 @@ impl Output {
         bytes
     }
 
+    /// Has `limit` admit what is copied from now on, also into [blank](Output::blank) outputs, for as long as it lives. It is
+    /// asked once for each full tail. What it refuses is dropped, and only counts for positions: so the owner of a limit that has
+    /// refused anything must [truncate](Output::truncate) the reply.
+    pub fn set_limit(&mut self, limit: Option<Weak<dyn ReplyLimit>>) {
+        self.limit = limit.map(|limit| (limit, self.position()));
+    }
+
     #[cold]
     fn seal(&mut self) {
-        if !self.tail.is_empty() {
-            self.written += self.tail.len() as u64;
-            self.chunks
-                .push_back(Chunk::Owned(core::mem::take(&mut self.tail)));
+        let len = self.tail.len();
+        if len == 0 {
+            return;
+        }
+        // (A tail that begins with earlier replies must stay.)
+        let limit = (self.limit.as_ref()).filter(|(_, start)| self.written >= *start);
+        let limit = limit.and_then(|(limit, _)| limit.upgrade());
+        self.written += len as u64;
+        if limit.is_none_or(|limit| limit.admits(len)) {
+            let tail = core::mem::take(&mut self.tail);
+            return self.chunks.push_back(Chunk::Owned(tail));
+        }
+        self.tail.clear();
+        match self.chunks.back_mut() {
+            Some(Chunk::Dropped(dropped)) => *dropped += len,
+            _ => self.chunks.push_back(Chunk::Dropped(len)),
         }
     }
 
@@ -321,10 +358,11 @@ impl Output {
         self.tail.extend_from_slice(bytes);
     }
 
-    /// An empty output that speaks the same protocol, for a reply that is [appended](Output::append) later.
+    /// An empty output with the same protocol and limit, for a reply that is [appended](Output::append) later.
     pub fn blank(&self) -> Output {
         Output {
             resp3: self.resp3,
+            limit: (self.limit.as_ref()).map(|(limit, _)| (Weak::clone(limit), 0)),
             ..Output::default()
         }
     }
@@ -784,6 +822,36 @@ mod tests {
             }
             got.extend(sendable(&out));
             prop_assert_eq!(got, model);
+        }
+    }
+
+    struct Left(core::cell::Cell<Option<usize>>);
+
+    impl ReplyLimit for Left {
+        fn admits(&self, bytes: usize) -> bool {
+            self.0.update(|left| left?.checked_sub(bytes));
+            self.0.get().is_some()
+        }
+    }
+
+    #[test]
+    fn a_reply_beyond_its_limit_takes_no_memory_and_leaves_earlier_ones_whole() {
+        for earlier in [0, 10, 3 * TAIL_MAX] {
+            let limit: alloc::rc::Rc<dyn ReplyLimit> =
+                alloc::rc::Rc::new(Left(Some(TAIL_MAX).into()));
+            let mut out = Output::default();
+            out.raw(&b"e".repeat(earlier));
+            out.set_limit(Some(alloc::rc::Rc::downgrade(&limit)));
+            let mut part = out.blank();
+            (0..5000).for_each(|_| part.raw(&[b'p'; 1000]));
+            out.append(part);
+            (0..5000).for_each(|_| out.raw(&[b'o'; 1000]));
+            assert_eq!(out.position(), earlier as u64 + 10_000_000);
+            assert!(out.slices().map(<[u8]>::len).sum::<usize>() < earlier + 3 * TAIL_MAX);
+            out.truncate(earlier as u64);
+            drop(limit);
+            (0..200).for_each(|_| out.raw(&[b'e'; 1000]));
+            assert!(out.take_back(0) == b"e".repeat(earlier + 200_000));
         }
     }
 }

@@ -295,6 +295,8 @@ pub struct Session {
     pub memcached: crate::memcached::Connection,
     /// It waits for a long command, its own or another's, or for the next turn, in which it goes on.
     pub is_held_up: bool,
+    /// Memory is short, so its next request waits until it has read its replies.
+    pub must_read_first: bool,
     /// While [`Session::commands`] has this value, the next request is known to be a long write.
     pub long_write_at: u64,
     /// CLIENT IMPORT-SOURCE.
@@ -375,6 +377,7 @@ impl Session {
             has_forwarded_writes: false,
             transaction_flags: 0,
             is_held_up: false,
+            must_read_first: false,
             long_write_at: u64::MAX,
             imports: false,
             goes_elsewhere: false,

@@ -9,6 +9,7 @@
 //!
 //! Commands from our primary or from a file were accepted before, and have no limit.
 
+use alloc::collections::BTreeSet;
 use alloc::rc::Rc;
 use core::cell::Cell;
 
@@ -289,6 +290,22 @@ impl Data<'_> {
             ..=ALWAYS_BYTES => Ok(()),
             _ => self.allowance_to_store().take(bytes),
         }
+    }
+
+    /// Checks that there is room for a copy of a value each time that its key comes again. For writes, which have to fail before
+    /// they change anything; the executor limits the replies of reads.
+    ///
+    /// # Errors
+    /// [`NO_MEMORY`].
+    pub fn check_repeated_keys(&self, keys: &[&[u8]]) -> Outcome {
+        if keys.len() < 2 || self.config.maxmemory == 0 {
+            return Ok(());
+        }
+        let (store, mut seen) = (&self.keyspace.store, BTreeSet::new());
+        let repeated = keys.iter().filter(|key| !seen.insert(**key));
+        let found = repeated.filter_map(|key| store.find_entry(self.db, self.key(key)));
+        let bytes = found.map(|(_, entry)| entry.memory() + entry.cold_len());
+        self.allowance_to_reply().take(bytes.sum())
     }
 
     /// `limit` gets `maxmemory` and the bytes that count against it.

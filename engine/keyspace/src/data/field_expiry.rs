@@ -286,6 +286,18 @@ pub fn hgetdel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
+/// Checks that there is room for the values of these fields, as far as they are more than the whole hash.
+fn check_repeated_fields(d: &Data<'_>, place: Place, fields: &[&[u8]]) -> Outcome {
+    if fields.len() < 2 || d.config.maxmemory == 0 {
+        return Ok(());
+    }
+    let hash = collection::of::<Hash>(d.value(place))?;
+    let values = fields.iter().filter_map(|field| hash.get(field));
+    let bytes: usize = values.map(|value| value.text().len()).sum();
+    let mut allowance = d.allowance_to_reply().beyond(hash.memory_bytes());
+    allowance.grow_to(bytes)
+}
+
 /// Replies the value of a field, or nil; returns whether the field exists.
 fn reply_field(d: &mut Data<'_>, place: Place, field: &[u8], before: u64) -> bool {
     let (store, out, db) = (&d.keyspace.store, &mut *d.out, &d.db);
@@ -312,6 +324,7 @@ pub fn hgetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         o.fields.iter().for_each(|_| d.out.null());
         return Ok(());
     };
+    check_repeated_fields(d, place, o.fields)?;
     let before = d.due_before();
     let mut changes = Changes::default();
     let mut at = 0;

@@ -49,12 +49,14 @@ pub fn profile(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let profiled = Profiled::parse(args)?;
     if profiled.is_search {
         let search = Search::parse(profiled.words, &*catalog::definition(d, args[1])?, d.config)?;
-        let timeout_ms = search.timeout_ms;
+        let (timeout_ms, allowance) = (search.timeout_ms, d.allowance_to_reply());
         return run(
             d,
             (args[1], timeout_ms),
             &profiled,
-            async move |view, finder, out, pace| search.run(view, finder, out, pace).await,
+            async move |view, finder, out, pace| {
+                search.run(view, finder, allowance, out, pace).await
+            },
         );
     }
     let aggregation = Aggregation::begin(d, args[1], profiled.words)?;

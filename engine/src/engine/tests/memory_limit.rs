@@ -224,3 +224,79 @@ fn a_script_fails_when_it_has_used_what_is_left() {
         ":40000000"
     );
 }
+
+/// A full server with a hash of 15 MB, and a stream of as much.
+fn with_large_values(settings: &str) -> Node {
+    let mut node = start(settings);
+    node.run(
+        "EVAL \"local text = string.rep('x', 15000) for i = 1, 1000 do \
+         redis.call('hset', 'h', i, text) redis.call('xadd', 's', '*', 'f', text) end\" 0",
+    );
+    let limit = used(&node.engine.parts) + MB;
+    node.run(&format!("CONFIG SET maxmemory {limit}"));
+    node.join(1);
+    node.deaf = Some(client(1));
+    node
+}
+
+fn unread_bytes(node: &Node) -> u64 {
+    let session = node.engine.parts.sessions.clients.get(client(1));
+    session.unwrap().out.pending()
+}
+
+/// All that the second client gets if it reads now.
+fn read_all(node: &mut Node) -> String {
+    let mut bytes = Vec::new();
+    while unread_bytes(node) > 0 {
+        let part = Vec::from_iter(node.engine.output(client(1))).concat();
+        node.engine.sent(client(1), part.len());
+        bytes.extend(part);
+        node.advance(10);
+    }
+    String::from_utf8(bytes).unwrap()
+}
+
+#[test]
+fn a_value_that_is_larger_than_the_margin_can_be_read() {
+    let mut node = with_large_values("");
+    for read in [
+        "HGETALL h\r\n",
+        "XREAD COUNT 1000 STREAMS s a b c 0 0 0 0\r\n",
+        "MULTI\r\nXRANGE s - +\r\nHGETALL h\r\nHLEN h\r\nEXEC\r\n",
+    ] {
+        node.receive(client(1), read.as_bytes());
+        node.advance(10);
+        let reply = read_all(&mut node);
+        assert!(
+            reply.len() > 15_000_000 && !reply.contains("-OOM"),
+            "{read}"
+        );
+    }
+}
+
+#[test]
+fn the_requests_of_a_client_that_does_not_read_wait_until_it_does() {
+    let mut node = with_large_values("");
+    node.receive(client(1), "HGET h 1\r\n".repeat(2000).as_bytes());
+    node.advance(100);
+    assert!(unread_bytes(&node) < 8 * MB, "{}", unread_bytes(&node));
+    assert!(is_read(&node));
+    assert_eq!(node.run("HLEN h"), ":1000");
+    assert_eq!(read_all(&mut node).matches("$15000\r\n").count(), 2000);
+}
+
+#[test]
+fn a_transaction_that_reads_the_same_value_again_and_again_gets_errors_for_the_rest() {
+    for step in [0, 1000] {
+        let mut node = with_large_values(&format!("long-command-step {step}"));
+        let reads = "HGETALL h\r\n".repeat(8);
+        let transaction = format!("MULTI\r\n{reads}HDEL h 1\r\nEXEC\r\n");
+        node.receive(client(1), transaction.as_bytes());
+        node.advance(100);
+        let reply = read_all(&mut node);
+        let refused = reply.matches("-OOM command needs more memory").count();
+        assert!((4..8).contains(&refused), "{step}: {refused}");
+        assert_eq!(reply.matches("*2000\r\n").count(), 8 - refused);
+        assert!(reply.ends_with(":1\r\n"));
+    }
+}

@@ -109,18 +109,19 @@ pub(crate) fn prepare_for_primary(parts: &mut Parts, link: ConnId, write: Begun)
 }
 
 /// After a transaction: blocks its client until the replies of these reads are written, each at its position in the output.
+/// Those that end while it has more than `unread_bytes_max` to read fail.
 pub(crate) fn reply_later(
     parts: &mut Parts,
     session: &mut Session,
     reads: impl DoubleEndedIterator<Item = (u64, Box<Begun>)>,
+    unread_bytes_max: u64,
 ) {
     let mut calls = VecDeque::new();
     for (position, read) in reads.rev() {
         let part_of = PartOf::Reply(session.out.split_off(position), VecDeque::new());
-        calls.push_front((
-            Call::new(session.conn, read.request, &read.work, part_of),
-            read.work,
-        ));
+        let mut call = Call::new(session.conn, read.request, &read.work, part_of);
+        call.unread_bytes_max = unread_bytes_max;
+        calls.push_front((call, read.work));
     }
     if let Some((mut first, work)) = calls.pop_front() {
         if let PartOf::Reply(_, later) = &mut first.part_of {

@@ -183,6 +183,11 @@ pub(crate) fn count_time(parts: &mut Parts, now: Now, micros: u64) {
 }
 
 fn end_read(parts: &mut Parts, now: Now, call: &mut Call, reply: Result<Output, CommandError>) {
+    let unread_bytes = (parts.sessions.clients.get(call.conn)).map_or(0, |it| it.out.pending());
+    let reply = match unread_bytes > call.unread_bytes_max {
+        true => Err(NO_MEMORY),
+        false => reply,
+    };
     let reply = reply.unwrap_or_else(|error| {
         parts.stats.commands[call.request.number].failed += 1;
         parts.stats.error(&error.0);

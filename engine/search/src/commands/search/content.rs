@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::Pace;
 
@@ -78,9 +79,11 @@ impl Content {
         !self.highlighting.is_empty()
     }
 
+    /// What the columns have beyond `own_bytes`, because they repeat the document, is taken from the allowance.
     pub async fn fields(
         &self,
         source: Option<Source<'_>>,
+        (mut own_bytes, allowance): (usize, &mut Allowance),
         distance: impl Fn(usize) -> Option<f64>,
         (definition, terms): (&Definition, Option<&MatchedTerms<'_>>),
         pace: &mut Pace,
@@ -100,7 +103,14 @@ impl Content {
                 }
                 (Column::Value(_), None) => None,
             };
-            fields.extend(value.map(|value| (name.to_vec(), value)));
+            if let Some(value) = value {
+                let bytes = name.len() + value.len();
+                if bytes > own_bytes {
+                    allowance.grow_by(bytes - own_bytes)?;
+                }
+                own_bytes = own_bytes.saturating_sub(bytes);
+                fields.push((name.to_vec(), value));
+            }
         }
         let Some(source) = source.filter(|_| self.has_rest) else {
             return Ok(fields);

@@ -12,6 +12,7 @@ use alloc::vec::Vec;
 
 use reprise_base::config::Config;
 use reprise_base::resp::Output;
+use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::Pace;
@@ -29,14 +30,18 @@ use crate::query::{Hits, Kind, MatchedTerms, Plan, Query, Request, View};
 use crate::schema::Definition;
 use crate::source::Source;
 
+/// The fields of a hit may have twice the memory of its document, and so many bytes more, without an allowance.
+const HIT_BYTES: usize = 1024;
+
 pub fn search(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let definition = catalog::definition(d, args[1])?;
     let search = Search::parse(&args[2..], &definition, d.config)?;
+    let allowance = d.allowance_to_reply();
     catalog::query(
         d,
         args[1],
         search.timeout_ms,
-        async move |view, finder, out, pace| search.run(view, finder, out, pace).await,
+        async move |view, finder, out, pace| search.run(view, finder, allowance, out, pace).await,
     )
 }
 
@@ -81,6 +86,7 @@ impl Search {
         &self,
         view: &View,
         finder: &Finder,
+        allowance: Allowance,
         out: &mut Output,
         pace: &mut Pace,
     ) -> Outcome {
@@ -100,7 +106,9 @@ impl Search {
                 true => part::write_row(row, &mut rows),
                 false => row.reply(page, &mut rows),
             };
-            len = self.rows((view, &plan), hits, finder, pace, write).await?;
+            len = self
+                .rows((view, &plan), hits, finder, allowance, pace, write)
+                .await?;
         }
         match view.scope.is_part {
             true => part::reply(out, summary, (len, rows)),
@@ -125,6 +133,7 @@ impl Search {
         (view, plan): (&View, &Plan<'_>),
         mut hits: Hits,
         finder: &Finder,
+        mut allowance: Allowance,
         pace: &mut Pace,
         mut write: impl FnMut(&Row),
     ) -> Result<usize, CommandError> {
@@ -165,7 +174,11 @@ impl Search {
                 if let Some(content) = &self.content {
                     let source = (value.as_ref()).and_then(|it| Source::of(it, view.due_before));
                     let context = (&*view.index.definition, terms.as_ref());
-                    row.fields = content.fields(source, distance, context, pace).await?;
+                    let own_bytes = HIT_BYTES + value.as_ref().map_or(0, |it| 2 * it.memory());
+                    let room = (own_bytes, &mut allowance);
+                    row.fields = content
+                        .fields(source, room, distance, context, pace)
+                        .await?;
                 }
                 write(&row);
                 pace.spend(row.units()).await;

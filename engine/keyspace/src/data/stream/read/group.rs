@@ -79,6 +79,7 @@ pub fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             },
         });
     }
+    d.check_repeated_keys(r.keys)?;
     let now_ms = now_ms(d);
     if is_long(d, &r, group, &keys, &from) {
         d.uncount_hits(r.keys.len());
