@@ -78,6 +78,13 @@ impl Runner {
         unsafe { stack::lua_totalbytes(self.state) }
     }
 
+    /// Lets the state grow by so many bytes from now on.
+    #[inline]
+    pub fn limit_growth(&self, bytes: usize) {
+        // SAFETY: the state lives as long as its `Lua`, which our owner holds.
+        unsafe { stack::lua_limitgrowth(self.state, bytes) }
+    }
+
     /// Calls a function with [`super::Io::words`], of which the first `keys` are keys. The reply or the error is in
     /// [`super::Io::reply`].
     pub fn run(&self, process: &Process<'_>, function: u32, keys: usize, resp3: bool) -> Finished {
@@ -92,7 +99,7 @@ impl Runner {
         // an existing value needs no memory, and at the bottom of a stack there are free slots.
         unsafe {
             stack::lua_beginslice(self.state);
-            stack::lua_limitgrowth(self.state, process.io.memory_limit());
+            self.limit_growth(process.io.memory_limit());
             ffi::lua_rawgeti_(self.state, ffi::LUA_REGISTRYINDEX, self.entry);
             ffi::lua_pushlightuserdata(self.state, (&raw mut run).cast());
             if ffi::lua_pcall(self.state, 1, 0, 0) != ffi::LUA_OK {
@@ -103,7 +110,7 @@ impl Runner {
                 convert::write_text(self.state, &mut reply);
                 ffi::lua_pop(self.state, 1);
             }
-            stack::lua_limitgrowth(self.state, MEMORY_LIMIT);
+            self.limit_growth(MEMORY_LIMIT);
         }
         run.finished
     }

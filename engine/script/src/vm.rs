@@ -25,6 +25,9 @@ use reprise_base::face::LogLevel;
 /// library 2,000 levels of tables, with some KiB each in a build without optimisation. Only what is used takes memory.
 const STACK: usize = 16 << 20;
 
+/// So much memory of the interpreter of functions is for its code and garbage, and does not count as state that they keep.
+const UNCOUNTED_BYTES: usize = 4 << 20;
+
 /// What an interpreter is used for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -144,7 +147,7 @@ pub struct Io {
     pub verbosity: Cell<LogLevel>,
     /// Memory of the Lua state in bytes.
     pub memory: Cell<usize>,
-    /// By how many bytes the next script may let the Lua state grow, if that is less than [`MEMORY_LIMIT`].
+    /// By how many bytes the next script, or the code of the next library, may let the Lua state grow, if that is less than [`MEMORY_LIMIT`].
     pub allowed_bytes: Cell<usize>,
     /// The debugger's session, if scripts are debugged.
     pub debugger: RefCell<Option<Debugger>>,
@@ -168,10 +171,14 @@ impl Io {
     /// The limit of the running script's memory in Lua, and that of each buffer outside.
     #[inline]
     pub(super) fn memory_limit(&self) -> usize {
-        match self.running.get() {
-            true => self.allowed_bytes.get().min(MEMORY_LIMIT),
-            false => MEMORY_LIMIT,
-        }
+        self.allowed_bytes.get().min(MEMORY_LIMIT)
+    }
+
+    /// About the memory of what functions keep in their libraries' variables. Lua counts its many small blocks without their
+    /// padding, which adds up to a half.
+    #[inline]
+    pub fn kept_bytes(&self) -> usize {
+        self.memory.get().saturating_sub(UNCOUNTED_BYTES) / 2 * 3
     }
 
     /// Empties [`Io::reply`], and frees what a large reply needed.
@@ -348,6 +355,7 @@ fn run_jobs(kind: Kind, io: &Rc<Io>, yielder: &Yielder<Resume, Event>, first: Re
                 let functions = lua.create_table()?;
                 let sandbox = api::install(kind, &lua, scope, &process, &functions)?;
                 let mut interpreter = Interpreter {
+                    kind,
                     lua: &lua,
                     sandbox,
                     functions,
@@ -414,6 +422,7 @@ fn state(io: Rc<Io>) -> mlua::Result<Lua> {
 
 /// The Lua state and the compiled functions.
 struct Interpreter<'a> {
+    kind: Kind,
     lua: &'a Lua,
     sandbox: sandbox::Sandbox,
     /// Functions by number. They are in a table because `mlua` can hold only few handles.
@@ -429,7 +438,11 @@ impl Interpreter<'_> {
                 self.compile(&code, "@user_script")
                     .and_then(|f| self.store_function(f)),
             ),
-            Job::Load(code) => Outcome::Loaded(self.load(process.io, &code)),
+            Job::Load(code) => {
+                let loaded = self.load(process.io, &code);
+                self.collect_if_grown(process.io);
+                Outcome::Loaded(loaded)
+            }
             Job::Run {
                 function,
                 keys,
@@ -438,6 +451,9 @@ impl Interpreter<'_> {
             Job::Forget(functions) => {
                 for number in functions {
                     let _ = self.functions.raw_set(number, Value::Nil);
+                }
+                if self.kind == Kind::Functions && self.memory() > UNCOUNTED_BYTES {
+                    let _ = self.lua.gc_collect();
                 }
                 Outcome::Ready
             }
@@ -477,7 +493,9 @@ impl Interpreter<'_> {
             .compile(code, "@user_function")
             .map_err(|why| [b"Error compiling function: ", &why[..]].concat())?;
         *io.declared.borrow_mut() = Some(Registered::default());
+        self.sandbox.runner.limit_growth(io.memory_limit());
         let ended = self.sandbox.load(&body);
+        self.sandbox.runner.limit_growth(MEMORY_LIMIT);
         let declared = io.declared.borrow_mut().take().unwrap_or_default();
         let failed = match ended {
             Ok((true, _)) => None,
@@ -507,11 +525,16 @@ impl Interpreter<'_> {
         io.search_steps.set(SLICE);
         io.running.set(true);
         let finished = self.sandbox.runner.run(process, function, keys, resp3);
-        let much = (io.memory.get() + io.memory_limit() / 4).min(MEMORY_LIMIT / 8);
         io.running.set(false);
-        if self.memory() > much {
+        self.collect_if_grown(io);
+        finished
+    }
+
+    /// Frees the garbage of a job that has used much of its memory.
+    fn collect_if_grown(&self, io: &Io) {
+        let much = (io.memory.get() + io.memory_limit() / 4).min(MEMORY_LIMIT / 8);
+        if self.memory() >= much {
             let _ = self.lua.gc_collect();
         }
-        finished
     }
 }

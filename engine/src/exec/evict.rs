@@ -49,7 +49,7 @@ pub fn used(parts: &Parts) -> u64 {
 fn other_bytes(parts: &Parts) -> u64 {
     FIXED_BYTES
         + parts.sessions.clients.weight()
-        + parts.scripts.cache.bytes() as u64
+        + (parts.scripts.cache.bytes() + parts.scripts.kept_bytes()) as u64
         + parts.keyspace.watches.tracking.memory() as u64
         + parts.pool.adaptive.bytes() as u64
 }

@@ -39,6 +39,36 @@ pub(super) fn remember_client(running: &mut Running, executor: &Executor<'_>, ca
     }
 }
 
+/// What `maxmemory` leaves to a client's Lua code.
+#[derive(Clone, Copy)]
+pub(super) struct MemoryLimit {
+    allowed_bytes: usize,
+    /// By how many bytes `maxmemory` is exceeded already.
+    excess_bytes: usize,
+}
+
+impl MemoryLimit {
+    pub fn of(executor: &Executor<'_>, caller: &Session) -> MemoryLimit {
+        let maxmemory = match caller.is(alert::TRUSTED) {
+            true => 0,
+            false => executor.config().maxmemory,
+        };
+        MemoryLimit {
+            allowed_bytes: executor.keyspace().left_to_work(maxmemory),
+            excess_bytes: executor.keyspace().excess_bytes(maxmemory),
+        }
+    }
+
+    /// Limits the next job of an interpreter, which also needs `request_bytes` for what it is given. What functions have kept
+    /// of the margin is not given again.
+    pub fn apply(self, vm: &Vm, request_bytes: usize) {
+        // Lua counts its many small blocks without their padding, which adds up to a half.
+        let bytes = (self.allowed_bytes / 3 * 2).saturating_add(request_bytes);
+        let kept_bytes = vm.io.kept_bytes().min(self.excess_bytes) / 3 * 2;
+        vm.io.allowed_bytes.set(bytes.saturating_sub(kept_bytes));
+    }
+}
+
 /// Starts a script in its interpreter.
 pub(super) fn start(
     executor: &mut Executor<'_>,
@@ -49,21 +79,15 @@ pub(super) fn start(
     oom: bool,
 ) -> (Running, Event) {
     vm.io.verbosity.set(verbosity(executor.config().loglevel));
-    let allowed_bytes = match caller.is(alert::TRUSTED) {
-        true => usize::MAX,
-        false => executor
-            .keyspace()
-            .left_to_work(executor.config().maxmemory),
-    };
     let argument_bytes = {
         let mut words = vm.io.words.borrow_mut();
         words.clear();
         call.words.iter().for_each(|word| words.push(word));
         2 * words.bytes()
     };
-    // Lua counts its many small blocks without their padding, which adds up to a half.
-    (vm.io.allowed_bytes).set((allowed_bytes / 3 * 2).saturating_add(argument_bytes));
-    let may_write_bytes = allowed_bytes.saturating_add(argument_bytes);
+    let limit = MemoryLimit::of(executor, caller);
+    limit.apply(&vm, argument_bytes);
+    let may_write_bytes = limit.allowed_bytes.saturating_add(argument_bytes);
     let declared = call.flags & script::flag::COMPATIBLE == 0;
     executor.nested().begin();
     let began_us = executor.own().step_us.unwrap_or(now.mono_us);

@@ -64,7 +64,8 @@ pub(crate) fn load(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
     }
     let executor = &mut Executor::of(s.parts);
-    let name = libraries::load(executor, code, !options.is_empty())?;
+    let limit = call::MemoryLimit::of(executor, s.session);
+    let name = libraries::load(executor, code, !options.is_empty(), limit)?;
     executor.keyspace_mut().effects.dirty += 1;
     s.session.out.bulk(&name);
     Ok(())
@@ -233,7 +234,8 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         dump::DumpError::Format => CommandError::fixed("ERR given type is not a function"),
     })?;
     let executor = &mut Executor::of(s.parts);
-    libraries::restore(executor, &codes, policy)?;
+    let limit = call::MemoryLimit::of(executor, s.session);
+    libraries::restore(executor, &codes, policy, limit)?;
     executor.keyspace_mut().effects.dirty += 1;
     s.session.out.ok();
     Ok(())

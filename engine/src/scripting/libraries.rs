@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use super::call::MemoryLimit;
 use super::handle::Executor;
 use crate::data::error::CommandError;
 use crate::exec::parts::Parts;
@@ -88,8 +89,10 @@ pub(super) fn load(
     executor: &mut Executor<'_>,
     code: &[u8],
     replace: bool,
+    limit: MemoryLimit,
 ) -> Result<Vec<u8>, CommandError> {
     let (name, old) = edit(executor, |libraries, vm| {
+        limit.apply(vm, code.len());
         let (name, old) = libraries.load(vm, code, replace)?;
         old.iter().for_each(|old| forget_library(vm, old));
         Ok((name, old))
@@ -145,6 +148,7 @@ pub(super) fn restore(
     executor: &mut Executor<'_>,
     codes: &[Vec<u8>],
     policy: Policy,
+    limit: MemoryLimit,
 ) -> Result<(), CommandError> {
     edit(executor, |libraries, vm| {
         let mut fresh = Libraries::default();
@@ -155,6 +159,7 @@ pub(super) fn restore(
                 .for_each(|library| forget_library(vm, library));
         };
         for code in codes {
+            limit.apply(vm, code.len());
             if let Err(why) = fresh.load(vm, code, false) {
                 drop_fresh(vm, &fresh);
                 return Err(why);

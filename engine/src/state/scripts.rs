@@ -96,6 +96,12 @@ impl Scripts {
         vm.as_ref().map_or(0, |vm| vm.io.memory.get())
     }
 
+    /// The memory of what functions keep from one call to the next. It counts against `maxmemory`.
+    #[inline]
+    pub fn kept_bytes(&self) -> usize {
+        self.functions.as_ref().map_or(0, |vm| vm.io.kept_bytes())
+    }
+
     /// Whether a script can continue at once that makes nobody wait.
     pub fn can_continue(&self) -> bool {
         let mut debugged = self.with_rollback.iter();

@@ -253,6 +253,19 @@ impl Keyspace {
         }
     }
 
+    /// By how many bytes `maxmemory` is exceeded, without data that is a primary's.
+    #[inline]
+    pub fn excess_bytes(&self, maxmemory: u64) -> usize {
+        let data = match self.memory.is_exempt {
+            true => 0,
+            false => self.store.bytes() as u64,
+        };
+        match maxmemory {
+            0 => 0,
+            _ => (self.memory.other_bytes + data).saturating_sub(maxmemory) as usize,
+        }
+    }
+
     /// Whether indexes may be built further. They may exceed `maxmemory` by a twentieth or by one value, so that those of a
     /// full server are built again after its restart.
     pub fn has_room_for_indexes(&self, maxmemory: u64) -> bool {

@@ -300,3 +300,35 @@ fn a_transaction_that_reads_the_same_value_again_and_again_gets_errors_for_the_r
         assert!(reply.ends_with(":1\r\n"));
     }
 }
+
+fn load_library(node: &mut Node, code: &str, function: &str) -> String {
+    node.run(&format!(
+        "FUNCTION LOAD \"#!lua name=l\\n local s, kept = 'x', {{}} for i = 1, 20 do s = s .. s end {code} \
+         redis.register_function{{function_name = 'f', flags = {{'no-writes'}}, callback = function() {function} end}}\""
+    ))
+}
+
+#[test]
+fn the_code_of_a_library_has_the_limit_of_a_script() {
+    let mut node = start("maxmemory 1mb");
+    let reply = load_library(&mut node, "for i = 1, 40 do kept[i] = s .. i end", "");
+    assert!(reply.contains("not enough memory"), "{reply}");
+    assert_eq!(load_library(&mut node, "", ""), "$1 l");
+}
+
+#[test]
+fn what_functions_keep_counts_and_has_a_bound() {
+    let mut node = start("maxmemory 1mb");
+    load_library(&mut node, "", "kept[#kept + 1] = s .. #kept return 1");
+    let calls = (0..40)
+        .take_while(|_| node.run("FCALL f 0") == ":1")
+        .count();
+    assert!((5..16).contains(&calls), "{calls}");
+    assert!(node.run("SET k v").starts_with("-OOM"));
+    assert_eq!(
+        node.run("EVAL \"return #string.rep('x', 1e6)\" 0"),
+        ":1000000"
+    );
+    assert_eq!(node.run("FUNCTION DELETE l"), "+OK");
+    assert_eq!(node.run("SET k v"), "+OK");
+}
