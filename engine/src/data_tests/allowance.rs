@@ -164,6 +164,47 @@ fn results_that_are_stored_share_what_is_left_with_running_commands() {
 }
 
 #[test]
+fn the_working_memory_of_unions_and_their_kin_counts() {
+    let mut e = engine_after(&[
+        &script(
+            "for i = 1, 6000 do local m = 'member:' .. i
+                redis.call('sadd', 's', m) redis.call('sadd', 't', m) redis.call('zadd', 'z', i, m) end
+            for _, key in ipairs({'a', 'b', 'c'}) do redis.call('sadd', key, key) end",
+        ),
+        "CONFIG SET maxmemory 10mb",
+    ]);
+    let commands = [
+        "SUNION s t",
+        "SUNIONCARD 2 s t",
+        "SINTER s t",
+        "SDIFF s a",
+        "SDIFF s a b c",
+        "ZUNION 2 z s",
+        "ZINTER 2 z s",
+        "ZDIFF 2 z a",
+    ];
+    let (left, memory) = ((10 << 20) - used(&e.parts), &e.parts.keyspace.memory);
+    let taken = memory.reserve(left as usize - 10_000, 10 << 20);
+    assert_refused(&mut e, &commands);
+    assert_eq!(run(&mut e, "SDIFFCARD 4 s a b c"), ":6000");
+    drop(taken);
+    for command in commands {
+        assert!(run(&mut e, command)[1..].starts_with("6000"), "{command}");
+    }
+
+    // There is room for the result, and not for the tables in which it is united.
+    assert_eq!(run(&mut e, "ZUNIONSTORE d 2 z s"), ":6000");
+    let stored: usize = run(&mut e, "MEMORY USAGE d SAMPLES 0")[1..]
+        .parse()
+        .unwrap();
+    run(&mut e, "DEL d");
+    run(&mut e, "CONFIG SET maxmemory 100mb");
+    // (A value may have 100 MB, and a reservation also takes the margin of 12.)
+    let _taken = (e.parts.keyspace.memory).reserve((88 << 20) - stored - 100_000, 100 << 20);
+    assert_refused(&mut e, &["ZUNIONSTORE d 2 z s"]);
+}
+
+#[test]
 fn a_compressed_payload_counts_as_it_is_expanded() {
     let mut e = engine_after(&["CONFIG SET maxmemory 1mb"]);
     for fill in [

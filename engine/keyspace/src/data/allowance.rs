@@ -148,6 +148,13 @@ impl Allowance {
         }
     }
 
+    /// Lets [`Allowance::grow_to`] count from 0 again, for a result that needs memory beside what was taken so far.
+    pub fn begin_next_result(&mut self) {
+        if self.is_limited() {
+            self.covered = 0;
+        }
+    }
+
     /// Whether it has a limit.
     #[inline]
     pub fn is_limited(&self) -> bool {

@@ -49,16 +49,20 @@ pub(super) fn without_repeats<'a, 'b>(keys: &'b [&'a [u8]]) -> Cow<'b, [&'a [u8]
     keys[..1].iter().chain(others).copied().collect()
 }
 
-/// Looks up keys, and has `write` reply from the sets there.
+/// Looks up keys, and has `write` reply from the sets there. It may stop as soon as its working memory exceeds the allowance.
 fn reply_from(
     d: &mut Data<'_>,
     keys: &[&[u8]],
-    write: impl AsyncFnOnce(&Sets<'_>, &mut Output, &mut Pace) + 'static,
+    write: impl AsyncFnOnce(&Sets<'_>, &mut Allowance, &mut Output, &mut Pace) + 'static,
 ) -> Outcome {
     long::look_up(d, keys, is_set)?;
+    let mut allowance = d.allowance_to_reply();
     long::reply(d, &without_repeats(keys), async move |values, out, pace| {
-        write(&sets_of(values), out, pace).await;
-        Ok(())
+        write(&sets_of(values), &mut allowance, out, pace).await;
+        match allowance.is_exceeded() {
+            true => Err(allowance.refusal()),
+            false => Ok(()),
+        }
     })
 }
 
@@ -127,7 +131,7 @@ enum Difference<'a> {
     Remove(&'a Set, SmallVec<&'a Set, 8>),
 }
 
-fn difference<'a>(sets: &Sets<'a>) -> Difference<'a> {
+fn difference<'a>(sets: &Sets<'a>, allowance: &Allowance) -> Difference<'a> {
     let Some((Some(first), others)) = sets.split_first() else {
         return Difference::Empty;
     };
@@ -138,7 +142,8 @@ fn difference<'a>(sets: &Sets<'a>) -> Difference<'a> {
     // A lookup ends at the first set that has the member, so expect half of the worst case.
     let looked_up = first.len().saturating_mul(others.len() + 1) / 2;
     let removed = others.iter().fold(first.len(), |sum, set| sum + set.len());
-    if looked_up <= removed {
+    // Removals may copy each piece of the clone.
+    if looked_up <= removed || first.memory_bytes() > allowance.left() {
         others.sort_by_key(|set| core::cmp::Reverse(set.len()));
         Difference::Select(first, others)
     } else {
@@ -159,30 +164,21 @@ async fn without(mut left: Set, others: &[&Set], pace: &mut Pace) -> Set {
     left
 }
 
-/// Adds the members of the sets to `all`, until it has `limit`, if that is not 0.
-async fn unite(all: Set, sets: &[&Set], limits: &Limits, limit: usize, pace: &mut Pace) -> Set {
-    if limit == 0 {
-        announce_union(sets, pace).await;
-    }
-    unite_while(all, sets, limits, pace, |all| all.len() != limit).await
-}
-
-async fn announce_union(sets: &[&Set], pace: &mut Pace) {
-    let members: usize = sets.iter().map(|set| set.len()).sum();
-    pace.announce(members * LOOKUP).await;
-}
-
-/// Adds the members of the sets to `all`, as long as `goes_on` holds for the result.
-async fn unite_while(
+/// Adds the members of the sets to `all`, until it exceeds the allowance, or has `limit` members if that is not 0.
+async fn unite(
     mut all: Set,
     sets: &[&Set],
-    limits: &Limits,
+    (limits, allowance): (&Limits, &mut Allowance),
+    limit: usize,
     pace: &mut Pace,
-    mut goes_on: impl FnMut(&Set) -> bool,
 ) -> Set {
+    if limit == 0 {
+        let members: usize = sets.iter().map(|set| set.len()).sum();
+        pace.announce(members * LOOKUP).await;
+    }
     for member in sets.iter().flat_map(|set| set.iter()) {
         all.insert_entry(member, limits);
-        if !goes_on(&all) {
+        if all.len() == limit || !fits(&all, allowance) {
             break;
         }
         pace.spend_on(LOOKUP, &member.text()).await;
@@ -198,6 +194,12 @@ fn existing<'a>(sets: &Sets<'a>) -> SmallVec<&'a Set, 8> {
 async fn reply_set(out: &mut Output, set: &Set, pace: &mut Pace) {
     out.set(set.len());
     pace.reply_each(out, set.len(), set.iter(), reply).await;
+}
+
+/// Adds a member to those that will be replied. False if they exceed the allowance.
+fn collect<'a>(members: &mut Vec<Entry<'a>>, member: Entry<'a>, allowance: &mut Allowance) -> bool {
+    members.push(member);
+    allowance.grow_to(size_of_val(&members[..])).is_ok()
 }
 
 async fn reply_all(out: &mut Output, members: Vec<Entry<'_>>, pace: &mut Pace) {
@@ -250,14 +252,12 @@ fn store(
 
 /// `SINTER key [key …]`. <https://redis.io/commands/sinter/>
 pub fn sinter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    reply_from(d, &args[1..], async |sets, out, pace| {
+    reply_from(d, &args[1..], async |sets, allowance, out, pace| {
         let mut members = Vec::new();
-        let emit = |member| {
-            members.push(member);
-            true
-        };
-        intersect(sets, pace, emit).await;
-        reply_all(out, members, pace).await;
+        intersect(sets, pace, |it| collect(&mut members, it, allowance)).await;
+        if !allowance.is_exceeded() {
+            reply_all(out, members, pace).await;
+        }
     })
 }
 
@@ -317,7 +317,7 @@ fn limited(size: usize, limit: usize) -> i64 {
 /// `SINTERCARD numkeys key [key …] [LIMIT limit]`. <https://redis.io/commands/sintercard/>
 pub fn sintercard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Counting { keys, limit, .. } = Counting::parse(&args[1..], false)?;
-    reply_from(d, keys, async move |sets, out, pace| {
+    reply_from(d, keys, async move |sets, _, out, pace| {
         let mut members = 0;
         let emit = |_| {
             members += 1;
@@ -331,9 +331,9 @@ pub fn sintercard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `SDIFFCARD numkeys key [key …] [LIMIT limit]`. <https://redis.io/commands/sdiffcard/>
 pub fn sdiffcard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Counting { keys, limit, .. } = Counting::parse(&args[1..], false)?;
-    reply_from(d, keys, async move |sets, out, pace| {
+    reply_from(d, keys, async move |sets, allowance, out, pace| {
         let mut members = 0;
-        match difference(sets) {
+        match difference(sets, allowance) {
             Difference::Empty => {}
             Difference::Select(first, others) => {
                 let emit = |_| {
@@ -360,7 +360,7 @@ pub fn sunioncard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         approximate,
     } = Counting::parse(&args[1..], true)?;
     let limits = limits(d.config, &d.keyspace.store);
-    reply_from(d, keys, async move |sets, out, pace| {
+    reply_from(d, keys, async move |sets, allowance, out, pace| {
         let there = existing(sets);
         let all: usize = there.iter().map(|set| set.len()).sum();
         let largest = there.iter().map(|set| set.len()).max().unwrap_or(0);
@@ -372,7 +372,7 @@ pub fn sunioncard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             let seen = unite(
                 Set::new_table(limits.hash_key),
                 &there,
-                &limits,
+                (&limits, allowance),
                 limit,
                 pace,
             )
@@ -428,7 +428,7 @@ pub fn sinterstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `SUNION key [key …]`. <https://redis.io/commands/sunion/>
 pub fn sunion(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let limits = limits(d.config, &d.keyspace.store);
-    reply_from(d, &args[1..], async move |sets, out, pace| {
+    reply_from(d, &args[1..], async move |sets, allowance, out, pace| {
         let there = existing(sets);
         if let [only] = there[..] {
             return reply_set(out, only, pace).await;
@@ -437,8 +437,10 @@ pub fn sunion(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             true => Set::new_table(limits.hash_key),
             false => Set::new(),
         };
-        let united = unite(empty, &there, &limits, 0, pace).await;
-        reply_set(out, &united, pace).await;
+        let united = unite(empty, &there, (&limits, allowance), 0, pace).await;
+        if !allowance.is_exceeded() {
+            reply_set(out, &united, pace).await;
+        }
         pace.free(united.into_object()).await;
     })
 }
@@ -450,26 +452,23 @@ pub fn sunionstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         args,
         "sunionstore",
         async |sets, limits, allowance, pace| {
-            let sets = existing(sets);
-            announce_union(&sets, pace).await;
-            unite_while(Set::new(), &sets, limits, pace, |all| fits(all, allowance)).await
+            unite(Set::new(), &existing(sets), (limits, allowance), 0, pace).await
         },
     )
 }
 
 /// `SDIFF key [key …]`. <https://redis.io/commands/sdiff/>
 pub fn sdiff(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    reply_from(d, &args[1..], async |sets, out, pace| {
-        match difference(sets) {
+    reply_from(d, &args[1..], async |sets, allowance, out, pace| {
+        match difference(sets, allowance) {
             Difference::Empty => out.set(0),
             Difference::Select(first, others) => {
                 let mut members = Vec::new();
-                let emit = |member| {
-                    members.push(member);
-                    true
-                };
+                let emit = |member| collect(&mut members, member, allowance);
                 select(first, &others, false, pace, emit).await;
-                reply_all(out, members, pace).await;
+                if !allowance.is_exceeded() {
+                    reply_all(out, members, pace).await;
+                }
             }
             Difference::Remove(first, others) => {
                 // The clone shares what is not changed.
@@ -487,7 +486,7 @@ pub fn sdiffstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d,
         args,
         "sdiffstore",
-        async |sets, limits, allowance, pace| match difference(sets) {
+        async |sets, limits, allowance, pace| match difference(sets, allowance) {
             Difference::Empty => Set::new(),
             Difference::Select(first, others) => {
                 let mut result = Set::new();
@@ -502,7 +501,7 @@ pub fn sdiffstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
                 // A small set is built anew, which gives its copy the encoding that the limits now ask for.
                 let copy = match first.len() > limits.max_intset.max(limits.max_listpack) {
                     true => first.clone(),
-                    false => unite(Set::new(), &[first], limits, 0, pace).await,
+                    false => unite(Set::new(), &[first], (limits, allowance), 0, pace).await,
                 };
                 without(copy, &others, pace).await
             }

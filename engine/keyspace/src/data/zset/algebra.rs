@@ -209,6 +209,9 @@ type Weighted<'a> = Vec<(Source<'a>, f64)>;
 /// The members of a union are divided among tables of about this size, so that none takes long to grow.
 const MEMBERS_PER_TABLE: usize = 2048;
 
+/// The working memory for a member of the result.
+const MEMBER_BYTES: usize = size_of::<(Entry<'_>, f64)>();
+
 impl Query {
     /// Parses a command whose `numkeys` is at `at`.
     fn parse(
@@ -255,33 +258,39 @@ impl Query {
         sources
     }
 
-    /// The result, in order.
+    /// The result, in order. Its memory is taken from the allowance.
     async fn members<'a>(
         &self,
         values: &Values<'a>,
-        limits: &Limits,
+        (limits, allowance): (&Limits, &mut Allowance),
         pace: &mut Pace,
-    ) -> Members<Entry<'a>> {
+    ) -> Result<Members<Entry<'a>>, CommandError> {
         let sources = self.sources(values);
         let mut members = match self.operation {
-            Operation::Difference => difference(&sources, limits.hash_key, pace).await,
+            Operation::Difference => {
+                difference(&sources, (limits.hash_key, allowance), pace).await?
+            }
             Operation::Union => {
-                let united =
-                    SplitTable::union(&sources, self.aggregate, limits.hash_key, pace).await;
+                // (The members take the place of the tables.)
+                let tables = (limits.hash_key, &mut *allowance);
+                let united = SplitTable::union(&sources, self.aggregate, tables, pace).await?;
                 united.into_members(pace).await
             }
             Operation::Intersection => {
                 let mut members = Members::new();
                 let emit = |member, score| {
                     members.push((member, score));
-                    true
+                    allowance.grow_by(MEMBER_BYTES).is_ok()
                 };
                 intersection(&sources, self.aggregate, pace, emit).await;
                 members
             }
         };
+        if allowance.is_exceeded() {
+            return Err(allowance.refusal());
+        }
         sort_members(&mut members, pace).await;
-        members
+        Ok(members)
     }
 }
 
@@ -320,14 +329,15 @@ impl<'a> SplitTable<'a> {
     async fn union(
         sources: &Weighted<'a>,
         aggregate: Aggregate,
-        hash_key: (u64, u64),
+        (hash_key, allowance): ((u64, u64), &mut Allowance),
         pace: &mut Pace,
-    ) -> SplitTable<'a> {
+    ) -> Result<SplitTable<'a>, CommandError> {
         const UNITED_MEMBER: usize = 3 * LOOKUP;
         let most: usize = sources.iter().map(|(source, _)| source.len()).sum();
         pace.announce(most * UNITED_MEMBER).await;
-        let mut tables = Vec::new();
-        tables.resize_with(most.div_ceil(MEMBERS_PER_TABLE), HashTable::new);
+        let (mut tables, count) = (Vec::new(), most.div_ceil(MEMBERS_PER_TABLE));
+        allowance.grow_by(count * size_of::<HashTable<()>>())?;
+        tables.resize_with(count, HashTable::new);
         let mut all = SplitTable { tables, hash_key };
         for (source, weight) in sources {
             for (member, score) in source.iter() {
@@ -342,14 +352,16 @@ impl<'a> SplitTable<'a> {
                 match table.find_mut(hash, |it| it.0 == hash && *it.1.text() == *text) {
                     Some(it) => it.2 = aggregate.of(it.2, score),
                     None => {
+                        let before = table.allocation_size();
                         table.insert_unique(hash, (hash, member, score), |it| it.0);
+                        allowance.grow_by(table.allocation_size() - before)?;
                         pace.spend(2 * moved).await;
                     }
                 }
                 pace.spend_on(UNITED_MEMBER, &text).await;
             }
         }
-        all
+        Ok(all)
     }
 
     /// A member's table and hash. There must be tables.
@@ -381,14 +393,14 @@ impl<'a> SplitTable<'a> {
 
 async fn difference<'a>(
     sources: &Weighted<'a>,
-    hash_key: (u64, u64),
+    (hash_key, allowance): ((u64, u64), &mut Allowance),
     pace: &mut Pace,
-) -> Members<Entry<'a>> {
+) -> Result<Members<Entry<'a>>, CommandError> {
     /// Adding a member to a table costs about as much as so many lookups.
     const LOOKUPS_PER_INSERTION: usize = 4;
     let mut members = Members::new();
     let [(first, _), others @ ..] = &sources[..] else {
-        return members;
+        return Ok(members);
     };
     // Sets that are much smaller than the first are united, so that a member takes one lookup for all of them.
     let (mut small, mut large): (Weighted<'a>, Weighted<'a>) = (others.iter())
@@ -396,15 +408,16 @@ async fn difference<'a>(
     if small.len() < 2 {
         large.append(&mut small);
     }
-    let united = SplitTable::union(&small, Aggregate::Count, hash_key, pace).await;
+    let united = SplitTable::union(&small, Aggregate::Count, (hash_key, allowance), pace).await?;
     for (member, score) in first.iter() {
         let text = member.text();
         if !united.contains(&text) && !large.iter().any(|(other, _)| other.score(&text).is_some()) {
+            allowance.grow_by(MEMBER_BYTES)?;
             members.push((member, score));
         }
         pace.spend_on(LOOKUP * (1 + large.len()), &text).await;
     }
-    members
+    Ok(members)
 }
 
 fn reply_all(d: &mut Data<'_>, args: &[&[u8]], operation: Operation, name: &str) -> Outcome {
@@ -414,8 +427,11 @@ fn reply_all(d: &mut Data<'_>, args: &[&[u8]], operation: Operation, name: &str)
         zset_limits(d.config, &d.keyspace.store),
     );
     long::look_up(d, keys, Source::accepts)?;
+    let mut allowance = d.allowance_to_reply();
     long::reply(d, keys, async move |values, out, pace| {
-        let members = query.members(values, &limits, pace).await;
+        let members = query
+            .members(values, (&limits, &mut allowance), pace)
+            .await?;
         if members.len() > limits.max_entries {
             reply_members_in_steps(out, members.into_iter(), query.scores, pace).await;
             return Ok(());
@@ -441,7 +457,10 @@ fn store_all(
     );
     let (aggregate, mut allowance) = (query.aggregate, d.allowance_to_store());
     let built = long::build(d, keys, Source::accepts, async move |values, pace| {
-        let members = query.members(values, &limits, pace).await;
+        let members = query
+            .members(values, (&limits, &mut allowance), pace)
+            .await?;
+        allowance.begin_next_result();
         from_sorted(members.into_iter(), (&limits, &mut allowance), pace).await
     })?;
     let Some(set) = built else {
