@@ -75,22 +75,40 @@ fn a_hash_that_fills_the_server_has_a_history_and_its_undo_is_refused() {
 }
 
 #[test]
+fn a_plan_takes_little_memory_without_a_limit() {
+    const KEYS: i64 = 64_000;
+    if subject_is_oracle() {
+        return;
+    }
+    let server = with_new_keys(KEYS);
+    check_peak(&server, 12 * MB, || {
+        let plan = server.ok("UNDO PLAN SINCE 1 COMMAND mset");
+        assert_eq!(field(&plan, "delete").int(), Some(KEYS));
+    });
+}
+
+/// A server that has got so many keys after a flush.
+fn with_new_keys(keys: i64) -> Server {
+    let launch = recorded().set("save", "").set("record-inputs", "no");
+    let server = launch.start();
+    let mut conn = server.conn();
+    await_recording(&mut conn);
+    run(&mut conn, "MSET 1 old kept old; FLUSHALL");
+    for first in (0..keys).step_by(1000) {
+        let pairs = (first..first + 1000).map(|n| format!(" {n} v"));
+        conn.ok(&format!("MSET{}", String::from_iter(pairs)));
+    }
+    server
+}
+
+#[test]
 fn many_keys_are_planned_in_little_memory() {
     const KEYS: i64 = 40_000;
     if subject_is_oracle() {
         return;
     }
-    let server = recorded()
-        .set("save", "")
-        .set("record-inputs", "no")
-        .start();
+    let server = with_new_keys(KEYS);
     let mut conn = server.conn();
-    await_recording(&mut conn);
-    run(&mut conn, "MSET 1 old kept old; FLUSHALL");
-    for first in (0..KEYS).step_by(1000) {
-        let pairs = (first..first + 1000).map(|n| format!(" {n} v"));
-        conn.ok(&format!("MSET{}", String::from_iter(pairs)));
-    }
     conn.ok("CONFIG SET maxmemory 4mb");
     check_peak(&server, 4 * MB, || {
         let plan = conn.ok("UNDO PLAN SINCE 1 COMMAND mset");

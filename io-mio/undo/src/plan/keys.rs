@@ -2,7 +2,7 @@
 
 use super::items::{Action, Draft, Item};
 use super::pass::Pass;
-use super::share::{Share, digest};
+use super::share::{KeySet, Share};
 use super::track::{Track, WriteKind};
 use crate::failure::{Failure, Result};
 use crate::select::{Choice, Selector};
@@ -96,11 +96,12 @@ pub fn add(
     draft: &mut Draft<'_>,
 ) -> Result {
     check_whole_databases(choice.selector, pass)?;
-    let (selector, mut named, mut linked) = (choice.selector, Vec::new(), BTreeMap::new());
+    let (selector, mut named, mut linked) = (choice.selector, KeySet::default(), BTreeMap::new());
     loop {
-        named.extend(pass.named().map(|(key, _)| digest(key)));
-        let mut keys = Vec::from_iter(pass.named().filter(|(_, track)| track.before.is_some()));
+        let mut keys = Vec::from_iter(pass.named());
         keys.sort_unstable_by_key(|(key, _)| *key);
+        named.add(&share, keys.iter().map(|(key, _)| *key))?;
+        keys.retain(|(_, track)| track.before.is_some());
         let mut planner = Planner {
             past,
             selector,
@@ -117,8 +118,7 @@ pub fn add(
         share = next;
         *pass = Pass::run(past, choice, &mut share)?;
     }
-    named.sort_unstable();
-    let is_named = |key: Key<'_>| named.binary_search(&digest(key)).is_ok();
+    let is_named = |key: Key<'_>| named.has(key);
     let mut planner = Planner {
         past,
         selector,

@@ -3,19 +3,19 @@
 //! A key needs far more memory while it is planned than its name has. The number of keys is not known in advance, so the first
 //! share begins with all of them, and is halved whenever it has grown too large. Each share reads the recording again.
 
-use reprise_record::past::{Key, Past};
-use xxhash_rust::xxh3::xxh3_128_with_seed;
+use reprise_record::past::{Error, Key, Past};
+use std::collections::BTreeMap;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// A share that needs more than this is halved, down to one part in so many of all keys. Further only if memory is short.
-const USUAL_BYTES: u64 = 64 << 20;
-const USUAL_PARTS: u64 = 8;
+const USUAL_BYTES: u64 = 16 << 20;
+const USUAL_PARTS: u64 = 32;
 
 /// No share is smaller than one part in so many: a plan that needs more of them is better refused.
 const PARTS_MAX: u64 = 1024;
 
-/// Stands for a key where its name is not needed.
-pub fn digest(key: Key<'_>) -> u128 {
-    xxh3_128_with_seed(key.name, key.db as u64)
+fn hash(key: Key<'_>) -> u64 {
+    xxh3_64_with_seed(key.name, key.db as u64)
 }
 
 /// The keys whose hashes are in a range.
@@ -38,7 +38,7 @@ impl Share {
     }
 
     pub fn has(&self, key: Key<'_>) -> bool {
-        (self.first..=self.last).contains(&(digest(key) as u64))
+        (self.first..=self.last).contains(&hash(key))
     }
 
     /// Counts a key that needs so many bytes. True if the share was halved: the caller drops the keys that it no longer has.
@@ -61,5 +61,85 @@ impl Share {
             bytes: 0,
             ..self
         })
+    }
+}
+
+/// The keys of the shares that are done, each in the memory of its name and four bytes.
+#[derive(Default)]
+pub struct KeySet {
+    /// By the first hash of their share, and by their database.
+    shares: BTreeMap<u64, BTreeMap<usize, Names>>,
+}
+
+/// Names in order, one after the other, and where each is.
+#[derive(Default)]
+struct Names {
+    bytes: Vec<u8>,
+    ends: Vec<u32>,
+}
+
+impl KeySet {
+    /// Adds all keys of a share, which are in order.
+    pub fn add<'a>(
+        &mut self,
+        share: &Share,
+        keys: impl Iterator<Item = Key<'a>>,
+    ) -> Result<(), Error> {
+        let databases = self.shares.entry(share.first).or_default();
+        for key in keys {
+            let Names { bytes, ends } = databases.entry(key.db).or_default();
+            bytes.extend_from_slice(key.name);
+            ends.push(bytes.len().try_into().map_err(|_| Error::OutOfMemory)?);
+        }
+        for Names { bytes, ends } in databases.values_mut() {
+            bytes.shrink_to_fit();
+            ends.shrink_to_fit();
+        }
+        Ok(())
+    }
+
+    pub fn has(&self, key: Key<'_>) -> bool {
+        let share = self.shares.range(..=hash(key)).next_back();
+        let names = share.and_then(|(_, databases)| databases.get(&key.db));
+        names.is_some_and(|Names { bytes, ends }| {
+            let name_of = |end: &u32| {
+                let at = ends.element_offset(end).expect("it is one of them");
+                let start = at.checked_sub(1).map_or(0, |before| ends[before]);
+                &bytes[start as usize..*end as usize]
+            };
+            ends.binary_search_by_key(&key.name, name_of).is_ok()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_set_has_exactly_the_keys_of_its_shares() {
+        let names = Vec::from_iter((0..200).map(|len| vec![b'k'; len]));
+        let key = |db: usize, len: usize| Key {
+            db,
+            name: &names[len],
+        };
+        let all = || (0..3).flat_map(|db| (0..200).map(move |len| (db, len)));
+        let is_added = |(db, len): &(usize, usize)| (db + len) % 3 == 0;
+        let (mut set, mut next) = (
+            KeySet::default(),
+            Some(Share {
+                first: 0,
+                last: u64::MAX / 4,
+                bytes: 0,
+                bytes_max: 0,
+            }),
+        );
+        while let Some(share) = next {
+            let added = all().filter(is_added).map(|(db, len)| key(db, len));
+            set.add(&share, added.filter(|key| share.has(*key)))
+                .unwrap();
+            next = share.next();
+        }
+        assert!(all().all(|it| set.has(key(it.0, it.1)) == is_added(&it)));
     }
 }
