@@ -3,14 +3,20 @@
 use reprise_record::past;
 use std::io;
 
-const OUT_OF_MEMORY: &str = "OOM Reading the recording for this needs more memory than the server has left. Raise maxmemory, \
-    ask about fewer keys, or use `reprise replay` on another machine. No data is changed";
+const OUT_OF_MEMORY: &str = "OOM Reading the recording for this needs more memory than the server has left. Raise maxmemory \
+    by five times the size of the largest key until the undo is done, ask about fewer keys, or use `reprise replay` on another machine. No data is changed";
 
 /// The text of an error reply, with its code.
 #[derive(Debug)]
 pub struct Failure(pub String);
 
 pub type Result<T = ()> = std::result::Result<T, Failure>;
+
+impl Failure {
+    pub fn is_out_of_memory(&self) -> bool {
+        self.0 == OUT_OF_MEMORY
+    }
+}
 
 impl From<&str> for Failure {
     fn from(text: &str) -> Failure {

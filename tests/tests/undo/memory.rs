@@ -4,7 +4,7 @@ use super::commands::{elements, field};
 use super::{recorded, run};
 use reprise_tests::server::subject_is_oracle;
 use reprise_tests::wait::{SOON, until};
-use reprise_tests::{Conn, Server};
+use reprise_tests::{Conn, Server, Value};
 use std::fs;
 
 const MB: u64 = 1 << 20;
@@ -35,8 +35,26 @@ fn await_recording(conn: &mut Conn) {
     });
 }
 
+/// Makes a plan, and carries it out. Returns the replies to its steps.
+fn undo(conn: &mut Conn, filter: &str) -> Vec<String> {
+    let plan = field(&conn.ok(&format!("UNDO PLAN {filter}")), "plan").text();
+    let (mut replies, mut cursor) = (Vec::new(), Some(0));
+    while let Some(at) = cursor {
+        let page = conn.ok(&format!("UNDO NEXT {plan} {at}"));
+        for item in field(&page, "items").items() {
+            for step in field(&item, "steps").items() {
+                let words = step.items();
+                let words = Vec::from_iter(words.iter().map(Value::bytes));
+                replies.push(conn.cmd(&words).text());
+            }
+        }
+        cursor = field(&page, "next").int();
+    }
+    replies
+}
+
 #[test]
-fn a_hash_that_fills_the_server_has_a_history_and_its_undo_is_refused() {
+fn a_hash_that_fills_the_server_has_a_history_and_is_undone_by_fields() {
     if subject_is_oracle() {
         return;
     }
@@ -52,7 +70,8 @@ fn a_hash_that_fills_the_server_has_a_history_and_its_undo_is_refused() {
         }
         run(
             &mut conn,
-            "HSET h small a-value-of-more-than-twenty-bytes; PEXPIREAT h 4000000000000; CONFIG SET record yes",
+            "HSET h small a-value-of-more-than-twenty-bytes; PEXPIREAT h 4000000000000; \
+             HPEXPIREAT h 3900000000000 FIELDS 1 small; CONFIG SET record yes",
         );
         await_recording(&mut conn);
         let maxmemory = conn.info("memory", "used_memory").parse::<u64>().unwrap() + MB;
@@ -68,9 +87,30 @@ fn a_hash_that_fills_the_server_has_a_history_and_its_undo_is_refused() {
             assert_eq!(elements(&before), "small a-value-of-more-than-twenty-bytes");
             assert_eq!(field(&after, "length").int(), Some(3000));
             assert_eq!(field(&after, "expires").int(), Some(4_000_000_000_000));
-            let refusal = conn.run("UNDO PLAN COMMAND hdel").text();
+            assert_eq!(undo(&mut conn, "COMMAND hdel"), ["RESTORED"]);
+            let mut text = |command| conn.ok(command).items()[0].text();
+            assert_eq!(text("HMGET h small"), "a-value-of-more-than-twenty-bytes");
+            assert_eq!(text("HPEXPIRETIME h FIELDS 1 small"), "3900000000000");
+
+            // Beside a hash that is created, and a key of another type.
+            run(
+                &mut conn,
+                "CLIENT SETNAME job; HSET h new 1 f7 short; HSET other a 1; SET text 1; CLIENT SETNAME me",
+            );
+            let replies = undo(&mut conn, "SINCE 1 CLIENT job");
+            assert_eq!(replies, ["DELETED", "DELETED", "RESTORED"]);
+            assert_eq!(conn.ok("HGET h f7").text(), value);
+            assert_eq!(conn.ok("HLEN h").int(), Some(3001));
+            assert_eq!(conn.ok("PEXPIRETIME h").int(), Some(4_000_000_000_000));
+
+            conn.ok("PERSIST h");
+            let refusal = conn.run("UNDO PLAN COMMAND persist").text();
             assert!(refusal.starts_with("OOM"), "{refusal}");
         });
+        // As the error says.
+        conn.ok(&format!("CONFIG SET maxmemory {}", 6 * maxmemory));
+        assert_eq!(undo(&mut conn, "COMMAND persist"), ["RESTORED"]);
+        assert_eq!(conn.ok("PEXPIRETIME h").int(), Some(4_000_000_000_000));
     }
 }
 

@@ -8,16 +8,17 @@ use reprise_keyspace::module::definitions;
 use crate::acl::Context;
 use crate::client::alert;
 use crate::command::query;
+use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
-use crate::data::generic;
 use crate::data::item::Versions;
+use crate::data::{field_expiry, generic, hash};
 use crate::exec::parts::Server;
 use crate::exec::table::Properties;
 use crate::exec::{permission, request};
 use crate::scripting::function;
 use crate::snapshot::restore::restore as restore_key;
 use crate::state::undo::{Fingerprint, Guards, Sighting, digest_of_words, is_label};
-use crate::store::{ItemMeta, Signal};
+use crate::store::{ItemMeta, Object, Signal};
 use crate::value::number::{ItoaBuffer, parse_i64};
 
 /// The words of `UNDO RESTORE`.
@@ -33,6 +34,30 @@ struct Step<'a> {
     is_exact: bool,
     /// Those of an item of memcached.
     flags: Option<u32>,
+    /// If there are any, only these fields of a hash are restored, and the fingerprints are theirs.
+    fields: Vec<Field<'a>>,
+}
+
+/// A field of a hash as it should be.
+struct Field<'a> {
+    name: &'a [u8],
+    /// `None` if there should be no such field.
+    value: Option<&'a [u8]>,
+    /// In Unix milliseconds.
+    deadline: Option<&'a [u8]>,
+}
+
+impl<'a> Field<'a> {
+    /// From its name, its deadline and its value. The deadline is 0 for none, and -1 if it should not exist.
+    fn parse(words: &mut impl Iterator<Item = &'a [u8]>) -> Option<Field<'a>> {
+        let (name, deadline, value) = (words.next()?, words.next()?, words.next()?);
+        let deadline_ms = parse_i64(deadline).filter(|ms| (-1..1 << 46).contains(ms))?;
+        Some(Field {
+            name,
+            value: (deadline_ms >= 0).then_some(value),
+            deadline: (deadline_ms > 0).then_some(deadline),
+        })
+    }
 }
 
 impl<'a> Step<'a> {
@@ -63,20 +88,26 @@ impl<'a> Step<'a> {
             payload,
             is_exact: false,
             flags: None,
+            fields: Vec::new(),
         };
-        let mut options = rest.iter();
+        let mut options = rest.iter().copied();
         while let Some(option) = options.next() {
             match &option.to_ascii_lowercase()[..] {
                 b"exact" => step.is_exact = true,
                 b"flags" => step.flags = Some(parse_i64(options.next()?)?.try_into().ok()?),
+                b"fields" => {
+                    for _ in 0..parse_i64(options.next()?).filter(|count| *count > 0)? {
+                        step.fields.push(Field::parse(&mut options)?);
+                    }
+                }
                 _ => return None,
             }
         }
-        Some(step)
+        (step.flags.is_none() || step.fields.is_empty()).then_some(step)
     }
 }
 
-/// `UNDO RESTORE key label plan expected wanted payload [EXACT] [FLAGS flags]`.
+/// `UNDO RESTORE key label plan expected wanted payload [EXACT] [FLAGS flags] [FIELDS count (field deadline value) …]`.
 pub(in crate::command) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let step = Step::parse(args).ok_or(CommandError::SYNTAX)?;
     let deadline = ItoaBuffer::new(step.wanted.deadline_ms() as i64);
@@ -102,9 +133,11 @@ pub(in crate::command) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome
     }
     let start = s.session.out.position();
     let d = &mut s.parts.data(s.session, s.now, None);
+    let is_whole = words.len() == 2 || step.fields.is_empty();
     match words.len() {
         2 => generic::del(d, words)?,
-        _ => restore_key(d, words)?,
+        _ if is_whole => restore_key(d, words)?,
+        _ => restore_fields(d, &step)?,
     }
     if d.keyspace.long.begun.is_some() {
         // The value is built in steps. Then this command comes again, not the RESTORE, and checks the key anew.
@@ -113,6 +146,9 @@ pub(in crate::command) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome
     }
     let has_written = d.keyspace.effects.dirty > 0;
     if has_written {
+        if is_whole {
+            s.parts.keyspace.effects.instead(s.session.db, words);
+        }
         note_write(s, &step, words);
     }
     s.session.out.truncate(start);
@@ -121,6 +157,44 @@ pub(in crate::command) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome
     } else {
         "DONE"
     });
+    Ok(())
+}
+
+/// Writes the fields of a step, and journals that. Those that go come last, so that the hash is never empty.
+fn restore_fields(d: &mut Data<'_>, step: &Step<'_>) -> Outcome {
+    let (mut set, mut delete) = (
+        Vec::from([b"HSET", step.key]),
+        Vec::from([b"HDEL", step.key]),
+    );
+    for field in &step.fields {
+        match field.value {
+            Some(value) => set.extend([field.name, value]),
+            None => delete.push(field.name),
+        }
+    }
+    if set.len() > 2 {
+        hash::hset(d, &set)?;
+        d.keyspace.effects.instead(d.db, &set);
+    }
+    for field in &step.fields {
+        if let Some(deadline) = field.deadline {
+            let words = [
+                b"HPEXPIREAT",
+                step.key,
+                deadline,
+                b"FIELDS",
+                b"1",
+                field.name,
+            ];
+            field_expiry::hpexpireat(d, &words)?;
+        }
+    }
+    if delete.len() > 2 {
+        hash::hdel(d, &delete)?;
+        if d.keyspace.effects.dirty > 0 {
+            d.keyspace.effects.instead(d.db, &delete);
+        }
+    }
     Ok(())
 }
 
@@ -140,6 +214,15 @@ fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>,
         guards.sighting((step.plan, client), (db, hash), now)
     });
     let place = d.lookup_no_stats(key);
+    let entry = place.map(|place| d.keyspace.store.entry(db, place));
+    // (Guards do not hear of eviction. Some fields must not become the whole hash.)
+    let is_hash = matches!(
+        entry.and_then(|it| it.resident_object()),
+        Some(Object::Hash(_))
+    );
+    if !step.fields.is_empty() && !is_hash {
+        return Ok(Some("CHANGED"));
+    }
     let expected = match (sighting, step.expected) {
         (Sighting::Overflow, _) => {
             return Err(CommandError::text(format!(
@@ -158,7 +241,10 @@ fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>,
         (_, None) => return Ok(None),
         (_, Some(expected)) => expected,
     };
-    let found = Fingerprint::of(place.map(|place| d.keyspace.store.entry(db, place)));
+    let found = match step.fields.is_empty() {
+        true => Fingerprint::of(entry),
+        false => Fingerprint::of_fields(entry, step.fields.iter().map(|field| field.name)),
+    };
     Ok(match found {
         _ if found == expected.at(now.unix_ms()) => None,
         _ if found == step.wanted.at(now.unix_ms()) => Some("DONE"),
@@ -166,7 +252,7 @@ fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>,
     })
 }
 
-/// Journals a step, and keeps it from the guards.
+/// Journals the rest of a step, and keeps it from the guards.
 fn note_write(s: &mut Server<'_>, step: &Step<'_>, words: &[&[u8]]) {
     let (keyspace, db) = (&mut s.parts.keyspace, s.session.db);
     if let Some(guards) = keyspace.reader_mut::<Guards>() {
@@ -174,7 +260,6 @@ fn note_write(s: &mut Server<'_>, step: &Step<'_>, words: &[&[u8]]) {
         guards.is_undoing = true;
     }
     keyspace.deliver_notices();
-    keyspace.effects.instead(db, words);
     if let Some(flags) = step.flags.filter(|_| words.len() > 2) {
         // A new version: a client may have read the one in between.
         let item = ItemMeta {

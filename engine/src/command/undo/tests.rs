@@ -279,3 +279,45 @@ fn damaged_steps_are_refused() {
         says(engine, &format!("UNDO RESTORE {words}"), error);
     }
 }
+
+#[test]
+fn a_step_restores_some_fields_of_a_hash_unless_they_have_changed() {
+    let of_fields = |engine: &Engine| {
+        let store = &engine.parts.keyspace.store;
+        let found = store.find_entry(0, store.hasher().key(b"k"));
+        let names = [b"a", b"b", b"c"].into_iter().map(|name| &name[..]);
+        Fingerprint::of_fields(found.map(|it| it.1), names).text()
+    };
+    let engine = &mut engine();
+    run(engine, "HSET k a 1 b 2 other 3");
+    run(engine, "HPEXPIREAT k 4000000000000 FIELDS 1 b");
+    let (whole, wanted) = (state(engine, "k").0, of_fields(engine));
+    run(engine, "HDEL k a");
+    run(engine, "HSET k b 2 c 4");
+    let step = format!(
+        "UNDO RESTORE k undo-1 elsewhere {} {wanted} '' FIELDS 3 a 0 1 b 4000000000000 2 c -1 ''",
+        of_fields(engine)
+    );
+    for wrong in ["FIELDS 0", "FIELDS 1 a 0", "FIELDS 1 a -2 v", "FLAGS 1"] {
+        says(engine, &format!("{step} {wrong}"), "-ERR syntax");
+    }
+    run(engine, "HSET k c 5");
+    says(engine, &step, "+CHANGED");
+    run(engine, "HSET k c 4");
+    let (reply, effects) = run_and_journal(engine, NOW, &step);
+    assert_eq!(reply, "+RESTORED");
+    let expected = [
+        "MULTI",
+        "HSET k a 1 b 2",
+        "HPEXPIREAT k 4000000000000 FIELDS 1 b",
+        "HDEL k c",
+        "EXEC",
+    ];
+    assert_eq!(effects, expected);
+    assert_eq!(state(engine, "k").0, whole);
+    says(engine, &step, "+DONE");
+
+    run(engine, "DEL k");
+    let step = step.replace("elsewhere", &plan(engine));
+    says(engine, &format!("{step} EXACT"), "+CHANGED");
+}

@@ -25,6 +25,25 @@ impl Fingerprint {
         }))
     }
 
+    /// That of only these fields, if the key is a hash.
+    pub fn of_fields<'a>(
+        entry: Option<EntryRef<'_>>,
+        fields: impl Iterator<Item = &'a [u8]>,
+    ) -> Fingerprint {
+        let Some(Object::Hash(hash)) = entry.and_then(EntryRef::resident_object) else {
+            return Fingerprint::of(entry);
+        };
+        let digests = fields.filter_map(|field| {
+            let seed = xxh3_128_with_seed(field, hash.time(field).unwrap_or(0));
+            Some(seed ^ xxh3_128_with_seed(&hash.get(field)?.text(), seed as u64))
+        });
+        let deadline = entry.and_then(EntryRef::deadline).unwrap_or(0);
+        Fingerprint(Some((
+            digests.fold(0, |all, digest| all ^ digest),
+            deadline,
+        )))
+    }
+
     /// What has become of the key by this time, in Unix milliseconds, if nobody has written it.
     #[must_use]
     pub fn at(self, unix_ms: u64) -> Fingerprint {

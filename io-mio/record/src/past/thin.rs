@@ -1,6 +1,6 @@
 //! Hashes without most of their values, for a question about some fields of one that is too large to hold.
 //!
-//! A *thin* hash has all its fields and its deadline. A value that is not asked for is replaced by its digest, unless it is so
+//! A *thin* hash has all its fields, its deadline, and those of the fields that are asked for. A value that is not asked for is replaced by its digest, unless it is so
 //! short that it may be a number. So every command on the hash still works, and tells the same changes apart.
 
 use super::Key;
@@ -65,6 +65,8 @@ struct Record {
     /// Its bytes so far, until it has turned out to be a large hash.
     held: Vec<u8>,
     thin: Option<Encoder>,
+    /// As [`Thinner::deadlines`], for its fields.
+    deadlines: Vec<(usize, Vec<u8>)>,
 }
 
 impl<'a> Thinner<'a> {
@@ -87,6 +89,7 @@ impl<'a> Thinner<'a> {
             decoder,
             held: Vec::new(),
             thin: None,
+            deadlines: Vec::new(),
         });
     }
 
@@ -111,6 +114,7 @@ impl<'a> Thinner<'a> {
                     value, expire_ms, ..
                 }) if record.thin.is_some() => {
                     record.write(self.fields, value, 0, out);
+                    self.deadlines.append(&mut record.deadlines);
                     return self.deadlines.extend(expire_ms.map(|ms| record.expiry(ms)));
                 }
                 _ => return out.append(&mut record.held),
@@ -124,7 +128,13 @@ impl Record {
     fn write(&mut self, fields: Fields<'_>, value: Value, left: u64, out: &mut Vec<u8>) {
         let pairs = match value {
             Value::Hash(pairs) => pairs,
-            Value::HashTimed(pairs) => pairs.into_iter().map(|it| (it.0, it.1)).collect(),
+            Value::HashTimed(pairs) => {
+                for (field, _, unix_ms) in pairs.iter().filter(|it| fields.0.contains(&it.0[..])) {
+                    let request = unix_ms.map(|ms| self.field_expiry(field, ms));
+                    self.deadlines.extend(request);
+                }
+                pairs.into_iter().map(|it| (it.0, it.1)).collect()
+            }
             _ => Vec::new(),
         };
         self.held = Vec::new();
@@ -140,6 +150,20 @@ impl Record {
             encoder.pair(field, &fields.value(field, value));
         }
         out.extend_from_slice(&encoder.take());
+    }
+
+    fn field_expiry(&self, field: &[u8], unix_ms: u64) -> (usize, Vec<u8>) {
+        let (mut request, time) = (Vec::new(), unix_ms.to_string());
+        let words = [
+            b"HPEXPIREAT",
+            &self.name[..],
+            time.as_bytes(),
+            b"FIELDS",
+            b"1",
+            field,
+        ];
+        write_command(&mut request, &words);
+        (self.db, request)
     }
 
     fn expiry(&self, unix_ms: u64) -> (usize, Vec<u8>) {

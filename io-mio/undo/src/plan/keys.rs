@@ -1,5 +1,6 @@
 //! The items for keys. Each key is looked at in three places: where it was right, after the last chosen change, and at the end.
 
+use super::fields::NamedFields;
 use super::items::{Action, Draft, Item};
 use super::pass::Pass;
 use super::share::{KeySet, Share};
@@ -37,10 +38,17 @@ struct Look {
 }
 
 impl Look {
-    fn of(state: &mut State<'_>) -> Result<Look> {
+    fn of(state: &mut State<'_>, fields: &NamedFields) -> Result<Look> {
         let Some(kind) = state.kind() else {
             return Ok(Look::default());
         };
+        if let Some(part) = fields.part_of(state) {
+            return Ok(Look {
+                fingerprint: part.fingerprint(state),
+                kind,
+                ..Look::default()
+            });
+        }
         let (db, name) = (state.key().db, state.key().name.to_vec());
         Ok(Look {
             fingerprint: Fingerprint::of(state.engine().entry(db, &name)),
@@ -105,6 +113,7 @@ pub fn add(
         let mut planner = Planner {
             past,
             selector,
+            from: choice.from,
             pass,
             draft,
             linked,
@@ -122,6 +131,7 @@ pub fn add(
     let mut planner = Planner {
         past,
         selector,
+        from: choice.from,
         pass,
         draft,
         linked: BTreeMap::new(),
@@ -161,6 +171,8 @@ fn check_whole_databases(selector: &Selector<'_>, pass: &Pass) -> Result {
 struct Planner<'a, 'b> {
     past: &'a Past,
     selector: &'a Selector<'a>,
+    /// Where the pass has begun.
+    from: Point,
     pass: &'a Pass,
     draft: &'a mut Draft<'b>,
     /// Keys that are linked to one that a change names: a time series and its compactions.
@@ -177,6 +189,32 @@ impl Planner<'_, '_> {
     }
 
     fn add_named(&mut self, keys: &[(Key<'_>, &Track)]) -> Result {
+        let (whole, mut is_done) = (&NamedFields::default(), vec![false; keys.len()]);
+        match self.add_states(keys, whole, &mut |at| is_done[at] = true) {
+            Err(failure) if failure.is_out_of_memory() => {
+                let left = keys.iter().zip(is_done).filter(|(_, is_done)| !is_done);
+                let left = Vec::from_iter(left.map(|(key, _)| *key));
+                let range = (self.from, self.selector.request.overwrites);
+                let fields = NamedFields::find(self.past, &left, range)?;
+                let (hashes, others): (Vec<_>, Vec<_>) =
+                    left.into_iter().partition(|it| fields.has(it.0));
+                if hashes.is_empty() {
+                    return Err(failure);
+                }
+                self.add_states(&others, whole, &mut |_| {})?;
+                self.add_states(&hashes, &fields, &mut |_| {})
+            }
+            outcome => outcome,
+        }
+    }
+
+    /// Looks at keys, and calls `note_done` with the index of each that it has decided on.
+    fn add_states(
+        &mut self,
+        keys: &[(Key<'_>, &Track)],
+        fields: &NamedFields,
+        note_done: &mut dyn FnMut(usize),
+    ) -> Result {
         let ends = keys
             .iter()
             .enumerate()
@@ -186,10 +224,10 @@ impl Planner<'_, '_> {
         let (places, points): (Vec<_>, Vec<_>) = ends.chain(afters).unzip();
         let mut since = vec![Since::default(); keys.len()];
         let (past, mut outcome) = (self.past, Ok(()));
-        past.states(&points, &mut |index, mut state| {
+        fields.states(past, &points, &mut |index, mut state| {
             let Since { after, end } = &mut since[places[index]];
             let place = if index < keys.len() { end } else { after };
-            outcome = Look::of(&mut state).map(|look| *place = look);
+            outcome = Look::of(&mut state, fields).map(|look| *place = look);
             outcome.is_ok()
         })?;
         outcome?;
@@ -200,10 +238,11 @@ impl Planner<'_, '_> {
             .iter()
             .map(|(key, track)| (*key, track.wanted(overwrites).expect("it was chosen")));
         let mut outcome = Ok(());
-        past.states(&Vec::from_iter(points), &mut |at, mut state| {
+        fields.states(past, &Vec::from_iter(points), &mut |at, mut state| {
             let (key, track) = keys[at];
             self.note_links(&state, track);
-            outcome = self.decide(key, track, Some(&mut state), since[at]);
+            let decided = self.decide((key, track), Some(&mut state), since[at], fields);
+            outcome = decided.map(|()| note_done(at));
             outcome.is_ok()
         })?;
         outcome
@@ -250,6 +289,7 @@ impl Planner<'_, '_> {
             })?;
             outcome
         };
+        let whole = &NamedFields::default();
         let is_flushed = track.last.is_some_and(|it| it.is_flush);
         let is_as_left =
             track.later.is_none() && !track.has_gap && (is_flushed || request.to.is_none());
@@ -263,7 +303,7 @@ impl Planner<'_, '_> {
         };
         if let Some(after) = self.after(track) {
             walk(after, &mut |key, state, share| {
-                let after = Look::of(state)?;
+                let after = Look::of(state, whole)?;
                 let end = if is_as_left { after } else { Look::default() };
                 note(key, share, &|it| *it = Since { after, end });
                 Ok(())
@@ -271,7 +311,7 @@ impl Planner<'_, '_> {
         }
         if !is_as_left {
             walk(Point::End, &mut |key, state, share| {
-                let end = Look::of(state)?;
+                let end = Look::of(state, whole)?;
                 note(key, share, &|it| it.end = end);
                 Ok(())
             })?;
@@ -279,25 +319,26 @@ impl Planner<'_, '_> {
         walk(wanted, &mut |key, state, _| {
             let since = since.remove(&key).unwrap_or_default();
             let (db, name) = (key.0, &key.1);
-            self.decide(Key { db, name }, track, Some(state), since)
+            self.decide((Key { db, name }, track), Some(state), since, whole)
         })?;
-        (since.iter())
-            .try_for_each(|((db, name), it)| self.decide(Key { db: *db, name }, track, None, *it))
+        (since.iter()).try_for_each(|((db, name), it)| {
+            self.decide((Key { db: *db, name }, track), None, *it, whole)
+        })
     }
 
     /// Adds the item that a key needs, if any. `state` is the key as it should be.
     fn decide(
         &mut self,
-        key: Key<'_>,
-        track: &Track,
+        (key, track): (Key<'_>, &Track),
         mut state: Option<&mut State<'_>>,
         since: Since,
+        fields: &NamedFields,
     ) -> Result {
         let request = self.selector.request;
         let (rights, now_ms) = (&request.question.rights, request.question.now.unix_ms());
         let right = state
             .as_deref_mut()
-            .map(Look::of)
+            .map(|state| Look::of(state, fields))
             .transpose()?
             .unwrap_or_default();
         let after = request.to.is_none().then_some(since.after);
@@ -367,7 +408,11 @@ impl Planner<'_, '_> {
         let mut step = self.draft.step(subcommand, Some(key.name));
         step.extend([request.question.plan.clone(), expected].map(Vec::from));
         if let Some(state) = state {
-            step.extend([wanted.fingerprint.text().into(), dump(state)?]);
+            step.push(wanted.fingerprint.text().into());
+            match fields.part_of(state) {
+                Some(part) => step.extend(part.words(state)?),
+                None => step.push(dump(state)?),
+            }
             let flags = state.item().map(|item| item.flags.to_string());
             step.extend(flags.into_iter().flat_map(|it| ["FLAGS".into(), it.into()]));
         }

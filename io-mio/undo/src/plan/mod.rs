@@ -3,9 +3,11 @@
 //! One pass through the changes, from the first chosen one to the end, gives each key a [`track`]: at which point it was right,
 //! and who has written it since. [`keys`] and [`definitions`] then compare the values at these points, and write [`items`] to a
 //! file. The engine notes all keys that are written after the pass, so none is missed. Many keys are divided into
-//! [shares](share), each with a pass of its own.
+//! [shares](share), each with a pass of its own. Of a hash that is too large to copy, only the [`fields`] are looked at that
+//! changes name.
 
 mod definitions;
+mod fields;
 mod items;
 mod keys;
 mod pass;
