@@ -1,8 +1,8 @@
 //! Makes writes wait while what they leave behind would take the process beyond `maxmemory` and its headroom: the journal
 //! that the disk has not taken yet, and the old content of values that a snapshot or a long command still needs.
 //!
-//! Both go by themselves, so nothing is evicted or refused for them. Reads go on, and the connections of clients that wait
-//! are not read.
+//! Both go by themselves, so nothing is evicted or refused for them. Reads go on. The connections of clients that wait are
+//! not read, nor is a replica's link to its primary.
 //!
 //! Writes also wait while they would take the disk space that a rewrite of the append-only file needs.
 //!
@@ -81,14 +81,6 @@ impl Engine {
             );
             parts.log(LogLevel::Warning, text);
         }
-    }
-
-    /// Whether a replica should not read its primary's stream now. It does while it writes its first base or snapshot, which may take
-    /// longer than the primary waits.
-    pub(super) fn replica_waits_for_memory(&self) -> bool {
-        self.parts.is(Conditions::BACKPRESSURE)
-            && !self.parts.persistence.writes_first_base()
-            && !self.parts.replication.is_unsaved()
     }
 
     /// (If the disk fails, writes are refused instead.)

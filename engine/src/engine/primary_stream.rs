@@ -10,7 +10,7 @@ use crate::command::slots_to_trim;
 use crate::config::PropagationErrorBehavior;
 use crate::data::long::Allowed;
 use crate::exec::long::{self, inner};
-use crate::exec::parts::Parts;
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::propagated::{Origin, fatal_disk_error, fatal_error, keep_transaction};
 use crate::exec::request::Request;
 use crate::exec::selection::MissingDb;
@@ -116,7 +116,7 @@ impl Engine {
     pub(super) fn stream_has_piled_up(&self) -> bool {
         let is_full = |link: &PrimaryStream| link.bytes.len() - link.applied >= HELD_BYTES;
         self.parts.long.holds_stream() && self.primary_stream.as_ref().is_some_and(is_full)
-            || self.replica_waits_for_memory()
+            || self.parts.is(Conditions::BACKPRESSURE)
     }
 
     /// Applies at once what waits for a long write: the stream is about to end, and the primary may be gone.

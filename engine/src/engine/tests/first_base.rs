@@ -157,3 +157,22 @@ fn a_replica_that_must_not_ignore_disk_errors_exits_at_the_next_write() {
         assert_eq!(node.exited, exit_code);
     }
 }
+
+#[test]
+fn the_stream_waits_while_a_slow_disk_takes_the_new_data() {
+    let settings = config("appendonly yes\nmaxmemory 10mb");
+    let mut node = Node::start(settings, Disk::default());
+    let primary = synchronise(&mut node);
+    let mut write = alloc::vec::Vec::new();
+    crate::resp::write_command(&mut write, &[b"SET", b"k", &b"x".repeat(1 << 20)]);
+    let mut sent = 0;
+    while node.engine.room(primary, 1) > 0 && sent < 20 {
+        node.receive(primary, &write);
+        sent += 1;
+    }
+    assert!((12..15).contains(&sent), "{sent}");
+    node.hold = false;
+    node.advance(200);
+    assert!(node.engine.room(primary, 1) > 0);
+    assert_eq!(node.info("master_link_status"), "up");
+}
