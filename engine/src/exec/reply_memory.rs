@@ -120,7 +120,7 @@ pub(super) fn transaction_bytes_max(parts: &Parts, multi: &Multi, db: usize) -> 
 pub(super) fn must_read_first(parts: &Parts, session: &Session) -> bool {
     let maxmemory = parts.config.maxmemory;
     let is_short_of_memory = maxmemory > 0
-        && parts.sessions.clients.weight() > margin(maxmemory) / 2
+        && parts.sessions.clients.weight() > margin(maxmemory)
         && evict::used(parts) + margin(maxmemory) > maxmemory;
     // (A blocked command is executed again here, and a prepared write would lose its result.)
     let is_new = session.blocked.is_none() && parts.keyspace.long.prepared.is_none();

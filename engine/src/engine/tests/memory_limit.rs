@@ -279,7 +279,7 @@ fn the_requests_of_a_client_that_does_not_read_wait_until_it_does() {
     let mut node = with_large_values("");
     node.receive(client(1), "HGET h 1\r\n".repeat(2000).as_bytes());
     node.advance(100);
-    assert!(unread_bytes(&node) < 8 * MB, "{}", unread_bytes(&node));
+    assert!(unread_bytes(&node) < 14 * MB, "{}", unread_bytes(&node));
     assert!(is_read(&node));
     assert_eq!(node.run("HLEN h"), ":1000");
     assert_eq!(read_all(&mut node).matches("$15000\r\n").count(), 2000);
