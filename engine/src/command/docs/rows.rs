@@ -417,7 +417,7 @@ pub(super) const CORE: &[Doc] = &[
     doc("UNDO HELP", "0.1.0", "server", "O(1)", "Lists the subcommands of UNDO.", ""),
     doc("UNDO NEXT", "0.1.0", "server", "O(N) with N items.", "Gives the next items of a plan, with the commands that carry them out.", "plan cursor [COUNT count] [BRIEF] [KEPT]"),
     doc("UNDO PLAN", "0.1.0", "server", "O(N) with N recorded changes, on a thread of its own.", "Works out what takes recorded changes back, without changing anything.", "[KEY pattern [KEY pattern ...]] [NAME name [NAME name ...]] [DB index=integer] [CLIENT who] [COMMAND command] [SINCE since-microseconds=integer] [UNTIL until-microseconds=integer] [CHANGE change] [TO time-or-id] [OVERWRITE] [LABEL label]"),
-    doc("UNDO RESTORE", "0.1.0", "server", "O(N) with N elements.", "A step of a plan: restores a key unless it has changed.", "key label plan expected wanted payload [EXACT] [FLAGS flags=integer]").system(),
+    doc("UNDO RESTORE", "0.1.0", "server", "O(N) with N elements.", "A step of a plan: restores a key unless it has changed.", "key label plan expected wanted payload [EXACT] [FLAGS flags=integer] [fields: FIELDS numfields=integer <data: field deadline=integer value> [data ...]]").system(),
     doc("UNDO WATCH", "0.1.0", "server", "O(1)", "Notes which keys are written, for the steps of another server's plan.", "").system(),
     doc("UNLINK", "4.0.0", "generic", "O(1) for each key; memory is freed afterwards.", "Removes keys and frees their memory later.", "key [key ...]"),
     doc("UNSUBSCRIBE", "2.0.0", "pubsub", "O(N) with N channels.", "Ends listening to channels, or to all of them.", "[channel [channel ...]]"),
