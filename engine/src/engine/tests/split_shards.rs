@@ -8,6 +8,7 @@ use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, Says, claim, pong};
 use super::replica::snapshot;
 use crate::cluster::bus::{self, Body, Packet};
 use crate::cluster::node::{Flags, NodeId};
+use crate::moves;
 use reprise_test_disk::{Disk, Loss};
 
 const GROUP_SHARDS: &str = "appendonly yes\ngroup-shards yes";
@@ -236,6 +237,34 @@ fn a_leader_that_has_only_found_taken_slots_in_its_data_defends_them() {
     pair.answer_for(200, &claim(OTHER, "3300 8000-16383", 9, OTHER));
     let me = pair.node.engine.parts.in_cluster().nodes().me();
     assert_eq!((me.slots.text(), me.config_epoch), ("0-7999".into(), 10));
+}
+
+/// The slot's mark would be in no journal that the leader has.
+#[test]
+fn a_primary_that_does_not_lead_its_group_opens_no_slot() {
+    // It founds no group while replies wait for a replica that would be no member.
+    for (settings, leads) in [("min-replicas-to-ack 1", false), ("", true)] {
+        let mut pair = Pair::with_replica_of(ME, &format!("{GROUP_SHARDS}\n{settings}"));
+        assert_eq!(pair.node.info("group_state") == "leader", leads);
+        let reply = (pair.node).run(&format!("CLUSTER SETSLOT 3300 MIGRATING {OTHER}"));
+        let is_open = pair.node.engine.parts.in_cluster().is_open(3300);
+        assert_eq!(is_open, leads, "{reply}");
+    }
+}
+
+/// After a restart, the slot's new owner may be of this shard and lack the keys.
+#[test]
+fn a_leader_keeps_the_keys_of_a_lost_slot_until_its_owner_has_named_another_shard() {
+    let mut pair = Pair::new(GROUP_SHARDS);
+    assert_eq!(pair.node.run("SET {b}old 1"), "+OK");
+    assert_eq!(pair.node.run("CLUSTER DELSLOTS 3300"), "+OK");
+    let parts = &mut pair.node.engine.parts;
+    parts.in_cluster_mut().keep_loaded_keys(&[3300]);
+    moves::trim(&mut moves::Context::of(parts), [3300].into_iter());
+    pair.answer_for(500, &claim(OTHER, "8000-16383", 1, OTHER));
+    assert!(pair.has_keys_in(3300));
+    pair.answer_for(500, &claim(OTHER, "3300 8000-16383", 3, OTHER));
+    assert!(!pair.has_keys_in(3300));
 }
 
 /// A replica of the primary of the slots from 8000 on, which is the only one, just after its start.
