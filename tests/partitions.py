@@ -5,7 +5,7 @@ Each program that is named gets a network namespace with a server, a sentinel an
 beside it for the primary, so it goes on writing to a deposed one, and appends numbered elements to a list of its own.
 At the end every acknowledged element is looked up on every server.
 
-With --group the servers are a declared group, without sentinels, and each client uses the member beside it. It also reads
+With --group the servers are a group, without sentinels, and each client uses the member beside it. It also reads
 how long the others' lists are. --history writes down reads and writes of shared keys, for a checker of linearizability.
 With --shards, six or more servers are a cluster with group-shards that forwards commands, and whose slots move all the time.
 
@@ -296,7 +296,7 @@ def run(hosts: list[Host], options: argparse.Namespace) -> bool:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("programs", nargs="+", help="a server program for each host; the first is the primary")
-    parser.add_argument("--group", action="store_true", help="a declared group instead of sentinels")
+    parser.add_argument("--group", action="store_true", help="a group instead of sentinels")
     parser.add_argument("--witness", action="store_true", help="its last member is a witness")
     parser.add_argument("--shards", action="store_true", help="a cluster whose shards are groups; it needs redis-cli")
     parser.add_argument("--history", metavar="FILE", help="where the group's reads and writes of shared keys are written")

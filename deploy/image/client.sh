@@ -83,7 +83,7 @@ field() { printf '%s\n' "$2" | sed -n "s/^$1://p"; }
 # pair NAME TEXT: the values in a reply whose lines are names and values in turn.
 pair() { printf '%s\n' "$2" | awk -v name="$1" 'wanted { print } { wanted = !wanted && $0 == name }'; }
 
-# is_member INFO: whether that server is in a declared group.
+# is_member INFO: whether that server is in a group.
 is_member() { [ -n "$(field group_has_leader "$1")" ]; }
 
 # has_vote INFO: whether that member counts for writes and elections.

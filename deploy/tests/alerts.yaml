@@ -71,7 +71,7 @@ tests:
           - {labels: '{alertname="RepriseClusterPrimaryAlone",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseCertificateExpiring",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseCertificateExpired",instance="sick"}', value: 1}
-  - name: declared groups
+  - name: groups
     interval: 1m
     input_series:
       # A member is gone. Only the leader reports that.

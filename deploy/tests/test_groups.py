@@ -1,4 +1,4 @@
-"""Declared groups: in the image, the Compose file, the chart and the Debian package."""
+"""Groups: in the image, the Compose file, the chart and the Debian package."""
 
 import re
 import shlex

@@ -262,7 +262,7 @@ pub fn bus(data: &[u8]) {
     }
 }
 
-/// What the members of a replication group send and store: each text must be the same after it was written again.
+/// What the members of a group send and store: each text must be the same after it was written again.
 pub fn group(data: &[u8]) {
     crate::replication::round_trips(data);
 }

@@ -219,14 +219,14 @@ impl Engine {
         !self.parts.replication.following() && !crate::exec::slot_ledger::leads(&self.parts)
     }
 
-    /// Its part in a declared group.
+    /// Its part in a group.
     pub fn group_probe(&self, now: Now) -> Option<GroupProbe> {
-        self.parts.replication.declared_group().probe(now)
+        self.parts.replication.group().probe(now)
     }
 
-    /// Its declared group, as `GROUP STATUS` shows it.
+    /// Its group, as `GROUP STATUS` shows it.
     pub fn group_view(&self, now: Now) -> GroupView {
-        self.parts.replication.declared_group().view(now)
+        self.parts.replication.group().view(now)
     }
 
     /// Whether the append-only file is on, has its base, and has had no failed sync in an older increment.

@@ -66,7 +66,7 @@ pub struct Turn<'a> {
     stalled: bool,
     /// The number of commands executed before this turn.
     processed: u64,
-    /// In a declared group: from when on scripts and transactions [`rest`], in monotonic microseconds.
+    /// In a group: from when on scripts and transactions [`rest`], in monotonic microseconds.
     rest_us: Option<u64>,
 }
 
@@ -162,7 +162,7 @@ impl<'a> Turn<'a> {
     #[inline]
     fn is_time_to_rest(&mut self, now: Now) -> bool {
         let parts = &self.engine.parts;
-        parts.replication.declared_group().is_active()
+        parts.replication.group().is_active()
             && now.mono_us
                 >= *(self.rest_us).get_or_insert_with(|| now.mono_us + rest::period_us(parts))
     }

@@ -1,4 +1,4 @@
-//! Faults that wait for a moment in the life of a declared group or in a full synchronisation, and strike a node by its part in it.
+//! Faults that wait for a moment in the life of a group or in a full synchronisation, and strike a node by its part in it.
 
 use crate::faults::Fault;
 use crate::probe::GroupProbe;

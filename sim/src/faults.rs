@@ -318,14 +318,14 @@ pub enum Fault {
         /// How long.
         for_us: u64,
     },
-    /// NODE-4: a member of a declared group dies, and restarts with no file but `group.conf`.
+    /// NODE-4: a member of a group dies, and restarts with no file but `group.conf`.
     LoseData {
         /// Which node.
         node: u16,
         /// How long it stays down.
         for_us: u64,
     },
-    /// Another fault waits for the next such moment at any member of a declared group.
+    /// Another fault waits for the next such moment at any member of a group.
     Aimed {
         /// The moment.
         moment: Moment,
@@ -349,7 +349,7 @@ pub enum Fault {
         /// How long it lasts.
         for_us: u64,
     },
-    /// OP-1, OP-3: the operator gives the leader of a declared group an order about a node.
+    /// OP-1, OP-3: the operator gives the leader of a group an order about a node.
     Order {
         /// The order.
         order: Order,

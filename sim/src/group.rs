@@ -1,4 +1,4 @@
-//! Draws worlds of the kind `group`: the members of a declared group, perhaps a spare server, and an operator who changes them.
+//! Draws worlds of the kind `group`: the members of a group, perhaps a spare server, and an operator who changes them.
 //!
 //! The founders come first, and a witness is the last of them. With [`Durability::All`] the world leaves out the faults
 //! that go beyond what a group [promises](crate::checkers::losses).

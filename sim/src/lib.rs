@@ -23,7 +23,7 @@
 //! | [`faults`], [`layout`], [`plan`], [`scenario`] | a whole world as plain data, drawn from a seed |
 //! | [`fault_kind`], [`switches`] | the faults and invariants that a run can leave out |
 //! | [`resharding`], [`varied`] | kinds of worlds that build on those |
-//! | [`group`], [`aim`] | worlds with a declared group, and faults that wait for its elections and changes |
+//! | [`group`], [`aim`] | worlds with a group, and faults that wait for its elections and changes |
 //! | [`members`] | nodes of a cluster that are reset, or change their addresses |
 //! | [`more_clients`], [`tuning`] | further clients, settings and orders, for worlds of any kind |
 //! | [`blunders`] | any orders to any nodes |

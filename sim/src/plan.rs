@@ -44,7 +44,7 @@ pub enum Kind {
     VariedReplicated,
     /// As `Cluster`, in many shapes and with more of what may happen: see [`varied`](crate::varied).
     VariedCluster,
-    /// A declared group: see [`group`](crate::group).
+    /// A group: see [`group`](crate::group).
     Group,
     /// A cluster whose shards are groups, and whose slots move: see [`shards`](crate::shards).
     Shards,

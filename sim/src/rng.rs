@@ -82,7 +82,7 @@ pub enum Concern {
     Tuning(u16),
     /// One of the variations that other kinds have from the varied ones, by its number.
     LentVariation(u16),
-    /// One of the variations of worlds with a declared group, by its number.
+    /// One of the variations of worlds with a group, by its number.
     GroupVariation(u16),
     /// One of the things that operators tune in those, by its number.
     GroupTuning(u16),

@@ -146,7 +146,7 @@ pub fn add(mut plan: Plan) -> Plan {
     plan
 }
 
-/// Adds some of those that concern a declared group.
+/// Adds some of those that concern a group.
 pub(crate) fn add_for_group(plan: &mut Plan, _: &mut Rng) {
     let variations: [(u64, Variation); 9] = [
         (150, add_settings),

@@ -151,18 +151,18 @@ fn sentinels_agree_on_a_primary() {
 }
 
 #[test]
-fn a_declared_group_is_like_one_server_and_needs_no_operator() {
+fn a_group_is_like_one_server_and_needs_no_operator() {
     let marks = [
         "cluster.new-address",
         "core.served",
-        "declared.changed",
-        "declared.handed-over",
-        "declared.joined",
-        "declared.recovered",
-        "declared.renamed",
-        "declared.restored",
-        "declared.stalled",
-        "declared.stepped-down",
+        "group.changed",
+        "group.handed-over",
+        "group.joined",
+        "group.recovered",
+        "group.renamed",
+        "group.restored",
+        "group.stalled",
+        "group.stepped-down",
         "disk.wiped",
     ];
     check_worlds(Kind::Group, 150, &marks);
@@ -173,9 +173,9 @@ fn shards_that_are_groups_lose_nothing_and_survive_any_one_failure() {
     let marks = [
         "cluster.won",
         "core.served",
-        "declared.changed",
-        "declared.handed-over",
-        "declared.stepped-down",
+        "group.changed",
+        "group.handed-over",
+        "group.stepped-down",
         "disk.wiped",
         "group.member-moved",
     ];

@@ -1,8 +1,6 @@
-//! A plain client at any member of a declared group works as at a single server.
+//! A plain client at any member of a group works as at a single server.
 
-use crate::declared_group::{
-    address, addresses, configure, group_of, info, is_whole, leader, plain,
-};
+use crate::group::{address, addresses, configure, group_of, info, is_whole, leader, plain};
 use reprise_tests::resp::command;
 use reprise_tests::server::{Launch, free_port};
 use reprise_tests::wait::{SOON, eventually, until};

@@ -1,7 +1,7 @@
 //! Data of released versions can be loaded, and again after it was rewritten. The README in `tests/released/` describes
 //! the data. Redis 7.0 cannot read the folders with expiry of hash fields.
 
-use crate::declared_group::{addresses, configure};
+use crate::group::{addresses, configure};
 use reprise_tests::cluster::Cluster;
 use reprise_tests::files::{settle, with_aof};
 use reprise_tests::server::{Launch, RELEASED_GROUP_PORTS, free_port, replay, subject_is_oracle};

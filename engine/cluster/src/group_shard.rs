@@ -1,4 +1,4 @@
-//! `group-shards`: the nodes of a shard are a replication group, and elect their leader themselves.
+//! `group-shards`: the nodes of a shard are a group, and elect their leader themselves.
 //!
 //! The group decides who has the data, so the cluster only follows it: the leader claims the slots of its group's other
 //! nodes. It asks the primaries for their votes, which tells it if its map is old; without them it claims the slots all

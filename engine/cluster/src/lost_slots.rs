@@ -1,7 +1,7 @@
 //! The keys of slots that a primary has lost to a newer claim.
 //!
 //! They are deleted, here and on the replicas, if the new owner is of another shard. One of our shard may have been elected
-//! without them: in a replication group it then fetches them before it serves. We may hear of its claim from a third node,
+//! without them, so that ours are the only copy. We may hear of its claim from a third node,
 //! and not know its shard, or only the one that it had before. So in doubt the keys stay until that node names its shard.
 
 use super::bus::{Extension, Header, MessageFlags};
@@ -54,7 +54,7 @@ impl Cluster {
         if header.config_epoch < node.config_epoch {
             return;
         }
-        // (Redis 7.0 names no shard, and fetches no data.)
+        // (Redis 7.0 names no shard.)
         let is_named = extensions.iter().any(|e| matches!(e, Extension::Shard(_)));
         if node.has_said(MessageFlags::REPRISE) && !is_named {
             return;

@@ -182,7 +182,7 @@ impl Cluster {
 
     /// Claims the slots whose import the primary before us has completed, without our hearing its claim in time.
     /// That one may be back, with nothing but these slots. Of two primaries of one shard, the later one is the leader of
-    /// its replication group; without a group, only an election that this process has won tells.
+    /// its group; without a group, only an election that this process has won tells.
     fn complete_imports(&mut self, now: Now, leads_group: bool) {
         let (me, table) = (self.nodes.my_key(), &self.nodes.slots);
         let is_predecessor = |node| {
@@ -272,7 +272,7 @@ impl Cluster {
         }
     }
 
-    /// For a primary that does not lead its replication group: if it has been replaced, and is left with slots whose keys
+    /// For a primary that does not lead its group: if it has been replaced, and is left with slots whose keys
     /// have all moved away, hands them over to their targets and follows its successor.
     ///
     /// The successor has not claimed them because it has heard a target's claim, which a failover there has undone since.

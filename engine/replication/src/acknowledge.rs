@@ -35,13 +35,13 @@ impl Replication {
     pub fn allowed_replies(&self) -> u64 {
         // Those that waited when we became a replica must never leave. During a reload it takes long until they are dropped.
         let is_demotion = |action: &Action| matches!(action, Action::Demoted);
-        let is_declared = self.group.is_active();
-        if (self.settings.min_replicas_to_ack > 0 || is_declared)
+        let is_member = self.group.is_active();
+        if (self.settings.min_replicas_to_ack > 0 || is_member)
             && self.out.0.iter().any(is_demotion)
         {
             return 0;
         }
-        if is_declared {
+        if is_member {
             return self.group.committed();
         }
         match self.waits_for_replicas() && self.acknowledgements.alone_since_us.is_none() {

@@ -30,7 +30,7 @@
 //! - The **stream** arrives as [`Action::Stream`]. The engine executes complete commands and reports them, outside
 //!   MULTI, with [`Replication::applied`]. Only then are the bytes added to our journal and acknowledged. Report
 //!   executed commands before the link's end: bytes that were not applied by then are dropped and requested again.
-//! - **Groups** (`group/`): call [`Replication::update_declared_group`] between turns, and pass on
+//! - **Groups** (`group/`): call [`Replication::update_group`] between turns, and pass on
 //!   [`Replication::poll_group_disk`]. Snapshots carry [`Replication::stamp`], and marks go to [`Replication::apply_mark`].
 //! - While [`Replication::following`] is true, append nothing else to the journal: a replica adds no writes of its
 //!   own.
@@ -59,13 +59,13 @@ pub use acknowledge::to_acknowledge;
 pub use actions::{Action, RdbInfo, Settings, Stats};
 pub use failover::FailoverRequest;
 #[cfg(feature = "verify")]
-pub use group::declared::GroupProbe;
-pub use group::declared::{
-    Declared, Facts, GroupEvent, GroupOrder, GroupSettings, GroupView, MemberView, NOT_LEADER,
-    Shard, ShardRole, forgotten_membership,
-};
+pub use group::GroupProbe;
 #[cfg(feature = "verify")]
 pub use group::fuzz::round_trips;
+pub use group::{
+    Facts, Group, GroupEvent, GroupOrder, GroupSettings, GroupView, MemberView, NOT_LEADER, Shard,
+    ShardRole, forgotten_membership,
+};
 pub use group::{mark_command, mark_text};
 pub use id::{Ids, ReplId};
 pub use info::{ReplicaRole, Role};
@@ -100,7 +100,7 @@ struct Context<'a> {
     now: Now,
     settings: &'a Settings,
     ids: &'a mut Ids,
-    group: &'a mut Declared,
+    group: &'a mut Group,
     journal: &'a mut Journal,
     stats: &'a mut Stats,
     out: &'a mut Outbox,
@@ -126,7 +126,7 @@ pub struct Replication {
     synced: Option<u64>,
     failover: Option<failover::Failover>,
     acknowledgements: acknowledge::Acknowledgements,
-    group: Declared,
+    group: Group,
     unapplied: Option<unapplied::Unapplied>,
     /// See [`Replication::take_note_change`].
     note_has_changed: bool,
@@ -146,7 +146,7 @@ impl Replication {
             synced: None,
             failover: None,
             acknowledgements: Default::default(),
-            group: Declared::new(seed),
+            group: Group::new(seed),
             unapplied: None,
             note_has_changed: false,
         }

@@ -710,7 +710,7 @@ impl Serving {
 
     /// Sends each link the journal, as far as its output buffer allows.
     pub fn pump(&mut self, cx: &mut Context<'_>) {
-        // (Members of a declared group acknowledge unasked.)
+        // (Members of a group acknowledge unasked.)
         let asks = cx.settings.min_replicas_to_ack > 0 && !cx.group.is_active();
         if asks && !cx.following && !self.links.is_empty() {
             if cx.journal.end() == 0 && !self.hold_stream {

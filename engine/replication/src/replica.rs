@@ -74,10 +74,10 @@ pub(super) struct LoadFailures {
 /// The link to our primary.
 #[derive(Debug)]
 pub(super) struct Following {
-    /// Empty for a member of a declared group that has no leader.
+    /// Empty for a member of a group that has no leader.
     host: String,
     port: u16,
-    /// In a declared group: the primary's term. Another term needs another handshake.
+    /// In a group: the primary's term. Another term needs another handshake.
     pub term: Option<Term>,
     /// In a cluster: the capabilities that name the primary and us.
     pub node_names: Option<[String; 2]>,

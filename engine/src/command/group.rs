@@ -40,7 +40,7 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR This is not the server that you mean",
         ));
     }
-    let group = s.parts.replication.declared_group_mut();
+    let group = s.parts.replication.group_mut();
     let status = match meant.filter(Endpoint::is_witness) {
         Some(address) => group.answer_as_witness(s.now, &address, args[2]),
         None => (group.hear(s.now, None, args[2])).map(|()| group.next_status(s.now)),
@@ -72,7 +72,7 @@ pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         .ok()
         .filter(|db| *db < databases);
     let db = db.ok_or(CommandError::fixed("ERR DB index is out of range"))?;
-    if !s.parts.replication.declared_group().is_active() || s.session.is(alert::TRUSTED) {
+    if !s.parts.replication.group().is_active() || s.session.is(alert::TRUSTED) {
         return Err(STARTING);
     }
     super::cluster_moves::act_for(s, args[4], "leader")?;
@@ -88,7 +88,7 @@ pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `GROUP STATUS`.
 pub(crate) fn status(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     need_group(s)?;
-    let view = s.parts.replication.declared_group().view(s.now);
+    let view = s.parts.replication.group().view(s.now);
     let out = &mut s.session.out;
     out.map(9);
     text_field(out, "state", Some(view.state));
@@ -204,7 +204,7 @@ pub(super) fn endpoint(word: &[u8]) -> Result<Endpoint, CommandError> {
 pub(super) fn order(s: &mut Server<'_>, order: GroupOrder) -> Outcome {
     need_group(s)?;
     let replication = &mut s.parts.replication;
-    if !replication.declared_group().has_started() || s.session.is(alert::TRUSTED) {
+    if !replication.group().has_started() || s.session.is(alert::TRUSTED) {
         return Err(STARTING);
     }
     replication.order_group(s.now, s.session.id, order);

@@ -38,7 +38,7 @@ pub(crate) fn prove(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// The addresses that lead to this server. A proof for any other was passed on by whoever holds that one.
 fn own_addresses(s: &Server<'_>) -> Vec<String> {
-    let seat = s.parts.replication.declared_group().own_seat();
+    let seat = s.parts.replication.group().own_seat();
     let mut addresses = Vec::from_iter(seat.map(|seat| address_name(&seat.host, seat.port)));
     if let Address::Ip(local) = &s.session.local {
         let config = &s.parts.config;

@@ -1,4 +1,4 @@
-//! SENTINEL at a member of a declared group, which answers as a sentinel of that group would.
+//! SENTINEL at a member of a group, which answers as a sentinel of that group would.
 //!
 //! The leader is the primary, the others with data are its replicas, and all members are sentinels. During an election a
 //! member names the last leader, as Sentinel does, and marks it as down if that takes long: clients try again. When it has been
@@ -72,7 +72,7 @@ pub(crate) fn sentinels(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `SENTINEL CKQUORUM name`.
 pub(crate) fn ckquorum(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     check_name(s, args)?;
-    let view = s.parts.replication.declared_group().view(s.now);
+    let view = s.parts.replication.group().view(s.now);
     let is_usable = |m: &&MemberView| m.is_present && m.votes && m.is_intact;
     let usable = view.members.iter().filter(is_usable).count();
     // (Before a group is founded, it has no quorum.)
@@ -88,7 +88,7 @@ pub(crate) fn ckquorum(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SENTINEL MYID`.
 pub(crate) fn myid(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let name = s.parts.replication.declared_group().view(s.now).name;
+    let name = s.parts.replication.group().view(s.now).name;
     if name.is_empty() {
         return Err(group::STARTING);
     }
@@ -118,7 +118,7 @@ fn check_name(s: &Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// The leader that clients are told of.
 fn named_leader(s: &Server<'_>) -> Option<Leader> {
-    let group = s.parts.replication.declared_group();
+    let group = s.parts.replication.group();
     let timeout_us = u64::from(s.parts.config.group_command_timeout) * 1000;
     let is_recent = |down_us: u64| s.now.mono_us < down_us + timeout_us;
     (s.parts.announced.current_leader(s.now, group)).filter(|l| l.down_us.is_none_or(is_recent))
@@ -137,7 +137,7 @@ impl<'a> Report<'a> {
         Report {
             now: s.now,
             config: &s.parts.config,
-            view: s.parts.replication.declared_group().view(s.now),
+            view: s.parts.replication.group().view(s.now),
             leader: named_leader(s),
         }
     }

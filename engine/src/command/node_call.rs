@@ -33,10 +33,7 @@ pub(crate) fn in_group(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR This server is a node of a cluster: use CLUSTER CALL",
         ));
     }
-    let (address, group) = (
-        group::endpoint(args[2])?,
-        s.parts.replication.declared_group(),
-    );
+    let (address, group) = (group::endpoint(args[2])?, s.parts.replication.group());
     if !group.is_active() {
         return Err(group::STARTING);
     }

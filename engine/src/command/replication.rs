@@ -29,7 +29,7 @@ pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR REPLICAOF not allowed in cluster mode.",
         ));
     }
-    if s.parts.replication.declared_group().is_active() {
+    if s.parts.replication.group().is_active() {
         return Err(CommandError::fixed(
             "ERR REPLICAOF not allowed in a group: its members elect their leader.",
         ));
@@ -97,7 +97,7 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
         ));
     }
-    if parts.replication.declared_group().is_active() {
+    if parts.replication.group().is_active() {
         return Err(CommandError::fixed(
             "ERR FAILOVER not allowed in a group. Use GROUP HANDOVER instead.",
         ));
@@ -232,7 +232,7 @@ pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR PSYNC FAILOVER not allowed in cluster mode.",
         ));
     }
-    if parts.replication.declared_group().is_active() && request.wants_failover() {
+    if parts.replication.group().is_active() && request.wants_failover() {
         return Err(CommandError::fixed(
             "ERR PSYNC FAILOVER not allowed in a group.",
         ));
@@ -373,7 +373,7 @@ pub(crate) fn waitaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// Up to where the journal has the client's writes. In a group they may have come on other connections, or to other leaders.
 fn awaited_offset(s: &Server<'_>) -> u64 {
-    match s.parts.replication.declared_group().is_active() {
+    match s.parts.replication.group().is_active() {
         true => s.parts.keyspace.journal.data_end(),
         false => s.session.last_offset,
     }

@@ -18,7 +18,7 @@ impl Engine {
         let before = parts.keyspace.journal.end();
         let woken = parts.calls.take_woken();
         let has_heard = parts.config.is_group_member() && self.hellos.advance(parts, now, &woken);
-        if !is_node && parts.replication.declared_group().is_active() {
+        if !is_node && parts.replication.group().is_active() {
             forward::leader::advance(parts, now, &woken);
             for body in core::mem::take(&mut parts.forwarding.relays.scripts_to_keep) {
                 scripting::eval::keep(parts, &body);

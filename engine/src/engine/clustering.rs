@@ -215,7 +215,7 @@ impl Engine {
 
     fn apply_decision(&mut self, now: Now, decision: Decision) {
         let sets_role = matches!(decision, Decision::Promote | Decision::Replicate { .. });
-        if sets_role && self.parts.replication.declared_group().is_active() {
+        if sets_role && self.parts.replication.group().is_active() {
             return;
         }
         if matches!(decision, Decision::Promote) {
@@ -375,7 +375,7 @@ impl Engine {
             moves::trim(&mut Context::of(&mut self.parts), foreign.iter().copied());
         }
         // In a group the files may have news that came from another member, and that nodes.conf lacks.
-        let has_group = self.parts.replication.declared_group().is_active();
+        let has_group = self.parts.replication.group().is_active();
         // With `appendfsync always`, ASK has waited for the slot's mark in the file, but not for nodes.conf.
         let has_all_marks = self.parts.is(Conditions::STRICT);
         self.with_cluster(now, |cluster| {

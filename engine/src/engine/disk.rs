@@ -34,7 +34,7 @@ pub(super) enum DiskOwner {
     Cluster,
     /// CONFIG REWRITE.
     ConfigFile,
-    /// A declared group's `group.conf`.
+    /// A group's `group.conf`.
     Group,
     /// The result does not matter.
     Nobody,

@@ -83,7 +83,7 @@ impl Engine {
             LinkKind::Call => true,
             // Until the group has taken a replica in, its primary is the one that `replicaof` names.
             LinkKind::Primary | LinkKind::PrimarySnapshot => {
-                self.parts.replication.declared_group().is_active()
+                self.parts.replication.group().is_active()
             }
             LinkKind::Bus | LinkKind::Sentinel | LinkKind::Target => false,
         };
@@ -132,7 +132,7 @@ impl Engine {
             Ok(None) | Err(_) => None,
         };
         let is_admitted = reply.is_some_and(|reply| check.is_answered(reply))
-            || reply.is_some() && self.parts.replication.declared_group().hears_old_release();
+            || reply.is_some() && self.parts.replication.group().hears_old_release();
         match check.ends.take() {
             Some((peer, local)) if is_admitted => {
                 self.proofs.forget(conn);

@@ -1,4 +1,4 @@
-//! Makes a member of a declared group a sentinel for its clients: gives it the command, and publishes the messages.
+//! Makes a member of a group a sentinel for its clients: gives it the command, and publishes the messages.
 
 use super::Engine;
 use crate::client::Scope;
@@ -20,7 +20,7 @@ impl Engine {
     /// Each member tells its own subscribers what it sees, so nothing of this is journalled.
     pub(super) fn announce_group(&mut self, now: Now) {
         let parts = &mut self.parts;
-        let group = parts.replication.declared_group();
+        let group = parts.replication.group();
         for (channel, message) in (parts.announced).update(now, group, &parts.config.group_name) {
             let (channel, message) = (channel.as_bytes(), message.as_bytes());
             pubsub::deliver(parts, None, now, Scope::Channel, channel, message);

@@ -1,4 +1,4 @@
-//! The connections on which a member of a declared group exchanges its status with the others: `GROUP HELLO`.
+//! The connections on which a member of a group exchanges its status with the others: `GROUP HELLO`.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
@@ -61,7 +61,7 @@ impl Hellos {
         for (address, line) in &mut self.lines {
             if line.call.is_some_and(|call| woken.contains(&call)) {
                 line.read(parts, now, address);
-                let group = parts.replication.declared_group();
+                let group = parts.replication.group();
                 if line.unanswered.is_empty() && group.expects_news_from(address) {
                     let soon_us =
                         now.mono_us + group.settings().heartbeat_us() / ASKS_PER_HEARTBEAT;
@@ -71,7 +71,7 @@ impl Hellos {
                 has_heard = true;
             }
         }
-        let group = parts.replication.declared_group();
+        let group = parts.replication.group();
         let has_news = core::mem::replace(&mut self.news, group.news()) != group.news();
         let has_moved = !group.addresses().iter().eq(self.lines.keys());
         if has_moved {
@@ -108,7 +108,7 @@ fn peer_at(parts: &Parts, address: &Endpoint) -> Option<Peer> {
 
 impl Line {
     fn send(&mut self, parts: &mut Parts, now: Now, address: &Endpoint) {
-        let settings = parts.replication.declared_group().settings();
+        let settings = parts.replication.group().settings();
         self.next_us = now.mono_us + settings.heartbeat_us();
         // After a partition, a new connection is quicker than TCP's next attempt on the old one.
         let patience_us = 3 * settings.timeout_us();
@@ -116,7 +116,7 @@ impl Line {
             self.hang_up(parts, address);
         }
         let is_connecting = self.call.is_some_and(|call| !parts.calls.has_sent(call));
-        let group = parts.replication.declared_group_mut();
+        let group = parts.replication.group_mut();
         let Some(status) = group.next_status(now).filter(|_| !is_connecting) else {
             return;
         };
@@ -145,7 +145,7 @@ impl Line {
                 Err(_) => return self.hang_up(parts, address),
             };
             self.unanswered.pop_front();
-            let (reply, group) = (RawReply(&reply), parts.replication.declared_group_mut());
+            let (reply, group) = (RawReply(&reply), parts.replication.group_mut());
             match reply.error() {
                 Some(error) if error.starts_with(b"LOADING") => group.on_unreachable(address),
                 Some(error) => self.refused(parts, address, String::from_utf8_lossy(error).into()),
@@ -178,6 +178,6 @@ impl Line {
             parts.calls.close(call);
         }
         self.unanswered.clear();
-        (parts.replication.declared_group_mut()).on_unreachable(address);
+        (parts.replication.group_mut()).on_unreachable(address);
     }
 }

@@ -38,7 +38,7 @@ pub(crate) struct IncomingSnapshot {
     store: Store,
     applier: Applier,
     facts: Facts,
-    /// The stamp of its replication group.
+    /// The stamp of its group.
     stamp: Option<Vec<u8>>,
     /// The ledger of its shard.
     ledger: Vec<u8>,

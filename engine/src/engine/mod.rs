@@ -7,11 +7,11 @@ mod calls;
 mod clustering;
 mod config_files;
 mod connections;
-mod declared_group;
 mod defrag;
 mod disk;
 mod earlier_pace;
 mod flush_before_load;
+mod group;
 mod group_password;
 mod group_sentinel;
 mod hellos;
@@ -73,8 +73,8 @@ use crate::state::sessions::Sessions;
 use crate::store::{Hasher, Pass, Store};
 use crate::turn::{Scratch, Turn};
 use applier::Applier;
-use declared_group::{Retirement, ShardNews};
 use disk::{Boot, DiskOwner, DiskQueue};
+use group::{Retirement, ShardNews};
 use hellos::Hellos;
 pub(crate) use incoming::IncomingSnapshot;
 use key_delay::KeyDelay;
@@ -137,7 +137,7 @@ pub struct Engine {
     acl_file: AclFile,
     /// The shutdown in progress.
     shutdown: Option<Shutdown>,
-    /// One that waits until another member leads our declared group.
+    /// One that waits until another member leads our group.
     retirement: Option<Retirement>,
     /// The calls to the other members.
     hellos: Hellos,
@@ -249,7 +249,7 @@ impl Engine {
         parts.process.startup_bytes =
             crate::exec::evict::FIXED_BYTES + parts.keyspace.store.bytes() as u64;
         (parts.persistence).keep_replaced_files(parts.config.aof_disable_auto_gc);
-        (parts.replication.declared_group_mut()).configure(GroupSettings::of(&parts.config));
+        (parts.replication.group_mut()).configure(GroupSettings::of(&parts.config));
         if parts.config.is_group_member() {
             parts.replication.start_in_group(now);
             parts.set(Conditions::NOT_SERVING, true);
@@ -286,7 +286,7 @@ impl Engine {
             shutdown: None,
             retirement: None,
             hellos: Hellos::default(),
-            serves_until: declared_group::NEVER,
+            serves_until: group::NEVER,
             shard_news: ShardNews::default(),
             primary_stream: None,
             incoming: None,
@@ -567,7 +567,7 @@ impl Engine {
         self.parts
             .replication
             .configure(replicate::settings(config));
-        (self.parts.replication.declared_group_mut()).configure(GroupSettings::of(config));
+        (self.parts.replication.group_mut()).configure(GroupSettings::of(config));
         let persistence = &mut self.parts.persistence;
         persistence.configure(persist::settings(config, &self.parts.process.run_id));
         persistence.keep_replaced_files(config.aof_disable_auto_gc);

@@ -27,7 +27,7 @@ const HELD_BYTES: usize = 16 << 20;
 /// If long writes have kept the stream waiting for so many microseconds, the next run at once until it has caught up.
 const BEHIND_US: u64 = 5_000_000;
 
-/// In a declared group, a transaction that has more commands is applied with [rests](rest).
+/// In a group, a transaction that has more commands is applied with [rests](rest).
 const LONG_TRANSACTION: usize = 1000;
 
 /// The connection to our primary while it sends the replication stream.
@@ -301,13 +301,13 @@ fn process(
     false
 }
 
-/// In a declared group: an EXEC has come. If its transaction is long, takes that over and returns true: the stream may
+/// In a group: an EXEC has come. If its transaction is long, takes that over and returns true: the stream may
 /// count it as applied, since it is completed whatever becomes of the link or of this server's role.
 #[cold]
 fn apply_with_rests(parts: &mut Parts, stream: &mut Session, now: Now, exec: usize) -> bool {
     // (Otherwise a command that fails must end the process before it is in the journal.)
     let may = parts.config.propagation_error_behavior == PropagationErrorBehavior::Ignore
-        && parts.replication.declared_group().is_active();
+        && parts.replication.group().is_active();
     let Some(multi) = (stream.multi).take_if(|multi| may && multi.queue.len() > LONG_TRANSACTION)
     else {
         return false;

@@ -94,7 +94,7 @@ impl Engine {
         else {
             return;
         };
-        if !parts.replication.declared_group().leads() {
+        if !parts.replication.group().leads() {
             return parts.fail(
                 conn,
                 "ERR Only the leader restores a backup, from its own directory",

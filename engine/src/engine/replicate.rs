@@ -60,8 +60,8 @@ pub(crate) fn settings(config: &Config) -> Settings {
 impl Engine {
     /// Does the work of this server's group, if it has one.
     pub(super) fn update_group(&mut self, now: Now) {
-        if !self.starting() && self.parts.replication.declared_group().has_work() {
-            self.update_declared_group(now);
+        if !self.starting() && self.parts.replication.group().has_work() {
+            self.update_membership(now);
         }
     }
 

@@ -260,11 +260,11 @@ impl Engine {
                     // The cluster state has changed since nodes.conf was saved last.
                     self.with_cluster(now, |cluster| cluster.flush(now));
                 }
-                if self.parts.replication.declared_group().is_active() && !self.starting() {
+                if self.parts.replication.group().is_active() && !self.starting() {
                     // Its file is to say that the others are complete.
-                    self.update_declared_group(now);
+                    self.update_membership(now);
                 }
-                let is_saved = options.force || self.parts.replication.declared_group().is_saved();
+                let is_saved = options.force || self.parts.replication.group().is_saved();
                 match self.parts.persistence.flush_state() {
                     FlushState::Pending => {}
                     FlushState::Done if !conf || !is_saved => {}

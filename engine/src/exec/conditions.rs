@@ -50,9 +50,9 @@ bitflags::bitflags! {
         const NO_BASE = 1 << 18;
         /// `appendonly yes`: replies wait until the journal is written to the file.
         const APPEND_ONLY = 1 << 19;
-        /// We are in a declared group, and not its leader with a lease.
+        /// We are in a group, and not its leader with a lease.
         const NOT_SERVING = 1 << 20;
-        /// In a declared group: a script or transaction has let a turn end before it has, so commands may have to wait.
+        /// In a group: a script or transaction has let a turn end before it has, so commands may have to wait.
         const RESTING = 1 << 21;
         /// We are a replica that is writing the data of a full synchronisation to its files: a promotion waits.
         const UNSAVED = 1 << 22;
@@ -75,7 +75,7 @@ impl Parts {
     /// Whether replies wait for other servers while this one is a primary.
     #[inline]
     pub(crate) fn replies_need_replicas(&self) -> bool {
-        self.config.min_replicas_to_ack > 0 || self.replication.declared_group().is_active()
+        self.config.min_replicas_to_ack > 0 || self.replication.group().is_active()
     }
 
     /// Sets or clears a condition.

@@ -159,7 +159,7 @@ fn check_cluster(
     }
 }
 
-/// The checks of a member of a declared group.
+/// The checks of a member of a group.
 #[cold]
 fn check_group(
     parts: &Parts,

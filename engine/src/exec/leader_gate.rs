@@ -1,4 +1,4 @@
-//! The gate of a member of a declared group that does not serve: which commands need the leader, and what becomes of them.
+//! The gate of a member of a group that does not serve: which commands need the leader, and what becomes of them.
 
 use alloc::format;
 
@@ -49,7 +49,7 @@ pub(crate) fn forwards(session: &Session) -> bool {
 
 /// Whether the commands of a session that does not forward wait: until this server serves, or knows where to send the client.
 pub(crate) fn waits(parts: &Parts, session: &Session) -> bool {
-    let group = parts.replication.declared_group();
+    let group = parts.replication.group();
     !session.is(alert::REPLICA | alert::MONITORS)
         && (group.leads() || session.goes_elsewhere && group.leader().is_none())
 }
@@ -107,7 +107,7 @@ pub(crate) fn check_shard(
     (command, args): (&'static Command, &[&[u8]]),
     by_map: Option<Verdict>,
 ) -> Option<Verdict> {
-    let (cluster, group) = (parts.in_cluster(), parts.replication.declared_group());
+    let (cluster, group) = (parts.in_cluster(), parts.replication.group());
     // While a slot moves key by key, the verdict goes by the keys that this node has.
     let rests_on_data = by_map.is_none() || cluster.has_open_slots();
     let is_queued = session.is(alert::MULTI) && !command.is(flag::UNQUEUED);
@@ -142,7 +142,7 @@ pub(crate) fn check_shard(
 }
 
 fn has_data(parts: &Parts) -> bool {
-    parts.replication.declared_group().has_data()
+    parts.replication.group().has_data()
         && !parts.is(Conditions::AWAITS_DATA)
         && !parts.replication.is_incomplete()
 }
@@ -151,7 +151,7 @@ fn has_data(parts: &Parts) -> bool {
 fn concerns_this_server(parts: &Parts, session: &Session, command: &Command) -> bool {
     let has_script = parts.suspended.script.is_some() && !session.is(alert::FORWARDED);
     command.has(Properties::NEEDS_LEADER)
-        && match parts.replication.declared_group().leads() {
+        && match parts.replication.group().leads() {
             true => command.is(flag::ADMIN | flag::ALLOW_BUSY),
             false => command.is(flag::ALLOW_BUSY) && has_script,
         }
@@ -159,7 +159,7 @@ fn concerns_this_server(parts: &Parts, session: &Session, command: &Command) -> 
 
 /// The answer to a client that finds the leader itself.
 fn refusal(parts: &Parts, session: &Session, flags: u32) -> Verdict {
-    let group = parts.replication.declared_group();
+    let group = parts.replication.group();
     match group.leader().filter(|_| session.goes_elsewhere) {
         Some((leader, _)) => {
             let text = format!("REDIRECT {}:{}", leader.host, leader.port);

@@ -269,7 +269,7 @@ impl Parts {
     pub fn update_pause(&mut self) {
         let holds_writes = self.pauses.failover_pause_until_ms.is_some()
             || self.replication.failing_over()
-            || self.replication.declared_group().is_handing_over()
+            || self.replication.group().is_handing_over()
             || self.pauses.shutting_down;
         self.set(
             Conditions::PAUSED,

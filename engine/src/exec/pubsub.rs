@@ -37,7 +37,7 @@ fn subscribe_to(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, what: &str) -
         announce(&mut session.out, what, Some(name), mine.count(scope));
     }
     keep(session, mine);
-    if s.parts.config.group_witness && s.parts.replication.declared_group().is_active() {
+    if s.parts.config.group_witness && s.parts.replication.group().is_active() {
         subscribe_at_leader(s, names, scope, start);
     }
     Ok(())

@@ -64,8 +64,7 @@ fn reads_acknowledged_keys(parts: &mut Parts, command: &Command, args: &[&[u8]])
 
 /// After a turn: replies may show the journal up to this offset.
 pub(crate) fn after_turn(parts: &mut Parts, acknowledged: u64) {
-    let is_needed =
-        parts.is(Conditions::ACKNOWLEDGED) && !parts.replication.declared_group().is_active();
+    let is_needed = parts.is(Conditions::ACKNOWLEDGED) && !parts.replication.group().is_active();
     let keyspace = &mut parts.keyspace;
     if is_needed && keyspace.reader::<UnacknowledgedKeys>().is_none() {
         keyspace.add_reader(alloc::boxed::Box::new(UnacknowledgedKeys::default()));

@@ -86,7 +86,7 @@ fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u6
         return;
     }
     // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
-    let is_member = parts.replication.declared_group().is_active();
+    let is_member = parts.replication.group().is_active();
     if session.multi.is_some() && (is_member || forwardable::is_on(parts, session)) {
         return;
     }

@@ -1,4 +1,4 @@
-//! In a declared group, a long script or transaction rests now and then, so that the turn ends and the members hear from each
+//! In a group, a long script or transaction rests now and then, so that the turn ends and the members hear from each
 //! other. Otherwise they would take this server for gone. Clients go on waiting, and nobody sees the data meanwhile.
 
 use alloc::boxed::Box;
@@ -12,7 +12,7 @@ const RESTS_PER_HEARTBEAT: u64 = 10;
 
 /// For how many microseconds scripts and transactions may keep a turn.
 pub(crate) fn period_us(parts: &Parts) -> u64 {
-    parts.replication.declared_group().settings().heartbeat_us() / RESTS_PER_HEARTBEAT
+    parts.replication.group().settings().heartbeat_us() / RESTS_PER_HEARTBEAT
 }
 
 /// Lets the running transaction, which is this session's, rest until the next turn.

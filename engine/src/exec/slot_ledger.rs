@@ -9,7 +9,7 @@ use crate::replication::Replication;
 
 /// Whether this node may take its data for its shard's newest. With `group-shards`, a primary has to lead for that.
 pub(crate) fn has_newest_data(replication: &Replication, cluster: Option<&Cluster>) -> bool {
-    let group = replication.declared_group();
+    let group = replication.group();
     !group.is_active() || cluster.is_none_or(Cluster::is_replica) || group.is_established()
 }
 

@@ -4,7 +4,7 @@
 //! parts for one node on one connection of a pool, and again in the next round if that node redirects or cannot serve
 //! yet. Parts for this node take the same way, so they pass the same gates. The client is blocked meanwhile.
 //!
-//! The members of a declared group send commands to their [`leader`], on connections of the same pool.
+//! The members of a group send commands to their [`leader`], on connections of the same pool.
 
 mod blocked;
 pub(crate) mod define;

@@ -114,7 +114,7 @@ impl Context<'_> {
 
     /// Whether this node's shard is a group, and so has one leader at most.
     pub(super) fn has_group(&self) -> bool {
-        self.replication.declared_group().is_active()
+        self.replication.group().is_active()
     }
 
     /// In a group: the slots of other primaries that are of our shard, or may be. Their keys here may be the only ones

@@ -8,7 +8,7 @@
 //! | `offered` | the target is asked whether it has taken the slots. If not, it is removed |
 //!
 //! The last two stay for a while after the slots have changed hands, since elections that were under way on either side
-//! may still end with the old map. In a replication group they also wait for nodes that are away, which may be told to
+//! may still end with the old map. In a group they also wait for nodes that are away, which may be told to
 //! take over with a map of any age. Meanwhile those of a [series] are joined.
 
 use alloc::vec::Vec;
@@ -122,7 +122,7 @@ impl Watch {
                 trim(cx, record.slots.iter());
                 self.finish(cx, now, record);
             }
-            // A member that takes over fetches the record before it serves the slots.
+            // A member that takes over has the record before it serves the slots.
             let cluster = &*cx.cluster;
             let is_awaited = cx.has_group()
                 && !record.slots.is_empty()
@@ -260,8 +260,8 @@ fn release_clients(cx: &mut Context<'_>) {
     cx.moves.has_changed_offers = true;
 }
 
-/// Commands also wait for an offer that nobody watches, on a primary that does not lead its replication group yet. It ends
-/// when this node loses the slots, or fetches a newer ledger.
+/// Commands also wait for an offer that nobody watches, on a primary that does not lead its group yet. It ends
+/// when this node loses the slots, or gets a newer ledger from its leader.
 pub(super) fn notice_ended_offers(cx: &mut Context<'_>) {
     let cluster = &*cx.cluster;
     if cluster.ledger().records().is_empty() && cx.moves.offered.is_empty() {
@@ -298,7 +298,7 @@ pub(super) fn advance(cx: &mut Context<'_>, now: Now) {
     let mut watches = core::mem::take(&mut cx.moves.watches);
     if cx.is_primary() {
         if !cx.leads() {
-            // A primary that does not lead its replication group yet may have an outdated ledger.
+            // A primary that does not lead its group yet may have an outdated ledger.
             cx.moves.watches = watches;
             return end_moves_if_replaced(cx, now);
         }

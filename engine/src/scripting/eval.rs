@@ -142,7 +142,7 @@ pub(crate) fn load(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// The leader of a declared group journals changes of the cache: its clients do not notice when another one leads.
+/// The leader of a group journals changes of the cache: its clients do not notice when another one leads.
 fn share_with_group(executor: &mut Executor<'_>, db: usize, args: &[&[u8]]) {
     if executor.config().declares_group() && executor.is(Conditions::ACKNOWLEDGED) {
         let words = [&[&b"SCRIPT"[..]], &args[1..]].concat();

@@ -1,4 +1,4 @@
-//! What a member of a declared group has told the clients of Sentinel, and the messages that bring them up to date.
+//! What a member of a group has told the clients of Sentinel, and the messages that bring them up to date.
 //!
 //! ```text
 //! +switch-master            group old-host old-port new-host new-port
@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use crate::client::Scope;
 use crate::config::Endpoint;
 use crate::face::Now;
-use crate::replication::{Declared, MemberView};
+use crate::replication::{Group, MemberView};
 
 /// A channel and a message.
 pub(crate) type Message = (&'static str, String);
@@ -72,7 +72,7 @@ pub(crate) fn is_replica(member: &MemberView, leader: Option<&Endpoint>) -> bool
 
 impl Announced {
     /// The latest leader, also if that has changed since the last update.
-    pub fn current_leader(&self, now: Now, group: &Declared) -> Option<Leader> {
+    pub fn current_leader(&self, now: Now, group: &Group) -> Option<Leader> {
         let Some((address, term)) = group.leader() else {
             let mut last = self.leader.clone()?;
             let down_us = *last.lost_us.get_or_insert(now.mono_us) + group.settings().timeout_us();
@@ -90,7 +90,7 @@ impl Announced {
     }
 
     /// What is to be published for the group with this name. Of other changes than the leader's, that is told within a heartbeat.
-    pub fn update(&mut self, now: Now, group: &Declared, name: &str) -> Vec<Message> {
+    pub fn update(&mut self, now: Now, group: &Group, name: &str) -> Vec<Message> {
         let known = self.leader.as_ref().filter(|last| last.lost_us.is_none());
         let is_same = group.leader() == known.map(|last| (&last.address, last.term));
         let mut messages = Vec::new();

@@ -24,7 +24,7 @@ use crate::value::slot_set::SlotSet;
 pub struct Forwarding {
     /// By the client's connection.
     pub(crate) requests: BTreeMap<ConnId, Request>,
-    /// In a declared group, these instead.
+    /// In a group, these instead.
     pub(crate) relays: Relays,
     /// Questions to one node, by the client's connection.
     pub(crate) node_calls: BTreeMap<ConnId, NodeCall>,
@@ -57,7 +57,7 @@ pub(crate) struct NodeCall {
 
 /// Keys that a client watches on another node.
 pub(crate) struct Watch {
-    /// Their slot; 0 in a declared group.
+    /// Their slot; 0 in a group.
     pub slot: u16,
     /// The connection that watches them; `None` if it was lost, so that the transaction must fail.
     pub lease: Option<Lease>,

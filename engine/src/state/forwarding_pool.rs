@@ -38,7 +38,7 @@ impl Identity {
         }
     }
 
-    /// That of a client of a member of a declared group.
+    /// That of a client of a member of a group.
     pub fn in_group(acl: &Acl, session: &Session) -> Identity {
         Identity {
             user: Some(acl.name(session.user).into()),

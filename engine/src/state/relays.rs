@@ -1,4 +1,4 @@
-//! The requests that a member of a declared group passes on to its [leader](crate::forward), or keeps until there is one.
+//! The requests that a member of a group passes on to its [leader](crate::forward), or keeps until there is one.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::string::String;

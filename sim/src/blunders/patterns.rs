@@ -18,7 +18,7 @@ pub const RULES: &[(&str, &str)] = &[
     ("flush", "(SYNC|ASYNC|)"),
     ("offset", "(%offset+1|%offset+1|%offset+0|%offset(+|-|-)<1..300>|-1|$number)"),
     ("option", "(capa (eof|psync2|all-hash-times|dual-channel|rdb-channel-repl|shard-data|from=x)|listening-port (6379|6379|-1|$number)|ip-address $host\
-        |rdb-only 1|rdb-channel 1|rdb-filter-only (functions|'')|version 9.0.0|data-end $offset|(main-ch|set-rdb)-client-id <1..60>|group (-|fetch))"),
+        |rdb-only 1|rdb-channel 1|rdb-filter-only (functions|'')|version 9.0.0|data-end $offset|(main-ch|set-rdb)-client-id <1..60>|group -)"),
     ("sync", "(SYNC|PSYNC ? -1|PSYNC %replid $offset|PSYNC %replid $offset)"),
     ("ack", "REPLCONF (ACK $offset (FACK $offset|GROUP -||)|GETACK *|$option)"),
     ("mode", "(MONITOR|RESET|MULTI|EXEC|DISCARD|WATCH $key|HELLO <2..3>|SELECT <0..1>|READONLY|ASKING|SUBSCRIBE c|CLIENT REPLY (ON|OFF|SKIP)\

@@ -1,4 +1,4 @@
-//! L3 in a declared group: a server that runs answers each command in time, if only with an error.
+//! L3 in a group: a server that runs answers each command in time, if only with an error.
 
 use super::{Invariant, Violation};
 use crate::history::History;

@@ -71,7 +71,7 @@ invariants! {
     NoStaleData = "R10" "no-stale-data" Safety,
     /// A full synchronisation loses neither the old data nor the new.
     SafeSync = "R11" "safe-sync" Safety,
-    /// No two members of a declared group may serve at the same time.
+    /// No two members of a group may serve at the same time.
     OneLease = "G1" "one-lease" Safety,
     /// A member has only data of terms that it has promised.
     PromisedTerms = "G2" "promised-terms" Safety,

@@ -1,4 +1,4 @@
-//! Whether what a declared group has suffered is within its promise, and which of its members can go on.
+//! Whether what a group has suffered is within its promise, and which of its members can go on.
 //!
 //! A member is *lost* if its data is gone, or if it has stopped abruptly without `appendfsync always` and has not caught
 //! up since. So is one that has restarted before it got its first data: it cannot tell that it had none.

@@ -133,7 +133,7 @@ impl Node {
         is_strict && !self.log_is_switched && !engine.has_whole_log()
     }
 
-    /// Its part in a declared group, at a time of the world.
+    /// Its part in a group, at a time of the world.
     pub fn group(&self, now: Micros) -> Option<GroupProbe> {
         match &self.process {
             Some(Process::Engine(engine)) => engine.group_probe(self.clock.now(now)),

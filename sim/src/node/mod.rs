@@ -251,7 +251,7 @@ impl Node {
         matches!(self.program, Program::Sentinel(_))
     }
 
-    /// Whether it is the witness of a declared group, which has no data either.
+    /// Whether it is the witness of a group, which has no data either.
     pub fn is_witness(&self) -> bool {
         self.program.directive("group-witness").is_some()
     }

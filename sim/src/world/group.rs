@@ -1,4 +1,4 @@
-//! Follows a declared group: checks its members after each turn, aims faults at them, and counts what they have lost.
+//! Follows a group: checks its members after each turn, aims faults at them, and counts what they have lost.
 
 use super::{Event, Phase, World};
 use crate::checkers::hangs::Hangs;
@@ -18,9 +18,9 @@ const MAX_ELECTIONS: u32 = 7;
 /// The directives that declare a group: outside a cluster, and in one.
 const DECLARING: [&str; 2] = ["group", "group-shards"];
 
-/// What the world knows of its declared group.
+/// What the world knows of its group.
 #[derive(Default)]
-pub(super) struct DeclaredGroup {
+pub(super) struct GroupState {
     pub losses: Losses,
     pub hangs: Hangs,
     /// For each node: how it was last seen, unless it has lost its data since.
@@ -43,7 +43,7 @@ pub(super) struct DeclaredGroup {
     aimed: Vec<Fault>,
 }
 
-impl DeclaredGroup {
+impl GroupState {
     pub fn member(&self, node: u16) -> Option<&GroupProbe> {
         self.members.get(&node)
     }

@@ -1,4 +1,4 @@
-//! A declared group after chaos: any majority with its data must serve, and in the end every server is a member again.
+//! A group after chaos: any majority with its data must serve, and in the end every server is a member again.
 
 use super::{Phase, World};
 use crate::checkers::{Invariant, Violation};

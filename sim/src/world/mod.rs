@@ -220,7 +220,7 @@ struct World<'p> {
     backups: BTreeMap<u16, BTreeMap<String, Vec<u8>>>,
     /// The faults of the plan, and then those that were aimed and have found their node.
     schedule: Vec<Fault>,
-    group: group::DeclaredGroup,
+    group: group::GroupState,
     story: Recorder,
 }
 

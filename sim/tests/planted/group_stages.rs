@@ -1,4 +1,4 @@
-//! The same for worlds with a declared group.
+//! The same for worlds with a group.
 
 use reprise_sim::aim::Blow;
 use reprise_sim::faults::{Fault, Order};

@@ -1,7 +1,7 @@
 //! Undo with replicas, in a group and in a cluster.
 
 use super::{Tool, moment, named, recorded, run, undo, values};
-use crate::declared_group::{address, group_of, is_whole, leader};
+use crate::group::{address, group_of, is_whole, leader};
 use reprise_tests::cluster::Cluster;
 use reprise_tests::server::{replay, subject_is_oracle};
 use reprise_tests::wait::{SOON, until};

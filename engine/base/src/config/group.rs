@@ -88,7 +88,7 @@ impl fmt::Display for Endpoint {
 pub struct GroupAddresses(Vec<Endpoint>);
 
 impl GroupAddresses {
-    /// Empty if this server is in no declared group.
+    /// Empty if this server is in no group.
     pub fn endpoints(&self) -> &[Endpoint] {
         &self.0
     }

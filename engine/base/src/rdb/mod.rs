@@ -79,7 +79,7 @@ pub use text::{HeldText, TextPosition};
 
 /// The version that [`Encoder`] writes by default.
 pub const VERSION: u32 = 10;
-/// The aux field with the stamp of a replication group (`engine/replication/src/group/stamp.rs`). Other servers skip it.
+/// The aux field with the stamp of a group (`engine/replication/src/group/stamp.rs`). Other servers skip it.
 pub const GROUP_AUX: &str = "reprise-group";
 /// The aux field with the slots that are changing hands (`engine/cluster/src/ledger.rs`). Other servers skip it.
 pub const LEDGER_AUX: &str = "reprise-slots";

@@ -137,7 +137,7 @@ fn a_new_slot_that_goes_back_to_its_source_keeps_its_keys() {
     assert!(!world.decided(1, &Decision::DeleteSlotKeys { slots: [7].into() }));
 }
 
-/// In a replication group its successor may fetch its journal, with the deletions.
+/// In a group its successor may have got its journal, with the deletions.
 #[test]
 fn a_replaced_primary_with_a_new_slot_deletes_no_keys() {
     let mut world = world(124);

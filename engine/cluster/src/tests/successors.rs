@@ -152,7 +152,7 @@ fn keep_apart(world: &mut World, one: usize, other: usize) {
     world.cut_one_way(other, one);
 }
 
-/// In a replication group the winner would fetch them.
+/// The winner may lack them.
 #[test]
 fn a_primary_keeps_its_keys_for_a_successor_that_it_knows_from_another_shard() {
     let mut world = without_replica_migration(6, 6);

@@ -67,11 +67,11 @@ bitflags::bitflags! {
         /// The command's argument is a script for that cache.
         const LOADS_SCRIPT = 1 << 28;
 
-        /// In a declared group the command is for the leader, without being a read or a write.
+        /// In a group the command is for the leader, without being a read or a write.
         const NEEDS_LEADER = 1 << 29;
-        /// The command asks about the recording. In a declared group it is treated like a read.
+        /// The command asks about the recording. In a group it is treated like a read.
         const READS_RECORDING = 1 << 30;
-        /// A member of a declared group sends the command to another.
+        /// A member of a group sends the command to another.
         const FROM_MEMBER = 1 << 31;
 
         /// The command makes this server follow another primary, or none.

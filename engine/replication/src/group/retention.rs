@@ -9,21 +9,21 @@ use super::stamp::Position;
 /// When a member's disk gets what it acknowledges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Policy {
-    /// Perhaps afterwards.
+    /// Perhaps only after the acknowledgement.
     Lazy,
-    /// Before.
+    /// Before the acknowledgement.
     Always,
-    /// Before, since the server is about to exit.
+    /// Before the acknowledgement, since the server is about to exit.
     Stopping,
 }
 
-/// See the module's documentation.
+/// What this process knows of the writes that its member has acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Retention {
     policy: Policy,
     /// A crash may bring back a file that calls our data files complete.
     may_seem_complete: bool,
-    /// They are complete once they have come so far.
+    /// The data files are complete once they have reached this position.
     complete_from: Position,
     memory: Memory,
 }

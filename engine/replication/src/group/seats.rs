@@ -1,4 +1,4 @@
-//! The seats of a [declared](super::declared) group: the addresses that it was given, and who is at each.
+//! The seats of a group: the addresses that it was given, and who is at each.
 //!
 //! ```text
 //! seats   generation seat,seat,…
@@ -16,7 +16,7 @@ use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
 /// A shard has seats for its witnesses besides those for its nodes.
 const MAX_SEATS: usize = 2 * MAX_GROUP_MEMBERS;
 
-/// See the module's documentation.
+/// All seats of a group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Seats {
     /// How often an operator has made the group go on without its majority. Later generations replace earlier ones.

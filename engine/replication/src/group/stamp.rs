@@ -57,7 +57,7 @@ pub struct Roster {
     quorum: usize,
 }
 
-/// See the module's documentation.
+/// The group, position and members that a copy of the data belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Stamp {
     pub group: Id,
@@ -106,7 +106,7 @@ impl Roster {
         self.members.len() + usize::from(!self.panel.is_empty())
     }
 
-    /// How many of them these servers have.
+    /// How many votes the servers have for which `counts` holds.
     pub fn votes_of(&self, counts: impl Fn(Id) -> bool) -> usize {
         let among = |ids: &[Id]| ids.iter().filter(|id| counts(**id)).count();
         among(&self.members) + usize::from(2 * among(&self.panel) > self.panel.len())

@@ -1,4 +1,4 @@
-//! The commands that only members of a declared group have.
+//! The commands that only members of a group have.
 
 use super::GROUPS;
 use crate::command::group_sentinel;

@@ -20,7 +20,7 @@ const SENT_SCRIPTS_MAX: usize = 4096;
 
 /// Tells all clients to empty their caches if this server has ceased to hear of changes.
 pub(super) fn flush_if_cut_off(parts: &mut Parts) {
-    let hears = parts.replication.declared_group().leads() || parts.replication.link_up();
+    let hears = parts.replication.group().leads() || parts.replication.link_up();
     if core::mem::replace(&mut parts.forwarding.relays.hears_changes, hears) && !hears {
         parts.keyspace.watches.tracking.touch_all();
     }

@@ -185,7 +185,7 @@ impl Exchange<'_> {
             relay.patience_us = None;
             return Ok(());
         }
-        let timeout_us = parts.replication.declared_group().settings().timeout_us();
+        let timeout_us = parts.replication.group().settings().timeout_us();
         let until_us = *relay.patience_us.get_or_insert(now_us + timeout_us);
         match now_us < until_us && relay.entries.iter().any(|entry| entry.writes) {
             true => Ok(()),

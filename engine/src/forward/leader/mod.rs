@@ -1,4 +1,4 @@
-//! In a declared group: what only the leader can execute is sent there, or waits until there is one.
+//! In a group: what only the leader can execute is sent there, or waits until there is one.
 //!
 //! A client's command and those behind it in its pipeline (`pipeline`) become a relay, which goes to the leader on one
 //! connection of the pool (`exchange`). A server that refuses one of them executes none of the later ones, so the rest can be
@@ -65,7 +65,7 @@ pub(crate) fn hold_memcached(parts: &mut Parts, session: &mut Session, now: Now,
 fn open(parts: &mut Parts, session: &mut Session, now: Now, entry: Entry) {
     let wait_us = match session.is(alert::FORWARDED) {
         // Its sender knows how long it has waited before.
-        true => parts.replication.declared_group().settings().heartbeat_us(),
+        true => parts.replication.group().settings().heartbeat_us(),
         false => command_timeout_us(parts),
     };
     let relay = Relay {
@@ -120,10 +120,7 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
 
 /// True if commands go elsewhere than before.
 fn update_route(parts: &mut Parts) -> bool {
-    let (group, relays) = (
-        parts.replication.declared_group(),
-        &mut parts.forwarding.relays,
-    );
+    let (group, relays) = (parts.replication.group(), &mut parts.forwarding.relays);
     let route = match group.leads() {
         true if parts.conditions.contains(Conditions::NOT_SERVING) => Route::HereLater,
         true => Route::Here,
@@ -227,7 +224,7 @@ fn dispatch(exchange: &mut Exchange<'_>) -> bool {
 
 /// Why a relay has found no leader.
 fn obstacle(parts: &Parts, relay: &Relay) -> alloc::string::String {
-    let group = parts.replication.declared_group();
+    let group = parts.replication.group();
     match (group.leader(), group.obstacle()) {
         _ if group.leads() => "This server leads the group, but no majority confirms that".into(),
         (Some((leader, _)), _) => {

@@ -1,4 +1,4 @@
-// The page at the members of a declared group.
+// The page at the members of a group.
 
 import assert from "node:assert/strict";
 import { freePort } from "../servers.js";

@@ -1,4 +1,4 @@
-// A member of a declared group: the leader and the other members, as this server sees them in GROUP STATUS.
+// A member of a group: the leader and the other members, as this server sees them in GROUP STATUS.
 
 import { toText } from "../client/bytes.js";
 import { toObject } from "../client/resp.js";

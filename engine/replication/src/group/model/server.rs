@@ -1,8 +1,8 @@
 //! One server of the model: a voter, and the data and files that `connect.rs` keeps for it.
 
-use super::super::super::marks::Log;
-use super::super::super::stamp::{Id, Mark, Position, Roster, Stamp, Term};
+use super::super::marks::Log;
 use super::super::record::Record;
+use super::super::stamp::{Id, Mark, Position, Roster, Stamp, Term};
 use super::super::voter::Voter;
 use crate::group::retention::Policy;
 use alloc::sync::Arc;

@@ -2,7 +2,7 @@
 //!
 //! A status is `name=value` fields between semicolons. Unknown ones are ignored, and an empty one is left out.
 
-use super::super::stamp::{Id, Malformed, Stamp, number};
+use super::stamp::{Id, Malformed, Stamp, number};
 use super::voter::{Ballot, Standing};
 use crate::ReplId;
 use core::fmt;
@@ -22,38 +22,38 @@ pub struct Status {
     pub lease_us: u64,
     /// Where the sender has reached itself.
     pub address: Option<Endpoint>,
-    /// Whom it follows, or would vote for. That is its trial vote.
+    /// Whom the server follows, or would vote for. That is its trial vote.
     pub supports: Option<Id>,
-    /// It has just handed over to this member.
+    /// The server has just handed over to this member.
     pub successor: Option<Id>,
-    /// It sees no leader, but a quorum without newer data.
+    /// The server sees no leader, but a quorum without newer data.
     pub can_win: bool,
     pub fitness: Fitness,
-    /// It is completing its files to exit.
+    /// The server is completing its files to exit.
     pub is_stopping: bool,
-    /// It is a witness whose next ballot waits for its disk.
+    /// The server is a witness whose next ballot waits for its disk.
     pub is_saving: bool,
-    /// It answers `GROUP PROVE`, which release 0.1.0 does not.
+    /// The server answers `GROUP PROVE`, which release 0.1.0 does not.
     pub proves: bool,
     /// The end of its journal.
     pub offset: u64,
     /// From a leader: what its witnesses are to keep.
     pub for_witness: Option<Stamp>,
-    /// From a server without the data of a declared group.
+    /// From a server without the data of a group.
     pub applicant: Option<Applicant>,
 }
 
 /// How well a server would do as the leader. A leader hands over to any member that would do better.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fitness {
-    /// Its disk fails or does not keep up, so nobody can count on its votes and acknowledgements either.
+    /// The server's disk fails or does not keep up, so nobody can count on its votes and acknowledgements either.
     Stuck,
-    /// It is no member with data, it sees too few others to be elected, its files are not complete yet, or it is about to exit.
+    /// The server is no member with data, it sees too few others to be elected, its files are not complete yet, or it is about to exit.
     Unfit,
-    /// It has `replica-priority 0`.
+    /// The server has `replica-priority 0`.
     Reluctant,
     Willing,
-    /// It has been sent `CLUSTER FAILOVER`.
+    /// The server has been sent `CLUSTER FAILOVER`.
     Ordered,
 }
 
@@ -65,7 +65,7 @@ pub struct Applicant {
     /// The replication ID of its data.
     pub history: ReplId,
     pub has_data: bool,
-    /// It still serves as a primary outside the group.
+    /// The server still serves as a primary outside the group.
     pub is_primary: bool,
 }
 

@@ -1,8 +1,8 @@
 //! What operators order with `GROUP`, and when each order is done.
 
-use super::super::seats::Seat;
-use super::super::stamp::Stamp;
 use super::member::Member;
+use super::seats::Seat;
+use super::stamp::Stamp;
 use super::status::Fitness;
 use super::voter::Ballot;
 use super::voter::Standing;
@@ -15,7 +15,7 @@ use reprise_base::config::Endpoint;
 /// The error for what only a leader can do. Nothing was done.
 pub const NOT_LEADER: &str = "TRYAGAIN This server does not lead its group now";
 
-/// An operator's order to a declared group.
+/// An operator's order to a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GroupOrder {

@@ -18,7 +18,7 @@ pub(in super::super) struct ShardNews {
 impl Engine {
     /// True if the group has something new to act on.
     pub(super) fn exchange_shard_news(&mut self, now: Now) -> bool {
-        let role = self.parts.replication.declared_group().shard_role();
+        let role = self.parts.replication.group().shard_role();
         let is_new = role != self.shard_news.role.as_ref();
         if is_new {
             self.shard_news.role = role.cloned();
@@ -36,7 +36,7 @@ impl Engine {
             return false;
         }
         let shard = for_group(cluster);
-        (self.parts.replication.declared_group_mut()).set_shard(shard)
+        (self.parts.replication.group_mut()).set_shard(shard)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Connects a declared group to the rest of the engine: what its member has to know, and what follows for clients.
+//! Connects a group to the rest of the engine: what its member has to know, and what follows for clients.
 
 mod shard;
 
@@ -11,7 +11,7 @@ use crate::config::ShutdownFlags;
 use crate::exec::parts::Conditions;
 use crate::exec::rest;
 use crate::face::{ConnId, Effect, LogLevel, Now};
-use crate::replication::{Declared, Facts, GroupEvent};
+use crate::replication::{Facts, Group, GroupEvent};
 use crate::state::caller::Caller;
 use crate::{forward, memcached_commands};
 use alloc::vec::Vec;
@@ -38,7 +38,7 @@ pub(super) struct Retirement {
 }
 
 impl Engine {
-    pub(super) fn update_declared_group(&mut self, now: Now) {
+    pub(super) fn update_membership(&mut self, now: Now) {
         if !self.parts.config.group_shards {
             return self.update_member(now);
         }
@@ -72,13 +72,13 @@ impl Engine {
         };
         let (replication, journal) = (&mut parts.replication, &mut parts.keyspace.journal);
         // (Commands that wait have to be looked at when this changes.)
-        let waiting = |group: &Declared| (group.is_handing_over(), group.is_overdue());
-        let before = replication.declared_group();
+        let waiting = |group: &Group| (group.is_handing_over(), group.is_overdue());
+        let before = replication.group();
         let (waited, has_led, has_hurried) =
             (waiting(before), before.leads(), before.syncs_first());
         replication.set_synced(parts.persistence.synced_offset());
-        replication.update_declared_group(now, journal, facts);
-        let group = replication.declared_group();
+        replication.update_group(now, journal, facts);
+        let group = replication.group();
         if group.is_active() {
             // Migrations of slots may be in a hurry, too.
             match group.syncs_first() {
@@ -101,13 +101,13 @@ impl Engine {
             parts.set(Conditions::NOT_SERVING, false);
             parts.update_pause();
         }
-        while let Some(event) = self.parts.replication.declared_group_mut().poll_event() {
+        while let Some(event) = self.parts.replication.group_mut().poll_event() {
             match event {
                 GroupEvent::Unconfirmed { committed } => self.fail_unconfirmed(committed),
                 GroupEvent::Outcome(client, outcome) => self.answer_order(client, outcome),
             }
         }
-        let is_deposed = has_led && !self.parts.replication.declared_group().leads();
+        let is_deposed = has_led && !self.parts.replication.group().leads();
         if is_deposed && self.parts.cluster.is_none() {
             forward::repeat_blocked(&mut self.parts, now);
         }
@@ -120,7 +120,7 @@ impl Engine {
     #[inline]
     pub(super) fn check_lease(&mut self, now: Now) {
         if now.mono_us >= self.serves_until.mono_us || now.unix_us >= self.serves_until.unix_us {
-            let is_member = self.parts.replication.declared_group().is_active();
+            let is_member = self.parts.replication.group().is_active();
             self.parts.set(Conditions::NOT_SERVING, is_member);
         }
     }
@@ -195,7 +195,7 @@ impl Engine {
         options: ShutdownFlags,
         asker: Asker,
     ) -> bool {
-        let group = self.parts.replication.declared_group();
+        let group = self.parts.replication.group();
         let has_heir =
             || (group.view(now).members.iter()).any(|m| m.role == "follower" && m.is_present);
         if self.retirement.take().is_some() || options.now || !group.leads() || !has_heir() {
@@ -218,7 +218,7 @@ impl Engine {
         let (Some(retirement), parts) = (&mut self.retirement, &self.parts) else {
             return;
         };
-        let group = parts.replication.declared_group();
+        let group = parts.replication.group();
         // In a cluster the successor may need our vote for the slots.
         let has_slots = (parts.cluster.as_ref()).is_some_and(|c| c.nodes().me().votes());
         if !group.leads() && group.leader().is_some() && !has_slots {

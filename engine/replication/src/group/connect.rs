@@ -1,16 +1,16 @@
 //! What a member's decisions mean for replication: which role the server has, whom it admits, and what it acknowledges.
 
-use super::super::marks::Log;
-use super::super::message::{Answer, GROUP, NOT_NOW, Report};
-use super::super::retention::Policy;
-use super::super::stamp::{Id, Mark, parse};
-use super::super::state_file::Done;
+use super::marks::Log;
 use super::member::{Local, Member};
+use super::message::{Answer, GROUP, NOT_NOW, Report};
 use super::orders::Pending;
+use super::retention::Policy;
 use super::shard::Shard;
+use super::stamp::{Id, Mark, parse};
+use super::state_file::Done;
 use super::voter::Voter;
 use super::witnesses::{self, Witnesses};
-use super::{Declared, Facts, GroupEvent, GroupOrder};
+use super::{Facts, Group, GroupEvent, GroupOrder};
 use crate::Replication;
 use crate::replica::Following;
 use alloc::format;
@@ -21,10 +21,10 @@ use reprise_base::journal::Journal;
 use reprise_base::random::Random;
 use reprise_base::{ConnId, DiskError, DiskReply, DiskRequest, Now, info_lines};
 
-/// An obstacle is logged when it has lasted for so many microseconds.
+/// How long an obstacle lasts before it is logged, in microseconds.
 const WARN_AFTER_US: u64 = 2_000_000;
 
-impl Declared {
+impl Group {
     /// Up to which offset of the journal replies may leave.
     pub(crate) fn committed(&self) -> u64 {
         let marks = self.member.as_ref().and_then(|member| member.voter.marks());
@@ -125,21 +125,18 @@ impl Declared {
 }
 
 impl Replication {
-    /// This server's declared group.
-    #[doc(hidden)]
+    /// This server's group.
     #[inline]
-    pub fn declared_group(&self) -> &Declared {
+    pub fn group(&self) -> &Group {
         &self.group
     }
 
-    /// The same, to pass on directives and statuses.
-    #[doc(hidden)]
-    pub fn declared_group_mut(&mut self) -> &mut Declared {
+    /// This server's group, to pass on directives and statuses.
+    pub fn group_mut(&mut self) -> &mut Group {
         &mut self.group
     }
 
     /// At startup, before data is loaded: the configuration declares a group.
-    #[doc(hidden)]
     pub fn start_in_group(&mut self, now: Now) {
         self.group.is_active = true;
         self.following = Some(Following::new(now, "", 0));
@@ -182,37 +179,34 @@ impl Replication {
     }
 
     /// Has an order carried out for the client with this ID. [`GroupEvent::Outcome`] answers it.
-    #[doc(hidden)]
     pub fn order_group(&mut self, now: Now, client: u64, order: GroupOrder) {
-        let declared = &mut self.group;
-        declared.orders.push_back(Pending {
+        let group = &mut self.group;
+        group.orders.push_back(Pending {
             order,
             client,
             has_begun: false,
-            until_us: now.mono_us + declared.settings.command_timeout_us,
+            until_us: now.mono_us + group.settings.command_timeout_us,
         });
     }
 
     /// Whether this server leads, and could have a backup replace the data now.
-    #[doc(hidden)]
     pub fn may_restore(&self, now: Now) -> bool {
-        let declared = &self.group;
+        let group = &self.group;
         let is_free = |member: &Member| member.serves_for_us(now) > 0 && !member.has_duties();
-        declared.orders.is_empty() && declared.member.as_ref().is_some_and(is_free)
+        group.orders.is_empty() && group.member.as_ref().is_some_and(is_free)
     }
 
     /// A backup has replaced the data, for the client with this ID, and the group has stood still since [`Self::may_restore`].
     /// That counts as one write, which members get only by a full synchronisation. Its mark must not get into the old files.
-    #[doc(hidden)]
     pub fn on_restored(&mut self, now: Now, journal: &mut Journal, client: u64, file: String) {
         let (serving, _, mut cx) = self.split(now, journal);
         serving.disconnect_all(&mut cx);
         serving.drop_backlog();
-        let declared = &mut cx.group;
-        let member = declared.member.as_mut().expect("it leads");
+        let group = &mut cx.group;
+        let member = group.member.as_mut().expect("it leads");
         let stamp = member.voter.stamp().cloned().expect("it leads");
         (member.voter).begin_change(stamp.roster, stamp.seats, cx.journal);
-        declared.orders.push_front(Pending {
+        group.orders.push_front(Pending {
             order: GroupOrder::Restore(file),
             client,
             has_begun: true,
@@ -222,45 +216,42 @@ impl Replication {
     }
 
     /// The next request for the disk, about the member's file. There is no other one until it has been answered.
-    #[doc(hidden)]
     #[must_use]
     pub fn poll_group_disk(&mut self) -> Option<DiskRequest> {
         self.group.file.poll()
     }
 
-    /// Handles the answer to that request.
-    #[doc(hidden)]
+    /// Handles the disk's answer about the member's file.
     pub fn on_group_disk(&mut self, now: Now, result: Result<DiskReply, DiskError>) {
-        let declared = &mut self.group;
-        match declared.file.on_disk(now.mono_ms(), result, &mut self.out) {
+        let group = &mut self.group;
+        match group.file.on_disk(now.mono_ms(), result, &mut self.out) {
             Some(Done::Read(text)) => {
                 let (record, others) = witnesses::read_file(&text);
                 if record.is_err() && !text.is_empty() {
-                    let path = &declared.settings.path;
+                    let path = &group.settings.path;
                     (self.out).warning(format!(
                         "{path} is damaged: this server is a new member of its group"
                     ));
                 }
-                declared.read = Some((record.ok(), others));
+                group.read = Some((record.ok(), others));
             }
             Some(Done::Saved) => {
                 if let (Some((record, others, _)), Some(member)) =
-                    (declared.saving.take(), &mut declared.member)
+                    (group.saving.take(), &mut group.member)
                 {
                     member.voter.on_saved(record);
-                    declared.witnesses.on_saved(others);
+                    group.witnesses.on_saved(others);
                 }
             }
             None => {}
         }
-        declared.is_stirred = true;
+        group.is_stirred = true;
     }
 
-    /// Does a declared group's work. Call it between commands, before the journal is written to the append-only file.
-    #[doc(hidden)]
-    pub fn update_declared_group(&mut self, now: Now, journal: &mut Journal, facts: Facts) {
+    /// Does a group's work. Call it between commands, before the journal is written to the append-only file.
+    pub fn update_group(&mut self, now: Now, journal: &mut Journal, facts: Facts) {
         if !self.group.settings.is_set() {
-            return self.leave_declared_group(journal);
+            return self.leave_group(journal);
         }
         let local = Local {
             facts,
@@ -288,7 +279,7 @@ impl Replication {
 
     /// The data is a backup of a group, or of a member that has left. As a primary it must not pass for a member later.
     /// A replica's data stays a true copy.
-    fn leave_declared_group(&mut self, journal: &mut Journal) {
+    fn leave_group(&mut self, journal: &mut Journal) {
         if !self.following() && self.group.stamp.take().is_some() {
             let text = "The data is of a group, but the directive is not set: this server is on its own from now on";
             self.out.warning(text);
@@ -301,16 +292,16 @@ impl Replication {
         if !self.group.is_active {
             return;
         }
-        let declared = &mut self.group;
-        let committed = declared.committed();
-        if let Some(member) = &mut declared.member {
+        let group = &mut self.group;
+        let committed = group.committed();
+        if let Some(member) = &mut group.member {
             if member.leadership.is_some() {
                 member.step_down(now.mono_us, None);
-                (declared.events).push_back(GroupEvent::Unconfirmed { committed });
+                (group.events).push_back(GroupEvent::Unconfirmed { committed });
             }
             member.give_up_data();
         }
-        (declared.stamp, declared.role, declared.is_stirred) = (None, None, true);
+        (group.stamp, group.role, group.is_stirred) = (None, None, true);
         self.unset_primary(now, journal);
         let (serving, _, mut cx) = self.split(now, journal);
         serving.disconnect_all(&mut cx);
@@ -318,17 +309,17 @@ impl Replication {
     }
 
     fn begin_member(&mut self, now: Now, local: Local) -> Option<Member> {
-        let declared = &mut self.group;
-        let is_known = !declared.settings.is_shard || declared.shard.is_some();
-        let (saved, others) = declared.read.take_if(|_| is_known)?;
-        let mut random = Random::new(declared.seed, "declared group");
+        let group = &mut self.group;
+        let is_known = !group.settings.is_shard || group.shard.is_some();
+        let (saved, others) = group.read.take_if(|_| is_known)?;
+        let mut random = Random::new(group.seed, "declared group");
         let (settings, old) = (
-            declared.settings.clone(),
+            group.settings.clone(),
             saved.as_ref().map(|record| record.member),
         );
         let voter = Voter::start(
             saved,
-            declared.stamp.take(),
+            group.stamp.take(),
             settings.is_witness,
             Id(random.word()),
         );
@@ -340,11 +331,11 @@ impl Replication {
             _ => self.out.notice(format!("This server is {name} in its group")),
         }
         let mut member = Member::new(now, voter, settings, local, random);
-        member.shard = declared.shard.take();
-        declared.witnesses = Witnesses::start(now, &mut member, others);
+        member.shard = group.shard.take();
+        group.witnesses = Witnesses::start(now, &mut member, others);
         // The cluster tells from this whether our data is its shard's.
-        declared.role = Some(member.shard_role(now));
-        declared.is_stirred = true;
+        group.role = Some(member.shard_role(now));
+        group.is_stirred = true;
         Some(member)
     }
 
@@ -355,14 +346,14 @@ impl Replication {
         journal: &mut Journal,
         mut local: Local,
     ) {
-        let declared = &mut self.group;
-        let is_slow = declared.note_sync(now.mono_us, &member.voter, self.synced, journal);
+        let group = &mut self.group;
+        let is_slow = group.note_sync(now.mono_us, &member.voter, self.synced, journal);
         let policy = Policy::of(self.settings.acks_when_durable, local.facts.is_stopping);
-        member.voter.on_synced(declared.synced.position, policy);
+        member.voter.on_synced(group.synced.position, policy);
         let restores =
-            (declared.orders.front()).is_some_and(|p| matches!(p.order, GroupOrder::Restore(_)));
+            (group.orders.front()).is_some_and(|p| matches!(p.order, GroupOrder::Restore(_)));
         let (has_log, disk_works) = (self.synced.is_some() || restores, local.facts.disk_works);
-        local.is_stuck = is_slow || declared.file.is_failing() || !has_log && !disk_works;
+        local.is_stuck = is_slow || group.file.is_failing() || !has_log && !disk_works;
         local.is_healthy = has_log && disk_works && !local.is_stuck;
         let gist = |l: &Local| {
             (
@@ -373,11 +364,11 @@ impl Replication {
             )
         };
         // Most turns only move data.
-        let decides = core::mem::take(&mut declared.is_stirred)
+        let decides = core::mem::take(&mut group.is_stirred)
             || now.mono_us >= member.next_us
             || gist(&local) != gist(&member.local)
             || member.has_duties()
-            || !declared.orders.is_empty();
+            || !group.orders.is_empty();
         let has_outsiders = member.shard.as_ref().is_some_and(|s| s.has_outsiders);
         local.may_found &= !(has_outsiders && self.settings.min_replicas_to_ack > 0);
         member.local = local;
@@ -397,12 +388,12 @@ impl Replication {
         let (serving, _, mut cx) = self.split(now, journal);
         if let Some(mut pending) = cx.group.orders.pop_front() {
             let outcome = pending.advance(member, &mut cx, serving);
-            let declared = &mut cx.group;
+            let group = &mut cx.group;
             match outcome {
-                Some(outcome) => declared
+                Some(outcome) => group
                     .events
                     .push_back(GroupEvent::Outcome(pending.client, outcome)),
-                None => declared.orders.push_front(pending),
+                None => group.orders.push_front(pending),
             }
         }
         if let Some(resignation) = member.lead(&mut cx, serving) {
@@ -497,40 +488,40 @@ impl Replication {
 
     /// Tells the other members, waiting clients and the log what they have to know.
     fn report_state(&mut self, member: &mut Member, now: Now) {
-        let (declared, now_us) = (&mut self.group, now.mono_us);
+        let (group, now_us) = (&mut self.group, now.mono_us);
         if let Some(status) = member.status(now) {
-            declared.addresses = member.addresses();
-            member.peers.forget_addresses_except(&declared.addresses);
+            group.addresses = member.addresses();
+            member.peers.forget_addresses_except(&group.addresses);
             member.note_own_address();
-            if (declared.announced.as_ref()).is_none_or(|earlier| status.is_news_after(earlier)) {
-                declared.news += 1;
-                declared.announced = Some(status);
+            if (group.announced.as_ref()).is_none_or(|earlier| status.is_news_after(earlier)) {
+                group.news += 1;
+                group.announced = Some(status);
             }
         }
         if let Some(shard) = &member.shard {
-            declared.role = Some(member.shard_role(now));
+            group.role = Some(member.shard_role(now));
             let is_needed = shard.is_primary() || member.leadership.is_some();
             let waits = is_needed && member.serves_for_us(now) == 0;
-            declared.unserved_us = waits.then(|| declared.unserved_us.unwrap_or(now_us));
-            let due_us = declared
+            group.unserved_us = waits.then(|| group.unserved_us.unwrap_or(now_us));
+            let due_us = group
                 .unserved_us
                 .map(|us| us + member.settings.command_timeout_us);
-            declared.is_overdue = due_us.is_some_and(|due_us| now_us >= due_us);
+            group.is_overdue = due_us.is_some_and(|due_us| now_us >= due_us);
         }
         let has_stalled = member.stalled_us(now_us) >= member.settings.command_timeout_us;
-        let had_stalled = core::mem::replace(&mut declared.has_stalled, has_stalled);
+        let had_stalled = core::mem::replace(&mut group.has_stalled, has_stalled);
         if has_stalled && !had_stalled {
             let text = "No majority of the group acknowledges writes: commands fail until one has caught up";
             self.out.warning(text);
             let committed = member.voter.marks().map_or(0, |marks| marks.committed);
-            (declared.events).push_back(GroupEvent::Unconfirmed { committed });
+            (group.events).push_back(GroupEvent::Unconfirmed { committed });
         }
-        if declared.obstacle.as_ref().map(|(text, _)| text) != member.obstacle.as_ref() {
-            declared.obstacle =
+        if group.obstacle.as_ref().map(|(text, _)| text) != member.obstacle.as_ref() {
+            group.obstacle =
                 (member.obstacle.clone()).map(|text| (text, Some(now_us + WARN_AFTER_US)));
         }
         let is_outsider = member.shard.as_ref().is_some_and(Shard::follows_outsider);
-        if let Some((text, due)) = &mut declared.obstacle
+        if let Some((text, due)) = &mut group.obstacle
             && !is_outsider
             && due.take_if(|due_us| now_us >= *due_us).is_some()
         {

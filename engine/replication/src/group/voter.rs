@@ -1,4 +1,4 @@
-//! The rules that make a declared group safe: promises, votes, commits, changes of members, and leases.
+//! The rules that make a group safe: promises, votes, commits, changes of members, and leases.
 //!
 //! A [`Voter`] has no clock, network or disk, and takes no initiative. Its methods may be called in any order, and with
 //! any [`Ballot`] that a member has ever shown, as long as the caller keeps to this:
@@ -11,23 +11,23 @@
 #[cfg(test)]
 mod tests;
 
-use super::super::marks::{Log, Marks};
-use super::super::retention::{Policy, Retention};
-use super::super::seats::Seats;
-use super::super::stamp::{Id, MAX_NUMBER, Position, Roster, Stamp, Term};
+use super::marks::{Log, Marks};
 use super::record::Record;
+use super::retention::{Policy, Retention};
+use super::seats::Seats;
+use super::stamp::{Id, MAX_NUMBER, Position, Roster, Stamp, Term};
 use alloc::collections::BTreeMap;
 
 /// What a member shows of itself. If its term is a candidate's, it is a vote for that one.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Ballot {
     pub member: Id,
-    /// Its promise, which is durable.
+    /// The term that the member has promised on its disk.
     pub term: Term,
-    /// Its part in that term. A member that has stopped standing or leading never does so again in the same term.
+    /// The member's role in that term. A member that has stopped standing or leading never does so again in the same term.
     pub standing: Standing,
     pub stamp: Option<Stamp>,
-    /// Its position is at least that of all that it has acknowledged under this name.
+    /// The member's position is at least that of all that it has acknowledged under this name.
     pub is_intact: bool,
     pub is_witness: bool,
 }
@@ -39,7 +39,7 @@ pub enum Standing {
     Leader,
 }
 
-/// See the module's documentation.
+/// The state on which a member's votes and commits depend.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Voter {
     /// As it is to be, and as it was last saved.
@@ -144,7 +144,7 @@ impl Voter {
         self.record.term
     }
 
-    /// The same, once it is durable.
+    /// The promised term, once it is durable.
     pub fn durable_term(&self) -> Option<Term> {
         let saved = self.saved.as_ref()?;
         (saved.term == self.record.term).then_some(saved.term)

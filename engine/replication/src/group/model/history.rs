@@ -1,6 +1,6 @@
 //! What the model's leaders have promised to clients, and what must hold in each state. No server can see any of this.
 
-use super::super::super::stamp::{Id, Position, Stamp, Term};
+use super::super::stamp::{Id, Position, Stamp, Term};
 use super::Case;
 use super::server::{Data, Names, Server};
 use super::world::World;

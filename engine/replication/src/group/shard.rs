@@ -6,10 +6,10 @@
 //! Only members that are in step are in the roster. While their number is even, a *panel* of primaries has one more vote. So
 //! a write is on both disks of a shard of two, until a majority of the panel has recorded that one of them is out of step.
 
-use super::super::seats::{Seat, Seats};
-use super::super::stamp::{Id, Roster, Stamp};
 use super::member::Member;
 use super::seating::Attendance;
+use super::seats::{Seat, Seats};
+use super::stamp::{Id, Roster, Stamp};
 use super::status::Status;
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -45,9 +45,9 @@ pub struct Shard {
 pub struct ShardRole {
     /// The group of this node's data.
     pub group: Option<u64>,
-    /// Its seats.
+    /// The addresses of the group's seats.
     pub seats: Vec<Endpoint>,
-    /// Its leader. That is this node only while it has a lease.
+    /// The group's leader. That is this node only while it has a lease.
     pub leader: Option<Endpoint>,
 }
 

@@ -1,8 +1,8 @@
-//! A declared group as one of its servers sees it: for `GROUP STATUS`, INFO, and Sentinel's questions.
+//! A group as one of its servers sees it: for `GROUP STATUS`, INFO, and Sentinel's questions.
 
-use super::super::seats::Seat;
-use super::super::stamp::{Id, Roster, Stamp};
 use super::member::Member;
+use super::seats::Seat;
+use super::stamp::{Id, Roster, Stamp};
 use super::status::{Fitness, Status};
 use super::voter::Standing;
 use alloc::string::{String, ToString};
@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use reprise_base::Now;
 use reprise_base::config::Endpoint;
 
-/// A declared group as one of its servers sees it.
+/// A group as one of its servers sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GroupView {
@@ -44,19 +44,19 @@ pub struct MemberView {
     pub name: String,
     /// `leader`, `follower` or `witness`.
     pub role: &'static str,
-    /// It is this server.
+    /// The member is this server.
     pub is_me: bool,
-    /// It counts for writes and elections. Otherwise it is new or out of step, and has yet to catch up.
+    /// The member counts for writes and elections. Otherwise it is new or out of step, and has yet to catch up.
     pub votes: bool,
-    /// Its holder, or without one any server, has been heard within the timeout.
+    /// The seat's holder, or without one any server, has been heard within the timeout.
     pub is_present: bool,
-    /// It has not restarted without `appendfsync always`, or has caught up since.
+    /// The member has not restarted without `appendfsync always`, or has caught up since.
     pub is_intact: bool,
-    /// It would lead: it has a working disk and a priority, and is not about to exit.
+    /// The member would lead: it has a working disk and a priority, and is not about to exit.
     pub is_willing: bool,
     /// How long ago it was last heard, in milliseconds.
     pub silent_ms: Option<u64>,
-    /// Its replication offset at that time.
+    /// The member's replication offset at that time.
     pub offset: u64,
 }
 

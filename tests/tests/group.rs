@@ -1,4 +1,4 @@
-//! Declared groups: what an operator does with them, and what happens to them on an ordinary day.
+//! Groups: what an operator does with them, and what happens to them on an ordinary day.
 
 mod directives;
 mod sentinel_clients;

@@ -1,4 +1,4 @@
-//! A model of a declared group around the real [`Voter`](super::voter::Voter). `stateright` visits each of its states.
+//! A model of a group around the real [`Voter`](super::voter::Voter). `stateright` visits each of its states.
 //!
 //! | file | what it has |
 //! |---|---|

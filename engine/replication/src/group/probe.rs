@@ -1,13 +1,13 @@
 //! What the simulator's checkers read of a member.
 
-use super::super::stamp::Stamp;
-use super::Declared;
+use super::Group;
 use super::member::Member;
+use super::stamp::Stamp;
 use super::voter::Standing;
 use alloc::vec::Vec;
 use reprise_base::Now;
 
-/// A member of a declared group. Names are numbers here.
+/// A member of a group. Names are numbers here.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GroupProbe {
@@ -41,7 +41,7 @@ pub struct GroupProbe {
     pub rosters: Vec<Vec<u64>>,
 }
 
-impl Declared {
+impl Group {
     /// `None` without a group, and until `group.conf` has been read.
     pub fn probe(&self, now: Now) -> Option<GroupProbe> {
         let Member { voter, local, .. } = self.member.as_ref()?;

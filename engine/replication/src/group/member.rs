@@ -3,13 +3,13 @@
 //! It acts on the latest status of each server, not on messages, so none of them needs to arrive, and none twice.
 //! Nothing here can make the group unsafe, except the times of [leases](super::lease): the [`Voter`] refuses the rest.
 
-use super::super::seats::Seats;
-use super::super::stamp::{Id, Position, Roster, Stamp, Term};
 use super::founding::{self, Founding};
 use super::leadership::Leadership;
 use super::lease::{self, Clock};
 use super::peers::Peers;
+use super::seats::Seats;
 use super::shard::Shard;
+use super::stamp::{Id, Position, Roster, Stamp, Term};
 use super::status::{Applicant, Fitness, Status};
 use super::voter::{Standing, Voter};
 use super::{Facts, GroupSettings};
@@ -26,11 +26,11 @@ use reprise_base::random::Random;
 #[derive(Clone, Copy, Debug)]
 pub struct Local {
     pub facts: Facts,
-    /// Its disk fails, or does not keep up.
+    /// The server's disk fails, or does not keep up.
     pub is_stuck: bool,
-    /// Nor is anything else wrong with its files.
+    /// The append-only file is on, and the disk works.
     pub is_healthy: bool,
-    /// Its data lacks commands of its leader.
+    /// The data lacks commands of the leader.
     pub is_incomplete: bool,
     pub is_primary: bool,
     /// As a primary of a cluster: a group of its own would promise no less than it does now.
@@ -39,7 +39,7 @@ pub struct Local {
     pub offset: u64,
 }
 
-/// See the module's documentation. Times are monotonic microseconds.
+/// This server as a member of its group. Times are monotonic microseconds.
 #[derive(Debug)]
 pub struct Member {
     pub voter: Voter,
@@ -111,7 +111,7 @@ impl Member {
 
     // ── Statuses ────────────────────────────────────────────────────────────────────────────────
 
-    /// Ours, but for its serial number; `None` until our name is durable.
+    /// Our status, without advancing `serial`; `None` until our name is durable.
     pub fn status(&self, now: Now) -> Option<Status> {
         let ballot = self.voter.ballot()?;
         let (term, lease_us) = self.granted;
@@ -341,8 +341,8 @@ impl Member {
 
     fn reason_not_to_follow(&self, leader: &Status) -> Option<&'static str> {
         let stamp = leader.ballot.stamp.as_ref()?;
-        // Those whom a group names have agreed to that.
-        // So has a replica in a cluster.
+        // A server that the group names has agreed to give up its own data.
+        // A replica in a cluster has agreed by following its primary.
         let has_agreed =
             self.voter.stamp().is_some() || stamp.names(self.voter.name()) || self.shard.is_some();
         if !self.is_invited(stamp) && self.shard.is_some() {

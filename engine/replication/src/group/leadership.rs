@@ -1,9 +1,9 @@
 //! What a leader does: it commits, keeps the roster, and hands over or steps down.
 
-use super::super::seats::{Seat, Seats};
-use super::super::stamp::{Id, Roster, Stamp};
 use super::member::Member;
 use super::seating::Attendance;
+use super::seats::{Seat, Seats};
+use super::stamp::{Id, Roster, Stamp};
 use super::status::{Fitness, Status};
 use crate::Context;
 use crate::primary::Serving;
@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use reprise_base::Now;
 use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
 
-/// After a handover has failed, the leader waits for so many timeouts before it begins another by itself.
+/// How many timeouts the leader waits after a failed handover before it begins another by itself.
 const HANDOVER_PAUSE: u64 = 10;
 
 /// The state of a term of office. Times are monotonic microseconds.
@@ -192,7 +192,7 @@ impl Member {
             let lineage = other.ballot.stamp.as_ref().map(Stamp::lineage);
             (lineage, other.ballot.term) > (Some(stamp.lineage()), self.voter.term())
         };
-        // Those with a later term are about to elect us again.
+        // Members with a later term are about to elect us again.
         let is_with_us =
             |id| id == name || self.peers.get(id).is_some_and(|s| s.supports == Some(name));
         let has_stalled = self.stalled_us(now_us) >= self.settings.command_timeout_us;

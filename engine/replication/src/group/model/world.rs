@@ -1,8 +1,8 @@
 //! The model's state, and what may happen in it.
 
-use super::super::super::seats::Seats;
-use super::super::super::stamp::{Id, Position, Roster, Stamp, Term};
 use super::super::founding::charter;
+use super::super::seats::Seats;
+use super::super::stamp::{Id, Position, Roster, Stamp, Term};
 use super::super::voter::{Ballot, Standing};
 use super::history::{History, Mistake};
 use super::server::{Fault, NAMES, Server, Tally};

@@ -1,11 +1,11 @@
 //! What a member has heard of other servers, and who has answered at which address.
 
-use super::super::stamp::Id;
+use super::stamp::Id;
 use super::status::Status;
 use alloc::collections::BTreeMap;
 use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
 
-/// Beyond so many servers, the one that has been silent for the longest is forgotten.
+/// The most servers that are remembered. Beyond that, the one that has been silent for the longest is forgotten.
 const MAX_PEERS: usize = 4 * MAX_GROUP_MEMBERS;
 
 #[derive(Debug)]
@@ -14,7 +14,7 @@ pub struct Peer {
     pub status: Status,
     /// When it came, in monotonic microseconds.
     pub heard_us: u64,
-    /// It came within the timeout.
+    /// The status came within the timeout.
     pub is_present: bool,
 }
 

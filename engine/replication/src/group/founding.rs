@@ -1,8 +1,8 @@
 //! Who founds a group, and with which members. That needs all servers of the `group` directive, and replaces no data.
 
-use super::super::seats::{Seat, Seats};
-use super::super::stamp::{Id, Position, Roster, Stamp};
 use super::peers::Peers;
+use super::seats::{Seat, Seats};
+use super::stamp::{Id, Position, Roster, Stamp};
 use super::status::{Applicant, Status};
 use alloc::format;
 use alloc::string::{String, ToString};

@@ -3,9 +3,9 @@
 //! A witness speaks only when it is called, so it has no timers. Its record is in the node's own file, after a line
 //! `shard` with the group's name. Dropping a witness is as safe as losing its disk: the next one has another name.
 
-use super::super::stamp::{Id, Malformed};
 use super::member::Member;
 use super::record::Record;
+use super::stamp::{Id, Malformed};
 use super::status::Status;
 use super::voter::Voter;
 use crate::actions::Outbox;
@@ -16,7 +16,7 @@ use core::fmt::Write;
 use reprise_base::Now;
 use reprise_base::config::Endpoint;
 
-/// Beyond so many, the one that has not been called for the longest is dropped. A node is asked by about four shards.
+/// The most witnesses that a node keeps. Beyond that, the one that has not been called for the longest is dropped. A node is asked by about four shards.
 const MAX_WITNESSES: usize = 64;
 
 const SECTION: &str = "\nshard ";
@@ -29,7 +29,7 @@ pub type Records = Vec<(Id, Record)>;
 pub struct Witnesses(BTreeMap<Id, (Member, u64)>);
 
 impl Witnesses {
-    /// Those of a node that has started as this member, with these records.
+    /// The witnesses of a node that has started as this member, with these records.
     pub fn start(now: Now, host: &mut Member, records: Records) -> Witnesses {
         let mut witnesses = Witnesses::default();
         for (group, record) in records {

@@ -2,7 +2,7 @@
 //!
 //! `small` has them with bounds for `cargo test`, and `large` with those for `.ci/run-long`.
 
-use super::super::super::stamp::{Id, Term};
+use super::super::stamp::{Id, Term};
 use super::super::voter::Standing;
 use super::history::Commit;
 use super::server::Fault::*;

@@ -8,7 +8,7 @@ use reprise_base::Now;
 /// No lease is longer, in microseconds, whatever the configuration. A member that has started waits so long before it votes.
 pub const LONGEST_US: u64 = 1_000_000;
 
-/// Unix time has jumped if it has gained so much on the monotonic clock between two readings.
+/// Unix time has jumped if it has gained this many microseconds on the monotonic clock between two readings.
 const JUMP_US: i128 = 10_000;
 
 /// The part of a lease of this length on which its holder relies.

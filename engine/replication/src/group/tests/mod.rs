@@ -4,10 +4,10 @@ mod elections;
 mod leading;
 mod leases;
 
-use super::super::message::Report;
-use super::super::stamp::{Id, Position, Stamp, Term};
 use super::lease::LONGEST_US;
 use super::member::Member;
+use super::message::Report;
+use super::stamp::{Id, Position, Stamp, Term};
 use super::status::{Fitness, Status};
 use super::voter::Standing;
 use super::{Facts, GroupOrder, GroupSettings};
@@ -163,12 +163,12 @@ impl Bench {
         }
         for _ in 0..3 {
             replication.set_synced(Some(self.journal.end()));
-            replication.update_declared_group(now, &mut self.journal, self.facts);
-            let declared = &mut replication.group;
-            let member = declared.member.as_mut().unwrap();
+            replication.update_group(now, &mut self.journal, self.facts);
+            let group = &mut replication.group;
+            let member = group.member.as_mut().unwrap();
             member.voter.on_saved(member.voter.record().clone());
             member.peers.note_answer(&"a:1".parse().unwrap(), Some(A));
-            (declared.is_stirred, declared.saving) = (true, None);
+            (group.is_stirred, group.saving) = (true, None);
         }
         for action in replication.out.0.drain(..) {
             if let Action::Log { text, .. } = action {

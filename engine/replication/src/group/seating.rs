@@ -1,8 +1,8 @@
 //! Which seats and which roster a leader wants, given who answers where and who keeps up.
 
-use super::super::seats::{Seat, Seats};
-use super::super::stamp::{Id, Roster};
 use super::peers::Peers;
+use super::seats::{Seat, Seats};
+use super::stamp::{Id, Roster};
 use alloc::vec::Vec;
 use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
 
