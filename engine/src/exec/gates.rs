@@ -78,6 +78,13 @@ pub fn check(
         }
     }
     if !session.is(alert::TRUSTED) {
+        // (Also before a request is forwarded: its reply will wait here.)
+        if session.out.pending() > reply_memory::UNCHECKED_BYTES
+            && reply_memory::must_read_first(parts, session)
+        {
+            session.must_read_first = true;
+            return Later;
+        }
         if parts.is(Conditions::COMPATIBILITY | Conditions::NOT_SERVING | Conditions::RESTING) {
             if let Some(verdict) = check_group(parts, session, command, request) {
                 return verdict;
@@ -92,12 +99,6 @@ pub fn check(
             return verdict;
         }
         if parts.is(Conditions::MAXMEMORY) {
-            if session.out.pending() > reply_memory::UNCHECKED_BYTES
-                && reply_memory::must_read_first(parts, session)
-            {
-                session.must_read_first = true;
-                return Later;
-            }
             let fits = evict::make_room(parts, now);
             if parts.keyspace.watches.tracking.any_due() {
                 tracking::deliver(parts, Some(session), now);

@@ -379,3 +379,16 @@ fn binary_requests_may_come_in_any_pieces() {
         );
     }
 }
+
+#[test]
+fn a_request_that_repeats_a_key_beyond_the_memory_limit_is_refused() {
+    let e = &mut connect(engine());
+    run(e, "SETRANGE k 9999 x");
+    run(e, "CONFIG SET maxmemory 1mb");
+    for command in ["get", "gat 0"] {
+        let reply = ask(e, &format!("{command}{}|", " k".repeat(2000)));
+        assert_eq!(reply, "SERVER_ERROR out of memory writing get response|");
+        let reply = ask(e, &format!("{command}{}|", " k".repeat(200)));
+        assert_eq!(reply.matches("VALUE k 0 10000|").count(), 200);
+    }
+}

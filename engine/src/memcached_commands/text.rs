@@ -11,7 +11,39 @@ use crate::store::{Key, Place};
 /// So many keys are prefetched together.
 const PREFETCHED: usize = 16;
 
+/// A reply of so many bytes is checked for keys that its request repeats.
+const UNCHECKED_BYTES: u64 = 1 << 20;
+
+/// The memory of a reply with many items.
+struct ReplyCheck<'a> {
+    keys: &'a [&'a [u8]],
+    start: u64,
+    /// Whether there is room for the keys that are repeated, once the reply is long enough to ask.
+    fits: Option<bool>,
+}
+
+impl ReplyCheck<'_> {
+    fn admits_more(&mut self, d: &Data<'_>) -> bool {
+        d.out.position() - self.start <= UNCHECKED_BYTES
+            || *(self.fits).get_or_insert_with(|| d.check_repeated_keys(self.keys).is_ok())
+    }
+}
+
 impl Call<'_> {
+    fn reply_check<'a>(&self, keys: &'a [&'a [u8]]) -> ReplyCheck<'a> {
+        let (start, fits) = (self.session.out.position(), None);
+        ReplyCheck { keys, start, fits }
+    }
+
+    /// Ends a reply with items, or replaces it with an error.
+    fn end_items(&mut self, check: &ReplyCheck<'_>) -> Result<(), Stop> {
+        if check.fits == Some(false) {
+            self.session.out.truncate(check.start);
+            return self.refuse("SERVER_ERROR out of memory writing get response");
+        }
+        self.answer("END")
+    }
+
     /// `get`, `gets`.
     pub(super) fn get(
         &mut self,
@@ -26,19 +58,23 @@ impl Call<'_> {
                 write_item(d, key, place, with_cas);
             }
         };
+        let mut check = self.reply_check(keys);
         if let [key] = keys {
             self.run(&[b"get", key], hash, |d| read(d, d.first_key(key)))?;
         } else {
             let words: Words<'_> = [&b"mget"[..]].iter().chain(keys).copied().collect();
             self.run(&words, hash, |d| {
                 for some in keys.chunks(PREFETCHED) {
+                    if !check.admits_more(d) {
+                        break;
+                    }
                     let some: SmallVec<_, PREFETCHED> = some.iter().map(|k| d.key(k)).collect();
                     d.prefetch(&some);
                     some.into_iter().for_each(|key| read(d, key));
                 }
             })?;
         }
-        self.answer("END")
+        self.end_items(&check)
     }
 
     /// `gat`, `gats`.
@@ -49,6 +85,7 @@ impl Call<'_> {
         time: i32,
     ) -> Result<(), Stop> {
         let commands: SmallVec<[&[u8]; 2], 4> = keys.iter().map(|key| [b"getex", *key]).collect();
+        let mut check = self.reply_check(keys);
         let admitted = commands.iter().map(|words| self.admit(words));
         for command in admitted.collect::<Result<SmallVec<_, 4>, _>>()? {
             self.run_admitted(command, |d| {
@@ -57,11 +94,13 @@ impl Call<'_> {
                 d.stats.items.touch.count(found.is_some());
                 if let Some(place) = found {
                     item::touch(d, key, place, item::deadline(d.now, time));
-                    write_item(d, key, place, with_cas);
+                    if check.admits_more(d) {
+                        write_item(d, key, place, with_cas);
+                    }
                 }
             });
         }
-        self.answer("END")
+        self.end_items(&check)
     }
 
     /// `set`, `add`, `replace`, `append`, `prepend`, `cas`.
