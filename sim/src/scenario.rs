@@ -149,7 +149,9 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
     let to_ack = kind
         .is_synchronous()
         .then(|| replicas_to_ack(seed, servers));
-    let menu = menu(rng, kind, nodes, clock);
+    let mut menu = menu(rng, kind, nodes, clock);
+    // A Sentinel that loses its file forgets its votes.
+    menu.wipe &= sentinels == 0;
     let skewed = rng.chance(500);
     let clocks = (0..nodes).map(|_| {
         let skew = if skewed {
