@@ -199,7 +199,6 @@ pub const RARE: &[&str] = &[
     "disk.rot-left",
     "operator.asked-replica-for-keys",
     "operator.found-misled-replica",
-    "operator.found-second-primary",
     "operator.gave-move-up",
     "operator.hurried",
     "operator.redirected-replica",

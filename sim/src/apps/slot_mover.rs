@@ -120,13 +120,9 @@ impl SlotMover {
         // A source that has become a replica may have lost its disk since. A tool would have lost its connection.
         let source = env.nodes[usize::from(current.source)].cluster();
         let is_primary = source.is_some_and(|view| view.primary);
-        let is_disowned = says("ERR I'm not the owner");
-        if is_disowned && !has_left() {
-            env.marks.hit("operator.found-second-primary");
-        }
         current.step = match (&current.step, &reply) {
             _ if says("ERR I'm already the owner") => Step::AssignOnTarget,
-            _ if is_disowned && has_left() => Step::AssignOnTarget,
+            _ if says("ERR I'm not the owner") && has_left() => Step::AssignOnTarget,
             _ if says("ERR Target instance replied with error: OOM") && env.now >= self.until => {
                 Step::MakeRoom
             }
