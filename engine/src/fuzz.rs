@@ -175,7 +175,7 @@ pub fn rdb(data: &[u8]) {
     for payload in [data, &sealed(data, 11)] {
         let in_pieces = unpack(payload, usize::MAX);
         assert_eq!(unpack(payload, 13), in_pieces);
-        assert!(in_pieces.is_ok() || rdb::dump::restore_with(payload, TYPES).is_err());
+        assert!(in_pieces.is_ok() || rdb::dump::restore(payload, TYPES).is_err());
     }
     let _ = rdb::lzf::decompress(data, data.len() * 4);
 }
@@ -189,7 +189,7 @@ fn unpack(payload: &[u8], step: usize) -> Result<(), DumpError> {
 }
 
 fn events(data: &[u8], step: usize) -> (Vec<Event>, Option<rdb::RdbErrorKind>) {
-    let mut decoder = Decoder::new(Some(data.len() as u64), false).with_types(TYPES);
+    let mut decoder = Decoder::new(Some(data.len() as u64), false, TYPES);
     let mut found = Vec::new();
     for piece in data.chunks(step) {
         decoder.feed(piece);

@@ -269,7 +269,7 @@ impl KeyImport {
 
 /// Whether a value is the one in a payload of DUMP.
 fn holds(limits: &Limits, value: ValueRef<'_>, payload: &[u8]) -> bool {
-    let dumped = rdb::dump::restore_with(payload, crate::registry::TYPES).ok();
+    let dumped = rdb::dump::restore(payload, crate::registry::TYPES).ok();
     let dumped = dumped.and_then(|dumped| decode_value(dumped, limits).ok());
     dumped.is_some_and(|dumped| digest::are_equal([value, dumped.view()]))
 }

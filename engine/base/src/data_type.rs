@@ -4,7 +4,6 @@
 
 mod any_value;
 mod fields;
-mod vector_set;
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -17,7 +16,6 @@ pub use crate::value::mover::Mover;
 pub use any_value::AnyValue;
 pub(crate) use fields::Loading;
 pub use fields::{FieldReader, FieldWriter, LongString, Saving};
-pub use vector_set::VECTOR_SET;
 
 /// A value of a registered type.
 ///
@@ -96,11 +94,8 @@ pub struct FlatForm {
 /// Takes an element of a preview, and its value.
 pub type ShowElement<'a> = dyn FnMut(&[u8], Option<&[u8]>) + 'a;
 
-/// The types that a decoder knows.
+/// The types that a decoder knows. A value of any other is [`Unsupported`](crate::rdb::RdbErrorKind::Unsupported).
 pub type Types = &'static [&'static TypeInfo];
-
-/// Those that it knows if it is given none. Any other is [`Unsupported`](crate::rdb::RdbErrorKind::Unsupported).
-pub const RELEASED_TYPES: Types = &[&VECTOR_SET];
 
 /// The description of a type: its names, and its form in snapshots.
 #[derive(Debug)]

@@ -65,7 +65,7 @@ use bytes::Bytes;
 use core::mem;
 use load::Load;
 use outbox::{Outbox, Ticket};
-use reprise_base::data_type::{RELEASED_TYPES, Types};
+use reprise_base::data_type::Types;
 use reprise_base::face::{DiskError, DiskReply, Now};
 use reprise_base::journal::Journal;
 use reprise_base::rdb::{Batch, Decompressed, LoadedReplication, PLAIN_KEYS, Plain};
@@ -281,8 +281,8 @@ pub struct Persistence {
 }
 
 impl Persistence {
-    /// Reads and writes nothing before [`begin_load`](Persistence::begin_load).
-    pub fn new(settings: Settings, now: Now) -> Persistence {
+    /// Reads and writes nothing before [`begin_load`](Persistence::begin_load), which can load values of `types`.
+    pub fn new(settings: Settings, types: Types, now: Now) -> Persistence {
         Persistence {
             aof: Aof::new(settings.append_only),
             save: Save::new(now, &settings),
@@ -298,13 +298,8 @@ impl Persistence {
             synchronised: Default::default(),
             aof_dir: settings.dir.clone(),
             settings,
-            types: RELEASED_TYPES,
+            types,
         }
-    }
-
-    /// Loads the values of these registered types.
-    pub fn with_types(self, types: Types) -> Persistence {
-        Persistence { types, ..self }
     }
 
     /// The next action, in order. Drain it after every call.

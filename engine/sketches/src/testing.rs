@@ -40,7 +40,7 @@ pub(crate) fn restored<T: DataType + Clone>(payload: &[u8]) -> Option<T> {
         &t_digest::TYPE,
         &top_k::TYPE,
     ];
-    let Value::Module(value) = dump::restore_with(payload, TYPES).ok()? else {
+    let Value::Module(value) = dump::restore(payload, TYPES).ok()? else {
         panic!("a core type");
     };
     value.invariants();

@@ -37,7 +37,7 @@ fn damaged_payloads_are_refused() {
     let highest = [&[0x81][..], &[0xff; 8]].concat();
     let restore = |body: &[&[u8]]| {
         let payload: Vec<u8> = [&[28], &body.concat()[..], &[14, 0], &[0; 8]].concat();
-        dump::restore_with(&payload, TYPES).is_ok()
+        dump::restore(&payload, TYPES).is_ok()
     };
     assert!(restore(&[b"\x02\x00", b"\x01\x03\x01a", b"\x00\x00\x01b"]));
     for (what, body) in [

@@ -75,9 +75,8 @@ impl IncomingSnapshot {
         let verify = config.rdbchecksum;
         let any_version = config.rdb_version_check == VersionCheck::Relaxed;
         IncomingSnapshot {
-            decoder: Decoder::new(size, verify)
+            decoder: Decoder::new(size, verify, crate::registry::TYPES)
                 .any_version(any_version)
-                .with_types(crate::registry::TYPES)
                 .in_parts(),
             store,
             has_earlier_pace: false,

@@ -210,8 +210,7 @@ impl Engine {
                 Random::new(seed, "replication").seed(),
                 now,
             ),
-            persistence: Persistence::new(persist::settings(&config, &run_id), now)
-                .with_types(TYPES),
+            persistence: Persistence::new(persist::settings(&config, &run_id), TYPES, now),
             cluster: clustering::new(&config, seed, now),
             moves: Moves::new(seed),
             forwarding: Default::default(),

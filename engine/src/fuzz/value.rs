@@ -235,7 +235,7 @@ const ZSET: &[&str] = &[
 /// Seen in Redis: `RESTORE` accepted payloads that later crashed the server or ran code.
 pub fn value(data: &[u8]) {
     let payload = super::sealed(data, 10);
-    let Ok(value) = rdb::dump::restore_with(&payload, TYPES) else {
+    let Ok(value) = rdb::dump::restore(&payload, TYPES) else {
         return;
     };
     let commands = match &value {

@@ -148,7 +148,7 @@ fn is_dumped_and_restored_in_steps(e: &mut Engine, kind: &ModuleType) {
     there.parts.config.long_command_step = 0;
     assert!(dumped(there) == (payload.clone(), 1), "{name} at once");
 
-    let examined = Examiner::new().examine(dump::restore_with(&payload, TYPES).unwrap());
+    let examined = Examiner::new().examine(dump::restore(&payload, TYPES).unwrap());
     let len = value(&e.parts.keyspace.store, "k").len() as u64;
     assert_eq!(
         examined.map(|it| (it.type_name, it.elements)),
@@ -273,7 +273,7 @@ fn is_freed_in_steps(e: &mut Engine, kind: &ModuleType, empty_bytes: usize) {
 fn survives_damage(e: &mut Engine, kind: &ModuleType) {
     grow(e, kind, "k", 0..2);
     let (payload, _) = dumped(e);
-    let whole = dump::restore_with(&payload, TYPES).unwrap();
+    let whole = dump::restore(&payload, TYPES).unwrap();
     assert_eq!(unpacked(&payload, 1), Ok(whole));
     let mut body = payload[..payload.len() - 10].to_vec();
     for at in 0..body.len().min(200) {
@@ -335,22 +335,22 @@ fn a_module_value_needs_its_own_name_and_a_known_version() {
     let (payload, _) = dumped(e);
     let with_id = |last_bytes: [u8; 2]| {
         let body = [&payload[..8], &last_bytes, &payload[10..payload.len() - 10]].concat();
-        dump::restore_with(&sealed(&body), TYPES).is_ok()
+        dump::restore(&sealed(&body), TYPES).is_ok()
     };
     let [high, low] = [payload[8], payload[9]];
     assert_eq!(low, 2, "the version that is written");
     assert!(with_id([high, 1]) && !with_id([high, 3]) && !with_id([high ^ 4, low]));
-    assert_eq!(dump::restore(&payload), Err(DumpError::Format));
+    assert_eq!(dump::restore(&payload, &[]), Err(DumpError::Format));
 }
 
 #[test]
-fn the_decoder_of_a_released_program_refuses_newer_types_by_name() {
+fn a_decoder_refuses_an_unknown_type_by_its_name() {
     let e = &mut engine();
     run(e, "TAGGED.APPEND k text");
     let mut encoder = Encoder::new(Options::default());
     let value = value(&e.parts.keyspace.store, "k");
     encoder.key(b"k", &rdb::KeyMeta::default(), ValueView::Module(&value));
-    let mut decoder = rdb::Decoder::new(None, false);
+    let mut decoder = rdb::Decoder::new(None, false, &[]);
     decoder.feed(&[&b"REDIS0010"[..], &encoder.take()].concat());
     let error = decoder.next_event().unwrap_err().kind;
     core::assert_matches!(error, rdb::RdbErrorKind::Unsupported { .. });

@@ -1,18 +1,21 @@
-//! Vector sets: their commands, and their registration. The value and its codec are in `reprise-base`.
+//! Vector sets as a data type: their commands and their form in snapshots. The structure itself is in `reprise-vector`.
 #![no_std]
 
 extern crate alloc;
 
+mod codec;
 mod read;
 mod rows;
 mod search;
+mod value;
 mod words;
 mod write;
 
 use alloc::format;
 
-use reprise_base::data_type::VECTOR_SET;
 use reprise_keyspace::module::{AcrossKeys, Module, ModuleType};
+
+use value::VECTOR_SET;
 
 /// What the engine registers.
 pub const MODULE: Module = Module {

@@ -2,10 +2,10 @@
 
 use alloc::vec::Vec;
 
+use crate::value::StoredSet;
 use crate::words::{is, reply_text, similarity, wrong_arity};
 use reprise_base::random::Random;
 use reprise_base::resp::Output;
-use reprise_base::value::vector::{Code, Name, Quantisation, VectorSet};
 use reprise_keyspace::data::collection::{self, Reading, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::draw::{self, Draw, repeated_draws};
@@ -13,17 +13,18 @@ use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
 use reprise_keyspace::data::string::integer;
+use reprise_vector::{Code, Name, Quantisation, VectorSet};
 
 /// `VCARD key`. <https://redis.io/commands/vcard/>
 pub(crate) fn vcard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
-    out.int(value.map_or(0, VectorSet::len) as i64);
+    let Reading { value, out, .. } = read::<StoredSet>(d, args[1])?;
+    out.int(value.map_or(0, |set| set.len()) as i64);
     Ok(())
 }
 
 /// `VDIM key`. <https://redis.io/commands/vdim/>
 pub(crate) fn vdim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
+    let Reading { value, out, .. } = read::<StoredSet>(d, args[1])?;
     let set = value.ok_or(CommandError::fixed("ERR key does not exist"))?;
     out.int(set.shape().dim as i64);
     Ok(())
@@ -34,8 +35,8 @@ fn look_up<'d>(
     d: &'d mut Data<'_>,
     key: &[u8],
     name: &[u8],
-) -> Result<Option<(&'d VectorSet, u32, &'d mut Output)>, CommandError> {
-    let Reading { value, out, .. } = read::<VectorSet>(d, key)?;
+) -> Result<Option<(&'d StoredSet, u32, &'d mut Output)>, CommandError> {
+    let Reading { value, out, .. } = read::<StoredSet>(d, key)?;
     match value.and_then(|set| Some((set, set.find(name)?))) {
         Some((set, element)) => Ok(Some((set, element, out))),
         None => {
@@ -93,14 +94,14 @@ pub(crate) fn vgetattr(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `VISMEMBER key element`. <https://redis.io/commands/vismember/>
 pub(crate) fn vismember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
+    let Reading { value, out, .. } = read::<StoredSet>(d, args[1])?;
     out.boolean(value.is_some_and(|set| set.find(args[2]).is_some()));
     Ok(())
 }
 
 /// `VINFO key`. <https://redis.io/commands/vinfo/>
 pub(crate) fn vinfo(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
+    let Reading { value, out, .. } = read::<StoredSet>(d, args[1])?;
     let Some(set) = value else {
         out.null_array();
         return Ok(());
@@ -173,7 +174,7 @@ pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     let key = d.first_key(args[1]);
     let exists = match d.lookup_no_stats(key) {
-        Some(place) => collection::of::<VectorSet>(d.value(place)).map(|_| true)?,
+        Some(place) => collection::of::<StoredSet>(d.value(place)).map(|_| true)?,
         None => false,
     };
     let draw = Draw {
@@ -185,7 +186,7 @@ pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         with_values: false,
     };
     let (units, mut allowance) = (d.read_units(), d.allowance_to_reply());
-    let Reading { value, out, random } = read::<VectorSet>(d, args[1])?;
+    let Reading { value, out, random } = read::<StoredSet>(d, args[1])?;
     let Some(set) = value else {
         match count {
             Some(_) => out.array(0),
@@ -205,7 +206,7 @@ pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     };
     let view = long::view(d, args[1]);
-    long::reply_from_view(d, view, async move |set, out, pace| {
+    long::reply_from_view(d, view, async move |set: &StoredSet, out, pace| {
         let _in_use = allowance;
         reply_drawn(set, draw, &mut random, out, pace).await;
     })
@@ -272,7 +273,7 @@ pub(crate) fn vrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         (start, end) => (start?, end?),
     };
     let units = d.read_units();
-    let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
+    let Reading { value, out, .. } = read::<StoredSet>(d, args[1])?;
     let Some(set) = value else {
         out.array(0);
         return Ok(());
@@ -285,7 +286,7 @@ pub(crate) fn vrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     let [start, end] = [start, end].map(|b| b.map(|(name, belongs)| (name.to_vec(), belongs)));
     let view = long::view(d, args[1]);
-    long::reply_from_view(d, view, async move |set, out, pace| {
+    long::reply_from_view(d, view, async move |set: &StoredSet, out, pace| {
         let [start, end] = [&start, &end].map(|b| b.as_ref().map(|b| (&b.0[..], b.1)));
         let (mut names, mut len) = (out.blank(), 0);
         for name in names_between(set, start, end).take(count) {

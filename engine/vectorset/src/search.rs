@@ -1,17 +1,18 @@
 //! VSIM: the elements nearest to a vector.
 
+use crate::value::StoredSet;
 use crate::words::{
     MAX_EFFORT, is, parse_vector, positive, reply_text, similarity, wrong_dimension, wrong_input,
 };
 use alloc::vec::Vec;
 use reprise_base::resp::Output;
 use reprise_base::value::number::parse_f64;
-use reprise_base::value::vector::{Filter, Found, Search, Searching, VectorSet};
 use reprise_keyspace::data::collection::{Reading, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
+use reprise_vector::{Filter, Found, Search, Searching, VectorSet};
 
 /// How many of the nearest elements a search keeps in mind, unless EF says otherwise.
 const DEFAULT_EFFORT: usize = 100;
@@ -147,7 +148,7 @@ fn query<'a, 'b>(
 /// [EF effort] [FILTER expression] [FILTER-EF effort] [TRUTH] [NOTHREAD]`. <https://redis.io/commands/vsim/>
 pub(crate) fn vsim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (units, has_old_costs) = (d.read_units(), d.keyspace.has_old_vector_costs);
-    let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
+    let Reading { value, out, .. } = read::<StoredSet>(d, args[1])?;
     let Some(set) = value else {
         out.array(0);
         return Ok(());
@@ -169,7 +170,7 @@ pub(crate) fn vsim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     let view = long::view(d, args[1]);
-    long::reply_from_view(d, view, async move |set, out, pace| {
+    long::reply_from_view(d, view, async move |set: &StoredSet, out, pace| {
         reply_nearest(set, &vector, &o, each, out, pace).await;
     })
 }

@@ -5,9 +5,9 @@ use alloc::vec::Vec;
 
 use reprise_base::resp::Output;
 use reprise_base::value::number::parse_f64;
-use reprise_base::value::vector::{MAX_DIM, VectorSet};
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::string::integer;
+use reprise_vector::{MAX_DIM, VectorSet};
 
 pub(crate) const INVALID_VECTOR: CommandError =
     CommandError::fixed("ERR invalid vector specification");

@@ -2,14 +2,15 @@
 //!
 //! They are journalled as they came: their results depend only on their arguments and on the set.
 
+use crate::value::StoredSet;
 use crate::words::{
     INVALID_VECTOR, MAX_EFFORT, is, parse_vector, positive, wrong_arity, wrong_dimension,
     wrong_input,
 };
-use reprise_base::value::vector::{Change, M, MAX_DIM, Projection, Quantisation, Shape, VectorSet};
 use reprise_keyspace::data::collection::{edit, find, of};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_vector::{Change, M, MAX_DIM, Projection, Quantisation, Shape, VectorSet};
 
 /// How many near elements are considered as links of a new one, unless EF says otherwise.
 const DEFAULT_EFFORT: usize = 200;
@@ -110,19 +111,19 @@ pub(crate) fn vadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let o = Options::parse(rest)?;
     let key = d.first_key(args[1]);
-    let found = find::<VectorSet>(d, key)?;
+    let found = find::<StoredSet>(d, key)?;
     let mut projection = reduced.map(|_| Projection::new(dim));
     if let Some(place) = found {
-        let set = of::<VectorSet>(d.value(place))?;
+        let set = of::<StoredSet>(d.value(place))?;
         check(set, &o, dim, reduced)?;
         projection = set.shape().projection.clone();
     }
     if let (Some(projection), Some(reduced)) = (&projection, reduced) {
         vector = projection.apply(&vector, reduced);
     }
-    let add = |set: &mut VectorSet| {
+    let add = |set: &mut StoredSet| {
         if set.is_empty() {
-            *set = VectorSet::new(Shape {
+            set.0 = VectorSet::new(Shape {
                 dim: vector.len(),
                 quantisation: o.quantisation,
                 m: o.m,
@@ -141,13 +142,13 @@ pub(crate) fn vadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn vrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     let mut removed = false;
-    if let Some(place) = find::<VectorSet>(d, key)?
-        && of::<VectorSet>(d.value(place))?.find(args[2]).is_some()
+    if let Some(place) = find::<StoredSet>(d, key)?
+        && of::<StoredSet>(d.value(place))?.find(args[2]).is_some()
     {
-        removed = edit(d, key, Some(place), |set: &mut VectorSet| {
+        removed = edit(d, key, Some(place), |set: &mut StoredSet| {
             set.remove(args[2])
         });
-        if of::<VectorSet>(d.value(place))?.is_empty() {
+        if of::<StoredSet>(d.value(place))?.is_empty() {
             // Without an event, as in Redis.
             d.keyspace.store.delete(d.db, key, place);
         }
@@ -159,13 +160,13 @@ pub(crate) fn vrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `VSETATTR key element attributes`. <https://redis.io/commands/vsetattr/>
 pub(crate) fn vsetattr(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let place = find::<VectorSet>(d, key)?;
+    let place = find::<StoredSet>(d, key)?;
     let element = match place {
-        Some(place) => of::<VectorSet>(d.value(place))?.find(args[2]),
+        Some(place) => of::<StoredSet>(d.value(place))?.find(args[2]),
         None => None,
     };
     if let Some(element) = element {
-        edit(d, key, place, |set: &mut VectorSet| {
+        edit(d, key, place, |set: &mut StoredSet| {
             set.describe(element, args[3]);
         });
     }

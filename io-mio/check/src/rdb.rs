@@ -89,7 +89,7 @@ impl Check {
         writeln!(out, "[offset 0] Checking RDB file {name}")?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         Ok(Check {
-            decoder: Decoder::new(Some(total), true).with_types(reprise_engine::registry::TYPES),
+            decoder: Decoder::new(Some(total), true, reprise_engine::registry::TYPES),
             examiner: Examiner::new(),
             stats: Stats::default(),
             now_ms: now.map_or(0, |now| now.as_millis() as u64),

@@ -111,7 +111,7 @@ impl FullSyncs {
 
 /// The replication fields of a snapshot.
 fn history(file: &[u8]) -> LoadedReplication {
-    let (mut decoder, mut facts) = (Decoder::new(None, false), Facts::default());
+    let (mut decoder, mut facts) = (Decoder::new(None, false, &[]), Facts::default());
     decoder.feed(file);
     while let Ok(event) = decoder.next_event()
         && !matches!(

@@ -22,7 +22,7 @@ use super::reader::{ReadError, ReadResult, Reader, StringHeader, corrupt};
 use super::steps::InSteps;
 use super::stream::{self, ACTIVE_TIMES};
 use super::{Decompressed, KeyMeta, Origin, kind, legacy, list, op};
-use crate::data_type::{Loading, RELEASED_TYPES, Types};
+use crate::data_type::{Loading, Types};
 use crate::value::hash::MAX_TIME_MS;
 use crate::value::listpack::{Entry, Listpack};
 use alloc::boxed::Box;
@@ -69,8 +69,6 @@ pub struct Decoder {
     /// The value of [`ACTIVE_TIMES`], if the next stream has one.
     active_times: Vec<u8>,
     types: Types,
-    /// Whether the data of some modules is reported as [`super::MODULE_AUX`].
-    takes_over: bool,
     /// The module type at which decoding has failed.
     module_type: Option<[u8; 9]>,
     /// Strings of the piece that was fed last.
@@ -129,7 +127,8 @@ pub(super) const SLOT_IMPORT: &[u8] = b"slot-import";
 impl Decoder {
     /// A decoder for a snapshot. `total` is the size of the file or transfer, if known: reads
     /// beyond it fail instead of waiting for more bytes. `verify`: check the checksum (`rdbchecksum`).
-    pub fn new(total: Option<u64>, verify: bool) -> Decoder {
+    /// `types`: the registered types whose values it decodes.
+    pub fn new(total: Option<u64>, verify: bool, types: Types) -> Decoder {
         Decoder {
             buffer: Vec::new(),
             at: 0,
@@ -148,8 +147,7 @@ impl Decoder {
             failed: None,
             in_parts: false,
             active_times: Vec::new(),
-            types: RELEASED_TYPES,
-            takes_over: false,
+            types,
             module_type: None,
             decompressed: Decompressed::default(),
             expansion: Default::default(),
@@ -166,15 +164,6 @@ impl Decoder {
         }
     }
 
-    /// Decodes the values of these registered types, and the data of modules that is taken over.
-    pub fn with_types(self, types: Types) -> Decoder {
-        Decoder {
-            types,
-            takes_over: true,
-            ..self
-        }
-    }
-
     /// Returns large collections in parts ([`Event::Part`]), as they arrive.
     pub fn in_parts(self) -> Decoder {
         Decoder {
@@ -185,20 +174,20 @@ impl Decoder {
 
     /// A decoder for items without a file header and end.
     pub(super) fn items(payload: &[u8]) -> Decoder {
-        let mut decoder = Decoder::new(Some(payload.len() as u64), false);
+        let mut decoder = Decoder::new(Some(payload.len() as u64), false, &[]);
         decoder.feed(payload);
         decoder.state = State::Item;
         decoder
     }
 
     /// A decoder for a single value without a key, as in a DUMP payload from a server of type `origin`.
-    pub(super) fn object(payload: &[u8], origin: Origin) -> Decoder {
-        Decoder::object_of(payload.len() as u64, payload, origin)
+    pub(super) fn object(payload: &[u8], origin: Origin, types: Types) -> Decoder {
+        Decoder::object_of(payload.len() as u64, payload, origin, types)
     }
 
     /// Like [`Decoder::object`], for a value of `len` bytes, of which `payload` has the first.
-    pub(super) fn object_of(len: u64, payload: &[u8], origin: Origin) -> Decoder {
-        let mut decoder = Decoder::new(Some(len), false);
+    pub(super) fn object_of(len: u64, payload: &[u8], origin: Origin, types: Types) -> Decoder {
+        let mut decoder = Decoder::new(Some(len), false, types);
         decoder.origin = origin;
         decoder.feed(payload);
         decoder.state = match payload.first() {
@@ -600,7 +589,7 @@ impl Decoder {
                 reader.length()?;
                 reader.length()?;
                 reader.module_data()?;
-                event = Some(match self.takes_over && TAKEN_OVER.contains(&&module) {
+                event = Some(match TAKEN_OVER.contains(&&module) {
                     true => Event::Aux {
                         name: super::MODULE_AUX.into(),
                         value: reader.bytes[start..reader.at].to_vec(),

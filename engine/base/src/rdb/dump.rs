@@ -11,7 +11,7 @@ use super::checksum::Checksum;
 pub use super::foreign::describe_inconvertible;
 use super::stream::kind_of;
 use super::{Decoder, Encoder, Event, Options, Origin, Value, ValueView, checksum, kind};
-use crate::data_type::{RELEASED_TYPES, TypeInfo, Types};
+use crate::data_type::{TypeInfo, Types};
 use crate::value::listpack::Entry;
 use crate::value::stream::Stream;
 use alloc::vec::Vec;
@@ -201,15 +201,10 @@ pub fn restore_functions(payload: &[u8]) -> Result<Vec<Vec<u8>>, DumpError> {
     Ok(libraries)
 }
 
-/// Decodes a DUMP payload. Empty collections are rejected, as in Redis.
-pub fn restore(payload: &[u8]) -> Result<Value, DumpError> {
-    restore_with(payload, RELEASED_TYPES)
-}
-
-/// Like [`restore`], with these registered types.
-pub fn restore_with(payload: &[u8], types: Types) -> Result<Value, DumpError> {
+/// Decodes a DUMP payload of a core type, or of one of `types`. Empty collections are rejected, as in Redis.
+pub fn restore(payload: &[u8], types: Types) -> Result<Value, DumpError> {
     let (body, origin) = verified(payload)?;
-    let mut decoder = Decoder::object(body, origin).with_types(types);
+    let mut decoder = Decoder::object(body, origin, types);
     match decoder.next_event() {
         Ok(Event::Key { value, .. }) if decoder.offset() == body.len() as u64 => Ok(value),
         _ => Err(DumpError::Format),
@@ -249,9 +244,7 @@ impl<'a> Unpacking<'a> {
             digest: Checksum::default(),
             sum,
             unread,
-            decoder: Decoder::object_of(len, &[kind], origin)
-                .with_types(types)
-                .in_parts(),
+            decoder: Decoder::object_of(len, &[kind], origin, types).in_parts(),
             len,
         })
     }

@@ -168,7 +168,7 @@ mod tests {
         let theirs = b"\x12\x01\x02**\x00\x00\x00\x0b\x00\x81z\x02\x81y\x02\x81x\x02\x81a\x02\x81b\x02\x81c\x02\x01\x01\
             \xdf\xfb\x02\x840123\x05\x81q\x02\x81r\x02\xff\n\x00\x8awO2\x9e\xa6\xf0\x1b";
         assert_eq!(dump(ValueView::List(&list(&texts)), true), theirs);
-        assert_eq!(restore(theirs), Ok(Value::List(vec![node(&texts)])));
+        assert_eq!(restore(theirs, &[]), Ok(Value::List(vec![node(&texts)])));
     }
 
     #[test]
@@ -179,7 +179,7 @@ mod tests {
             list.append(text.as_bytes(), &LIMITS);
         }
         let payload = dump(ValueView::List(&list), true);
-        let Ok(Value::List(parts)) = restore(&payload) else {
+        let Ok(Value::List(parts)) = restore(&payload, &[]) else {
             panic!("a list");
         };
         assert_eq!(parts.len(), list.nodes());
@@ -208,7 +208,7 @@ mod tests {
             blob
         };
         let string = |bytes: &[u8]| [&[bytes.len() as u8], bytes].concat();
-        let read = |body: &[&[u8]]| restore(&with_footer(&body.concat()));
+        let read = |body: &[&[u8]]| restore(&with_footer(&body.concat()), &[]);
         assert_eq!(
             read(&[b"\x01\x02", b"\x03foo", b"\x017"]),
             Ok(Value::List(vec![element("foo"), element("7")]))
@@ -280,7 +280,7 @@ mod tests {
             let mut body = whole[..whole.len() - 10].to_vec();
             let at = at % body.len();
             body[at] ^= bits;
-            if let Ok(Value::List(parts)) = restore(&with_footer(&body)) {
+            if let Ok(Value::List(parts)) = restore(&with_footer(&body), &[]) {
                 for part in parts {
                     if let ListPart::Node(node) = part {
                         crate::value::list::chunk::Chunk::from_listpack(node).invariants();

@@ -13,7 +13,7 @@ const CLUSTER: &[u8] = include_bytes!("testdata/redis-8.0-cluster.rdb");
 
 /// All events but aux fields, up to the end.
 fn items(file: &[u8]) -> Result<Vec<Event>, RdbErrorKind> {
-    let mut decoder = Decoder::new(Some(file.len() as u64), true);
+    let mut decoder = Decoder::new(Some(file.len() as u64), true, &[]);
     let mut found = Vec::new();
     for byte in file {
         decoder.feed(&[*byte]);
@@ -93,11 +93,20 @@ fn the_version_of_a_payload_selects_its_format() {
     body.extend_from_slice(&1_796_279_606_939i64.to_le_bytes());
     body.extend_from_slice(b"\x01g\x01w");
     body.extend_from_slice(&(-1i64).to_le_bytes());
-    assert_eq!(restore(&with_footer(&body, 80)), Ok(timed_hash()));
+    assert_eq!(restore(&with_footer(&body, 80), &[]), Ok(timed_hash()));
     // In payloads of a Redis 7.4 release candidate, the same type number means something else.
-    assert_eq!(restore(&with_footer(&body, 12)), Err(DumpError::Format));
-    assert_eq!(restore(&with_footer(&body, 15)), Err(DumpError::Footer));
-    assert_eq!(restore(&with_footer(&body, 79)), Err(DumpError::Footer));
+    assert_eq!(
+        restore(&with_footer(&body, 12), &[]),
+        Err(DumpError::Format)
+    );
+    assert_eq!(
+        restore(&with_footer(&body, 15), &[]),
+        Err(DumpError::Footer)
+    );
+    assert_eq!(
+        restore(&with_footer(&body, 79), &[]),
+        Err(DumpError::Footer)
+    );
 }
 
 #[test]
@@ -147,7 +156,7 @@ fn expiring_fields_are_encoded_for_valkey() {
     let payload = dump::dump_for(Origin::Valkey, ValueView::HashTimed(&hash), false);
     let (body, footer) = payload.split_at(payload.len() - 10);
     assert_eq!((body[0], &footer[..2]), (22, &[80, 0][..]));
-    let Ok(Value::HashTimed(mut read)) = dump::restore(&payload) else {
+    let Ok(Value::HashTimed(mut read)) = dump::restore(&payload, &[]) else {
         panic!("{payload:?}");
     };
     read.sort();
@@ -167,7 +176,7 @@ fn expiring_fields_are_encoded_for_valkey() {
 /// A Valkey snapshot made during a slot import: the data is loaded, and the import is reported.
 #[test]
 fn slot_imports_are_reported() {
-    let mut decoder = Decoder::new(None, false);
+    let mut decoder = Decoder::new(None, false, &[]);
     let job = b"0123456789012345678901234567890123456789";
     let import = [
         b"VALKEY080\xf3\x28",

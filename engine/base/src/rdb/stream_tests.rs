@@ -89,7 +89,7 @@ const PAYLOAD_WITH_MESSAGES: &[u8] =
     \xd4\x0bE\x1cK\x996\xf0";
 
 fn stream_of(payload: &[u8]) -> Stream {
-    match restore(payload) {
+    match restore(payload, &[]) {
         Ok(Value::Stream(stream)) => *stream,
         other => panic!("{other:?}"),
     }
@@ -170,7 +170,7 @@ fn snapshots_keep_the_times_at_which_consumers_were_active() {
     let file = out.take();
     let fields = |name: &[u8]| file.windows(name.len()).filter(|at| *at == name).count();
     assert_eq!(fields(ACTIVE_TIMES), 1);
-    let mut decoder = Decoder::new(None, false);
+    let mut decoder = Decoder::new(None, false, &[]);
     decoder.feed(&file);
     let mut streams = vec![];
     while !decoder.is_done() {
@@ -318,14 +318,14 @@ fn corrupt_payload(body: &[u8]) {
         for byte in [0, 1, 2, 0x7F, 0x80, 0x81, 0xC3, 0xFF] {
             let mut bad = body.to_vec();
             bad[at] = byte;
-            match restore(&with_footer(bad)) {
+            match restore(&with_footer(bad), &[]) {
                 Ok(Value::Stream(stream)) => stream.invariants(),
                 Ok(other) => panic!("{other:?}"),
                 Err(DumpError::Format) => refused += 1,
                 Err(DumpError::Footer) => panic!("the footer is right"),
             }
         }
-        assert!(restore(&with_footer(body[..at].to_vec())).is_err());
+        assert!(restore(&with_footer(body[..at].to_vec()), &[]).is_err());
     }
     assert!(refused > body.len());
 }

@@ -19,7 +19,7 @@ const UNCHECKED: &[u8] = include_bytes!("testdata/unchecked.rdb");
 
 /// Decodes everything up to the end or the first error, feeding `step` bytes at a time.
 fn read(file: &[u8], step: usize, total: Option<u64>) -> Result<Vec<Event>, RdbError> {
-    let mut decoder = Decoder::new(total, true);
+    let mut decoder = Decoder::new(total, true, &[]);
     let mut events = Vec::new();
     for piece in file.chunks(step) {
         decoder.feed(piece);
@@ -268,7 +268,7 @@ fn decoding_does_not_depend_on_the_size_of_pieces() {
         assert_eq!(read(VALUES, step, None).unwrap(), whole, "{step}");
     }
     for split in 0..LRU.len() {
-        let mut decoder = Decoder::new(None, true);
+        let mut decoder = Decoder::new(None, true, &[]);
         let mut events = Vec::new();
         for piece in [&LRU[..split], &LRU[split..]] {
             decoder.feed(piece);
@@ -319,7 +319,7 @@ fn truncated_files_give_a_short_read_with_its_position() {
 
 #[test]
 fn bytes_after_the_end_are_returned() {
-    let mut decoder = Decoder::new(None, true);
+    let mut decoder = Decoder::new(None, true, &[]);
     decoder.feed(LRU);
     decoder.feed(b"*1\r\n");
     while decoder.next_event().unwrap() != (Event::End { checked: true }) {}
@@ -447,7 +447,7 @@ fn listpacks_with_uncounted_entries_are_decoded() {
     for count in [32_767, 32_768, 40_000] {
         let pack = pack(count);
         let payload = dump::dump(ValueView::HashPack(&pack), true);
-        let Ok(Value::HashListpack(bytes)) = dump::restore(&payload) else {
+        let Ok(Value::HashListpack(bytes)) = dump::restore(&payload, &[]) else {
             panic!("{count} fields are refused");
         };
         let again = Pack::from_listpack(&bytes).unwrap();
@@ -456,7 +456,7 @@ fn listpacks_with_uncounted_entries_are_decoded() {
     }
     // An empty listpack whose header claims many entries.
     let empty = with_footer(b"\x10\x07\x07\0\0\0\xff\xff\xff", 10);
-    assert_eq!(dump::restore(&empty), Err(dump::DumpError::Format));
+    assert_eq!(dump::restore(&empty, &[]), Err(dump::DumpError::Format));
 }
 
 /// A payload of this version with a valid checksum.
@@ -470,34 +470,37 @@ pub fn with_footer(body: &[u8], version: u8) -> Vec<u8> {
 fn dump_payloads_of_redis_are_verified_and_decoded() {
     // DUMP after `SET k abc` and `HSET h a 1` in Redis 7.0.15.
     let string = b"\x00\x03abc\x0a\x00\xd9\xac0=Ar\xa2\xe2";
-    assert_eq!(dump::restore(string), Ok(Value::Str(b"abc".to_vec())));
+    assert_eq!(dump::restore(string, &[]), Ok(Value::Str(b"abc".to_vec())));
     assert_eq!(dump::dump(ValueView::Str(b"abc"), true), string);
     let hash = b"\x10\x0c\x0c\x00\x00\x00\x02\x00\x81a\x02\x01\x01\xff\x0a\x00\x84\xa6\x93\xe8\xaa\x17\xe4\xdb";
     let listpack = &hash[2..14];
     let pack = Pack::from_listpack(listpack).unwrap();
     assert_eq!(dump::dump(ValueView::HashPack(&pack), true), hash);
     assert_eq!(
-        dump::restore(hash),
+        dump::restore(hash, &[]),
         Ok(Value::HashListpack(listpack.to_vec()))
     );
     for index in 0..string.len() {
         let mut bad = string.to_vec();
         bad[index] ^= 1;
-        assert_eq!(dump::restore(&bad), Err(dump::DumpError::Footer));
-        assert!(dump::restore(&string[..index]).is_err());
+        assert_eq!(dump::restore(&bad, &[]), Err(dump::DumpError::Footer));
+        assert!(dump::restore(&string[..index], &[]).is_err());
     }
     let pairs = [(b"f".as_slice(), b"v".as_slice())];
     let payload = dump::dump_hash(1, pairs.into_iter(), true);
     assert_eq!(
-        dump::restore(&payload),
+        dump::restore(&payload, &[]),
         Ok(Value::Hash(vec![(b"f".to_vec(), b"v".to_vec())]))
     );
     // A valid footer, but extra bytes after the value.
     let long = with_footer(b"\x00\x03abc!", 10);
-    assert_eq!(dump::restore(&long), Err(dump::DumpError::Format));
+    assert_eq!(dump::restore(&long, &[]), Err(dump::DumpError::Format));
     // Eight zero bytes stand for "no checksum", as in a file.
     let unsummed = [&string[..string.len() - 8], &[0; 8]].concat();
-    assert_eq!(dump::restore(&unsummed), Ok(Value::Str(b"abc".to_vec())));
+    assert_eq!(
+        dump::restore(&unsummed, &[]),
+        Ok(Value::Str(b"abc".to_vec()))
+    );
 }
 
 #[derive(Clone, Debug)]
@@ -638,15 +641,15 @@ proptest! {
         let mut file = format!("REDIS{version:04}").into_bytes();
         file.extend_from_slice(&tail);
         let _ = read(&file, step, None);
-        let _ = dump::restore(&tail);
-        let _ = Decoder::object(&tail, super::Origin::Redis).next_event();
-        let _ = Decoder::object(&tail, super::Origin::Valkey).next_event();
+        let _ = dump::restore(&tail, &[]);
+        let _ = Decoder::object(&tail, super::Origin::Redis, &[]).next_event();
+        let _ = Decoder::object(&tail, super::Origin::Valkey, &[]).next_event();
     }
 }
 
 #[test]
 fn all_sorted_set_types_are_decoded() {
-    let restored = |body: &[u8]| dump::restore(&with_footer(body, 10));
+    let restored = |body: &[u8]| dump::restore(&with_footer(body, 10), &[]);
     let members = |list: &[(&str, f64)]| {
         let list = list
             .iter()
@@ -715,16 +718,19 @@ fn sets_and_expiring_fields_are_dumped_and_restored() {
     let blob = IntSet::from_bytes(integers[2..22].to_vec()).unwrap();
     assert_eq!(set.as_intset(), Some(&blob));
     assert_eq!(
-        dump::restore(integers),
+        dump::restore(integers, &[]),
         Ok(Value::SetIntset(blob.bytes().to_vec()))
     );
     let mut set = set::Set::new();
     set.insert(b"abc", &limits);
     assert_eq!(set.encoding(), "listpack");
     assert_eq!(dump::dump(ValueView::Set(&set), true), table);
-    assert_eq!(dump::restore(table), Ok(Value::Set(vec![b"abc".to_vec()])));
+    assert_eq!(
+        dump::restore(table, &[]),
+        Ok(Value::Set(vec![b"abc".to_vec()]))
+    );
     // A set as a listpack, from Redis 7.2, and a hash with expiring fields, from 7.4.
-    let read = |body: &[u8], version: u8| dump::restore(&with_footer(body, version));
+    let read = |body: &[u8], version: u8| dump::restore(&with_footer(body, version), &[]);
     let listpack = b"\x0c\0\0\0\x02\0\x81a\x02\x01\x01\xff";
     assert_eq!(
         read(&[b"\x14\x0c", &listpack[..]].concat(), 11),
@@ -756,20 +762,20 @@ fn sets_and_expiring_fields_are_dumped_and_restored() {
     }
     let payload = dump::dump(ValueView::HashTimed(&small), false);
     assert_eq!((payload[0], payload[payload.len() - 10]), (25, 12));
-    assert_eq!(dump::restore(&payload), Ok(Value::HashTimed(pairs)));
+    assert_eq!(dump::restore(&payload, &[]), Ok(Value::HashTimed(pairs)));
     small.set(b"c", b"w", &limits);
     let payload = dump::dump(ValueView::HashTimed(&small), false);
     assert_eq!(
         (payload[0], &payload[1..9]),
         (24, &b"\xec\x03\0\0\0\0\0\0"[..])
     );
-    let Ok(Value::HashTimed(mut read)) = dump::restore(&payload) else {
+    let Ok(Value::HashTimed(mut read)) = dump::restore(&payload, &[]) else {
         panic!("not read");
     };
     read.sort();
     assert_eq!(read[0], pair("a", Some(1004)));
     assert_eq!(read.len(), 3);
     for cut in 0..payload.len() - 10 {
-        assert!(dump::restore(&with_footer(&payload[..cut], 12)).is_err());
+        assert!(dump::restore(&with_footer(&payload[..cut], 12), &[]).is_err());
     }
 }

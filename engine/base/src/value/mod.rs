@@ -32,5 +32,4 @@ pub mod slot;
 pub mod slot_set;
 pub mod stream;
 pub mod varint;
-pub mod vector;
 pub mod zset;

@@ -169,7 +169,7 @@ fn restored(encoding: u8, fields: &[u8]) -> Option<String> {
         false,
     );
     let payload = [&ours[..9], &[encoding], fields, &[0, 10, 0], &[0; 8]].concat();
-    let rdb::Value::Module(value) = dump::restore_with(&payload, &[&JSON]).ok()? else {
+    let rdb::Value::Module(value) = dump::restore(&payload, &[&JSON]).ok()? else {
         return None;
     };
     value.invariants();

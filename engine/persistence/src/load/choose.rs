@@ -71,7 +71,7 @@ pub(super) enum Comparison {
 
 /// When a snapshot was begun, in Unix seconds.
 fn creation_time(snapshot: &Fingerprint) -> Option<u64> {
-    let mut decoder = Decoder::new(Some(snapshot.len), false).any_version(true);
+    let mut decoder = Decoder::new(Some(snapshot.len), false, &[]).any_version(true);
     decoder.feed(&snapshot.head);
     loop {
         let Ok(Event::Aux { name, value }) = decoder.next_event() else {

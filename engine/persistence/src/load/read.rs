@@ -212,10 +212,10 @@ impl Load {
                             "Reading RDB base file on AOF loading...".into()
                         });
                     }
-                    let mut decoder = Decoder::new(Some(this.len), settings.rdb_checksum)
-                        .any_version(settings.any_rdb_version)
-                        .with_types(self.types)
-                        .in_parts();
+                    let mut decoder =
+                        Decoder::new(Some(this.len), settings.rdb_checksum, self.types)
+                            .any_version(settings.any_rdb_version)
+                            .in_parts();
                     decoder.feed(head);
                     reading.form = Form::Snapshot(Box::new(decoder));
                 } else {
@@ -355,8 +355,9 @@ impl Load {
             Form::Unknown(head) => {
                 let head = head.clone();
                 if !self.append_only {
-                    let mut decoder = Decoder::new(Some(head.len() as u64), settings.rdb_checksum)
-                        .any_version(settings.any_rdb_version);
+                    let mut decoder =
+                        Decoder::new(Some(head.len() as u64), settings.rdb_checksum, self.types)
+                            .any_version(settings.any_rdb_version);
                     decoder.feed(&head);
                     let error = decoder
                         .next_event()

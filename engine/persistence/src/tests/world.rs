@@ -110,7 +110,7 @@ impl World {
             unix_us: 1_700_000_000_000_000,
         };
         World {
-            persistence: Persistence::new(settings, now),
+            persistence: Persistence::new(settings, &[], now),
             disk,
             journal: Journal::new(0),
             now,

@@ -134,7 +134,7 @@ mod tests {
     /// A payload without a checksum.
     fn restored(version: u8, fields: &[&[u8]]) -> Option<Suggestions> {
         let payload = [HEAD, &[version], &fields.concat(), b"\0\x0b\0", &[0; 8]].concat();
-        let Value::Module(value) = dump::restore_with(&payload, TYPES).ok()? else {
+        let Value::Module(value) = dump::restore(&payload, TYPES).ok()? else {
             panic!("it has a core type");
         };
         value.invariants();

@@ -6,8 +6,8 @@ use core::cell::Cell;
 use half::{bf16, f16};
 use reprise_base::value::hashtable::prefetch_lines;
 use reprise_base::value::number::write_significant;
-use reprise_base::value::vector::encoded::Component;
-use reprise_base::value::vector::{Found, Metric, Paged};
+use reprise_vector::encoded::Component;
+use reprise_vector::{Found, Metric, Paged};
 
 use super::value::Vector;
 

@@ -7,8 +7,8 @@ use core::iter::successors;
 
 use reprise_base::value::mover::Mover;
 use reprise_base::value::ordered_map::OrderedMap;
-use reprise_base::value::vector::Paged;
-use reprise_base::value::vector::graph::{Graph, MAX_LEVEL};
+use reprise_vector::Paged;
+use reprise_vector::graph::{Graph, MAX_LEVEL};
 use smallvec::SmallVec;
 
 use super::distance::Numbered;

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
 use reprise_base::value::number::{parse_f64, parse_i64};
-use reprise_base::value::vector::MAX_DIM;
-use reprise_base::value::vector::encoded::Component;
+use reprise_vector::MAX_DIM;
+use reprise_vector::encoded::Component;
 
 use super::distance::{Distance, Space};
 
@@ -62,7 +62,7 @@ impl Hnsw {
 
     /// How many links a new vector gets on each level. The graph needs a few to stay connected.
     pub fn links(&self) -> usize {
-        self.m.max(*reprise_base::value::vector::M.start())
+        self.m.max(*reprise_vector::M.start())
     }
 
     /// Among how many near vectors these links are chosen.

@@ -23,9 +23,9 @@ use core::mem;
 use core::pin::Pin;
 
 use reprise_base::value::ordered_map::OrderedMap;
-use reprise_base::value::vector::graph::{Graph, MAX_LEVEL, capacity};
-use reprise_base::value::vector::{Found, Links, Metric, Paged};
 use reprise_keyspace::data::pace::{LOOKUP, Pace, step};
+use reprise_vector::graph::{Graph, MAX_LEVEL, capacity};
+use reprise_vector::{Found, Links, Metric, Paged};
 
 use super::distance::Numbered;
 use super::index::{State, VectorIndex};

@@ -5,8 +5,8 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use reprise_base::value::vector::{Found, GraphSearch};
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
+use reprise_vector::{Found, GraphSearch};
 use smallvec::SmallVec;
 
 use super::distance::{BATCH, Numbered};

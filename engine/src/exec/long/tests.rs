@@ -291,7 +291,7 @@ proptest! {
             }
         }
         let limits = Limits::new(&e.parts.config, &e.parts.keyspace.store);
-        let whole = rdb::dump::restore(&payload)
+        let whole = rdb::dump::restore(&payload, crate::registry::TYPES)
             .and_then(|value| decode_value(value, &limits).map_err(|_| DumpError::Format));
         let expected = whole.map_or_else(|error| format!("-ERR {error}"), |_| "+OK".into());
         let mut reply = send_raw(&mut e, conn(), &restore_request(&payload));

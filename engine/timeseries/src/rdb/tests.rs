@@ -24,7 +24,7 @@ fn payload(series: &Series, purpose: Purpose) -> Vec<u8> {
 }
 
 fn restored(payload: &[u8]) -> Option<Series> {
-    let Value::Module(value) = dump::restore_with(payload, TYPES).ok()? else {
+    let Value::Module(value) = dump::restore(payload, TYPES).ok()? else {
         panic!("it has a core type");
     };
     value.invariants();

@@ -81,7 +81,8 @@ impl<'a> Thinner<'a> {
 
     /// A record begins.
     pub fn begin(&mut self, key: Key<'_>) {
-        let mut decoder = Decoder::new(None, false).in_parts();
+        // Only hashes are thinned. The decoder refuses a value of a registered type, which is then passed on whole.
+        let mut decoder = Decoder::new(None, false, &[]).in_parts();
         decoder.feed(&self.signature);
         self.record = Some(Record {
             db: key.db,

@@ -25,7 +25,7 @@ struct Read {
 }
 
 fn read(file: &[u8], step: usize, way: Way) -> Read {
-    let mut decoder = Decoder::new(Some(file.len() as u64), true).in_parts();
+    let mut decoder = Decoder::new(Some(file.len() as u64), true, &[]).in_parts();
     let mut read = Read::default();
     for piece in file.chunks(step) {
         match way {
@@ -246,7 +246,7 @@ fn strings_that_were_decompressed_ahead_are_not_decompressed_again() {
             encoder.key(b"key", &meta, ValueView::Str(&value));
             [&encoder.take()[..], &[0; 60_000]].concat()
         });
-        let mut decoder = Decoder::new(None, false);
+        let mut decoder = Decoder::new(None, false, &[]);
         decoder.feed(b"REDIS0010");
         assert_eq!(decoder.next_event(), Ok(Event::NeedMore));
         decoder.feed_decompressed(&ours, Decompressed::of(&theirs));

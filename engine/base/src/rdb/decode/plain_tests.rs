@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 /// All events; with `many`, keys with short strings are read through [`Decoder::plain_keys`].
 fn read(file: &[u8], step: usize, many: bool) -> (Vec<Event>, Option<RdbError>, usize) {
-    let mut decoder = Decoder::new(Some(file.len() as u64), true);
+    let mut decoder = Decoder::new(Some(file.len() as u64), true, &[]);
     let (mut events, mut plain) = (Vec::new(), 0);
     for piece in file.chunks(step) {
         decoder.feed(piece);

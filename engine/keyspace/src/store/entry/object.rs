@@ -14,7 +14,6 @@ use crate::value::mover::Mover;
 use crate::value::pack::Pack;
 use crate::value::set::Set;
 use crate::value::stream::Stream;
-use crate::value::vector::VectorSet;
 use crate::value::zset::ZSet;
 
 /// A value stored outside of the entry, at least partly: small hashes, sets and sorted sets have one allocation of
@@ -95,8 +94,6 @@ collections! {
 
 /// Makes a registered type a [`Collection`].
 pub trait RegisteredCollection: DataType + Clone + Default {}
-
-impl RegisteredCollection for VectorSet {}
 
 impl<T: RegisteredCollection> Collection for T {
     #[inline]

@@ -87,7 +87,7 @@ impl Metric for Paged<Code> {
 }
 
 /// Sets the distance of each of some elements to that from the query.
-pub(super) fn measure(vectors: &Paged<Code>, query: &Code, elements: &mut [Found]) {
+pub(crate) fn measure(vectors: &Paged<Code>, query: &Code, elements: &mut [Found]) {
     const AT_A_TIME: usize = 32;
     elements
         .iter()

@@ -12,9 +12,9 @@ mod lexer;
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
-use crate::value::float_text::{FloatText, Magnitude};
-use crate::value::number::parse_c_double;
 use lexer::{Lexer, Token};
+use reprise_base::value::float_text::{FloatText, Magnitude};
+use reprise_base::value::number::parse_c_double;
 
 /// A compiled expression.
 #[derive(Clone, Debug)]
@@ -61,7 +61,7 @@ enum Operator {
     Remainder,
     Power,
     Not,
-    /// Only while compiling.
+    /// A parenthesis, which is on the stack of operators only during compilation.
     Open,
     Close,
 }
@@ -98,7 +98,7 @@ impl Filter {
     /// Compiles an expression.
     ///
     /// # Errors
-    /// It is not valid.
+    /// The expression is not valid.
     pub fn compile(expression: &[u8]) -> Result<Filter, SyntaxError> {
         let mut lexer = Lexer::new(expression);
         let mut compiler = Compiler::default();
@@ -253,7 +253,7 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// The value as a number: that in a text; 0 for what has none.
+    /// The value as a number. A text is parsed; a value without a number is 0.
     fn number(self) -> f64 {
         match self {
             Value::Number(number) => number,
@@ -272,7 +272,7 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// Whether it is an element of a list, or part of a text.
+    /// The operator `in`: whether a value is an element of a list, or part of a text.
     fn is_in(self, other: Value<'_>) -> bool {
         match other {
             Value::List(list) => list.iter().any(|element| self.equals(element.value())),

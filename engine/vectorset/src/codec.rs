@@ -20,12 +20,14 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use hashbrown::HashMap;
+use reprise_base::data_type::{
+    DataType, FieldReader, FieldWriter, Loader, ReadError, ReadResult, Saver,
+};
+use reprise_base::rdb::RdbErrorKind;
+use reprise_vector::graph::MAX_LEVEL;
+use reprise_vector::{Code, Links, M, Projection, Quantisation, Shape, VectorSet};
 
-use super::VECTOR_SET;
-use crate::data_type::{DataType, FieldReader, FieldWriter, Loader, ReadError, ReadResult, Saver};
-use crate::rdb::reader::corrupt;
-use crate::value::vector::graph::MAX_LEVEL;
-use crate::value::vector::{Code, Links, M, Projection, Quantisation, Shape, VectorSet};
+use crate::value::{StoredSet, VECTOR_SET};
 
 const VERSION: u64 = 1;
 
@@ -35,16 +37,16 @@ const HAS_ATTRIBUTES: u64 = 2;
 /// More dimensions would make integer sums overflow.
 const MAX_DIM: u64 = (1 << 17) - 1;
 
-/// So many of an element's numbers are read in one step.
+/// The most numbers of an element that are read in one step.
 const NUMBERS_PER_STEP: u64 = 256;
 
-/// More links than these are searched in a sorted copy.
+/// The longest list of links that is scanned; a longer one is searched in a sorted copy.
 const MAX_SCANNED_LINKS: usize = 128;
 
-/// With the number of parts that are written.
-struct SetSaver(Rc<VectorSet>, usize);
+/// A set that is being written, and the number of its parts that are done.
+struct SetSaver(Rc<StoredSet>, usize);
 
-pub(super) fn saver(set: Rc<VectorSet>) -> Box<dyn Saver> {
+pub(crate) fn saver(set: Rc<StoredSet>) -> Box<dyn Saver> {
     Box::new(SetSaver(set, 0))
 }
 
@@ -54,7 +56,7 @@ impl Saver for SetSaver {
     }
 }
 
-/// Goes on with the head, the rows of the projection, and the elements.
+/// Writes the next parts: the head, the rows of the projection, then the elements. Returns whether all are written.
 fn write_parts(set: &VectorSet, written: &mut usize, out: &mut FieldWriter<'_>) -> bool {
     let projection = set.shape().projection.as_ref();
     let rows = projection.map_or(0, |_| set.shape().dim);
@@ -142,10 +144,11 @@ struct Builder {
     has_attributes: bool,
     /// Elements that follow.
     left: u64,
-    /// The ids of the elements so far, if one of them is not that of its place.
+    /// The ids that the file gives the elements so far.
     ids: Vec<u32>,
+    /// Whether each of these ids is its element's position.
     in_order: bool,
-    /// Links to elements that follow, minus those that these had in return.
+    /// Links to later elements for which no link back has been read yet.
     unanswered: usize,
     /// Sorted copies of long lists of links, by element and level.
     sorted_links: HashMap<(u32, usize), Vec<u32>>,
@@ -199,10 +202,10 @@ impl Numbers {
 }
 
 fn damaged() -> ReadError {
-    corrupt(VECTOR_SET.damaged)
+    ReadError::Invalid(RdbErrorKind::Corrupt(VECTOR_SET.damaged))
 }
 
-pub(super) fn loader() -> Box<dyn Loader> {
+pub(crate) fn loader() -> Box<dyn Loader> {
     Box::<Builder>::default()
 }
 
@@ -231,7 +234,7 @@ impl Loader for Builder {
     }
 
     fn finish(self: Box<Self>) -> Box<dyn DataType> {
-        Box::new(self.set)
+        Box::new(StoredSet(self.set))
     }
 }
 
@@ -329,7 +332,7 @@ impl Builder {
         Ok(())
     }
 
-    /// Checks that the links of an element to earlier ones are all of those that they have to it.
+    /// Checks that each link of an element to an earlier one has a link back, and counts the unanswered links.
     fn answer(&mut self, number: u32) -> ReadResult<()> {
         let graph = self.set.graph();
         let links_back = |other, level| match graph.links(other, level) {

@@ -1,4 +1,4 @@
-//! Which links an element gets when it comes, and its neighbours when it goes. No element ever gets a link beyond its
+//! Links a new element, and relinks the neighbours of a removed one. No element ever gets a link beyond its
 //! [`capacity`].
 
 use alloc::borrow::ToOwned;
@@ -8,8 +8,8 @@ use core::cell::Cell;
 use core::cmp::Reverse;
 
 use super::{Found, Graph, Links, capacity, top_key};
-use crate::value::vector::metric::Metric;
-use crate::value::vector::search::{Best, Exploration};
+use crate::metric::Metric;
+use crate::search::{Best, Exploration};
 
 impl Graph {
     /// Adds an element, whose number is that of the elements so far. `m`: how many links it gets on each level;
@@ -43,7 +43,7 @@ impl Graph {
         if self.entry() == new {
             return self.raise(new, level);
         }
-        // Not always 0: quantisation rounds, and a vector of zeros is equally far from all.
+        // An element's distance from itself is not always 0: quantisation rounds, and a vector of zeros is equally far from all.
         let own_distance = metric.between(new, new);
         let twin = Cell::new(None);
         let is_twin = |other: &Found| {
@@ -115,7 +115,7 @@ impl Graph {
             let farthest = self.farthest_by(other, level, metric);
             self.edit(other, level, |links| links.farthest = farthest);
             let given_up = self.links(other, level)[farthest.0 as usize];
-            // Whoever has few links keeps them, or searches would not find it.
+            // An element with few links keeps them, or searches would not find it.
             if farthest.1 <= distance || self.links(given_up, level).len() <= m / 2 {
                 return;
             }
@@ -124,8 +124,8 @@ impl Graph {
         self.link(new, other, distance, level);
     }
 
-    /// Links an element that has no links to another in any case: if that has no room, in the middle of one of its
-    /// links. That is the link whose other end is nearest, for which the detour is shortest.
+    /// Links an isolated element to another one. If the other is full, the element is spliced into one of its links: the
+    /// one whose far end is nearest, so that the detour is shortest.
     fn attach(&mut self, alone: u32, found: Found, level: usize, m: usize, metric: &impl Metric) {
         let ends = self.links(found.element(), level);
         match metric.nearest(alone, ends.iter().copied()) {
@@ -231,7 +231,7 @@ impl Graph {
     /// elements that got a link.
     fn bridge(&mut self, around: &[u32], level: usize, m: usize, metric: &impl Metric) -> Vec<u32> {
         let mut parts = self.parts(around, level);
-        // Those with most room come first, since the others are linked to them.
+        // The elements with most free links come first, since the others are linked to them.
         let room = |it: &u32| capacity(level, m).saturating_sub(self.links(*it, level).len());
         parts.sort_by_cached_key(|part| Reverse(part.iter().map(room).sum::<usize>()));
         let (mut joined, mut served) = (Vec::new(), Vec::new());

@@ -12,12 +12,12 @@ use alloc::vec::Vec;
 pub struct Projection {
     /// Dimensions of the vectors that clients send.
     pub input: usize,
-    /// Rows of `input` factors, if they are not the usual ones.
+    /// Rows of `input` factors, if a snapshot has brought another matrix.
     matrix: Option<Rc<[f32]>>,
 }
 
 impl Projection {
-    /// The usual projection.
+    /// The projection by the Walsh-Hadamard matrix.
     pub fn new(input: usize) -> Projection {
         Projection {
             input,
@@ -29,7 +29,7 @@ impl Projection {
         (1.0 / libm::sqrt(self.input as f64)) as f32
     }
 
-    /// The usual factor for an old and a new component.
+    /// The Walsh-Hadamard factor for an old and a new component.
     fn factor(&self, row: u32, column: u32) -> f32 {
         signed(self.scale(), row & column)
     }

@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 
 use super::Value;
-use crate::value::number::parse_c_double;
+use reprise_base::value::number::parse_c_double;
 
 /// JSON text from the present position on.
 struct Scanner<'a>(&'a [u8]);
@@ -39,7 +39,7 @@ pub(super) fn elements(array: &[u8]) -> impl Iterator<Item = Value<'_>> {
     })
 }
 
-/// The text of a string with escapes. Those that stand for a letter by its number are not known.
+/// The text of a string with escapes. `\uXXXX` is not decoded.
 pub(super) fn unescaped(text: &[u8]) -> Vec<u8> {
     let mut bytes = text.iter();
     let mut plain = Vec::with_capacity(text.len());

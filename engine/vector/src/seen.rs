@@ -7,16 +7,16 @@ use hashbrown::HashSet;
 
 use super::Found;
 
-/// Up to so many elements, clearing a bit for each takes less time than hashing those that a usual search sees.
+/// The largest graph for a bit set: clearing a bit for each element is faster than hashing those that a usual search sees.
 const MOST_BITS: usize = 1 << 22;
 
-pub(super) enum Seen {
+pub(crate) enum Seen {
     Bits(Vec<u64>),
     Hashed(HashSet<u32>),
 }
 
 impl Seen {
-    /// For a graph of so many elements.
+    /// An empty set for a graph with this number of elements.
     pub fn new(elements: usize) -> Seen {
         match elements {
             ..=MOST_BITS => Seen::Bits(vec![0; elements.div_ceil(64)]),

@@ -3,9 +3,9 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use crate::value::copy_on_write::make_mut;
-use crate::value::hashtable::prefetch_lines;
-use crate::value::mover::Mover;
+use reprise_base::value::copy_on_write::make_mut;
+use reprise_base::value::hashtable::prefetch_lines;
+use reprise_base::value::mover::Mover;
 
 /// Elements of a page.
 const PAGE: usize = 64;
@@ -55,7 +55,7 @@ impl<T> Paged<T> {
         self.pages.iter().flat_map(|page| page.iter())
     }
 
-    /// Drops about `count` elements, the last first; returns whether none is left. Only for arrays that are given up.
+    /// Drops about `count` elements, the last first; returns whether none is left. Only for arrays that are being deleted.
     pub fn free_step(&mut self, count: usize) -> bool {
         self.len = 0;
         let mut left = count;
@@ -158,7 +158,7 @@ mod tests {
         while !array.free_step(10) {
             steps += 1;
         }
-        // The page that a clone shares is given up at once.
+        // A page that a clone shares is released in one step.
         assert!((5..20).contains(&steps), "{steps}");
         assert!(before.iter().copied().eq(0..200));
     }

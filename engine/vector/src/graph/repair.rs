@@ -8,17 +8,17 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::{Graph, Links, Node, capacity, top_key};
-use crate::value::vector::metric::Metric;
+use crate::metric::Metric;
 
 /// A hub has more than this many times its capacity. Redis exceeds the capacity, too, but not by more.
 const HUB_FACTOR: usize = 2;
 
-/// Among how many near elements the new links are chosen.
+/// The number of candidates for an element's new links.
 const EFFORT: usize = 200;
 
 impl Graph {
-    /// Links anew what hubs hold together. All links must go both ways.
-    pub(in crate::value::vector) fn repair(&mut self, m: usize, metric: &impl Metric) {
+    /// Relinks the hubs and the elements that depend on them. All links must go both ways.
+    pub(crate) fn repair(&mut self, m: usize, metric: &impl Metric) {
         let around_hubs = self.around_hubs(m);
         if !around_hubs.contains(&true) {
             return;

@@ -10,17 +10,17 @@ use super::metric::{Metric, measure};
 use super::seen::Seen;
 use super::{Code, Filter, VectorSet};
 
-/// Heaps begin with room for so many elements, which is enough for the usual efforts.
+/// The initial capacity of the heaps, which is enough for the usual efforts.
 const RESERVED: usize = 256;
 
 /// What a search looks for.
 #[derive(Clone, Copy, Debug)]
 pub struct Search<'a> {
-    /// How many elements.
+    /// The number of results.
     pub count: usize,
-    /// How many of the nearest elements the search keeps in mind; more find better ones.
+    /// The number of candidates that the search keeps (HNSW's `ef`); more give better results.
     pub effort: usize,
-    /// Which elements.
+    /// Only elements that pass this filter are results.
     pub filter: Option<&'a Filter>,
     /// The most elements that are looked at for the filter.
     pub tries: usize,
@@ -38,12 +38,12 @@ impl Search<'_> {
         set.len().min(visited.saturating_mul(2 * set.shape.m))
     }
 
-    /// For few elements that is not slower than the graph.
+    /// Whether the search scans all elements. In a small set that is no slower than the graph.
     fn compares_all(&self, set: &VectorSet) -> bool {
         self.exact || set.len() <= self.kept().saturating_mul(2)
     }
 
-    /// How many elements a search of the graph keeps in mind.
+    /// The number of candidates that a search of the graph keeps.
     fn kept(&self) -> usize {
         self.effort.max(self.count)
     }
@@ -134,7 +134,7 @@ pub struct GraphSearch<'a> {
 }
 
 impl<'a> GraphSearch<'a> {
-    /// Begins a search that keeps `effort` elements in mind.
+    /// Begins a search that keeps `effort` candidates.
     pub fn new(
         graph: &'a Graph,
         effort: usize,
@@ -169,7 +169,7 @@ impl<'a> GraphSearch<'a> {
 /// Goes through all elements, and measures some at a time.
 struct Scan {
     unmeasured: Range<u32>,
-    /// The next is the last.
+    /// Measured elements that are not returned yet, in reverse order.
     measured: Vec<Found>,
 }
 
@@ -195,20 +195,20 @@ impl Scan {
 }
 
 /// The nearest elements so far.
-pub(super) struct Best {
+pub(crate) struct Best {
     count: usize,
-    /// Its order decides in how many steps VSIM sorts the result, which a replay must repeat.
+    /// The heap's order decides in how many steps VSIM sorts the result, which a replay must repeat.
     heap: BinaryHeap<Found>,
 }
 
 impl Best {
-    /// For up to `count` elements.
+    /// An empty collection that keeps up to `count` elements.
     pub fn new(count: usize) -> Best {
         let heap = BinaryHeap::with_capacity(count.min(RESERVED));
         Best { count, heap }
     }
 
-    /// The nearest first.
+    /// The elements, nearest first.
     pub fn into_sorted(self) -> Vec<Found> {
         self.heap.into_sorted_vec()
     }
@@ -233,8 +233,8 @@ impl Best {
     }
 }
 
-/// Looks around on one level of a graph, from the nearest element whose links it has not followed.
-pub(super) struct Exploration<'a> {
+/// A best-first search of one level: it always follows the links of the nearest element that it has not expanded.
+pub(crate) struct Exploration<'a> {
     graph: &'a Graph,
     level: usize,
     seen: Seen,
@@ -249,7 +249,7 @@ pub(super) struct Exploration<'a> {
 }
 
 impl<'a> Exploration<'a> {
-    /// `twins`: how many elements that are reached from their twins it keeps in mind.
+    /// `twins`: the most candidates to keep among the elements that are reached from their twins.
     pub fn new(graph: &'a Graph, level: usize, tries: usize, twins: usize) -> Exploration<'a> {
         Exploration {
             graph,
@@ -298,7 +298,7 @@ impl<'a> Exploration<'a> {
         Some(self.reached.len())
     }
 
-    /// Returns false if that was the last try.
+    /// Takes an element as a candidate. Returns false if the filter's tries are used up.
     #[inline]
     fn visit(
         &mut self,

@@ -23,7 +23,7 @@ mod tests;
 #[cfg(target_arch = "x86_64")]
 mod x86;
 
-use crate::value::hashtable::prefetch_lines;
+use reprise_base::value::hashtable::prefetch_lines;
 
 /// The dot products of `a` with each of `others`.
 #[inline]
@@ -31,7 +31,7 @@ pub fn dot_f32(a: &[f32], others: &[&[f32]], dots: &mut [f32]) {
     run::<DotF32>(a, others, dots);
 }
 
-/// The same for 8-bit integers. They are exact for fewer than 2^17 components, and wrap around beyond that.
+/// The dot products of vectors of 8-bit integers. They are exact for fewer than 2^17 components, and wrap around beyond that.
 #[inline]
 pub fn dot_i8(a: &[i8], others: &[&[i8]], dots: &mut [i32]) {
     run::<DotI8>(a, others, dots);
@@ -59,7 +59,7 @@ fn run<K: Kernel>(a: &[K::Component], others: &[&[K::Component]], results: &mut 
     Portable.run::<K>(a, others, results);
 }
 
-/// One comparison waits for its own additions. So many keep the CPU busy, and their sums fit into the registers.
+/// Vectors that are compared at a time. Their independent additions keep the CPU busy, and the sums fit into the registers.
 const BATCH: usize = 4;
 
 /// Floats in a block.

@@ -1,20 +1,19 @@
-//! Vector sets under the contract.
-//!
-//! Their value and codec are in this crate, unlike those of other registered types: released programs get vector sets
-//! from a [`Decoder`](crate::rdb::Decoder) to which they have given no types. All else is in `reprise-vectorset`.
-
-mod codec;
+//! The value of a key that holds a vector set.
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::string::ToString;
 use alloc::vec::Vec;
+use core::ops::{Deref, DerefMut};
 
-use super::{DataType, Format, Mover, Purpose, Saver, ShowElement, TypeInfo};
-use crate::value::vector::VectorSet;
+use reprise_base::data_type::{DataType, Format, Mover, Purpose, Saver, ShowElement, TypeInfo};
+use reprise_keyspace::store::RegisteredCollection;
+use reprise_vector::VectorSet;
+
+use crate::codec;
 
 /// The type of vector sets.
-pub const VECTOR_SET: TypeInfo = TypeInfo {
+pub(crate) const VECTOR_SET: TypeInfo = TypeInfo {
     name: "vectorset",
     encoding: "raw",
     format: Format::Module { version: 0 },
@@ -23,17 +22,37 @@ pub const VECTOR_SET: TypeInfo = TypeInfo {
     damaged: "Vector set integrity check failed.",
 };
 
-impl DataType for VectorSet {
+/// A vector set as the store holds it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct StoredSet(pub VectorSet);
+
+impl Deref for StoredSet {
+    type Target = VectorSet;
+
+    fn deref(&self) -> &VectorSet {
+        &self.0
+    }
+}
+
+impl DerefMut for StoredSet {
+    fn deref_mut(&mut self) -> &mut VectorSet {
+        &mut self.0
+    }
+}
+
+impl RegisteredCollection for StoredSet {}
+
+impl DataType for StoredSet {
     fn info(&self) -> &'static TypeInfo {
         &VECTOR_SET
     }
 
     fn len(&self) -> usize {
-        self.len()
+        self.0.len()
     }
 
     fn is_empty(&self) -> bool {
-        self.is_empty()
+        self.0.is_empty()
     }
 
     fn memory(&self) -> usize {
@@ -50,9 +69,9 @@ impl DataType for VectorSet {
     }
 
     fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
-        let [len, dim] = [self.len(), self.shape().dim].map(|number| number.to_string());
+        let [len, dim] = [self.0.len(), self.shape().dim].map(|number| number.to_string());
         add(&[len.as_bytes(), dim.as_bytes()]);
-        for number in 0..self.len() as u32 {
+        for number in 0..self.0.len() as u32 {
             let (vector, element) = (self.code(number).to_bytes(), self.element(number));
             match &element.attributes {
                 Some(attributes) => add(&[&vector, &element.name, attributes]),
@@ -62,7 +81,7 @@ impl DataType for VectorSet {
     }
 
     fn digest_structure(&self, add: &mut dyn FnMut(&[&[u8]])) {
-        for number in 0..self.len() as u32 {
+        for number in 0..self.0.len() as u32 {
             let (element, at) = (self.element(number), number.to_le_bytes());
             add(&[&at, &element.name, &element.norm.to_le_bytes()]);
             for level in 0..=self.graph().level(number) {
@@ -74,15 +93,15 @@ impl DataType for VectorSet {
     }
 
     fn allocations(&self) -> usize {
-        4 * self.len()
+        4 * self.0.len()
     }
 
     fn free_step(&mut self, budget: usize) -> bool {
-        self.free_step(budget)
+        self.0.free_step(budget)
     }
 
     fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
-        self.defrag(from, mover)
+        self.0.defrag(from, mover)
     }
 
     fn save(self: Rc<Self>, _: &[u8], _: Purpose) -> Box<dyn Saver> {
@@ -90,10 +109,11 @@ impl DataType for VectorSet {
     }
 
     fn preview(&self, most: usize, show: &mut ShowElement<'_>) {
-        (0..self.len().min(most) as u32).for_each(|number| show(&self.element(number).name, None));
+        (0..self.0.len().min(most) as u32)
+            .for_each(|number| show(&self.element(number).name, None));
     }
 
     fn invariants(&self) {
-        self.invariants();
+        self.0.invariants();
     }
 }

@@ -1,18 +1,20 @@
-//! The vector set: named vectors, of which the nearest to a query are found quickly.
+//! Nearest-neighbour search, for vector sets (`reprise-vectorset`) and the vector fields of indexes (`reprise-search`).
 //!
-//! [`code`] stores vectors and compares them with the loops of `kernel`, [`graph`] finds near ones, [`filter`] chooses
-//! by attributes, [`projection`] reduces dimensions.
+//! Both use the HNSW [`graph`] and the distance loops of `kernel`. A [`VectorSet`] adds named elements: [`Code`] stores
+//! their vectors, a [`Filter`] chooses by attributes, and a [`Projection`] reduces dimensions.
 //!
-//! Elements are numbered without gaps; `vectors`, `elements` and `graph` all have them in this order.
 //! All data is in shared pieces, so clones are cheap, and writes copy only what they change.
+#![no_std]
 
-pub mod code;
-pub mod filter;
+extern crate alloc;
+
+mod code;
+mod filter;
 pub mod graph;
-pub(crate) mod kernel;
+mod kernel;
 mod metric;
 mod paged;
-pub mod projection;
+mod projection;
 mod search;
 mod seen;
 #[cfg(test)]
@@ -21,17 +23,16 @@ mod tests;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use crate::value::mover::Mover;
-use crate::value::ordered_map::OrderedMap;
 pub use code::{Code, Quantisation};
 pub use filter::Filter;
 pub use graph::{Found, Links};
+pub use kernel::encoded;
+pub use metric::Metric;
+pub use paged::Paged;
 pub use projection::Projection;
-pub use search::Search;
-pub use search::Searching;
-
-// For the vector fields of search indexes.
-pub use {kernel::encoded, metric::Metric, paged::Paged, search::GraphSearch};
+use reprise_base::value::mover::Mover;
+use reprise_base::value::ordered_map::OrderedMap;
+pub use search::{GraphSearch, Search, Searching};
 
 use graph::{Graph, MAX_LEVEL};
 
@@ -44,7 +45,7 @@ pub const M: core::ops::RangeInclusive<usize> = 4..=4096;
 /// A name in a vector set.
 pub type Name = Rc<[u8]>;
 
-/// What is the same for all elements of a set.
+/// The parameters of a set, which its first element fixes.
 #[derive(Clone, Debug, Default)]
 pub struct Shape {
     /// Dimensions of the stored vectors.
@@ -60,15 +61,15 @@ pub struct Shape {
 /// What a set stores of an element beside its vector and its links.
 #[derive(Clone, Debug)]
 pub struct Element {
-    /// Its name.
+    /// The element's name.
     pub name: Name,
-    /// Its attributes, usually a JSON object.
+    /// The element's attributes, usually a JSON object.
     pub attributes: Option<Rc<[u8]>>,
-    /// The length that its vector had.
+    /// The length of the element's vector before it was normalised.
     pub norm: f32,
 }
 
-/// A vector set.
+/// A vector set. Its elements are numbered without gaps; `vectors`, `elements` and `graph` all have them in this order.
 #[derive(Clone, Debug, Default)]
 pub struct VectorSet {
     shape: Shape,
@@ -91,9 +92,9 @@ pub struct VectorSet {
 pub enum Change {
     /// The element is new.
     Added,
-    /// It got another vector or other attributes.
+    /// The element got another vector or other attributes.
     Changed,
-    /// It was as it is.
+    /// The element already had this vector and these attributes.
     None,
 }
 
@@ -106,7 +107,7 @@ impl VectorSet {
         }
     }
 
-    /// What its elements have in common.
+    /// The set's parameters.
     pub fn shape(&self) -> &Shape {
         &self.shape
     }
@@ -146,7 +147,7 @@ impl VectorSet {
         self.elements.at(number)
     }
 
-    /// Its vector.
+    /// The stored vector of an element.
     pub fn code(&self, number: u32) -> &Code {
         self.vectors.at(number)
     }
@@ -168,7 +169,7 @@ impl VectorSet {
         self.graph.farthest_by(number, level, &self.vectors)
     }
 
-    /// Adds an element, or changes its vector. `effort` is that of the search for elements to link it to. An existing
+    /// Adds an element, or changes its vector. `effort` is the number of candidates for its links. An existing
     /// element keeps its attributes, unless there are new ones.
     pub fn add(
         &mut self,
@@ -243,7 +244,7 @@ impl VectorSet {
     }
 
     /// Mends a graph from a snapshot in which some elements have far too many links.
-    pub(crate) fn repair(&mut self) {
+    pub fn repair(&mut self) {
         self.graph.repair(self.shape.m, &self.vectors);
     }
 
@@ -337,7 +338,7 @@ impl VectorSet {
 
     /// Removes all elements and frees about `budget` allocations; returns whether everything is freed.
     pub fn free_step(&mut self, budget: usize) -> bool {
-        // Each element has some.
+        // An element has about four allocations.
         let count = budget / 4 + 1;
         self.names.free_step(count)
             && self.vectors.free_step(count)
@@ -346,7 +347,7 @@ impl VectorSet {
     }
 
     /// Moves the blocks of some elements, from this number on; returns the next. Names stay: the index shares them.
-    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+    pub fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
         // At most about 64 KB of vectors.
         let end = self
             .len()
@@ -385,47 +386,12 @@ impl VectorSet {
     }
 }
 
-/// Numbers are compared by their bits, so that every set equals itself.
-impl PartialEq for VectorSet {
-    fn eq(&self, other: &Self) -> bool {
-        let shape = |set: &VectorSet| {
-            let Shape {
-                dim,
-                quantisation,
-                m,
-                projection,
-            } = &set.shape;
-            let input = projection.as_ref().map(|projection| projection.input);
-            (*dim, *quantisation, *m, input, set.len())
-        };
-        let element = |set: &VectorSet, number: u32| {
-            let Element {
-                name,
-                attributes,
-                norm,
-            } = set.element(number).clone();
-            let links = 0..=set.graph.level(number);
-            let links = links.map(|level| set.graph.links(number, level).to_vec());
-            let links: Vec<Vec<u32>> = links.collect();
-            (
-                name,
-                attributes,
-                norm.to_bits(),
-                set.code(number).to_bytes(),
-                links,
-            )
-        };
-        shape(self) == shape(other)
-            && (0..self.len() as u32).all(|number| element(self, number) == element(other, number))
-    }
-}
-
-/// The level of an element in the graph: each is one in sixteen of the one below. It depends on the name alone, so that
+/// An element's top level in the graph: one in sixteen of a level's elements reach the next. It depends on the name alone, so that
 /// replicas build the same graph.
 fn level_of(name: &[u8]) -> usize {
     (hash(name).leading_zeros() as usize / 4).min(MAX_LEVEL)
 }
 
 fn hash(bytes: &[u8]) -> u64 {
-    crate::siphash::siphash((0, 0), bytes)
+    reprise_base::siphash::siphash((0, 0), bytes)
 }

@@ -22,10 +22,10 @@ use core::cmp::Ordering;
 
 use super::metric::Metric;
 use super::paged::Paged;
-use crate::value::copy_on_write::make_mut;
-use crate::value::hashtable::prefetch_lines;
-use crate::value::mover::Mover;
-use crate::value::ordered_map::OrderedMap;
+use reprise_base::value::copy_on_write::make_mut;
+use reprise_base::value::hashtable::prefetch_lines;
+use reprise_base::value::mover::Mover;
+use reprise_base::value::ordered_map::OrderedMap;
 
 /// The highest level.
 pub const MAX_LEVEL: usize = 15;
@@ -39,7 +39,7 @@ pub struct Found(u64);
 
 impl Found {
     #[inline]
-    pub(super) fn new(distance: f32, element: u32) -> Found {
+    pub(crate) fn new(distance: f32, element: u32) -> Found {
         // With the sign inverted, and the other bits of negative numbers too, the bits are in the order of the numbers.
         let bits = distance.to_bits();
         let ordered = bits ^ ((bits as i32 >> 31) as u32 | SIGN);
@@ -48,7 +48,7 @@ impl Found {
 
     /// An element whose distance is yet to be set.
     #[inline]
-    pub(super) fn unmeasured(element: u32) -> Found {
+    pub(crate) fn unmeasured(element: u32) -> Found {
         Found::new(0.0, element)
     }
 
@@ -64,7 +64,7 @@ impl Found {
         self.0 as u32
     }
 
-    /// Its distance.
+    /// The element's distance from the query.
     #[inline]
     pub fn distance(self) -> f32 {
         let ordered = (self.0 >> 32) as u32;
@@ -76,7 +76,7 @@ impl Found {
 #[derive(Clone, Debug)]
 pub struct Links {
     to: Rc<[u32]>,
-    /// The farthest of them: its index, and its distance, which is NaN if neither is known.
+    /// The index and the distance of the farthest link; the distance is NaN if neither is known.
     farthest: (u32, f32),
 }
 
@@ -220,7 +220,7 @@ impl Graph {
         self.farthest_by(element, level, between)
     }
 
-    pub(super) fn farthest_by(
+    pub(crate) fn farthest_by(
         &self,
         element: u32,
         level: usize,
@@ -232,13 +232,13 @@ impl Graph {
 
     /// Prefetches where an element's links are.
     #[inline]
-    pub(super) fn prefetch_node(&self, element: u32) {
+    pub(crate) fn prefetch_node(&self, element: u32) {
         self.nodes.prefetch(element);
     }
 
     /// Prefetches an element's links.
     #[inline]
-    pub(super) fn prefetch_links(&self, element: u32, level: usize) {
+    pub(crate) fn prefetch_links(&self, element: u32, level: usize) {
         let links = self.links(element, level);
         prefetch_lines(links.as_ptr(), size_of_val(links));
     }
@@ -289,7 +289,7 @@ impl Graph {
     }
 
     /// Like [`Graph::count_links`]; `links_back` says whether another element is linked to this one on a level.
-    pub(crate) fn count_links_by(
+    pub fn count_links_by(
         &self,
         element: u32,
         links_back: impl Fn(u32, usize) -> bool,
@@ -313,7 +313,7 @@ impl Graph {
     }
 
     /// Walks from the entry towards the query, down to the level above `level`.
-    pub(super) fn approach(&self, level: usize, measure: &impl Fn(&mut [Found])) -> Option<Found> {
+    pub(crate) fn approach(&self, level: usize, measure: &impl Fn(&mut [Found])) -> Option<Found> {
         if self.is_empty() {
             return None;
         }
@@ -388,7 +388,7 @@ impl Graph {
             + self.tops.len() * above
     }
 
-    /// Frees about `count` elements; returns whether none is left. Only for graphs that are given up.
+    /// Frees about `count` elements; returns whether none is left. Only for graphs that are being deleted.
     pub fn free_step(&mut self, count: usize) -> bool {
         self.nodes.free_step(count) && self.tops.free_step(count)
     }

@@ -1,4 +1,4 @@
-//! Vectors as they are stored: normalised, then quantised as the set wants it; and how far they are apart.
+//! Vectors as they are stored: normalised, then quantised; and the distances between them.
 //!
 //! The formulas are Redis's, with the same rounding, so that both servers store the same bytes and reply the same
 //! scores. (For vectors of floats with more than 15 dimensions the last digits differ: they are added in another order.)
@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use core::array::from_fn;
 
 use super::kernel;
-use crate::value::hashtable::prefetch_lines;
+use reprise_base::value::hashtable::prefetch_lines;
 
 /// How the components of a set's vectors are stored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub enum Code {
     Q8 {
         /// The largest component's absolute value.
         range: f32,
-        /// The multiples.
+        /// The quantised components.
         values: Rc<[i8]>,
     },
     /// Signs of the components, the first in the lowest bit.
@@ -103,7 +103,7 @@ impl Code {
 
     /// The distances from up to `N` others, followed by filler.
     #[inline]
-    pub(super) fn distances<'a, const N: usize>(
+    pub(crate) fn distances<'a, const N: usize>(
         &self,
         others: impl ExactSizeIterator<Item = &'a Code>,
     ) -> [f32; N] {
@@ -145,7 +145,7 @@ impl Code {
     }
 
     /// Whether both are stored alike, bit for bit.
-    pub(super) fn is_same(&self, other: &Code) -> bool {
+    pub(crate) fn is_same(&self, other: &Code) -> bool {
         match (self, other) {
             (Code::Float(a), Code::Float(b)) => {
                 (a.iter().zip(&**b)).all(|(a, b)| a.to_bits() == b.to_bits())
@@ -235,7 +235,7 @@ impl<'a, T, const N: usize> Batch<'a, T, N> {
 
 /// `roundf(x) as i8`, without a call.
 #[inline]
-pub(super) fn round_to_i8(x: f32) -> i8 {
+pub(crate) fn round_to_i8(x: f32) -> i8 {
     // With 0.5 itself, the sum for the float below 0.5 would be rounded up to 1.
     (x + 0.5f32.next_down().copysign(x)) as i8
 }

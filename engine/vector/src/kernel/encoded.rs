@@ -28,7 +28,7 @@ pub enum Component {
 }
 
 impl Component {
-    /// Its size in bytes.
+    /// The component's size in bytes.
     pub fn size(self) -> usize {
         match self {
             Component::Int8 | Component::Uint8 => 1,

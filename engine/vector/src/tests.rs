@@ -1,8 +1,43 @@
 //! The set against brute force, and against itself after changes.
 
 use super::*;
-use crate::random::Random;
 use alloc::format;
+use reprise_base::random::Random;
+
+/// Numbers are compared by their bits, so that every set equals itself.
+impl PartialEq for VectorSet {
+    fn eq(&self, other: &Self) -> bool {
+        let shape = |set: &VectorSet| {
+            let Shape {
+                dim,
+                quantisation,
+                m,
+                projection,
+            } = &set.shape;
+            let input = projection.as_ref().map(|projection| projection.input);
+            (*dim, *quantisation, *m, input, set.len())
+        };
+        let element = |set: &VectorSet, number: u32| {
+            let Element {
+                name,
+                attributes,
+                norm,
+            } = set.element(number).clone();
+            let links = 0..=set.graph.level(number);
+            let links = links.map(|level| set.graph.links(number, level).to_vec());
+            let links: Vec<Vec<u32>> = links.collect();
+            (
+                name,
+                attributes,
+                norm.to_bits(),
+                set.code(number).to_bytes(),
+                links,
+            )
+        };
+        shape(self) == shape(other)
+            && (0..self.len() as u32).all(|number| element(self, number) == element(other, number))
+    }
+}
 
 fn random_vector(random: &mut Random, dim: usize) -> Vec<f32> {
     // Sums of several draws are nearly normal, so directions are even.
@@ -103,7 +138,7 @@ fn assert_bounded_and_connected(set: &VectorSet, case: &str) {
     assert_eq!(seen.len(), set.len(), "{case}");
 }
 
-/// The part of the results of searches for some vectors that are as near as brute force finds them.
+/// Recall: the share of search results that are as near as those of brute force.
 fn recall_by_distance(set: &VectorSet, queries: &[Vec<f32>], count: usize) -> f64 {
     let mut hits = 0;
     for query in queries {
@@ -161,7 +196,7 @@ fn repeated_vectors_leave_links_bounded_and_all_elements_findable() {
             set.add(&name(at), &pick(at, &pool), 40, None);
         }
         check(&set);
-        // The oldest are those that the others hang from.
+        // The oldest elements are the heads of the chains of twins.
         for at in 0..ELEMENTS / 2 {
             assert!(set.remove(&name(at)));
         }
