@@ -423,6 +423,8 @@ impl World {
                     | Effect::Role(_)
                     | Effect::Delay { .. }
                     | Effect::Purge
+                    | Effect::Program(_)
+                    | Effect::History(_)
                     | Effect::Status(_)
                     | Effect::Crash(_) => {}
                 }

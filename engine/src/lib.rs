@@ -7,15 +7,19 @@
 //! # The order of calls
 //!
 //! ```text
-//! engine.handle(now, input)            an event: a connection, a disk reply, a tick
-//! engine.receive(&reads) → turn        all bytes that were readable, from all connections
+//! engine.handle(now, input)            each event: a connection, a disk reply, an answer from the recording
+//! engine.receive(&reads) → turn        all bytes that were readable, from all connections; also if there were none
 //! while turn.step(now) {}              one command per step (turn.steps is faster); then call turn.stall():
 //!                                      if it returns a pause, sleep that long, then keep stepping
 //! drop(turn)
-//! while let Some(effect) = engine.poll_effect() {…}   first: Disk, Connect, Close, Log, Exit
-//! while let Some(conn) = engine.poll_output() {…}     then: engine.output(conn), engine.sent(conn, n)
-//! engine.deadline()                    when the next Input::Tick is due
+//! engine.handle(now, Input::Tick)      if engine.deadline() has come
+//! engine.drain_changes(&mut log)       only a recorder; it also pulls its snapshot, by engine.checkpoint_step
+//! while let Some(effect) = engine.poll_effect() {…}   first all effects; an answer may be handled at once
+//! while let Some(conn) = engine.poll_output() {…}     then engine.output(conn) and engine.sent(conn, n)
+//!                                      repeat both until neither gives anything; then wait until engine.deadline()
 //! ```
+//!
+//! An [`Input::Report`] may be handled at any point outside of a turn.
 //!
 //! Start with [`Engine`], [`Input`] and [`Effect`].
 //!
@@ -52,7 +56,7 @@ mod testing;
 mod turn;
 
 pub use reprise_base::{acl, journal, memcached};
-use reprise_base::{certificates, face, random, saver};
+use reprise_base::{certificates, face, history, random, saver};
 pub use reprise_base::{changes, config, rdb, resp};
 pub use reprise_cluster as cluster;
 pub use reprise_keyspace::{client, data, snapshot, store};
@@ -67,9 +71,10 @@ pub use face::*;
 pub use reprise_base::{REDIS_VERSION, VALKEY_VERSION};
 pub use turn::{Precision, StepClock, Turn};
 
-/// What a runtime needs to answer HISTORY and UNDO: see [`Engine::poll_history`].
+/// What a runtime needs to answer HISTORY and UNDO: see [`Effect::History`].
 pub mod undo {
-    pub use crate::state::undo::{Fingerprint, Question, Rights, Task, digest_of_words, is_label};
+    pub use crate::history::{Question, Rights, Task};
+    pub use crate::state::undo::{Fingerprint, digest_of_words, is_label};
 }
 
 pub use reprise_base::value;

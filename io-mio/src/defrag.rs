@@ -11,7 +11,7 @@
 use crate::allocator;
 use crate::clock::Clock;
 use reprise_engine::config::Config;
-use reprise_engine::{DefragReport, Engine};
+use reprise_engine::{DefragReport, Engine, Report};
 use reprise_record::Recorded;
 use std::cell::Cell;
 
@@ -306,11 +306,11 @@ impl Defrag {
                 break (is_over, end_us);
             }
         };
-        engine.count_defrag(DefragReport {
+        engine.report(Report::Defrag(DefragReport {
             running_percent: if is_over { 0 } else { pass.share },
             elapsed_us: end_us - pass.last_us,
             ..report
-        });
+        }));
         let pass = Pass {
             last_us: end_us,
             due_us: match pass.owed {

@@ -42,7 +42,7 @@ use crate::yields::Yields;
 use mio::event::Event;
 use mio::{Events, Interest, Token, Waker};
 use reprise_engine::{
-    ConnId, DiskRequest, Effect, Input, Listener, Now, Status, ThreadReport, Work,
+    ConnId, DiskRequest, Effect, Input, Listener, Now, Report, Status, ThreadReport, Work,
 };
 use reprise_record::Recorded;
 use reprise_undo::{Historian, Process};
@@ -207,7 +207,9 @@ impl Server {
         };
         server.watch_listeners(opened)?;
         if let Some(tls) = &server.tls {
-            server.engine.show_certificates(tls.report.clone());
+            server
+                .engine
+                .report(Report::Certificates(tls.report.clone()));
         }
         let _ = server.oom.apply(server.engine.config(), &server.log);
         server.environment.title.show(server.engine.config());
@@ -280,12 +282,12 @@ impl Server {
             for (level, text) in self.engine.record(self.clock.last()) {
                 self.log.line(level, &text);
             }
-            self.historian.take_questions(&mut self.engine);
+            self.historian.update_memory_limit(&self.engine);
             self.apply_effects();
             let rss_bytes = || self.reporter.rss_bytes();
             (self.pressure).update(now.mono_us, rss_bytes, &mut self.engine, &mut self.defrag);
             self.defrag.step(now.mono_us, &mut self.engine, &self.clock);
-            self.programs.update(&mut self.engine, now);
+            self.programs.report_ended(&mut self.engine, now);
             let unnoticed = self.engine.snapshot_under_way() && self.engine.config().disable_thp;
             let busy = self.threads.in_use();
             let has_holes = self.defrag.has_left_holes();
@@ -295,7 +297,7 @@ impl Server {
             (self.environment.pages).pause(self.engine.has_long_command());
             end_us = self.clock.mono_us();
             self.meter.turn(end_us - now.mono_us);
-            self.engine.count_turns(self.meter.take_turns());
+            self.engine.report(Report::Turns(self.meter.take_turns()));
             self.use_threads(now, end_us);
         }
     }
@@ -677,6 +679,10 @@ impl Server {
                     self.signals.shutdown_cancelled();
                 }
             }
+            Effect::Program(request) => {
+                (self.programs).perform(&mut self.engine, self.clock.last(), request);
+            }
+            Effect::History(task) => self.historian.perform(&mut self.engine, task),
             Effect::Purge => allocator::purge(),
             Effect::Crash(how) => crash::crash_on_purpose(how),
             Effect::Exit { code } => {

@@ -13,7 +13,7 @@
 use crate::defrag::{Defrag, Haste};
 use crate::purge::Purger;
 use crate::report::INTERVAL_US;
-use reprise_engine::{Engine, WasteReport};
+use reprise_engine::{Engine, Report, WasteReport};
 use reprise_record::Recorded;
 use std::time::Duration;
 
@@ -186,7 +186,7 @@ impl Pressure {
     pub fn report(&mut self, rss_bytes: u64, available_bytes: u64, engine: &mut Recorded) {
         self.report.available_bytes = available_bytes;
         self.report.waste_bytes = rss_bytes.saturating_sub(engine.data_bytes());
-        engine.report_waste(self.report);
+        engine.report(Report::Waste(self.report));
     }
 
     /// Whether the headroom that is left is too little for new huge pages.
@@ -310,11 +310,11 @@ impl Pressure {
     }
 
     fn end(&mut self, now_us: u64, round: Round, left: Reading, engine: &mut Recorded) {
-        engine.report_waste(WasteReport {
+        engine.report(Report::Waste(WasteReport {
             waste_bytes: left.waste,
             is_lasting: true,
             ..self.report
-        });
+        }));
         self.retry_after_us = match round.is_retry {
             true => (2 * self.retry_after_us).clamp(RETRY_US.0, RETRY_US.1),
             false => RETRY_US.0,

@@ -17,23 +17,25 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// Starts and stops what the engine has requested, and tells it what has ended.
-    pub fn update(&mut self, engine: &mut Recorded, now: Now) {
-        while let Some(request) = engine.poll_program() {
-            match request {
-                ProgramRequest::Run { id, words } => {
-                    let event = self.start(id, &words);
-                    engine.handle(now, Input::Program { id, event });
-                }
-                ProgramRequest::Kill { id } => {
-                    let found = self.running.iter_mut().find(|(other, _)| *other == id);
-                    if let Some((_, child)) = found {
-                        // It may have ended by itself.
-                        let _ = child.kill();
-                    }
+    /// Starts or kills a program.
+    pub fn perform(&mut self, engine: &mut Recorded, now: Now, request: ProgramRequest) {
+        match request {
+            ProgramRequest::Run { id, words } => {
+                let event = self.start(id, &words);
+                engine.handle(now, Input::Program { id, event });
+            }
+            ProgramRequest::Kill { id } => {
+                let found = self.running.iter_mut().find(|(other, _)| *other == id);
+                if let Some((_, child)) = found {
+                    // It may have ended by itself.
+                    let _ = child.kill();
                 }
             }
         }
+    }
+
+    /// Tells the engine which programs have ended.
+    pub fn report_ended(&mut self, engine: &mut Recorded, now: Now) {
         self.running.retain_mut(|(id, child)| {
             let (code, signal) = match child.try_wait() {
                 Ok(None) => return true,

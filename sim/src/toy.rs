@@ -162,7 +162,11 @@ impl Toy {
             | Input::Tick
             | Input::Memory(_)
             | Input::Program { .. }
-            | Input::Took { .. } => {}
+            | Input::Took { .. }
+            | Input::Report(_)
+            | Input::Answer { .. }
+            | Input::BeginCheckpoint
+            | Input::AbortCheckpoint => {}
         }
     }
 

@@ -7,7 +7,10 @@ use bytes::Bytes;
 use core::net::SocketAddr;
 use serde::{Deserialize, Deserializer, Serialize, de};
 
+use crate::certificates::CertificatesReport;
+use crate::changes::Extent;
 use crate::config::{Config, Directive};
+use crate::history::Task;
 
 /// A name that is compiled into the program. (Under this alias serde does not try to borrow it.)
 type Name = &'static str;
@@ -117,6 +120,8 @@ pub enum Address {
 }
 
 /// An event for the engine. (Received bytes are passed to `Engine::receive`.)
+///
+/// Recordings store a variant by its position, so a new one goes to the end.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Input {
     /// A peer connected to one of our listeners.
@@ -188,7 +193,7 @@ pub enum Input {
     Memory(MemoryReport),
     /// Figures on I/O threads, only shown in INFO.
     Threads(ThreadsReport),
-    /// A program of `Engine::poll_program` has started or ended.
+    /// A program of [`Effect::Program`] has started or ended.
     Program {
         /// Its number.
         id: u64,
@@ -202,6 +207,45 @@ pub enum Input {
         /// Its duration in microseconds.
         micros: u64,
     },
+    /// A measurement or a promise of the runtime. The engine only stores it, and does not read the time.
+    Report(Report),
+    /// The answer to a [`Task::Ask`].
+    Answer {
+        /// The id of the client that has asked.
+        client: u64,
+        /// A whole reply, which may be an error.
+        reply: Vec<u8>,
+    },
+    /// Begins a *checkpoint*: a snapshot of the data as it is now, which the caller pulls with `Engine::checkpoint_step`.
+    /// Clients see it as they see a snapshot for replicas. Ignored unless `Engine::can_begin_checkpoint`.
+    BeginCheckpoint,
+    /// Gives the checkpoint up, if there is one. The engine does not read the time.
+    AbortCheckpoint,
+}
+
+/// What the runtime tells the engine about itself. A report starts no background work, so one can come in each turn.
+///
+/// Recordings store a variant by its position, so a new one goes to the end.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Report {
+    /// Turns of the event loop since the last such report, for INFO.
+    Turns(TurnReport),
+    /// The progress of defragmentation, for INFO.
+    Defrag(DefragReport),
+    /// When the certificates expire, for INFO.
+    Certificates(CertificatesReport),
+    /// The state of the recording, for INFO.
+    Recording(RecordingReport),
+    /// What the recording's files cover, for INFO.
+    RecordingExtent(Extent),
+    /// A measurement of the process's memory, on which later decisions depend. Without any, nothing is evicted for waste,
+    /// a replica keeps its data until it has the new, and `maxmemory` as a share is no limit.
+    Waste(WasteReport),
+    /// The runtime performs [`Effect::History`]. Without this promise, HISTORY and UNDO fail.
+    AnswersHistory,
+    /// From now on, while there is a change log, replicas are told who makes the changes, so that their logs name the same
+    /// authors. That makes the replication stream longer.
+    AllowsBylines,
 }
 
 /// What to do with a program of the operator.
@@ -290,7 +334,7 @@ pub struct MemoryReport {
     pub turns: TurnReport,
 }
 
-/// What the runtime has measured of the memory, for decisions: see `Engine::report_waste`.
+/// What the runtime has measured of the memory: see [`Report::Waste`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WasteReport {
     /// The container's limit or the machine's memory, whichever is less, in bytes.
@@ -444,6 +488,10 @@ pub enum Effect {
     Purge,
     /// Tell the supervisor of the process (such as systemd).
     Status(Status),
+    /// Start or stop a program of the operator (a sentinel's script).
+    Program(ProgramRequest),
+    /// Work on a question of HISTORY or UNDO. A plan needs all changes that were made before this effect is polled.
+    History(Task),
     /// Crash on purpose (DEBUG).
     Crash(Crash),
     /// Exit with this code. Everything that must be durable already is.

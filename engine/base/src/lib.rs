@@ -11,6 +11,7 @@ pub mod changes;
 pub mod config;
 pub mod data_type;
 pub mod face;
+pub mod history;
 pub mod journal;
 pub mod memcached;
 pub mod random;

@@ -35,8 +35,8 @@ impl Engine {
         is_over
     }
 
-    /// Tells INFO how defragmentation goes. Like [`Engine::count_turns`], this causes nothing.
-    pub fn count_defrag(&mut self, report: DefragReport) {
+    /// Adds a report on defragmentation to the statistics.
+    pub(super) fn count_defrag(&mut self, report: DefragReport) {
         let stats = &mut self.parts.stats.defrag;
         stats.hits += report.blocks.0;
         stats.misses += report.blocks.1;

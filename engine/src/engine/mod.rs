@@ -58,8 +58,7 @@ use crate::exec::parts::{Conditions, Parts};
 use crate::exec::permission;
 use crate::exec::table::Index;
 use crate::face::{
-    ConnId, Effect, Input, Listener, MemoryReport, Now, ProgramRequest, Refusal, ThreadsReport,
-    TurnReport,
+    ConnId, Effect, Input, Listener, MemoryReport, Now, Refusal, Report, ThreadsReport,
 };
 use crate::persistence::Persistence;
 use crate::random::Random;
@@ -165,8 +164,6 @@ pub struct Engine {
     sync_file: Option<SyncFile>,
     /// The DEBUG RELOAD or DEBUG LOADAOF in progress.
     reload: Option<Reload>,
-    /// Programs to start or to stop, see [`Engine::poll_program`].
-    programs: VecDeque<ProgramRequest>,
     /// A sentinel is to exit once its configuration file is written.
     sentinel_stops: bool,
     /// See [`Engine::keep_earlier_pace`].
@@ -297,7 +294,6 @@ impl Engine {
             snapshot_wanted: None,
             sync_file: None,
             reload: None,
-            programs: VecDeque::new(),
             sentinel_stops: false,
             has_earlier_pace: false,
         };
@@ -327,6 +323,29 @@ impl Engine {
 
     /// Handles an event.
     pub fn handle(&mut self, now: Now, input: Input) {
+        match input {
+            Input::Report(report) => self.on_report(report),
+            Input::BeginCheckpoint => self.begin_checkpoint(now),
+            Input::AbortCheckpoint => self.abort_checkpoint(),
+            event => self.on_event(now, event),
+        }
+    }
+
+    fn on_report(&mut self, report: Report) {
+        match report {
+            Report::Turns(turns) => self.parts.stats.turns.add(turns),
+            Report::Defrag(report) => self.count_defrag(report),
+            Report::Certificates(report) => self.parts.logs.certificates = report,
+            Report::Recording(report) => self.parts.logs.recording = report,
+            Report::RecordingExtent(extent) => self.parts.logs.recording_extent = extent,
+            Report::Waste(report) => self.report_waste(report),
+            Report::AnswersHistory => self.parts.undo.is_offered = true,
+            Report::AllowsBylines => self.allow_bylines(),
+        }
+    }
+
+    /// Handles an input that moves the engine's clock.
+    fn on_event(&mut self, now: Now, input: Input) {
         let step_was_due = self.step_due;
         self.begin(now);
         match input {
@@ -380,18 +399,12 @@ impl Engine {
                 self.with_sentinel(now, |sentinel| sentinel.on_program(now, id, event));
             }
             Input::Took { work, micros } => return self.record_slow_work(now, work, micros),
+            Input::Answer { client, reply } => return self.on_answer(now, client, reply.into()),
+            Input::Report(_) | Input::BeginCheckpoint | Input::AbortCheckpoint => {
+                unreachable!("`handle` has taken these")
+            }
         }
         self.housekeeping(now);
-    }
-
-    /// Counts turns of the event loop for INFO. Unlike an [`Input`] this causes nothing, so it can be done in each turn.
-    pub fn count_turns(&mut self, turns: TurnReport) {
-        self.parts.stats.turns.add(turns);
-    }
-
-    /// Tells INFO when the certificates expire. Like [`Engine::count_turns`], this causes nothing.
-    pub fn show_certificates(&mut self, report: crate::CertificatesReport) {
-        self.parts.logs.certificates = report;
     }
 
     /// The time of the last input.
@@ -623,7 +636,7 @@ impl Engine {
         self.settle();
         let effect = self.parts.pending.outbox.pop_front();
         self.drained |= effect.is_none();
-        effect
+        effect.or_else(|| self.parts.undo.tasks.pop_front().map(Effect::History))
     }
 
     /// The next connection with bytes to send. Each is returned once until it has new bytes: if the network does not

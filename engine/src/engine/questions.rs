@@ -1,9 +1,9 @@
-//! How a runtime that has a recording answers HISTORY and UNDO. Without these calls, the commands fail.
+//! The engine's side of the [questions](crate::history) of HISTORY and UNDO: their memory, and their answers.
 
 use super::Engine;
 use crate::face::Now;
 use crate::resp::RawReply;
-use crate::state::undo::{Guards, Task};
+use crate::state::undo::Guards;
 
 /// Questions stop when the process has taken so many percent of its headroom, or of all available memory. The rest is for
 /// what they allocate between two measurements.
@@ -23,20 +23,8 @@ impl Engine {
         limits.min().unwrap_or(u64::MAX)
     }
 
-    /// Promises that [`Engine::poll_history`] is called in each turn.
-    pub fn offer_history(&mut self) {
-        self.parts.undo.is_offered = true;
-    }
-
-    /// The next task. A plan needs all changes that were made before this call. What the engine does depends only on the
-    /// answers, not on this.
-    #[inline]
-    pub fn poll_history(&mut self) -> Option<Task> {
-        self.parts.undo.tasks.pop_front()
-    }
-
     /// Answers the question of a client with a whole reply, which may be an error.
-    pub fn answer(&mut self, now: Now, client: u64, reply: bytes::Bytes) {
+    pub(super) fn on_answer(&mut self, now: Now, client: u64, reply: bytes::Bytes) {
         self.begin(now);
         let parts = &mut self.parts;
         let Some((caller, plan)) = parts.undo.waiting.remove(&client) else {

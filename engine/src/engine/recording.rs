@@ -2,9 +2,9 @@
 
 use super::Engine;
 use super::snapshot::Reader;
-use crate::changes::{ChangeLog, Extent};
+use crate::changes::ChangeLog;
 use crate::exec::parts::Conditions;
-use crate::face::{Checkpoint, Now, RecordingReport};
+use crate::face::{Checkpoint, Now};
 use crate::random::Random;
 use crate::rdb::Origin;
 use crate::replication::Filter;
@@ -12,7 +12,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 impl Engine {
-    /// Begins or ends the change log. Apart from [bylines](Engine::allow_bylines), the engine does the same with and without it.
+    /// Begins or ends the change log. Apart from [bylines](crate::Report::AllowsBylines), the engine does the same with and without it.
     /// If it begins within a transaction or script, its first change is incomplete.
     pub fn log_changes(&mut self, on: bool) {
         let log = &mut self.parts.keyspace.effects.log;
@@ -22,9 +22,7 @@ impl Engine {
         }
     }
 
-    /// From now on, while there is a change log, replicas are told who makes the changes, so that their logs name the same
-    /// authors. That makes the replication stream longer.
-    pub fn allow_bylines(&mut self) {
+    pub(super) fn allow_bylines(&mut self) {
         self.parts.logs.allows_bylines = true;
         self.update_bylines();
     }
@@ -66,22 +64,15 @@ impl Engine {
             && !(parts.persistence.saving() || parts.persistence.rewriting())
     }
 
-    /// Begins a snapshot of the data as it is now, which the caller fetches with [`Engine::checkpoint_step`]. Clients see it
-    /// as they see one for replicas. Does nothing unless [`Engine::can_begin_checkpoint`].
-    pub fn begin_checkpoint(&mut self, now: Now) {
+    pub(super) fn begin_checkpoint(&mut self, now: Now) {
         if self.can_begin_checkpoint() {
             self.begin_snapshot(now, Reader::Checkpoint, Filter::ALL, Origin::Redis);
             self.settled = false;
         }
     }
 
-    /// Does a step of the checkpoint.
-    pub fn checkpoint_step(&mut self, now: Now) -> Checkpoint {
-        self.checkpoint_step_with_starts(now, &mut Vec::new())
-    }
-
-    /// The same; `starts` gets the positions in the step's bytes at which a key begins, or the last one ends.
-    pub fn checkpoint_step_with_starts(&mut self, now: Now, starts: &mut Vec<usize>) -> Checkpoint {
+    /// Does a step of the checkpoint. `starts` gets the positions in the step's bytes at which a key begins, or the last one ends.
+    pub fn checkpoint_step(&mut self, now: Now, starts: &mut Vec<usize>) -> Checkpoint {
         if self.snapshot_reader() != Some(Reader::Checkpoint) {
             return Checkpoint::Aborted;
         }
@@ -95,8 +86,7 @@ impl Engine {
         }
     }
 
-    /// Gives the checkpoint up, if there is one.
-    pub fn abort_checkpoint(&mut self) {
+    pub(super) fn abort_checkpoint(&mut self) {
         self.cancel_snapshot(Reader::Checkpoint);
         self.settled = false;
     }
@@ -110,15 +100,5 @@ impl Engine {
     /// ACL GENPASS replies from now on.
     pub fn reseed_commands(&mut self, seed: [u8; 32]) {
         self.parts.keyspace.random = Random::new(seed, "commands");
-    }
-
-    /// Tells INFO how recording goes. Like [`Engine::count_turns`], this causes nothing.
-    pub fn show_recording(&mut self, report: RecordingReport) {
-        self.parts.logs.recording = report;
-    }
-
-    /// Tells INFO what the recording's files have. This causes nothing, either.
-    pub fn show_recording_extent(&mut self, extent: Extent) {
-        self.parts.logs.recording_extent = extent;
     }
 }

@@ -124,7 +124,7 @@ impl Engine {
         self.export_with_starts(now, |bytes, _| write(bytes))
     }
 
-    /// The same, with the positions of [`Engine::checkpoint_step_with_starts`].
+    /// The same, with the positions of [`Engine::checkpoint_step`].
     pub fn export_with_starts<E>(
         &mut self,
         now: Now,
@@ -139,7 +139,7 @@ impl Engine {
         self.begin_snapshot(now, Reader::Checkpoint, Filter::ALL, Origin::Redis);
         loop {
             let mut starts = Vec::new();
-            match self.checkpoint_step_with_starts(now, &mut starts) {
+            match self.checkpoint_step(now, &mut starts) {
                 Checkpoint::Part(bytes) => write(&bytes, &starts)?,
                 Checkpoint::Last(bytes) => return write(&bytes, &starts),
                 Checkpoint::Aborted => unreachable!("no other snapshot was in the way"),

@@ -11,7 +11,7 @@ use crate::client::{Blocked, Scope};
 use crate::config::Config;
 use crate::exec::parts::Conditions;
 use crate::exec::pubsub;
-use crate::face::{Address, ConnId, Effect, LogLevel, Now, ProgramRequest, Status};
+use crate::face::{Address, ConnId, Effect, LogLevel, Now, Status};
 use crate::random::Random;
 use crate::sentinel::{Action, Sentinel, Settings};
 
@@ -105,7 +105,11 @@ impl Engine {
                 Action::Save => self.save_sentinel(),
                 Action::Saved { version } => self.answer_sentinel_waits(version, true),
                 Action::SaveFailed => self.answer_sentinel_waits(u64::MAX, false),
-                Action::Program(request) => self.programs.push_back(request),
+                Action::Program(request) => self
+                    .parts
+                    .pending
+                    .outbox
+                    .push_back(Effect::Program(request)),
                 Action::Exit { code } => {
                     self.parts.pending.outbox.push_back(Effect::Exit { code });
                 }
@@ -128,12 +132,6 @@ impl Engine {
                 self.parts.unblock(conn);
             }
         }
-    }
-
-    /// The next program to start or to stop, for a runtime that runs programs. Poll it after the effects.
-    #[must_use]
-    pub fn poll_program(&mut self) -> Option<ProgramRequest> {
-        self.programs.pop_front()
     }
 
     /// SHUTDOWN of a sentinel: as soon as its configuration file is not being written.

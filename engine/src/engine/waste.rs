@@ -10,10 +10,8 @@ use crate::state::waste::Level;
 use alloc::format;
 
 impl Engine {
-    /// Takes a measurement of the process's memory. Decisions depend on it, so a recording has it; they are made with the
-    /// next inputs. Without any report, nothing is evicted for waste, a replica keeps its data until it has the new, and
-    /// `maxmemory` as a share is no limit.
-    pub fn report_waste(&mut self, mut report: WasteReport) {
+    /// Handles [`Report::Waste`](crate::Report::Waste).
+    pub(super) fn report_waste(&mut self, mut report: WasteReport) {
         self.set_available_memory(report.available_bytes);
         // What a question to the recording holds is returned with its answer.
         report.is_lasting &= self.parts.undo.waiting.is_empty();

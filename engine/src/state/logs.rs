@@ -29,7 +29,7 @@ pub struct Logs {
     pub(crate) recording: crate::face::RecordingReport,
     /// What its files have.
     pub(crate) recording_extent: crate::changes::Extent,
-    /// See [`crate::Engine::allow_bylines`].
+    /// See [`crate::Report::AllowsBylines`].
     pub(crate) allows_bylines: bool,
     /// When the certificates expire.
     pub(crate) certificates: crate::CertificatesReport,

@@ -7,8 +7,8 @@
 //!           | 4 | 5                         stall; the turn ends
 //!           | 6 | 7                         poll_effect, poll_output
 //!           | 8 conn len                    sent
-//!           | 9 number⁵                     count_turns
-//!           | 10 rare                       another call, in postcard's encoding
+//!           | 9 number⁵                     handle of Report::Turns
+//!           | 10 tagged                     see `Tagged`; in postcard's encoding
 //! time     := Δmonotonic Δ(Unix − monotonic)
 //! conn     := index serial
 //! ```
@@ -20,8 +20,8 @@ use reprise_engine::changes::Extent;
 use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_difference};
 use reprise_engine::value::varint;
 use reprise_engine::{
-    CertificatesReport, ConnId, DefragReport, Engine, Input, Now, RecordingReport, TurnReport,
-    WasteReport,
+    CertificatesReport, ConnId, DefragReport, Engine, Input, Now, RecordingReport, Report,
+    TurnReport, WasteReport,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -37,15 +37,15 @@ pub(crate) const POLL_EFFECT: u8 = 6;
 pub(crate) const POLL_OUTPUT: u8 = 7;
 const SENT: u8 = 8;
 const COUNT_TURNS: u8 = 9;
-const RARE: u8 = 10;
+const TAGGED: u8 = 10;
 
-/// So much of each end of a piece of output is in its checksum.
+/// The bytes at each end of a piece of output that are in its checksum.
 const SUMMED_BYTES: usize = 512;
 
 /// A call that was read.
 #[derive(Debug)]
 pub(crate) enum Call<'a> {
-    Handle(Input),
+    Handle(Now, Input),
     Receive(Vec<(ConnId, &'a [u8])>),
     Step,
     Stall,
@@ -53,30 +53,73 @@ pub(crate) enum Call<'a> {
     PollEffect,
     PollOutput,
     Sent(ConnId, usize),
-    CountTurns(TurnReport),
-    Rare(Rare),
-}
-
-/// Calls that are not made in every turn.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Rare {
-    PollProgram,
-    CountDefrag(DefragReport),
-    BeginCheckpoint(Now),
     CheckpointStep(Now),
-    AbortCheckpoint,
-    ShowRecording(RecordingReport),
     /// No call: what the reports on memory say from now on, in a field that inputs are stored without.
     Allocator(String),
     /// No call: the [`add_output`] of all that was sent since the last of these.
     OutputSum(u64),
-    ShowCertificates(CertificatesReport),
-    ShowRecordingExtent(Extent),
+}
+
+/// The calls and inputs that the format stores under tag 10. This list is closed: a new input needs nothing here.
+#[derive(Debug, Serialize, Deserialize)]
+enum Tagged {
+    /// Only in files of earlier releases, in which programs were no effects.
+    PollProgram,
+    Defrag(DefragReport),
+    BeginCheckpoint(Now),
+    CheckpointStep(Now),
+    AbortCheckpoint,
+    Recording(RecordingReport),
+    Allocator(String),
+    OutputSum(u64),
+    Certificates(CertificatesReport),
+    RecordingExtent(Extent),
     Waste(WasteReport),
-    OfferHistory,
-    /// With the id of the client.
+    AnswersHistory,
     Answer(Now, u64, Vec<u8>),
-    AllowBylines,
+    AllowsBylines,
+}
+
+impl Tagged {
+    /// The stored form of an input, if it is in the list.
+    fn of(now: Now, input: &Input) -> Option<Tagged> {
+        Some(match input {
+            Input::Answer { client, reply } => Tagged::Answer(now, *client, reply.clone()),
+            Input::BeginCheckpoint => Tagged::BeginCheckpoint(now),
+            Input::AbortCheckpoint => Tagged::AbortCheckpoint,
+            Input::Report(Report::Defrag(report)) => Tagged::Defrag(*report),
+            Input::Report(Report::Certificates(report)) => Tagged::Certificates(report.clone()),
+            Input::Report(Report::Recording(report)) => Tagged::Recording(report.clone()),
+            Input::Report(Report::RecordingExtent(extent)) => Tagged::RecordingExtent(*extent),
+            Input::Report(Report::Waste(report)) => Tagged::Waste(*report),
+            Input::Report(Report::AnswersHistory) => Tagged::AnswersHistory,
+            Input::Report(Report::AllowsBylines) => Tagged::AllowsBylines,
+            _ => return None,
+        })
+    }
+
+    /// The call, unless it no longer exists. An input that is stored without a time gets `last`; the engine does not read it.
+    fn into_call(self, last: Now) -> Option<Call<'static>> {
+        let report = |report| Call::Handle(last, Input::Report(report));
+        Some(match self {
+            Tagged::PollProgram => return None,
+            Tagged::Defrag(defrag) => report(Report::Defrag(defrag)),
+            Tagged::BeginCheckpoint(now) => Call::Handle(now, Input::BeginCheckpoint),
+            Tagged::CheckpointStep(now) => Call::CheckpointStep(now),
+            Tagged::AbortCheckpoint => Call::Handle(last, Input::AbortCheckpoint),
+            Tagged::Recording(recording) => report(Report::Recording(recording)),
+            Tagged::Allocator(name) => Call::Allocator(name),
+            Tagged::OutputSum(sum) => Call::OutputSum(sum),
+            Tagged::Certificates(certificates) => report(Report::Certificates(certificates)),
+            Tagged::RecordingExtent(extent) => report(Report::RecordingExtent(extent)),
+            Tagged::Waste(waste) => report(Report::Waste(waste)),
+            Tagged::AnswersHistory => report(Report::AnswersHistory),
+            Tagged::Answer(now, client, reply) => {
+                Call::Handle(now, Input::Answer { client, reply })
+            }
+            Tagged::AllowsBylines => report(Report::AllowsBylines),
+        })
+    }
 }
 
 /// Adds the next `len` bytes of a connection's output to a checksum. `None` if there are fewer.
@@ -122,11 +165,17 @@ impl CallWriter {
     }
 
     pub fn handle(&mut self, now: Now, input: &Input) {
+        if let Input::Report(Report::Turns(turns)) = input {
+            return self.count_turns(*turns);
+        }
+        if let Some(tagged) = Tagged::of(now, input) {
+            return self.tagged(&tagged);
+        }
         if let Input::Memory(report) = input
             && report.allocator != self.allocator
         {
             self.allocator = report.allocator;
-            self.rare(&Rare::Allocator(report.allocator.into()));
+            self.tagged(&Tagged::Allocator(report.allocator.into()));
         }
         self.tag(HANDLE);
         self.time(now);
@@ -159,7 +208,7 @@ impl CallWriter {
         varint::push(&mut self.bytes, len as u64);
     }
 
-    pub fn count_turns(&mut self, turns: TurnReport) {
+    fn count_turns(&mut self, turns: TurnReport) {
         let TurnReport {
             count,
             total_us,
@@ -173,15 +222,19 @@ impl CallWriter {
         }
     }
 
-    pub fn rare(&mut self, call: &Rare) {
-        self.tag(RARE);
+    pub fn checkpoint_step(&mut self, now: Now) {
+        self.tagged(&Tagged::CheckpointStep(now));
+    }
+
+    fn tagged(&mut self, call: &Tagged) {
+        self.tag(TAGGED);
         self.value(call);
     }
 
     /// Ends a block.
     pub fn add_output_sum(&mut self) {
         let sum = std::mem::take(&mut self.output_sum);
-        self.rare(&Rare::OutputSum(sum));
+        self.tagged(&Tagged::OutputSum(sum));
     }
 
     fn time(&mut self, now: Now) {
@@ -222,15 +275,22 @@ impl CallReader {
 
     /// The next call in a block; `None` at its end.
     pub fn next<'a>(&mut self, block: &mut Reader<'a>) -> Result<Option<Call<'a>>, Malformed> {
-        let Some(tag) = block.tag() else {
-            return Ok(None);
-        };
+        while let Some(tag) = block.tag() {
+            if let Some(call) = self.read(tag, block)? {
+                return Ok(Some(call));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Reads what follows a tag; `None` for a call that no longer exists.
+    fn read<'a>(&mut self, tag: u8, block: &mut Reader<'a>) -> Result<Option<Call<'a>>, Malformed> {
         if matches!(tag, HANDLE | STEP_AT) {
             block.difference(&mut self.last.0)?;
             block.difference(&mut self.last.1)?;
         }
         Ok(Some(match tag {
-            HANDLE => Call::Handle(value(block)?),
+            HANDLE => Call::Handle(self.now(), value(block)?),
             RECEIVE => {
                 let count: u64 = block.number()?;
                 let reads = (0..count).map(|_| Ok((conn(block)?, block.bytes()?)));
@@ -242,14 +302,17 @@ impl CallReader {
             POLL_EFFECT => Call::PollEffect,
             POLL_OUTPUT => Call::PollOutput,
             SENT => Call::Sent(conn(block)?, block.number()?),
-            COUNT_TURNS => Call::CountTurns(TurnReport {
-                count: block.number()?,
-                total_us: block.number()?,
-                requests_us: block.number()?,
-                ticks_us: block.number()?,
-                longest_us: block.number()?,
-            }),
-            RARE => Call::Rare(value(block)?),
+            COUNT_TURNS => {
+                let turns = TurnReport {
+                    count: block.number()?,
+                    total_us: block.number()?,
+                    requests_us: block.number()?,
+                    ticks_us: block.number()?,
+                    longest_us: block.number()?,
+                };
+                Call::Handle(self.now(), Input::Report(Report::Turns(turns)))
+            }
+            TAGGED => return Ok(value::<Tagged>(block)?.into_call(self.now())),
             _ => return Err(Malformed),
         }))
     }
@@ -266,4 +329,64 @@ fn value<T: DeserializeOwned>(block: &mut Reader<'_>) -> Result<T, Malformed> {
     let (value, rest) = postcard::take_from_bytes(block.0).map_err(|_| Malformed)?;
     block.0 = rest;
     Ok(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Now = Now {
+        mono_us: 1,
+        unix_us: 2,
+    };
+
+    #[test]
+    fn inputs_with_a_tag_keep_the_bytes_of_released_files() {
+        let report = Input::Report;
+        let (client, reply) = (7, b"x".into());
+        let cases: [(Input, &[u8]); 11] = [
+            (
+                report(Report::Turns(Default::default())),
+                &[9, 0, 0, 0, 0, 0],
+            ),
+            (
+                report(Report::Defrag(Default::default())),
+                &[10, 1, 0, 0, 0, 0, 0, 0],
+            ),
+            (Input::BeginCheckpoint, &[10, 2, 1, 2]),
+            (Input::AbortCheckpoint, &[10, 4]),
+            (
+                report(Report::Recording(Default::default())),
+                &[10, 5, 0, 0, 0],
+            ),
+            (
+                report(Report::Certificates(Default::default())),
+                &[10, 8, 0, 0, 0],
+            ),
+            (
+                report(Report::RecordingExtent(Default::default())),
+                &[10, 9, 0, 0, 0],
+            ),
+            (
+                report(Report::Waste(Default::default())),
+                &[10, 10, 0, 0, 0, 0],
+            ),
+            (report(Report::AnswersHistory), &[10, 11]),
+            (Input::Answer { client, reply }, &[10, 12, 1, 2, 7, 1, b'x']),
+            (report(Report::AllowsBylines), &[10, 13]),
+        ];
+        for (input, bytes) in cases {
+            let mut writer = CallWriter::default();
+            writer.handle(NOW, &input);
+            assert_eq!(writer.bytes, bytes, "{input:?}");
+
+            let after_poll_program = [&[10, 0], bytes].concat();
+            let mut block = Reader(&after_poll_program);
+            let Ok(Some(Call::Handle(_, read))) = CallReader::default().next(&mut block) else {
+                panic!("{input:?} is not read back");
+            };
+            assert_eq!(format!("{read:?}"), format!("{input:?}"));
+            assert!(block.0.is_empty(), "{input:?}");
+        }
+    }
 }

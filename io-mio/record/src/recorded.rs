@@ -1,17 +1,14 @@
 //! An engine whose calls can be recorded. It lends the engine out only for reading, so no call that changes it is missed.
 
-use crate::calls::{self, CallWriter, Rare};
+use crate::calls::{self, CallWriter};
 use crate::file::Noted;
 use crate::passwords::Lookout;
 use crate::recorder::Recorder;
 use crate::space::Directory;
-use reprise_engine::changes::Extent;
 use reprise_engine::config::Config;
 use reprise_engine::rdb::Decompressed;
-use reprise_engine::undo::Task;
 use reprise_engine::{
-    CertificatesReport, Checkpoint, ConnId, DefragReport, Effect, Engine, Input, LogLevel, Now,
-    Precision, ProgramRequest, RecordingReport, Turn, TurnReport, WasteReport,
+    Checkpoint, ConnId, DefragReport, Effect, Engine, Input, LogLevel, Now, Precision, Report, Turn,
 };
 use std::ops::Deref;
 use std::path::Path;
@@ -36,8 +33,8 @@ impl Tapped {
         &mut self.engine
     }
 
-    fn rare(&mut self, call: Rare) -> &mut Engine {
-        self.call(|calls| calls.rare(&call))
+    pub fn handle(&mut self, now: Now, input: Input) {
+        (self.call(|calls| calls.handle(now, &input))).handle(now, input);
     }
 
     /// No more calls are noted. The recorded seed must not tell the passwords that are generated afterwards.
@@ -47,25 +44,8 @@ impl Tapped {
         }
     }
 
-    pub fn begin_checkpoint(&mut self, now: Now) {
-        self.rare(Rare::BeginCheckpoint(now)).begin_checkpoint(now);
-    }
-
     pub fn checkpoint_step(&mut self, now: Now, starts: &mut Vec<usize>) -> Checkpoint {
-        (self.rare(Rare::CheckpointStep(now))).checkpoint_step_with_starts(now, starts)
-    }
-
-    pub fn abort_checkpoint(&mut self) {
-        self.rare(Rare::AbortCheckpoint).abort_checkpoint();
-    }
-
-    pub fn show_recording(&mut self, report: &RecordingReport) {
-        let call = Rare::ShowRecording(report.clone());
-        self.rare(call).show_recording(report.clone());
-    }
-
-    pub fn show_recording_extent(&mut self, extent: Extent) {
-        (self.rare(Rare::ShowRecordingExtent(extent))).show_recording_extent(extent);
+        (self.call(|calls| calls.checkpoint_step(now))).checkpoint_step(now, starts)
     }
 }
 
@@ -106,7 +86,7 @@ impl Recorded {
             calls,
             secret_seed,
         };
-        tapped.rare(Rare::AllowBylines).allow_bylines();
+        tapped.handle(now, Input::Report(Report::AllowsBylines));
         Ok(Recorded { tapped, recorder })
     }
 
@@ -160,7 +140,13 @@ impl Recorded {
     pub fn handle(&mut self, now: Now, input: Input) {
         self.recorder.now = now;
         self.look_for_password(|lookout| lookout.finds_in_input(&input));
-        (self.tapped.call(|calls| calls.handle(now, &input))).handle(now, input);
+        self.tapped.handle(now, input);
+    }
+
+    /// Handles an [`Input::Report`], for callers without a clock: the engine does not read a report's time.
+    #[inline]
+    pub fn report(&mut self, report: Report) {
+        self.tapped.handle(self.recorder.now, Input::Report(report));
     }
 
     /// See [`Engine::receive`].
@@ -213,46 +199,6 @@ impl Recorded {
         engine.sent(conn, len);
     }
 
-    /// See [`Engine::count_turns`].
-    pub fn count_turns(&mut self, turns: TurnReport) {
-        (self.tapped.call(|calls| calls.count_turns(turns))).count_turns(turns);
-    }
-
-    /// See [`Engine::show_certificates`].
-    pub fn show_certificates(&mut self, report: CertificatesReport) {
-        (self.tapped.rare(Rare::ShowCertificates(report.clone()))).show_certificates(report);
-    }
-
-    /// See [`Engine::report_waste`].
-    pub fn report_waste(&mut self, report: WasteReport) {
-        self.tapped.rare(Rare::Waste(report)).report_waste(report);
-    }
-
-    /// See [`Engine::poll_program`].
-    #[must_use]
-    pub fn poll_program(&mut self) -> Option<ProgramRequest> {
-        let request = self.tapped.engine.poll_program()?;
-        self.tapped.rare(Rare::PollProgram);
-        Some(request)
-    }
-
-    /// See [`Engine::offer_history`].
-    pub fn offer_history(&mut self) {
-        self.tapped.rare(Rare::OfferHistory).offer_history();
-    }
-
-    /// See [`Engine::poll_history`]. Only the answers are recorded.
-    #[inline]
-    pub fn poll_history(&mut self) -> Option<Task> {
-        self.tapped.engine.poll_history()
-    }
-
-    /// See [`Engine::answer`].
-    pub fn answer(&mut self, now: Now, client: u64, reply: Vec<u8>) {
-        let note = |calls: &mut CallWriter| calls.rare(&Rare::Answer(now, client, reply.clone()));
-        self.tapped.call(note).answer(now, client, reply.into());
-    }
-
     /// See [`Engine::defragment`]. It changes only addresses, so it is not recorded.
     pub fn defragment(
         &mut self,
@@ -266,11 +212,6 @@ impl Recorded {
     /// See [`Engine::offer_decompressed`]. It changes only speed, so it is not recorded.
     pub fn offer_decompressed(&mut self, decompressed: Decompressed) {
         self.tapped.engine.offer_decompressed(decompressed);
-    }
-
-    /// See [`Engine::count_defrag`].
-    pub fn count_defrag(&mut self, report: DefragReport) {
-        (self.tapped.rare(Rare::CountDefrag(report))).count_defrag(report);
     }
 }
 

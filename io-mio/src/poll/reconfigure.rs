@@ -4,7 +4,7 @@ use super::Server;
 use crate::log::words;
 use crate::tls::{self, Tls};
 use crate::{crash, limits, listen};
-use reprise_engine::{Listener, Now, Refusal};
+use reprise_engine::{Listener, Now, Refusal, Report};
 use std::sync::Arc;
 
 impl Server {
@@ -109,13 +109,14 @@ impl Server {
     fn load_tls(&mut self) -> bool {
         let config = self.engine.config();
         if !tls::wanted(config) {
-            self.engine.show_certificates(Default::default());
+            self.engine.report(Report::Certificates(Default::default()));
             return true;
         }
         let Some(loaded) = Tls::load(config, &self.log) else {
             return false;
         };
-        self.engine.show_certificates(loaded.report.clone());
+        self.engine
+            .report(Report::Certificates(loaded.report.clone()));
         self.tls = Some(loaded);
         true
     }

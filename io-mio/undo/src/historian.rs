@@ -6,9 +6,9 @@ use crate::plan::{self, Plan};
 use crate::request::Request;
 use crate::workers::{Job, Workers};
 use crate::{count, history};
-use reprise_engine::Now;
 use reprise_engine::resp::Output;
 use reprise_engine::undo::{Question, Task};
+use reprise_engine::{Input, Now, Report};
 use reprise_record::past::{self, Past};
 use reprise_record::{Directory, Recorded, Written};
 use std::collections::HashMap;
@@ -63,7 +63,7 @@ impl Historian {
         wake: impl Fn() + Send + Sync + 'static,
         bind_thread: impl Fn() + Send + Sync + 'static,
     ) -> Historian {
-        engine.offer_history();
+        engine.report(Report::AnswersHistory);
         let (sender, answers) = channel();
         let wake = Arc::new(wake);
         Historian {
@@ -82,14 +82,11 @@ impl Historian {
         !self.open.is_empty()
     }
 
-    /// To be called in each turn, after its requests.
+    /// Gives the open questions the engine's present limit of memory. To be called in each turn.
     #[inline]
-    pub fn take_questions(&mut self, engine: &mut Recorded) {
+    pub fn update_memory_limit(&self, engine: &Recorded) {
         if !self.open.is_empty() {
             self.memory.set_limit(engine.history_memory_limit());
-        }
-        while let Some(task) = engine.poll_history() {
-            self.take(engine, task);
         }
     }
 
@@ -107,11 +104,13 @@ impl Historian {
                     None => self.delete(Arc::new(plan)),
                 }
             }
-            engine.answer(now, answer.client, answer.reply);
+            let (client, reply) = (answer.client, answer.reply);
+            engine.handle(now, Input::Answer { client, reply });
         }
     }
 
-    fn take(&mut self, engine: &mut Recorded, task: Task) {
+    /// Performs an [`Effect::History`](reprise_engine::Effect::History).
+    pub fn perform(&mut self, engine: &mut Recorded, task: Task) {
         match task {
             Task::Ask(question) => self.ask(engine, question),
             Task::Cancel(client) => {

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use reprise_engine::changes::Decoder;
 use reprise_engine::changes::wire::Reader;
 use reprise_engine::config::Config;
-use reprise_engine::{Checkpoint, Engine, Now};
+use reprise_engine::{Checkpoint, Engine, Input, Now};
 
 /// The time between two steps of a checkpoint, as with a busy disk.
 const STEP_US: Micros = MS;
@@ -76,7 +76,7 @@ impl Recording {
     pub fn update(&mut self, engine: &mut Engine, now: Now) -> Result<(), String> {
         let mut changes = Vec::new();
         if engine.drain_changes(&mut changes) {
-            engine.abort_checkpoint();
+            engine.handle(now, Input::AbortCheckpoint);
             (self.player, self.next, self.due_us) = (None, None, 0);
         }
         if let Some(next) = &mut self.next {
@@ -99,7 +99,7 @@ impl Recording {
         if begins {
             engine.log_changes(true);
             engine.restart_changes();
-            engine.begin_checkpoint(now);
+            engine.handle(now, Input::BeginCheckpoint);
             self.next = Some(NextFile {
                 config: engine.config().for_data_only(),
                 began: now,
@@ -114,7 +114,7 @@ impl Recording {
         let Some(mut next) = self.next.take() else {
             return Ok(());
         };
-        match engine.checkpoint_step(now) {
+        match engine.checkpoint_step(now, &mut Vec::new()) {
             Checkpoint::Part(bytes) => {
                 next.snapshot.push(bytes);
                 self.next = Some(next);

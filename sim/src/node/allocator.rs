@@ -1,7 +1,7 @@
 //! What a server's allocator wastes, as the runtime would report it.
 
 use crate::rng::Rng;
-use reprise_engine::{Engine, WasteReport};
+use reprise_engine::{Engine, Input, Now, Report, WasteReport};
 
 /// More than any world needs.
 const AVAILABLE_BYTES: u64 = 1 << 30;
@@ -36,7 +36,7 @@ impl Allocator {
     }
 
     /// Reports to an engine that has a `maxmemory`.
-    pub fn report(&mut self, engine: &mut Engine) {
+    pub fn report(&mut self, engine: &mut Engine, now: Now) {
         let (limit, data, rng) = (
             engine.config().maxmemory,
             engine.data_bytes(),
@@ -63,11 +63,12 @@ impl Allocator {
             Waste::Stuck(percent) => share(limit, percent).saturating_sub(data),
             Waste::Erratic => rng.next_u64() >> rng.below(64),
         };
-        engine.report_waste(WasteReport {
+        let report = WasteReport {
             available_bytes: AVAILABLE_BYTES,
             base_bytes: BASE_BYTES,
             waste_bytes,
             is_lasting: rng.chance(300),
-        });
+        };
+        engine.handle(now, Input::Report(Report::Waste(report)));
     }
 }

@@ -27,7 +27,8 @@ use process::Process;
 use reprise_engine::config::Config;
 use reprise_engine::exec::table::Index;
 use reprise_engine::{
-    Address, CertificateNames, ConnId, Effect, Engine, Input, Listener, LogLevel, Status, Timer,
+    Address, CertificateNames, ConnId, Effect, Engine, Input, Listener, LogLevel, Report, Status,
+    Timer,
 };
 use smallvec::SmallVec;
 use std::borrow::Cow;
@@ -284,7 +285,7 @@ impl Node {
                 let has_bylines = config.record && !seed[4].is_multiple_of(4);
                 let mut engine = Box::new(Engine::new(config, seed, local));
                 match has_bylines {
-                    true => engine.allow_bylines(),
+                    true => engine.handle(local, Input::Report(Report::AllowsBylines)),
                     false => engine.log_changes(self.replays),
                 }
                 // Only some: a mirror always listens, and the store also has to begin and stop giving notices.
@@ -489,7 +490,7 @@ impl Node {
         {
             // Defragmentation must not be noticed, whatever it moves and whenever.
             engine.defragment(1, &|_| true, &mut Default::default());
-            self.allocator.report(engine);
+            self.allocator.report(engine, now);
             let period = match engine.is_suspended() {
                 true => SUSPENDED_SCRAPE_TURNS,
                 false => SCRAPE_TURNS,
@@ -579,7 +580,7 @@ impl Node {
         if let (Some(recording), Process::Engine(engine)) = (&mut self.recording, &mut *process)
             && let Err(why) = recording.update(engine, self.clock.now(at))
         {
-            engine.abort_checkpoint();
+            engine.handle(self.clock.now(at), Input::AbortCheckpoint);
             (self.wrong_recording, self.recording) = (Some(why), None);
         }
         let turned = self.drain(process, machine, at);
@@ -714,7 +715,12 @@ impl Node {
                 self.inbox.push(Input::Reconfigured { refused: None });
             }
             Effect::Status(status) => self.shutdown_failed |= status == Status::Failed,
-            Effect::Role(_) | Effect::Delay { .. } | Effect::Purge | Effect::Crash(_) => {}
+            Effect::Role(_)
+            | Effect::Delay { .. }
+            | Effect::Purge
+            | Effect::Crash(_)
+            | Effect::Program(_)
+            | Effect::History(_) => {}
             Effect::Exit { code } => return Some(code),
         }
         None

@@ -15,8 +15,9 @@ use crate::data::help::write_help;
 use crate::exec::parts::Server;
 use crate::exec::request;
 use crate::exec::table::Command;
+use crate::history::{Question, Rights, Task};
 use crate::state::caller::Caller;
-use crate::state::undo::{Guards, Question, Rights, Task};
+use crate::state::undo::Guards;
 
 /// The handler of the commands that only ask.
 pub(super) fn ask(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {

@@ -4,9 +4,10 @@ use alloc::vec::Vec;
 
 use crate::Engine;
 use crate::config::Config;
-use crate::face::Input;
+use crate::face::{Effect, Input, Report};
+use crate::history::{Question, Task};
 use crate::snapshot::dump;
-use crate::state::undo::{Fingerprint, Guards, Question, Task};
+use crate::state::undo::{Fingerprint, Guards};
 use crate::testing::{
     NOW, after_ms, collect, conn, engine, engine_with, join, run, run_and_journal, run_at, send,
 };
@@ -21,20 +22,44 @@ fn state(engine: &Engine, key: &str) -> (String, String) {
     (Fingerprint::of(entry).text(), format!("\"{escaped}\""))
 }
 
+fn tasks(engine: &mut Engine) -> Vec<Task> {
+    let effects = core::iter::from_fn(|| engine.poll_effect());
+    let tasks = effects.filter_map(|effect| match effect {
+        Effect::History(task) => Some(task),
+        _ => None,
+    });
+    tasks.collect()
+}
+
+/// Executes a command; returns the tasks that it has caused.
+fn tasks_of(engine: &mut Engine, command: &str) -> Vec<Task> {
+    let request = format!("{command}\r\n");
+    let reads = [(conn(), request.as_bytes())];
+    let mut turn = engine.receive(&reads);
+    while turn.step(NOW) {}
+    drop(turn);
+    tasks(engine)
+}
+
 fn question(engine: &mut Engine, command: &str) -> Question {
-    engine.offer_history();
-    assert_eq!(run(engine, command), "");
-    loop {
-        if let Task::Ask(question) = engine.poll_history().expect("it has asked") {
-            return *question;
-        }
-    }
+    engine.handle(NOW, Input::Report(Report::AnswersHistory));
+    let question = (tasks_of(engine, command).into_iter()).find_map(|task| match task {
+        Task::Ask(question) => Some(*question),
+        _ => None,
+    });
+    assert_eq!(collect(engine, conn()), "");
+    question.expect("it has asked")
+}
+
+fn answer(engine: &mut Engine, client: u64, reply: &str) {
+    let reply = reply.into();
+    engine.handle(NOW, Input::Answer { client, reply });
 }
 
 /// Returns its id.
 fn plan(engine: &mut Engine) -> String {
     let question = question(engine, "UNDO PLAN COMMAND del");
-    engine.answer(NOW, question.client, "+planned\r\n".into());
+    answer(engine, question.client, "+planned\r\n");
     assert!(collect(engine, conn()).contains("planned"));
     question.plan
 }
@@ -56,7 +81,7 @@ fn says(engine: &mut Engine, command: &str, reply: &str) {
 fn questions_fail_where_nobody_can_wait_or_answer() {
     let engine = &mut engine();
     says(engine, "HISTORY INFO", "-NOHISTORY");
-    engine.offer_history();
+    engine.handle(NOW, Input::Report(Report::AnswersHistory));
     says(
         engine,
         "EVAL \"return redis.call('history', 'info')\" 0",
@@ -64,8 +89,8 @@ fn questions_fail_where_nobody_can_wait_or_answer() {
     );
     run(engine, "MULTI");
     run(engine, "UNDO PLAN COMMAND del");
-    says(engine, "EXEC", "cannot wait for the recording");
-    assert!(engine.poll_history().is_none());
+    assert!(tasks_of(engine, "EXEC").is_empty());
+    assert!(collect(engine, conn()).contains("cannot wait for the recording"));
 }
 
 #[test]
@@ -76,7 +101,7 @@ fn only_the_client_that_has_asked_waits() {
     assert_eq!(run(engine, "ECHO behind"), "");
     let other = join(engine, 1);
     assert!(send(engine, other, NOW, "PING").contains("PONG"));
-    engine.answer(NOW, question.client, ":1\r\n".into());
+    answer(engine, question.client, ":1\r\n");
     let replies = run(engine, "ECHO last");
     assert!(replies.starts_with(":1 $6 behind $4 last"), "{replies}");
     engine.invariants();
@@ -87,7 +112,7 @@ fn plans_end_with_an_error_their_client_or_time() {
     let engine = &mut engine();
     let is_noting = |engine: &Engine| engine.parts.keyspace.reader::<Guards>().is_some();
     let failing = question(engine, "UNDO PLAN x");
-    engine.answer(NOW, failing.client, "-ERR no\r\n".into());
+    answer(engine, failing.client, "-ERR no\r\n");
     assert!(collect(engine, conn()).contains("-ERR no") && !is_noting(engine));
 
     let ids = Vec::from_iter((0..9).map(|_| plan(engine)));
@@ -106,8 +131,10 @@ fn plans_end_with_an_error_their_client_or_time() {
             reason,
         },
     );
-    core::assert_matches!(engine.poll_history(), Some(Task::Cancel(id)) if id == left.client);
-    core::assert_matches!(engine.poll_history(), Some(Task::EndPlan(id)) if id == left.plan);
+    core::assert_matches!(
+        &tasks(engine)[..],
+        [Task::Cancel(client), Task::EndPlan(plan)] if *client == left.client && *plan == left.plan
+    );
     assert!(!is_noting(engine));
 }
 

@@ -1,15 +1,12 @@
-//! What the engine keeps for HISTORY and UNDO. It has no files, so it hands their [`Question`]s to the runtime, which reads the
+//! What the engine keeps for HISTORY and UNDO. It has no files, so it hands their [questions](crate::history) to the runtime, which reads the
 //! recording. The writes of an undo come back as commands, and [`Guards`] keep them from replacing newer ones.
 
 mod fingerprint;
 mod guards;
-mod rights;
 
 pub use fingerprint::{Fingerprint, digest_of_words};
 pub(crate) use guards::{Guards, Sighting};
-pub use rights::Rights;
 
-use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -17,47 +14,11 @@ use alloc::vec::Vec;
 use super::caller::Caller;
 use crate::data::keyspace::Keyspace;
 use crate::face::Now;
+use crate::history::Task;
 
 /// Whether a word can be the label of an undo. The change log has it among the names of scripts, none of which has a hyphen.
 pub fn is_label(word: &[u8]) -> bool {
     word.starts_with(b"undo-") && word.len() <= 100 && word.iter().all(u8::is_ascii_graphic)
-}
-
-/// What the runtime is to do.
-#[derive(Debug)]
-#[must_use]
-pub enum Task {
-    /// Answer with `Engine::answer`.
-    Ask(Box<Question>),
-    /// The client with this id no longer waits for its answer.
-    Cancel(u64),
-    /// The plan with this id is no longer needed.
-    EndPlan(String),
-}
-
-/// A HISTORY or UNDO command that only the recording can answer.
-#[derive(Debug)]
-pub struct Question {
-    /// The id of the client that waits.
-    pub client: u64,
-    /// The command's name in the table, such as `history|key`.
-    pub command: &'static str,
-    /// The words after it.
-    pub args: Vec<Vec<u8>>,
-    /// The id of the plan that it makes or reads. Writes are noted for a new one from now on.
-    pub plan: String,
-    /// The client's database.
-    pub db: usize,
-    /// Whether the reply is to be in RESP3.
-    pub resp3: bool,
-    /// What the client may see and do.
-    pub rights: Rights,
-    /// When it was asked.
-    pub now: Now,
-    /// Whether the server is a node of a cluster.
-    pub in_cluster: bool,
-    /// Whether changes are being recorded, so that the files lack none of the latest.
-    pub is_recorded: bool,
 }
 
 /// The state of HISTORY and UNDO.
@@ -65,6 +26,7 @@ pub struct Question {
 pub(crate) struct Undo {
     /// The runtime answers questions.
     pub is_offered: bool,
+    /// Tasks that have not left as effects yet.
     pub tasks: VecDeque<Task>,
     /// Who waits for an answer, by client id, and the plan that the answer is to make.
     pub waiting: BTreeMap<u64, (Caller, Option<String>)>,

@@ -9,7 +9,7 @@
 use super::sends::Sends;
 use super::stand_in::StandIn;
 use super::{End, EventId, Failure, Moment, Needs, Observer, Part, Seen, Stop, apply};
-use crate::calls::{Call, CallReader, Rare, add_output};
+use crate::calls::{Call, CallReader, add_output};
 use crate::file::{self, Kind};
 use reprise_engine::changes::wire::{Malformed, Reader};
 use reprise_engine::changes::{Change, Decoder};
@@ -60,7 +60,7 @@ pub(super) fn count_safe(part: &Part) -> Result<u64, Failure> {
     while let Ok(block) = part.next_block(&mut blocks, Kind::Calls) {
         let mut block = Reader(&block);
         while let Ok(Some(call)) = reader.next(&mut block) {
-            if !matches!(call, Call::Rare(Rare::OutputSum(_))) {
+            if !matches!(call, Call::OutputSum(_)) {
                 safe = count;
             }
             count += 1;
@@ -188,7 +188,7 @@ impl<'a> Run<'a> {
         while let Some(call) = self.next(block)? {
             let now = self.reader.now();
             match (call, &mut self.stand_in) {
-                (Call::Handle(mut input), stand_in) => {
+                (Call::Handle(now, mut input), stand_in) => {
                     if let Input::Memory(report) = &mut input {
                         report.allocator = self.allocator;
                     }
@@ -214,8 +214,17 @@ impl<'a> Run<'a> {
                         add_output(self.output_sum, engine, conn, len).ok_or_else(diverged)?;
                     engine.sent(conn, len);
                 }
-                (Call::CountTurns(turns), _) => engine.count_turns(turns),
-                (Call::Rare(call), _) => self.play_rare(engine, call),
+                (Call::CheckpointStep(now), _) => {
+                    drop(engine.checkpoint_step(now, &mut Vec::new()))
+                }
+                // A file names its allocator once.
+                (Call::Allocator(name), _) => self.allocator = name.leak(),
+                (Call::OutputSum(_), Some(_)) => {}
+                (Call::OutputSum(recorded), None) => {
+                    if std::mem::take(&mut self.output_sum) != recorded {
+                        self.differs_since_us.get_or_insert(now.unix_us);
+                    }
+                }
                 (Call::Step | Call::Stall | Call::EndTurn, _) => return Err(Malformed.into()),
             }
             if self.stand_in.as_ref().is_some_and(|s| s.has_diverged) {
@@ -265,7 +274,7 @@ impl<'a> Run<'a> {
                     return Ok(self.after_call(turn.engine(), from)?);
                 }
                 // The server has crashed in this turn.
-                Call::Rare(Rare::OutputSum(_)) => break,
+                Call::OutputSum(_) => break,
                 _ => return Err(Malformed.into()),
             }
             let from = self.log.len();
@@ -280,34 +289,6 @@ impl<'a> Run<'a> {
     fn postpones(&self, turn: &mut Turn<'_>) -> bool {
         let sends = self.sends.as_ref();
         sends.is_some_and(|s| turn.postpone_after_script(|conn, bytes| s.end_after(conn, bytes)))
-    }
-
-    fn play_rare(&mut self, engine: &mut Engine, call: Rare) {
-        match call {
-            Rare::PollProgram => drop(engine.poll_program()),
-            Rare::CountDefrag(report) => engine.count_defrag(report),
-            Rare::BeginCheckpoint(now) => engine.begin_checkpoint(now),
-            Rare::CheckpointStep(now) => drop(engine.checkpoint_step(now)),
-            Rare::AbortCheckpoint => engine.abort_checkpoint(),
-            Rare::ShowCertificates(report) => engine.show_certificates(report),
-            Rare::Waste(report) => engine.report_waste(report),
-            Rare::ShowRecording(report) => engine.show_recording(report),
-            Rare::ShowRecordingExtent(extent) => engine.show_recording_extent(extent),
-            Rare::AllowBylines => engine.allow_bylines(),
-            Rare::OfferHistory => engine.offer_history(),
-            Rare::Answer(now, client, reply) => {
-                while engine.poll_history().is_some() {}
-                engine.answer(now, client, reply.into());
-            }
-            // (A file has it once.)
-            Rare::Allocator(name) => self.allocator = name.leak(),
-            Rare::OutputSum(_) if self.stand_in.is_some() => {}
-            Rare::OutputSum(recorded) => {
-                if std::mem::take(&mut self.output_sum) != recorded {
-                    (self.differs_since_us).get_or_insert(self.reader.now().unix_us);
-                }
-            }
-        }
     }
 
     /// Shows the changes that a call has added to the log, from this position on.

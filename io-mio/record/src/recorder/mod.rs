@@ -17,7 +17,7 @@ use crate::recorded::Tapped;
 use crate::space::{Demand, Directory, SnapshotSize};
 use reprise_engine::changes::Extent;
 use reprise_engine::config::Config;
-use reprise_engine::{Checkpoint, LogLevel, Now, RecordingReport};
+use reprise_engine::{Checkpoint, Input, LogLevel, Now, RecordingReport, Report};
 use retention::Limits;
 use std::mem::take;
 use std::path::Path;
@@ -449,7 +449,7 @@ impl Recorder {
             self.send(Job::Discard(number));
         }
         if self.next.take().is_some() {
-            tapped.abort_checkpoint();
+            tapped.handle(self.now, Input::AbortCheckpoint);
             tapped.engine.log_changes(self.current.is_some());
         }
     }
@@ -495,7 +495,7 @@ impl Recorder {
     fn begin_snapshot(&mut self, tapped: &mut Tapped, number: u64) {
         self.send(Job::BeginSnapshot(number));
         self.snapshot_size.begin(tapped.engine.data_bytes());
-        tapped.begin_checkpoint(self.now);
+        tapped.handle(self.now, Input::BeginCheckpoint);
         self.next = Some((number, self.now.mono_us));
     }
 
@@ -698,13 +698,14 @@ impl Recorder {
             is_starting,
             error: error.into(),
         };
-        tapped.show_recording(&self.shown);
+        let report = Report::Recording(self.shown.clone());
+        tapped.handle(self.now, Input::Report(report));
     }
 
     fn show_extent(&mut self, tapped: &mut Tapped, extent: Extent) {
         let before = std::mem::replace(&mut self.extent, extent);
         if before != extent {
-            tapped.show_recording_extent(extent);
+            tapped.handle(self.now, Input::Report(Report::RecordingExtent(extent)));
         }
         let has_lost_oldest = (1..extent.since_us).contains(&before.since_us);
         let reach_us = self.now.unix_us.saturating_sub(extent.since_us);

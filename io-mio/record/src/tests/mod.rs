@@ -267,12 +267,14 @@ fn keys_that_were_evicted_for_waste_are_evicted_again() {
     let fill = "for i = 1, 300 do redis.call('set', i, ('v'):rep(1000)) end";
     server.run(0, &format!("EVAL \"{fill}\" 0"));
     let limit = server.engine.data_bytes() / 20 * 21;
-    server.engine.report_waste(reprise_engine::WasteReport {
-        available_bytes: 2 * limit,
-        base_bytes: 0,
-        waste_bytes: limit,
-        is_lasting: true,
-    });
+    server
+        .engine
+        .report(reprise_engine::Report::Waste(reprise_engine::WasteReport {
+            available_bytes: 2 * limit,
+            base_bytes: 0,
+            waste_bytes: limit,
+            is_lasting: true,
+        }));
     server.pass(500);
     assert_ne!(server.run(0, "DBSIZE"), ":300");
     let expected = server.engine.digest();

@@ -8,16 +8,16 @@ use crate::acl::{self, DatabaseUse, KeyUse, READ, User, WRITE};
 #[derive(Clone, Debug)]
 pub struct Rights {
     /// `None` if everything is permitted.
-    pub(crate) user: Option<User>,
+    pub user: Option<User>,
     /// The command that was sent.
-    pub(crate) asked: &'static str,
+    pub asked: &'static str,
     /// The numbers of that command and of [`Rights::COMMANDS`].
-    pub(crate) numbers: Vec<(&'static str, u16)>,
+    pub numbers: Vec<(&'static str, u16)>,
 }
 
 impl Rights {
     /// The commands that can be asked about.
-    pub(crate) const COMMANDS: &[&str] = &[
+    pub const COMMANDS: &[&str] = &[
         "del",
         "ft.aliasadd",
         "ft.aliasdel",
@@ -52,7 +52,7 @@ impl Rights {
         self.may_write(["undo|restore", "restore"], db, key)
     }
 
-    /// The same by deleting it.
+    /// Whether the user may undo a change of a key, by deleting it.
     pub fn may_delete(&self, db: usize, key: &[u8]) -> bool {
         self.may_write(["undo|delete", "del"], db, key)
     }
