@@ -77,4 +77,4 @@ pub mod undo {
     pub use crate::state::undo::{Fingerprint, digest_of_words, is_label};
 }
 
-pub use reprise_base::value;
+pub use reprise_value as value;

@@ -4,10 +4,10 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use reprise_base::resp::Output;
-use reprise_base::value::longdouble::LongDouble;
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_value::longdouble::LongDouble;
+use reprise_value::number::parse_i64;
 
 use crate::codec::as_float;
 use crate::read::{Work, reply};

@@ -16,7 +16,7 @@ use alloc::vec::Vec;
 use reprise_base::data_type::{
     DataType, FieldReader, FieldWriter, Format, Loader, LongString, ReadResult, Saver, TypeInfo,
 };
-use reprise_base::value::number::{parse_f64, parse_i64, write_f64, write_i64};
+use reprise_value::number::{parse_f64, parse_i64, write_f64, write_i64};
 
 use crate::array::{Array, INDEX_MAX};
 use crate::tree::Builder;

@@ -4,10 +4,10 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use memchr::memmem;
-use reprise_base::value::glob::glob_match;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, Pace};
+use reprise_value::glob::glob_match;
 
 use crate::array::Span;
 use crate::read::{REPLIED, Work, reply};

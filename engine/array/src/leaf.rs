@@ -9,7 +9,7 @@
 
 use alloc::vec::Vec;
 
-use reprise_base::value::varint;
+use reprise_value::varint;
 
 /// An index, and the value there.
 pub(crate) type Element<'a> = (u64, &'a [u8]);

@@ -2,13 +2,13 @@
 
 use reprise_base::data_type::DataType;
 use reprise_base::resp::Output;
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::allowance::FRAMING_BYTES;
 use reprise_keyspace::data::collection::{Reading, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long::{self, Views};
 use reprise_keyspace::data::pace::{Pace, at_once};
+use reprise_value::number::parse_i64;
 
 use crate::array::{Array, INDEX_MAX, Span};
 use crate::words::{self, index, unsigned, wrong_arity};

@@ -8,7 +8,7 @@ use core::iter::{once, successors};
 use core::mem::take;
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::size_class::size_class;
+use reprise_value::size_class::size_class;
 
 use crate::leaf::{Element, Elements, HEADER_MAX, Packer, spliced};
 

@@ -3,8 +3,8 @@
 use alloc::format;
 
 use reprise_base::resp::Output;
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::error::CommandError;
+use reprise_value::number::parse_i64;
 
 use crate::array::{INDEX_MAX, Span};
 

@@ -4,13 +4,13 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use reprise_base::config::NotifyEvents;
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::collection::{delete_if_empty, edit, edit_counted, find, of};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
 use reprise_keyspace::data::pace::Pace;
 use reprise_keyspace::store::{Collection, Key, Place};
+use reprise_value::number::parse_i64;
 
 use crate::array::{Array, Span};
 use crate::leaf::Element;

@@ -1,4 +1,4 @@
-//! What all parts of Reprise's engine build on: data structures, protocols, directives, inputs and effects, file formats.
+//! What all parts of Reprise's engine build on: protocols, directives, inputs and effects, file formats.
 //!
 //! The runtime and the tools reach this crate through `reprise-engine`.
 #![no_std]
@@ -18,8 +18,8 @@ pub mod random;
 pub mod rdb;
 pub mod resp;
 pub mod saver;
-pub mod siphash;
-pub mod value;
+
+use reprise_value as value;
 
 /// The version of Redis whose behaviour, protocol and file formats Reprise follows.
 pub const REDIS_VERSION: &str = "8.8.0";

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng};
 
-use crate::siphash::siphash;
+use crate::value::siphash::siphash;
 
 /// A stream of random words.
 #[derive(Clone, Debug)]

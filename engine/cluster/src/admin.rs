@@ -15,8 +15,8 @@ use alloc::vec::Vec;
 use core::net::IpAddr;
 use reprise_base::resp::command_error::CommandError;
 use reprise_base::resp::error_text;
-use reprise_base::value::slot::SLOTS;
 use reprise_base::{LogLevel, Now};
+use reprise_value::slot::SLOTS;
 
 /// The error reply of a refused subcommand, without the leading minus.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -20,7 +20,7 @@ use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::Write as _;
-use reprise_base::value::slot::SLOTS;
+use reprise_value::slot::SLOTS;
 use thiserror::Error;
 
 /// A file's contents.

@@ -85,7 +85,7 @@ pub use faults::Direction;
 pub use group_shard::{GroupRole, ShardMap};
 pub use moves::{DataState, Offer};
 pub use proof::{AddressProof, Key, Provable, Token, address_name};
-pub use reprise_base::value::slot::{SLOTS, slot_of};
+pub use reprise_value::slot::{SLOTS, slot_of};
 pub use route::{Endpoint, Route, RouteRequest};
 pub use settings::{EndpointType, Settings};
 pub use state::State;

@@ -344,8 +344,7 @@ impl Nodes {
             owned += next - first;
         }
         assert!(
-            self.slots
-                .all_have(next..reprise_base::value::slot::SLOTS, None),
+            self.slots.all_have(next..reprise_value::slot::SLOTS, None),
             "an owner lacks a slot from {next} on"
         );
         assert_eq!(

@@ -4,8 +4,8 @@ use super::node::NodeKey;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::Range;
-use reprise_base::value::slot::SLOTS;
-pub use reprise_base::value::slot_set::{BITMAP, Bitmap, SlotSet, bit};
+use reprise_value::slot::SLOTS;
+pub use reprise_value::slot_set::{BITMAP, Bitmap, SlotSet, bit};
 
 /// The owner of each slot, and the slots that this node is migrating or importing.
 #[derive(Clone, Debug)]

@@ -10,8 +10,8 @@
 use super::node::{Flags, Node};
 use super::{Cluster, Decision};
 use alloc::vec::Vec;
-use reprise_base::value::slot::SLOTS;
 use reprise_base::{LogLevel, Now};
+use reprise_value::slot::SLOTS;
 
 /// A primary that was in a minority serves again only after the node timeout, within these bounds, so that it learns
 /// if it was replaced.

@@ -8,9 +8,9 @@ use core::pin::pin;
 use reprise_base::data_type::{
     AnyValue, DataType, FlatForm, Mover, Purpose, Saver, ShowElement, TypeInfo,
 };
-use reprise_base::value::hashtable::prefetch_lines;
 use reprise_keyspace::data::pace::{Pace, at_once, step};
 use reprise_keyspace::store::RegisteredCollection;
+use reprise_value::hashtable::prefetch_lines;
 
 use crate::format::print::{Printer, Style};
 use crate::format::snapshot::{self, JSON};

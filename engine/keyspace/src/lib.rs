@@ -13,3 +13,4 @@ pub mod snapshot;
 pub mod store;
 
 use reprise_base::*;
+use reprise_value as value;

@@ -18,7 +18,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use reprise_base::Now;
 use reprise_base::journal::Journal;
-use reprise_base::value::number::parse_i64;
+use reprise_value::number::parse_i64;
 
 const INCOMPLETE_TARGET: &str =
     "ERR FAILOVER target replica is incomplete: see its INFO replication, or use FORCE.";

@@ -12,7 +12,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::ConnId;
 use reprise_base::resp::{error_text, is_host};
-use reprise_base::value::number::parse_i64;
+use reprise_value::number::parse_i64;
 
 /// Redis accepts only addresses shorter than this.
 const MAX_HOST_BYTES: usize = 256;

@@ -225,7 +225,7 @@ pub(super) fn lua_number(text: &[u8]) -> Option<f64> {
             let digits = core::str::from_utf8(digits).ok()?;
             u64::from_str_radix(digits, 16).ok().map(|n| n as f64)
         }
-        None => reprise_base::value::number::parse_f64(text),
+        None => reprise_value::number::parse_f64(text),
     }
 }
 

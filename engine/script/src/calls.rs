@@ -21,7 +21,7 @@ use super::stack::{self, Item};
 use super::vm::{Event, Finished, Process};
 use super::words::Words;
 use super::{MEMORY_LIMIT, convert};
-use reprise_base::value::number::{integer_of, write_f64, write_i64};
+use reprise_value::number::{integer_of, write_f64, write_i64};
 
 /// Calls the functions of a Lua state.
 pub(super) struct Runner {

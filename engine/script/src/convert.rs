@@ -15,7 +15,7 @@ use super::stack::{Item, lua_haselement, push};
 use super::vm::{Finished, Process};
 use super::words::Words;
 use super::{MEMORY_LIMIT, work};
-use reprise_base::value::number::{parse_f64, parse_i64, write_f64, write_i64};
+use reprise_value::number::{parse_f64, parse_i64, write_f64, write_i64};
 
 /// The deepest nesting of a reply: as much as fits on Redis's Lua stack.
 const MAX_DEPTH: usize = 2000;

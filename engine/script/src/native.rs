@@ -22,7 +22,7 @@ use super::raise::{self, Raise};
 use super::stack::{self, Item};
 use super::vm::Process;
 use super::{shim, work};
-use reprise_base::value::number::write_i64;
+use reprise_value::number::write_i64;
 
 /// The room with which an encoder begins.
 pub(super) const USUAL_BYTES: usize = 512;

@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use reprise_base::resp::Output;
-use reprise_base::value::hash::{Hash, Limits};
 use reprise_keyspace::data::pace::{Pace, at_once};
 use reprise_keyspace::module::FuzzTarget;
 use reprise_keyspace::module::query::Scope;
 use reprise_keyspace::store::Object;
+use reprise_value::hash::{Hash, Limits};
 
 use crate::commands::search;
 use crate::index::SearchIndex;

@@ -4,11 +4,11 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::value::hash::Live;
 use reprise_json::{Document, Path, Value, View};
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::{Pace, at_once};
 use reprise_keyspace::store::{Collection, Object};
+use reprise_value::hash::Live;
 
 use crate::schema::KeyType;
 use crate::words::quoting;

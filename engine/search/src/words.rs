@@ -1,8 +1,8 @@
 //! Reads a command's words from left to right.
 
 use reprise_base::resp::shown;
-use reprise_base::value::number::{parse_f64, parse_i64};
 use reprise_keyspace::data::error::CommandError;
+use reprise_value::number::{parse_f64, parse_i64};
 
 /// The words that have not been read yet. Where a method takes `option`, that is the name which its error shows.
 #[derive(Clone, Copy, Debug)]

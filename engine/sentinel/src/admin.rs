@@ -10,9 +10,9 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::config::LONGEST_MS;
 use reprise_base::resp::is_one_line;
-use reprise_base::value::glob::glob_match;
-use reprise_base::value::number::parse_i64;
 use reprise_base::{LogLevel, Now};
+use reprise_value::glob::glob_match;
+use reprise_value::number::parse_i64;
 
 const SCRIPTS_DENIED: &str = "Reconfiguration of scripts path is denied for security reasons. Check the \
      deny-scripts-reconfig configuration directive in your Sentinel configuration";

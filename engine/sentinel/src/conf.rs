@@ -25,8 +25,8 @@ use reprise_base::config::rewrite::OptionLine;
 use reprise_base::config::sentinel_lines::OWN_OPTIONS;
 use reprise_base::config::{Config, SentinelLine};
 use reprise_base::resp::word;
-use reprise_base::value::number::parse_i64;
 use reprise_base::{LogLevel, Now};
+use reprise_value::number::parse_i64;
 
 /// A line for the file.
 pub type Line = OptionLine;

@@ -20,8 +20,8 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
 use reprise_base::resp::RawReply;
-use reprise_base::value::number::parse_i64;
 use reprise_base::{LogLevel, Now};
+use reprise_value::number::parse_i64;
 
 /// The channel.
 pub const CHANNEL: &str = "__sentinel__:hello";

@@ -2,7 +2,7 @@
 
 use super::instance::Kind;
 use alloc::vec::Vec;
-use reprise_base::value::number::parse_i64;
+use reprise_value::number::parse_i64;
 
 /// The facts in an INFO; `None` for lines that it does not contain.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

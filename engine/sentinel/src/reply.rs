@@ -1,7 +1,7 @@
 //! Which replies a sentinel takes from servers and other sentinels: RESP2, and no more than any server sends.
 
 use reprise_base::resp::{InvalidReply, RawReply, ReplyHead};
-use reprise_base::value::number::parse_i64;
+use reprise_value::number::parse_i64;
 
 /// Longest string: INFO of a server with very many replicas and clients.
 const BULK_MAX: u64 = 64 << 20;

@@ -5,11 +5,11 @@ use alloc::string::String;
 
 use reprise_base::data_type::ShowElement;
 use reprise_base::resp::Output;
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::collection::{Reading, of, read};
 use reprise_keyspace::data::context::{Data, Overdue};
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::store::Collection;
+use reprise_value::number::parse_i64;
 
 /// The error for a wrong number of arguments that the command table does not notice.
 pub(crate) fn wrong_arity(args: &[&[u8]]) -> CommandError {

@@ -1,6 +1,6 @@
 //! The hash functions of all sketches: MurmurHash2 (Austin Appleby, public domain), with 32 and with 64 bits.
 
-pub(crate) use reprise_base::value::hll::murmur64a as hash64;
+pub(crate) use reprise_value::hll::murmur64a as hash64;
 
 pub(crate) fn hash32(bytes: &[u8], seed: u32) -> u32 {
     const M: u32 = 0x5bd1_e995;

@@ -14,8 +14,8 @@ use core::iter::repeat_n;
 use core::ops::Range;
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::copy_on_write::make_mut;
-use reprise_base::value::size_class::size_class;
+use reprise_value::copy_on_write::make_mut;
+use reprise_value::size_class::size_class;
 
 pub(crate) use codec::{BytesLoader, BytesSaver};
 

@@ -4,9 +4,9 @@ use alloc::vec::Vec;
 use core::ops::{Deref, DerefMut, Range};
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::hashtable::prefetch_lines;
-use reprise_base::value::size_class::size_class;
 use reprise_keyspace::data::allowance::Allowance;
+use reprise_value::hashtable::prefetch_lines;
+use reprise_value::size_class::size_class;
 
 use crate::paged::{BYTES_MAX, PAGE, PagedBytes};
 

@@ -10,11 +10,11 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use reprise_base::data_type::Mover;
-use reprise_base::siphash::siphash;
-use reprise_base::value::ordered_map::OrderedMap;
-use reprise_base::value::size_class::size_class;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_keyspace::store::{Collection, Hasher, Index, Object, Table};
+use reprise_value::ordered_map::OrderedMap;
+use reprise_value::siphash::siphash;
+use reprise_value::size_class::size_class;
 
 use crate::filter::Filter;
 use crate::labels::Labels;

@@ -10,7 +10,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::size_class::size_class;
+use reprise_value::size_class::size_class;
 
 const LONG: u8 = u8::MAX;
 

@@ -3,7 +3,7 @@
 use core::fmt::{self, Write};
 use core::ops::Deref;
 
-use reprise_base::value::number::{ItoaBuffer, parse_f64_bound};
+use reprise_value::number::{ItoaBuffer, parse_f64_bound};
 
 use crate::aggregator::canonical;
 

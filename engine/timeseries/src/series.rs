@@ -7,11 +7,11 @@ use core::ops::RangeInclusive;
 
 use reprise_base::config::{DuplicatePolicy, SeriesEncoding};
 use reprise_base::data_type::{DataType, Mover, Purpose, Saver, ShowElement, TypeInfo};
-use reprise_base::value::copy_on_write::make_mut;
-use reprise_base::value::number::ItoaBuffer;
-use reprise_base::value::size_class::size_class;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_keyspace::store::RegisteredCollection;
+use reprise_value::copy_on_write::make_mut;
+use reprise_value::number::ItoaBuffer;
+use reprise_value::size_class::size_class;
 
 use crate::labels::Labels;
 use crate::number::ValueText;

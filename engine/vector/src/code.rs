@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use core::array::from_fn;
 
 use super::kernel;
-use reprise_base::value::hashtable::prefetch_lines;
+use reprise_value::hashtable::prefetch_lines;
 
 /// How the components of a set's vectors are stored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

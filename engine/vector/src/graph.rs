@@ -22,10 +22,10 @@ use core::cmp::Ordering;
 
 use super::metric::Metric;
 use super::paged::Paged;
-use reprise_base::value::copy_on_write::make_mut;
-use reprise_base::value::hashtable::prefetch_lines;
-use reprise_base::value::mover::Mover;
-use reprise_base::value::ordered_map::OrderedMap;
+use reprise_value::copy_on_write::make_mut;
+use reprise_value::hashtable::prefetch_lines;
+use reprise_value::mover::Mover;
+use reprise_value::ordered_map::OrderedMap;
 
 /// The highest level.
 pub const MAX_LEVEL: usize = 15;

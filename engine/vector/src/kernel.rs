@@ -23,7 +23,7 @@ mod tests;
 #[cfg(target_arch = "x86_64")]
 mod x86;
 
-use reprise_base::value::hashtable::prefetch_lines;
+use reprise_value::hashtable::prefetch_lines;
 
 /// The dot products of `a` with each of `others`.
 #[inline]

@@ -30,8 +30,8 @@ pub use kernel::encoded;
 pub use metric::Metric;
 pub use paged::Paged;
 pub use projection::Projection;
-use reprise_base::value::mover::Mover;
-use reprise_base::value::ordered_map::OrderedMap;
+use reprise_value::mover::Mover;
+use reprise_value::ordered_map::OrderedMap;
 pub use search::{GraphSearch, Search, Searching};
 
 use graph::{Graph, MAX_LEVEL};
@@ -393,5 +393,5 @@ fn level_of(name: &[u8]) -> usize {
 }
 
 fn hash(bytes: &[u8]) -> u64 {
-    reprise_base::siphash::siphash((0, 0), bytes)
+    reprise_value::siphash::siphash((0, 0), bytes)
 }

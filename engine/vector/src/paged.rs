@@ -3,9 +3,9 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::value::copy_on_write::make_mut;
-use reprise_base::value::hashtable::prefetch_lines;
-use reprise_base::value::mover::Mover;
+use reprise_value::copy_on_write::make_mut;
+use reprise_value::hashtable::prefetch_lines;
+use reprise_value::mover::Mover;
 
 /// Elements of a page.
 const PAGE: usize = 64;

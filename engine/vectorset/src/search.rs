@@ -6,12 +6,12 @@ use crate::words::{
 };
 use alloc::vec::Vec;
 use reprise_base::resp::Output;
-use reprise_base::value::number::parse_f64;
 use reprise_keyspace::data::collection::{Reading, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
+use reprise_value::number::parse_f64;
 use reprise_vector::{Filter, Found, Search, Searching, VectorSet};
 
 /// How many of the nearest elements a search keeps in mind, unless EF says otherwise.

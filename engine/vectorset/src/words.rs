@@ -4,9 +4,9 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use reprise_base::resp::Output;
-use reprise_base::value::number::parse_f64;
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::string::integer;
+use reprise_value::number::parse_f64;
 use reprise_vector::{MAX_DIM, VectorSet};
 
 pub(crate) const INVALID_VECTOR: CommandError =

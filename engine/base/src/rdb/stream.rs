@@ -20,7 +20,7 @@
 //! id        ms:length seq:length                 except where its size is given: big-endian, ms first
 //! ```
 //!
-//! Blocks are listpacks in the format of `value/stream/block.rs`; times are Unix milliseconds. Type 15 is written by
+//! Blocks are listpacks in the format of `engine/value/src/stream/block.rs`; times are Unix milliseconds. Type 15 is written by
 //! Redis 5, 19 by 7.0, 21 by 7.2, 26 by 8.6, 27 by 8.8. We write 27 if the stream has released entries, 26 if it
 //! remembers messages, and otherwise 19, which Redis 7.0 can read. Before a stream of type 19, an aux field that other servers ignore holds what
 //! that type lacks: [`ACTIVE_TIMES`], an i64 LE for each consumer of each group.

@@ -33,6 +33,5 @@ pub(super) fn wrong_arity(args: &[&[u8]]) -> CommandError {
 }
 
 pub(super) fn integer(word: &[u8]) -> Result<i64, CommandError> {
-    reprise_base::value::number::parse_i64(word)
-        .ok_or(CommandError::fixed("Couldn't parse as integer"))
+    reprise_value::number::parse_i64(word).ok_or(CommandError::fixed("Couldn't parse as integer"))
 }

@@ -4,12 +4,12 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use reprise_base::config::NotifyEvents;
-use reprise_base::value::number::ItoaBuffer;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::keyspace::deletion;
 use reprise_keyspace::data::string_options::{TimeUnit, parse_deadline};
 use reprise_keyspace::store::Key;
+use reprise_value::number::ItoaBuffer;
 
 use super::call::Call;
 use super::editor::{Change, Editor, Plan, Spelled, Spelling};

@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use reprise_base::value::number::ItoaBuffer;
 use reprise_keyspace::data::pace::Pace;
+use reprise_value::number::ItoaBuffer;
 
 use crate::value::{Event, Item, Kind, Number, Precision, Scratch, Text, Value, View, Walk};
 use crate::work::{LimitError, Work};

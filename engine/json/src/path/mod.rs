@@ -166,7 +166,7 @@ pub(crate) fn spelled_out<'a>(steps: impl IntoIterator<Item = Step<'a>>) -> Vec<
     for step in steps {
         path.push(b'[');
         match step {
-            Step::Index(index) => reprise_base::value::number::write_i64(&mut path, index as i64),
+            Step::Index(index) => reprise_value::number::write_i64(&mut path, index as i64),
             Step::Name(name) => {
                 path.push(b'"');
                 for &byte in name.bytes(&mut Scratch::new()) {

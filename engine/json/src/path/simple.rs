@@ -53,7 +53,7 @@ pub(crate) fn find<'a>(
 
 #[inline]
 fn index(digits: &[u8], array: Value<'_>) -> Option<usize> {
-    match reprise_base::value::number::parse_i64(digits)? {
+    match reprise_value::number::parse_i64(digits)? {
         index @ 0.. => usize::try_from(index).ok(),
         _ if array.kind() != Kind::Array => None,
         from_end => array.len().checked_add_signed(from_end.try_into().ok()?),

@@ -4,7 +4,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::copy_on_write::make_mut;
+use reprise_value::copy_on_write::make_mut;
 
 use super::index::Index;
 use super::node::{Node, Trash};

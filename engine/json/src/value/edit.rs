@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 use core::ops::Range;
 use core::{mem, slice};
 
-use reprise_base::value::copy_on_write::make_mut;
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP};
+use reprise_value::copy_on_write::make_mut;
 use smallvec::SmallVec;
 
 use super::container::Container;

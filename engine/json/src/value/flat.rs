@@ -11,7 +11,7 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::value::varint;
+use reprise_value::varint;
 
 use super::container::Container;
 use super::node::{Content, Large, Node};

@@ -7,7 +7,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::copy_on_write::make_mut;
+use reprise_value::copy_on_write::make_mut;
 use siphasher::sip::SipHasher13;
 
 use super::size::{Size, Window, fit, move_items};

@@ -8,7 +8,7 @@ use core::ops::Range;
 use core::{mem, slice};
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::copy_on_write::make_mut;
+use reprise_value::copy_on_write::make_mut;
 use smallvec::SmallVec;
 
 use super::Item;

@@ -5,7 +5,7 @@ use core::iter::Sum;
 use core::ops::{Add, Sub};
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::size_class::size_class;
+use reprise_value::size_class::size_class;
 
 /// What a value has allocated. It follows from lengths, and never from capacities, which a copy would change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Keys with their hashes, which define the order in the tables.
 
-use crate::siphash::siphash;
+use crate::value::siphash::siphash;
 use crate::value::slot::slot_of;
 
 /// A key with its hash.

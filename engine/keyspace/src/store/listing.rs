@@ -19,8 +19,8 @@ use super::slots::{SlotBits, has_slot};
 use super::table::{POSITION_ZEROS, Table};
 use crate::acl::KeyRights;
 use crate::resp::Output;
-use crate::siphash::siphash;
 use crate::value::glob::glob_match;
+use crate::value::siphash::siphash;
 use crate::value::slot::slot_of;
 
 /// Names a listing.

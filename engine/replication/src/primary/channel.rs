@@ -14,8 +14,8 @@ use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use reprise_base::journal::Journal;
-use reprise_base::value::number::parse_i64;
 use reprise_base::{ConnId, Now};
+use reprise_value::number::parse_i64;
 
 /// Keeps the journal for a replica whose link has yet to ask for it.
 #[derive(Debug)]

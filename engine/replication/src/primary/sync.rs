@@ -7,8 +7,8 @@ use crate::{Context, Ids, MAX_OFFSET};
 use alloc::format;
 use alloc::string::String;
 use bytes::Bytes;
-use reprise_base::value::number::parse_i64;
 use reprise_base::{Address, ConnId};
+use reprise_value::number::parse_i64;
 
 /// A client's SYNC or PSYNC.
 #[derive(Clone, Copy, Debug)]

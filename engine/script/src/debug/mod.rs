@@ -360,7 +360,7 @@ impl Debugger {
             }
         }
         for word in lines {
-            let Some(line) = reprise_base::value::number::parse_i64(word) else {
+            let Some(line) = reprise_value::number::parse_i64(word) else {
                 self.say([b"Invalid argument:'", super::c_text(word), b"'"].concat());
                 continue;
             };

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use reprise_base::resp::quote;
-use reprise_base::value::number::parse_i64;
+use reprise_value::number::parse_i64;
 
 /// Appends the first reply in `bytes` (RESP) as text, until `out` is longer than `room`; returns the remaining bytes.
 /// They come from our own encoder.

@@ -7,9 +7,9 @@ use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use reprise_base::siphash::siphash;
 use reprise_keyspace::data::error::Outcome;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
+use reprise_value::siphash::siphash;
 
 use super::held::{Held, memory_of, spend};
 use super::order::{Directed, First, SortBy, SortKey, sort_key};

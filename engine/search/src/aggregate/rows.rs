@@ -4,13 +4,13 @@ use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::value::number::parse_f64;
 use reprise_json::View as Json;
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_keyspace::module::query::Finder;
 use reprise_keyspace::store::Object;
+use reprise_value::number::parse_f64;
 
 use super::held::{Held, Row};
 use crate::expression::{MATCHED_TERMS_MAX, Value};

@@ -13,12 +13,12 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::siphash::siphash;
-use reprise_base::value::mover::Mover;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::LOOKUP;
 use reprise_keyspace::module::definitions::{Command, Upkeep, Version};
 use reprise_keyspace::store::{Hasher, Index, Object, Table};
+use reprise_value::mover::Mover;
+use reprise_value::siphash::siphash;
 
 pub use access::{
     build, change, definition, due, info, is_building, is_stalled, of, query, upkeep, with,

@@ -3,9 +3,9 @@
 use alloc::vec::Vec;
 
 use reprise_base::config::BuiltInModule;
-use reprise_base::value::glob::glob_match;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_value::glob::glob_match;
 
 use crate::words::{is, quoting};
 

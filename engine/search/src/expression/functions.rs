@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
 use memchr::memmem::Finder;
-use reprise_base::value::geohash::{self, Position};
-use reprise_base::value::number::parse_f64;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::BYTES_PER_UNIT;
+use reprise_value::geohash::{self, Position};
+use reprise_value::number::parse_f64;
 
 use super::{Handled, Value, time};
 use crate::text::lower_case;

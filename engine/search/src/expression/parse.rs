@@ -9,8 +9,8 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
-use reprise_base::value::number::parse_c_double;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_value::number::parse_c_double;
 
 use super::functions::Function;
 use super::{Expression, MATCHED_TERMS, Operation, Operator, Parameters, Value};

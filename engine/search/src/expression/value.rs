@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::slice;
 
-use reprise_base::value::number::{parse_f64, write_i64, write_significant};
+use reprise_value::number::{parse_f64, write_i64, write_significant};
 use smallvec::SmallVec;
 
 /// What an allocation with a reference count takes besides its content.

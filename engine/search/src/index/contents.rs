@@ -3,9 +3,9 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::siphash::siphash;
-use reprise_base::value::mover::Mover;
-use reprise_base::value::ordered_map::OrderedMap;
+use reprise_value::mover::Mover;
+use reprise_value::ordered_map::OrderedMap;
+use reprise_value::siphash::siphash;
 
 use super::DocumentId;
 use super::dictionary::{Dictionary, LEAF_ENTRIES};

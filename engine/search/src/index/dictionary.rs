@@ -1,8 +1,8 @@
 //! The terms of an index's text, or the tags of one field, each with a number and its postings.
 
-use reprise_base::value::mover::Mover;
-use reprise_base::value::ordered_map::OrderedMap;
-use reprise_base::value::size_class::size_class;
+use reprise_value::mover::Mover;
+use reprise_value::ordered_map::OrderedMap;
+use reprise_value::size_class::size_class;
 
 use super::DocumentId;
 use super::postings::{Posting, Postings};

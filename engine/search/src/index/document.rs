@@ -4,9 +4,9 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::value::mover::Mover;
-use reprise_base::value::size_class::size_class;
-use reprise_base::value::varint;
+use reprise_value::mover::Mover;
+use reprise_value::size_class::size_class;
+use reprise_value::varint;
 
 use super::dictionary::TermId;
 

@@ -7,11 +7,11 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use reprise_base::resp::shown;
-use reprise_base::value::geohash::{self, LATITUDE_MAX, LONGITUDE_MAX, Position};
-use reprise_base::value::hash::Hash;
-use reprise_base::value::listpack::Entry;
-use reprise_base::value::number::parse_f64;
 use reprise_json::{Value, View};
+use reprise_value::geohash::{self, LATITUDE_MAX, LONGITUDE_MAX, Position};
+use reprise_value::hash::Hash;
+use reprise_value::listpack::Entry;
+use reprise_value::number::parse_f64;
 use smallvec::SmallVec;
 
 use super::document::Extras;

@@ -23,11 +23,11 @@ use alloc::vec::Vec;
 use core::ops::Deref;
 
 use reprise_base::resp::shown;
-use reprise_base::value::copy_on_write::make_mut;
-use reprise_base::value::hash::Hash;
-use reprise_base::value::mover::Mover;
 use reprise_keyspace::data::pace::LOOKUP;
 use reprise_keyspace::store::{Collection, Object};
+use reprise_value::copy_on_write::make_mut;
+use reprise_value::hash::Hash;
+use reprise_value::mover::Mover;
 
 pub use contents::{Contents, SortValue};
 pub use dictionary::{Dictionary, TermId};

@@ -2,8 +2,8 @@
 
 use core::ops::RangeInclusive;
 
-use reprise_base::value::mover::Mover;
-use reprise_base::value::ordered_map::OrderedMap;
+use reprise_value::mover::Mover;
+use reprise_value::ordered_map::OrderedMap;
 
 use super::DocumentId;
 use super::dictionary::LEAF_ENTRIES;

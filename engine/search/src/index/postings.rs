@@ -6,8 +6,8 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::value::copy_on_write::make_mut;
-use reprise_base::value::mover::Mover;
+use reprise_value::copy_on_write::make_mut;
+use reprise_value::mover::Mover;
 
 use super::DocumentId;
 use crate::schema::TextFields;

@@ -5,9 +5,9 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::value::copy_on_write::make_mut;
-use reprise_base::value::mover::Mover;
-use reprise_base::value::ordered_map::OrderedMap;
+use reprise_value::copy_on_write::make_mut;
+use reprise_value::mover::Mover;
+use reprise_value::ordered_map::OrderedMap;
 
 const PAGE: usize = 256;
 

@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
-use reprise_base::value::geohash::{self, Area};
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
+use reprise_value::geohash::{self, Area};
 use smallvec::SmallVec;
 
 use super::boxed;

@@ -3,8 +3,8 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use reprise_base::value::geohash::Form;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_value::geohash::Form;
 
 use super::tree::{Kind, Node, Proximity, Query};
 use crate::schema::{Definition, TextFields};

@@ -3,8 +3,8 @@
 use alloc::collections::BTreeMap;
 
 use reprise_base::config::Config;
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::error::CommandError;
+use reprise_value::number::parse_i64;
 
 use super::Scorer;
 use crate::text::Language;

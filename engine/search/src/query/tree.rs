@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
-use reprise_base::value::geohash::Area;
+use reprise_value::geohash::Area;
 
 use super::Scorer;
 use crate::schema::TextFields;

@@ -22,10 +22,10 @@ use alloc::vec::Vec;
 
 use reprise_base::rdb::ModuleAux;
 use reprise_base::resp::{RawReply, ReplyFramer, user_data, write_command};
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::module::definitions::{Command, Records, Version};
 use reprise_keyspace::store::Store;
+use reprise_value::number::parse_i64;
 
 use crate::catalog::{Catalog, Entry, UNKNOWN_INDEX};
 use crate::commands::sync;

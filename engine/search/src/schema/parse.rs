@@ -3,8 +3,8 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use reprise_base::value::number::write_f64;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_value::number::write_f64;
 
 use super::{Definition, FIELDS_MAX, Field, KeyType};
 use crate::expression::KeyFilter;

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use reprise_base::value::ordered_map::OrderedMap;
+use reprise_value::ordered_map::OrderedMap;
 
 use crate::text::{Word, lower_case};
 

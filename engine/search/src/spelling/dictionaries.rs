@@ -3,12 +3,12 @@
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 
-use reprise_base::value::ordered_map::OrderedMap;
-use reprise_base::value::size_class::size_class;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::Outcome;
 use reprise_keyspace::data::long::{self, Views};
 use reprise_keyspace::module::definitions::Command;
+use reprise_value::ordered_map::OrderedMap;
+use reprise_value::size_class::size_class;
 
 use crate::catalog;
 use crate::text::Word;

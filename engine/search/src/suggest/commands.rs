@@ -1,12 +1,12 @@
 //! FT.SUGADD, FT.SUGDEL, FT.SUGGET and FT.SUGLEN.
 
 use reprise_base::resp::Output;
-use reprise_base::value::number::parse_f64;
 use reprise_keyspace::data::collection::{self, delete_if_empty, edit, find, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
+use reprise_value::number::parse_f64;
 
 use super::{Suggestion, Suggestions, name_of};
 use crate::text::lower_case;

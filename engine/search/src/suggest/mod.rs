@@ -11,10 +11,10 @@ use alloc::rc::Rc;
 use alloc::string::String;
 
 use reprise_base::data_type::{DataType, Mover, Purpose, Saver, ShowElement, TypeInfo};
-use reprise_base::value::ordered_map::OrderedMap;
-use reprise_base::value::size_class::size_class;
 use reprise_keyspace::module::ModuleType;
 use reprise_keyspace::store::RegisteredCollection;
+use reprise_value::ordered_map::OrderedMap;
+use reprise_value::size_class::size_class;
 
 use crate::text::lower_case;
 

@@ -1,6 +1,6 @@
 //! Patterns that stand for many words or tags.
 
-use reprise_base::value::edit_distance;
+use reprise_value::edit_distance;
 
 use super::{DERIVED, Word};
 

@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 use core::cell::Cell;
 
 use half::{bf16, f16};
-use reprise_base::value::hashtable::prefetch_lines;
-use reprise_base::value::number::write_significant;
+use reprise_value::hashtable::prefetch_lines;
+use reprise_value::number::write_significant;
 use reprise_vector::encoded::Component;
 use reprise_vector::{Found, Metric, Paged};
 

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use core::cell::RefCell;
 use core::iter::successors;
 
-use reprise_base::value::mover::Mover;
-use reprise_base::value::ordered_map::OrderedMap;
+use reprise_value::mover::Mover;
+use reprise_value::ordered_map::OrderedMap;
 use reprise_vector::Paged;
 use reprise_vector::graph::{Graph, MAX_LEVEL};
 use smallvec::SmallVec;

@@ -6,7 +6,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
-use reprise_base::value::number::{parse_f64, parse_i64};
+use reprise_value::number::{parse_f64, parse_i64};
 use reprise_vector::MAX_DIM;
 use reprise_vector::encoded::Component;
 

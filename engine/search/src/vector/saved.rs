@@ -22,8 +22,8 @@ use core::future::Future;
 use core::mem;
 use core::pin::Pin;
 
-use reprise_base::value::ordered_map::OrderedMap;
 use reprise_keyspace::data::pace::{LOOKUP, Pace, step};
+use reprise_value::ordered_map::OrderedMap;
 use reprise_vector::graph::{Graph, MAX_LEVEL, capacity};
 use reprise_vector::{Found, Links, Metric, Paged};
 

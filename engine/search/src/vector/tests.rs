@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 use core::pin::pin;
 
-use reprise_base::value::hash::{Hash, Limits};
 use reprise_keyspace::data::pace::{Pace, at_once, step};
+use reprise_value::hash::{Hash, Limits};
 
 use super::distance::Distance;
 use super::*;

@@ -5,10 +5,10 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use reprise_base::value::hash::Hash;
-use reprise_base::value::mover::Mover;
-use reprise_base::value::size_class::size_class;
 use reprise_json::{Value, View};
+use reprise_value::hash::Hash;
+use reprise_value::mover::Mover;
+use reprise_value::size_class::size_class;
 use smallvec::SmallVec;
 
 use super::distance::Space;

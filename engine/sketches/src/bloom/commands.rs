@@ -5,12 +5,12 @@ use alloc::string::String;
 
 use reprise_base::config::{Config, ErrorRate};
 use reprise_base::resp::Output;
-use reprise_base::value::number::{parse_f64, parse_i64};
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::collection::{find, of, put, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::store::{Key, Place};
+use reprise_value::number::{parse_f64, parse_i64};
 
 use super::{AddError, Bloom, HASHES_OF_64_BITS, NONSCALING, Settings};
 use crate::command::{after, existing, is, natural, reply_figures, was_accepted, wrong_arity};

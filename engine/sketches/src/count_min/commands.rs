@@ -4,12 +4,12 @@ use alloc::vec::Vec;
 use core::mem;
 
 use reprise_base::data_type::DataType;
-use reprise_base::value::number::{parse_f64, parse_i64};
 use reprise_keyspace::data::collection::{edit, edit_and_reply, find, put};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
 use reprise_keyspace::store::Collection;
+use reprise_value::number::{parse_f64, parse_i64};
 use smallvec::SmallVec;
 
 use super::CountMin;

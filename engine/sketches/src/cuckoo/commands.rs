@@ -4,13 +4,13 @@ use alloc::format;
 use core::ops::RangeInclusive;
 
 use reprise_base::config::Config;
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::collection::{find, of, put};
 use reprise_keyspace::data::context::{Data, Overdue};
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
 use reprise_keyspace::store::{Key, Place};
+use reprise_value::number::parse_i64;
 
 use super::codec::HEADER_BYTES;
 use super::{AddError, BUCKET_SIZE_MAX, Cuckoo, Extent, ITERATIONS_MAX, Probe, Settings};

@@ -6,7 +6,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::size_class::size_class;
+use reprise_value::size_class::size_class;
 use smallvec::SmallVec;
 
 use super::Scale;

@@ -5,11 +5,11 @@ use core::cmp::Reverse;
 
 use reprise_base::data_type::DataType;
 use reprise_base::resp::Output;
-use reprise_base::value::number::parse_f64;
 use reprise_keyspace::data::collection::{edit_and_reply, find, put};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
+use reprise_value::number::parse_f64;
 
 use super::heap::Entry;
 use super::{TopK, is_valid_decay};

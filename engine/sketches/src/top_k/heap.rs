@@ -9,7 +9,7 @@ use core::iter::repeat_n;
 use core::mem;
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::size_class::size_class;
+use reprise_value::size_class::size_class;
 
 use crate::paged::COUNTS_BYTES;
 

@@ -3,11 +3,11 @@
 use alloc::vec::Vec;
 
 use reprise_base::config::{DuplicatePolicy, NotifyEvents};
-use reprise_base::value::number::{ItoaBuffer, parse_f64, parse_i64};
 use reprise_keyspace::data::collection::{edit, of};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::store::{Key, Place};
+use reprise_value::number::{ItoaBuffer, parse_f64, parse_i64};
 
 use super::corrections::{Addition, Corrections, append};
 use super::create::{Options, create_with_policy, parse_policy};

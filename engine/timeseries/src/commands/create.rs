@@ -8,12 +8,12 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use reprise_base::config::{CompactionRule, Config, DuplicatePolicy, SeriesEncoding};
-use reprise_base::value::number::{ItoaBuffer, parse_f64, parse_i64, write_f64};
-use reprise_base::value::slot::slot_of;
 use reprise_keyspace::data::collection::{edit, put};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::store::Key;
+use reprise_value::number::{ItoaBuffer, parse_f64, parse_i64, write_f64};
+use reprise_value::slot::slot_of;
 
 use super::words::{Words, error, is};
 use super::{find_to_write, notify};

@@ -4,8 +4,8 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
-use reprise_base::value::number::{parse_f64, parse_i64};
 use reprise_keyspace::data::error::CommandError;
+use reprise_value::number::{parse_f64, parse_i64};
 
 use super::words::{Words, error, is, parse_time, wrong_arity};
 use crate::aggregator::Aggregator;

@@ -1,8 +1,8 @@
 //! Finds options among a command's words. As in Redis, an option may stand anywhere, and unknown words are ignored:
 //! client libraries put some behind the labels.
 
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::error::CommandError;
+use reprise_value::number::parse_i64;
 
 /// An error of the module, with its prefix.
 macro_rules! error {

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::size_class::size_class;
+use reprise_value::size_class::size_class;
 
 /// A string of bits that grows at its end.
 #[derive(Clone, Debug, Default)]

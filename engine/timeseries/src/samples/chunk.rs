@@ -2,7 +2,7 @@
 
 use alloc::rc::Rc;
 
-use reprise_base::value::size_class::size_class;
+use reprise_value::size_class::size_class;
 
 use super::Sample;
 use super::bits::{BitReader, BitWriter};

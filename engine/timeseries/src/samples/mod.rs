@@ -18,8 +18,8 @@ use alloc::vec::Vec;
 use core::ops::{Range, RangeInclusive};
 
 use reprise_base::data_type::Mover;
-use reprise_base::value::copy_on_write::make_mut;
-use reprise_base::value::ordered_map::OrderedMap;
+use reprise_value::copy_on_write::make_mut;
+use reprise_value::ordered_map::OrderedMap;
 
 pub use chunk::{Capacity, Chunk};
 use chunk::{ClosedChunk, OpenChunk};

@@ -133,7 +133,7 @@ proptest! {
 fn usual_series_take_few_bytes() {
     const LEN: u64 = 50_000;
     fn noise(n: u64) -> u64 {
-        reprise_base::siphash::siphash((1, 2), &n.to_le_bytes())
+        reprise_value::siphash::siphash((1, 2), &n.to_le_bytes())
     }
     type Shape = fn(u64) -> (u64, f64);
     let shapes: [(&str, Shape, f64); 5] = [

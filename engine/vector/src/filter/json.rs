@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 
 use super::Value;
-use reprise_base::value::number::parse_c_double;
+use reprise_value::number::parse_c_double;
 
 /// JSON text from the present position on.
 struct Scanner<'a>(&'a [u8]);

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::{Constant, Operator, Step};
-use reprise_base::value::number::parse_c_double;
+use reprise_value::number::parse_c_double;
 
 /// The operators. Of those that a word begins with, the longest counts.
 const OPERATORS: &[(&[u8], Operator)] = &[

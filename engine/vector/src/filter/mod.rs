@@ -13,8 +13,8 @@ use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 use lexer::{Lexer, Token};
-use reprise_base::value::float_text::{FloatText, Magnitude};
-use reprise_base::value::number::parse_c_double;
+use reprise_value::float_text::{FloatText, Magnitude};
+use reprise_value::number::parse_c_double;
 
 /// A compiled expression.
 #[derive(Clone, Debug)]

@@ -4,7 +4,7 @@ use alloc::borrow::Cow;
 use alloc::format;
 use alloc::vec::Vec;
 
-use crate::siphash::siphash;
+use crate::value::siphash::siphash;
 use hashbrown::HashTable;
 
 use super::{Members, from_sorted, journal_result, reply_members_in_steps, sort_members, store};

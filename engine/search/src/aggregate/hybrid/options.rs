@@ -10,8 +10,8 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_value::number::parse_i64;
 
 use super::{FUSED, Fusion, Hybrid};
 use crate::aggregate::clauses::{Clause, Clauses, property};

@@ -38,7 +38,7 @@ pub(super) struct Page {
 
 enum Filter {
     Numbers(Range),
-    Places(reprise_base::value::geohash::Area),
+    Places(reprise_value::geohash::Area),
 }
 
 impl Page {

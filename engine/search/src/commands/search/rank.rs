@@ -4,10 +4,10 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use reprise_base::value::number::parse_f64;
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::Pace;
 use reprise_keyspace::module::query::Finder;
+use reprise_value::number::parse_f64;
 
 use super::options::Options;
 use crate::index::{SortValue, sort_text};

@@ -4,8 +4,8 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::resp::Output;
-use reprise_base::value::number::write_f64;
 use reprise_keyspace::data::pace::BYTES_PER_UNIT;
+use reprise_value::number::write_f64;
 
 use super::content::Fields;
 use super::options::Page;

@@ -3,9 +3,9 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use reprise_base::value::geohash::{Area, Form};
-use reprise_base::value::number::parse_f64;
 use reprise_keyspace::data::error::CommandError;
+use reprise_value::geohash::{Area, Form};
+use reprise_value::number::parse_f64;
 
 use super::scanner::unescaped;
 use super::terms::{EMPTY_IS_NOT_INDEXED, affixed, checked};

@@ -24,8 +24,8 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use reprise_base::resp::shown;
-use reprise_base::value::number::{parse_f64, parse_i64};
 use reprise_keyspace::data::error::CommandError;
+use reprise_value::number::{parse_f64, parse_i64};
 
 pub use clauses::circle;
 pub(super) use clauses::unit_name;

@@ -4,8 +4,8 @@ use alloc::borrow::Cow;
 use alloc::format;
 use alloc::vec::Vec;
 
-use reprise_base::value::number::parse_f64;
 use reprise_keyspace::data::error::CommandError;
+use reprise_value::number::parse_f64;
 
 use super::{Parser, SUBSTITUTED_MAX};
 use crate::text::{begins_word, word_len};

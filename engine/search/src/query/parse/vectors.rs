@@ -3,8 +3,8 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use reprise_base::value::number::parse_i64;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_value::number::parse_i64;
 
 use super::clauses::Named;
 use super::{Parsed, Parser};

@@ -7,10 +7,10 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use reprise_base::value::hash::Hash;
 use reprise_keyspace::data::pace::{Pace, at_once, step};
 use reprise_keyspace::module::query::Scope;
 use reprise_keyspace::store::Collection;
+use reprise_value::hash::Hash;
 
 use super::{Query, Request, View};
 use crate::fuzz::hash;

@@ -7,10 +7,10 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use reprise_base::random::Random;
-use reprise_base::value::geohash::{self, Position};
-use reprise_base::value::mover::Mover;
 use reprise_keyspace::module::query::Scope;
 use reprise_keyspace::store::Object;
+use reprise_value::geohash::{self, Position};
+use reprise_value::mover::Mover;
 
 use super::{index_of, scores_in};
 use crate::fuzz::hash;
