@@ -386,6 +386,11 @@ fn the_client_checks_the_authorities_of_the_system_like_its_own() {
         ("self ca; CN=db.test sign my ca ''", "db.test", "PONG"),
         ("self ca; CN=db sign my ca ''", "db", "not for db"),
         (
+            "self ca -addext nameConstraints=permitted\\;DNS:test; CN='*.db.example' sign my ca ''",
+            "a.db.example",
+            "permitted subtree violation",
+        ),
+        (
             "sign ca ca $CA -days -1; sign my ca $HOST",
             "db.test",
             "expired",

@@ -85,7 +85,7 @@ const TRAITS: &[&str] = &[
     "issuer nameConstraints=excluded;DNS:db.test",
     "root nameConstraints=permitted;DNS:test | leaf name=admin.example | leaf subjectAltName=URI:spiffe://a.test/b",
     "root nameConstraints=permitted;DNS:test | leaf name=admin.example",
-    "root nameConstraints=permitted;DNS:test | leaf name=*.example | leaf subjectAltName=",
+    "root nameConstraints=permitted;DNS:test | leaf name=*.db.example | leaf subjectAltName=",
     "root nameConstraints=permitted;DNS:test | leaf name=admin.example. | leaf subjectAltName=",
     "root nameConstraints=permitted;DNS:test | leaf name=J. Smith | leaf subjectAltName=",
     "root nameConstraints=critical,permitted;URI:.test | leaf subjectAltName=URI:spiffe://a.test/b",
