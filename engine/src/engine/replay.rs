@@ -147,6 +147,11 @@ impl Engine {
         }
     }
 
+    /// The replication offset at the end of the stream.
+    pub fn replication_offset(&self) -> u64 {
+        self.parts.keyspace.journal.end()
+    }
+
     /// What DEBUG DIGEST replies. Changes nothing.
     pub fn digest(&self) -> [u8; 20] {
         digest::digest(&self.parts.keyspace.store)

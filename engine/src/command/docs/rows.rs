@@ -174,7 +174,7 @@ pub(super) const CORE: &[Doc] = &[
     doc("GETEX", "6.2.0", "string", "O(1)", "Reads a string and changes how long it lives.", "key [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]"),
     doc("GETRANGE", "2.4.0", "string", "O(N) with N bytes returned.", "Reads part of a string.", "key start end"),
     doc("GETSET", "1.0.0", "string", "O(1)", "Replaces a string and answers with the old one.", "key value").deprecated("6.2.0", "`SET` with the `!GET` argument"),
-    doc("GROUP", "0.1.0", "server", "O(1) or O(N), by subcommand.", "Holds the commands about a declared replication group.", ""),
+    doc("GROUP", "0.1.0", "server", "O(1) or O(N), by subcommand.", "Holds the commands about a group.", ""),
     doc("GROUP ADD", "0.1.0", "server", "O(N) with N members.", "Makes the server at an address a member of the group.", "address"),
     doc("GROUP CALL", "0.1.0", "server", "O(1), and that of the command.", "Asks another member of the group for its INFO.", "address command [arg [arg ...]]"),
     doc("GROUP FORWARD", "0.1.0", "server", "O(1)", "Used between members, to prepare a connection for the commands of clients.", "protocol index=integer username [NO-TOUCH]").system(),

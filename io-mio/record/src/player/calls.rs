@@ -248,7 +248,7 @@ impl<'a> Run<'a> {
                 return Some((conn, bytes.into()));
             };
             stand_in.on_received(conn);
-            Some((conn, stand_in.old_group.filter(conn, bytes)?))
+            Some((conn, stand_in.old_group.filter(engine, conn, bytes)?))
         }));
         let reads = Vec::from_iter(filtered.iter().map(|(conn, bytes)| (*conn, &bytes[..])));
         let mut turn = engine.receive(&reads);

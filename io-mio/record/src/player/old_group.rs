@@ -1,6 +1,7 @@
 //! Plays the inputs of a server that was in a replication group of `min-replicas-to-ack`, which earlier releases formed.
 //!
-//! This engine knows no such group. As a replica it gets the handshake without the group's lines. As a primary it accepts
+//! This engine knows no such group. As a replica it gets the handshake without the group's lines. As a primary it writes
+//! no marks, so its offsets are lower than those that its replicas ask for. It accepts
 //! writes whenever enough replicas are connected, whereas the recorded one also had to be elected. The recording has the
 //! lengths of the replies, which show where only one of the two has refused a write.
 
@@ -27,7 +28,17 @@ struct Output {
 
 impl OldGroup {
     /// What this engine gets of a recorded read.
-    pub fn filter<'a>(&mut self, conn: ConnId, bytes: &'a [u8]) -> Option<Cow<'a, [u8]>> {
+    pub fn filter<'a>(
+        &mut self,
+        engine: &Engine,
+        conn: ConnId,
+        bytes: &'a [u8],
+    ) -> Option<Cow<'a, [u8]>> {
+        if had_group(engine)
+            && let Some(request) = psync_within(bytes, engine.replication_offset())
+        {
+            return Some(request.into());
+        }
         let lines = || bytes.split_inclusive(|byte| *byte == b'\n');
         let is_handshake = conn.is_outgoing() && lines().all(|line| line.starts_with(b"+"));
         if is_handshake && lines().any(|line| line == OFFER) {
@@ -48,8 +59,7 @@ impl OldGroup {
 
     /// This engine has output for a connection.
     pub fn on_output(&mut self, engine: &Engine, conn: ConnId) {
-        let config = engine.config();
-        if config.min_replicas_to_ack > 0 && config.min_replicas_ack_timeout == 0 {
+        if had_group(engine) {
             let bytes = Vec::from_iter(engine.output(conn).flatten().copied());
             let output = self.outputs.entry(conn).or_default();
             output.len += bytes.len();
@@ -57,7 +67,7 @@ impl OldGroup {
         }
     }
 
-    /// The recorded engine has sent so many bytes. True if only one of the two engines has refused a write.
+    /// The recorded engine has sent this many bytes. True if only one of the two engines has refused a write.
     pub fn differs(&mut self, conn: ConnId, len: usize) -> bool {
         let is_compared = !self.outputs.is_empty();
         let ours = self
@@ -67,4 +77,21 @@ impl OldGroup {
             .unwrap_or_default();
         is_compared && ours.len != len && (ours.has_refusal || len == REFUSAL.len())
     }
+}
+
+fn had_group(engine: &Engine) -> bool {
+    let config = engine.config();
+    config.min_replicas_to_ack > 0
+        && config.min_replicas_ack_timeout == 0
+        && !config.is_group_member()
+}
+
+/// If this read is a PSYNC for an offset beyond `end`: the same request for what follows `end`.
+fn psync_within(bytes: &[u8], end: u64) -> Option<Vec<u8>> {
+    let arguments = str::from_utf8(bytes.strip_prefix(b"*3\r\n$5\r\nPSYNC\r\n")?).ok()?;
+    let [_, id, _, offset] = Vec::from_iter(arguments.lines())[..] else {
+        return None;
+    };
+    let next = end + 1;
+    (offset.parse::<u64>().ok()? > next).then(|| format!("PSYNC {id} {next}\r\n").into())
 }

@@ -528,6 +528,21 @@ fn scripts_that_an_earlier_release_has_suspended_keep_their_order() {
     assert_eq!(ask(&mut moment, "GET order"), format!("$64 {order}"));
 }
 
+/// Version 0.1.0+8 has recorded these, and they were given the first line of version 1, so that their inputs are played. The
+/// servers had `min-replicas-to-ack 1`. The primary got `INCR n` 35 times, and refused some while its replicas connected again.
+#[test]
+fn the_members_of_an_earlier_replication_group_give_their_data() {
+    for role in ["primary", "replica"] {
+        let path = format!(
+            "{}/src/tests/old-group-{role}.rec",
+            env!("CARGO_MANIFEST_DIR")
+        );
+        let mut moment = play(&Recording::open(path.as_ref()).unwrap(), Stop::End);
+        assert_eq!(ask(&mut moment, "GET n"), "$2 22", "{role}");
+        assert_eq!(moment.differs_since_us, None, "{role}");
+    }
+}
+
 #[test]
 fn data_that_did_not_play_as_recorded_is_not_exported() {
     let mut server = recorded(true);
