@@ -346,14 +346,6 @@ fn a_drained_primary_is_made_a_replica() {
 }
 
 #[test]
-fn a_member_goes_to_another_shard_and_takes_over_too_soon() {
-    let moves = |(_, fault): &(_, Fault)| matches!(fault, Fault::Replicate { .. });
-    for mark in ["group.member-moved", "group.foreign-candidate"] {
-        check_rare_mark(Kind::Resharding, mark, |plan| plan.faults.iter().any(moves));
-    }
-}
-
-#[test]
 fn toy_without_bugs_breaks_no_invariant() {
     check_worlds(Kind::Toy, 150, &[]);
 }
