@@ -395,7 +395,7 @@ impl Recorder {
     }
 
     /// Data is loaded faster than its inputs are recorded, and the loader's buffers need the headroom. So this waits until the
-    /// backlog fits into half of what the data leaves of `maxmemory`. False if it has waited in vain.
+    /// backlog fits into an eighth of what the data leaves of `maxmemory`. False if it has waited in vain.
     fn keeps_up_with_load(&self, writer: &Writer, tapped: &Tapped) -> bool {
         let engine = &tapped.engine;
         let maxmemory = engine.config().maxmemory;
@@ -404,7 +404,7 @@ impl Recorder {
             return true;
         }
         let unused = maxmemory.saturating_sub(engine.data_bytes()) as usize;
-        writer.wait_for_backlog(SNAPSHOT_BACKLOG_BYTES + unused / 2, LOAD_PATIENCE)
+        writer.wait_for_backlog(SNAPSHOT_BACKLOG_BYTES + unused / 8, LOAD_PATIENCE)
     }
 
     fn fail(&mut self, tapped: &mut Tapped, why: Halt) {
