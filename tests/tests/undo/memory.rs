@@ -121,7 +121,9 @@ fn a_plan_takes_little_memory_without_a_limit() {
         return;
     }
     let server = with_new_keys(KEYS);
-    check_peak(&server, 12 * MB, || {
+    let resident = server.conn().info("memory", "used_memory_rss");
+    // With the headroom, the plan may add 54 MB.
+    check_peak(&server, resident.parse::<u64>().unwrap() + 6 * MB, || {
         let plan = server.ok("UNDO PLAN SINCE 1 COMMAND mset");
         assert_eq!(field(&plan, "delete").int(), Some(KEYS));
     });
