@@ -321,10 +321,11 @@ impl Aof {
             writeln!(out, "{IF_EDITED}")?;
         }
         if task != Task::Fix {
-            writeln!(
-                out,
-                "AOF {name} is not valid. Use the --fix option to try fixing it."
-            )?;
+            let advice = match self.last {
+                true => "Use the --fix option to try fixing it.",
+                false => "Only the last file can be fixed: restore this one from a backup.",
+            };
+            writeln!(out, "AOF {name} is not valid. {advice}")?;
             return Ok(false);
         }
         if !self.last {

@@ -314,7 +314,14 @@ impl Load {
     }
 
     fn load_log(&mut self, settings: &Settings, outbox: &mut Outbox) {
-        if !self.append_only {
+        if settings.is_cache() {
+            outbox.warn(format!(
+                "This server keeps no files, but {0} has data: it is loaded at each start, without the changes since. To \
+                 start empty, delete {0}, and {1} if it exists",
+                self.log_name(settings),
+                settings.db_filename
+            ));
+        } else if !self.append_only {
             let text =
                 "Loading the append-only file although appendonly is no: it has the latest data";
             outbox.notice(text.into());

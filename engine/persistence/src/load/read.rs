@@ -420,7 +420,7 @@ impl Load {
         if !settings.load_truncated {
             let text = format!(
                 "Unexpected end of file reading the append only file {name}. You can: 1) Make a backup of your AOF \
-                 file, then use ./redis-check-aof --fix <filename.manifest>. 2) Alternatively you can set the \
+                 file, then use reprise-check-aof --fix <filename.manifest>. 2) Alternatively you can set the \
                  'aof-load-truncated' configuration option to yes and restart the server."
             );
             let place = self.place(valid, "the rest of a command or transaction", settings);

@@ -94,8 +94,7 @@ impl Load {
             _ => "nothing but zeros",
         };
         let text = format!(
-            "Bad file format reading the append only file {}: make a backup of your AOF file, then use \
-             ./redis-check-aof --fix <filename.manifest>",
+            "Bad file format reading the append only file {}",
             self.file_name()
         );
         let place = self.place(at, expected, settings);
@@ -198,11 +197,18 @@ impl Load {
                 self.reading.as_ref().map(|reading| &reading.form),
                 Some(Form::Snapshot(_))
             );
+        let manifest = settings.manifest_path();
         let help = if snapshot {
             format!("reprise-check-rdb {path} shows what can be read, a backup is what helps")
+        } else if self.current + 1 == self.files.len() {
+            format!(
+                "reprise-check-aof {manifest} shows the place, and what --fix would cut off. Make a backup before that"
+            )
         } else {
-            let manifest = settings.manifest_path();
-            format!("reprise-check-aof {manifest} shows the place, and what --fix would cut off")
+            format!(
+                "reprise-check-aof {manifest} shows what follows there. It repairs only the last file, so use a backup. \
+                 If what follows is no data, copy {path}, and shorten it with truncate -s to the length that the tool prints as ok_up_to"
+            )
         };
         format!("{path}, at offset {at}: expected {expected}. Nothing was changed: {help}.")
     }

@@ -126,7 +126,7 @@ fn aof_load_truncated_no_refuses_a_truncated_file() {
     assert_refused(
         &world,
         "Unexpected end of file reading the append only file a.incr.aof. You can: 1) Make a backup of your AOF file, \
-         then use ./redis-check-aof --fix <filename.manifest>. 2) Alternatively you can set the 'aof-load-truncated' \
+         then use reprise-check-aof --fix <filename.manifest>. 2) Alternatively you can set the 'aof-load-truncated' \
          configuration option to yes and restart the server.",
     );
     assert_eq!(world.disk.content(&format!("{DIR}/a.incr.aof")), Some(cut));
@@ -198,13 +198,23 @@ fn damage_in_the_middle_is_refused_with_redis_messages() {
     bytes[ends[2]] = b'!';
     assert_refused(
         &start(&[("a.incr.aof", &bytes)]),
-        "Bad file format reading the append only file a.incr.aof: make a backup of your AOF file, then use \
-         ./redis-check-aof --fix <filename.manifest>",
+        "Bad file format reading the append only file a.incr.aof",
     );
     assert_refused(
         &start(&[("a.incr.aof", b"*1\r\n$4\r\nNOPE\r\n")]),
         "Unknown command '\u{fdd0}NOPE\u{fdd1}' reading the append only file a.incr.aof",
     );
+}
+
+#[test]
+fn a_repair_is_recommended_only_for_the_last_file() {
+    let base = snapshot(&state_after(4), true).concat();
+    let garbage = [&base, &b"garbage"[..]].concat();
+    let world = start(&[("a.base.rdb", &garbage), ("a.incr.aof", b"")]);
+    assert_refused(&world, "It repairs only the last file");
+    assert_eq!(world.logged("--fix"), 0);
+    let world = start(&[("a.base.rdb", &base), ("a.incr.aof", b"garbage")]);
+    assert_refused(&world, "what --fix would cut off");
 }
 
 /// Each refusal names the file, the offset, what was expected there and what to do, and changes nothing.
