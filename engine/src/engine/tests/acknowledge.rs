@@ -43,9 +43,9 @@ fn nothing_is_shown_before_replicas_have_acknowledged_what_was_found() {
     assert_eq!(node.run("GET k"), "$-1");
 }
 
-/// The offset up to which there is data, without requests for acknowledgements.
+/// The offset that replicas have to acknowledge: the end of the data, or 1 in an empty journal.
 fn written(node: &Node) -> u64 {
-    node.engine.parts.keyspace.journal.data_end()
+    crate::replication::to_acknowledge(&node.engine.parts.keyspace.journal)
 }
 
 #[test]

@@ -205,7 +205,18 @@ fn a_primary_that_leaves_its_newest_slots_to_its_successor_ends_their_subscripti
 
 /// The leader of a group. The node that does not answer is a replica of `primary`.
 fn leader_with_ledger(ledger: &str, primary: &str) -> Pair {
-    let mut pair = Pair::with_replica_of(primary, GROUP_SHARDS);
+    // The replica joins the shard later, since founding waits for all its nodes.
+    let mut pair = Pair::new(GROUP_SHARDS);
+    let shard = pair.node.run("CLUSTER MYSHARDID");
+    if primary == ME {
+        let follows = claim(REPLICA, "0-7999", 2, &shard[shard.len() - 40..]);
+        let mut packet = bus::decode(&follows).unwrap();
+        (packet.header.port, packet.header.bus_port) = (2, 10002);
+        packet.header.flags = Flags::REPLICA;
+        packet.header.primary = NodeId::parse(ME.as_bytes());
+        pair.hear(&bus::encode(&packet));
+        pair.answer_for(3000, &claim(OTHER, "8000-16383", 1, OTHER));
+    }
     assert_eq!(pair.node.info("group_state"), "leader");
     pair.load_ledger(ledger);
     pair
@@ -225,7 +236,7 @@ fn a_group_remembers_a_move_until_an_absent_member_is_forgotten() {
         pair.answer_for(20_000, &pong);
         assert_eq!(ledger(&pair), entry);
         assert_eq!(pair.node.run(&format!("CLUSTER FORGET {REPLICA}")), "+OK");
-        pair.answer_for(5000, &pong);
+        pair.answer_for(6000, &pong);
         assert_eq!(ledger(&pair), "");
     }
 }
@@ -242,9 +253,9 @@ fn a_leader_that_has_only_found_taken_slots_in_its_data_defends_them() {
 /// The slot's mark would be in no journal that the leader has.
 #[test]
 fn a_primary_that_does_not_lead_its_group_opens_no_slot() {
-    // It founds no group while replies wait for a replica that would be no member.
-    for (settings, leads) in [("min-replicas-to-ack 1", false), ("", true)] {
-        let mut pair = Pair::with_replica_of(ME, &format!("{GROUP_SHARDS}\n{settings}"));
+    // The primary founds no group while a node of its shard is silent.
+    for (primary, leads) in [(ME, false), (OTHER, true)] {
+        let mut pair = Pair::with_replica_of(primary, GROUP_SHARDS);
         assert_eq!(pair.node.info("group_state") == "leader", leads);
         let reply = (pair.node).run(&format!("CLUSTER SETSLOT 3300 MIGRATING {OTHER}"));
         let is_open = pair.node.engine.parts.in_cluster().is_open(3300);
