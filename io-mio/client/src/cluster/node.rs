@@ -5,6 +5,7 @@ use super::failure::{Failure, Outcome};
 use super::link::{Link, info_field};
 use super::slots::{self, Slots};
 use super::view::{Entry, View};
+use super::wait;
 use crate::target::Target;
 use std::fmt;
 
@@ -107,7 +108,13 @@ impl Node {
     /// `CLUSTER SETSLOT`, with `IMPORTING`, `MIGRATING` or `NODE`.
     pub fn set_slot(&self, slot: u16, state: &str, other: &Node) -> Outcome {
         let line = format!("CLUSTER SETSLOT {slot} {state} {}", other.id());
-        self.link.run(&line).map(drop)
+        // A slot that a migration has just brought cannot move on until its last owner has let go.
+        wait::until(|| match self.link.run(&line) {
+            Err(failure) if failure.says("is changing hands") => {
+                Ok(Some(format!("slot {slot} is changing hands at {self}")))
+            }
+            other => other.map(|_| None),
+        })
     }
 
     /// Tells it who has a slot now.

@@ -34,6 +34,23 @@ fn reprise_moves_whole_slots_unless_told_otherwise() {
     cluster.assert_sound();
 }
 
+/// Without PONGs, the second node hears only with the first one's next PING that this has let the slot go.
+#[test]
+fn a_slot_that_has_just_arrived_moves_on_by_keys() {
+    let launch = || subject().set("enable-debug-command", "yes");
+    let cluster = Cluster::start([(); 3].map(|()| launch())).create(0);
+    cluster.on(1, "DEBUG DROP-CLUSTER-PACKET-FILTER 1");
+    cluster
+        .run(&format!("{FIRST_TO_SECOND} --cluster-slots 1"))
+        .succeeds();
+    let onwards = "reshard @1 --cluster-from #1 --cluster-to #2 --cluster-slots 1 --cluster-yes";
+    cluster
+        .run(&format!("{onwards} --cluster-by-keys"))
+        .succeeds();
+    cluster.on(1, "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
+    assert_eq!(slots(&cluster.nodes[2]), "0 10923-16383");
+}
+
 #[test]
 fn no_write_is_lost_while_slots_move() {
     let mut cluster = Cluster::small();
