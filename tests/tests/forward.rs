@@ -250,6 +250,18 @@ fn a_user_has_no_more_rights_on_other_nodes() {
 }
 
 #[test]
+fn nodes_log_in_with_requirepass_also_where_it_is_not_set_yet() {
+    let Some(cluster) = cluster(3, 0, node) else {
+        return;
+    };
+    cluster.nodes[1].ok("CONFIG SET requirepass sesame");
+    let mut conn = cluster.nodes[0].conn();
+    conn.ok("CONFIG SET requirepass sesame");
+    conn.ok("MSET a 1 b 2 c 3");
+    assert_eq!(conn.run("DBSIZE"), Value::Int(3));
+}
+
+#[test]
 fn commands_on_all_keys_reach_an_open_slot_at_a_new_primary() {
     let Some(mut cluster) = cluster(3, 0, node) else {
         return;

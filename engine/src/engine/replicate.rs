@@ -48,7 +48,7 @@ pub(crate) fn settings(config: &Config) -> Settings {
         acks_when_durable: config.appendonly && config.appendfsync == AppendFsync::Always,
         ping_period_s: u64::from(config.repl_ping_replica_period),
         primary_auth: bytes(config.password_for_peers()),
-        primary_user: bytes(&config.masteruser),
+        primary_user: bytes(config.user_for_peers()),
         rdb_channel: config.repl_rdb_channel,
         replica_announced: config.replica_announced,
         replica_priority: i64::from(config.replica_priority),

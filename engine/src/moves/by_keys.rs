@@ -162,7 +162,7 @@ impl ByKeys {
             timeout.as_bytes(),
             b"REPLACE",
         ]);
-        match (&cx.config.masteruser[..], cx.config.password_for_peers()) {
+        match (cx.config.user_for_peers(), cx.config.password_for_peers()) {
             (_, []) => {}
             ([], password) => words.extend([b"AUTH", password]),
             (user, password) => words.extend([b"AUTH2", user, password]),

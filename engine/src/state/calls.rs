@@ -54,7 +54,7 @@ impl Greeting {
     /// Authenticates as nodes do with each other: by `masteruser` and `masterauth`.
     pub fn of_node(config: &Config) -> Greeting {
         let mut greeting = Greeting::default();
-        match (&config.masteruser[..], config.password_for_peers()) {
+        match (config.user_for_peers(), config.password_for_peers()) {
             (_, []) => {}
             ([], password) => greeting.demand(&[b"AUTH", password]),
             (user, password) => greeting.demand(&[b"AUTH", user, password]),

@@ -140,11 +140,20 @@ impl Config {
         self.declares_group() || self.group_shards
     }
 
-    /// The password with which this server logs in at others: `masterauth`, or in a group else its own.
+    /// The password with which this server logs in at others: `masterauth`, or in a group or cluster else its own.
     pub fn password_for_peers(&self) -> &[u8] {
-        match self.masterauth.is_empty() && self.is_group_member() {
+        match self.masterauth.is_empty() && (self.is_group_member() || self.cluster_enabled) {
             true => &self.requirepass,
             false => &self.masterauth,
+        }
+    }
+
+    /// The user as whom it does so; empty for none. A cluster node that offers its own password names `default`: a node
+    /// without a password accepts that login, but not the password alone.
+    pub fn user_for_peers(&self) -> &[u8] {
+        match self.cluster_enabled && self.masterauth.is_empty() && self.masteruser.is_empty() {
+            true => b"default",
+            false => &self.masteruser,
         }
     }
 

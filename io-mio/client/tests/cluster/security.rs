@@ -13,7 +13,7 @@ const RESHARD: &str = "--cluster-from #0 --cluster-to #1 --cluster-slots 100 --c
 
 #[test]
 fn nodes_that_lack_the_password_move_keys_with_the_tools() {
-    let launch = |_| (subject().set("requirepass", "sesame")).login("default", "sesame");
+    let launch = |_| with_password(subject()).set("masterauth", "outdated");
     let mut cluster = Cluster::start((0..3).map(launch));
     cluster.options = "-a sesame".into();
     let mut cluster = cluster.create(0);
