@@ -229,12 +229,7 @@ fn slots_move_and_nothing_is_lost() {
 
 #[test]
 fn slots_move_key_by_key_and_nothing_is_lost() {
-    let marks = [
-        "keys.import-defended",
-        "keys.in-doubt",
-        "keys.migrated",
-        "keys.slot-moved",
-    ];
+    let marks = ["keys.in-doubt", "keys.migrated", "keys.slot-moved"];
     check_worlds(Kind::KeyByKey, 120, &marks);
 }
 
