@@ -13,8 +13,8 @@ use alloc::format;
 use super::Engine;
 use super::snapshot::Reader;
 use crate::data::allowance::margin;
-use crate::exec::evict;
 use crate::exec::parts::Conditions;
+use crate::exec::{evict, reply_memory};
 use crate::face::{LogLevel, WasteReport};
 use crate::state::waste::Level;
 
@@ -28,6 +28,7 @@ impl Engine {
         if let Some((report, level)) = self.parts.waste.unseen.take() {
             self.bound_waste(report, level);
         }
+        reply_memory::retry_long_reads(&mut self.parts, self.now);
         let is_limited = self.parts.config.maxmemory > 0;
         let keeps_too_much = is_limited && self.keeps_too_much_old_content();
         match keeps_too_much && self.snapshot_reader() == Some(Reader::Replicas) {

@@ -52,7 +52,8 @@ impl Engine {
     /// About how much memory the data and the clients take, with what waits to be freed or replicated.
     pub fn data_bytes(&self) -> u64 {
         let journal = self.parts.keyspace.journal.bytes_held() as u64;
-        self.counted_bytes() + journal + self.parts.replication.stream_buffer().0
+        let backlogs = self.parts.sessions.clients.backlog_bytes();
+        self.counted_bytes() + journal + backlogs + self.parts.replication.stream_buffer().0
     }
 
     /// What counts against `maxmemory`, did so lately, or will soon.

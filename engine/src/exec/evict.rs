@@ -35,16 +35,17 @@ use crate::store::{Database, Key, Place, Store};
 /// constant so that every release evicts the same keys when it plays a recording.
 pub(crate) const FIXED_BYTES: u64 = 50_912;
 
-/// Bytes that count against `maxmemory`: the data and all other tracked memory, except for replicas' buffers and the
-/// journal.
+/// Bytes that count against `maxmemory`: the data and all other tracked memory, except for replicas' buffers, the
+/// journal, and clients' backlogs: a large read must not evict what it has read.
 pub fn used(parts: &Parts) -> u64 {
     let keyspace = &parts.keyspace;
     keyspace.store.bytes() as u64
         + keyspace.memory.counted_bytes(parts.config.maxmemory)
         + other_bytes(parts)
+        - parts.sessions.clients.backlog_bytes()
 }
 
-/// Those of them that are neither data nor taken by running commands.
+/// Those of them that are neither data nor taken by running commands, and the backlogs.
 #[inline]
 fn other_bytes(parts: &Parts) -> u64 {
     FIXED_BYTES

@@ -304,7 +304,14 @@ pub fn call(
     request: &Request<'_>,
 ) {
     parts.process.current = Some((session.id, session.conn, command.name));
+    let start = session.out.position();
     execute(parts, session, now, number, command, request);
+    if parts.keyspace.long.begun.is_some()
+        && !(reply_memory::admit_long_read(parts, session, now, (number, start))
+            && long::begin(parts, session, number, request.args))
+    {
+        return;
+    }
     after_call(parts, session, now, (number, command), request.args);
 }
 
@@ -317,9 +324,6 @@ fn after_call(
     (number, command): (usize, &'static Command),
     args: &[&[u8]],
 ) {
-    if parts.keyspace.long.begun.is_some() && !long::begin(parts, session, number, args) {
-        return;
-    }
     match parts.running.waiting {
         // (A command that waits is counted when it ends.)
         Some(_) => blocking::begin(parts, session, number, args),

@@ -7,6 +7,7 @@
 //! | the words of a request, as in `XREAD STREAMS s s s …` | the output drops the rest, and the command fails: [`run_limited`] |
 //! | the reads of a transaction | further ones fail: [`transaction_bytes_max`] |
 //! | the requests of a client that does not read its replies | further ones wait until it does: [`must_read_first`] |
+//! | reads of large values by several clients | they take turns: [`admit_long_read`] |
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -16,16 +17,16 @@ use core::cell::RefCell;
 use core::future::poll_fn;
 use core::task::Poll;
 
-use super::evict;
 use super::parts::Parts;
 use super::table::{Command, flag};
-use crate::client::{Blocked, Multi, Session, alert};
+use super::{evict, replies};
+use crate::client::{BACKLOG_BYTES, Blocked, Multi, Session, alert};
 use crate::data::allowance::{Allowance, FRAMING_BYTES, NO_MEMORY, margin};
 use crate::data::error::Outcome;
 use crate::data::long::Work;
 use crate::face::{ConnId, Now};
 use crate::resp::ReplyLimit;
-use crate::state::long::abandon;
+use crate::state::long::{WaitingReads, abandon};
 use crate::store::{Object, Store};
 
 /// A request of so many words can name a value only a few times, so its reply is not limited.
@@ -39,6 +40,12 @@ pub(super) const UNCHECKED_BYTES: u64 = 256 << 10;
 
 /// A client that had to read first goes on when it has so few bytes left to read.
 const RESUME_BYTES: u64 = UNCHECKED_BYTES / 2;
+
+/// A client waits only if its replies have more than one part in so many of the bytes of its requests, which are copied each time.
+const REQUEST_PARTS: u64 = 4;
+
+/// Reads wait so many milliseconds for a client that does not read its large reply.
+const STALL_MS: u64 = 10_000;
 
 /// The limit of one reply: its bytes so far, and its allowance.
 struct Limit(RefCell<(usize, Allowance)>);
@@ -81,14 +88,11 @@ pub(super) fn run_limited(
     session.out.set_limit(Some(weak));
     let outcome = handler(parts, session);
     session.out.set_limit(None);
-    let handover = &mut parts.keyspace.long;
     if limit.is_exceeded() {
-        handover.request = None;
-        if let Some(work) = handover.begun.take() {
-            abandon(&mut parts.keyspace.store, work);
-        }
+        give_up_steps(parts);
         return Err(NO_MEMORY);
     }
+    let handover = &mut parts.keyspace.long;
     // (An error cannot take the place of a reply that has begun.)
     let is_whole = session.out.position() == start;
     let is_reply = |work: &mut Work| is_whole && matches!(work, Work::Reply(..));
@@ -119,16 +123,16 @@ pub(super) fn transaction_bytes_max(parts: &Parts, multi: &Multi, db: usize) -> 
 #[cold]
 pub(super) fn must_read_first(parts: &Parts, session: &Session) -> bool {
     let maxmemory = parts.config.maxmemory;
+    let clients = &parts.sessions.clients;
     let is_short_of_memory = maxmemory > 0
-        && parts.sessions.clients.weight() > margin(maxmemory)
-        && evict::used(parts) + margin(maxmemory) > maxmemory;
+        && clients.weight() > margin(maxmemory)
+        && evict::used(parts) + clients.backlog_bytes() + margin(maxmemory) > maxmemory;
     // (A blocked command is executed again here, and a prepared write would lose its result.)
     let is_new = session.blocked.is_none() && parts.keyspace.long.prepared.is_none();
     is_short_of_memory
         && is_new
         && !session.is(alert::REPLICA | alert::MULTI)
-        // Otherwise its requests would take more memory than their replies.
-        && session.out.pending() > session.request_bytes as u64
+        && session.out.pending() > session.request_bytes as u64 / REQUEST_PARTS
 }
 
 /// Lets a client that [had to read first](must_read_first) go on, if it has read enough.
@@ -141,6 +145,95 @@ pub(crate) fn resume_if_read(parts: &mut Parts, conn: ConnId) {
         if session.blocked.as_deref() == Some(&Blocked::Paused) {
             parts.unblock(conn);
         }
+    }
+}
+
+/// About the reply of a long command, if it reads a large value; else 0.
+fn large_reply_bytes(work: &Work) -> u64 {
+    match work {
+        Work::Reply(views, _) if views.memory() > BACKLOG_BYTES => views.memory() as u64,
+        _ => 0,
+    }
+}
+
+/// The large replies that are being written, and those that are not read yet.
+fn all_large_reply_bytes(parts: &Parts) -> u64 {
+    let written = (parts.long.queue.iter()).map(|(_, work)| large_reply_bytes(work));
+    written.sum::<u64>() + parts.sessions.clients.backlog_bytes()
+}
+
+/// For a client's command that has just begun its steps, with a reply from `start` on. If it reads a large value, and there is no
+/// room for that beside other large replies, it is given up: its session waits to try again, or gets an error. False if so.
+#[cold]
+pub(super) fn admit_long_read(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (number, start): (usize, u64),
+) -> bool {
+    let (maxmemory, handover) = (parts.config.maxmemory, &parts.keyspace.long);
+    let own = handover.begun.as_ref().map_or(0, large_reply_bytes);
+    // (A pop has taken effect, and so may have the transaction or script of a read.)
+    let is_repeatable = !parts.index.all()[number].may_write()
+        && !handover.allowed.any()
+        && !session.is(alert::MULTI);
+    if maxmemory == 0 || own == 0 || !is_repeatable {
+        return true;
+    }
+    let bytes = all_large_reply_bytes(parts);
+    let fits = evict::used(parts) + bytes + own <= maxmemory.saturating_add(margin(maxmemory));
+    // (Those that wait come first.)
+    if bytes == 0 || fits && parts.long.waiting_reads.is_none_or(|it| it.is_stalled) {
+        return true;
+    }
+    give_up_steps(parts);
+    session.out.truncate(start);
+    let waiting = parts.long.waiting_reads.get_or_insert(WaitingReads {
+        bytes,
+        changed_ms: now.mono_ms(),
+        is_stalled: false,
+    });
+    if waiting.is_stalled {
+        parts.stats.commands[number].rejected += 1;
+        parts.stats.error(&NO_MEMORY.0);
+        session.out.error(&NO_MEMORY.0);
+    } else {
+        session.is_held_up = true;
+        replies::wait_for_pause(&mut parts.sessions, session);
+    }
+    false
+}
+
+/// Has the reads that [were not admitted](admit_long_read) try again when the other large replies are gone, or are stalled.
+#[inline]
+pub(crate) fn retry_long_reads(parts: &mut Parts, now: Now) {
+    let Some(before) = parts.long.waiting_reads else {
+        return;
+    };
+    let bytes = all_large_reply_bytes(parts);
+    // (A reply that is being written always gets on.)
+    let has_changed = bytes != before.bytes || bytes > parts.sessions.clients.backlog_bytes();
+    let changed_ms = match has_changed {
+        true => now.mono_ms(),
+        false => before.changed_ms,
+    };
+    let is_stalled = now.mono_ms() >= changed_ms + STALL_MS;
+    parts.long.waiting_reads = (bytes > 0).then_some(WaitingReads {
+        bytes,
+        changed_ms,
+        is_stalled,
+    });
+    if bytes == 0 || is_stalled && !before.is_stalled {
+        parts.retry_waiting_commands();
+    }
+}
+
+/// Drops what the last handler has left to do.
+fn give_up_steps(parts: &mut Parts) {
+    let handover = &mut parts.keyspace.long;
+    handover.request = None;
+    if let Some(work) = handover.begun.take() {
+        abandon(&mut parts.keyspace.store, work);
     }
 }
 

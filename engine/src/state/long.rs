@@ -27,6 +27,18 @@ pub(crate) struct LongCommands {
     pub sources: Option<Sources>,
     /// The result of an [inner](crate::exec::long::inner) write, until its command is executed again.
     pub prepared: Option<Box<Prepared>>,
+    /// If reads of large values [wait for memory](crate::exec::reply_memory).
+    pub waiting_reads: Option<WaitingReads>,
+}
+
+/// Reads wait until other large replies are written and read.
+#[derive(Clone, Copy)]
+pub(crate) struct WaitingReads {
+    /// The bytes of those replies, and when that number last changed, in monotonic milliseconds.
+    pub bytes: u64,
+    pub changed_ms: u64,
+    /// Nothing is read any more, so they fail instead.
+    pub is_stalled: bool,
 }
 
 /// What the write that is being prepared reads.

@@ -26,6 +26,7 @@ pub use session::{Blocked, Multi, Queued, ReplyMode, Session, WaitCondition, ale
 pub use subscriptions::{Channels, Scope, Subscriptions};
 pub use waits::{Null, WaitKind, Waiting, Waits};
 pub use watch::{Watched, Watches};
+pub use weights::BACKLOG_BYTES;
 use weights::Weights;
 
 /// All client sessions. A session is taken out while one of its commands runs, and put back afterwards.
@@ -198,7 +199,12 @@ impl Clients {
             return self.unweigh(session);
         }
         let (bytes, evictable) = (session.memory(), !session.no_evict);
-        (self.weights).set(session.id, &mut session.weight, bytes, evictable);
+        let is_behind = || session.must_read_first || session.out.pending() > BACKLOG_BYTES as u64;
+        (self.weights).update(
+            (session.id, &mut session.weight),
+            (bytes, evictable),
+            is_behind,
+        );
     }
 
     /// Stops tracking a session that is taken out.
@@ -217,6 +223,12 @@ impl Clients {
     /// The total memory of all tracked sessions in bytes.
     pub fn weight(&self) -> u64 {
         self.weights.total()
+    }
+
+    /// The part of [`Clients::weight`] of clients that have had more than [`BACKLOG_BYTES`] of replies to read, and are not done.
+    #[inline]
+    pub fn backlog_bytes(&self) -> u64 {
+        self.weights.backlog_total()
     }
 
     /// The id of the client that uses the most memory, among those that can be evicted.

@@ -5,6 +5,10 @@
 
 use alloc::collections::BTreeSet;
 
+/// A client with more than so many bytes of unread replies has a *backlog*, until it has less memory than the second number.
+pub const BACKLOG_BYTES: usize = 12 << 20;
+const BACKLOG_END_BYTES: usize = 1 << 20;
+
 /// The total memory, and the clients that can be evicted, by memory.
 #[derive(Debug, Default)]
 pub(super) struct Weights {
@@ -12,6 +16,8 @@ pub(super) struct Weights {
     /// No client has to be evicted, so `order` stays empty: it would change with each request.
     pub is_total_only: bool,
     total: u64,
+    /// The part of `total` of clients that have a backlog.
+    backlog_total: u64,
     /// Memory in bytes and client id.
     order: BTreeSet<(usize, u64)>,
 }
@@ -22,6 +28,8 @@ pub(super) struct Weight {
     bytes: usize,
     /// Whether it is in `order`.
     ordered: bool,
+    /// `bytes` if the client has a backlog, and else 0.
+    backlog_bytes: usize,
 }
 
 impl Weight {
@@ -35,15 +43,33 @@ impl Weights {
     /// Removes a session's entry.
     pub fn remove(&mut self, id: u64, weight: &mut Weight) {
         self.total -= weight.bytes as u64;
+        self.backlog_total -= weight.backlog_bytes as u64;
         if weight.ordered {
             self.order.remove(&(weight.bytes, id));
         }
         *weight = Weight::default();
     }
 
-    /// Replaces a session's entry.
+    /// Replaces a session's entry. `is_behind` tells whether a backlog begins.
     #[inline]
-    pub fn set(&mut self, id: u64, weight: &mut Weight, bytes: usize, evictable: bool) {
+    pub fn update(
+        &mut self,
+        (id, weight): (u64, &mut Weight),
+        (bytes, evictable): (usize, bool),
+        is_behind: impl FnOnce() -> bool,
+    ) {
+        let had_backlog = weight.backlog_bytes > 0;
+        self.set(id, weight, bytes, evictable);
+        if had_backlog || bytes > BACKLOG_BYTES {
+            let has_backlog = bytes > BACKLOG_END_BYTES && (had_backlog || is_behind());
+            self.backlog_total -= weight.backlog_bytes as u64;
+            weight.backlog_bytes = if has_backlog { bytes } else { 0 };
+            self.backlog_total += weight.backlog_bytes as u64;
+        }
+    }
+
+    #[inline]
+    fn set(&mut self, id: u64, weight: &mut Weight, bytes: usize, evictable: bool) {
         if self.is_total_only && !weight.ordered {
             self.total = self.total - weight.bytes as u64 + bytes as u64;
             weight.bytes = bytes;
@@ -57,6 +83,7 @@ impl Weights {
         let new = Weight {
             bytes,
             ordered: evictable && !self.is_total_only,
+            backlog_bytes: 0,
         };
         if *weight == new {
             return;
@@ -67,6 +94,10 @@ impl Weights {
             self.order.insert((bytes, id));
         }
         *weight = new;
+    }
+
+    pub fn backlog_total(&self) -> u64 {
+        self.backlog_total
     }
 
     /// The total in bytes.

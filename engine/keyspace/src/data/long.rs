@@ -145,6 +145,11 @@ impl Views {
         }
     }
 
+    /// The memory of the values.
+    pub fn memory(&self) -> usize {
+        self.values.iter().flatten().map(Object::memory).sum()
+    }
+
     /// Whether the keys have these values still.
     pub fn show(&self, values: &Values<'_>) -> bool {
         let same = |(view, value): (&Option<Object>, &Option<&Object>)| match (view, value) {

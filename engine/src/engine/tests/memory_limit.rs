@@ -332,3 +332,36 @@ fn what_functions_keep_counts_and_has_a_bound() {
     assert_eq!(node.run("FUNCTION DELETE l"), "+OK");
     assert_eq!(node.run("SET k v"), "+OK");
 }
+
+#[test]
+fn a_large_reply_evicts_nothing() {
+    let mut node = with_large_values("maxmemory-policy allkeys-lru");
+    node.receive(client(1), b"HGETALL h\r\n");
+    node.advance(1000);
+    assert!(unread_bytes(&node) > 15_000_000);
+    assert_eq!(node.run("SET a 1"), "+OK");
+    assert_eq!(node.run("DBSIZE"), ":3");
+    assert!(read_all(&mut node).starts_with("*2000\r\n"));
+    assert_eq!(node.engine.parts.sessions.clients.backlog_bytes(), 0);
+}
+
+#[test]
+fn large_reads_take_turns_and_fail_behind_a_client_that_does_not_read() {
+    let mut node = with_large_values("");
+    node.join(2);
+    node.receive(client(1), b"HGETALL h\r\n");
+    assert_eq!(node.send(2, "HGETALL h"), "");
+    node.advance(5000);
+    assert_eq!(node.run("HLEN h"), ":1000");
+    assert!(node.sent(client(2)).is_empty());
+    read_all(&mut node);
+    assert!(node.sent(client(2)).starts_with(b"*2000\r\n"));
+
+    node.receive(client(1), b"HGETALL h\r\n");
+    assert_eq!(node.send(2, "HGETALL h"), "");
+    node.advance(11_000);
+    assert!(node.heard(2).starts_with("-OOM"));
+    read_all(&mut node);
+    node.receive(client(2), b"HGETALL h\r\n");
+    assert!(node.sent(client(2)).starts_with(b"*2000\r\n"));
+}
