@@ -13,11 +13,11 @@ use crate::face::Address;
 /// `GROUP PROVE challenge proof proof`, sent by members. Their proofs name the address in `group`, and the one that it has
 /// led to. Only a right one is answered, so that no stranger gets a proof from which to guess the password.
 pub(crate) fn prove(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let token = |word: &[u8]| Token::try_from(word).map_err(|_| CommandError::SYNTAX);
-    let (challenge, proofs) = (token(args[2])?, [token(args[3])?, token(args[4])?]);
     if !s.parts.config.declares_group() {
         return Err(super::group::NO_GROUP);
     }
+    let token = |word: &[u8]| Token::try_from(word).map_err(|_| CommandError::SYNTAX);
+    let (challenge, proofs) = (token(args[2])?, [token(args[3])?, token(args[4])?]);
     let keys = peer_keys::accepted(&s.parts.config, &s.parts.acl, b"group|hello");
     for address in &own_addresses(s) {
         let proof = |by_connector| AddressProof {
