@@ -495,7 +495,7 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             s.session.out.bulk(weights.as_bytes());
         }
         [word, slots, importable] if is(word, "holdings") => {
-            super::query::holdings(s, slots, importable)?;
+            super::holdings::answer(s, slots, importable)?;
         }
         [word, user] if is(word, "user") => {
             act_for(s, user, "node that has the key")?;

@@ -23,6 +23,7 @@ pub mod docs;
 mod group;
 mod group_proof;
 mod group_sentinel;
+mod holdings;
 mod hotkeys;
 mod info;
 mod introspection;
