@@ -1,6 +1,6 @@
-//! The executor. At its bottom are the owner of all state ([`parts`]) and the command table's types ([`table`]). Above them are
-//! what surrounds a command (permissions, eviction, client-side caching, pub/sub, logs, replies), the [`gates`], and
-//! [`execute`] with transactions, blocking and long commands.
+//! The executor. At its bottom are the owner of all state (`parts`) and the command table's types ([`table`]). Above them are
+//! what surrounds a command (permissions, eviction, client-side caching, pub/sub, logs, replies), the `gates`, and
+//! `execute` with transactions, blocking and long commands.
 //!
 //! It calls none of the features above it, such as scripts or forwarding: those are reached by their handlers in the table, or
 //! by the engine.

@@ -430,7 +430,6 @@ impl Loader {
 }
 
 /// The words of a line without its comment, and with the usual name in place of an alias. `None` if a quote is open.
-#[doc(hidden)]
 pub fn canonical_words(line: &[u8]) -> Option<Vec<Vec<u8>>> {
     let line = Some(trimmed(line)).filter(|line| !line.starts_with(b"#"));
     let (mut words, _) = split_line(line.unwrap_or_default())?;

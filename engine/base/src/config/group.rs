@@ -21,7 +21,6 @@ const WITNESS: &str = "witness-";
 /// A cluster keeps track of addresses itself. There it is the name of a node, or `witness-` and that name for the witness
 /// that the node keeps for another shard.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
 pub struct Endpoint {
     /// A name in lower case, or an address without brackets.
     pub host: String,

@@ -101,7 +101,7 @@ impl Draw {
         }
     }
 
-    /// A generator for [`Draw::in_steps`], if it takes more than `units` to draw from `len` elements with so much memory.
+    /// A generator for `Draw::in_steps`, if it takes more than `units` to draw from `len` elements with so much memory.
     pub fn long(
         &self,
         units: usize,

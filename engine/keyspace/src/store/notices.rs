@@ -110,7 +110,7 @@ impl Store {
         self.notices.are_wanted = wanted;
     }
 
-    /// See [`Store::want_notices`].
+    /// Whether anybody listens to notices.
     pub fn wants_notices(&self) -> bool {
         self.notices.are_wanted
     }

@@ -17,7 +17,6 @@ pub const NOT_LEADER: &str = "TRYAGAIN This server does not lead its group now";
 
 /// An operator's order to a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum GroupOrder {
     /// Give a seat to the server at this address.
     Add(Endpoint),

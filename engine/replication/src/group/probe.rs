@@ -9,7 +9,6 @@ use reprise_base::Now;
 
 /// A member of a group. Names are numbers here.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct GroupProbe {
     /// Its name.
     pub name: u64,

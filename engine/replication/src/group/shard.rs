@@ -41,7 +41,6 @@ pub struct Shard {
 
 /// What the cluster has to know of its node's group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ShardRole {
     /// The group of this node's data.
     pub group: Option<u64>,

@@ -12,7 +12,6 @@ use reprise_base::config::Endpoint;
 
 /// A group as one of its servers sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct GroupView {
     /// `leader`, `follower`, `witness`, `candidate`, or `waiting` for a leader.
     pub state: &'static str,
@@ -36,7 +35,6 @@ pub struct GroupView {
 
 /// One seat of a [`GroupView`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MemberView {
     /// Where it listens.
     pub address: Endpoint,

@@ -1,7 +1,7 @@
 //! The stream type: entries ordered by id, and consumer groups.
 //!
-//! Entries are in [`block`]s of Redis's format, and these in a [`tree`] by the id of their first entry. Groups,
-//! consumers and pending entries are in such trees, too. All data is in shared chunks, so clones are cheap, and writes
+//! Entries are in [`block`]s of Redis's format, and these in an [ordered map](crate::ordered_map) by the id of their first entry. Groups,
+//! consumers and pending entries are in such maps, too. All data is in shared chunks, so clones are cheap, and writes
 //! copy only what they change.
 
 pub mod block;
