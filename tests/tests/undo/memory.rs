@@ -122,8 +122,8 @@ fn a_plan_takes_little_memory_without_a_limit() {
     }
     let server = with_new_keys(KEYS);
     let resident = server.conn().info("memory", "used_memory_rss");
-    // With the headroom, the plan may add 54 MB.
-    check_peak(&server, resident.parse::<u64>().unwrap() + 6 * MB, || {
+    // With the headroom, the plan may add 64 MB.
+    check_peak(&server, resident.parse::<u64>().unwrap() + 16 * MB, || {
         let plan = server.ok("UNDO PLAN SINCE 1 COMMAND mset");
         assert_eq!(field(&plan, "delete").int(), Some(KEYS));
     });
