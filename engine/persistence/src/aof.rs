@@ -401,7 +401,8 @@ impl Aof {
         self.state != State::Off
             || self.rewriting()
             || self.switching()
-            || !self.manifest.is_empty() && !self.order.log_is_foreign
+            // (Parts that a crash has left without a manifest must keep a marker, or they look like another program's.)
+            || (!self.manifest.is_empty() || self.order.has_markers()) && !self.order.log_is_foreign
     }
 
     /// How much of the append-only file is durable, if it is in use and no sync has failed.

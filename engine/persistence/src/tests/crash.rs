@@ -396,7 +396,11 @@ fn everysec_syncs_without_further_writes() {
 /// Seen in Redis: a write that was cut short by a full disk stayed in the file; or a large backlog was never written.
 #[test]
 fn a_large_backlog_is_written_once_the_disk_has_space() {
-    let mut world = World::start(settings(Fsync::EverySec), Disk::default());
+    let without_rewrites = Settings {
+        aof_rewrite_percentage: 0,
+        ..settings(Fsync::EverySec)
+    };
+    let mut world = World::start(without_rewrites, Disk::default());
     let next = world.disk.operations + 1;
     world.disk.faults = (next..next + 6).map(|at| (at, Fault::Full)).collect();
     let value = alloc::vec![b'7'; 3 << 20];
@@ -589,6 +593,8 @@ fn a_kill_between_the_pieces_of_a_backlog_leaves_whole_commands() {
     for pieces in 2..4 {
         let settings = Settings {
             load_truncated: false,
+            // (So the disk gets only writes, and no questions about its space.)
+            aof_rewrite_percentage: 0,
             ..settings(Fsync::EverySec)
         };
         let mut world = World::start(settings, Disk::default());

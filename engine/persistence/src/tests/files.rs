@@ -503,7 +503,7 @@ fn a_new_server_creates_an_empty_aof() {
     let (markers, parts): (Vec<_>, Vec<_>) =
         (world.disk.paths().into_iter()).partition(|path| path.ends_with(".snapshot"));
     assert_eq!(parts, files, "the old ones are gone");
-    assert_eq!(markers.len(), 1);
+    assert_eq!(markers.len(), 2, "the snapshot's, and the manifest's");
 }
 
 #[test]
