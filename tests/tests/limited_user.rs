@@ -185,7 +185,9 @@ fn who_may_call_one_command_calls_no_other() {
         };
         for command in &commands {
             let name = command.name.as_str();
-            let free = FOR_EVERYBODY.contains(&name) || rules.contains(&name);
+            // A member proves the password before it logs in, and never in a transaction.
+            let is_proof = name == "group|prove" && !matches!(way, Way::Transaction);
+            let free = FOR_EVERYBODY.contains(&name) || rules.contains(&name) || is_proof;
             let refused = name != "get" && (way.is_scripted() || !free);
             trial.expect(way, user, &command.call("mine").words, refused);
         }
