@@ -361,7 +361,10 @@ fn a_time_without_a_recording_is_refused_and_an_idle_one_is_not() {
         server.ok("SET k new");
         let off = now();
         server.ok("CONFIG SET record yes");
-        await_recording(&server);
+        until(SOON, "the second file is written", || {
+            let (_, value) = replay(server.dir(), &["recording", "--", "GET", "k"], "");
+            value.ends_with("\"new\"\n")
+        });
         server.kill();
         let down = now();
         server.restart();
