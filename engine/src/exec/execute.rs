@@ -5,7 +5,7 @@ use alloc::boxed::Box;
 use super::gates::Verdict;
 use super::parts::{Conditions, Parts, Server};
 pub use super::replies::cut_talking_replica;
-use super::replies::{after_reply, finish_refusal, wait_for_pause};
+use super::replies::{after_reply, finish_refusal};
 pub use super::request::{Request, resolve};
 use super::request::{find, wrong_arity};
 use super::table::{Command, Handler, Properties, flag};
@@ -139,7 +139,7 @@ fn stop(
 ) -> Gated {
     match verdict {
         Verdict::Pass => return Gated::Passed,
-        Verdict::Later => wait_for_pause(&mut parts.sessions, session),
+        Verdict::Later => parts.sessions.wait_for_pause(session),
         Verdict::Forward => return Gated::Forward(number),
         Verdict::Redirect(error) if command.is(flag::EXEC) => {
             parts.stats.commands[number].rejected += 1;

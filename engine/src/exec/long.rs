@@ -25,7 +25,6 @@ use alloc::boxed::Box;
 use reprise_keyspace::module::query::Reply;
 
 use super::parts::Parts;
-use super::replies;
 use crate::client::{Blocked, Session};
 use crate::data::error::CommandError;
 use crate::data::long::{Handover, Product, Views, Work};
@@ -53,7 +52,7 @@ pub(super) fn begin(
         (handover.begun, handover.request) = (None, None);
         session.is_held_up = true;
         session.long_write_at = session.commands;
-        replies::wait_for_pause(&mut parts.sessions, session);
+        parts.sessions.wait_for_pause(session);
         return false;
     }
     if let Some((request, work)) = take_begun(&mut parts.keyspace.long, number, args) {

@@ -1,6 +1,5 @@
 //! What follows a reply: it is dropped or held back, and the messages that have waited for it are sent.
 
-use alloc::boxed::Box;
 use alloc::format;
 
 use super::parts::{Conditions, Parts};
@@ -9,7 +8,6 @@ use super::{forwardable, pubsub, tracking, unwritten};
 use crate::client::{Blocked, ReplyMode, ReplyWait, Session, alert};
 use crate::face::{LogLevel, Now};
 use crate::replication::to_acknowledge;
-use crate::state::sessions::Sessions;
 
 /// After a reply that begins at `start`: releases it, and sends keyspace events, messages and invalidations. The
 /// session itself gets its invalidations last, as in Redis.
@@ -177,10 +175,4 @@ pub fn cut_talking_replica(parts: &mut Parts, session: &mut Session, now: Now, s
     );
     session.set(alert::CLOSING, true);
     parts.sessions.clients.doom(session.conn);
-}
-
-/// Blocks a session until the server is no longer paused.
-pub(crate) fn wait_for_pause(sessions: &mut Sessions, session: &mut Session) {
-    session.blocked = Some(Box::new(Blocked::Paused));
-    sessions.blocked.push(session.conn);
 }

@@ -17,9 +17,9 @@ use core::cell::RefCell;
 use core::future::poll_fn;
 use core::task::Poll;
 
+use super::evict;
 use super::parts::Parts;
 use super::table::{Command, flag};
-use super::{evict, replies};
 use crate::client::{BACKLOG_BYTES, Blocked, Multi, Session, alert};
 use crate::data::allowance::{Allowance, FRAMING_BYTES, NO_MEMORY, margin};
 use crate::data::error::Outcome;
@@ -199,7 +199,7 @@ pub(super) fn admit_long_read(
         session.out.error(&NO_MEMORY.0);
     } else {
         session.is_held_up = true;
-        replies::wait_for_pause(&mut parts.sessions, session);
+        parts.sessions.wait_for_pause(session);
     }
     false
 }

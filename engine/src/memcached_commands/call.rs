@@ -7,7 +7,6 @@ use crate::client::{Session, alert};
 use crate::data::context::Data;
 use crate::data::item::Unchanged;
 use crate::exec::gates::Verdict;
-use crate::exec::replies;
 use crate::exec::request::Request as Command;
 use crate::face::Now;
 use crate::resp::Output;
@@ -69,7 +68,7 @@ impl Call<'_> {
         {
             Verdict::Pass => return Ok(command),
             Verdict::Later => {
-                replies::wait_for_pause(self.executor.sessions_mut(), self.session);
+                self.executor.sessions_mut().wait_for_pause(self.session);
                 return Err(Stop::Later);
             }
             Verdict::Refuse(error) | Verdict::Redirect(error) => error,
@@ -95,7 +94,7 @@ impl Call<'_> {
     /// Leaves the request to be executed again after the next round of periodic work.
     pub(super) fn wait(&mut self) -> Result<(), Stop> {
         self.executor.own_mut().has_waiting = true;
-        replies::wait_for_pause(self.executor.sessions_mut(), self.session);
+        self.executor.sessions_mut().wait_for_pause(self.session);
         Err(Stop::Later)
     }
 

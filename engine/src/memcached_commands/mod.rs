@@ -20,7 +20,6 @@ use alloc::format;
 
 use crate::client::{Session, alert};
 use crate::exec::parts::{Conditions, Parts};
-use crate::exec::replies;
 use crate::face::Now;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
 use crate::resp::{Output, Partial};
@@ -111,7 +110,7 @@ fn process_frame(
     if !goes_on {
         return Rest::Nothing;
     }
-    replies::wait_for_pause(executor.sessions_mut(), session);
+    executor.sessions_mut().wait_for_pause(session);
     Rest::Steps
 }
 

@@ -15,7 +15,6 @@ use super::rollback;
 use crate::client::{Blocked, Session, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::parts::{Conditions, Parts, Server};
-use crate::exec::replies;
 use crate::exec::request::Request;
 use crate::face::{LogLevel, Now};
 use crate::resp::Output;
@@ -113,7 +112,7 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
 pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
     let executor = &mut Executor::of(parts);
     if executor.suspended().interleaving.is_some() {
-        replies::wait_for_pause(executor.sessions_mut(), session);
+        executor.sessions_mut().wait_for_pause(session);
     } else {
         let start = session.out.position();
         session.active_ms = now.mono_ms();

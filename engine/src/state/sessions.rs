@@ -41,6 +41,12 @@ pub(crate) struct UnwrittenReply {
 }
 
 impl Sessions {
+    /// Blocks a session until the server is no longer paused.
+    pub(crate) fn wait_for_pause(&mut self, session: &mut Session) {
+        session.blocked = Some(Box::new(Blocked::Paused));
+        self.blocked.push(session.conn);
+    }
+
     /// Unblocks a session after its reply was written; it continues with its buffered requests.
     pub(crate) fn unblock(&mut self, waits: &mut Waits, conn: ConnId) {
         if let Some(session) = self.clients.get_mut(conn) {
