@@ -1,10 +1,12 @@
 //! Plays the inputs of a server that was in a replication group of `min-replicas-to-ack`, which earlier releases formed.
 //!
 //! This engine knows no such group. As a replica it gets the handshake without the group's lines. As a primary it writes
-//! no marks, so its offsets are lower than those that its replicas ask for. It accepts
+//! no marks, so its offsets are lower than those that its replicas ask for and acknowledge. It accepts
 //! writes whenever enough replicas are connected, whereas the recorded one also had to be elected. The recording has the
 //! lengths of the replies, which show where only one of the two has refused a write.
 
+use reprise_engine::resp::{RawReply, ReplyFramer, write_command};
+use reprise_engine::value::number::parse_i64;
 use reprise_engine::{ConnId, Engine};
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -35,9 +37,9 @@ impl OldGroup {
         bytes: &'a [u8],
     ) -> Option<Cow<'a, [u8]>> {
         if had_group(engine)
-            && let Some(request) = psync_within(bytes, engine.replication_offset())
+            && let Some(requests) = with_offsets_within(bytes, engine.replication_offset())
         {
-            return Some(request.into());
+            return Some(requests.into());
         }
         let lines = || bytes.split_inclusive(|byte| *byte == b'\n');
         let is_handshake = conn.is_outgoing() && lines().all(|line| line.starts_with(b"+"));
@@ -79,19 +81,32 @@ impl OldGroup {
     }
 }
 
-fn had_group(engine: &Engine) -> bool {
+pub(super) fn had_group(engine: &Engine) -> bool {
     let config = engine.config();
     config.min_replicas_to_ack > 0
         && config.min_replicas_ack_timeout == 0
         && !config.is_group_member()
 }
 
-/// If this read is a PSYNC for an offset beyond `end`: the same request for what follows `end`.
-fn psync_within(bytes: &[u8], end: u64) -> Option<Vec<u8>> {
-    let arguments = str::from_utf8(bytes.strip_prefix(b"*3\r\n$5\r\nPSYNC\r\n")?).ok()?;
-    let [_, id, _, offset] = Vec::from_iter(arguments.lines())[..] else {
-        return None;
-    };
-    let next = end + 1;
-    (offset.parse::<u64>().ok()? > next).then(|| format!("PSYNC {id} {next}\r\n").into())
+/// If a read has only a replica's requests with offsets, PSYNC and REPLCONF ACK: the same with none beyond `end`.
+fn with_offsets_within(mut bytes: &[u8], end: u64) -> Option<Vec<u8>> {
+    let mut requests = Vec::new();
+    while !bytes.is_empty() {
+        let request;
+        (request, bytes) = bytes.split_at(ReplyFramer::default().frame(bytes).ok()??);
+        let words = RawReply(request).elements().into_iter().map(RawReply::bulk);
+        let mut words: Vec<&[u8]> = words.collect::<Option<_>>()?;
+        let highest = match words[..] {
+            [b"PSYNC", _, _] => end + 1,
+            [b"REPLCONF", b"ACK", ..] => end,
+            _ => return None,
+        };
+        let text = highest.to_string();
+        let is_beyond = |word: &[u8]| parse_i64(word).is_some_and(|it| it > highest as i64);
+        for offset in words[2..].iter_mut().step_by(2).filter(|it| is_beyond(it)) {
+            *offset = text.as_bytes();
+        }
+        write_command(&mut requests, &words);
+    }
+    Some(requests)
 }

@@ -12,7 +12,7 @@
 //! * Nothing may end later: once the recording has a reply that this engine still owes, the disk catches up.
 //! * Earlier releases looked once for a file that this one does not know. That "not found" must fail no other request.
 
-use super::old_group::OldGroup;
+use super::old_group::{OldGroup, had_group};
 use reprise_engine::config::AppendFsync;
 use reprise_engine::{
     ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine, Input, Now, OpId,
@@ -55,7 +55,10 @@ impl StandIn {
                     engine.handle(now, Input::Closed { conn, reason });
                 }
             }
-            Input::Connected { conn, .. } => self.has_diverged |= Some(*conn) > self.last_outgoing,
+            // An old group's primary also connected to absent members, only to see whether they were running.
+            Input::Connected { conn, .. } if !had_group(engine) => {
+                self.has_diverged |= Some(*conn) > self.last_outgoing;
+            }
             Input::Threads(report) => self.threads.clone_from(report),
             _ => {}
         }
@@ -64,7 +67,9 @@ impl StandIn {
 
     /// A connection has sent bytes.
     pub fn on_received(&mut self, conn: ConnId) {
-        if !conn.is_outgoing() {
+        if conn.is_outgoing() {
+            self.has_diverged |= Some(conn) > self.last_outgoing;
+        } else {
             self.unanswered.insert(conn);
         }
     }
