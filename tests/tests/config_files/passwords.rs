@@ -227,6 +227,8 @@ fn a_sentinel_writes_only_the_users_that_commands_have_changed() {
         .set("user eve", "on >e1")
         .set("user joe", "on >j1")
         .start();
+    // The save with which it starts must have ended, or it would replace the edited file.
+    sentinel.ok("SENTINEL FLUSHCONFIG");
     sentinel.ok("ACL SETUSER bob resetpass >b2");
     sentinel.ok("ACL DELUSER joe");
     replace(&sentinel, "server.conf", ">a1", ">a2");
