@@ -202,3 +202,24 @@ fn results_of_newer_options_are_journalled_as_members() {
     run(&mut e, &format!("{search} STOREDIST"));
     assert_eq!(run(&mut e, "ZCOUNT d 100000 200000"), ":1");
 }
+
+#[test]
+fn a_range_of_members_with_different_scores_is_journalled_for_any_encoding() {
+    let with_set = |max_entries: usize| {
+        let mut e = engine();
+        let limit = format!("CONFIG SET zset-max-listpack-entries {max_entries}");
+        assert_eq!(run(&mut e, &limit), "+OK");
+        run(&mut e, "ZADD z 1 c 2 b 3 0");
+        run(&mut e, "ZADD d 1 old");
+        e
+    };
+    for command in ["ZREMRANGEBYLEX z [a [f", "ZRANGESTORE d z [a [f BYLEX"] {
+        for (written, read) in [(0, 128), (128, 0)] {
+            let (mut primary, mut replica) = (with_set(written), with_set(read));
+            for effect in run_and_journal(&mut primary, NOW, command).1 {
+                run(&mut replica, &effect);
+            }
+            assert_eq!(primary.digest(), replica.digest(), "{command}, {written}");
+        }
+    }
+}

@@ -1,5 +1,6 @@
 //! Ranges of sorted sets by rank, score or member: reply, count, store, remove.
 
+use alloc::string::ToString;
 use core::ops::Range;
 
 use super::{at, from_sorted, reply_members, reply_members_in_steps, store};
@@ -84,6 +85,24 @@ impl<'a> Span<'a> {
         }
         ranks
     }
+
+    /// Whether the range depends on the set's encoding, which may be another on a replica or after a restart. Members are
+    /// only in lexicographic order if all have one score.
+    fn is_ambiguous(&self, set: &ZSet) -> bool {
+        let score = |rank| set.range(rank, 1, false).next().map(|(_, score)| score);
+        matches!(self, Span::Members(_)) && score(0) != score(set.len() - 1)
+    }
+}
+
+/// Journals `command` with these ranks in place of the running one, whose range is [ambiguous](Span::is_ambiguous).
+fn journal_by_rank(d: &mut Data<'_>, command: &[&[u8]], ranks: Range<usize>) {
+    let (first, last) = match ranks.is_empty() {
+        true => (1, 0),
+        false => (ranks.start, ranks.end - 1),
+    };
+    let (first, last) = (first.to_string(), last.to_string());
+    let words = [command, &[first.as_bytes(), last.as_bytes()]].concat();
+    d.keyspace.effects.instead(d.db, &words);
 }
 
 /// Converts an inclusive range, whose negative bounds count from the end, to ranks below `len`.
@@ -265,9 +284,9 @@ pub fn zrangestore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let limits = zset_limits(d.config, &d.keyspace.store);
     // (The query borrows the request, so its ranks are taken here. They count only if the set is still the same.)
     let source = d.keyspace.store.object(d.db, d.key(args[2]));
-    let ranks = source
-        .and_then(ZSet::of)
-        .map_or(0..0, |set| query.ranks(set));
+    let source = source.and_then(ZSet::of);
+    let ranks = source.map_or(0..0, |set| query.ranks(set));
+    let journalled = (source.filter(|set| query.span.is_ambiguous(set))).map(|_| ranks.clone());
     let is_sorted_set = |value: &Object| ZSet::of(value).is_some();
     let mut allowance = d.allowance_to_store();
     let built = long::build(
@@ -283,6 +302,9 @@ pub fn zrangestore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     )?;
     if let Some(set) = built {
         store(d, args[1], set, "zrangestore");
+        if let Some(ranks) = journalled.filter(|_| d.keyspace.effects.dirty > 0) {
+            journal_by_rank(d, &[b"ZRANGESTORE", args[1], args[2]], ranks);
+        }
     }
     Ok(())
 }
@@ -338,8 +360,12 @@ fn remove(d: &mut Data<'_>, args: &[&[u8]], by: By, event: &'static str) -> Outc
         return Ok(());
     };
     let removed = ranks.len();
-    if removed < len && !remove_ranks(d, key, place, ranks) {
+    let is_ambiguous = at(d, found).is_some_and(|set| span.is_ambiguous(set));
+    if removed < len && !remove_ranks(d, key, place, ranks.clone()) {
         return Ok(());
+    }
+    if is_ambiguous {
+        journal_by_rank(d, &[b"ZREMRANGEBYRANK", key.bytes], ranks);
     }
     d.count_as(removed);
     d.notify(NotifyEvents::ZSET, event, key.bytes);
