@@ -2,7 +2,7 @@
 
 use super::Group;
 use super::member::Member;
-use super::stamp::Stamp;
+use super::stamp::{Roster, Stamp};
 use super::voter::Standing;
 use alloc::vec::Vec;
 use reprise_base::Now;
@@ -28,16 +28,22 @@ pub struct GroupProbe {
     pub serves: bool,
     /// It leads, and no change of members is under way.
     pub is_settled: bool,
+    /// It leads, and its position is committed.
+    pub is_committed: bool,
     /// It leads, and waits for a successor to catch up.
     pub is_handing_over: bool,
     /// The number and the leader of the term that it has promised.
     pub term: [u64; 2],
+    /// The term that its statuses show, which is its vote.
+    pub vote: [u64; 2],
     /// The group of its data.
     pub group: Option<u64>,
     /// How new its data is: generation, number and leader of the term, index.
     pub position: [u64; 4],
     /// The members of each roster that counts for its data.
     pub rosters: Vec<Vec<u64>>,
+    /// The panel of each of these rosters. Only a shard's has any primaries in it.
+    pub panels: Vec<Vec<u64>>,
 }
 
 impl Group {
@@ -46,7 +52,12 @@ impl Group {
         let Member { voter, local, .. } = self.member.as_ref()?;
         let (lineage, at) = (voter.stamp().map(Stamp::lineage), voter.position());
         let generation = lineage.map_or(0, |(_, generation)| generation);
-        let rosters = voter.stamp().into_iter().flat_map(Stamp::rosters);
+        let rosters = || voter.stamp().into_iter().flat_map(Stamp::rosters);
+        let vote = voter.ballot().map(|ballot| ballot.term).unwrap_or_default();
+        let panel = |roster: &Roster| {
+            let panel = roster.voters().skip(roster.members().len());
+            panel.map(|id| id.0).collect()
+        };
         Some(GroupProbe {
             name: voter.name().0,
             is_active: self.is_active,
@@ -57,13 +68,16 @@ impl Group {
             leads: self.leads(),
             serves: self.serves_for_us(now) > 0,
             is_settled: voter.is_settled(),
+            is_committed: (voter.marks()).is_some_and(|marks| marks.first_pending().is_none()),
             is_handing_over: self.is_handing_over(),
             term: [voter.term().number, voter.term().leader.0],
+            vote: [vote.number, vote.leader.0],
             group: lineage.map(|(group, _)| group.0),
             position: [generation, at.term.number, at.term.leader.0, at.index],
-            rosters: rosters
+            rosters: rosters()
                 .map(|roster| roster.members().iter().map(|id| id.0).collect())
                 .collect(),
+            panels: rosters().map(panel).collect(),
         })
     }
 }
