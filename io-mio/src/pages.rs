@@ -13,7 +13,6 @@
 use crate::{prefault, sys};
 use std::fs::{self, File};
 use std::io;
-use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::thread;
 
@@ -110,9 +109,18 @@ static FORBID_AT_START: extern "C" fn() = {
     forbid
 };
 
-/// Converts all anonymous memory to huge pages.
-fn collapse() {
-    anonymous_memory().into_iter().for_each(sys::collapse);
+/// Converts anonymous memory to huge pages where three quarters of the small ones are in use. The kernel would also convert a
+/// region of which a single page is.
+fn collapse() -> io::Result<()> {
+    let pagemap = File::open("/proc/self/pagemap")?;
+    let small_pages = HUGE_PAGE_BYTES / sys::page_bytes() as usize;
+    for start in anonymous_regions() {
+        let in_memory = prefault::pages_in_memory(&pagemap, start)?;
+        if in_memory.filter(|is_there| *is_there).count() >= small_pages / 4 * 3 {
+            sys::collapse(start, HUGE_PAGE_BYTES);
+        }
+    }
+    Ok(())
 }
 
 /// Splits the huge pages of which an eighth or more seems to be blank.
@@ -123,13 +131,10 @@ fn split_blank() -> io::Result<()> {
         File::open("/proc/self/pagemap")?,
         File::open("/proc/self/mem")?,
     );
-    for range in anonymous_memory() {
-        let starts = range.start.div_ceil(HUGE_PAGE_BYTES)..range.end / HUGE_PAGE_BYTES;
-        for start in starts.map(|number| number * HUGE_PAGE_BYTES) {
-            let blank = blank_samples(&pagemap, &memory, start).unwrap_or_default();
-            if blank.len() >= SAMPLES / 8 {
-                sys::split_huge_page(blank[0]);
-            }
+    for start in anonymous_regions() {
+        let blank = blank_samples(&pagemap, &memory, start).unwrap_or_default();
+        if blank.len() >= SAMPLES / 8 {
+            sys::split_huge_page(blank[0]);
         }
     }
     Ok(())
@@ -151,19 +156,20 @@ fn blank_samples(pagemap: &File, memory: &File, start: usize) -> io::Result<Vec<
     Ok(blank)
 }
 
-/// The addresses of the heap and the stacks. <https://man7.org/linux/man-pages/man5/proc_pid_maps.5.html>
-fn anonymous_memory() -> Vec<Range<usize>> {
+/// Where a huge page could begin in the heap and the stacks. <https://man7.org/linux/man-pages/man5/proc_pid_maps.5.html>
+fn anonymous_regions() -> Vec<usize> {
     let maps = fs::read_to_string("/proc/self/maps").unwrap_or_default();
-    let range_of = |line: &str| {
+    let numbers_of = |line: &str| {
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
         let [range, "rw-p", _, _, "0"] = words[..] else {
             return None;
         };
         let address = |text| usize::from_str_radix(text, 16).ok();
         let (start, end) = range.split_once('-')?;
-        Some(address(start)?..address(end)?)
+        Some(address(start)?.div_ceil(HUGE_PAGE_BYTES)..address(end)? / HUGE_PAGE_BYTES)
     };
-    maps.lines().filter_map(range_of).collect()
+    let numbers = maps.lines().filter_map(numbers_of).flatten();
+    numbers.map(|number| number * HUGE_PAGE_BYTES).collect()
 }
 
 #[cfg(test)]
@@ -174,9 +180,24 @@ mod tests {
     fn collapsing_and_splitting_pages_keeps_their_content() {
         let word = |i: usize| if i & (1 << 16) == 0 { i } else { 0 };
         let words: Vec<usize> = (0..1 << 20).map(word).collect();
-        collapse();
+        collapse().unwrap();
         split_blank().unwrap();
         assert!(words.iter().enumerate().all(|(i, own)| word(i) == *own));
+    }
+
+    #[test]
+    fn collapsing_leaves_a_region_alone_that_is_hardly_used() {
+        // (A large block of zeros is a new mapping, which begins with a huge page's place.)
+        let mut bytes = vec![0u8; 2 * HUGE_PAGE_BYTES];
+        let start = std::hint::black_box(&bytes).as_ptr().expose_provenance();
+        bytes[0] = 1;
+        // (Other tests may have allowed huge pages meanwhile.)
+        let pagemap = File::open("/proc/self/pagemap").unwrap();
+        let in_memory = || Vec::from_iter(prefault::pages_in_memory(&pagemap, start).unwrap());
+        std::hint::black_box(&mut bytes);
+        let before = in_memory();
+        collapse().unwrap();
+        assert_eq!(in_memory(), before);
     }
 
     /// Otherwise defragmentation would take what they add for waste, and begin a pass with each snapshot.

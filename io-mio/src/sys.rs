@@ -118,28 +118,17 @@ pub fn allow_huge_pages(allowed: bool) {
 #[cfg(not(target_os = "linux"))]
 pub fn allow_huge_pages(_allowed: bool) {}
 
-/// Converts the small pages in `range`, addresses of this process, to huge pages, where it has any. Their content does
-/// not change.
+/// Converts the small pages of a range to huge pages. Their content does not change.
 #[cfg(target_os = "linux")]
-pub fn collapse(range: std::ops::Range<usize>) {
-    const HUGE: usize = 2 * 1024 * 1024;
-    let mut start = range.start.next_multiple_of(HUGE);
-    while start + HUGE <= range.end {
-        // SAFETY: this changes how memory is mapped, not its content; the kernel checks the addresses.
-        unsafe {
-            libc::madvise(
-                std::ptr::without_provenance_mut(start),
-                HUGE,
-                libc::MADV_COLLAPSE,
-            )
-        };
-        start += HUGE;
-    }
+pub fn collapse(start: usize, len: usize) {
+    let start = std::ptr::without_provenance_mut(start);
+    // SAFETY: this changes how memory is mapped, not its content; the kernel checks the addresses.
+    unsafe { libc::madvise(start, len, libc::MADV_COLLAPSE) };
 }
 
 /// Other systems convert no pages.
 #[cfg(not(target_os = "linux"))]
-pub fn collapse(_range: std::ops::Range<usize>) {}
+pub fn collapse(_start: usize, _len: usize) {}
 
 /// Converts the huge page to small pages of which the small page at `start` is a part. Their content does not change.
 #[cfg(target_os = "linux")]
