@@ -13,16 +13,18 @@ const HEADROOM_BYTES: u64 = 48 * MB;
 /// A process that has used up its headroom, as the code of an unoptimised one does, may still grow by so much.
 const GROWTH_BYTES: u64 = 26 * MB;
 
+/// A figure of the kernel's. That of `INFO` may be older than the last write.
+fn status_bytes(server: &Server, name: &str) -> u64 {
+    let status = fs::read_to_string(format!("/proc/{}/status", server.pid().unwrap())).unwrap();
+    let line = status.lines().find_map(|it| it.strip_prefix(name));
+    let kilobytes = line.unwrap().trim().trim_end_matches(" kB");
+    kilobytes.parse::<u64>().unwrap() << 10
+}
+
 #[track_caller]
 fn check_peak(server: &Server, maxmemory: u64, work: impl FnOnce()) {
-    let process = format!("/proc/{}", server.pid().unwrap());
-    let peak_bytes = || {
-        let status = fs::read_to_string(format!("{process}/status")).unwrap();
-        let line = status.lines().find_map(|it| it.strip_prefix("VmHWM:"));
-        let kilobytes = line.unwrap().trim().trim_end_matches(" kB");
-        kilobytes.parse::<u64>().unwrap() << 10
-    };
-    fs::write(format!("{process}/clear_refs"), "5").unwrap();
+    let peak_bytes = || status_bytes(server, "VmHWM:");
+    fs::write(format!("/proc/{}/clear_refs", server.pid().unwrap()), "5").unwrap();
     let bound = (maxmemory + HEADROOM_BYTES).max(peak_bytes() + GROWTH_BYTES);
     work();
     let peak = peak_bytes();
@@ -55,6 +57,8 @@ fn undo(conn: &mut Conn, filter: &str) -> Vec<String> {
 
 #[test]
 fn a_hash_that_fills_the_server_has_a_history_and_is_undone_by_fields() {
+    // Above 48 MB the limit is lowered while the process exceeds its headroom, half of which the code of this build takes.
+    const FIELDS: i64 = 2300;
     if subject_is_oracle() {
         return;
     }
@@ -65,7 +69,7 @@ fn a_hash_that_fills_the_server_has_a_history_and_is_undone_by_fields() {
             .set("record-inputs", "no");
         let server = launch.set("save", "").set("rdbcompression", "no").start();
         let (mut conn, value) = (server.conn(), "v".repeat(16 << 10));
-        for n in 0..3000 {
+        for n in 0..FIELDS {
             conn.cmd(&["HSET", "h", &format!("f{n}"), &value]);
         }
         run(
@@ -85,7 +89,7 @@ fn a_hash_that_fills_the_server_has_a_history_and_is_undone_by_fields() {
                 .remove(0);
             let [before, after] = ["before", "after"].map(|name| field(&change, name));
             assert_eq!(elements(&before), "small a-value-of-more-than-twenty-bytes");
-            assert_eq!(field(&after, "length").int(), Some(3000));
+            assert_eq!(field(&after, "length").int(), Some(FIELDS));
             assert_eq!(field(&after, "expires").int(), Some(4_000_000_000_000));
             assert_eq!(undo(&mut conn, "COMMAND hdel"), ["RESTORED"]);
             let mut text = |command| conn.ok(command).items()[0].text();
@@ -100,7 +104,7 @@ fn a_hash_that_fills_the_server_has_a_history_and_is_undone_by_fields() {
             let replies = undo(&mut conn, "SINCE 1 CLIENT job");
             assert_eq!(replies, ["DELETED", "DELETED", "RESTORED"]);
             assert_eq!(conn.ok("HGET h f7").text(), value);
-            assert_eq!(conn.ok("HLEN h").int(), Some(3001));
+            assert_eq!(conn.ok("HLEN h").int(), Some(FIELDS + 1));
             assert_eq!(conn.ok("PEXPIRETIME h").int(), Some(4_000_000_000_000));
 
             conn.ok("PERSIST h");
@@ -121,9 +125,8 @@ fn a_plan_takes_little_memory_without_a_limit() {
         return;
     }
     let server = with_new_keys(KEYS);
-    let resident = server.conn().info("memory", "used_memory_rss");
     // With the headroom, the plan may add 64 MB.
-    check_peak(&server, resident.parse::<u64>().unwrap() + 16 * MB, || {
+    check_peak(&server, status_bytes(&server, "VmRSS:") + 16 * MB, || {
         let plan = server.ok("UNDO PLAN SINCE 1 COMMAND mset");
         assert_eq!(field(&plan, "delete").int(), Some(KEYS));
     });
