@@ -7,12 +7,16 @@
 mod changes;
 mod keys;
 mod text;
-mod value;
+pub(crate) mod value;
 
 pub use changes::changes;
 pub use keys::keys;
 pub use text::{config, glob, libraries, patterns};
 pub use value::value;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::net::{Ipv4Addr, SocketAddr};
 
 use crate::acl::Acl;
 use crate::cluster::ledger::Ledger;
@@ -24,11 +28,10 @@ use crate::rdb::dump::{DumpError, Part, Unpacking};
 use crate::rdb::{self, Decoder, Event};
 use crate::registry::{MODULES, TYPES};
 use crate::resp::{self, Decoded, Limits, Partial, RawReply, ReplyFramer};
-use crate::{Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine};
-use crate::{Input, Listener, Now, OpenMode};
-use alloc::string::String;
-use alloc::vec::Vec;
-use core::net::{Ipv4Addr, SocketAddr};
+use crate::{
+    Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine, Input,
+    Listener, Now, OpenMode,
+};
 
 /// The body of a fuzz target.
 pub type Target = fn(&[u8]);
@@ -67,7 +70,7 @@ pub fn target(name: &str) -> Option<Target> {
 /// ACL rules, as lines of a file and as arguments: the rules that describe a user must create the same user again,
 /// and an ACL file with them must load.
 pub fn acl(data: &[u8]) {
-    let mut acl = Acl::new(crate::command::catalogue(), false);
+    let mut acl = Acl::new(crate::commands::catalogue(), false);
     let before = acl.text();
     if acl.load(data, "users.acl").is_err() {
         assert_eq!(acl.text(), before);

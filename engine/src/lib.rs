@@ -33,27 +33,19 @@
 
 extern crate alloc;
 
-pub mod command;
+pub mod commands;
 #[cfg(test)]
 mod data_tests;
 mod engine;
-pub mod exec;
-mod executor;
-mod forward;
+pub mod executor;
+mod features;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
-mod key_import;
-mod memcached_commands;
-mod migrate;
-mod moves;
 #[cfg(feature = "verify")]
 pub mod probe;
 pub mod registry;
-mod scripting;
-mod state;
 #[cfg(test)]
 mod testing;
-mod turn;
 
 pub use reprise_base::{acl, journal, memcached};
 use reprise_base::{certificates, face, history, random, saver};
@@ -66,15 +58,15 @@ pub use reprise_script as script;
 pub use reprise_sentinel as sentinel;
 
 pub use certificates::{CertificateReport, CertificatesReport};
+pub use engine::turn::{Precision, StepClock, Turn};
 pub use engine::{Engine, Timer};
 pub use face::*;
 pub use reprise_base::{REDIS_VERSION, VALKEY_VERSION};
-pub use turn::{Precision, StepClock, Turn};
 
 /// What a runtime needs to answer HISTORY and UNDO: see [`Effect::History`].
 pub mod undo {
+    pub use crate::features::undo::state::{Fingerprint, digest_of_words, is_label};
     pub use crate::history::{Question, Rights, Task};
-    pub use crate::state::undo::{Fingerprint, digest_of_words, is_label};
 }
 
 pub use reprise_value as value;

@@ -10,7 +10,7 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 use crate::config::ReplDisklessLoad;
 use crate::data::item::HASHED_VERSION;
 use crate::engine::Engine;
-use crate::exec::parts::Conditions;
+use crate::executor::server_state::Conditions;
 use crate::face::{ConnId, Now};
 use crate::store::{ItemMeta, Object, ValueRef};
 
@@ -152,7 +152,7 @@ impl Engine {
         let first = store.next_deadline();
         Backlog {
             overdue_ms: first.map_or(0, |at| now.unix_ms().saturating_sub(at)),
-            used_bytes: crate::exec::evict::used(&self.parts),
+            used_bytes: crate::features::memory::evict::used(&self.parts),
             garbage_bytes: store.garbage_bytes(),
             expired: self.parts.stats.expired + self.parts.stats.expired_fields,
             evicted: self.parts.stats.evicted,
@@ -216,7 +216,8 @@ impl Engine {
 
     /// Whether it is a primary that serves no data, because it is not the established leader of its shard's group.
     pub fn lacks_quorum(&self) -> bool {
-        !self.parts.replication.following() && !crate::exec::slot_ledger::leads(&self.parts)
+        !self.parts.replication.following()
+            && !crate::features::cluster::slot_ledger::leads(&self.parts)
     }
 
     /// Its part in a group.

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use crate::config::{Config, ProtectedAction};
-use crate::exec::parts::Conditions;
+use crate::executor::server_state::Conditions;
 use crate::face::{
     Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, FileId, Input,
     Listener, Now, OpenMode,
@@ -51,7 +51,7 @@ pub fn engine_with(config: Config) -> Engine {
 
 /// Answers the engine's disk requests until there are no more. The disk is empty at first, and its files are lost
 /// afterwards.
-fn settle(engine: &mut Engine) {
+pub(crate) fn settle(engine: &mut Engine) {
     let mut files: BTreeMap<String, Vec<u8>> = BTreeMap::new();
     let mut open: BTreeMap<FileId, String> = BTreeMap::new();
     loop {
@@ -137,7 +137,7 @@ pub fn run_and_journal(engine: &mut Engine, now: Now, command: &str) -> (String,
     let mut turn = engine.receive(&reads);
     while turn.step(now) {}
     drop(turn);
-    while crate::exec::long::steps::can_step(&engine.parts) {
+    while crate::features::long_commands::steps::can_step(&engine.parts) {
         let mut turn = engine.receive(&[]);
         while turn.step(now) {}
     }
@@ -265,7 +265,7 @@ pub fn select(engine: &mut Engine, db: usize) {
 }
 
 /// Replaces Unix times in milliseconds by `T`, since they differ from run to run.
-fn without_times(text: &str) -> String {
+pub(crate) fn without_times(text: &str) -> String {
     let mut out = String::new();
     let runs = text
         .as_bytes()

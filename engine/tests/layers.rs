@@ -7,19 +7,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-/// From the lowest to the highest; modules of one line do not import each other.
+/// From the lowest to the highest; parts of one line do not import each other. See [`part`].
 const LAYERS: &[&[&str]] = &[
     &["registry", "state"],
-    &["exec"],
     &["executor"],
-    &["forward", "key_import", "memcached_commands", "migrate"],
-    &["moves", "scripting"],
-    &["command"],
+    &["handle"],
+    &["forwarding", "key_import", "memcached", "migrate"],
+    &["scripting", "slot_moves"],
+    &["commands"],
     &["engine"],
 ];
 
 /// The features that have the executor's handle instead of the whole state.
-const WITH_HANDLE: &[&str] = &["key_import", "memcached_commands", "migrate", "scripting"];
+const WITH_HANDLE: &[&str] = &["key_import", "memcached", "migrate", "scripting"];
 
 /// What is there for tests and the simulator alone.
 const HARNESS: &[&str] = &["fuzz", "probe", "testing"];
@@ -135,18 +135,31 @@ fn parent(module: &str) -> &str {
     module.rsplit_once("::").unwrap().0
 }
 
-/// A module's name in the graph. The files of `engine` and `turn` are the methods of two types that drive each other, and
-/// count as one module.
+/// A module's name in the graph. The files of `engine` and the features' drivers are the methods of two types that drive
+/// each other, and count as one module.
 fn node(module: &str) -> String {
     let module = module.trim_start_matches("crate::");
-    match top(module) {
-        "engine" | "turn" => "engine".to_owned(),
+    match part(module) {
+        "engine" => "engine".to_owned(),
         _ => module.to_owned(),
     }
 }
 
-fn top(node: &str) -> &str {
-    node.split("::").next().unwrap()
+/// The part of [`LAYERS`] that a module belongs to. Inside a feature the module's name decides. A feature's other
+/// modules are a part of their own if the feature is listed, and else the executor may call them.
+fn part(module: &str) -> &str {
+    let names = Vec::from_iter(module.split("::"));
+    let is_listed = |name: &str| LAYERS.iter().any(|layer| layer.contains(&name));
+    match names[..] {
+        ["engine", ..] | ["features", _, "driver", ..] => "engine",
+        ["executor", "state", ..] | ["features", _, "state", ..] => "state",
+        ["features", _, "commands", ..] => "commands",
+        ["features", _, "gate", ..] => "executor",
+        ["executor", "handle", ..] => "handle",
+        ["features", feature, ..] if is_listed(feature) => feature,
+        ["features", ..] => "executor",
+        _ => names[0],
+    }
 }
 
 fn is_in_name(c: char) -> bool {
@@ -187,11 +200,11 @@ fn paths(text: &mut &str) -> Vec<String> {
 /// The imports that do not go downwards.
 fn wrong_imports(graph: &Graph) -> Vec<String> {
     let layer = |node: &str| {
-        let layer = LAYERS.iter().position(|layer| layer.contains(&top(node)));
+        let layer = LAYERS.iter().position(|layer| layer.contains(&part(node)));
         layer.unwrap_or_else(|| panic!("{node} is in no layer"))
     };
     let all = (graph.iter()).flat_map(|(from, imports)| imports.iter().map(move |to| (from, to)));
-    let wrong = all.filter(|(from, to)| layer(from) <= layer(to) && top(from) != top(to));
+    let wrong = all.filter(|(from, to)| layer(from) <= layer(to) && part(from) != part(to));
     wrong
         .map(|(from, to)| format!("{from} imports {to}"))
         .collect()
@@ -245,7 +258,7 @@ fn source_of_engine() -> Crate {
 #[test]
 fn no_module_imports_a_higher_layer() {
     let graph = source_of_engine().graph();
-    assert!(graph["exec::execute"].contains("exec::gates"));
+    assert!(graph["executor::execute"].contains("executor::gates"));
     assert_eq!(wrong_imports(&graph), [""; 0]);
 }
 
@@ -262,7 +275,7 @@ fn no_circle_of_imports_is_large() {
 fn features_with_a_handle_leave_the_rest_of_the_state_alone() {
     let source = source_of_engine();
     for feature in WITH_HANDLE {
-        let modules = (source.0.iter()).filter(|(module, _)| top(&node(module)) == *feature);
+        let modules = (source.0.iter()).filter(|(module, _)| part(&node(module)) == *feature);
         let code = String::from_iter(modules.map(|(_, code)| format!("{code}\n")));
         assert!(code.contains("Executor::of("), "{feature}");
         assert_eq!(uses_of_whole_state(&code), [""; 0], "{feature}");
@@ -275,26 +288,35 @@ fn features_with_a_handle_leave_the_rest_of_the_state_alone() {
 fn imports_are_found_however_they_are_written() {
     let files = [
         ("", ""),
-        ("::exec", "pub use b::B;"),
-        ("::exec::a", "use super::{self as up, B};"),
+        ("::executor", "pub use b::B;"),
+        ("::executor::a", "use super::{self as up, B};"),
         (
-            "::exec::b",
-            "use crate::{state::{S}, exec::{self}};\nfn f() { exec::c::g() }",
+            "::executor::b",
+            "use crate::{registry::{S}, executor::{self}};\nfn f() { executor::c::g() }",
         ),
-        ("::exec::c", "fn g() { s.added() }"),
+        ("::executor::c", "fn g() { s.added() }"),
         (
-            "::exec::d",
-            "use crate::state::S;\nimpl S {\n    pub(super) fn added(&self) { super::a::h() }\n}",
+            "::executor::d",
+            "use crate::registry::S;\nimpl S {\n    pub(super) fn added(&self) { super::a::h() }\n}",
         ),
         (
-            "::moves",
-            "use crate::state::S;\nimpl S {\n    pub fn for_all(&self) {}\n}",
+            "::commands",
+            "use crate::registry::S;\nimpl S {\n    pub fn for_all(&self) {}\n}",
         ),
-        ("::state", "pub struct S;"),
+        ("::registry", "pub struct S;"),
     ];
     let files = files.map(|(module, code)| (format!("crate{module}"), code.to_owned()));
     let graph = Crate(files.into()).graph();
-    assert_eq!(wrong_imports(&graph), ["state imports moves"]);
-    let in_exec = vec!["exec", "exec::a", "exec::b", "exec::c", "exec::d"];
-    assert_eq!(circles(&graph), [in_exec, vec!["moves", "state"]].into());
+    assert_eq!(wrong_imports(&graph), ["registry imports commands"]);
+    let in_exec = vec![
+        "executor",
+        "executor::a",
+        "executor::b",
+        "executor::c",
+        "executor::d",
+    ];
+    assert_eq!(
+        circles(&graph),
+        [in_exec, vec!["commands", "registry"]].into()
+    );
 }

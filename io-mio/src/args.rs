@@ -157,9 +157,9 @@ impl Sources {
             defaults.port = SENTINEL_PORT;
             // Clients and other sentinels must reach it.
             defaults.protected_mode = false;
-            reprise_engine::command::sentinel_catalogue()
+            reprise_engine::commands::sentinel_catalogue()
         } else {
-            reprise_engine::command::catalogue()
+            reprise_engine::commands::catalogue()
         };
         let mut loader = Loader::new(defaults).with_commands(commands);
         if let Some(file) = &self.command_line.file {

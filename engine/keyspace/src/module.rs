@@ -137,7 +137,7 @@ pub struct ModuleDoc {
     pub complexity: &'static str,
     /// One sentence.
     pub summary: &'static str,
-    /// Its arguments, in the notation of `engine/src/command/docs/syntax.rs`.
+    /// Its arguments, in the notation of `engine/src/commands/docs/syntax.rs`.
     pub syntax: &'static str,
     /// The version that deprecated it, and its replacement.
     pub deprecated: Option<(&'static str, &'static str)>,

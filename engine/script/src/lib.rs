@@ -8,7 +8,7 @@
 //! What takes most of the time of a short script uses Lua's C API directly: calls of scripts, and of commands by scripts
 //! (`calls.rs`, `convert.rs`), and the busiest libraries (`native.rs`, `search.rs`). Everything else uses `mlua`.
 //!
-//! This module knows no commands and no data: the driver decides what a script may do (`engine/src/scripting/`).
+//! This module knows no commands and no data: the driver decides what a script may do (`engine/src/features/scripting/`).
 #![no_std]
 
 extern crate alloc;

@@ -6,8 +6,8 @@ use alloc::string::String;
 use crate::Engine;
 use crate::client::Session;
 use crate::config::{Config, ProtectedAction};
-use crate::exec::evict::used;
-use crate::exec::execute::{self, Request};
+use crate::executor::execute::{self, Request};
+use crate::features::memory::evict::used;
 use crate::testing::{NOW, effects_of, engine_with, run};
 
 const REFUSED: &str = "-OOM command needs more memory";

@@ -7,7 +7,8 @@ use alloc::vec::Vec;
 use crate::Engine;
 use crate::client::Session;
 use crate::config::{Config, ProtectedAction};
-use crate::exec::{execute, request::Request};
+use crate::executor::execute;
+use crate::executor::request::Request;
 use crate::resp::split_words;
 use crate::testing::*;
 

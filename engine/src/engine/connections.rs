@@ -1,13 +1,14 @@
 //! Connections: opening, accepting and closing them, and routing their bytes.
 
-use super::Engine;
-use super::links::LinkKind;
-use crate::client::{Blocked, Session, alert, limits};
-use crate::face::{Address, ConnId, Effect, Listener, Now};
-use crate::memcached_commands;
-use crate::state::relays::BATCH_BYTES;
 use alloc::boxed::Box;
 use alloc::string::String;
+
+use super::Engine;
+use crate::client::{Blocked, Session, alert, limits};
+use crate::face::{Address, ConnId, Effect, Listener, Now};
+use crate::features::forwarding::state::relays::BATCH_BYTES;
+use crate::features::memcached;
+use crate::features::peers::driver::links::LinkKind;
 
 /// For so many milliseconds after its last request, a client that has closed its side waits for the disk or for
 /// replicas. They may never answer, and clients that have given up must not pile up meanwhile.
@@ -15,14 +16,14 @@ const HALF_CLOSED_MS: u64 = 5000;
 
 impl Engine {
     /// Opens a connection.
-    pub(super) fn open_link(&mut self, host: String, port: u16, kind: LinkKind) -> ConnId {
+    pub(crate) fn open_link(&mut self, host: String, port: u16, kind: LinkKind) -> ConnId {
         let conn = self.links.next_id();
         self.connect(conn, host, port, kind);
         conn
     }
 
     /// Opens a connection whose ID its user has chosen.
-    pub(super) fn connect(&mut self, conn: ConnId, host: String, port: u16, kind: LinkKind) {
+    pub(crate) fn connect(&mut self, conn: ConnId, host: String, port: u16, kind: LinkKind) {
         self.links.add(conn, kind);
         self.guard_login(conn, (&host, port), kind);
         self.require_proof(conn, &host, port, kind);
@@ -44,7 +45,7 @@ impl Engine {
     }
 
     /// Closes a connection of any kind, at once.
-    pub(super) fn close(&mut self, conn: ConnId) {
+    pub(crate) fn close(&mut self, conn: ConnId) {
         self.proofs.forget(conn);
         if self.links.remove(conn) == Some(LinkKind::Primary) {
             // Discard what it has sent and we have not applied: it must not mix with the next primary's stream.
@@ -55,7 +56,7 @@ impl Engine {
     }
 
     /// Closes the connections that commands and limits have marked for closing.
-    pub(super) fn close_marked_clients(&mut self, now: Now) {
+    pub(crate) fn close_marked_clients(&mut self, now: Now) {
         while let Some(conn) = self.parts.sessions.clients.next_doomed() {
             if self.is_link(conn) || self.parts.sessions.clients.get(conn).is_some() {
                 self.closed(now, conn, "");
@@ -64,7 +65,7 @@ impl Engine {
         }
     }
 
-    pub(super) fn connected(&mut self, now: Now, conn: ConnId, peer: &Address, local: &Address) {
+    pub(crate) fn connected(&mut self, now: Now, conn: ConnId, peer: &Address, local: &Address) {
         self.hellos.on_connected(conn, peer);
         if self.holds_for_confirmation(now, conn, (peer, local))
             || self.asks_for_proof(conn, peer, local)
@@ -86,7 +87,7 @@ impl Engine {
         }
     }
 
-    pub(super) fn closed(&mut self, now: Now, conn: ConnId, reason: &str) {
+    pub(crate) fn closed(&mut self, now: Now, conn: ConnId, reason: &str) {
         if self.links.kind(conn) == Some(LinkKind::Primary) {
             self.catch_up_with_stream(now);
         }
@@ -152,17 +153,19 @@ impl Engine {
     /// Whether requests that a client has sent are waiting for a long command, for memory or for the next turn, and for
     /// nothing else.
     #[inline]
-    pub(super) fn holds_up(&self, conn: ConnId) -> bool {
+    pub(crate) fn holds_up(&self, conn: ConnId) -> bool {
         let clients = &self.parts.sessions.clients;
         (!self.parts.long.is_empty()
             || clients.resuming()
-            || self.parts.is(crate::exec::parts::Conditions::BACKPRESSURE))
+            || self
+                .parts
+                .is(crate::executor::server_state::Conditions::BACKPRESSURE))
             && (clients.get(conn)).is_some_and(|session| session.is_held_up)
     }
 
     /// Whether a client has sent enough for the next time that its requests go to the leader of our group.
     #[inline]
-    pub(super) fn has_relay_backlog(&self, conn: ConnId) -> bool {
+    pub(crate) fn has_relay_backlog(&self, conn: ConnId) -> bool {
         self.parts.forwarding.relays.works_for(conn)
             && (self.parts.sessions.clients.get(conn)).is_some_and(|s| s.query.len() >= BATCH_BYTES)
     }
@@ -213,7 +216,7 @@ impl Engine {
         }
     }
 
-    pub(super) fn accepted(
+    pub(crate) fn accepted(
         &mut self,
         now: Now,
         conn: ConnId,
@@ -238,16 +241,14 @@ impl Engine {
             Some(error) => {
                 parts.stats.rejected_connections += 1;
                 match listener {
-                    Listener::Memcached => {
-                        memcached_commands::refuse_connection(&mut session.out, error)
-                    }
+                    Listener::Memcached => memcached::refuse_connection(&mut session.out, error),
                     _ => session.out.error(error),
                 }
                 session.set(alert::CLOSING, true);
             }
             None => {
                 parts.stats.connections += 1;
-                crate::exec::permission::begin(&parts.acl, &mut session);
+                crate::features::acl::permission::begin(&parts.acl, &mut session);
             }
         }
         parts.sessions.clients.add(session);
@@ -271,17 +272,17 @@ impl Engine {
 
     /// Releases what a closed session holds: its transaction, blocked command, subscriptions, MONITOR and tracking.
     pub(crate) fn release_session(&mut self, mut session: Box<Session>) {
-        crate::exec::execute::discard(&mut self.parts, &mut session);
-        crate::exec::blocking::forget(&mut self.parts.keyspace.watches.waits, &mut session);
-        crate::exec::long::forget(&mut self.parts, session.conn);
-        crate::forward::forget(
+        crate::executor::execute::discard(&mut self.parts, &mut session);
+        crate::executor::blocking::forget(&mut self.parts.keyspace.watches.waits, &mut session);
+        crate::features::long_commands::forget(&mut self.parts, session.conn);
+        crate::features::forwarding::forget(
             &mut self.parts.forwarding,
             &mut self.parts.calls,
             session.conn,
         );
         (self.parts.undo).forget(&mut self.parts.keyspace, session.id);
-        crate::exec::pubsub::forget(&mut self.parts, &mut session);
-        crate::exec::monitor::forget(&mut self.parts.sessions, &mut session);
-        crate::exec::tracking::forget(&mut self.parts.keyspace.watches.tracking, &mut session);
+        crate::features::pubsub::forget(&mut self.parts, &mut session);
+        crate::features::monitoring::monitor::forget(&mut self.parts.sessions, &mut session);
+        crate::features::tracking::forget(&mut self.parts.keyspace.watches.tracking, &mut session);
     }
 }

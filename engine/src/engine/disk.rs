@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::Engine;
 use crate::config::ClusterConfigSaveBehavior;
-use crate::exec::parts::Conditions;
+use crate::executor::server_state::Conditions;
 use crate::face::{
     DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, FileId, LogLevel, Now, OpId, OpenMode,
 };
@@ -23,7 +23,7 @@ const LOCK_WAIT_MS: u64 = 1000;
 
 /// Who made a disk request and gets the reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum DiskOwner {
+pub(crate) enum DiskOwner {
     /// ACL LOAD and ACL SAVE.
     AclFile,
     /// Persistence, for an [append](DiskRequest::is_append).
@@ -46,7 +46,7 @@ pub(super) enum DiskOwner {
 
 /// The disk requests that have no reply yet.
 #[derive(Debug, Default)]
-pub(super) struct DiskQueue {
+pub(crate) struct DiskQueue {
     /// Their numbers, who gets the replies, and the LATENCY events to record if they are slow.
     pending: VecDeque<(OpId, DiskOwner, Option<&'static str>)>,
     /// The number of the last request.
@@ -69,7 +69,7 @@ impl DiskQueue {
 
 /// The steps of start-up before the data is loaded: the ACL file, nodes.conf.
 #[derive(Debug)]
-pub(super) enum Boot {
+pub(crate) enum Boot {
     /// Reading the users.
     Users,
     /// Locking nodes.conf.
@@ -86,7 +86,7 @@ pub(super) enum Boot {
 
 impl Engine {
     /// Sends a request to the disk.
-    pub(super) fn disk(&mut self, owner: DiskOwner, request: DiskRequest) {
+    pub(crate) fn disk(&mut self, owner: DiskOwner, request: DiskRequest) {
         self.disk_queue.last_op += 1;
         let op = OpId(self.disk_queue.last_op);
         let event = self.latency_event(owner, &request);
@@ -130,7 +130,7 @@ impl Engine {
     }
 
     /// Begins start-up: reads the users, then nodes.conf in cluster mode, then the data.
-    pub(super) fn boot(&mut self) {
+    pub(crate) fn boot(&mut self) {
         self.parts.set(Conditions::LOADING, true);
         self.boot = Some(Boot::Users);
         if !self.begin_users() {
@@ -139,7 +139,7 @@ impl Engine {
     }
 
     /// Goes on with start-up after the users: nodes.conf in cluster mode, then the data.
-    pub(super) fn begin_data(&mut self, now: Now) {
+    pub(crate) fn begin_data(&mut self, now: Now) {
         self.boot = None;
         if self.parts.sentinel.is_some() {
             self.boot = Some(Boot::SyncSentinelFile);

@@ -4,8 +4,8 @@
 use super::Engine;
 use crate::client::limits;
 use crate::config::OutputLimit;
-use crate::exec::client_memory;
 use crate::face::{LogLevel, Now};
+use crate::features::memory::client_memory;
 
 /// Time between two rounds of housekeeping, in microseconds.
 pub(super) const HOUSEKEEPING_PERIOD_US: u64 = 100_000;
@@ -49,10 +49,10 @@ impl Engine {
             .tick(now, self.parts.keyspace.changes);
         self.watch_set_aside(now);
         self.enforce_limits(now);
-        crate::memcached_commands::housekeeping(&mut self.parts);
+        crate::features::memcached::housekeeping(&mut self.parts);
         self.parts.sessions.clients.count_some(now);
         (self.parts.undo).end_idle_plans(&mut self.parts.keyspace, now);
-        crate::forward::redirect_moved(&mut self.parts, now);
+        crate::features::forwarding::redirect_moved(&mut self.parts, now);
         let used = self.parts.process.startup_bytes
             + (self.parts.keyspace.store.bytes() + self.parts.keyspace.journal.bytes_held()) as u64;
         let stats = &mut self.parts.stats;

@@ -1,50 +1,29 @@
 //! The engine: owns all modules' state and routes each event to one of them.
 
-mod applier;
-mod backpressure;
-mod bus_password;
-mod calls;
-mod clustering;
-mod config_files;
 mod connections;
-mod defrag;
-mod disk;
-mod earlier_pace;
-mod flush_before_load;
-mod group;
-mod group_password;
-mod group_sentinel;
-mod hellos;
+pub(crate) mod disk;
 mod housekeeping;
-mod incoming;
-mod key_delay;
-mod latency_events;
-mod links;
-mod load;
-mod migrate;
-mod persist;
-mod primary_stream;
-mod questions;
-mod recording;
-mod reload;
-mod replay;
-mod replicate;
-mod rewrite;
-mod sentinel;
-mod shutdown;
-mod snapshot;
-mod sync_file;
+pub(crate) mod shutdown;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod timers;
+pub(crate) mod turn;
 mod upkeep;
-mod users;
-mod waste;
 
+use crate::features::acl::driver as users;
+use crate::features::cluster::driver as clustering;
+use crate::features::config::driver::config_files;
+use crate::features::group::driver as group;
+use crate::features::group::driver::password;
+use crate::features::persistence::driver as persist;
+use crate::features::replication::driver as replicate;
+use crate::features::sentinel::driver as sentinel;
 pub use timers::Timer;
 
 use crate::data::keyspace::Keyspace;
-use crate::exec::parts::{Debug, Logs, Pauses, PendingWork, Process, Running, Suspended};
+use crate::executor::server_state::{
+    Debug, Logs, Pauses, PendingWork, Process, Running, Suspended,
+};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 
@@ -54,39 +33,39 @@ use alloc::vec::Vec;
 use crate::client::{Session, alert};
 use crate::config::Config;
 use crate::data::stats::Stats;
-use crate::exec::parts::{Conditions, Parts};
-use crate::exec::permission;
-use crate::exec::table::Index;
+use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::state::requests::DeferredRequest;
+use crate::executor::state::sessions::Sessions;
+use crate::executor::table::Index;
 use crate::face::{
     ConnId, Effect, Input, Listener, MemoryReport, Now, Refusal, Report, ThreadsReport,
 };
+use crate::features::acl::driver::AclFile;
+use crate::features::acl::permission;
+use crate::features::config::driver::rewrite::Rewrites;
+use crate::features::group::driver::hellos::Hellos;
+use crate::features::group::driver::{Retirement, ShardNews};
+use crate::features::memory::state::eviction::Pool;
+use crate::features::monitoring::driver::UpkeepWork;
+use crate::features::peers::driver::links::Links;
+use crate::features::persistence::driver::applier::Applier;
+use crate::features::persistence::driver::key_delay::KeyDelay;
+use crate::features::persistence::driver::reload::Reload;
+use crate::features::persistence::driver::snapshot::SnapshotJob;
+use crate::features::replication::driver::incoming::IncomingSnapshot;
+use crate::features::replication::driver::primary_stream::PrimaryStream;
+use crate::features::replication::driver::sync_file::SyncFile;
+use crate::features::scripting;
+use crate::features::slot_moves::state::Moves;
 use crate::persistence::Persistence;
 use crate::random::Random;
 use crate::registry::{MODULES, TYPES};
 use crate::replication::{Filter, GroupSettings, Replication};
-use crate::scripting;
-use crate::state::eviction::Pool;
-use crate::state::moves::Moves;
-use crate::state::requests::DeferredRequest;
-use crate::state::sessions::Sessions;
 use crate::store::{Hasher, Pass, Store};
-use crate::turn::{Scratch, Turn};
-use applier::Applier;
-use disk::{Boot, DiskOwner, DiskQueue};
-use group::{Retirement, ShardNews};
-use hellos::Hellos;
-pub(crate) use incoming::IncomingSnapshot;
-use key_delay::KeyDelay;
-use latency_events::UpkeepWork;
-use links::{LinkKind, Links};
-use primary_stream::PrimaryStream;
-use reload::Reload;
-use rewrite::Rewrites;
+use disk::{Boot, DiskQueue};
 use shutdown::{Asker, Shutdown};
-use snapshot::SnapshotJob;
-use sync_file::SyncFile;
+use turn::{Scratch, Turn};
 use upkeep::Upkeep;
-use users::AclFile;
 
 /// Keys evicted at once after CONFIG SET, if `maxmemory` was lowered.
 const EVICTED_WITH_CONFIG_SET: usize = 256;
@@ -96,78 +75,78 @@ pub struct Engine {
     pub(crate) parts: Parts,
     pub(crate) scratch: Scratch,
     /// When the next round of housekeeping is due, in monotonic microseconds.
-    next_round_us: u64,
+    pub(crate) next_round_us: u64,
     /// Schedules expiry, eviction and freeing of memory.
     upkeep: Upkeep,
     /// Where defragmentation goes on.
-    defrag: Pass,
+    pub(crate) defrag: Pass,
     /// The ID of the client whose limits are checked next.
     next_checked: u64,
     /// All effects were polled since the last input; asserted when output is polled.
     drained: bool,
     /// The modules have acted on the last input; see [`Engine::settle`].
-    settled: bool,
+    pub(crate) settled: bool,
     /// The time of the last input.
     pub(crate) now: Now,
-    links: Links,
-    proofs: group_password::Proofs,
-    disk_queue: DiskQueue,
+    pub(crate) links: Links,
+    pub(crate) proofs: password::Proofs,
+    pub(crate) disk_queue: DiskQueue,
     /// What the last upkeep step did, for LATENCY.
-    last_upkeep: UpkeepWork,
+    pub(crate) last_upkeep: UpkeepWork,
     /// The current step of start-up before the data is loaded.
-    boot: Option<Boot>,
+    pub(crate) boot: Option<Boot>,
     /// The session for commands of the AOF, while files are loaded.
-    loader: Option<Box<Session>>,
-    loader_db: crate::exec::selection::MissingDb,
+    pub(crate) loader: Option<Box<Session>>,
+    pub(crate) loader_db: crate::executor::selection::MissingDb,
     /// Loads the events of a snapshot file; lists the expired keys that it has dropped.
-    applier: Applier,
+    pub(crate) applier: Applier,
     /// `key-load-delay`.
-    load_delay: KeyDelay,
+    pub(crate) load_delay: KeyDelay,
     /// `rdb-key-save-delay`.
-    save_delay: KeyDelay,
+    pub(crate) save_delay: KeyDelay,
     /// The files were not read to their end: the next step can go on at once.
     load_has_more: bool,
     /// Replies of the runtime to configuration changes, held until the disk has replied, too.
     reconfigured: VecDeque<Option<Refusal>>,
     /// Pending CONFIG REWRITE commands.
-    rewrites: Rewrites,
-    config_files: config_files::ConfigFiles,
+    pub(crate) rewrites: Rewrites,
+    pub(crate) config_files: config_files::ConfigFiles,
     /// Pending reads and writes of the ACL file.
-    acl_file: AclFile,
+    pub(crate) acl_file: AclFile,
     /// The shutdown in progress.
-    shutdown: Option<Shutdown>,
+    pub(crate) shutdown: Option<Shutdown>,
     /// One that waits until another member leads our group.
-    retirement: Option<Retirement>,
+    pub(crate) retirement: Option<Retirement>,
     /// The calls to the other members.
-    hellos: Hellos,
+    pub(crate) hellos: Hellos,
     /// Its leader executes commands until either clock has this time.
-    serves_until: Now,
-    shard_news: ShardNews,
+    pub(crate) serves_until: Now,
+    pub(crate) shard_news: ShardNews,
     /// The replication stream from our primary, while the link is up.
-    primary_stream: Option<PrimaryStream>,
+    pub(crate) primary_stream: Option<PrimaryStream>,
     /// The snapshot that is being received from our primary.
-    incoming: Option<IncomingSnapshot>,
+    pub(crate) incoming: Option<IncomingSnapshot>,
     /// How many full synchronisations have replaced our data.
     pub(crate) full_syncs: u64,
     /// The snapshot that is being written.
-    snapshot_job: Option<SnapshotJob>,
+    pub(crate) snapshot_job: Option<SnapshotJob>,
     /// Loading and snapshots advance one step per input. (Sent output does not count as input: otherwise a fast
     /// reader would cause a whole snapshot in one turn.)
     step_due: bool,
     /// A client waits for a SAVE that could not begin yet.
-    save_wanted: bool,
+    pub(crate) save_wanted: bool,
     /// Clients whose SAVE is in progress.
-    save_waiters: Vec<ConnId>,
+    pub(crate) save_waiters: Vec<ConnId>,
     /// Replicas wait for a snapshot with this filter, to begin once no other is in progress; true: diskless.
-    snapshot_wanted: Option<(Filter, bool)>,
+    pub(crate) snapshot_wanted: Option<(Filter, bool)>,
     /// The snapshot file that is being sent to replicas.
-    sync_file: Option<SyncFile>,
+    pub(crate) sync_file: Option<SyncFile>,
     /// The DEBUG RELOAD or DEBUG LOADAOF in progress.
-    reload: Option<Reload>,
+    pub(crate) reload: Option<Reload>,
     /// A sentinel is to exit once its configuration file is written.
-    sentinel_stops: bool,
+    pub(crate) sentinel_stops: bool,
     /// See [`Engine::keep_earlier_pace`].
-    has_earlier_pace: bool,
+    pub(crate) has_earlier_pace: bool,
 }
 
 impl Engine {
@@ -243,7 +222,7 @@ impl Engine {
             config,
         };
         parts.process.startup_bytes =
-            crate::exec::evict::FIXED_BYTES + parts.keyspace.store.bytes() as u64;
+            crate::features::memory::evict::FIXED_BYTES + parts.keyspace.store.bytes() as u64;
         (parts.persistence).keep_replaced_files(parts.config.aof_disable_auto_gc);
         (parts.replication.group_mut()).configure(GroupSettings::of(&parts.config));
         if parts.config.is_group_member() {
@@ -253,7 +232,7 @@ impl Engine {
             parts.replication.start_following(now, &host, port);
         }
         parts.update_conditions();
-        crate::exec::evict::configure(&mut parts);
+        crate::features::memory::evict::configure(&mut parts);
         let mut engine = Engine {
             config_files: config_files::ConfigFiles::new(&parts.config),
             parts,
@@ -266,7 +245,7 @@ impl Engine {
             settled: false,
             now,
             links: Links::default(),
-            proofs: group_password::Proofs::new(seed),
+            proofs: password::Proofs::new(seed),
             disk_queue: DiskQueue::default(),
             last_upkeep: UpkeepWork::default(),
             boot: None,
@@ -308,12 +287,12 @@ impl Engine {
 
     /// All metrics in Prometheus's text format.
     pub fn metrics(&self, now: Now) -> String {
-        crate::command::metrics(&self.parts, now)
+        crate::features::monitoring::commands::metrics::render(&self.parts, now)
     }
 
     /// The engine's state for a crash report: INFO, the clients, the last command.
     pub fn crash_report(&self) -> String {
-        crate::command::crash_report(&self.parts, self.now)
+        crate::commands::crash_report(&self.parts, self.now)
     }
 
     /// The name of the last command, which may still be running.
@@ -426,12 +405,12 @@ impl Engine {
 
     /// Lets the modules act on the last input and on each other's requests until there is nothing left to do. Runs
     /// before any effect or output leaves.
-    fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         if core::mem::replace(&mut self.settled, true) {
             return;
         }
         let now = self.now;
-        crate::exec::client_memory::enforce(&mut self.parts, None, now);
+        crate::features::memory::client_memory::enforce(&mut self.parts, None, now);
         self.close_marked_clients(now);
         let starting = self.starting();
         let replication = &mut self.parts.replication;
@@ -448,7 +427,7 @@ impl Engine {
         if self.can_resume_stream() {
             self.apply_stream(now, &[]);
         }
-        crate::exec::long::inner::drop_prepared(&mut self.parts);
+        crate::features::long_commands::inner::drop_prepared(&mut self.parts);
         if self
             .parts
             .pauses
@@ -513,17 +492,17 @@ impl Engine {
         if !self.parts.sessions.blocked.is_empty() {
             self.answer_waits(now);
         }
-        crate::command::confirm_append_only(&mut self.parts);
-        crate::exec::blocking::unblock_timed_out(&mut self.parts, now);
+        crate::features::config::commands::confirm_append_only(&mut self.parts);
+        crate::executor::blocking::unblock_timed_out(&mut self.parts, now);
         if !self.parts.suspended.owns_data() {
-            crate::exec::blocking::serve(&mut self.parts, now);
+            crate::executor::blocking::serve(&mut self.parts, now);
         }
-        crate::exec::pubsub::publish_events(&mut self.parts, None, now);
+        crate::features::pubsub::publish_events(&mut self.parts, None, now);
         self.parts.logs.add_waiting(&self.parts.config);
         if self.parts.keyspace.watches.tracking.is_on() {
-            crate::exec::tracking::broadcast(&mut self.parts, now);
+            crate::features::tracking::broadcast(&mut self.parts, now);
         }
-        crate::exec::client_memory::enforce(&mut self.parts, None, now);
+        crate::features::memory::client_memory::enforce(&mut self.parts, None, now);
         self.close_marked_clients(now);
         self.update_backpressure();
         self.parts.update_conditions();
@@ -542,12 +521,12 @@ impl Engine {
     }
 
     /// Updates the condition that makes commands wait.
-    fn update_pause(&mut self) {
+    pub(crate) fn update_pause(&mut self) {
         self.parts.update_pause();
     }
 
     /// Performs what a command has requested to be done after it.
-    fn perform(&mut self, now: Now, request: DeferredRequest) {
+    pub(crate) fn perform(&mut self, now: Now, request: DeferredRequest) {
         match request {
             DeferredRequest::AclFile { conn, save } => self.acl_file(conn, save),
             DeferredRequest::AbortShutdown => self.abort_shutdown(),
@@ -595,7 +574,7 @@ impl Engine {
     }
 
     /// Turns the append-only file on or off, as configured; while data is loaded, that waits for the end.
-    fn apply_append_only(&mut self) {
+    pub(crate) fn apply_append_only(&mut self) {
         let parts = &mut self.parts;
         let wanted = parts.config.appendonly;
         if wanted != parts.persistence.settings().append_only && !parts.is(Conditions::LOADING) {
@@ -615,7 +594,7 @@ impl Engine {
             if let (Some(_), Some(change)) = (&refused, self.parts.pending.config_changes.front()) {
                 self.config_files.on_refusal(change, &self.parts.config);
             }
-            crate::command::reconfigured(&mut self.parts, refused);
+            crate::features::config::commands::reconfigured(&mut self.parts, refused);
             let parts = &mut self.parts;
             // A client waits for the first base, so that begins now, and not at the next tick.
             if !parts.pending.awaiting_first_base.is_empty() && !parts.is(Conditions::LOADING) {
@@ -704,7 +683,7 @@ impl Engine {
             self.remove_client(conn);
             self.parts.pending.outbox.push_back(Effect::Close { conn });
         } else if session.must_read_first {
-            crate::exec::reply_memory::resume_if_read(&mut self.parts, conn);
+            crate::features::memory::reply_memory::resume_if_read(&mut self.parts, conn);
         }
     }
 
@@ -733,7 +712,7 @@ impl Engine {
     /// # Panics
     /// An invariant does not hold.
     pub fn quick_invariants(&self) {
-        crate::exec::invariants::check(&self.parts);
+        crate::executor::invariants::check(&self.parts);
     }
 
     /// Checks all internal invariants: O(n), for tests and the simulator.

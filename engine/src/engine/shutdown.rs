@@ -6,9 +6,9 @@ use alloc::format;
 use super::Engine;
 use crate::client::Blocked;
 use crate::config::ShutdownFlags;
-use crate::exec::parts::Conditions;
+use crate::executor::server_state::Conditions;
 use crate::face::{Effect, LogLevel, Now, Status};
-use crate::moves::retirement;
+use crate::features::slot_moves::retirement;
 use crate::persistence::FlushState;
 
 const NO_FIRST_BASE: &str = "Writing initial AOF, can't exit.";
@@ -30,7 +30,7 @@ pub(crate) enum Stage {
 
 /// Who has asked for a shutdown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Asker {
+pub(crate) enum Asker {
     /// It gets an error if the server cannot exit now.
     Client,
     /// Its sender hears of no error and does not ask again.
@@ -100,7 +100,7 @@ impl Engine {
     }
 
     /// Begins a shutdown.
-    pub(super) fn shut_down(&mut self, now: Now, options: ShutdownFlags, asker: Asker) {
+    pub(crate) fn shut_down(&mut self, now: Now, options: ShutdownFlags, asker: Asker) {
         if self.parts.sentinel.is_some() {
             return self.shut_down_sentinel();
         }
@@ -184,7 +184,7 @@ impl Engine {
     }
 
     /// Whether a shutdown is in progress that has no use for a rewrite of the append-only file.
-    pub(super) fn shutdown_forbids_rewrite(&self) -> bool {
+    pub(crate) fn shutdown_forbids_rewrite(&self) -> bool {
         self.shutdown
             .is_some_and(|shutdown| shutdown.stage != Stage::FirstBase)
     }
@@ -235,7 +235,9 @@ impl Engine {
                 if self.parts.persistence.saving() || self.snapshot_under_way() {
                     self.abort_background_save();
                     self.abort_background_rewrite();
-                    self.cancel_snapshot(super::snapshot::Reader::Checkpoint);
+                    self.cancel_snapshot(
+                        crate::features::persistence::driver::snapshot::Reader::Checkpoint,
+                    );
                     return;
                 }
                 if self.begin_save(now, false) {
@@ -291,7 +293,7 @@ impl Engine {
     }
 
     /// Whether the final sync of the files is in progress.
-    pub(super) fn flushing(&self) -> bool {
+    pub(crate) fn flushing(&self) -> bool {
         self.shutdown
             .is_some_and(|shutdown| shutdown.stage == Stage::Flush)
     }
@@ -349,7 +351,7 @@ impl Engine {
     }
 
     /// The final snapshot was written, or failed.
-    pub(super) fn shutdown_saved(&mut self, ok: bool) {
+    pub(crate) fn shutdown_saved(&mut self, ok: bool) {
         let Some(Shutdown {
             options,
             stage: Stage::Saving,

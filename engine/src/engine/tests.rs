@@ -1,54 +1,20 @@
 //! Tests of the whole engine: turns stay short, and long arguments are not copied.
 
-mod acknowledge;
-mod adaptive;
 mod all_types;
-mod bylines;
-mod cache;
-mod cluster_orders;
-mod compression;
-mod files;
-mod first_base;
-mod flush_before_load;
-mod forward;
-mod full_disk;
-mod group_password;
 mod half_closed;
-mod hit_ratios;
-mod incomplete;
-mod key_import;
-mod loading;
-mod long_writes;
-mod memory_limit;
-mod migration;
-mod mixed_moves;
-mod node;
+pub(crate) mod node;
 mod notices;
-mod pair;
-mod propagation;
+pub(crate) mod pair;
 mod renamed;
-mod replica;
-mod rights;
-mod role_changes;
-mod routed_transactions;
-mod saves;
-mod search;
-mod sentinel_start;
-mod series;
 mod signals;
-mod slow_scripts;
-mod snapshots;
-mod split_shards;
-mod time_series;
 
-use alloc::format;
-use alloc::vec;
 use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use super::Engine;
-use super::key_delay::KeyDelay;
 use crate::config::{Config, ProtectedAction};
 use crate::face::{DiskReply, Effect, Input, Now};
+use crate::features::persistence::driver::key_delay::KeyDelay;
 use crate::store::Object;
 use crate::testing::{NOW, after_ms, conn, engine, engine_with, run, run_at};
 
@@ -211,4 +177,3 @@ fn store_adopts_the_buffer_of_a_long_argument() {
     let key = core::str::from_utf8(key).unwrap();
     assert_eq!(long_string(&engine, key), (value.to_vec(), value.len()));
 }
-mod waste;

@@ -1,7 +1,7 @@
 //! When the engine wants to be called again, and why.
 
-use super::key_delay::KeyDelay;
 use super::{Engine, housekeeping};
+use crate::features::persistence::driver::key_delay::KeyDelay;
 
 /// Why a tick is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl Engine {
         let replication = [parts.replication.deadline(), self.hellos.deadline(), relays];
         let replication = replication.into_iter().flatten().min();
         let cluster = parts.cluster.as_ref().map(|cluster| {
-            let at_once = crate::moves::can_continue(parts).then_some(0);
+            let at_once = crate::features::slot_moves::can_continue(parts).then_some(0);
             let others = [at_once, parts.forwarding.deadline()].into_iter().flatten();
             others.fold(cluster.deadline(), u64::min)
         });
@@ -98,7 +98,7 @@ impl Engine {
         let suspended = &self.parts.suspended;
         let scripts = suspended.script_can_continue() || self.parts.scripts.can_continue();
         self.parts.sessions.clients.resuming()
-            || crate::exec::long::steps::can_step(&self.parts)
+            || crate::features::long_commands::steps::can_step(&self.parts)
             || (scripts && !suspended.transfers.suspends_server())
             || suspended.transfers.nested_has_ended()
             || suspended.transaction_rests

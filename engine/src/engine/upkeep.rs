@@ -16,13 +16,15 @@
 //! field expires.
 
 use super::Engine;
-use super::latency_events::UpkeepWork;
-use crate::exec::evict;
-use crate::exec::evict::Room;
-use crate::exec::field_upkeep::expire_fields;
-use crate::exec::parts::{Conditions, Parts};
-use crate::exec::{compression, indexes, own_keys, tracking};
+use crate::executor::field_upkeep::expire_fields;
+use crate::executor::server_state::{Conditions, Parts};
 use crate::face::Now;
+use crate::features::memory::evict::Room;
+use crate::features::memory::{compression, evict};
+use crate::features::modules::indexes;
+use crate::features::monitoring::driver::UpkeepWork;
+use crate::features::replication::own_keys;
+use crate::features::tracking;
 
 /// The base number of items per step: at first, and after steps have left work over for long.
 const BASE_ITEMS_MIN: u64 = 256;
@@ -110,7 +112,7 @@ fn items(done: u64, behind_us: u64) -> usize {
 
 impl Engine {
     /// Runs a step.
-    pub(super) fn upkeep(&mut self, now: Now) {
+    pub(crate) fn upkeep(&mut self, now: Now) {
         let items = self.upkeep.items(now, &self.parts);
         evict::observe(&mut self.parts, now, items);
         let stats = &self.parts.stats;
@@ -119,8 +121,8 @@ impl Engine {
         let left_over = self.expire_keys(now, items)
             | self.expire_fields(now, items)
             | own_keys::expire(&mut self.parts, now, items)
-            | crate::moves::trim_step(&mut self.parts)
-            | crate::memcached_commands::upkeep(&mut self.parts, now)
+            | crate::features::slot_moves::trim_step(&mut self.parts)
+            | crate::features::memcached::upkeep(&mut self.parts, now)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
             | self.keep_up_indexes(now, items)
             | self.compress_values(now)

@@ -1,8 +1,7 @@
 //! Texts that people write: configuration, patterns, and what scripts' libraries read.
 
-use alloc::format;
-use alloc::vec;
 use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use crate::config::{Config, file, rewrite};
 use crate::script::{Event, Finished, Job, KILLED, Kind, Outcome, Vm};
@@ -10,7 +9,7 @@ use crate::value::glob::glob_match;
 
 /// Lines of a configuration file: what they make is, written again, the same.
 pub fn config(data: &[u8]) {
-    let commands = crate::command::catalogue();
+    let commands = crate::commands::catalogue();
     let read = |text: &[u8]| {
         let loader = file::Loader::new(Config::default());
         let mut loader = loader.with_commands(commands.clone());

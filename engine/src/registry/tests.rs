@@ -4,16 +4,16 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-
 use bytes::Bytes;
+use reprise_base::data_type::{AnyValue, Format};
 
 use super::{MODULE_TYPES, MODULES, Module, ModuleType, TYPES};
 use crate::Engine;
-use crate::command::docs;
+use crate::commands::docs;
 use crate::config::{Config, ProtectedAction};
 use crate::data::long::Views;
-use crate::engine::IncomingSnapshot;
-use crate::exec::table::flag;
+use crate::executor::table::flag;
+use crate::features::replication::driver::incoming::IncomingSnapshot;
 use crate::rdb::dump::{self, DumpError, Part, Unpacking};
 use crate::rdb::{self, Encoder, Header, Options, ValueView};
 use crate::resp::write_command;
@@ -22,7 +22,6 @@ use crate::snapshot::examine::Examiner;
 use crate::snapshot::rebuild::CommandWriter;
 use crate::store::{Object, Store};
 use crate::testing::{NOW, conn, engine_with, run};
-use reprise_base::data_type::{AnyValue, Format};
 
 /// A large value takes at least so many steps for any job.
 const STEPS_MIN: usize = 3;
@@ -92,7 +91,7 @@ fn assert_same(here: &Engine, there: &Store, kind: &ModuleType) {
 /// Sends requests; returns the replies, and the number of turns that they took.
 fn ask(e: &mut Engine, requests: &[u8]) -> (Vec<u8>, usize) {
     let (mut reads, mut turns) = (&[(conn(), requests)][..], 0);
-    while !reads.is_empty() || crate::exec::long::steps::can_step(&e.parts) {
+    while !reads.is_empty() || crate::features::long_commands::steps::can_step(&e.parts) {
         let mut turn = e.receive(core::mem::take(&mut reads));
         while turn.step(NOW) {}
         turns += 1;

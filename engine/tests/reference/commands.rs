@@ -2,8 +2,8 @@
 
 use crate::{contents, described, differences, escaped};
 use reprise_engine::acl::Catalogue;
-use reprise_engine::command::docs::{self, Argument, ArgumentKind, DOCS, Doc};
-use reprise_engine::command::{catalogue, sentinel_catalogue};
+use reprise_engine::commands::docs::{self, Argument, ArgumentKind, DOCS, Doc};
+use reprise_engine::commands::{catalogue, sentinel_catalogue};
 
 const INTRODUCTION: &str = "\
 # Commands

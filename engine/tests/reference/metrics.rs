@@ -1,7 +1,7 @@
 //! `metrics.md`, from the table of metrics.
 
 use crate::{contents, described, escaped, header, row};
-use reprise_engine::command::METRICS;
+use reprise_engine::commands::METRICS;
 
 const INTRODUCTION: &str = "\
 # Metrics

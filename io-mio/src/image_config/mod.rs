@@ -73,7 +73,7 @@ fn options(text: &[u8]) -> Result<Vec<String>> {
 /// will say so itself, and end.
 fn is_open(flat: &Flat) -> bool {
     let config = flat.loader.config();
-    let mut acl = Acl::new(reprise_engine::command::catalogue(), false);
+    let mut acl = Acl::new(reprise_engine::commands::catalogue(), false);
     let is_valid = if config.aclfile.is_empty() {
         // Only this user matters, and the others may name the commands of a sentinel.
         let default = config.users.iter().filter(|words| words[0] == DEFAULT);

@@ -25,7 +25,7 @@ use allocator::Allocator;
 use memchr::memmem::Finder;
 use process::Process;
 use reprise_engine::config::Config;
-use reprise_engine::exec::table::Index;
+use reprise_engine::executor::table::Index;
 use reprise_engine::{
     Address, CertificateNames, ConnId, Effect, Engine, Input, Listener, LogLevel, Report, Status,
     Timer,

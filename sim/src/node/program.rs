@@ -68,8 +68,8 @@ pub fn config_text(directives: &[(&'static str, String)]) -> String {
 /// The configuration in a file that the server may rewrite.
 fn config_of_file(defaults: Config, text: &[u8]) -> Config {
     let catalogue = match defaults.sentinel_mode {
-        true => reprise_engine::command::sentinel_catalogue(),
-        false => reprise_engine::command::catalogue(),
+        true => reprise_engine::commands::sentinel_catalogue(),
+        false => reprise_engine::commands::catalogue(),
     };
     let defaults = Config {
         config_file: CONFIG_FILE.into(),

@@ -20,7 +20,7 @@
 //! script even if it has written, like the debugger's `abort`.
 //!
 //! With YES, Redis runs the session in a forked process, whose changes are lost. Instead of a fork, a session here
-//! has its own versions of the keys that its commands write (`engine/src/scripting/rollback.rs`). They replace the real
+//! has its own versions of the keys that its commands write (`engine/src/features/scripting/rollback.rs`). They replace the real
 //! ones only while one of its commands runs, when nobody else can see them. Between commands the server works as if
 //! there were no session: other clients are served, and may change the same keys, expire and save them. At the end
 //! there is nothing to roll back. Only these differences from a fork are intended:

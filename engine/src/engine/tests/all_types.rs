@@ -3,12 +3,12 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use reprise_test_disk::Disk;
 
 use super::node::{Node, config};
-use crate::exec::evict::used;
+use crate::features::memory::evict::used;
 use crate::random::Random;
 use crate::registry::MODULE_TYPES;
-use reprise_test_disk::Disk;
 
 /// The command that adds element number `n` to a key.
 type Grow = fn(&str, usize) -> String;

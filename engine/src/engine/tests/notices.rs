@@ -1,10 +1,10 @@
 //! The store's notices: which clients hear of which writes.
 
 use alloc::format;
+use reprise_test_disk::Disk;
 
 use super::node::{Node, config};
-use super::propagation::live;
-use reprise_test_disk::Disk;
+use crate::features::replication::tests::propagation::live;
 
 /// Commands that prepare the key `k`; a command; and the number of changes that it counts as.
 type Case = (&'static str, &'static str, u64);

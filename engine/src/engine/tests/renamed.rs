@@ -4,12 +4,12 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use reprise_test_disk::{Disk, Loss};
 
 use super::node::{Node, config};
-use super::propagation::{AOF, INCREMENT, LIVES, live, told};
-use super::replica::{asked, payloads, snapshot, synchronised};
-use crate::exec::table::Index;
-use reprise_test_disk::{Disk, Loss};
+use crate::executor::table::Index;
+use crate::features::replication::tests::propagation::{AOF, INCREMENT, LIVES, live, told};
+use crate::features::replication::tests::replica::{asked, payloads, snapshot, synchronised};
 
 /// A configuration in which every command name gets the prefix `z`.
 fn all_renamed() -> String {

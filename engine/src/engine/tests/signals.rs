@@ -1,12 +1,12 @@
 //! A supervisor sends SIGTERM once: the server must exit with its data, whatever it is doing.
 
 use alloc::format;
-
-use super::first_base::{without_base, work};
-use super::node::{Node, client, config, later};
-use super::replica::{asked, payloads, snapshot};
-use crate::face::Input;
 use reprise_test_disk::{Disk, Fault, Loss};
+
+use super::node::{Node, client, config, later};
+use crate::face::Input;
+use crate::features::persistence::tests::first_base::{without_base, work};
+use crate::features::replication::tests::replica::{asked, payloads, snapshot};
 
 fn terminate(node: &mut Node) {
     node.engine

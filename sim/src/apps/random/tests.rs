@@ -6,7 +6,7 @@ use crate::grammar::Grammar;
 use crate::resp::{self, Reply};
 use crate::rng::Rng;
 use reprise_engine::config::Config;
-use reprise_engine::exec::table::{Index, flag};
+use reprise_engine::executor::table::{Index, flag};
 use reprise_engine::{
     Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine, Input,
     Listener, Now,

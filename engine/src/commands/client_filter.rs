@@ -1,0 +1,322 @@
+//! The filters of CLIENT LIST and CLIENT KILL: Redis's, and those of Valkey 9.
+
+use alloc::string::ToString;
+use alloc::vec::Vec;
+
+use crate::acl::UserId;
+use crate::client::{Session, alert};
+use crate::data::error::CommandError;
+use crate::executor::describe::{address, capabilities, write_flags};
+use crate::executor::server_state::Parts;
+use crate::face::{Address, Now};
+use crate::value::number::parse_i64;
+
+/// All letters of a client's flags in Redis and Valkey.
+const FLAGS: &[u8] = b"ABEIMNOPRSTUbcdegiortux";
+
+/// All letters of a client's capabilities.
+const CAPABILITIES: &[u8] = b"r";
+
+/// The client types.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Class {
+    /// Neither of the others.
+    Normal,
+    /// The link to our primary.
+    Primary,
+    /// It has subscriptions.
+    PubSub,
+    /// A replica of this server.
+    Replica,
+}
+
+impl Class {
+    fn parse(word: &[u8]) -> Result<Class, CommandError> {
+        match word.to_ascii_lowercase().as_slice() {
+            b"normal" => Ok(Class::Normal),
+            b"slave" | b"replica" => Ok(Class::Replica),
+            b"pubsub" => Ok(Class::PubSub),
+            b"master" | b"primary" => Ok(Class::Primary),
+            _ => Err(CommandError::showing(&[
+                b"ERR Unknown client type '",
+                word,
+                b"'",
+            ])),
+        }
+    }
+
+    fn of(session: &Session) -> Class {
+        if session.is_primary() {
+            Class::Primary
+        } else if session.is(alert::REPLICA) {
+            Class::Replica
+        } else if session.is(alert::SUBSCRIBED) {
+            Class::PubSub
+        } else {
+            Class::Normal
+        }
+    }
+}
+
+/// Properties that a client can have. Those that are not set do not matter.
+#[derive(Debug, Default)]
+struct Properties<'a> {
+    addr: Option<&'a [u8]>,
+    capa: Option<&'a [u8]>,
+    class: Option<Class>,
+    db: Option<usize>,
+    flags: Option<&'a [u8]>,
+    /// One of these; none if it does not matter.
+    ids: Vec<i64>,
+    ip: Option<&'a [u8]>,
+    laddr: Option<&'a [u8]>,
+    lib_name: Option<&'a [u8]>,
+    lib_ver: Option<&'a [u8]>,
+    name: Option<&'a [u8]>,
+    user: Option<UserId>,
+}
+
+impl Properties<'_> {
+    /// For each property that is set, whether the client has it.
+    fn compare(&self, parts: &Parts, client: &Session) -> impl Iterator<Item = bool> {
+        let is = |wanted: Option<&[u8]>, text: &dyn Fn() -> Vec<u8>| wanted.map(|w| *w == text());
+        // (An empty name is none, which nobody can ask for.)
+        let named = |wanted: Option<&[u8]>, name: &[u8]| wanted.map(|w| !w.is_empty() && w == name);
+        let has_all = |wanted: Option<&[u8]>, letters: &dyn Fn() -> Vec<u8>| {
+            let wanted = wanted?;
+            let letters = letters();
+            Some(wanted.iter().all(|letter| letters.contains(letter)))
+        };
+        let flags = || {
+            let mut letters = Vec::new();
+            write_flags(&mut letters, parts, client);
+            letters
+        };
+        let ip = || match &client.peer {
+            Address::Ip(socket) => socket.ip().to_string().into_bytes(),
+            Address::Unix(path) => path.as_bytes().to_vec(),
+        };
+        [
+            is(self.addr, &|| address(&client.peer).into_bytes()),
+            has_all(self.capa, &|| capabilities(client).to_vec()),
+            self.class.map(|class| class == Class::of(client)),
+            self.db.map(|db| db == client.db),
+            has_all(self.flags, &flags),
+            (!self.ids.is_empty()).then(|| self.ids.contains(&(client.id as i64))),
+            is(self.ip, &ip),
+            is(self.laddr, &|| address(&client.local).into_bytes()),
+            named(self.lib_name, &client.lib_name),
+            named(self.lib_ver, &client.lib_ver),
+            named(self.name, &client.name),
+            (self.user).map(|user| user == client.user && !client.is_primary()),
+        ]
+        .into_iter()
+        .flatten()
+    }
+}
+
+/// Which clients CLIENT LIST or CLIENT KILL selects.
+#[derive(Debug, Default)]
+pub struct Filter<'a> {
+    /// They have all of these properties.
+    has: Properties<'a>,
+    /// They have none of these: `NOT-…`.
+    lacks: Properties<'a>,
+    /// They have been idle for at least so many seconds.
+    idle_s: i64,
+    /// They connected at least so many seconds ago.
+    max_age_s: i64,
+    /// They are not the client that runs the command.
+    pub skip_self: bool,
+}
+
+impl<'a> Filter<'a> {
+    /// The filter of `CLIENT KILL addr`.
+    pub fn by_address(addr: &'a [u8]) -> Filter<'a> {
+        let mut filter = Filter::default();
+        filter.has.addr = Some(addr);
+        filter
+    }
+
+    /// Parses the options of CLIENT KILL, or if not `kills`, of CLIENT LIST.
+    ///
+    /// # Errors
+    /// An option or its value is invalid.
+    pub fn parse(
+        parts: &Parts,
+        args: &[&'a [u8]],
+        kills: bool,
+    ) -> Result<Filter<'a>, CommandError> {
+        let mut filter = Filter {
+            skip_self: kills,
+            ..Filter::default()
+        };
+        let mut rest = args;
+        let mut after_ids = false;
+        while let [option, more @ ..] = rest {
+            let option = option.to_ascii_lowercase();
+            let is_option = filter.parse_option(parts, &option, more, kills)?;
+            rest = match is_option {
+                Some(rest) => rest,
+                None if after_ids && !kills => return Err(INVALID_ID),
+                None => return Err(CommandError::SYNTAX),
+            };
+            after_ids = option.ends_with(b"id");
+        }
+        Ok(filter)
+    }
+
+    /// Parses one option, given in lower case. Returns the words after its value; `None` if there is no such option, or
+    /// no value.
+    fn parse_option<'b>(
+        &mut self,
+        parts: &Parts,
+        option: &[u8],
+        words: &'b [&'a [u8]],
+        kills: bool,
+    ) -> Result<Option<&'b [&'a [u8]]>, CommandError> {
+        let [value, rest @ ..] = words else {
+            return Ok(None);
+        };
+        match option {
+            b"idle" => self.idle_s = seconds(value, "idle")?,
+            b"maxage" => self.max_age_s = seconds(value, "maxage")?,
+            b"skipme" if value.eq_ignore_ascii_case(b"yes") => self.skip_self = true,
+            b"skipme" if value.eq_ignore_ascii_case(b"no") => self.skip_self = false,
+            _ => {
+                let (properties, name) = match option.strip_prefix(b"not-") {
+                    Some(name) => (&mut self.lacks, name),
+                    None => (&mut self.has, option),
+                };
+                if name == b"id" {
+                    return parse_ids(&mut properties.ids, words, kills).map(Some);
+                }
+                if !properties.parse(parts, name, option, value)? {
+                    return Ok(None);
+                }
+            }
+        }
+        Ok(Some(rest))
+    }
+
+    /// Whether a client is selected, apart from [`Filter::skip_self`].
+    pub fn matches(&self, parts: &Parts, client: &Session, now: Now) -> bool {
+        let seconds = |since_ms: u64| (now.mono_ms().saturating_sub(since_ms) / 1000) as i64;
+        seconds(client.since_ms) >= self.max_age_s
+            && seconds(client.active_ms) >= self.idle_s
+            && self.has.compare(parts, client).all(|has| has)
+            && !self.lacks.compare(parts, client).any(|has| has)
+    }
+
+    /// The IDs that were asked for, in this order; empty if any will do.
+    pub fn ids(&self) -> &[i64] {
+        &self.has.ids
+    }
+}
+
+const INVALID_ID: CommandError = CommandError::fixed("ERR Invalid client ID");
+
+/// Parses one or more client IDs; returns the words after them. CLIENT LIST accepts impossible IDs, which nobody has.
+fn parse_ids<'a, 'b>(
+    ids: &mut Vec<i64>,
+    words: &'b [&'a [u8]],
+    kills: bool,
+) -> Result<&'b [&'a [u8]], CommandError> {
+    let parsed = words.iter().map_while(|word| parse_i64(word));
+    let before = ids.len();
+    ids.extend(parsed);
+    let added = &ids[before..];
+    if kills && (added.is_empty() || added.iter().any(|id| *id <= 0)) {
+        return Err(CommandError::fixed(
+            "ERR client-id should be greater than 0",
+        ));
+    }
+    if added.is_empty() {
+        return Err(INVALID_ID);
+    }
+    Ok(&words[added.len()..])
+}
+
+fn seconds(value: &[u8], name: &str) -> Result<i64, CommandError> {
+    let seconds = parse_i64(value).ok_or_else(|| not_an_integer(name.as_bytes()))?;
+    if seconds <= 0 {
+        return Err(CommandError::text(alloc::format!(
+            "ERR {name} should be greater than 0"
+        )));
+    }
+    Ok(seconds)
+}
+
+fn not_an_integer(name: &[u8]) -> CommandError {
+    CommandError::showing(&[b"ERR ", name, b" is not an integer or out of range"])
+}
+
+/// Checks that a filter consists of known letters. `what` they are, and the filter's `option`, are for the error.
+fn letters<'a>(
+    value: &'a [u8],
+    known: &[u8],
+    what: &[u8],
+    option: &[u8],
+) -> Result<&'a [u8], CommandError> {
+    if value.iter().all(|letter| known.contains(letter)) {
+        return Ok(value);
+    }
+    let filter = match option.starts_with(b"not-") {
+        true => option.to_ascii_uppercase(),
+        false => b"provided".to_vec(),
+    };
+    Err(CommandError::showing(&[
+        b"ERR Unknown ",
+        what,
+        b" found in the ",
+        &filter,
+        b" filter: ",
+        value,
+    ]))
+}
+
+impl<'a> Properties<'a> {
+    /// Sets a property by its name; `option` is the whole word, perhaps with `not-`. False if there is no such
+    /// property.
+    fn parse(
+        &mut self,
+        parts: &Parts,
+        name: &[u8],
+        option: &[u8],
+        value: &'a [u8],
+    ) -> Result<bool, CommandError> {
+        match name {
+            b"addr" => self.addr = Some(value),
+            b"capa" => self.capa = Some(letters(value, CAPABILITIES, b"capa", option)?),
+            b"db" => self.db = Some(database(parts, value, option)?),
+            b"flags" => self.flags = Some(letters(value, FLAGS, b"flags", option)?),
+            b"ip" => self.ip = Some(value),
+            b"laddr" => self.laddr = Some(value),
+            b"lib-name" => self.lib_name = Some(value),
+            b"lib-ver" => self.lib_ver = Some(value),
+            b"name" => self.name = Some(value),
+            b"type" => self.class = Some(Class::parse(value)?),
+            b"user" => {
+                let user = parts.acl.find(value);
+                self.user =
+                    Some(user.ok_or_else(|| {
+                        CommandError::showing(&[b"ERR No such user '", value, b"'"])
+                    })?);
+            }
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+}
+
+fn database(parts: &Parts, value: &[u8], option: &[u8]) -> Result<usize, CommandError> {
+    let db = parse_i64(value).ok_or_else(|| not_an_integer(&option.to_ascii_uppercase()))?;
+    let count = parts.keyspace.store.databases().len();
+    let db = usize::try_from(db).ok().filter(|&db| db < count);
+    db.ok_or_else(|| {
+        CommandError::text(alloc::format!(
+            "ERR DB number should be between 0 and {}",
+            count - 1
+        ))
+    })
+}

@@ -1,0 +1,149 @@
+//! Server-wide conditions as bits: if none is set, a command needs a single comparison to skip all checks.
+
+use super::server_state::Parts;
+use crate::config::AppendFsync;
+
+bitflags::bitflags! {
+    /// Conditions that commands may have to respect. Usually none is set.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub struct Conditions: u32 {
+        /// Data is being loaded.
+        const LOADING = 1;
+        /// `maxmemory` is set.
+        const MAXMEMORY = 1 << 1;
+        /// We are a replica.
+        const REPLICA = 1 << 2;
+        /// Cluster mode.
+        const CLUSTER = 1 << 3;
+        /// `min-replicas-to-write` or `min-replicas-to-ack` is set.
+        const MIN_REPLICAS = 1 << 4;
+        /// Writes to disk fail.
+        const DISK_ERROR = 1 << 5;
+        /// Commands wait (CLIENT PAUSE, a coordinated failover).
+        const PAUSED = 1 << 6;
+        /// `appendfsync always`: replies wait until the journal is durable.
+        const STRICT = 1 << 7;
+        /// We are a replica whose link to its primary is down.
+        const STALE = 1 << 8;
+        /// A script is suspended between two of its steps, or a transaction waits.
+        const SCRIPT = 1 << 9;
+        /// MIGRATE is in progress: writes to its keys wait.
+        const MIGRATING = 1 << 10;
+        /// The tracking table has more keys than `tracking-table-max-keys`.
+        const TRACKING_FULL = 1 << 11;
+        /// `import-mode` is on: this server does not expire keys.
+        const IMPORT = 1 << 12;
+        /// A debugged script whose changes are rolled back is executing commands: see [`crate::script`]'s debugger.
+        const REHEARSAL = 1 << 13;
+        /// `min-replicas-to-ack`: replies wait until replicas have acknowledged the journal.
+        const ACKNOWLEDGED = 1 << 14;
+        /// Replies wait for something.
+        const HELD_REPLIES = Self::APPEND_ONLY.bits() | Self::STRICT.bits() | Self::ACKNOWLEDGED.bits();
+        /// Commands are checked for whether a cluster could execute them (`cluster-compatibility-sample-ratio`).
+        const COMPATIBILITY = 1 << 15;
+        /// Our data was deleted to make room for the primary's snapshot, which is still arriving.
+        const AWAITS_DATA = 1 << 16;
+        /// A long write is being prepared: writes to its sources wait.
+        const PREPARING = 1 << 17;
+        /// We were promoted while the append-only file begins anew for another history, and has no base yet. A write would be
+        /// in no file, so it waits.
+        const NO_BASE = 1 << 18;
+        /// `appendonly yes`: replies wait until the journal is written to the file.
+        const APPEND_ONLY = 1 << 19;
+        /// We are in a group, and not its leader with a lease.
+        const NOT_SERVING = 1 << 20;
+        /// In a group: a script or transaction has let a turn end before it has, so commands may have to wait.
+        const RESTING = 1 << 21;
+        /// We are a replica that is writing the data of a full synchronisation to its files: a promotion waits.
+        const UNSAVED = 1 << 22;
+        /// Writes wait until the disk, a snapshot or a long command has let go of memory: see `features/memory/driver/backpressure.rs`.
+        const BACKPRESSURE = 1 << 23;
+        /// This server is a sentinel.
+        const SENTINEL = 1 << 25;
+        /// Writes to some keys wait.
+        const LOCKS = Self::MIGRATING.bits() | Self::PREPARING.bits();
+    }
+}
+
+impl Parts {
+    /// Whether one of these conditions holds.
+    #[inline]
+    pub fn is(&self, condition: Conditions) -> bool {
+        self.conditions.intersects(condition)
+    }
+
+    /// Whether replies wait for other servers while this one is a primary.
+    #[inline]
+    pub(crate) fn replies_need_replicas(&self) -> bool {
+        self.config.min_replicas_to_ack > 0 || self.replication.group().is_active()
+    }
+
+    /// Sets or clears a condition.
+    pub fn set(&mut self, condition: Conditions, on: bool) {
+        self.conditions.set(condition, on);
+    }
+
+    /// Updates the conditions that follow from other state. Called after each turn; call it earlier if the next
+    /// command of the same turn must see a change.
+    pub fn update_conditions(&mut self) {
+        let waits_for_files = self.conditions & (Conditions::NO_BASE | Conditions::UNSAVED);
+        let was_replica = self.is(Conditions::REPLICA);
+        for (condition, holds) in self.derived_conditions() {
+            self.set(condition, holds);
+        }
+        if was_replica && !self.is(Conditions::REPLICA | Conditions::LOADING) {
+            // Writes may come from now on. Whether the journal has a reader is known only at the end of the turn.
+            self.keyspace.effects.wanted = true;
+        }
+        if !self.conditions.contains(waits_for_files) {
+            self.retry_waiting_commands();
+        }
+    }
+
+    /// The conditions that follow from other state, and whether each holds now.
+    pub(super) fn derived_conditions(&self) -> [(Conditions, bool); 17] {
+        let (config, replication) = (&self.config, &self.replication);
+        let tracking = &self.keyspace.watches.tracking;
+        let strict = config.appendonly && config.appendfsync == AppendFsync::Always;
+        let follows = replication.following();
+        let disk_fails = self.persistence.write_gate().is_some();
+        let has_no_base = self.persistence.writes_first_base() && self.persistence.was_rebased();
+        [
+            (Conditions::CLUSTER, config.cluster_enabled),
+            (
+                Conditions::MAXMEMORY,
+                config.maxmemory > 0 || self.pool.has_refusals(),
+            ),
+            (
+                Conditions::MIN_REPLICAS,
+                config.min_replicas_to_write > 0 || config.min_replicas_to_ack > 0,
+            ),
+            (
+                Conditions::ACKNOWLEDGED,
+                self.replies_need_replicas() && !follows,
+            ),
+            (
+                Conditions::COMPATIBILITY,
+                config.cluster_compatibility_sample_ratio > 0 && !config.cluster_enabled,
+            ),
+            (Conditions::IMPORT, config.import_mode),
+            (Conditions::APPEND_ONLY, config.appendonly),
+            (Conditions::STRICT, strict),
+            (Conditions::REPLICA, follows),
+            (Conditions::AWAITS_DATA, replication.loads_without_data()),
+            (Conditions::STALE, follows && !replication.link_up()),
+            (Conditions::DISK_ERROR, disk_fails),
+            (Conditions::NO_BASE, has_no_base && !follows && !disk_fails),
+            (
+                Conditions::UNSAVED,
+                replication.is_unsaved() && !self.persistence.fails_to_save(),
+            ),
+            (Conditions::MIGRATING, !self.suspended.transfers.is_empty()),
+            (Conditions::PREPARING, self.long.is_preparing()),
+            (
+                Conditions::TRACKING_FULL,
+                tracking.exceeds(config.tracking_table_max_keys),
+            ),
+        ]
+    }
+}

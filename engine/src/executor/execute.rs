@@ -1,0 +1,556 @@
+//! Executes a command: resolves its name, checks the gates, runs or queues it, journals and counts it.
+
+use alloc::boxed::Box;
+
+use super::gates::Verdict;
+pub use super::replies::cut_talking_replica;
+use super::replies::{after_reply, finish_refusal};
+pub use super::request::{Request, resolve};
+use super::request::{find, wrong_arity};
+use super::server_state::{Conditions, Parts, Server};
+use super::state::transaction::Transaction;
+use super::table::{Command, Handler, Properties, flag};
+use super::{blocking, gates, propagated, request, transaction};
+use crate::client::{Blocked, Multi, Queued, Session, alert};
+use crate::data::allowance::NO_MEMORY;
+use crate::data::context::Data;
+use crate::data::error::{CommandError, Outcome};
+use crate::data::long::Work;
+use crate::data::stats::Stats;
+use crate::data::waiting::keep;
+use crate::face::Now;
+use crate::features::memory::{evict, reply_memory};
+use crate::features::monitoring::monitor;
+use crate::features::recording::authors;
+use crate::features::replication::own_keys;
+use crate::features::{long_commands, tracking};
+use crate::replication::to_acknowledge;
+use crate::resp::{Arg, word_positions};
+
+/// How a request has fared at the gates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Gated {
+    /// It was executed or queued.
+    Passed,
+    /// It was refused, or its session waits.
+    Stopped,
+    /// Nothing was done: the caller has to forward the command with this number. Never that of a trusted session.
+    Forward(usize),
+}
+
+/// Executes, queues or refuses a client's request. If the server is paused, blocks the session ([`Blocked::Paused`])
+/// instead: then keep the request and process it again later.
+#[inline(never)]
+pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
+    process_inlined(parts, session, now, request)
+}
+
+/// [`process`] for the loop over a pipeline.
+#[inline(always)]
+pub(crate) fn process_inlined(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) -> Gated {
+    let gated = match session.is(alert::ASKING | alert::REPLICA) {
+        true => process_rare(parts, session, now, request),
+        false => process_one(parts, session, now, request),
+    };
+    after_request(parts, session, now, &request);
+    gated
+}
+
+/// After any request: does what client-side caching needs.
+#[inline(always)]
+pub(crate) fn after_request(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: &Request<'_>,
+) {
+    if parts.keyspace.watches.tracking.is_on() {
+        tracking::end_caching(session, request.command.map(|(_, command)| command));
+        if parts.keyspace.watches.tracking.any_due() {
+            tracking::deliver(parts, Some(session), now);
+        }
+    }
+}
+
+#[cold]
+#[inline(never)]
+fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
+    let start = session.out.position();
+    let gated = process_one(parts, session, now, request);
+    if session.is(alert::REPLICA) {
+        cut_talking_replica(parts, session, now, start);
+    }
+    // ASKING holds for one command, or for one transaction.
+    let again = request
+        .command
+        .is_some_and(|(_, c)| c.has(Properties::ASKS));
+    let kept = session.blocked.as_deref() == Some(&Blocked::Paused);
+    if !session.is(alert::MULTI) && !again && !kept {
+        session.set(alert::ASKING, false);
+    }
+    gated
+}
+
+#[inline(always)]
+fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
+    session.active_ms = now.mono_ms();
+    let start = session.out.position();
+    let (number, command) = match resolve(request.args, request.command) {
+        Ok(found) => found,
+        Err(error) => {
+            if request.command.is_none() && super::http::is_http_request(request.args[0]) {
+                super::http::close_http(parts, session, now);
+                return Gated::Stopped;
+            }
+            let named = request.command.and_then(|_| find(parts, request.args));
+            session.last_command = named.map(|(number, _)| number as u16);
+            reject(parts, session, start, named, error);
+            return Gated::Stopped;
+        }
+    };
+    session.last_command = Some(number as u16);
+    match gates::check(parts, session, now, (number, command), &request) {
+        Verdict::Pass => {}
+        verdict => return stop(parts, session, (number, command), start, verdict),
+    }
+    if session.is(alert::MULTI) && !command.is(flag::UNQUEUED) {
+        let flags = request::effective_flags(parts, command, request.args);
+        queue(session, number, flags, &request);
+    } else if session.is(alert::MULTI) && begin_exec(parts, session, now, &request, start) {
+        return Gated::Passed;
+    } else {
+        call(parts, session, now, number, command, &request);
+    }
+    after_command(parts, session, now, start);
+    Gated::Passed
+}
+
+/// Refuses a command, or lets its session wait, as the gates have said.
+#[cold]
+fn stop(
+    parts: &mut Parts,
+    session: &mut Session,
+    (number, command): (usize, &'static Command),
+    start: u64,
+    verdict: Verdict,
+) -> Gated {
+    match verdict {
+        Verdict::Pass => return Gated::Passed,
+        Verdict::Later => parts.sessions.wait_for_pause(session),
+        Verdict::Forward => return Gated::Forward(number),
+        Verdict::Redirect(error) if command.is(flag::EXEC) => {
+            parts.stats.commands[number].rejected += 1;
+            discard(parts, session);
+            reject(parts, session, start, None, error);
+        }
+        Verdict::Redirect(error) | Verdict::Refuse(error) => {
+            reject(parts, session, start, Some((number, command)), error);
+        }
+    }
+    Gated::Stopped
+}
+
+/// After a command: releases its reply, and sends messages, and replies to clients that were blocked on its keys.
+#[inline(always)]
+pub(crate) fn after_command(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
+    after_reply(parts, session, now, start);
+    if parts.keyspace.watches.waits.any_ready() {
+        blocking::serve(parts, now);
+    }
+}
+
+/// Whether the command is an EXEC whose transaction now begins to run step by step: see [`Transaction`].
+/// Transactions from a file or a link run at once, since their commands need not be timed.
+#[inline(never)]
+fn begin_exec(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: &Request<'_>,
+    start: u64,
+) -> bool {
+    let exec = request.command.filter(|(_, c)| c.is(flag::EXEC));
+    exec.filter(|_| !session.is(alert::TRUSTED | alert::REPLICA))
+        .is_some_and(|(number, _)| {
+            transaction::begin(parts, session, now, (number, request.args[0]), start)
+        })
+}
+
+/// Ends a transaction after its last command, and counts EXEC.
+pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Transaction) {
+    let (since, number, start) = (ended.since, ended.exec, ended.start);
+    if ended.interrupted {
+        session.out.go_on();
+        // (Otherwise the turn measures the time.)
+        let micros = now.mono_us.saturating_sub(since.mono_us);
+        parts.stats.commands[number].micros += micros;
+    }
+    let command = parts.index.all()[number];
+    let word = transaction::end(ended, parts, session);
+    crate::features::replication::demotion::after_transaction(parts, session, now);
+    count(&mut parts.stats, session, number);
+    if !parts.sessions.monitors.is_empty() {
+        monitor::show(parts, session, since, command, &[&word]);
+    }
+    // (Commands that were blocked on keys see the current time.)
+    after_command(parts, session, now, start);
+    crate::features::config::confirmation::end_exec(parts, session, start);
+    session.set(alert::ASKING, false);
+    if parts.keyspace.watches.tracking.is_on() {
+        tracking::end_caching(session, Some(command));
+    }
+}
+
+#[inline(never)]
+fn queue(session: &mut Session, number: usize, flags: u32, request: &Request<'_>) {
+    let multi = session
+        .multi
+        .get_or_insert_with(|| Box::new(Multi::default()));
+    let (kept, args): (Box<[u8]>, Box<[Arg]>) = match request.raw {
+        Some(raw) => (raw.into(), word_positions(request.args).collect()),
+        None => keep(request.args),
+    };
+    debug_assert!((args.iter().map(|arg| arg.of(&kept))).eq(request.args.iter().copied()));
+    multi.word_bytes += args
+        .iter()
+        .map(|a| (a.end - a.start) as usize)
+        .sum::<usize>();
+    multi.queue_bytes += kept.len() + size_of::<Queued>() + args.len() * size_of::<Arg>();
+    multi.queue.push(Queued {
+        number: number as u16,
+        request: kept,
+        args,
+    });
+    multi.flags |= flags;
+    multi.lacking |= !flags;
+    session.out.raw(b"+QUEUED\r\n");
+}
+
+/// Replies with an error instead of executing the command; in MULTI, EXEC will then fail.
+pub fn reject(
+    parts: &mut Parts,
+    session: &mut Session,
+    start: u64,
+    command: Option<(usize, &'static Command)>,
+    error: CommandError,
+) {
+    propagated::note_error(parts, session, command.map(|(_, command)| command), &error);
+    if let Some(multi) = &mut session.multi {
+        multi.aborted = true;
+    }
+    if let Some((number, command)) = command {
+        parts.stats.commands[number].rejected += 1;
+        // A node that forwards a transaction has sent the rest already, which must not run as single commands.
+        if command.has(Properties::BEGINS_TRANSACTION) && session.forwards == Some(false) {
+            session.set(alert::CLOSING, true);
+        }
+        // An EXEC that is refused discards its transaction.
+        if command.is(flag::EXEC) {
+            let error = CommandError::showing(&[
+                b"EXECABORT Transaction discarded because of: ",
+                error.0.strip_prefix(b"ERR ").unwrap_or(&error.0),
+            ]);
+            discard(parts, session);
+            parts.stats.error(&error.0);
+            session.out.error(&error.0);
+            return finish_refusal(parts, session, start);
+        }
+    }
+    parts.stats.error(&error.0);
+    session.out.error(&error.0);
+    finish_refusal(parts, session, start);
+    // ASK shows that a key is not here. The client may create it elsewhere, so no failover may bring it back.
+    if parts.is(Conditions::ACKNOWLEDGED) && error.0.starts_with(b"ASK ") {
+        let offset = to_acknowledge(&parts.keyspace.journal);
+        session.out.hold(start, offset);
+        parts.sessions.clients.hold(session.conn, offset);
+    }
+}
+
+/// Discards a transaction, and unwatches all keys.
+pub fn discard(parts: &mut Parts, session: &mut Session) {
+    session.multi = None;
+    session.set(alert::MULTI, false);
+    unwatch(parts, session);
+}
+
+/// Unwatches all keys. True if none of them has changed.
+pub fn unwatch(parts: &mut Parts, session: &mut Session) -> bool {
+    parts.forwarding.unwatch(&mut parts.calls, session.conn);
+    if session.watched.is_empty() {
+        return true;
+    }
+    let mut unchanged = true;
+    for watched in session.watched.drain(..) {
+        // Every key must be unwatched, also after one that has changed.
+        unchanged &= parts.keyspace.watches.unwatch(&watched);
+    }
+    session.watched_bytes = 0;
+    parts.keyspace.watches.count_watcher(false);
+    unchanged
+}
+
+/// Executes a command without checking the gates; journals and counts it.
+#[inline(always)]
+pub fn call(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    number: usize,
+    command: &'static Command,
+    request: &Request<'_>,
+) {
+    parts.process.current = Some((session.id, session.conn, command.name));
+    let start = session.out.position();
+    execute(parts, session, now, number, command, request);
+    if parts.keyspace.long.begun.is_some()
+        && !(reply_memory::admit_long_read(parts, session, now, (number, start))
+            && long_commands::begin(parts, session, number, request.args))
+    {
+        return;
+    }
+    after_call(parts, session, now, (number, command), request.args);
+}
+
+/// Counts a command and shows it to monitors; blocks its session if it has not ended.
+#[inline(always)]
+fn after_call(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (number, command): (usize, &'static Command),
+    args: &[&[u8]],
+) {
+    match parts.running.waiting {
+        // (A command that waits is counted when it ends.)
+        Some(_) => blocking::begin(parts, session, number, args),
+        None => count(&mut parts.stats, session, number),
+    }
+    if !parts.sessions.monitors.is_empty() && !session.is(alert::TRUSTED) {
+        monitor::show(parts, session, now, command, args);
+    }
+}
+
+/// Like [`call`], but runs `body` in place of the command's handler. Only the effects that it names are journalled.
+pub(crate) fn call_in_place(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: &Request<'_>,
+    body: impl FnOnce(&mut Data<'_>),
+) {
+    let Some((number, command)) = request.command else {
+        return;
+    };
+    session.last_command = Some(number as u16);
+    parts.process.current = Some((session.id, session.conn, command.name));
+    with_effects(
+        parts,
+        session,
+        now,
+        (number, command),
+        request,
+        |parts, session| {
+            parts.keyspace.effects.nothing();
+            body(&mut parts.data(session, now, request.first_hash));
+            Ok(())
+        },
+    );
+    count(&mut parts.stats, session, number);
+    if !parts.sessions.monitors.is_empty() {
+        monitor::show(parts, session, now, command, request.args);
+    }
+}
+
+/// Counts a call of a command: afterwards, since INFO does not count itself.
+#[inline]
+pub(crate) fn count(stats: &mut Stats, session: &mut Session, number: usize) {
+    session.commands += 1;
+    stats.commands[number].calls += 1;
+    stats.processed += 1;
+}
+
+/// Like [`call`], but does not count the command, nor block the session if it has to wait.
+#[inline(always)]
+pub(crate) fn execute(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    number: usize,
+    command: &'static Command,
+    request: &Request<'_>,
+) {
+    if parts.index.is_renamed(command, request.args[0]) {
+        return execute_renamed(parts, session, now, number, command, request);
+    }
+    with_effects(
+        parts,
+        session,
+        now,
+        (number, command),
+        request,
+        #[inline(always)]
+        |parts, session| {
+            if reply_memory::needs_limit(command, request.args) && parts.is(Conditions::MAXMEMORY) {
+                // (A copy, so that the request itself can stay in registers.)
+                return run_handler_limited(parts, session, now, command, &{ *request });
+            }
+            run_handler(parts, session, now, command, request)
+        },
+    );
+}
+
+#[inline(always)]
+fn run_handler(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Outcome {
+    match command.handler {
+        Handler::Data(handler) => handler(
+            &mut parts.data(session, now, request.first_hash),
+            request.args,
+        ),
+        Handler::Server(handler) => handler(
+            &mut Server {
+                now,
+                parts,
+                session,
+            },
+            request.args,
+        ),
+        Handler::Container => Err(wrong_arity(command)),
+    }
+}
+
+#[inline(never)]
+fn run_handler_limited(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Outcome {
+    let run = |parts: &mut Parts, session: &mut Session| {
+        run_handler(parts, session, now, command, request)
+    };
+    reply_memory::run_limited(parts, session, now, (command, request.args), run)
+}
+
+/// Runs a command's handler; replies with its error, and journals and tracks what it did.
+#[inline(always)]
+fn with_effects(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (number, command): (usize, &'static Command),
+    request: &Request<'_>,
+    handler: impl FnOnce(&mut Parts, &mut Session) -> Result<(), CommandError>,
+) {
+    let start = session.out.position();
+    parts.keyspace.effects.begin();
+    let db = session.db;
+    // (If a command of a script turns tracking on, the script's own reads are not remembered.)
+    let tracks = parts.keyspace.watches.tracking.is_on();
+    let before = match tracks {
+        true => parts.keyspace.watches.tracking.set_current(session.id),
+        false => 0,
+    };
+    let outcome = handler(parts, session);
+    let called = (number, command);
+    after_handler(parts, session, now, called, request, (start, db), outcome);
+    if tracks {
+        parts.keyspace.watches.tracking.set_current(before);
+        tracking::remember(parts, session, command, request.args);
+    }
+}
+
+/// Replies with a handler's error, and passes on what it did. Its reply begins at `start`, and it began in the database `db`.
+#[inline(always)]
+fn after_handler(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (number, command): (usize, &'static Command),
+    request: &Request<'_>,
+    (start, db): (u64, usize),
+    outcome: Outcome,
+) {
+    if let Err(error) = outcome {
+        session.out.truncate(start);
+        if !waits_for_eviction(parts, session, now, command, &error) {
+            parts.stats.commands[number].failed += 1;
+            propagated::note_error(parts, session, Some(command), &error);
+            parts.stats.error(&error.0);
+            session.out.error(&error.0);
+        }
+    }
+    parts.keyspace.deliver_notices();
+    parts.keyspace.store.unload();
+    if parts.keyspace.effects.bylines.is_some() {
+        authors::before_end(parts, session, command.name, command.may_write());
+    }
+    (parts.keyspace).end_command(db, command.may_write(), request.args, request.raw);
+    // (Also for reads: a WAIT after them waits until replicas have what they returned.)
+    session.last_offset = parts.keyspace.journal.end();
+    if parts.keyspace.effects.log.is_some() {
+        authors::after_command(parts, session, now, command);
+    }
+    // (Only commands with the WRITE flag: the commands of a script call this function themselves.)
+    if command.flags & flag::WRITE != 0
+        && parts.is(Conditions::REPLICA)
+        && parts.keyspace.effects.dirty > 0
+    {
+        // (A copy, so that the request itself can stay in registers.)
+        own_keys::note(parts, session, command, &{ *request });
+    }
+}
+
+/// Has a write that lacks memory wait until keys are evicted for it, if that is possible.
+#[cold]
+fn waits_for_eviction(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    command: &Command,
+    error: &CommandError,
+) -> bool {
+    let may_wait = *error == NO_MEMORY
+        && command.is(flag::WRITE)
+        && !parts.keyspace.long.allowed.any()
+        && parts.data(session, now, None).may_step;
+    let Some(reserved) = may_wait.then(|| evict::reserve_for_retry(parts)).flatten() else {
+        return false;
+    };
+    parts.keyspace.long.begun = Some(Work::Evict(reserved));
+    true
+}
+
+/// Like [`execute`], for a command that was called by its new name (`rename-command`). It is journalled by its
+/// original name, since files and replicas may be read with other names.
+#[cold]
+#[inline(never)]
+fn execute_renamed(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    number: usize,
+    command: &'static Command,
+    request: &Request<'_>,
+) {
+    let mut args: smallvec::SmallVec<&[u8], 8> = request.args.into();
+    args[0] = command.first_name().as_bytes();
+    let request = Request {
+        args: &args,
+        raw: None,
+        ..*request
+    };
+    execute(parts, session, now, number, command, &request);
+}

@@ -1,0 +1,297 @@
+//! The handle by which a feature that executes commands uses the executor.
+//!
+//! It lets a feature pass the gates, execute and answer, and reach the keyspace, the sessions and the configuration. Of
+//! the features' states it lends only the one in its type. `engine/tests/layers.rs` checks that these features do nothing
+//! with [`Parts`] but make a handle.
+
+mod scripts;
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::marker::PhantomData;
+
+use super::execute::Gated;
+use super::gates::{self, Verdict};
+use super::request::Request;
+use super::server_state::{Conditions, Parts, Process};
+use super::state::sessions::Sessions;
+use super::table::{Command, Index};
+use super::{execute, http, replies};
+use crate::acl::{self, Acl, Denied};
+use crate::client::{Blocked, Session};
+use crate::cluster::Cluster;
+use crate::config::Config;
+use crate::data::context::Data;
+use crate::data::keyspace::Keyspace;
+use crate::data::stats::Stats;
+use crate::face::{LogLevel, Now};
+use crate::features::acl::permission;
+use crate::features::key_import::state::KeyImport;
+use crate::features::memcached::state as memcached;
+use crate::features::memory::evict;
+use crate::features::migrate::state::Transfers;
+use crate::features::peers::state::caller::Caller;
+use crate::features::peers::state::calls::Calls;
+use crate::features::recording::authors;
+use crate::features::scripting::state::Scripts;
+
+/// A command with its number.
+type Numbered = (usize, &'static Command);
+
+/// The executor, as the feature sees it whose state is `Own`.
+pub(crate) struct Executor<'a, Own>(&'a mut Parts, PhantomData<Own>);
+
+/// The state of a feature.
+pub(crate) trait FeatureState {
+    fn of(parts: &Parts) -> &Self;
+    fn of_mut(parts: &mut Parts) -> &mut Self;
+}
+
+macro_rules! feature_states {
+    ($($state:ty => $($field:ident).+;)*) => {
+        $(impl FeatureState for $state {
+            #[inline]
+            fn of(parts: &Parts) -> &Self {
+                &parts.$($field).+
+            }
+
+            #[inline]
+            fn of_mut(parts: &mut Parts) -> &mut Self {
+                &mut parts.$($field).+
+            }
+        })*
+    };
+}
+
+feature_states! {
+    memcached::State => memcached;
+    Scripts => scripts;
+    Transfers => suspended.transfers;
+    Vec<KeyImport> => key_imports;
+}
+
+/// State.
+impl<'a, Own: FeatureState> Executor<'a, Own> {
+    pub fn of(parts: &'a mut Parts) -> Self {
+        Executor(parts, PhantomData)
+    }
+
+    pub fn own(&self) -> &Own {
+        Own::of(self.0)
+    }
+
+    pub fn own_mut(&mut self) -> &mut Own {
+        Own::of_mut(self.0)
+    }
+
+    pub fn config(&self) -> &Config {
+        &self.0.config
+    }
+
+    pub fn commands(&self) -> &Index {
+        &self.0.index
+    }
+
+    pub fn acl(&self) -> &Acl {
+        &self.0.acl
+    }
+
+    pub fn cluster(&self) -> Option<&Cluster> {
+        self.0.cluster.as_deref()
+    }
+
+    pub fn keyspace(&self) -> &Keyspace {
+        &self.0.keyspace
+    }
+
+    pub fn keyspace_mut(&mut self) -> &mut Keyspace {
+        &mut self.0.keyspace
+    }
+
+    pub fn sessions(&self) -> &Sessions {
+        &self.0.sessions
+    }
+
+    pub fn sessions_mut(&mut self) -> &mut Sessions {
+        &mut self.0.sessions
+    }
+
+    pub fn stats(&self) -> &Stats {
+        &self.0.stats
+    }
+
+    pub fn stats_mut(&mut self) -> &mut Stats {
+        &mut self.0.stats
+    }
+
+    /// Whether one of these conditions holds.
+    pub fn is(&self, conditions: Conditions) -> bool {
+        self.0.is(conditions)
+    }
+
+    pub fn set(&mut self, condition: Conditions, on: bool) {
+        self.0.set(condition, on);
+    }
+
+    pub fn log(&mut self, level: LogLevel, text: impl Into<String>) {
+        self.0.log(level, text);
+    }
+}
+
+/// Gates, execution and replies.
+impl<Own> Executor<'_, Own> {
+    /// See [`gates::check`].
+    pub fn check_gates(
+        &mut self,
+        session: &mut Session,
+        now: Now,
+        command: Numbered,
+        request: &Request<'_>,
+    ) -> Verdict {
+        gates::check(self.0, session, now, command, request)
+    }
+
+    /// Whether the session's user may execute a command. A denial is not logged.
+    pub fn permits(
+        &self,
+        session: &Session,
+        command: Numbered,
+        args: &[&[u8]],
+    ) -> Result<(), Denied> {
+        permission::verdict(self.0, (session.user, session.db), command, args)
+    }
+
+    /// See [`evict::make_room`].
+    pub fn make_room(&mut self, now: Now) -> bool {
+        evict::make_room(self.0, now)
+    }
+
+    /// Why the append-only file allows no writes now.
+    pub fn disk_refusal(&self) -> Option<String> {
+        self.0.persistence.write_gate().map(|gate| gate.message())
+    }
+
+    /// Whether as many replicas are connected as writes need.
+    pub fn has_enough_replicas(&self, now: Now) -> bool {
+        self.0.replication.writes_allowed(now)
+    }
+
+    /// Executes, queues or refuses a command like a client's request.
+    pub fn process(&mut self, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
+        execute::process(self.0, session, now, request)
+    }
+
+    /// Executes a command without gates.
+    pub fn execute(
+        &mut self,
+        session: &mut Session,
+        now: Now,
+        (number, command): Numbered,
+        request: &Request<'_>,
+    ) {
+        execute::execute(self.0, session, now, number, command, request);
+    }
+
+    /// See [`execute::after_command`].
+    pub fn after_command(&mut self, session: &mut Session, now: Now, start: u64) {
+        execute::after_command(self.0, session, now, start);
+    }
+
+    /// The context in which a session's commands use the data.
+    pub fn data<'d>(&'d mut self, session: &'d mut Session, now: Now) -> Data<'d> {
+        self.0.data(session, now, None)
+    }
+
+    /// See [`authors::close`].
+    pub fn close_effects(&mut self, session: &Session, command: &str) {
+        authors::close(self.0, session, command);
+    }
+
+    /// See [`authors::end_late`].
+    pub fn end_late_effects(&mut self, session: &Session, command: &str, db: usize) {
+        authors::end_late(self.0, session, command, db);
+    }
+
+    /// Answers and unblocks a session that was taken out. As after any write, the reply may wait for the disk and for
+    /// replicas, and so does a `WAIT` that follows.
+    pub fn answer_write(&mut self, mut session: Box<Session>, reply: impl FnOnce(&mut Session)) {
+        let (conn, start) = (session.conn, session.out.position());
+        reply(&mut session);
+        session.last_offset = self.0.keyspace.journal.end();
+        replies::finish_reply(self.0, &mut session, start);
+        self.0.sessions.clients.put(session);
+        self.0.unblock(conn);
+    }
+
+    /// Lets all waiting commands try again; those that still have to wait are blocked again.
+    pub fn retry_commands(&mut self) {
+        self.0.unblock_all(&Blocked::Paused, |_| {});
+    }
+}
+
+/// For memcached's requests, which are no commands but take their place.
+impl Executor<'_, memcached::State> {
+    pub fn process_facts(&self) -> &Process {
+        &self.0.process
+    }
+
+    /// See [`permission::check`].
+    pub fn check_permission(
+        &mut self,
+        session: &Session,
+        now: Now,
+        command: Numbered,
+        args: &[&[u8]],
+    ) -> Result<(), Denied> {
+        let context = acl::Context::TopLevel;
+        permission::check(self.0, session, now, command, args, context, None)
+    }
+
+    /// See [`execute::call_in_place`].
+    pub fn call_in_place(
+        &mut self,
+        session: &mut Session,
+        now: Now,
+        request: &Request<'_>,
+        body: impl FnOnce(&mut Data<'_>),
+    ) {
+        execute::call_in_place(self.0, session, now, request, body);
+    }
+
+    /// See [`http::close_http`].
+    pub fn close_http(&mut self, session: &mut Session, now: Now) {
+        http::close_http(self.0, session, now);
+    }
+}
+
+/// For MIGRATE, which makes other commands wait.
+impl Executor<'_, Transfers> {
+    /// To be called when a transfer has begun or ended.
+    pub fn update_conditions(&mut self) {
+        self.0.update_conditions();
+    }
+
+    /// Whether no command is executed, since files are read again.
+    pub fn is_reloading(&self) -> bool {
+        self.0.debug.reloading
+    }
+}
+
+/// For imports of keys, which call other servers.
+impl Executor<'_, Vec<KeyImport>> {
+    pub fn calls(&mut self) -> &mut Calls {
+        &mut self.0.calls
+    }
+
+    /// See [`Parts::is_data_frozen`].
+    pub fn is_data_frozen(&self) -> bool {
+        self.0.is_data_frozen()
+    }
+
+    /// Answers with an error.
+    pub fn fail(&mut self, caller: Caller, why: &str) {
+        let waits = &mut self.0.keyspace.watches.waits;
+        caller.answer(&mut self.0.sessions, waits, &mut self.0.stats, Err(why));
+    }
+}

@@ -1,0 +1,216 @@
+//! What the handle offers to scripts, which call commands and make other clients wait.
+
+use alloc::boxed::Box;
+use alloc::string::String;
+
+use super::{Executor, Numbered};
+use crate::acl::{self, Denied};
+use crate::client::Session;
+use crate::data::error::CommandError;
+use crate::data::long::Allowed;
+use crate::executor::request::{self, Request};
+use crate::executor::server_state::Parts;
+use crate::executor::state::suspended::Suspended;
+use crate::executor::table::Command;
+use crate::executor::{blocking, describe, execute, replies};
+use crate::face::{ConnId, Now};
+use crate::features::acl::permission;
+use crate::features::cluster::{compatibility, redirect};
+use crate::features::long_commands::state::{Begun, KeptRequest};
+use crate::features::long_commands::{inner, interleaving, used_keys};
+use crate::features::migrate::state::Transfers;
+use crate::features::monitoring::logs::Ended;
+use crate::features::monitoring::state::nested::Nested;
+use crate::features::replication::demotion;
+use crate::features::replication::state::own_keys::OwnKeys;
+use crate::features::scripting::state::{Running, Scripts};
+use crate::features::{pubsub, tracking};
+use crate::persistence::WriteGate;
+
+/// State.
+impl Executor<'_, Scripts> {
+    /// What other clients wait for: a script may be it, or a part of it.
+    #[inline]
+    pub fn suspended(&self) -> &Suspended {
+        &self.0.suspended
+    }
+
+    #[inline]
+    pub fn suspended_mut(&mut self) -> &mut Suspended {
+        &mut self.0.suspended
+    }
+
+    /// The keys that a replica has written itself, which a script with rollback keeps aside.
+    pub fn own_keys_mut(&mut self) -> &mut OwnKeys {
+        &mut self.0.own_keys
+    }
+
+    /// The handle for a MIGRATE that a script calls.
+    pub fn for_migrate(&mut self) -> Executor<'_, Transfers> {
+        Executor::of(self.0)
+    }
+
+    /// See [`describe::client_line`].
+    pub fn client_line(&self, session: &Session, now: Now) -> String {
+        describe::client_line(self.0, session, now)
+    }
+}
+
+/// The gates of a script's commands.
+impl Executor<'_, Scripts> {
+    /// See [`request::find`].
+    #[inline]
+    pub fn find(&self, args: &[&[u8]]) -> Option<Numbered> {
+        request::find(self.0, args)
+    }
+
+    /// See [`permission::check`]. `caller` is the session of the script's client, while that is taken out.
+    #[inline]
+    pub fn check_permission(
+        &mut self,
+        running: &Running,
+        caller: Option<&Session>,
+        command: Numbered,
+        args: &[&[u8]],
+    ) -> Result<(), Denied> {
+        let (session, start) = (&running.session, running.start);
+        let client = |parts: &Parts| match caller.or(parts.sessions.clients.get(running.caller)) {
+            Some(caller) => describe::client_line(parts, caller, start),
+            None => running.client.clone(),
+        };
+        let lua = acl::Context::Lua;
+        permission::check(self.0, session, start, command, args, lua, Some(&client))
+    }
+
+    /// See [`compatibility::sample`].
+    pub fn sample_compatibility(&mut self, session: &Session, command: &Command, args: &[&[u8]]) {
+        compatibility::sample(self.0, session, command, args);
+    }
+
+    /// Whether this server refuses writes as a replica, now or after the running transaction.
+    #[inline]
+    pub fn is_read_only(&self) -> bool {
+        demotion::is_replica_or_about_to_be(self.0) && self.0.config.replica_read_only
+    }
+
+    /// Why the disk allows no writes now.
+    pub fn write_gate(&self) -> Option<WriteGate> {
+        self.0.persistence.write_gate()
+    }
+
+    /// See [`redirect::redirect`].
+    pub fn redirect(
+        &self,
+        session: &Session,
+        now: Now,
+        command: &'static Command,
+        request: &Request<'_>,
+    ) -> Option<CommandError> {
+        redirect::redirect(self.0, session, now, command, request)
+    }
+}
+
+/// Execution.
+impl Executor<'_, Scripts> {
+    /// Executes a script's command, and notes the keys that it uses. Returns what it has left to do in steps.
+    #[inline(always)]
+    pub fn call_nested(
+        &mut self,
+        running: &mut Running,
+        (number, command): Numbered,
+        args: &[&[u8]],
+        allowed: Allowed,
+    ) -> Option<Box<Begun>> {
+        let parts = &mut *self.0;
+        let used = &mut parts.suspended.used_by_scripts;
+        let used_before = used.len();
+        let request = Request {
+            args,
+            raw: None,
+            command: Some((number, command)),
+            first_hash: used_keys::add_command(used, parts.keyspace.store.hasher(), command, args),
+        };
+        let session = &mut running.session;
+        inner::before(parts, session.db, args, allowed);
+        execute::call(parts, session, running.start, number, command, &request);
+        let begun = inner::after(&mut parts.keyspace, number, args)?;
+        match begun.is_write() {
+            true => parts.suspended.used_by_scripts.truncate(used_before),
+            false => parts.running.nested.take_back(number),
+        }
+        Some(begun)
+    }
+
+    /// See [`replies::after_nested`].
+    #[inline]
+    pub fn after_nested(&mut self, now: Now) {
+        replies::after_nested(self.0, now);
+    }
+
+    /// See [`interleaving::begin`].
+    pub fn interleave(&mut self, now: Now, caller: ConnId, begun: Begun) {
+        interleaving::begin(self.0, now, caller, begun);
+    }
+
+    /// See [`inner::prepare`].
+    pub fn prepare_write(&mut self, session: &mut Session, request: KeptRequest, write: Begun) {
+        inner::prepare(self.0, session, request, write);
+    }
+
+    /// See [`replies::finish_reply`].
+    pub fn finish_reply(&mut self, session: &mut Session, start: u64) {
+        replies::finish_reply(self.0, session, start);
+    }
+
+    /// See [`Parts::unblock`].
+    pub fn unblock(&mut self, conn: ConnId) {
+        self.0.unblock(conn);
+    }
+
+    /// After a script that was suspended: tells subscribers, caches and blocked clients what it has changed.
+    pub fn announce_changes(&mut self, now: Now) {
+        if !self.0.keyspace.events.is_empty() {
+            pubsub::publish_events(self.0, None, now);
+        }
+        if self.0.keyspace.watches.tracking.any_due() {
+            tracking::deliver(self.0, None, now);
+        }
+        if self.0.keyspace.watches.waits.any_ready() {
+            blocking::serve(self.0, now);
+        }
+    }
+
+    /// See [`execute::after_request`].
+    pub fn after_request(&mut self, session: &mut Session, now: Now, request: &Request<'_>) {
+        execute::after_request(self.0, session, now, request);
+    }
+}
+
+/// The times of scripts and of their commands.
+impl Executor<'_, Scripts> {
+    #[inline]
+    pub fn nested(&mut self) -> &mut Nested {
+        &mut self.0.running.nested
+    }
+
+    /// See [`Nested::set_apart`].
+    pub fn measure_next_command(&mut self) {
+        let tracking = self.0.config.latency_tracking;
+        (self.0.running.nested).set_apart(&mut self.0.stats, tracking);
+    }
+
+    /// Distributes the time of a step among the commands that scripts have called in it.
+    #[inline]
+    pub fn count_step_time(&mut self, micros: u64) {
+        if !self.0.running.nested.is_empty() {
+            let tracking = self.0.config.latency_tracking;
+            (self.0.running.nested).settle(&mut self.0.stats, micros, tracking);
+        }
+    }
+
+    /// Adds a client's script to the logs that have to remember it.
+    pub fn record(&mut self, ended: &Ended<'_>, now: Now, conn: ConnId) {
+        let client = self.0.sessions.clients.get(conn);
+        ended.record(&mut self.0.logs, now, &self.0.config, client);
+    }
+}

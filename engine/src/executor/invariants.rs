@@ -1,0 +1,102 @@
+//! What holds between two events, for all parts of the engine. For tests and the simulator.
+
+use super::server_state::Parts;
+use crate::client::{Blocked, alert, check_indexes};
+
+/// Checks everything that takes little time: not the data, and not the cluster's slots.
+///
+/// # Panics
+/// An invariant does not hold.
+pub(crate) fn check(parts: &Parts) {
+    let (sessions, keyspace) = (&parts.sessions, &parts.keyspace);
+    sessions.clients.invariants();
+    keyspace.check_notices();
+    keyspace.watches.waits.invariants();
+    // A transaction whose client has left keeps the session, and all that it holds.
+    let gone = (parts.suspended.transaction.iter()).filter_map(|t| t.gone.as_deref());
+    let all = sessions.clients.iter().chain(gone);
+    check_indexes(all, &keyspace.watches, &sessions.channels);
+    keyspace.journal.invariants();
+    parts.replication.invariants(&keyspace.journal);
+    parts.persistence.invariants(&keyspace.journal);
+    parts.forwarding.invariants();
+    parts.pool.hit_ratios.invariants();
+    check_blocked(parts);
+    crate::features::long_commands::invariants(parts);
+    for (condition, holds) in parts.derived_conditions() {
+        assert_eq!(parts.is(condition), holds, "condition {condition:?}");
+    }
+    assert!(parts.running.waiting.is_none());
+    assert!(!keyspace.effects.is_open() || parts.suspended.owns_data());
+}
+
+/// Checks the lists of sessions in a special state.
+fn check_blocked(parts: &Parts) {
+    for session in parts.sessions.clients.iter() {
+        let listed = parts
+            .sessions
+            .blocked
+            .iter()
+            .filter(|c| **c == session.conn);
+        let blocked = session.blocked.as_deref();
+        // (These are known to what they wait for.)
+        let is_elsewhere = |why: &Blocked| {
+            matches!(
+                why,
+                Blocked::Keys(_)
+                    | Blocked::Script
+                    | Blocked::Cluster
+                    | Blocked::Forwarded
+                    | Blocked::Steps
+            )
+        };
+        let expected = blocked.is_some_and(|why| !is_elsewhere(why));
+        assert_eq!(listed.count(), usize::from(expected), "{blocked:?}");
+        let monitors = parts.sessions.monitors.contains(&session.conn);
+        assert_eq!(monitors, session.is(alert::MONITORS));
+        // (During DEBUG RELOAD replication stands still, and does not close what it has dropped.)
+        if session.is(alert::REPLICA) && !session.is(alert::CLOSING) && !parts.debug.reloading {
+            assert!(parts.replication.is_replica(session.conn));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Engine;
+    use crate::client::Waits;
+    use crate::testing::{conn, engine, run};
+
+    /// Runs a command, changes the engine's state behind its back, and checks it.
+    fn broken(command: &str, change: impl FnOnce(&mut Engine)) {
+        let mut engine = engine();
+        run(&mut engine, command);
+        engine.invariants();
+        change(&mut engine);
+        engine.invariants();
+    }
+
+    #[test]
+    #[should_panic(expected = "subscriptions")]
+    fn lost_subscriptions_are_found() {
+        broken("SUBSCRIBE a", |engine| {
+            let session = engine.parts.sessions.clients.get_mut(conn()).unwrap();
+            let mut own = session.subscriptions.clone().unwrap();
+            engine.parts.sessions.channels.forget(conn(), &mut own);
+        });
+    }
+
+    #[test]
+    #[should_panic(expected = "blocked on keys")]
+    fn lost_waits_are_found() {
+        broken("BLPOP a 0", |engine| {
+            engine.parts.keyspace.watches.waits = Waits::default();
+        });
+    }
+
+    #[test]
+    #[should_panic(expected = "condition")]
+    fn stale_conditions_are_found() {
+        broken("PING", |engine| engine.parts.config.maxmemory = 1);
+    }
+}

@@ -1,0 +1,180 @@
+//! What follows a reply: it is dropped or held back, and the messages that have waited for it are sent.
+
+use alloc::format;
+
+use super::server_state::{Conditions, Parts};
+use super::table::{Properties, flag};
+use crate::client::{Blocked, ReplyMode, ReplyWait, Session, alert};
+use crate::face::{LogLevel, Now};
+use crate::features::forwarding::gate as forwardable;
+use crate::features::persistence::unwritten;
+use crate::features::{pubsub, tracking};
+use crate::replication::to_acknowledge;
+
+/// After a reply that begins at `start`: releases it, and sends keyspace events, messages and invalidations. The
+/// session itself gets its invalidations last, as in Redis.
+#[inline(always)]
+pub(crate) fn after_reply(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
+    finish_reply(parts, session, start);
+    if !parts.keyspace.events.is_empty() {
+        pubsub::publish_events(parts, Some(session), now);
+    }
+    if parts.keyspace.watches.tracking.any_due() {
+        tracking::deliver(parts, Some(session), now);
+    }
+}
+
+/// After a command in a transaction or script: publishes its keyspace events, so that they come before the messages of
+/// the next ones.
+#[inline]
+pub(crate) fn after_nested(parts: &mut Parts, now: Now) {
+    if !parts.keyspace.events.is_empty() {
+        pubsub::publish_events(parts, None, now);
+    }
+}
+
+/// After the reply to a command that was not executed: it shows no data, and waits for no replica.
+pub(crate) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
+    session.reply_wait = ReplyWait::Unknown;
+    match parts.is(Conditions::ACKNOWLEDGED | Conditions::NOT_SERVING) {
+        true => finish_at_once(session, start),
+        false => {
+            finish_reply(parts, session, start);
+            unwritten::forget(parts, session, start);
+        }
+    }
+}
+
+/// After a reply that does not depend on this server's data, and so waits for nothing.
+pub(crate) fn finish_at_once(session: &mut Session, start: u64) {
+    if session.is(alert::MUTED) {
+        mute(session, start);
+    }
+}
+
+/// After every reply: drops it under CLIENT REPLY OFF or SKIP, and holds it back until the journal is in the append-only
+/// file or acknowledged by replicas.
+#[inline(always)]
+pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64) {
+    if session.is(alert::MUTED) {
+        mute(session, start);
+    }
+    if session.is(alert::REPLICA) {
+        // The replication stream is not held back.
+        return;
+    }
+    if parts.is(Conditions::HELD_REPLIES) && !session.is(alert::TRUSTED) {
+        let data_end = parts.keyspace.journal.data_end();
+        if parts.is(Conditions::ACKNOWLEDGED)
+            || session.out.last_hold() != Some(data_end)
+                && data_end > parts.persistence.durable_offset()
+        {
+            hold_reply(parts, session, start, data_end);
+        }
+    }
+}
+
+#[inline(never)]
+fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u64) {
+    let wait = match session.blocked {
+        _ if !parts.is(Conditions::ACKNOWLEDGED) => ReplyWait::Unknown,
+        // Its command has not ended.
+        Some(_) => session.reply_wait,
+        None => core::mem::take(&mut session.reply_wait),
+    };
+    if wait == ReplyWait::ChangesAfter(data_end) {
+        return;
+    }
+    // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
+    let is_member = parts.replication.group().is_active();
+    if session.multi.is_some() && (is_member || forwardable::is_on(parts, session)) {
+        return;
+    }
+    // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)
+    if parts.replies_need_replicas() && !shows_unacknowledged(parts, session) {
+        return;
+    }
+    let offset = match parts.is(Conditions::ACKNOWLEDGED) {
+        true => to_acknowledge(&parts.keyspace.journal),
+        false => data_end,
+    };
+    // (With an empty journal, earlier replies may still wait for offset 1.)
+    if offset > 0 {
+        session.out.hold(start, offset);
+        parts.sessions.clients.hold(session.conn, offset);
+        unwritten::note(parts, session, start, offset);
+    }
+}
+
+/// Whether the reply to the session's last command has to wait for replicas, because the command may have changed data
+/// or shown changes. Others must not wait: a replica has to be able to connect, and Sentinel to watch and to promote
+/// a server without replicas.
+fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
+    let Some(number) = session.last_command else {
+        return false;
+    };
+    let command = parts.index.all()[usize::from(number)];
+    let durable = || {
+        !parts.is(Conditions::STRICT)
+            || parts.persistence.durable_offset() >= parts.keyspace.journal.data_end()
+    };
+    let read_waits = || !(session.dirty_reads && durable());
+    let changes = flag::WRITE | flag::MAY_REPLICATE;
+    let is_leader = parts.is(Conditions::ACKNOWLEDGED) && parts.config.declares_group();
+    match command {
+        _ if is_leader && command.is(flag::EXEC) => true,
+        // Scripts and functions are a part of a group's data.
+        _ if is_leader
+            && (command.has(Properties::READS_SCRIPTS | Properties::CHANGES_SCRIPTS)) =>
+        {
+            true
+        }
+        _ if command.is(flag::EXEC) => session.transaction_flags & (flag::READONLY | changes) != 0,
+        _ if command.has(Properties::ASSIGNS_SLOT) => true,
+        // An operator gives a slot away when it seems empty.
+        _ if command.has(Properties::READS_SLOT) => read_waits(),
+        // Only the number of subscribers.
+        _ if command.publishes() => false,
+        _ => command.flags & flag::READONLY != 0 && read_waits() || command.flags & changes != 0,
+    }
+}
+
+#[cold]
+fn mute(session: &mut Session, start: u64) {
+    if session.reply_mode != ReplyMode::On {
+        session.out.truncate(start.max(session.muted_from));
+    }
+    if matches!(session.blocked.as_deref(), Some(Blocked::Keys(_))) {
+        // The command is still blocked.
+        return;
+    }
+    if session.reply_mode == ReplyMode::Skip {
+        session.reply_mode = ReplyMode::On;
+    }
+    if core::mem::take(&mut session.skip_next) && session.reply_mode == ReplyMode::On {
+        session.reply_mode = ReplyMode::Skip;
+        session.muted_from = session.out.position();
+    }
+    session.set(alert::MUTED, session.reply_mode != ReplyMode::On);
+}
+
+/// Disconnects a replica whose command produced a reply: its connection may only carry the replication stream.
+#[cold]
+pub fn cut_talking_replica(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
+    let waits = session.blocked.is_some();
+    if session.out.position() == start && !waits {
+        return;
+    }
+    session.out.truncate(start);
+    let command = session
+        .last_command
+        .and_then(|number| parts.index.all().get(usize::from(number)));
+    let command = command.map_or("<unknown>", |c| c.name);
+    let client = super::describe::describe(parts, session, now);
+    parts.log(
+        LogLevel::Warning,
+        format!("Replica generated a reply to command '{command}', disconnecting it: {client}"),
+    );
+    session.set(alert::CLOSING, true);
+    parts.sessions.clients.doom(session.conn);
+}

@@ -1,0 +1,466 @@
+//! Transactions: MULTI, EXEC, DISCARD and WATCH.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use smallvec::SmallVec;
+
+use super::request::{Request, with_words};
+use super::server_state::{Conditions, Parts, Server};
+use super::state::transaction::{Admission, Transaction};
+use super::table::{Command, flag};
+use super::{execute, replies};
+use crate::acl::Context;
+use crate::client::{Multi, Queued, Session, Watched, alert};
+use crate::data::allowance::NO_MEMORY;
+use crate::data::error::{CommandError, Outcome};
+use crate::data::long::Allowed;
+use crate::face::Now;
+use crate::features::acl::{permission, revocation};
+use crate::features::long_commands::inner;
+use crate::features::long_commands::state::{Begun, KeptRequest};
+use crate::features::memory::{evict, reply_memory};
+
+/// `MULTI`. <https://redis.io/commands/multi/>
+pub(crate) fn multi(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    if s.session.is(alert::MULTI) {
+        return Err(CommandError::fixed("ERR MULTI calls can not be nested"));
+    }
+    s.session.multi = Some(Default::default());
+    s.session.set(alert::MULTI, true);
+    s.session.out.ok();
+    Ok(())
+}
+
+/// `DISCARD`. <https://redis.io/commands/discard/>
+pub(crate) fn discard(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    if !s.session.is(alert::MULTI) {
+        return Err(CommandError::fixed("ERR DISCARD without MULTI"));
+    }
+    execute::discard(s.parts, s.session);
+    s.session.out.ok();
+    Ok(())
+}
+
+/// Executes the next command, unless `must_wait` says that it has to wait first, as MIGRATE does. False if there is none
+/// left.
+pub(crate) fn step(
+    transaction: &mut Transaction,
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    must_wait: impl FnOnce(&mut Parts, &Session, Now, &'static Command, &[&[u8]]) -> bool,
+) -> bool {
+    if session.out.pending() > reply_memory::UNCHECKED_BYTES
+        && refuses_next_read(transaction, parts, session)
+    {
+        return true;
+    }
+    let Some(queued) = transaction.multi.queue.get(transaction.next) else {
+        return false;
+    };
+    parts.scripts.step_us = Some(now.mono_us);
+    let allowed = Allowed {
+        reads: transaction.is_plain,
+        writes: transaction.is_plain,
+    };
+    let first_hash = hash_first_key(
+        parts,
+        &transaction.multi,
+        transaction.next,
+        &mut transaction.last_key,
+    );
+    let since = transaction.since;
+    match execute_queued(
+        parts,
+        session,
+        since,
+        (queued, first_hash),
+        allowed,
+        must_wait,
+    ) {
+        Executed::Wholly => transaction.next += 1,
+        Executed::NotYet => {}
+        Executed::InPart(write) if write.is_write() => transaction.write = Some(write),
+        Executed::InPart(read) => {
+            transaction.reads.push((session.out.position(), read));
+            transaction.next += 1;
+        }
+    }
+    transaction.can_be_repeated &= transaction.write.is_some() || can_be_repeated(parts, queued);
+    parts.scripts.step_us = None;
+    true
+}
+
+/// Answers the next command with an error if it is a read, and the replies so far have taken all memory that they may.
+#[cold]
+fn refuses_next_read(
+    transaction: &mut Transaction,
+    parts: &mut Parts,
+    session: &mut Session,
+) -> bool {
+    let queued = transaction.multi.queue.get(transaction.next);
+    let Some(number) = queued.map(|queued| usize::from(queued.number)) else {
+        return false;
+    };
+    let is_refused = parts.is(Conditions::MAXMEMORY)
+        && parts.index.all()[number].is(flag::READONLY)
+        && session.out.position() - transaction.start > output_bytes_max(transaction, parts);
+    if is_refused {
+        parts.stats.commands[number].rejected += 1;
+        parts.stats.error(&NO_MEMORY.0);
+        session.out.error(&NO_MEMORY.0);
+        transaction.next += 1;
+    }
+    is_refused
+}
+
+fn output_bytes_max(transaction: &mut Transaction, parts: &Parts) -> u64 {
+    let (multi, db) = (&transaction.multi, transaction.db);
+    *(transaction.output_bytes_max)
+        .get_or_insert_with(|| reply_memory::transaction_bytes_max(parts, multi, db))
+}
+
+/// The hash of the first key of the command at this index. `last` is the last key that was hashed: most transactions work on one.
+#[inline]
+fn hash_first_key(
+    parts: &Parts,
+    multi: &Multi,
+    at: usize,
+    last: &mut Option<(usize, u64)>,
+) -> Option<u64> {
+    let key_of = |at: usize| {
+        let queued: &Queued = &multi.queue[at];
+        let word = usize::from(parts.index.shape(queued.number.into()).key);
+        let place = queued.args.get(word).filter(|_| word > 0)?;
+        Some(place.of(&queued.request))
+    };
+    let key = key_of(at)?;
+    if last.is_none_or(|(earlier, _)| key_of(earlier) != Some(key)) {
+        *last = Some((at, parts.keyspace.store.hasher().hash(key)));
+    }
+    last.map(|(_, hash)| hash)
+}
+
+/// Takes the transaction back, which has only read so far: it is executed again when its first write is prepared.
+pub(crate) fn postpone(transaction: Transaction, parts: &mut Parts, session: &mut Session) {
+    (transaction.reads.into_iter()).for_each(|(_, read)| read.abandon(&mut parts.keyspace.store));
+    session.out.truncate(transaction.start);
+    take_back(parts, session, transaction.multi, transaction.db);
+    if let Some(write) = transaction.write {
+        let request = KeptRequest::new(transaction.exec, &[&transaction.word]);
+        inner::prepare(parts, session, request, *write);
+    }
+}
+
+/// Commits the transaction after its last command ([`execute::end_exec`] counts EXEC itself). Returns the word
+/// EXEC as the client wrote it, for MONITOR; empty if there are no monitors.
+pub(crate) fn end(
+    mut transaction: Transaction,
+    parts: &mut Parts,
+    session: &mut Session,
+) -> Box<[u8]> {
+    commit(parts, session);
+    if !transaction.reads.is_empty() {
+        let bytes_max = match parts.is(Conditions::MAXMEMORY) && transaction.reads.len() > 1 {
+            true => output_bytes_max(&mut transaction, parts),
+            false => u64::MAX,
+        };
+        inner::reply_later(parts, session, transaction.reads.into_iter(), bytes_max);
+    }
+    match parts.sessions.monitors.is_empty() {
+        true => Box::default(),
+        false => transaction.word.as_slice().into(),
+    }
+}
+
+/// Makes a transaction that has only read a queued one again. (Keys that it has found expired stay deleted.)
+fn take_back(parts: &mut Parts, session: &mut Session, multi: Box<Multi>, db: usize) {
+    close(parts, session);
+    (session.multi, session.db) = (Some(multi), db);
+}
+
+fn can_be_repeated(parts: &Parts, queued: &Queued) -> bool {
+    inner::can_be_repeated(parts.index.all()[usize::from(queued.number)])
+}
+
+/// Whether a command leaves the connection as it is, so that EXEC's reply can be completed later.
+fn leaves_connection_alone(command: &Command) -> bool {
+    command.is_on_data()
+        || inner::can_be_repeated(command)
+        || command.is(flag::SCRIPT)
+        || command.publishes()
+}
+
+/// Begins to run a transaction step by step. False if EXEC fails or replies with null.
+pub(crate) fn begin(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (exec, word): (usize, &[u8]),
+    start: u64,
+) -> bool {
+    let aborted = (session.multi.as_ref()).is_none_or(|multi| multi.aborted);
+    if aborted || must_abort(parts, session, now) {
+        return false;
+    }
+    let multi = take_queued(parts, session);
+    let mut commands = (multi.queue.iter()).map(|q| parts.index.all()[usize::from(q.number)]);
+    let is_plain = inner::is_plain(session) && commands.all(leaves_connection_alone);
+    if !is_plain {
+        // (A plain one keeps its watches until it is committed: it may be postponed.)
+        execute::unwatch(parts, session);
+    }
+    session.out.array(multi.queue.len());
+    parts.keyspace.effects.open();
+    parts.suspended.used_by_scripts.clear();
+    parts.suspended.transaction = Some(Box::new(Transaction {
+        conn: session.conn,
+        since: now,
+        exec,
+        start,
+        interrupted: false,
+        gone: None,
+        word: SmallVec::from(word),
+        multi,
+        next: 0,
+        last_key: None,
+        db: session.db,
+        is_plain,
+        can_be_repeated: true,
+        reads: Vec::new(),
+        output_bytes_max: None,
+        write: None,
+    }));
+    true
+}
+
+/// Takes the commands of a transaction that is about to end, and notes what kinds there are. The outcome of WATCH shows
+/// data, too.
+fn take_queued(parts: &mut Parts, session: &mut Session) -> Box<Multi> {
+    let multi = session.multi.take().unwrap_or_default();
+    let watched = match session.watched.is_empty() {
+        true => 0,
+        false => flag::READONLY,
+    };
+    session.transaction_flags = multi.flags | watched;
+    parts.suspended.admission = Admission {
+        lacks_room: evict::found_no_room(parts),
+        writes: multi.flags & flag::WRITE != 0,
+        administers: multi.flags & flag::ADMIN != 0,
+        slots: None,
+    };
+    multi
+}
+
+/// Whether a watched key has changed. Also true if the user has lost permission to read a watched key, so that EXEC
+/// does not reveal whether it has changed; WATCH then reports the error.
+fn must_abort(parts: &Parts, session: &Session, now: Now) -> bool {
+    let hidden = session.is(alert::LIMITED) && !session.watched.is_empty();
+    if hidden && !revocation::may_read_watched_keys(parts, session) {
+        return true;
+    }
+    // Forwarding has ended since WATCH, as with ASKING. Only that other connection could tell of a change.
+    if parts.forwarding.is_watching(session.conn) {
+        return true;
+    }
+    watched_changed(parts, session, now)
+}
+
+/// `EXEC` of a transaction that runs in a single step. <https://redis.io/commands/exec/>
+pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    if !s.session.is(alert::MULTI) {
+        return Err(CommandError::fixed("ERR EXEC without MULTI"));
+    }
+    let multi = take_queued(s.parts, s.session);
+    let changed = must_abort(s.parts, s.session, s.now);
+    // Unwatch first: the transaction's own changes do not matter.
+    execute::unwatch(s.parts, s.session);
+    if multi.aborted || changed {
+        execute::discard(s.parts, s.session);
+        if multi.aborted {
+            return Err(CommandError::fixed(
+                "EXECABORT Transaction discarded because of previous errors.",
+            ));
+        }
+        s.session.out.null_array();
+        return Ok(());
+    }
+    s.session.out.array(multi.queue.len());
+    s.parts.keyspace.effects.open();
+    // (Nothing, unless it comes from the primary.)
+    let (mut allowed, db) = (s.parts.keyspace.long.allowed, s.session.db);
+    for queued in &multi.queue {
+        let executed = execute_queued(
+            s.parts,
+            s.session,
+            s.now,
+            (queued, None),
+            allowed,
+            |_, _, _, _, _| false,
+        );
+        allowed.writes &= can_be_repeated(s.parts, queued);
+        if let Executed::InPart(write) = executed {
+            take_back(s.parts, s.session, multi, db);
+            inner::pass_on(&mut s.parts.keyspace.long, *write);
+            return Ok(());
+        }
+    }
+    commit(s.parts, s.session);
+    crate::features::replication::demotion::after_transaction(s.parts, s.session, s.now);
+    Ok(())
+}
+
+/// How far a queued command has come.
+enum Executed {
+    Wholly,
+    /// It has to wait for MIGRATE, which is only possible in a transaction that runs step by step.
+    NotYet,
+    /// It goes on in steps.
+    InPart(Box<Begun>),
+}
+
+/// Executes a queued command, in steps as far as `allowed`. The session still counts as being
+/// in MULTI, so nothing blocks.
+fn execute_queued(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (queued, first_hash): (&Queued, Option<u64>),
+    allowed: Allowed,
+    must_wait: impl FnOnce(&mut Parts, &Session, Now, &'static Command, &[&[u8]]) -> bool,
+) -> Executed {
+    with_words(
+        &queued.args,
+        &queued.request,
+        #[inline(always)]
+        |args| {
+            let number = usize::from(queued.number);
+            let command = parts.index.all()[number];
+            // A script was queued with the flags that it declared then, which do not even say that it reads.
+            session.transaction_flags |= command.flags;
+            let request = Request {
+                args,
+                raw: Some(&queued.request),
+                command: Some((number, command)),
+                first_hash,
+            };
+            if session.is(alert::LIMITED) {
+                let (named, multi) = ((number, command), Context::Multi);
+                let verdict = permission::check(parts, session, now, named, args, multi, None);
+                if let Err(denied) = verdict {
+                    let error = permission::late_refusal(denied);
+                    parts.stats.error(&error.0);
+                    session.out.error(&error.0);
+                    return Executed::Wholly;
+                }
+            }
+            if must_wait(parts, session, now, command, args) {
+                return Executed::NotYet;
+            }
+            let own = match command.is_on_data() {
+                true => allowed,
+                false => Allowed::default(),
+            };
+            inner::before(parts, session.db, args, own);
+            execute::call(parts, session, now, number, command, &request);
+            let begun = inner::after(&mut parts.keyspace, number, args);
+            replies::after_nested(parts, now);
+            begun.map_or(Executed::Wholly, Executed::InPart)
+        },
+    )
+}
+
+/// Journals the transaction's writes and ends it.
+fn commit(parts: &mut Parts, session: &mut Session) {
+    close(parts, session);
+    if session.transaction_flags & flag::ADMIN != 0 && parts.cluster.is_some() {
+        crate::features::cluster::slot_ledger::journal_marks(parts);
+    }
+    execute::discard(parts, session);
+}
+
+/// For a command whose flags do not say so: the reply to its transaction, if any, waits for replicas as that to a read does.
+pub(crate) fn depends_on_data(session: &mut Session) {
+    session.transaction_flags |= flag::READONLY;
+}
+
+/// Journals the transaction's writes.
+fn close(parts: &mut Parts, session: &mut Session) {
+    crate::features::recording::authors::close(parts, session, "exec");
+    session.last_offset = parts.keyspace.journal.end();
+    // EXEC itself has changed nothing.
+    parts.keyspace.effects.begin();
+}
+
+/// `WATCH key [key …]`. <https://redis.io/commands/watch/>
+pub(crate) fn watch(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    if s.session.is(alert::MULTI) {
+        return Err(CommandError::fixed("ERR WATCH inside MULTI is not allowed"));
+    }
+    let db = s.session.db;
+    for &key in &args[1..] {
+        if Watched::is_in(&s.session.watched, db, key) {
+            continue;
+        }
+        if s.session.watched.is_empty() {
+            s.parts.keyspace.watches.count_watcher(true);
+        }
+        let found = lookup(s.parts, db, key, s.now);
+        s.session.watched_bytes += key.len() + size_of::<Watched>();
+        let watched = Watched {
+            db,
+            key: key.to_vec(),
+            version: s.parts.keyspace.watch(db, key),
+            was_expired: found == KeyState::Overdue,
+            was_absent: found == KeyState::Absent,
+        };
+        watched.add_to(&mut s.session.watched);
+    }
+    s.session.out.ok();
+    Ok(())
+}
+
+/// `UNWATCH`. <https://redis.io/commands/unwatch/>
+pub(crate) fn unwatch(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    execute::unwatch(s.parts, s.session);
+    s.session.out.ok();
+    Ok(())
+}
+
+/// Whether a watched key has changed or expired.
+fn watched_changed(parts: &Parts, session: &Session, now: Now) -> bool {
+    session.watched.iter().any(|watched| {
+        let version = parts.keyspace.watches.version(watched.db, &watched.key);
+        let changes = version.saturating_sub(watched.version);
+        let found = lookup(parts, watched.db, &watched.key, now);
+        if watched.was_expired {
+            // The key had already expired when it was watched: deleting it is no change.
+            changes > 1 || (changes == 1 && found != KeyState::Absent)
+        } else {
+            // (An expired key that SWAPDB has put in the place of a missing one is no change.)
+            changes > 0 || (found == KeyState::Overdue && !watched.was_absent)
+        }
+    })
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum KeyState {
+    Absent,
+    Overdue,
+    Present,
+}
+
+/// Looks a key up without expiring it.
+fn lookup(parts: &Parts, db: usize, key: &[u8], now: Now) -> KeyState {
+    match parts
+        .keyspace
+        .store
+        .find(db, parts.keyspace.store.hasher().key(key))
+    {
+        None => KeyState::Absent,
+        Some(place) => match parts.keyspace.store.entry(db, place).deadline() {
+            Some(deadline) if deadline < now.unix_ms() => KeyState::Overdue,
+            _ => KeyState::Present,
+        },
+    }
+}

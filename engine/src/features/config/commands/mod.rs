@@ -1,0 +1,335 @@
+//! CONFIG: read, change and save the configuration.
+
+pub(crate) mod reload;
+
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use super::confirmation::{awaits_first_base, waits_for_runtime};
+use crate::client::limits::is_local;
+use crate::client::{Blocked, Session, alert};
+use crate::commands::client;
+use crate::config::{Access, Config, ConfigError, Directive, ReplicaOf};
+use crate::data::error::{CommandError, Outcome};
+use crate::data::help::write_help;
+use crate::executor::server_state::{Conditions, Parts, Server};
+use crate::executor::state::requests::{DeferredRequest, PendingConfigChange};
+use crate::face::{ConnId, Effect, LogLevel, Refusal};
+use crate::features::acl::permission;
+use crate::features::memory::evict;
+
+/// `CONFIG GET pattern [pattern …]`. <https://redis.io/commands/config-get/>
+pub(crate) fn get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let parts = &mut *s.parts;
+    // The primary can change without CONFIG SET, so take its address from the replication state.
+    let primary = parts.replication.primary();
+    parts.config.replicaof = ReplicaOf(primary.map(|(host, port)| (host.into(), port)));
+    let found = parts.config.get(&args[2..]);
+    let out = &mut s.session.out;
+    out.map(found.len());
+    for (name, value) in &found {
+        out.bulk(name);
+        out.bulk(value);
+    }
+    Ok(())
+}
+
+/// `CONFIG SET name value [name value …]`: all or nothing. <https://redis.io/commands/config-set/>
+pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let mut pairs = Vec::new();
+    for pair in args[2..].chunks(2) {
+        let &[name, value] = pair else {
+            return Err(CommandError::SYNTAX);
+        };
+        pairs.push((name, value));
+    }
+    let parts = &mut *s.parts;
+    let outside =
+        (pairs.iter()).any(|(name, _)| Directive::find(name).is_some_and(|d| d.is_outside()));
+    let before = outside.then(|| Box::new(parts.config.clone()));
+    let access = Access {
+        protected: parts
+            .config
+            .protected_configs_allowed(is_local(&s.session.peer)),
+        loading: parts.is(Conditions::LOADING),
+    };
+    let mut changed = parts
+        .config
+        .set_many(&pairs, access)
+        .map_err(|error| CommandError::text(error.reply()))?;
+    // ACL SETUSER may have replaced a password that is now set again.
+    let password = &parts.config.requirepass;
+    let names = |wanted: &[u8]| (pairs.iter()).any(|(name, _)| name.eq_ignore_ascii_case(wanted));
+    let is_restored = names(b"requirepass")
+        && !password.is_empty()
+        && !parts.acl.default_user().has_password(password);
+    if is_restored && !changed.contains(&"requirepass") {
+        changed.push("requirepass");
+    }
+    // A client that asks again after a timeout gets no earlier answer than the first.
+    if names(b"appendonly") && awaits_first_base(parts) && !changed.contains(&"appendonly") {
+        changed.push("appendonly");
+    }
+    let waits = before.is_some() && !changed.is_empty();
+    // The old passwords could not be restored after a refusal, so with `before` the new one waits for the runtime.
+    if before.is_none() && changed.contains(&"requirepass") {
+        set_password(parts, Some(&mut *s.session));
+    }
+    apply_changes(parts, Some(&mut *s.session), changed, before);
+    if !waits || s.session.is(alert::TRUSTED) {
+        s.session.out.ok();
+    } else if s.session.is(alert::MULTI) {
+        // The next commands of the transaction do not wait for the runtime, but the reply to EXEC does. Remember where
+        // this reply is, to replace it if the runtime refuses the change.
+        let at = s.session.out.position();
+        s.session.out.ok();
+        if let Some(told) = parts.pending.config_changes.back_mut() {
+            told.answered = Some(at..s.session.out.position());
+        }
+    } else {
+        client::block(s, Blocked::ConfigSet);
+    }
+    Ok(())
+}
+
+/// Makes `requirepass` the only password of the user `default`.
+fn set_password(parts: &mut Parts, current: Option<&mut Session>) {
+    parts.acl.set_default_password(&parts.config.requirepass);
+    permission::settle_all(parts, current);
+}
+
+/// The runtime has answered a CONFIG SET of a transaction. If it refused the change, the error replaces the reply in
+/// the output.
+fn replace_reply(parts: &mut Parts, conn: ConnId, at: Range<u64>, error: Option<&[u8]>) {
+    if let Some(error) = error {
+        parts.stats.error(error);
+    }
+    let last = !waits_for_runtime(&parts.pending, conn);
+    let Some(session) = parts.sessions.clients.get_mut(conn) else {
+        return parts.sessions.blocked.retain(|waiting| *waiting != conn);
+    };
+    if let Some(error) = error {
+        let rest = session.out.take_back(at.start);
+        session.out.error(error);
+        let len = session.out.position() - at.start;
+        session
+            .out
+            .raw(rest.get((at.end - at.start) as usize..).unwrap_or_default());
+        let later = parts
+            .pending
+            .config_changes
+            .iter_mut()
+            .filter(|told| told.conn == Some(conn));
+        for place in later.filter_map(|told| told.answered.as_mut()) {
+            let start = place.start + len - (at.end - at.start);
+            *place = start..start + (place.end - place.start);
+        }
+    }
+    // (While a script of the transaction is still running, the client is blocked for that instead.)
+    if last && session.blocked.as_deref() == Some(&Blocked::ConfigSet) {
+        session.out.go_on();
+        parts.unblock(conn);
+    }
+}
+
+/// The client of a change, if it is blocked for a reply of its own.
+fn waiting_client(parts: &Parts, told: &PendingConfigChange) -> Option<ConnId> {
+    told.conn.filter(|&conn| {
+        let session = parts.sessions.clients.get(conn);
+        told.answered.is_none()
+            && session.is_some_and(|s| s.blocked.as_deref() == Some(&Blocked::ConfigSet))
+    })
+}
+
+/// Tells the client of a change that it is in effect.
+fn confirm(parts: &mut Parts, told: PendingConfigChange) {
+    let waiting = waiting_client(parts, &told);
+    if let Some((conn, at)) = told.conn.zip(told.answered) {
+        replace_reply(parts, conn, at, None);
+    }
+    if let Some(session) = waiting.and_then(|conn| parts.sessions.clients.get_mut(conn)) {
+        session.out.ok();
+        let conn = session.conn;
+        parts.unblock(conn);
+    }
+}
+
+/// Answers `CONFIG SET appendonly yes` once the first base is durable, or has failed, so that writes are refused.
+pub(crate) fn confirm_append_only(parts: &mut Parts) {
+    while !parts.pending.awaiting_first_base.is_empty()
+        && !awaits_first_base(parts)
+        && let Some(told) = parts.pending.awaiting_first_base.pop_front()
+    {
+        confirm(parts, told);
+    }
+}
+
+/// Handles the runtime's answer to the oldest configuration change that it was sent.
+pub(crate) fn reconfigured(parts: &mut Parts, refused: Option<Refusal>) {
+    let Some(told) = parts.pending.config_changes.pop_front() else {
+        return;
+    };
+    let Some(Refusal { name, reason }) = refused else {
+        if told.conn.is_some() && told.before.is_some() && told.names.contains(&"requirepass") {
+            set_password(parts, None);
+        }
+        let turns_on = told.conn.is_some() && told.names.contains(&"appendonly");
+        return match turns_on && awaits_first_base(parts) {
+            true => parts.pending.awaiting_first_base.push_back(told),
+            false => confirm(parts, told),
+        };
+    };
+    let waiting = waiting_client(parts, &told);
+    let amended = told.conn.zip(told.answered);
+    let Some(before) = told.before else {
+        let text = format!("Failed applying restored failed CONFIG SET command: {reason}");
+        return parts.log(LogLevel::Warning, text);
+    };
+    // (Redis checks a directory while parsing the values, before it applies any.)
+    if name != "dir" {
+        parts.log(
+            LogLevel::Warning,
+            format!(
+                "Failed applying new configuration. Possibly related to new {name} setting. Restoring previous settings."
+            ),
+        );
+    }
+    // A directive that was set again meanwhile will get an answer of its own. If that is a refusal as well, it returns
+    // to the value restored here.
+    let mut names = told.names;
+    for later in parts.pending.config_changes.iter_mut() {
+        if let Some(later) = &mut later.before {
+            later.restore(&before, &names);
+        }
+    }
+    names.retain(|name| {
+        !parts
+            .pending
+            .config_changes
+            .iter()
+            .any(|later| later.names.contains(name))
+    });
+    parts.config.restore(&before, &names);
+    apply_changes(parts, None, names, None);
+    let error = ConfigError::Refused {
+        name: name.into(),
+        reason: reason.into(),
+    };
+    if let Some((conn, at)) = amended {
+        replace_reply(parts, conn, at, Some(error.reply().as_ref()));
+    } else if let Some(conn) = waiting {
+        parts.fail(conn, error.reply());
+    } else if told.conn.is_none() {
+        // Nobody waits for a reply: the change came from reloading the configuration file.
+        let text = String::from_utf8_lossy(&error.reply()).replace("ERR CONFIG SET", "Reloading");
+        parts.log(LogLevel::Warning, text);
+    }
+}
+
+/// Applies changed directives, here and in the runtime. The caller applies `requirepass` to the users.
+pub(crate) fn apply_changes(
+    parts: &mut Parts,
+    current: Option<&mut Session>,
+    changed: Vec<&'static str>,
+    before: Option<Box<Config>>,
+) {
+    if changed.is_empty() {
+        return;
+    }
+    let conn = current.as_ref().map(|session| session.conn);
+    let in_transaction = current.as_ref().is_some_and(|s| s.is(alert::MULTI));
+    if in_transaction && parts.config.appendonly && changed.contains(&"appendonly") {
+        // (Test suites wait for its second half.)
+        let text = "The append-only file was turned on in a transaction: AOF background was scheduled to start after it";
+        parts.log(LogLevel::Notice, text);
+    }
+    let names = changed.clone();
+    parts
+        .pending
+        .outbox
+        .push_back(Effect::Reconfigured { names });
+    // Conditions that the next commands of this turn depend on; the rest is updated after the turn.
+    parts.update_conditions();
+    evict::configure(parts);
+    parts
+        .pending
+        .requests
+        .push_back(DeferredRequest::Reconfigure);
+    if changed.contains(&"maxmemory") {
+        let (limit, used) = (parts.config.maxmemory, evict::used(parts));
+        if limit > 0 && limit < used {
+            parts.log(
+                LogLevel::Warning,
+                format!(
+                    "WARNING: the new maxmemory value set via CONFIG SET ({limit}) is smaller than the current memory \
+                     usage ({used}). This will result in key eviction and/or the inability to accept new write \
+                     commands depending on the maxmemory-policy."
+                ),
+            );
+        }
+    }
+    parts.pending.config_changes.push_back(PendingConfigChange {
+        conn,
+        names: changed,
+        before,
+        answered: None,
+    });
+}
+
+/// `CONFIG RESETSTAT`. <https://redis.io/commands/config-resetstat/>
+pub(crate) fn resetstat(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    s.parts.stats.reset();
+    s.parts.logs.slow_log.reset_totals();
+    s.parts.keyspace.store.reset_freed();
+    (s.parts.pool.hit_ratios).reset_counts(&mut s.parts.keyspace.store, &s.parts.stats);
+    s.parts.keyspace.store.reset_compression_counts();
+    s.parts.replication.reset_stats();
+    s.session.out.ok();
+    Ok(())
+}
+
+/// `CONFIG REWRITE`. Replies when the file is in place. <https://redis.io/commands/config-rewrite/>
+pub(crate) fn rewrite(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    begin_rewrite(s, false)
+}
+
+/// CONFIG REWRITE, or with `all` DEBUG CONFIG-REWRITE-FORCE-ALL.
+pub(crate) fn begin_rewrite(s: &mut Server<'_>, all: bool) -> Outcome {
+    if s.parts.config.config_file.is_empty() {
+        return Err(CommandError::fixed(
+            "ERR The server is running without a config file",
+        ));
+    }
+    let conn = s.session.conn;
+    s.parts
+        .pending
+        .requests
+        .push_back(DeferredRequest::RewriteConfig { conn, all });
+    if s.session.is(alert::MULTI) || s.session.is(alert::TRUSTED) {
+        // A transaction cannot wait for the file; failures appear in the log.
+        s.session.out.ok();
+    } else {
+        client::block(s, Blocked::ConfigRewrite);
+    }
+    Ok(())
+}
+
+/// `CONFIG HELP`. <https://redis.io/commands/config-help/>
+pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    write_help(&mut s.session.out, "CONFIG", HELP);
+    Ok(())
+}
+
+const HELP: &[&str] = &[
+    "GET <pattern>",
+    "    Return parameters matching the glob-like <pattern> and their values.",
+    "SET <directive> <value>",
+    "    Set the configuration <directive> to <value>.",
+    "RESETSTAT",
+    "    Reset statistics reported by the INFO command.",
+    "REWRITE",
+    "    Rewrite the configuration file.",
+];

@@ -1,0 +1,4 @@
+//! Reads and rewrites the configuration files.
+
+pub(crate) mod config_files;
+pub(crate) mod rewrite;

@@ -1,0 +1,60 @@
+//! Which commands are [forwarded](crate::features::forwarding) instead of redirected, with `cluster-forward`.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use super::state::Merge;
+use crate::client::{Session, alert};
+use crate::data::error::CommandError;
+use crate::executor::server_state::Parts;
+use crate::executor::table::{Begin, Command, Find, KeySpec, Properties, tip};
+
+/// Whether a session's commands are forwarded. Those of a client that follows an ASK are not, nor those of one with a
+/// cache, which other nodes would not invalidate.
+#[inline]
+pub(crate) fn is_on(parts: &Parts, session: &Session) -> bool {
+    session.forwards.unwrap_or(parts.config.cluster_forward)
+        && !session.is(alert::ASKING | alert::REPLICA | alert::MONITORS | alert::DEBUGS)
+        && session.tracking.is_none()
+}
+
+/// For a command that can be divided by its keys: the words for each key, and how replies are merged.
+pub(crate) fn division(command: &Command) -> Option<(usize, Merge)> {
+    let [
+        KeySpec {
+            begin: Begin::Index(1),
+            find: Find::Range { last: -1, step, .. },
+            ..
+        },
+    ] = command.keys
+    else {
+        return None;
+    };
+    let merge = || merge_by_tips(command).unwrap_or(Merge::Gather(Vec::new()));
+    command.has_tip(tip::MULTI_SHARD).then(|| (*step, merge()))
+}
+
+/// How the replies of several shards are merged; `None` if they are lists.
+pub(crate) fn merge_by_tips(command: &Command) -> Option<Merge> {
+    match command.has_tip(tip::SUM) {
+        true => Some(Merge::Sum),
+        false => command.has_tip(tip::ALL_SUCCEEDED).then_some(Merge::Same),
+    }
+}
+
+/// Whether a command that this node has refused with `error` can be forwarded, or queued for a transaction that can be.
+pub(crate) fn is_possible(command: &Command, is_queued: bool, error: &CommandError) -> bool {
+    !command.has(Properties::BOUND_TO_NODE)
+        && (*error != CROSS_SLOT || !is_queued && division(command).is_some())
+}
+
+/// The error for a command that does not mean the same on the one node that executes a transaction.
+pub(crate) fn not_in_transaction(command: &Command) -> CommandError {
+    let name = command.name;
+    CommandError::text(format!(
+        "ERR A transaction with '{name}' cannot be forwarded"
+    ))
+}
+
+pub(crate) const CROSS_SLOT: CommandError =
+    CommandError::fixed("CROSSSLOT Keys in request don't hash to the same slot");

@@ -1,0 +1,119 @@
+//! Which requests of a pipeline go to the leader together.
+//!
+//! A relay ends before the first request that this server answers itself, since that may change the connection's database,
+//! protocol or user, and its reply has to keep its place.
+
+use alloc::vec::Vec;
+
+use super::memcached;
+use crate::client::{Session, alert};
+use crate::executor::gates::Verdict;
+use crate::executor::request::resolve;
+use crate::executor::server_state::Parts;
+use crate::executor::table::{Command, Properties, flag};
+use crate::features::acl::permission;
+use crate::features::forwarding::state::relays::{BATCH_BYTES, Entry, Relay, Relayed};
+use crate::features::group::gate as leader_gate;
+use crate::features::long_commands::state::KeptRequest;
+use crate::resp::{Decoded, Limits, Partial, decode};
+
+/// The most requests of a relay.
+const BATCH_REQUESTS: usize = 4096;
+
+pub(super) fn command_entry(
+    parts: &Parts,
+    session: &Session,
+    number: usize,
+    args: &[&[u8]],
+) -> Entry {
+    // (Not by what a script declares: the leader may have another function of that name.)
+    let writes = |number: usize| {
+        let command = parts.index.all()[number];
+        leader_gate::changes(command.flags) || command.is(flag::ADMIN)
+    };
+    let mut queued = session.multi.iter().flat_map(|multi| &multi.queue);
+    Entry {
+        request: Relayed::Command(KeptRequest::new(number, args)),
+        writes: writes(number) || queued.any(|queued| writes(queued.number.into())),
+        script: None,
+    }
+}
+
+/// The command of an entry, unless that is in memcached's protocol.
+pub(super) fn command_of(parts: &Parts, entry: &Entry) -> Option<&'static Command> {
+    match &entry.request {
+        Relayed::Command(request) => Some(parts.index.all()[request.number]),
+        Relayed::Memcached(..) => None,
+    }
+}
+
+/// Whether it has a relay of its own: it needs the connection that watches keys, or is an order.
+fn goes_alone(command: &Command) -> bool {
+    command.is(flag::EXEC | flag::ADMIN) || command.has(Properties::WATCHES)
+}
+
+/// Whether no request may follow this one.
+fn is_last(parts: &Parts, entry: &Entry) -> bool {
+    match &entry.request {
+        Relayed::Command(request) => {
+            let command = parts.index.all()[request.number];
+            goes_alone(command) || command.is(flag::BLOCKING)
+        }
+        Relayed::Memcached(frame, _) => frame.skip() > 0,
+    }
+}
+
+/// Moves requests from the session's buffer to its relay, which is not under way.
+pub(super) fn extend(parts: &Parts, session: &mut Session, relay: &mut Relay) {
+    let room = BATCH_BYTES.saturating_sub(
+        (relay.entries.iter())
+            .map(|entry| entry.request.bytes().len())
+            .sum(),
+    );
+    let mut taken = 0;
+    while taken < session.query.len().min(room)
+        && relay.entries.len() < BATCH_REQUESTS
+        && (relay.entries.back()).is_some_and(|last| !is_last(parts, last))
+    {
+        let next = match session.is(alert::MEMCACHED) {
+            true => memcached::next_entry(parts, session, &session.query[taken..]),
+            false => next_command(parts, session, &session.query[taken..]),
+        };
+        let Some((len, entry)) = next else {
+            break;
+        };
+        relay.entries.push_back(entry);
+        taken += len;
+    }
+    if taken > 0 {
+        session.query = session.query[taken..].to_vec();
+        forget_partial(session);
+    }
+}
+
+/// The request at the start of `bytes` with its length, if the gates would forward it.
+fn next_command(parts: &Parts, session: &Session, bytes: &[u8]) -> Option<(usize, Entry)> {
+    let limits = Limits {
+        bulk: parts.config.proto_max_bulk_len,
+        unauthenticated: false,
+    };
+    let mut places = Vec::new();
+    let decoded = decode(bytes, &mut Partial::default(), &mut places, &limits);
+    let Ok(Decoded::Command { len, .. }) = decoded else {
+        return None;
+    };
+    let args: Vec<&[u8]> = places.iter().map(|place| place.of(bytes)).collect();
+    let named @ (number, command) = resolve(&args, parts.index.find(args[0])).ok()?;
+    let is_allowed = !session.is(alert::LIMITED)
+        || permission::verdict(parts, (session.user, session.db), named, &args).is_ok();
+    let follows = is_allowed
+        && !goes_alone(command)
+        && leader_gate::check(parts, session, command, &args) == Some(Verdict::Forward);
+    follows.then(|| (len, command_entry(parts, session, number, &args)))
+}
+
+/// The session's buffer begins with another request than before.
+pub(super) fn forget_partial(session: &mut Session) {
+    (session.partial, session.awaited_bytes) = (Partial::default(), 0);
+    session.partial_args.clear();
+}

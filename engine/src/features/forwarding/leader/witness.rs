@@ -1,0 +1,152 @@
+//! A witness gets no replication stream, and so no messages. It subscribes at the leader to what its own clients subscribe to, on
+//! one connection, and passes on what arrives.
+//!
+//! A client's subscription is confirmed when the leader has it, so that it misses nothing that is published after that. Without a
+//! leader it is confirmed at once: clients of Sentinel subscribe to hear of the next one.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::client::Scope;
+use crate::executor::server_state::Parts;
+use crate::face::{ConnId, LogLevel, Now};
+use crate::features::forwarding::state::relays::Route;
+use crate::features::forwarding::state::witness_feed::Name;
+use crate::features::group::state::announced;
+use crate::features::peers::state::calls::Greeting;
+use crate::features::pubsub;
+use crate::resp::RawReply;
+
+/// How often subscriptions are ended that no client has any more, and a lost connection is opened again, in microseconds.
+const PERIOD_US: u64 = 500_000;
+
+/// Passes on messages, and brings the subscriptions at the leader up to date. `has_moved`: the leader has changed.
+pub(super) fn advance(parts: &mut Parts, now: Now, has_moved: bool) {
+    let has_ended = receive(parts, now);
+    if has_ended || has_moved {
+        disconnect(parts);
+    }
+    let feed = &mut parts.forwarding.relays.feed;
+    let mut names = core::mem::take(&mut feed.new_names);
+    let reconnects = feed.call.is_none() && !names.is_empty();
+    if has_moved || reconnects || now.mono_us >= feed.next_us {
+        feed.next_us = now.mono_us + PERIOD_US;
+        end_unused(parts);
+        let of =
+            |scope| (parts.sessions.channels.all(scope).keys()).map(move |n| (scope, n.clone()));
+        names = Scope::ALL.into_iter().flat_map(of).collect();
+    }
+    names.into_iter().for_each(|name| subscribe(parts, name));
+    confirm(parts);
+}
+
+/// True if the connection has ended.
+fn receive(parts: &mut Parts, now: Now) -> bool {
+    let Some(call) = parts.forwarding.relays.feed.call else {
+        return false;
+    };
+    loop {
+        let reply = match parts.calls.reply(call) {
+            Ok(Some(reply)) => reply,
+            Ok(None) => return false,
+            Err(_) => return true,
+        };
+        let reply = RawReply(&reply);
+        let words: Vec<&[u8]> = (reply.elements().iter())
+            .filter_map(|word| word.bulk())
+            .collect();
+        let (scope, channel) = match words[..] {
+            [b"message", channel, _] => (Scope::Channel, channel),
+            [b"pmessage", _, channel, _] => (Scope::Pattern, channel),
+            [b"smessage", channel, _] => (Scope::Shard, channel),
+            _ => {
+                parts.forwarding.relays.feed.answers += 1;
+                if let Some(error) = reply.error().map(String::from_utf8_lossy) {
+                    let text = format!("The leader refuses this witness a subscription: {error}");
+                    parts.log(LogLevel::Warning, text);
+                }
+                continue;
+            }
+        };
+        if !announced::is_own_channel(scope, channel) {
+            pubsub::deliver_as_it_is(parts, now, scope, &words);
+        }
+    }
+}
+
+fn disconnect(parts: &mut Parts) {
+    let feed = &mut parts.forwarding.relays.feed;
+    if let Some(call) = feed.call.take() {
+        parts.calls.close(call);
+    }
+    feed.names.clear();
+    feed.answers = feed.requests;
+}
+
+/// The connection to the leader, if there is one; it is opened if need be.
+fn call(parts: &mut Parts) -> Option<ConnId> {
+    let relays = &mut parts.forwarding.relays;
+    let Route::There(peer, _) = &relays.route else {
+        return None;
+    };
+    let open = || (parts.calls).open(peer.clone(), Greeting::of_node(&parts.config));
+    Some(*relays.feed.call.get_or_insert_with(open))
+}
+
+fn subscribe(parts: &mut Parts, name: Name) {
+    let is_needless = name.0 == Scope::Channel && announced::is_own_channel(name.0, &name.1);
+    if is_needless || parts.forwarding.relays.feed.names.contains(&name) {
+        return;
+    }
+    let Some(call) = call(parts) else {
+        return;
+    };
+    let command: &[u8] = match name.0 {
+        Scope::Channel => b"SUBSCRIBE",
+        Scope::Pattern => b"PSUBSCRIBE",
+        Scope::Shard => b"SSUBSCRIBE",
+    };
+    parts.calls.send(call, &[command, &name.1]);
+    let feed = &mut parts.forwarding.relays.feed;
+    feed.requests += 1;
+    feed.names.insert(name);
+}
+
+fn end_unused(parts: &mut Parts) {
+    let (feed, channels) = (&mut parts.forwarding.relays.feed, &parts.sessions.channels);
+    let Some(call) = feed.call else {
+        return;
+    };
+    feed.names.retain(|(scope, name)| {
+        let is_used = channels.count(*scope, name) > 0;
+        if !is_used {
+            let command: &[u8] = match scope {
+                Scope::Channel => b"UNSUBSCRIBE",
+                Scope::Pattern => b"PUNSUBSCRIBE",
+                Scope::Shard => b"SUNSUBSCRIBE",
+            };
+            parts.calls.send(call, &[command, name]);
+            feed.requests += 1;
+        }
+        is_used
+    });
+    if feed.names.is_empty() {
+        disconnect(parts);
+    }
+}
+
+/// Sends the confirmations that the leader has given, or cannot give.
+fn confirm(parts: &mut Parts) {
+    let feed = &mut parts.forwarding.relays.feed;
+    let requests = feed.requests;
+    (feed.clients).extend(feed.new_clients.drain(..).map(|caller| (caller, requests)));
+    let due = (feed.clients).partition_point(|(_, requests)| *requests <= feed.answers);
+    for (caller, _) in feed.clients.drain(..due) {
+        let session = parts.sessions.clients.get_mut(caller.conn);
+        if let Some(session) = session.filter(|session| caller.waits_in(session)) {
+            session.out.go_on();
+            (parts.sessions).unblock(&mut parts.keyspace.watches.waits, caller.conn);
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! `cluster-forward`: a command on keys of other nodes is sent there, and their reply is passed on to the client.
+//!
+//! A command becomes one or more parts (`plan`), each for a slot or a shard. They are sent in rounds (`request`): all
+//! parts for one node on one connection of a pool, and again in the next round if that node redirects or cannot serve
+//! yet. Parts for this node take the same way, so they pass the same gates. The client is blocked meanwhile.
+//!
+//! The members of a group send commands to their [`leader`], on connections of the same pool.
+
+mod blocked;
+pub(crate) mod commands;
+pub(crate) mod define;
+pub(crate) mod gate;
+pub(crate) mod leader;
+pub(crate) mod node_call;
+mod plan;
+pub(crate) mod query;
+mod request;
+mod spread;
+pub(crate) mod state;
+pub(crate) mod sweep;
+#[cfg(test)]
+pub(crate) mod tests;
+
+use alloc::boxed::Box;
+use bytes::Bytes;
+
+use crate::client::{Blocked, Clients, Session};
+use crate::data::error::CommandError;
+use crate::executor::server_state::Parts;
+use crate::executor::table::{Command, Properties, flag};
+use crate::executor::{execute, replies};
+use crate::face::{ConnId, Now};
+use crate::features::peers::state::calls::Calls;
+pub(crate) use blocked::{redirect_moved, repeat_blocked};
+use request::{Answer, Context};
+use state::{Forwarding, Request};
+
+/// How often at most requests are looked at that wait for time, in microseconds.
+const PERIOD_US: u64 = 10_000;
+
+/// Takes over a request that the gates have not let pass, since its keys are elsewhere, or it needs the leader.
+#[cold]
+pub(crate) fn process(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    number: usize,
+    args: &[&[u8]],
+) {
+    if parts.cluster.is_none() {
+        return leader::begin(parts, session, now, number, args);
+    }
+    let (command, start) = (parts.index.all()[number], session.out.position());
+    if let Err(error) = begin(parts, session, now, command, args) {
+        execute::reject(parts, session, start, Some((number, command)), error);
+    }
+}
+
+/// Forwards a command, and blocks its session until the reply is there.
+///
+/// # Errors
+/// It cannot be forwarded.
+pub(crate) fn begin(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    command: &'static Command,
+    args: &[&[u8]],
+) -> Result<(), CommandError> {
+    let plan = plan::of(parts, session, command, args)?;
+    let takes_watch = command.is(flag::EXEC) || command.has(Properties::WATCHES);
+    let watch = takes_watch
+        .then(|| parts.forwarding.watches.remove(&session.conn))
+        .flatten();
+    if command.is(flag::EXEC) {
+        execute::discard(parts, session);
+    }
+    // (A client that knows slots gets this far, too, and its later writes must remain such that WAIT can count them.)
+    session.has_forwarded_writes |= plan.writes && plan.defining.is_none();
+    let request = Request::new(parts, session, now, plan, watch);
+    session.blocked = Some(Box::new(Blocked::Forwarded));
+    let forwarding = &mut parts.forwarding;
+    forwarding.commands += 1;
+    forwarding.requests.insert(session.conn, request);
+    forwarding.new.push(session.conn);
+    Ok(())
+}
+
+/// A client has left. Its connections to other nodes are closed, which ends a command that blocks there.
+pub(crate) fn forget(forwarding: &mut Forwarding, calls: &mut Calls, conn: ConnId) {
+    if let Some(request) = forwarding.requests.remove(&conn) {
+        request.abandon(forwarding, calls);
+    }
+    if let Some(call) = forwarding.node_calls.remove(&conn) {
+        calls.close(call.lease.call);
+    }
+    if let Some(lease) = (forwarding.relays.by_client.remove(&conn)).and_then(|r| r.lease) {
+        forwarding.owners.remove(&lease.call);
+        calls.close(lease.call);
+    }
+}
+
+/// Sends new requests, and handles what these connections have received.
+pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
+    spread::advance(parts, now);
+    let forwarding = &mut parts.forwarding;
+    let mut clients = core::mem::take(&mut forwarding.new);
+    clients.extend(woken.iter().filter_map(|call| forwarding.owners.get(call)));
+    forwarding.pool.drop_ended(&mut parts.calls, woken);
+    if now.mono_us >= forwarding.next_us {
+        forwarding.pool.drop_idle(&mut parts.calls, now);
+        forwarding.next_us = now.mono_us + PERIOD_US * 10;
+        forwarding.has_retries = false;
+        clients = forwarding.requests.keys().copied().collect();
+    }
+    for conn in clients {
+        let Some(mut request) = parts.forwarding.requests.remove(&conn) else {
+            continue;
+        };
+        let cx = &mut Context {
+            forwarding: &mut parts.forwarding,
+            calls: &mut parts.calls,
+            cluster: parts.cluster.as_deref().expect("cluster mode"),
+            config: &parts.config,
+            random: &mut parts.keyspace.random,
+        };
+        if let Some(ended) = request.advance(cx, now, conn) {
+            request.abandon(cx.forwarding, cx.calls);
+            match ended {
+                Answer::Reply(reply) => answer(&mut parts.sessions.clients, conn, &reply),
+                Answer::Parts(gathering) => query::merge(parts, now, conn, *gathering),
+            }
+            continue;
+        }
+        let forwarding = &mut parts.forwarding;
+        if let Some(retry_us) = request.retry_us() {
+            let due_us = retry_us.max(now.mono_us + PERIOD_US);
+            forwarding.has_retries = true;
+            forwarding.next_us = forwarding.next_us.min(due_us);
+        }
+        forwarding.requests.insert(conn, request);
+    }
+}
+
+fn answer(clients: &mut Clients, conn: ConnId, reply: &Bytes) {
+    let Some(mut session) = clients.take(conn) else {
+        return;
+    };
+    session.blocked = None;
+    write_reply(&mut session, reply);
+    clients.put(session);
+    clients.queue_output(conn);
+    clients.resume(conn);
+}
+
+/// Passes on a reply, which waits for nothing here.
+fn write_reply(session: &mut Session, reply: &Bytes) {
+    let start = session.out.position();
+    match reply.len() {
+        ..4096 => session.out.raw(reply),
+        _ => session.out.shared(reply.clone()),
+    }
+    replies::finish_at_once(session, start);
+}

@@ -1,0 +1,265 @@
+//! The [forwarded](crate::features::forwarding) commands that are under way, and their connections.
+
+pub(crate) mod cursors;
+pub(crate) mod pool;
+pub(crate) mod relays;
+pub(crate) mod spreading;
+pub(crate) mod sweep;
+pub(crate) mod witness_feed;
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use reprise_keyspace::module::definitions::{Command, Version};
+use reprise_keyspace::module::query::KeyDigest;
+
+use crate::cluster::node::NodeId;
+use crate::face::ConnId;
+use crate::features::peers::state::calls::Calls;
+use crate::value::slot_set::SlotSet;
+use cursors::Cursors;
+use pool::{Identity, Lease, Pool};
+use relays::Relays;
+use spreading::Spreading;
+use sweep::Sweep;
+
+/// All forwarded commands.
+#[derive(Default)]
+pub struct Forwarding {
+    /// By the client's connection.
+    pub(crate) requests: BTreeMap<ConnId, Request>,
+    /// In a group, these instead.
+    pub(crate) relays: Relays,
+    /// Questions to one node, by the client's connection.
+    pub(crate) node_calls: BTreeMap<ConnId, NodeCall>,
+    /// Clients whose requests have yet to be sent.
+    pub(crate) new: Vec<ConnId>,
+    /// The client for which each connection to a node works.
+    pub(crate) owners: BTreeMap<ConnId, ConnId>,
+    /// Clients that watch keys on other nodes.
+    pub(crate) watches: BTreeMap<ConnId, Watch>,
+    pub(crate) pool: Pool,
+    pub(crate) cursors: Cursors,
+    pub(crate) spreading: Spreading,
+    /// When requests are next looked at, in monotonic microseconds.
+    pub(crate) next_us: u64,
+    /// Some request waits for its next round.
+    pub(crate) has_retries: bool,
+    /// Commands that were forwarded, and rounds after the first.
+    pub(crate) commands: u64,
+    pub(crate) retries: u64,
+}
+
+/// A [question to one node](crate::features::forwarding::node_call).
+pub(crate) struct NodeCall {
+    pub lease: Lease,
+    /// When the client gets an error, in monotonic microseconds.
+    pub deadline_us: u64,
+    /// For a command that may block: the node of the cluster, which has time for as long as it has not failed.
+    pub blocks_at: Option<NodeId>,
+}
+
+/// Keys that a client watches on another node.
+pub(crate) struct Watch {
+    /// Their slot; 0 in a group.
+    pub slot: u16,
+    /// The connection that watches them; `None` if it was lost, so that the transaction must fail.
+    pub lease: Option<Lease>,
+}
+
+impl Forwarding {
+    /// Whether a client watches keys on another node.
+    pub(crate) fn is_watching(&self, conn: ConnId) -> bool {
+        self.watches.contains_key(&conn)
+    }
+
+    /// A client's keys on another node are watched no more.
+    #[inline]
+    pub(crate) fn unwatch(&mut self, calls: &mut Calls, conn: ConnId) {
+        if !self.watches.is_empty()
+            && let Some(lease) = self.watches.remove(&conn).and_then(|watch| watch.lease)
+        {
+            calls.close(lease.call);
+        }
+    }
+
+    /// When [`crate::features::forwarding::advance`] is due, if that is before the timer of the cluster or group.
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        self.has_retries.then_some(self.next_us)
+    }
+
+    /// Checks that each connection that works for a client has a request that will release it.
+    pub(crate) fn invariants(&self) {
+        for (call, client) in &self.owners {
+            let relay = self.relays.by_client.get(client);
+            let mut calls = (self.requests.get(client).into_iter())
+                .flat_map(Request::calls)
+                .chain(relay.and_then(|relay| Some(relay.lease.as_ref()?.call)));
+            assert!(
+                calls.any(|own| own == *call),
+                "a forwarded command has left a connection behind"
+            );
+        }
+    }
+}
+
+/// One forwarded command.
+pub(crate) struct Request {
+    pub states: Vec<State>,
+    pub merge: Merge,
+    pub writes: bool,
+    pub blocks: bool,
+    pub defining: Option<Defining>,
+    pub identity: Identity,
+    /// The connections of this round.
+    pub legs: Vec<Leg>,
+    pub rounds: u32,
+    /// In how many earlier rounds a node has held the command, and whether in this one.
+    pub holds: u32,
+    pub is_held: bool,
+    /// How many more rounds may follow at once; none after a reply that names no other node.
+    pub quick_rounds: u32,
+    /// How long the next pause is, in microseconds.
+    pub pause_us: u64,
+    /// When this round began, when the next one does if this one is over, and when the client gets an error (monotonic
+    /// microseconds).
+    pub sent_us: u64,
+    pub next_us: Option<u64>,
+    pub deadline_us: u64,
+    /// The connection on which the client has watched keys, until it is used.
+    pub watch: Option<Lease>,
+    /// The command depends on that connection.
+    pub is_watched: bool,
+    /// Why the last round has not been enough.
+    pub obstacle: String,
+}
+
+impl Request {
+    /// The connections on which it waits for replies.
+    fn calls(&self) -> impl Iterator<Item = ConnId> {
+        self.legs.iter().map(|leg| leg.lease.call)
+    }
+}
+
+/// A part, and how far it has got.
+pub(crate) struct State {
+    pub part: Part,
+    /// Where it was redirected to, and whether by ASK.
+    pub redirect: Option<(NodeId, bool)>,
+    pub reply: Option<Bytes>,
+}
+
+/// The parts that were sent to one node.
+pub(crate) struct Leg {
+    pub lease: Lease,
+    pub node: NodeId,
+    /// Each part with the number of replies that it still lacks.
+    pub waiting: VecDeque<(usize, usize)>,
+    /// An error that the first of these parts has got before its last reply.
+    pub early_error: Option<Bytes>,
+    /// How many of that part's commands the node has answered with ASK.
+    pub asks: usize,
+}
+
+/// Who has to execute a part.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    /// The owner of a slot.
+    Slot(u16),
+    /// This primary, or its successor.
+    Shard(NodeId),
+    /// The [keeper](crate::features::forwarding::define) of definitions.
+    Keeper,
+}
+
+/// Commands for one node, of which the last one has the reply.
+#[derive(Clone, Debug)]
+pub(crate) struct Part {
+    pub target: Target,
+    pub commands: Bytes,
+    pub count: usize,
+    /// In a transaction: how many commands have keys.
+    pub with_keys: usize,
+    /// What to send instead if the node lacks a script.
+    pub with_script: Option<Bytes>,
+}
+
+/// How far a [query](crate::features::forwarding::query) has got.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Gathering {
+    /// The client's command.
+    pub request: Vec<u8>,
+    /// The slots that it is about.
+    pub slots: SlotSet,
+    /// It is only about definitions, and does without failed shards.
+    pub skips_failed: bool,
+    /// That of the definitions from which the parts are made.
+    pub version: Option<Version>,
+    /// The slots of which keys may be missing.
+    pub left: SlotSet,
+    /// Those of them that move key by key.
+    pub open: BTreeMap<u16, OpenSlot>,
+    /// The keys of open slots that have counted, in order.
+    pub counted: Vec<KeyDigest>,
+    pub parts: Vec<Bytes>,
+    /// The first error that a module has given in place of its part.
+    pub error: Option<Bytes>,
+}
+
+/// How far a command that [changes definitions](crate::features::forwarding::define) has got.
+#[derive(Clone, Debug)]
+pub(crate) struct Defining {
+    pub words: Command,
+    pub step: DefiningStep,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum DefiningStep {
+    Before,
+    AtKeeper,
+    /// With the keeper's reply.
+    After(Bytes),
+}
+
+/// A slot that its owner was migrating when it answered a query.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct OpenSlot {
+    pub source: NodeId,
+    /// The source's config epoch then.
+    pub epoch: u64,
+    pub target: NodeId,
+    pub has_target_answered: bool,
+}
+
+impl OpenSlot {
+    /// Who is asked next.
+    pub fn next_node(&self) -> NodeId {
+        match self.has_target_answered {
+            true => self.source,
+            false => self.target,
+        }
+    }
+}
+
+/// How the replies of the parts become the client's.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Merge {
+    /// There is one, or all are the same.
+    Same,
+    Sum,
+    Concatenate,
+    /// Each is an array, whose elements belong at these positions.
+    Gather(Vec<Vec<usize>>),
+    /// It is CLUSTERSCAN's, for a SCAN.
+    Scan,
+    /// They are the parts of a module's query, and decide what the next round asks.
+    Query(Box<Gathering>),
+    /// They tell which slots a command on all keys has reached, and decide what the next round asks.
+    Sweep(Box<Sweep>),
+    /// It is WATCH's: the connection is kept for the transaction.
+    Watch,
+    /// The transaction fails without being sent, since a watched key has moved.
+    Abort,
+}

@@ -1,0 +1,55 @@
+//! In a group, a long script or transaction rests now and then, so that the turn ends and the members hear from each
+//! other. Otherwise they would take this server for gone. Clients go on waiting, and nobody sees the data meanwhile.
+
+use alloc::boxed::Box;
+
+use crate::client::{Blocked, Session};
+use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::table::{Command, Properties, flag};
+
+/// So many rests fit into one heartbeat.
+const RESTS_PER_HEARTBEAT: u64 = 10;
+
+/// For how many microseconds scripts and transactions may keep a turn.
+pub(crate) fn period_us(parts: &Parts) -> u64 {
+    parts.replication.group().settings().heartbeat_us() / RESTS_PER_HEARTBEAT
+}
+
+/// Lets the running transaction, which is this session's, rest until the next turn.
+pub(crate) fn begin_for_transaction(parts: &mut Parts, session: &mut Session) {
+    parts.suspended.transaction_rests = true;
+    parts.set(Conditions::RESTING, true);
+    session.blocked = Some(Box::new(Blocked::Script));
+}
+
+/// A turn begins: a transaction that rests goes on.
+#[cold]
+pub(crate) fn end_for_transaction(parts: &mut Parts) {
+    if core::mem::take(&mut parts.suspended.transaction_rests)
+        && let Some(transaction) = &mut parts.suspended.transaction
+        && let Some(session) =
+            (transaction.gone.as_deref_mut()).or(parts.sessions.clients.get_mut(transaction.conn))
+    {
+        session.blocked = None;
+    }
+}
+
+/// Whether a command has to wait for the end of what rests.
+#[cold]
+pub(crate) fn must_wait(parts: &Parts, command: &Command) -> bool {
+    let suspended = &parts.suspended;
+    suspended.owns_data()
+        && suspended.busy().is_none()
+        && suspended.interleaving.is_none()
+        && !(command.is(flag::ALLOW_SUSPENDED) || command.has(Properties::FROM_REPLICA))
+}
+
+/// Lets those commands go on when it has ended, or has run for so long that they get BUSY.
+pub(crate) fn release_waiting(parts: &mut Parts) {
+    if parts.is(Conditions::RESTING)
+        && (!parts.suspended.owns_data() || parts.suspended.busy().is_some())
+    {
+        parts.set(Conditions::RESTING, false);
+        parts.retry_waiting_commands();
+    }
+}

@@ -1,0 +1,3 @@
+//! Tests of groups.
+
+pub(crate) mod password;

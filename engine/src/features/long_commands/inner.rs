@@ -1,0 +1,157 @@
+//! Long commands inside transactions, scripts and the primary's stream.
+//!
+//! A long read of a transaction takes its views in its place. Its reply is written after the transaction has ended,
+//! into the gap that it has left in EXEC's.
+//!
+//! If nothing has been changed before a long write, the transaction or script is given up, as if
+//! it had not begun, and is executed anew when the result is there. The write gets that if it has the same arguments and
+//! its sources are the same; otherwise it runs at once. The primary's stream is held in the same way. For the
+//! later writes of clients, and for the reads of scripts, see [`super::interleaving`].
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+
+use super::state::{Begun, Call, KeptRequest, PartOf, Prepared, abandon};
+use super::{block, enqueue, release, take_begun};
+use crate::client::{Session, alert};
+use crate::data::error::CommandError;
+use crate::data::keyspace::Keyspace;
+use crate::data::long::{Allowed, Handover, Product, Views, Work};
+use crate::executor::server_state::Parts;
+use crate::executor::table::{Command, flag};
+use crate::face::ConnId;
+
+/// Whether a client is in no state in which its replies or its next command are special.
+pub(crate) fn is_plain(session: &Session) -> bool {
+    session.alerts & !(alert::ORDINARY | alert::MULTI) == 0
+}
+
+/// Whether a command changes nothing that anybody could see, apart from the selected database.
+#[inline]
+pub(crate) fn can_be_repeated(command: &Command) -> bool {
+    match command.is_on_data() {
+        // (`PFCOUNT` stores its result.)
+        true => command.flags & (flag::READONLY | flag::MAY_REPLICATE) == flag::READONLY,
+        false => command.is(flag::NO_STATE),
+    }
+}
+
+/// Before a command: says what it may do in steps, and gives it its result if that has been prepared.
+#[inline]
+pub(crate) fn before(parts: &mut Parts, db: usize, args: &[&[u8]], mut allowed: Allowed) {
+    if parts.long.prepared.is_some() {
+        allowed.writes = false;
+        hand_over(parts, db, args);
+    }
+    parts.keyspace.long.allowed = allowed;
+}
+
+#[cold]
+fn hand_over(parts: &mut Parts, db: usize, args: &[&[u8]]) {
+    let is_its = |p: &mut Box<Prepared>| p.views.db == db && p.request.words() == args;
+    if let Some(prepared) = parts.long.prepared.take_if(is_its) {
+        parts.keyspace.long.prepared = Some((prepared.views, prepared.result));
+    }
+}
+
+/// After that command: returns what it has left to do.
+#[inline]
+pub(crate) fn after(keyspace: &mut Keyspace, number: usize, args: &[&[u8]]) -> Option<Box<Begun>> {
+    let handover = &mut keyspace.long;
+    handover.allowed = Allowed::default();
+    if handover.prepared.is_none() && handover.begun.is_none() {
+        return None;
+    }
+    take_over(keyspace, number, args)
+}
+
+#[cold]
+fn take_over(keyspace: &mut Keyspace, number: usize, args: &[&[u8]]) -> Option<Box<Begun>> {
+    if let Some((views, unused)) = keyspace.long.prepared.take() {
+        release(&mut keyspace.store, views, unused);
+    }
+    take_begun(&mut keyspace.long, number, args)
+        .map(|(request, work)| Box::new(Begun { request, work }))
+}
+
+/// Makes the write of a transaction from the primary the work of its EXEC, which has had no effect either.
+pub(crate) fn pass_on(handover: &mut Handover, write: Begun) {
+    handover.allowed.writes = true;
+    handover.begun = Some(write.work);
+    handover.request = Some((write.request.bytes, write.request.args));
+}
+
+/// Blocks a client until a write of its request is prepared, and then executes the request again.
+pub(crate) fn prepare(
+    parts: &mut Parts,
+    session: &mut Session,
+    request: KeptRequest,
+    write: Begun,
+) {
+    let call = Call::new(
+        session.conn,
+        write.request,
+        &write.work,
+        PartOf::Request(request),
+    );
+    block(session);
+    if parts.long.is_preparing() {
+        abandon(&mut parts.keyspace.store, write.work);
+        return enqueue(parts, call, Work::Wait);
+    }
+    enqueue(parts, call, write.work);
+}
+
+/// Prepares a write of the primary, whose stream is held meanwhile. No other write may be under way.
+pub(crate) fn prepare_for_primary(parts: &mut Parts, link: ConnId, write: Begun) {
+    let call = Call::new(link, write.request, &write.work, PartOf::Stream);
+    enqueue(parts, call, write.work);
+}
+
+/// After a transaction: blocks its client until the replies of these reads are written, each at its position in the output.
+/// Those that end while it has more than `unread_bytes_max` to read fail.
+pub(crate) fn reply_later(
+    parts: &mut Parts,
+    session: &mut Session,
+    reads: impl DoubleEndedIterator<Item = (u64, Box<Begun>)>,
+    unread_bytes_max: u64,
+) {
+    let mut calls = VecDeque::new();
+    for (position, read) in reads.rev() {
+        let part_of = PartOf::Reply(session.out.split_off(position), VecDeque::new());
+        let mut call = Call::new(session.conn, read.request, &read.work, part_of);
+        call.unread_bytes_max = unread_bytes_max;
+        calls.push_front((call, read.work));
+    }
+    if let Some((mut first, work)) = calls.pop_front() {
+        if let PartOf::Reply(_, later) = &mut first.part_of {
+            *later = calls;
+        }
+        block(session);
+        enqueue(parts, first, work);
+    }
+}
+
+/// Keeps the result of a write until it is executed again.
+pub(super) fn keep_prepared(
+    parts: &mut Parts,
+    request: KeptRequest,
+    views: Views,
+    result: Result<Product, CommandError>,
+) {
+    drop_prepared(parts);
+    let prepared = Prepared {
+        request,
+        views,
+        result,
+    };
+    parts.long.prepared = Some(Box::new(prepared));
+}
+
+/// Frees a result that its request has not asked for again, unless that is still running.
+#[inline]
+pub(crate) fn drop_prepared(parts: &mut Parts) {
+    if let Some(unused) = (parts.long.prepared).take_if(|_| !parts.suspended.owns_data()) {
+        release(&mut parts.keyspace.store, unused.views, unused.result);
+    }
+}

@@ -1,0 +1,168 @@
+//! Takes over long commands ([`crate::data::long`]), whose [`steps`] run at the end of each turn.
+//!
+//! The client is blocked ([`Blocked::Steps`]), so its later commands wait, and so do its invalidations.
+//!
+//! A read is counted, shown to monitors and remembered for client-side caching when it begins, and its reply is held
+//! for the journal as of then. Here it only gets its bytes.
+//!
+//! A write has no effect until its result is prepared. Then it is processed like a new request, gates and all, and
+//! journalled as it came. Writes that name one of its sources wait meanwhile ([`crate::executor::locks`]), or the result would be
+//! of no use. One write is prepared at a time, so that those who wait have their turn between two.
+//!
+//! A command that leaves [`Work::Wait`] has done a part of its work, without a reply, and is processed again in its turn. So is a
+//! write that lacks memory, when keys were evicted for it ([`Work::Evict`]).
+//!
+//! [`inner`] and [`interleaving`] do the same for the commands of transactions, scripts and the primary.
+
+pub(crate) mod inner;
+pub(crate) mod interleaving;
+pub(crate) mod state;
+pub(crate) mod steps;
+#[cfg(test)]
+mod tests;
+pub(crate) mod used_keys;
+
+use alloc::boxed::Box;
+use reprise_keyspace::module::query::Reply;
+
+use crate::client::{Blocked, Session};
+use crate::data::error::CommandError;
+use crate::data::long::{Handover, Product, Views, Work};
+use crate::executor::server_state::Parts;
+use crate::face::ConnId;
+use crate::store::Store;
+use state::{Call, KeptRequest, PartOf, Sources, abandon};
+
+/// Takes over what the handler of the command that just ran has left to do. Returns whether the command has taken
+/// effect.
+#[cold]
+pub(crate) fn begin(
+    parts: &mut Parts,
+    session: &mut Session,
+    number: usize,
+    args: &[&[u8]],
+) -> bool {
+    let is_write = matches!(parts.keyspace.long.begun, Some(Work::Build(..)));
+    let is_repeated = matches!(parts.keyspace.long.begun, Some(Work::Wait | Work::Evict(_)));
+    if parts.keyspace.long.allowed.any() {
+        // Whoever has allowed it takes it over.
+        return !is_write;
+    }
+    if is_write && parts.long.is_preparing() {
+        let handover = &mut parts.keyspace.long;
+        (handover.begun, handover.request) = (None, None);
+        session.is_held_up = true;
+        session.long_write_at = session.commands;
+        parts.sessions.wait_for_pause(session);
+        return false;
+    }
+    if let Some((request, work)) = take_begun(&mut parts.keyspace.long, number, args) {
+        let call = Call::new(session.conn, request, &work, PartOf::Nothing);
+        block(session);
+        enqueue(parts, call, work);
+    }
+    !is_write && !is_repeated
+}
+
+/// Has a client that waits for its command get the reply from further steps.
+pub(crate) fn reply_in_steps(parts: &mut Parts, conn: ConnId, request: KeptRequest, reply: Reply) {
+    let Some(session) = parts.sessions.clients.get_mut(conn) else {
+        return;
+    };
+    block(session);
+    let work = Work::Reply(Views::new(session.db, &[], &[]), reply);
+    let call = Call::new(conn, request, &work, PartOf::Nothing);
+    enqueue(parts, call, work);
+}
+
+/// What the handler of this command has left to do.
+fn take_begun(
+    handover: &mut Handover,
+    number: usize,
+    args: &[&[u8]],
+) -> Option<(KeptRequest, Work)> {
+    let work = handover.begun.take()?;
+    let request = match handover.request.take() {
+        Some((bytes, args)) => KeptRequest {
+            number,
+            bytes,
+            args,
+        },
+        None => KeptRequest::new(number, args),
+    };
+    Some((request, work))
+}
+
+fn block(session: &mut Session) {
+    session.is_held_up = true;
+    session.blocked = Some(Box::new(Blocked::Steps));
+}
+
+/// Gives a command its turns; a write locks its sources.
+fn enqueue(parts: &mut Parts, call: Call, work: Work) {
+    if let Work::Build(views, _) = &work {
+        let mut keys = views.keys.clone();
+        keys.sort_unstable();
+        parts.long.sources = Some(Sources {
+            db: views.db,
+            keys,
+            others: views.lookups.clone(),
+        });
+        parts.update_conditions();
+    }
+    parts.long.queue.push_back((call, work));
+}
+
+/// Frees a result that was prepared in vain.
+fn release(store: &mut Store, views: Views, unused: Result<Product, CommandError>) {
+    views.release(store);
+    if let Ok(product) = unused {
+        product.release(store);
+    }
+}
+
+/// Lets the writes go on that have waited for a prepared one.
+fn unlock(parts: &mut Parts) {
+    parts.long.sources = None;
+    parts.update_conditions();
+    parts.update_pause();
+}
+
+/// Gives up the command of a connection that has ended.
+pub(crate) fn forget(parts: &mut Parts, conn: ConnId) {
+    let at = (parts.long.queue.iter()).position(|(call, _)| call.waiting() == Some(conn));
+    let Some((mut call, work)) = at.and_then(|at| parts.long.queue.remove(at)) else {
+        return;
+    };
+    if matches!(work, Work::Build(..)) {
+        unlock(parts);
+    }
+    abandon(&mut parts.keyspace.store, work);
+    if let PartOf::Reply(_, reads) = call.part_of {
+        (reads.into_iter()).for_each(|(_, work)| abandon(&mut parts.keyspace.store, work));
+    }
+    // (Those that were redirected to it tell their clients so.)
+    let tracking = &mut parts.keyspace.watches.tracking;
+    call.notices.append(&mut tracking.take_due());
+    tracking.put_back(call.notices);
+}
+
+/// Checks that exactly the clients that are blocked for it have a command here.
+pub(crate) fn invariants(parts: &Parts) {
+    let long = &parts.long;
+    let is_stepping = |s: &&Session| s.blocked.as_deref() == Some(&Blocked::Steps);
+    let stepping = parts.sessions.clients.iter().filter(is_stepping);
+    let is_first_suspended = long
+        .queue
+        .front()
+        .is_some_and(|(call, _)| call.waiting().is_none());
+    assert_eq!(is_first_suspended, parts.suspended.interleaving.is_some());
+    let others = long.queue.iter().skip(is_first_suspended.into());
+    let of_clients = others.clone().filter(|(call, _)| !call.is_of_primary());
+    assert_eq!(stepping.count(), of_clients.count());
+    let writes = others.filter(|(_, work)| matches!(work, Work::Build(..)));
+    assert_eq!(writes.count(), usize::from(long.is_preparing()));
+    let handover = &parts.keyspace.long;
+    assert!(long.stepped.is_none() && handover.begun.is_none() && handover.prepared.is_none());
+    assert!(!handover.allowed.any());
+}

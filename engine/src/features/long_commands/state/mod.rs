@@ -1,0 +1,238 @@
+//! The [long commands](crate::features::long_commands) that are under way.
+
+pub(crate) mod used_keys;
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use bytes::Bytes;
+
+use crate::client::tracking::Notice;
+use crate::cluster::slot_of;
+use crate::data::error::CommandError;
+use crate::data::long::{Product, Views, Work};
+use crate::data::lookups::Lookups;
+use crate::data::waiting::keep;
+use crate::face::ConnId;
+use crate::resp::{Arg, Output};
+use crate::store::Store;
+use used_keys::UsedKeys;
+
+/// The commands that go on in steps.
+#[derive(Default)]
+pub(crate) struct LongCommands {
+    /// The first has the next step.
+    pub queue: VecDeque<(Call, Work)>,
+    /// The command of the last step, until the time of that is known; without work if it has ended.
+    pub stepped: Option<(Call, Option<Work>)>,
+    pub sources: Option<Sources>,
+    /// The result of an [inner](crate::features::long_commands::inner) write, until its command is executed again.
+    pub prepared: Option<Box<Prepared>>,
+    /// If reads of large values [wait for memory](crate::features::memory::reply_memory).
+    pub waiting_reads: Option<WaitingReads>,
+}
+
+/// Reads wait until other large replies are written and read.
+#[derive(Clone, Copy)]
+pub(crate) struct WaitingReads {
+    /// The bytes of those replies, and when that number last changed, in monotonic milliseconds.
+    pub bytes: u64,
+    pub changed_ms: u64,
+    /// Nothing is read any more, so they fail instead.
+    pub is_stalled: bool,
+}
+
+/// What the write that is being prepared reads.
+pub(crate) struct Sources {
+    pub db: usize,
+    /// Sorted.
+    pub keys: Vec<Box<[u8]>>,
+    pub others: Option<Rc<Lookups>>,
+}
+
+/// A command with its arguments.
+#[derive(Clone)]
+pub(crate) struct KeptRequest {
+    pub number: usize,
+    pub bytes: Bytes,
+    pub args: Box<[Arg]>,
+}
+
+impl KeptRequest {
+    pub fn new(number: usize, words: &[&[u8]]) -> KeptRequest {
+        let (bytes, args) = keep(words);
+        KeptRequest {
+            number,
+            bytes: bytes.into(),
+            args,
+        }
+    }
+
+    pub fn words(&self) -> Vec<&[u8]> {
+        self.args.iter().map(|a| a.of(&self.bytes)).collect()
+    }
+}
+
+/// What a long command is a part of.
+pub(crate) enum PartOf {
+    /// Nothing: it is a client's request.
+    Nothing,
+    /// The reply of EXEC, which goes on with these replies, and then with the next long reads.
+    Reply(Output, VecDeque<(Call, Work)>),
+    /// This EXEC or script, which is executed again when the write is prepared.
+    Request(KeptRequest),
+    /// The primary's stream, which waits.
+    Stream,
+    /// The suspended transaction or script, which goes on even if its client leaves.
+    Suspended,
+}
+
+/// A long command, and what it has taken so far.
+pub(crate) struct Call {
+    pub conn: ConnId,
+    pub request: KeptRequest,
+    pub part_of: PartOf,
+    /// The slot of its keys, if it has any.
+    pub slot: Option<u16>,
+    /// The time of all its steps, and of the longest.
+    pub micros: u64,
+    pub longest_us: u64,
+    pub reply_bytes: u64,
+    /// A read fails if its client has more than so many bytes to read when it ends.
+    pub unread_bytes_max: u64,
+    /// Invalidations that have to follow its reply.
+    pub notices: VecDeque<Notice>,
+}
+
+impl Call {
+    pub fn new(conn: ConnId, request: KeptRequest, work: &Work, part_of: PartOf) -> Call {
+        let first_key = match work {
+            Work::Reply(views, _) | Work::Build(views, _) => views.keys.first(),
+            Work::Keys(_) | Work::Wait | Work::Evict(_) => None,
+        };
+        Call {
+            conn,
+            request,
+            part_of,
+            slot: first_key.map(|key| slot_of(key)),
+            micros: 0,
+            longest_us: 0,
+            reply_bytes: 0,
+            unread_bytes_max: u64::MAX,
+            notices: VecDeque::new(),
+        }
+    }
+
+    /// The client that is [blocked for it](Blocked::Steps), or the link to the primary.
+    pub fn waiting(&self) -> Option<ConnId> {
+        (!matches!(self.part_of, PartOf::Suspended)).then_some(self.conn)
+    }
+
+    pub fn add_time(&mut self, micros: u64) {
+        self.micros += micros;
+        self.longest_us = self.longest_us.max(micros);
+    }
+
+    pub fn is_of_primary(&self) -> bool {
+        matches!(self.part_of, PartOf::Stream)
+    }
+}
+
+impl LongCommands {
+    /// Whether no command is under way.
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    /// Whether a write is being prepared.
+    pub fn is_preparing(&self) -> bool {
+        self.sources.is_some()
+    }
+
+    /// Whether the primary's stream waits for the write that is being prepared.
+    pub fn holds_stream(&self) -> bool {
+        self.is_preparing() && self.queue.iter().any(|(call, _)| call.is_of_primary())
+    }
+
+    /// Whether the write that is being prepared reads this key; `None`: in any database.
+    pub fn is_locked(&self, db: Option<usize>, key: &[u8]) -> bool {
+        self.sources.as_ref().is_some_and(|sources| {
+            db.is_none_or(|db| db == sources.db)
+                && (sources.keys.binary_search_by(|k| (**k).cmp(key)).is_ok()
+                    || sources
+                        .others
+                        .as_ref()
+                        .is_some_and(|others| others.may_ask_for(key)))
+        })
+    }
+
+    /// Keeps an invalidation for a client until its command has ended; returns it if the client has none here.
+    pub fn postpone(&mut self, conn: ConnId, notice: Notice) -> Option<Notice> {
+        match self
+            .queue
+            .iter_mut()
+            .find(|(call, _)| call.waiting() == Some(conn))
+        {
+            Some((call, _)) => call.notices.push_back(notice),
+            None => return Some(notice),
+        }
+        None
+    }
+}
+
+/// Gives up the work of a command.
+pub(crate) fn abandon(store: &mut Store, work: Work) {
+    // A task is dropped first: it has clones of the views.
+    match work {
+        Work::Keys(id) => store.cancel_listing(id),
+        Work::Wait | Work::Evict(_) => {}
+        Work::Reply(views, task) => {
+            drop(task);
+            views.release(store);
+        }
+        Work::Build(views, task) => {
+            drop(task);
+            views.release(store);
+        }
+    }
+}
+
+/// A command that has left work to do.
+pub(crate) struct Begun {
+    pub request: KeptRequest,
+    pub work: Work,
+}
+
+impl core::fmt::Debug for Begun {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("Begun").finish_non_exhaustive()
+    }
+}
+
+impl Begun {
+    /// Whether it is a write, which has not taken effect.
+    pub fn is_write(&self) -> bool {
+        matches!(self.work, Work::Build(..))
+    }
+
+    /// Gives it up.
+    pub fn abandon(self, store: &mut Store) {
+        abandon(store, self.work);
+    }
+}
+
+/// The result of a write.
+pub(crate) struct Prepared {
+    pub request: KeptRequest,
+    pub views: Views,
+    pub result: Result<Product, CommandError>,
+}
+
+/// The state of a transaction or script that lets other clients pass.
+pub(crate) struct Interleaving {
+    pub locked: UsedKeys,
+    /// When it began to, in monotonic microseconds.
+    pub since_us: u64,
+}

@@ -1,0 +1,40 @@
+//! The section `compression` of INFO.
+
+use alloc::string::String;
+use core::fmt::{Result, Write};
+use reprise_base::info_lines;
+
+use crate::executor::server_state::Parts;
+use crate::store::CompressionReport;
+
+pub(crate) fn info(parts: &Parts, out: &mut String) -> Result {
+    let CompressionReport {
+        totals,
+        waiting,
+        dictionaries,
+        overhead_bytes,
+        counts,
+        ..
+    } = parts.keyspace.store.compression_report();
+    let ratio = match totals.compressed_bytes {
+        0 => 1.0,
+        bytes => totals.original_bytes as f64 / bytes as f64,
+    };
+    let saved = (totals.original_bytes - totals.compressed_bytes).saturating_sub(overhead_bytes);
+    info_lines!(out;
+        "compression_enabled:{}", u8::from(parts.config.value_compression);
+        "compressed_values:{}", totals.values;
+        "compressed_original_bytes:{}", totals.original_bytes;
+        "compressed_bytes:{}", totals.compressed_bytes;
+        "compression_ratio:{:.2}", ratio;
+        "compression_saved_bytes:{}", saved;
+        "compression_overhead_bytes:{}", overhead_bytes;
+        "compression_pending_values:{}", waiting;
+        "compression_dictionaries:{}", dictionaries;
+        "total_values_compressed:{}", counts.compressed;
+        "total_values_incompressible:{}", counts.incompressible;
+        "total_values_expanded:{}", counts.expanded;
+        "total_compressed_hits:{}", counts.hits;
+        "total_dictionaries_trained:{}", counts.trained;
+    )
+}

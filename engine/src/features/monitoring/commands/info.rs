@@ -1,0 +1,687 @@
+//! INFO: the server's state as lines `field:value`, one function for each section.
+//!
+//! Fields, order and formats are those of Redis 8. Our own fields and Valkey's are at the end of their sections. Fields
+//! about what does not exist here (forks) are constant. <https://redis.io/commands/info/>
+//!
+//! Text that a user has chosen passes [`one_line`], or [`list_value`] within a list `name=value,…`.
+
+use alloc::format;
+use alloc::string::String;
+use core::fmt::{Result, Write};
+use reprise_base::info_lines;
+
+use crate::client::{Census, Scope, Session};
+use crate::config::{Config, Supervised};
+use crate::data::error::Outcome;
+use crate::executor::server_state::{Conditions, Parts, Server};
+use crate::face::Now;
+use crate::features::memory::commands as memory;
+use crate::features::memory::commands::compression;
+use crate::features::memory::compression::is_in_use;
+use crate::features::modules::commands as module;
+use crate::features::sentinel::commands as sentinel;
+use crate::resp::{list_value, one_line, unmarked, user_data};
+
+/// What the sections report from.
+struct Report<'a> {
+    now: Now,
+    parts: &'a Parts,
+    /// The client that runs INFO; it is not in `parts.sessions.clients` while its command runs.
+    asking: Option<&'a Session>,
+}
+
+type Section = fn(&Report<'_>, &mut String) -> Result;
+
+/// Whether a section is shown by default, only with `all` or `everything`, or only by its name.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shown {
+    Always,
+    WithAll,
+    /// By default where there is anything to tell.
+    IfCompressing,
+    Never,
+}
+
+/// The sections in order: name in the request, title, when it is shown, function.
+const SECTIONS: &[(&str, &str, Shown, Section)] = &[
+    ("server", "Server", Shown::Always, server),
+    ("tls", "TLS", Shown::Always, |s, out| {
+        s.parts.logs.certificates.info(s.now, out)
+    }),
+    ("clients", "Clients", Shown::Always, clients),
+    ("memory", "Memory", Shown::Always, |s, out| {
+        memory::info(s.parts, s.asking, s.now, out)?;
+        let buffered = s.parts.replication.stream_buffer().0;
+        write!(out, "mem_replicas_repl_buffer:{buffered}\r\n")
+    }),
+    (
+        "compression",
+        "Compression",
+        Shown::IfCompressing,
+        |s, out| compression::info(s.parts, out),
+    ),
+    ("persistence", "Persistence", Shown::Always, persistence),
+    ("threads", "Threads", Shown::Always, threads),
+    ("stats", "Stats", Shown::Always, stats),
+    ("hitratios", "Hitratios", Shown::Always, |s, out| {
+        s.parts.pool.hit_ratios.info(out)
+    }),
+    ("replication", "Replication", Shown::Always, replication),
+    ("cpu", "CPU", Shown::Always, cpu),
+    ("hotkeys", "Hotkeys", Shown::Always, hotkeys),
+    ("modules", "Modules", Shown::Always, |_, out| {
+        module::info(out)
+    }),
+    ("commandstats", "Commandstats", Shown::WithAll, commandstats),
+    ("errorstats", "Errorstats", Shown::Always, errorstats),
+    ("latencystats", "Latencystats", Shown::WithAll, latencystats),
+    ("waitstats", "Waitstats", Shown::Never, waitstats),
+    ("recording", "Recording", Shown::Never, recording),
+    ("search", "Search", Shown::Never, |s, out| {
+        reprise_search::info(&s.parts.keyspace.store, out)
+    }),
+    ("cluster", "Cluster", Shown::Always, cluster),
+    ("keyspace", "Keyspace", Shown::Always, keyspace),
+    ("keysizes", "Keysizes", Shown::Always, keysizes),
+    ("keytypes", "Keytypes", Shown::Never, keytypes),
+    ("debug", "Debug", Shown::Never, debug),
+    ("sentinel", "Sentinel", Shown::Always, |s, out| {
+        sentinel::info(s.parts, s.now, out)
+    }),
+];
+
+/// The sections of a sentinel; a data server has all others.
+const OF_SENTINELS: &[&str] = &[
+    "server",
+    "tls",
+    "clients",
+    "stats",
+    "cpu",
+    "recording",
+    "sentinel",
+];
+
+/// `INFO [section …]`.
+pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let asked = |name: &str| {
+        args[1..]
+            .iter()
+            .any(|arg| arg.eq_ignore_ascii_case(name.as_bytes()))
+    };
+    let everything = asked("all") || asked("everything");
+    let default = args.len() == 1 || asked("default");
+    let report = Report {
+        now: s.now,
+        parts: s.parts,
+        asking: Some(s.session),
+    };
+    let text = sections(&report, |name, shown| {
+        asked(name)
+            || match shown {
+                Shown::Always => everything || default,
+                Shown::WithAll => everything,
+                Shown::IfCompressing => (everything || default) && is_in_use(report.parts),
+                Shown::Never => false,
+            }
+    });
+    let text = unmarked(text, false);
+    match s.parts.sentinel {
+        None => s.session.out.verbatim(text.as_bytes()),
+        // (As Redis's do.)
+        Some(_) => s.session.out.bulk(text.as_bytes()),
+    }
+    Ok(())
+}
+
+/// All sections, for callers other than a client.
+pub(crate) fn report(parts: &Parts, now: Now) -> String {
+    unmarked(marked_report(parts, now), false)
+}
+
+/// All sections, with users' data marked for the log.
+pub(crate) fn marked_report(parts: &Parts, now: Now) -> String {
+    let report = Report {
+        now,
+        parts,
+        asking: None,
+    };
+    sections(&report, |_, _| true)
+}
+
+fn sections(report: &Report<'_>, wanted: impl Fn(&str, Shown) -> bool) -> String {
+    let mut text = String::new();
+    let exists = |name: &str| match report.parts.sentinel {
+        _ if name == "tls" && report.parts.logs.certificates.server.is_none() => false,
+        Some(_) => OF_SENTINELS.contains(&name),
+        None => name != "sentinel",
+    };
+    for &(name, title, shown, lines) in SECTIONS {
+        if exists(name) && wanted(name, shown) {
+            if !text.is_empty() {
+                text += "\r\n";
+            }
+            text += &format!("# {title}\r\n");
+            // Writing to a string cannot fail.
+            let _ = lines(report, &mut text);
+        }
+    }
+    text
+}
+
+/// `TIME`. <https://redis.io/commands/time/>
+pub(crate) fn time(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    let now_us = s.now.unix_us;
+    let out = &mut s.session.out;
+    out.array(2);
+    out.bulk_int((now_us / 1_000_000) as i64);
+    out.bulk_int((now_us % 1_000_000) as i64);
+    Ok(())
+}
+
+fn server(s: &Report<'_>, out: &mut String) -> Result {
+    let config = &s.parts.config;
+    let up_s = s
+        .now
+        .mono_us
+        .saturating_sub(s.parts.process.started.mono_us)
+        / 1_000_000;
+    let mode = match (config.sentinel_mode, config.cluster_enabled) {
+        (true, _) => "sentinel",
+        (false, true) => "cluster",
+        (false, false) => "standalone",
+    };
+    let os = match &*config.os {
+        "" if cfg!(target_os = "macos") => "Darwin",
+        "" => "Linux",
+        os => os,
+    };
+    info_lines!(out;
+        "redis_version:{}", crate::REDIS_VERSION;
+        "redis_git_sha1:00000000";
+        "redis_git_dirty:0";
+        "redis_build_id:0000000000000000";
+        "redis_mode:{mode}";
+        "os:{}", one_line(os);
+        "arch_bits:{}", usize::BITS;
+        "monotonic_clock:POSIX clock_gettime";
+        "multiplexing_api:epoll";
+        "atomicvar_api:c11-builtin";
+        "gcc_version:0.0.0";
+        "process_id:{}", s.parts.process.memory_report.process_id;
+        "process_supervised:{}", match config.supervised {
+            Supervised::Upstart => "upstart",
+            Supervised::Systemd => "systemd",
+            _ => "no",
+        };
+        "run_id:{}", core::str::from_utf8(&s.parts.process.run_id).unwrap_or_default();
+        "tcp_port:{}", if config.port > 0 { config.port } else { config.tls_port };
+        "server_time_usec:{}", s.now.unix_us;
+        "uptime_in_seconds:{up_s}";
+        "uptime_in_days:{}", up_s / 86_400;
+        "hz:{}", config.hz;
+        "configured_hz:{}", config.hz;
+        "lru_clock:{}", (s.now.unix_us / 1_000_000) & 0xFF_FFFF;
+        "executable:{}", one_line(&config.executable);
+        "config_file:{}", one_line(&config.config_file);
+        "io_threads_active:{}", u8::from(s.parts.process.threads_report.active);
+        "reprise_version:{}", env!("CARGO_PKG_VERSION");
+        "server_mode:{mode}";
+        "availability_zone:{}", config.availability_zone;
+    )?;
+    let listeners = [
+        ("tcp", config.port, &config.bind.0),
+        ("tls", config.tls_port, &config.bind.0),
+    ];
+    let mut n = 0;
+    for (name, port, addresses) in listeners.into_iter().filter(|(_, port, _)| *port > 0) {
+        write!(out, "listener{n}:name={name}")?;
+        for address in addresses {
+            write!(out, ",bind={}", list_value(address))?;
+        }
+        write!(out, ",port={port}\r\n")?;
+        n += 1;
+    }
+    if !config.unixsocket.is_empty() {
+        let path = list_value(&config.unixsocket);
+        write!(out, "listener{n}:name=unix,bind={path}\r\n")?;
+    }
+    match s.parts.pauses.shutdown_deadline_us {
+        Some(due_us) => {
+            let left_ms = due_us.saturating_sub(s.now.mono_us) / 1000;
+            write!(out, "shutdown_in_milliseconds:{left_ms}\r\n")
+        }
+        None => Ok(()),
+    }
+}
+
+/// Totals over all sessions: those in the table, the one that runs the command, and the link to our primary.
+pub(crate) fn census(parts: &Parts, asking: Option<&Session>, now: Now) -> Census {
+    let mut census = parts.sessions.clients.census(now);
+    let others = [asking, parts.sessions.primary.as_deref()];
+    others
+        .into_iter()
+        .flatten()
+        .for_each(|s| census.add(s, now));
+    census
+}
+
+fn clients(s: &Report<'_>, out: &mut String) -> Result {
+    let census = census(s.parts, s.asking, s.now);
+    let watches = &s.parts.keyspace.watches;
+    let (reason, actions, paused_ms) = match s.parts.pauses.pause {
+        None => ("none", "none", 0),
+        Some(pause) => {
+            let actions = if pause.all { "all" } else { "write" };
+            let left_ms = pause.until_ms.saturating_sub(s.now.mono_ms());
+            ("client_pause", actions, left_ms)
+        }
+    };
+    info_lines!(out;
+        "connected_clients:{}", s.parts.sessions.clients.len() + usize::from(s.parts.sessions.primary.is_some())
+            - census.replicas;
+        "cluster_connections:{}", s.parts.cluster.as_ref().map_or(0, |c| c.connections());
+        "maxclients:{}", s.parts.config.maxclients;
+        "client_recent_max_input_buffer:{}", census.largest_query;
+        "client_recent_max_output_buffer:{}", census.largest_output;
+        "blocked_clients:{}", census.blocked;
+        "tracking_clients:{}", s.parts.keyspace.watches.tracking.clients();
+        "pubsub_clients:{}", census.subscribed;
+        "watching_clients:{}", watches.watchers();
+        "clients_in_timeout_table:{}", census.timed;
+        "active_clients:{}", census.active;
+        "total_watched_keys:{}", watches.len();
+        "total_blocking_keys:{}", watches.waits.keys();
+        "total_blocking_keys_on_nokey:{}", watches.waits.keys_of_groups();
+        "paused_reason:{reason}";
+        "paused_actions:{actions}";
+        "paused_timeout_milliseconds:{paused_ms}";
+    )
+}
+
+/// The value of a directive.
+pub(crate) fn directive_value(config: &Config, name: &[u8]) -> String {
+    let found = config.get(&[name]).pop();
+    found.map_or_else(String::new, |(_, value)| {
+        String::from_utf8_lossy(&value).into_owned()
+    })
+}
+
+fn persistence(s: &Report<'_>, out: &mut String) -> Result {
+    let info = s.parts.persistence.info(s.now, s.parts.keyspace.changes);
+    let status = |ok| if ok { "ok" } else { "err" };
+    let other_history = s.parts.replication.loads_other_history();
+    let copied = s.parts.keyspace.store.copied_bytes();
+    let (rdb_copied, aof_copied) = (
+        s.parts.stats.rdb_copied_bytes,
+        s.parts.stats.aof_copied_bytes,
+    );
+    info_lines!(out;
+        "loading:{}", u8::from(info.loading || s.parts.is(Conditions::LOADING) || other_history);
+        "async_loading:{}", u8::from(s.parts.replication.synchronises() && !other_history);
+        "current_cow_peak:{copied}";
+        "current_cow_size:{copied}";
+        "current_cow_size_age:0";
+        "current_fork_perc:{:.2}", info.walked.percent();
+        "current_save_keys_processed:{}", info.walked.keys;
+        "current_save_keys_total:{}", info.walked.total;
+        "rdb_changes_since_last_save:{}", info.rdb_changes_since_last_save;
+        "rdb_bgsave_in_progress:{}", u8::from(info.rdb_bgsave_in_progress);
+        "rdb_last_save_time:{}", info.rdb_last_save_time;
+        "rdb_last_bgsave_status:{}", status(info.rdb_last_bgsave_ok);
+        "rdb_last_bgsave_time_sec:{}", info.rdb_last_bgsave_time_sec;
+        "rdb_current_bgsave_time_sec:{}", info.rdb_current_bgsave_time_sec;
+        "rdb_saves:{}", info.rdb_saves;
+        "rdb_saves_consecutive_failures:{}", info.rdb_saves_consecutive_failures;
+        "rdb_last_cow_size:{rdb_copied}";
+        "rdb_last_load_keys_expired:{}", info.rdb_last_load_keys_expired;
+        "rdb_last_load_keys_loaded:{}", info.rdb_last_load_keys_loaded;
+    )?;
+    let (set_aside_files, last_file) = s.parts.persistence.set_aside_files();
+    info_lines!(out; "set_aside_files:{set_aside_files}";)?;
+    if let Some(name) = last_file {
+        info_lines!(out; "set_aside_last_file:{name}";)?;
+    }
+    info_lines!(out;
+        "aof_enabled:{}", u8::from(info.aof_enabled);
+        "aof_rewrite_in_progress:{}", u8::from(info.aof_rewrite_in_progress);
+        "aof_rewrite_scheduled:{}", u8::from(info.aof_rewrite_scheduled);
+        "aof_last_rewrite_time_sec:{}", info.aof_last_rewrite_time_sec;
+        "aof_current_rewrite_time_sec:{}", info.aof_current_rewrite_time_sec;
+        "aof_last_bgrewrite_status:{}", status(info.aof_last_bgrewrite_ok);
+        "aof_rewrites:{}", info.aof_rewrites;
+        "aof_rewrites_consecutive_failures:{}", info.aof_rewrites_consecutive_failures;
+        "aof_last_write_status:{}", status(info.aof_last_write_ok);
+        "aof_last_cow_size:{aof_copied}";
+        "module_fork_in_progress:0";
+        "module_fork_last_cow_size:0";
+    )?;
+    if let Some(aof) = &info.aof {
+        info_lines!(out;
+            "aof_current_size:{}", aof.current_size;
+            "aof_base_size:{}", aof.base_size;
+            "aof_pending_rewrite:0";
+            "aof_buffer_length:{}", aof.buffer_length;
+            "aof_pending_bio_fsync:{}", aof.pending_fsync;
+            "aof_delayed_fsync:{}", aof.delayed_fsync;
+        )?;
+    }
+    if let Some(loading) = &info.while_loading {
+        info_lines!(out;
+            "loading_start_time:{}", loading.start_time;
+            "loading_total_bytes:{}", loading.total_bytes;
+            "loading_rdb_used_mem:{}", loading.rdb_used_mem;
+            "loading_loaded_bytes:{}", loading.loaded_bytes;
+            "loading_loaded_perc:{:.2}", loading.loaded_perc;
+            "loading_eta_seconds:{}", loading.eta_seconds;
+        )?;
+    }
+    Ok(())
+}
+
+/// Redis 8's section on I/O threads, with the recent CPU use of each.
+fn threads(s: &Report<'_>, out: &mut String) -> Result {
+    for (n, thread) in s.parts.process.threads_report.threads.iter().enumerate() {
+        write!(
+            out,
+            "io_thread_{n}:clients={},reads={},writes={},load={:.3}\r\n",
+            thread.clients,
+            thread.reads,
+            thread.writes,
+            f64::from(thread.load_permille) / 1000.0,
+        )?;
+    }
+    Ok(())
+}
+
+fn stats(s: &Report<'_>, out: &mut String) -> Result {
+    let stats = &s.parts.stats;
+    let sync = s.parts.replication.stats();
+    let kilobytes = |rate: usize| stats.rates[rate].mean() as f64 / 1024.0;
+    info_lines!(out;
+        "total_connections_received:{}", stats.connections;
+        "total_commands_processed:{}", stats.processed;
+        "instantaneous_ops_per_sec:{}", stats.rates[0].mean();
+        "total_net_input_bytes:{}", stats.bytes_in;
+        "total_net_output_bytes:{}", stats.bytes_out;
+        "total_net_repl_input_bytes:{}", stats.replication_in;
+        "total_net_repl_output_bytes:{}", stats.replication_out;
+        "instantaneous_input_kbps:{:.2}", kilobytes(1);
+        "instantaneous_output_kbps:{:.2}", kilobytes(2);
+        "instantaneous_input_repl_kbps:{:.2}", kilobytes(3);
+        "instantaneous_output_repl_kbps:{:.2}", kilobytes(4);
+        "rejected_connections:{}", stats.rejected_connections;
+        "sync_full:{}", sync.sync_full;
+        "sync_partial_ok:{}", sync.sync_partial_ok;
+        "sync_partial_err:{}", sync.sync_partial_err;
+    )?;
+    let subscribed = |scope| s.parts.sessions.channels.all(scope).len();
+    info_lines!(out;
+        "expired_subkeys:{}", stats.expired_fields;
+        "expired_subkeys_active:{}", stats.fields_expired_in_background;
+        "expired_keys:{}", stats.expired;
+        "expired_keys_active:{}", stats.expired_in_background;
+        "expired_stale_perc:0.00";
+        "expired_time_cap_reached_count:0";
+        "expire_cycle_cpu_milliseconds:0";
+        "evicted_keys:{}", stats.evicted;
+        "evicted_clients:{}", stats.evicted_clients;
+        "evicted_scripts:{}", stats.evicted_scripts;
+        "total_eviction_exceeded_time:0";
+        "current_eviction_exceeded_time:0";
+        "keyspace_hits:{}", stats.hits;
+        "keyspace_misses:{}", stats.misses;
+        "pubsub_channels:{}", subscribed(Scope::Channel);
+        "pubsub_patterns:{}", subscribed(Scope::Pattern);
+        "pubsubshard_channels:{}", subscribed(Scope::Shard);
+        "latest_fork_usec:0";
+        // (Snapshots are what Redis forks for.)
+        "total_forks:{}", stats.snapshots;
+        "migrate_cached_sockets:{}", s.parts.suspended.transfers.connections();
+        "slave_expires_tracked_keys:{}", s.parts.own_keys.len();
+        "active_defrag_hits:{}", stats.defrag.hits;
+        "active_defrag_misses:{}", stats.defrag.misses;
+        "active_defrag_key_hits:{}", stats.defrag.key_hits;
+        "active_defrag_key_misses:{}", stats.defrag.key_misses;
+        "total_active_defrag_time:{}", stats.defrag.total_us / 1000;
+        "current_active_defrag_time:{}", stats.defrag.current_us / 1000;
+        "tracking_total_keys:{}", s.parts.keyspace.watches.tracking.keys();
+        "tracking_total_items:{}", s.parts.keyspace.watches.tracking.items();
+        "tracking_total_prefixes:{}", s.parts.keyspace.watches.tracking.prefixes();
+    )?;
+    let slow = s.parts.logs.slow_log.totals();
+    let threaded = || s.parts.process.threads_report.threads.iter().skip(1);
+    info_lines!(out;
+        "unexpected_error_replies:{}", stats.unexpected_errors;
+        "total_error_replies:{}", stats.error_replies;
+        "dump_payload_sanitizations:0";
+        "total_reads_processed:{}", stats.reads;
+        "total_writes_processed:{}", stats.writes;
+        "io_threaded_reads_processed:{}", threaded().map(|thread| thread.reads).sum::<u64>();
+        "io_threaded_writes_processed:{}", threaded().map(|thread| thread.writes).sum::<u64>();
+        "io_threaded_total_prefetch_batches:0";
+        "io_threaded_total_prefetch_entries:0";
+        "client_query_buffer_limit_disconnections:{}", stats.query_buffer_kills;
+        "client_output_buffer_limit_disconnections:{}", stats.output_buffer_kills;
+        "reply_buffer_shrinks:0";
+        "reply_buffer_expands:0";
+        "acl_access_denied_auth:{}", stats.auth_failures;
+        "acl_access_denied_cmd:{}", stats.denied_commands;
+        "acl_access_denied_key:{}", stats.denied_keys;
+        "acl_access_denied_channel:{}", stats.denied_channels;
+        "acl_access_denied_tls_cert:{}", stats.denied_certificates;
+        "acl_access_denied_db:{}", stats.denied_databases;
+        "eventloop_cycles:{}", stats.turns.count;
+        "eventloop_duration_sum:{}", stats.turns.total_us;
+        "eventloop_duration_cmd_sum:{}", stats.turns.requests_us;
+        "instantaneous_eventloop_cycles_per_sec:{}", stats.turn_rate.mean();
+        "instantaneous_eventloop_duration_usec:{}", stats.turn_time.mean();
+        "eventloop_cycles_with_clients_processing:{}", stats.turns_with_reads;
+        "total_client_processing_events:{}", stats.reads;
+        "avg_pipeline_length_sum:{}", stats.processed;
+        "avg_pipeline_length_cnt:{}", stats.reads;
+        "avg_pipeline_length:{:.2}", stats.processed as f64 / stats.reads.max(1) as f64;
+        "slowlog_commands_count:{}", slow.count;
+        "slowlog_commands_time_ms_max:{:.2}", slow.max as f64 / 1000.0;
+        "slowlog_commands_time_ms_sum:{:.2}", slow.sum as f64 / 1000.0;
+        "longest_turn_cpu_us:{}", stats.longest_turn_cpu_us;
+        "expired_fields:{}", stats.expired_fields;
+    )?;
+    if s.parts.config.cluster_compatibility_sample_ratio > 0 {
+        write!(
+            out,
+            "cluster_incompatible_ops:{}\r\n",
+            stats.cluster_incompatible
+        )?;
+    }
+    Ok(())
+}
+
+/// (The append-only file is not written by the event loop.)
+fn debug(s: &Report<'_>, out: &mut String) -> Result {
+    let stats = &s.parts.stats;
+    info_lines!(out;
+        "eventloop_duration_aof_sum:0";
+        "eventloop_duration_cron_sum:{}", stats.turns.ticks_us;
+        "eventloop_duration_max:{}", stats.turns.longest_us;
+        "eventloop_cmd_per_cycle_max:{}", stats.most_commands;
+    )
+}
+
+fn replication(s: &Report<'_>, out: &mut String) -> Result {
+    s.parts
+        .replication
+        .write_info(s.now, &s.parts.keyspace.journal, out);
+    Ok(())
+}
+
+fn cpu(s: &Report<'_>, out: &mut String) -> Result {
+    let report = &s.parts.process.memory_report;
+    let (engine_user, engine_sys) = s.parts.process.threads_report.engine_cpu;
+    info_lines!(out;
+        "used_cpu_sys:{:.6}", report.cpu_sys;
+        "used_cpu_user:{:.6}", report.cpu_user;
+        "used_cpu_sys_children:0.000000";
+        "used_cpu_user_children:0.000000";
+        "used_cpu_sys_main_thread:{:.6}", engine_sys;
+        "used_cpu_user_main_thread:{:.6}", engine_user;
+        "used_active_time_main_thread:{:.6}", s.parts.stats.turns.total_us as f64 / 1e6;
+    )
+}
+
+/// (The time of the counting itself is part of the commands' time.)
+fn hotkeys(s: &Report<'_>, out: &mut String) -> Result {
+    let Some(session) = &s.parts.logs.hotkeys else {
+        return Ok(());
+    };
+    info_lines!(out;
+        "hotkeys-tracking-active:{}", u8::from(session.is_active(s.now));
+        "hotkeys-used-memory:{}", session.bytes();
+        "hotkeys-cmd-cpu-time:0";
+    )
+}
+
+fn commandstats(s: &Report<'_>, out: &mut String) -> Result {
+    let all = s.parts.index.all().iter().zip(&s.parts.stats.commands);
+    for (command, stats) in all {
+        if stats.calls + stats.rejected + stats.failed > 0 {
+            write!(
+                out,
+                "cmdstat_{}:calls={},usec={},usec_per_call={:.2},rejected_calls={},failed_calls={}\r\n",
+                command.name,
+                stats.calls,
+                stats.micros,
+                stats.micros as f64 / stats.calls.max(1) as f64,
+                stats.rejected,
+                stats.failed,
+            )?;
+        }
+    }
+    Ok(())
+}
+
+fn latencystats(s: &Report<'_>, out: &mut String) -> Result {
+    let percentiles = &s.parts.config.latency_tracking_info_percentiles.0;
+    let all = s.parts.index.all().iter().zip(&s.parts.stats.commands);
+    for (command, stats) in all {
+        let Some(times) = stats.times.as_ref().filter(|_| !percentiles.is_empty()) else {
+            continue;
+        };
+        write!(out, "latency_percentiles_usec_{}:", command.name)?;
+        for (n, percent) in percentiles.iter().enumerate() {
+            let comma = if n > 0 { "," } else { "" };
+            let micros = times.percentile(*percent) as f64;
+            write!(out, "{comma}p{percent}={micros:.3}")?;
+        }
+        write!(out, "\r\n")?;
+    }
+    Ok(())
+}
+
+/// For how long each command has made other clients wait, at most.
+fn waitstats(s: &Report<'_>, out: &mut String) -> Result {
+    let all = s.parts.index.all().iter().zip(&s.parts.stats.commands);
+    for (command, stats) in all.filter(|(_, stats)| stats.calls > 0) {
+        let (name, micros) = (command.name, stats.longest_us);
+        write!(out, "longest_wait_usec_{name}:{micros}\r\n")?;
+    }
+    Ok(())
+}
+
+fn recording(s: &Report<'_>, out: &mut String) -> Result {
+    let (report, extent) = (&s.parts.logs.recording, s.parts.logs.recording_extent);
+    let reach_us = match extent.since_us {
+        0 => 0,
+        since_us => s.now.unix_us.saturating_sub(since_us),
+    };
+    let status = match report.file.is_empty() {
+        false => "recording",
+        true => match (report.is_starting, report.error.is_empty()) {
+            (true, true) => "starting",
+            (true, false) => "paused",
+            (false, true) => "off",
+            (false, false) => "failed",
+        },
+    };
+    info_lines!(out;
+        "record_enabled:{}", u8::from(s.parts.config.record);
+        "record_running:{}", u8::from(!report.file.is_empty());
+        "record_status:{status}";
+        "record_file:{}", one_line(&report.file);
+        "record_last_error:{}", one_line(&report.error);
+        "record_oldest_time:{}", extent.since_us / 1_000_000;
+        "record_reach_seconds:{}", reach_us / 1_000_000;
+        "record_files:{}", extent.files;
+        "record_bytes:{}", extent.bytes;
+    )
+}
+
+fn errorstats(s: &Report<'_>, out: &mut String) -> Result {
+    for (code, count) in &s.parts.stats.errors {
+        let code = user_data(code);
+        write!(out, "errorstat_{code}:count={count}\r\n")?;
+    }
+    Ok(())
+}
+
+fn cluster(s: &Report<'_>, out: &mut String) -> Result {
+    let enabled = u8::from(s.parts.config.cluster_enabled);
+    write!(out, "cluster_enabled:{enabled}\r\n")?;
+    let Some(cluster) = &s.parts.cluster else {
+        return Ok(());
+    };
+    let status = if cluster.has_save_failed() {
+        "err"
+    } else {
+        "ok"
+    };
+    write!(out, "cluster_config_save_status:{status}\r\n")
+}
+
+fn keyspace(s: &Report<'_>, out: &mut String) -> Result {
+    for (db, database) in s.parts.keyspace.store.databases().iter().enumerate() {
+        if !database.is_empty() {
+            write!(
+                out,
+                "db{db}:keys={},expires={},avg_ttl={}",
+                database.len(),
+                database.expires(),
+                database.mean_ttl_ms(s.now.unix_ms()),
+            )?;
+            write!(out, ",subexpiry={}\r\n", database.timed_hashes())?;
+        }
+    }
+    Ok(())
+}
+
+fn keysizes(s: &Report<'_>, out: &mut String) -> Result {
+    for (db, database) in s.parts.keyspace.store.databases().iter().enumerate() {
+        for (name, bins) in database.sizes().by_type() {
+            write!(out, "db{db}_distrib_{name}:")?;
+            for (i, (least, keys)) in bins.enumerate() {
+                let comma = if i > 0 { "," } else { "" };
+                write!(out, "{comma}{}={keys}", human_power(least))?;
+            }
+            write!(out, "\r\n")?;
+        }
+    }
+    Ok(())
+}
+
+/// The keys of each type, and the sum of their MEMORY USAGE.
+fn keytypes(s: &Report<'_>, out: &mut String) -> Result {
+    for (db, database) in s.parts.keyspace.store.databases().iter().enumerate() {
+        for (name, sum) in database.footprints_by_type() {
+            let (keys, bytes) = (sum.keys, sum.bytes);
+            write!(out, "db{db}_type_{name}:keys={keys},bytes={bytes}\r\n")?;
+        }
+    }
+    Ok(())
+}
+
+/// A power of two, or 0, with a unit: `512`, `1K`.
+fn human_power(n: u64) -> String {
+    const UNITS: [&str; 5] = ["", "K", "M", "G", "T"];
+    let unit = n.checked_ilog2().map_or(0, |power| power as usize / 10);
+    let unit = unit.min(UNITS.len() - 1);
+    format!("{}{}", n >> (10 * unit), UNITS[unit])
+}

@@ -1,0 +1,103 @@
+//! MONITOR: shows every executed command to the connections that asked for it.
+
+use alloc::vec::Vec;
+
+use crate::client::{Session, alert, limits};
+use crate::data::error::{CommandError, Outcome};
+use crate::executor::server_state::{Parts, Server};
+use crate::executor::state::sessions::Sessions;
+use crate::executor::table::{Command, flag};
+use crate::face::{ConnId, Now};
+use crate::features::memory::client_memory;
+
+/// `MONITOR`. <https://redis.io/commands/monitor/>
+pub(crate) fn monitor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    if s.session.is(alert::MULTI) {
+        return Err(CommandError::fixed(
+            "ERR MONITOR isn't allowed for DENY BLOCKING client",
+        ));
+    }
+    if !s.parts.sessions.monitors.contains(&s.session.conn) {
+        s.parts.sessions.monitors.push(s.session.conn);
+        s.session.set(alert::MONITORS, true);
+    }
+    s.session.monitor_user = s.session.user;
+    s.session.out.ok();
+    Ok(())
+}
+
+/// Sends a command to all monitors, unless it is hidden from them.
+#[cold]
+pub(crate) fn show(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    command: &Command,
+    words: &[&[u8]],
+) {
+    if command.flags & (flag::SKIP_MONITOR | flag::ADMIN) != 0 {
+        return;
+    }
+    show_words(
+        parts,
+        session,
+        now,
+        &crate::executor::redact::redacted(command, words),
+    );
+}
+
+/// Sends a command that runs a script to all monitors: before the script's own commands, and even if the script is
+/// unknown.
+pub(crate) fn show_script(s: &mut Server<'_>, args: &[&[u8]]) {
+    if !s.parts.sessions.monitors.is_empty() && !s.session.is(alert::TRUSTED) {
+        show_words(s.parts, s.session, s.now, args);
+    }
+}
+
+/// Sends a request to all monitors.
+fn show_words(parts: &mut Parts, session: &mut Session, now: Now, words: &[&[u8]]) {
+    let line = line(session, now, words);
+    let watching: Vec<ConnId> = parts.sessions.monitors.clone();
+    for conn in watching {
+        if conn == session.conn {
+            session.out.raw(&line);
+            continue;
+        }
+        let Some(watcher) = parts.sessions.clients.get_mut(conn) else {
+            continue;
+        };
+        watcher.out.raw(&line);
+        if limits::overrun(watcher, &parts.config, now) {
+            client_memory::close_for_output(parts, conn, now);
+        } else {
+            parts.sessions.clients.queue_output(conn);
+        }
+    }
+}
+
+/// The line that monitors get, as a simple string.
+fn line(session: &Session, now: Now, words: &[&[u8]]) -> Vec<u8> {
+    let (seconds, micros) = (now.unix_us / 1_000_000, now.unix_us % 1_000_000);
+    let peer = crate::executor::describe::address(&session.peer);
+    let peer = match &session.peer {
+        // A script's session has no connection; its address is the path `lua`.
+        crate::face::Address::Unix(path) if session.conn.is_outgoing() => path.clone(),
+        crate::face::Address::Unix(path) => alloc::format!("unix:{path}"),
+        crate::face::Address::Ip(_) => peer,
+    };
+    let mut line = alloc::format!("+{seconds}.{micros:06} [{} {peer}]", session.db).into_bytes();
+    for word in words {
+        line.push(b' ');
+        crate::resp::quote(&mut line, word);
+    }
+    line.extend_from_slice(b"\r\n");
+    line
+}
+
+/// Stops monitoring: the session ends or is reset.
+pub(crate) fn forget(sessions: &mut Sessions, session: &mut Session) {
+    if session.is(alert::MONITORS) {
+        session.set(alert::MONITORS, false);
+        sessions.monitors.retain(|conn| *conn != session.conn);
+    }
+}

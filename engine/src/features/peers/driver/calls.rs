@@ -1,0 +1,49 @@
+//! Runs what works by connections to other nodes: migrations of slots, forwarded commands, imports of keys, a group's hellos.
+
+use super::links::LinkKind;
+use crate::engine::Engine;
+use crate::face::Now;
+use crate::features::peers::state::calls::Want;
+use crate::features::{forwarding, key_import, scripting, slot_moves};
+
+impl Engine {
+    /// Lets them do all that they can now; with `may_copy`, also one step of each copy of slots. True if that has
+    /// changed the journal, or left work for others.
+    pub(crate) fn run_calls(&mut self, now: Now, may_copy: bool) -> bool {
+        let is_node = self.parts.cluster.is_some();
+        if !is_node && !self.parts.config.declares_group() || self.boot.is_some() {
+            return false;
+        }
+        let parts = &mut self.parts;
+        let before = parts.keyspace.journal.end();
+        let woken = parts.calls.take_woken();
+        let has_heard = parts.config.is_group_member() && self.hellos.advance(parts, now, &woken);
+        if !is_node && parts.replication.group().is_active() {
+            forwarding::leader::advance(parts, now, &woken);
+            for body in core::mem::take(&mut parts.forwarding.relays.scripts_to_keep) {
+                scripting::eval::keep(parts, &body);
+            }
+        }
+        if is_node {
+            slot_moves::advance(parts, now, may_copy);
+            key_import::advance(parts, now);
+            forwarding::advance(parts, now, &woken);
+        }
+        if !parts.forwarding.node_calls.is_empty() {
+            forwarding::node_call::advance(parts, now);
+        }
+        while let Some(want) = self.parts.calls.next_want() {
+            match want {
+                Want::Connect(conn, peer) => {
+                    self.connect(conn, peer.host, peer.port, LinkKind::Call)
+                }
+                Want::Send(conn, bytes) => self.links.send(conn, bytes),
+                Want::Close(conn) if self.is_link(conn) => self.close(conn),
+                Want::Close(_) => {}
+            }
+        }
+        has_heard
+            || self.parts.keyspace.journal.end() != before
+            || is_node && !self.parts.in_cluster().is_quiet()
+    }
+}

@@ -1,0 +1,314 @@
+//! Connects persistence to the rest of the engine: performs its actions and passes events to it.
+
+pub(crate) mod applier;
+pub(crate) mod key_delay;
+pub(crate) mod load;
+pub(crate) mod reload;
+pub(crate) mod snapshot;
+
+use alloc::format;
+use alloc::string::String;
+
+use super::unwritten;
+use crate::changes::Cause;
+use crate::client::Blocked;
+use crate::config::{AppendFsync, Config, VersionCheck};
+use crate::engine::Engine;
+use crate::engine::disk::DiskOwner;
+use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::state::requests::DeferredRequest;
+use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
+use crate::features::replication::gate as replica_gate;
+use crate::persistence::{Action, Fsync, SavePoint, Settings, Source};
+use crate::rdb::Origin;
+use crate::replication::{Filter, RdbInfo, ReplId};
+use snapshot::Reader;
+
+/// Digits of the run ID that are part of the names of temporary files, which tells them from another process's.
+const TOKEN_DIGITS: usize = 8;
+
+/// The settings of persistence, from the configuration.
+pub(crate) fn settings(config: &Config, run_id: &[u8; 40]) -> Settings {
+    Settings {
+        append_only: config.appendonly,
+        append_filename: config.appendfilename.clone(),
+        append_dirname: config.appenddirname.clone(),
+        fsync: match config.appendfsync {
+            AppendFsync::Always => Fsync::Always,
+            AppendFsync::EverySec => Fsync::EverySec,
+            AppendFsync::No => Fsync::No,
+        },
+        no_fsync_on_rewrite: config.no_appendfsync_on_rewrite,
+        aof_rewrite_percentage: u64::from(config.auto_aof_rewrite_percentage),
+        aof_rewrite_min_size: config.auto_aof_rewrite_min_size,
+        load_truncated: config.aof_load_truncated,
+        corrupt_tail_max: config.aof_load_corrupt_tail_max_size,
+        aof_use_rdb_preamble: config.aof_use_rdb_preamble,
+        aof_timestamps: config.aof_timestamp_enabled,
+        aof_rewrite_incremental_fsync: config.aof_rewrite_incremental_fsync,
+        db_filename: config.dbfilename.clone(),
+        rdb_save_incremental_fsync: config.rdb_save_incremental_fsync,
+        rdb_checksum: config.rdbchecksum,
+        any_rdb_version: config.rdb_version_check == VersionCheck::Relaxed,
+        save_points: config
+            .save
+            .0
+            .iter()
+            .map(|p| SavePoint {
+                seconds: p.seconds,
+                changes: u64::from(p.changes),
+            })
+            .collect(),
+        stop_writes_on_save_error: config.stop_writes_on_bgsave_error,
+        dir: config.dir.0.clone(),
+        token: String::from_utf8_lossy(&run_id[..TOKEN_DIGITS]).into_owned(),
+        redis_version: crate::REDIS_VERSION,
+    }
+}
+
+/// The refusal of the oldest unanswered configuration change, if another server has locked the append-only directory
+/// that it names.
+pub(crate) fn refused(parts: &mut Parts) -> Option<Refusal> {
+    let names = &parts.pending.config_changes.front()?.names;
+    let name = ["appendonly", "dir"]
+        .into_iter()
+        .find(|name| names.contains(name))?;
+    let why = parts.persistence.take_lock_refusal()?;
+    let reason = match name {
+        "appendonly" => "Unable to turn on AOF. Check server logs.".into(),
+        _ => why,
+    };
+    Some(Refusal { name, reason })
+}
+
+impl Engine {
+    /// Performs the actions of persistence until there are none left. True if there were any.
+    pub(crate) fn run_persistence_actions(&mut self, now: Now) -> bool {
+        self.end_useless_files();
+        let mut any = false;
+        while let Some(action) = self.parts.persistence.poll_action() {
+            any = true;
+            self.persistence_action(now, action);
+        }
+        any
+    }
+
+    fn persistence_action(&mut self, now: Now, action: Action) {
+        let parts = &mut self.parts;
+        match action {
+            Action::Disk(request) => self.disk(DiskOwner::Persistence, request),
+            Action::Log { level, text } => parts.log(level, text),
+            Action::Loaded if self.reload.is_some() => self.reloaded(),
+            Action::Loaded => self.loaded(now),
+            Action::WantDigest => self.compare_loaded_data(now),
+            Action::Ready => self.ready(now),
+            Action::LoadFailed if self.reload.is_some() => self.reload_failed(),
+            Action::LoadFailed | Action::Exit => {
+                parts.pending.outbox.push_back(Effect::Exit { code: 1 })
+            }
+            // If a rewrite cannot begin now, it stays scheduled.
+            Action::WantRewrite
+                if !self.may_begin_snapshot(Reader::Base)
+                    || self.reload_uses_files()
+                    || self.shutdown_forbids_rewrite() => {}
+            Action::WantRewrite => self.begin_rewrite(now),
+            Action::WantSave if self.shutdown.is_some() => {}
+            Action::WantSave => {
+                self.begin_save(now, true);
+            }
+            Action::RewriteAborted => self.cancel_snapshot(Reader::Base),
+            Action::RewriteDone => {}
+            Action::SaveAborted => {
+                self.cancel_snapshot(Reader::File);
+                self.save_ended(now, false);
+            }
+            Action::SaveDone => {
+                self.save_ended(now, true);
+            }
+        }
+    }
+
+    /// Begins to write a snapshot file; false if a snapshot is in progress, or a script is half done.
+    pub(crate) fn begin_save(&mut self, now: Now, background: bool) -> bool {
+        self.begin_save_for(now, background, self.file_origin())
+    }
+
+    /// The same, in the format of `origin`.
+    pub(crate) fn begin_save_for(&mut self, now: Now, background: bool, origin: Origin) -> bool {
+        // Process the end of an earlier save first, so that it is not mistaken for the end of this one.
+        self.run_persistence_actions(now);
+        let changes = self.parts.keyspace.changes;
+        if !self.may_begin_snapshot(Reader::File)
+            || !self.parts.persistence.begin_save(now, background, changes)
+        {
+            return false;
+        }
+        if !background {
+            let parts = &self.parts;
+            let waits = |conn: &ConnId| {
+                let blocked = parts
+                    .sessions
+                    .clients
+                    .get(*conn)
+                    .and_then(|s| s.blocked.as_deref());
+                matches!(blocked, Some(Blocked::Save))
+            };
+            self.save_waiters = parts
+                .sessions
+                .blocked
+                .iter()
+                .copied()
+                .filter(waits)
+                .collect();
+        }
+        self.begin_snapshot(now, Reader::File, Filter::ALL, origin)
+    }
+
+    /// After FLUSHALL: aborts a snapshot in progress, and replaces the file with an empty one if there are save
+    /// points.
+    pub(crate) fn emptied(&mut self, now: Now) {
+        if self.parts.is(Conditions::LOADING) {
+            return;
+        }
+        self.parts.persistence.cancel_promised_save();
+        if self.parts.persistence.saving_in_background() {
+            self.parts.persistence.abort_save();
+            // Process the end of the aborted save, so that it is not mistaken for the end of the new one.
+            self.run_persistence_actions(now);
+        }
+        if !self.parts.config.save.0.is_empty() {
+            self.perform(now, DeferredRequest::Save);
+        }
+    }
+
+    /// Begins BGREWRITEAOF; later, if a snapshot is in progress or a script is suspended.
+    pub(crate) fn begin_rewrite(&mut self, now: Now) {
+        // As in `begin_save`: the end of an earlier rewrite would end this one's snapshot.
+        self.run_persistence_actions(now);
+        if !self.may_begin_snapshot(Reader::Base) {
+            return self.parts.persistence.schedule_rewrite();
+        }
+        let parts = &mut self.parts;
+        parts.keyspace.journal.seal();
+        let (at, db) = (parts.keyspace.journal.sealed(), parts.keyspace.journal.db());
+        if parts.persistence.begin_rewrite(now, at, db) {
+            self.begin_snapshot(now, Reader::Base, Filter::ALL, self.file_origin());
+        }
+    }
+
+    /// A snapshot file was completed, or has failed: answers SAVE and goes on with what waited for it.
+    fn save_ended(&mut self, now: Now, ok: bool) {
+        for conn in core::mem::take(&mut self.save_waiters) {
+            let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
+                continue;
+            };
+            if matches!(session.blocked.as_deref(), Some(Blocked::Save)) {
+                if ok {
+                    session.out.ok();
+                    self.parts.unblock(conn);
+                } else {
+                    self.parts.fail(conn, "ERR");
+                }
+            }
+        }
+        self.parts.unblock_all(&Blocked::Paused, |_| {});
+        self.sync_file_saved(now, ok);
+        self.reload_saved(now, ok);
+        self.shutdown_saved(ok);
+    }
+
+    /// The data was loaded; opens the append-only file next.
+    fn loaded(&mut self, now: Now) {
+        let parts = &mut self.parts;
+        crate::features::scripting::libraries::refresh(parts);
+        let found = parts.persistence.loaded_replication().clone();
+        if parts.persistence.loaded_history()
+            && let (Some(id), Some(offset), Some(db)) = (found.id, found.offset, found.selected_db)
+            && let (Some(replid), Ok(stream_db)) = (ReplId::parse(id.as_bytes()), u32::try_from(db))
+        {
+            parts.replication.restored(
+                now,
+                &mut parts.keyspace.journal,
+                RdbInfo {
+                    stream_db,
+                    replid,
+                    offset,
+                },
+            );
+            if (stream_db as usize) < parts.keyspace.store.databases().len() {
+                parts.persistence.inherit_db(stream_db);
+            }
+        }
+        if parts
+            .keyspace
+            .store
+            .databases()
+            .iter()
+            .any(|db| !db.is_empty())
+        {
+            parts.keyspace.effects.data_replaced();
+        }
+        let expired = core::mem::take(&mut self.applier).expired;
+        parts.keyspace.effects.wanted =
+            parts.replication.wants_journal() && !parts.replication.following();
+        for (db, key) in expired {
+            let journal = &mut parts.keyspace.journal;
+            (parts.keyspace.effects).by_server(journal, Cause::Expiry, db, &[b"DEL", &key]);
+        }
+        let at = parts.keyspace.journal.end();
+        parts.persistence.open(now, at, parts.keyspace.changes);
+    }
+
+    /// Start-up is complete.
+    fn ready(&mut self, now: Now) {
+        self.loader = None;
+        self.parts.set(Conditions::LOADING, false);
+        self.apply_append_only();
+        if !self.parts.replication.following() {
+            // The AOF may end with any database selected by an earlier process: the next write begins with a SELECT.
+            self.parts.keyspace.journal.forget_db();
+        }
+        self.reconcile_cluster(now);
+        self.parts.replication.forget_order();
+        let config = &self.parts.config;
+        let listeners = [
+            ("tcp", config.port > 0),
+            ("tls", config.tls_port > 0),
+            ("unix", !config.unixsocket.is_empty()),
+        ];
+        for (kind, _) in listeners.into_iter().filter(|(_, open)| *open) {
+            let text = format!("Ready to accept connections {kind}");
+            self.parts.log(LogLevel::Notice, text);
+        }
+        // A member's role changes, and its supervisor is not told.
+        let replica = self.parts.replication.following() && !self.parts.config.is_group_member();
+        self.parts
+            .pending
+            .outbox
+            .push_back(Effect::Status(Status::Ready { replica }));
+    }
+
+    /// Begins to load the data files.
+    pub(crate) fn begin_load(&mut self, now: Now) {
+        self.loader = Some(crate::client::Session::trusted(now));
+        self.parts.set(Conditions::LOADING, true);
+        self.parts.persistence.begin_load(now, Source::Configured);
+    }
+
+    /// Releases replies that waited for the append-only file or for replicas (`min-replicas-to-ack`).
+    pub(crate) fn release_replies(&mut self) {
+        let durable = self.parts.persistence.durable_offset();
+        let is_logged = self.parts.is(Conditions::APPEND_ONLY);
+        let durable = match is_logged && durable < self.parts.keyspace.journal.data_end() {
+            true => durable,
+            false => u64::MAX,
+        };
+        if unwritten::before_release(&mut self.parts, durable) {
+            self.close_marked_clients(self.now);
+        }
+        let acknowledged = self.parts.replication.allowed_replies();
+        replica_gate::after_turn(&mut self.parts, durable.min(acknowledged));
+        // Also if nothing new became durable: a read may wait for an offset that was reached before.
+        (self.parts.sessions.clients).release(durable.min(acknowledged));
+    }
+}

@@ -1,0 +1,350 @@
+//! DEBUG RELOAD, DEBUG LOADAOF and GROUP RESTORE: load the data from a file, while all clients wait.
+//!
+//! ```text
+//! wait until no snapshot and no rewrite is in progress ─┬─ save ──┬─▶ load ─▶ clients continue
+//!                                                        └─ flush ─┘
+//! ```
+//!
+//! From the save on, neither commands nor the replication stream are executed: changes between the save and the load
+//! would be lost. The old data is kept until the file is loaded, so nothing is lost if loading fails.
+//!
+//! A replica that has [no room](crate::features::replication::driver::flush_before_load) for two datasets loads its primary's snapshot in the same way, from
+//! the file in which it has received it. It frees its old data first, and clients get `LOADING`.
+
+use alloc::format;
+use alloc::string::String;
+use bytes::Bytes;
+use core::mem;
+
+use super::snapshot::Reader;
+use crate::client::{Blocked, alert};
+use crate::engine::Engine;
+use crate::executor::server_state::Conditions;
+use crate::executor::state::requests::ReloadSource;
+use crate::face::{ConnId, Effect, LogLevel, Now};
+use crate::features::replication::driver::flush_before_load::FREED_IN_STEP;
+use crate::features::scripting::libraries;
+use crate::persistence::{FlushState, Source};
+use crate::store::{Signal, Store};
+
+/// A reload in progress.
+pub(crate) struct Reload {
+    /// The client that has asked; `None` for a primary's snapshot.
+    conn: Option<ConnId>,
+    source: ReloadSource,
+    stage: Stage,
+    /// The old data, if it is to be replaced rather than merged.
+    old: Option<Store>,
+    keeps_expired: bool,
+    /// For GROUP RESTORE: the ID of its client, and the file.
+    backup: Option<(u64, String)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    /// Waiting for other snapshots and rewrites to end.
+    Wait,
+    /// Writing the snapshot.
+    Save,
+    /// Writing the rest of the log to the append-only file.
+    Flush,
+    /// Freeing the old data, to make room for a primary's snapshot.
+    Free,
+    Load,
+}
+
+impl Reload {
+    /// Whether others have the same keys, and must hear of it if one expires: replicas, the append-only file, or the
+    /// siblings of a replica that is promoted meanwhile.
+    pub fn keeps_expired(&self) -> bool {
+        self.keeps_expired
+    }
+
+    /// Whether keys of the file replace existing ones.
+    pub fn replaces_existing(&self) -> bool {
+        matches!(self.source, ReloadSource::Snapshot { merge: true, .. })
+    }
+}
+
+impl Engine {
+    /// Begins a reload for a blocked client.
+    pub(crate) fn begin_reload(&mut self, conn: ConnId, source: ReloadSource) {
+        let is_replica = self.parts.is(Conditions::REPLICA);
+        self.reload = Some(Reload {
+            conn: Some(conn),
+            source,
+            stage: Stage::Wait,
+            old: None,
+            keeps_expired: self.parts.keyspace.effects.wanted || is_replica,
+            backup: None,
+        });
+    }
+
+    /// Begins GROUP RESTORE for a blocked client. It does not wait for anything, since the group would go on meanwhile.
+    pub(crate) fn begin_restore(&mut self, now: Now, conn: ConnId, file: String) {
+        self.run_persistence_actions(now);
+        let is_idle = self.may_begin_snapshot(Reader::File)
+            && self.shutdown.is_none()
+            && self.reload.is_none();
+        let parts = &mut self.parts;
+        let session = parts.sessions.clients.get(conn);
+        let Some(client) = session
+            .filter(|s| s.blocked.as_deref() == Some(&Blocked::Cluster))
+            .map(|s| s.id)
+        else {
+            return;
+        };
+        if !parts.replication.group().leads() {
+            return parts.fail(
+                conn,
+                "ERR Only the leader restores a backup, from its own directory",
+            );
+        }
+        if !is_idle
+            || parts.persistence.saving()
+            || parts.persistence.rewriting()
+            || !parts.replication.may_restore(now)
+        {
+            return parts.fail(
+                conn,
+                "TRYAGAIN A snapshot, a script or a change of the group is under way",
+            );
+        }
+        parts.debug.reloading = true;
+        let (save, flush, merge) = (false, true, false);
+        self.begin_reload(conn, ReloadSource::Snapshot { save, flush, merge });
+        if let Some(reload) = &mut self.reload {
+            (reload.backup, reload.keeps_expired) = (Some((client, file)), true);
+        }
+        self.reload_step(now);
+    }
+
+    /// Begins to load the primary's snapshot from the file in which it was received. The store is empty.
+    pub(crate) fn load_received(&mut self, now: Now) {
+        // Replication has dropped our own replicas, but its actions wait until the file is loaded.
+        for conn in self.parts.sessions.clients.conns() {
+            let session = self.parts.sessions.clients.get(conn);
+            if session.is_some_and(|session| session.is(alert::REPLICA)) {
+                self.close(conn);
+            }
+        }
+        let (save, flush, merge) = (false, false, true);
+        self.reload = Some(Reload {
+            conn: None,
+            source: ReloadSource::Snapshot { save, flush, merge },
+            stage: Stage::Free,
+            old: None,
+            keeps_expired: true,
+            backup: None,
+        });
+        self.loader = Some(crate::client::Session::trusted(now));
+        self.parts.set(Conditions::LOADING, true);
+    }
+
+    /// Whether that is in progress.
+    pub(crate) fn loads_received(&self) -> bool {
+        (self.reload.as_ref()).is_some_and(|reload| reload.conn.is_none())
+    }
+
+    /// Whether its next step can follow at once, because it frees memory.
+    pub(crate) fn reload_frees(&self) -> bool {
+        (self.reload.as_ref()).is_some_and(|reload| reload.stage == Stage::Free)
+    }
+
+    /// Whether a reload is using the files, which must not change now.
+    pub(crate) fn reload_uses_files(&self) -> bool {
+        (self.reload.as_ref()).is_some_and(|reload| reload.stage != Stage::Wait)
+    }
+
+    /// Advances the reload, if there is one.
+    pub(crate) fn reload_step(&mut self, now: Now) {
+        let Some(&Reload { source, stage, .. }) = self.reload.as_ref() else {
+            return;
+        };
+        if self.loads_received()
+            && let Some(link) = self.parts.replication.keep_link_alive(now)
+        {
+            self.links.send(link, Bytes::from_static(b"\n"));
+        }
+        if stage == Stage::Wait {
+            // Process the end of an earlier save first, so that it is not mistaken for the end of ours.
+            self.run_persistence_actions(now);
+        }
+        let busy = !self.may_begin_snapshot(Reader::File) || self.shutdown.is_some();
+        let persistence = &mut self.parts.persistence;
+        match stage {
+            Stage::Wait if busy || persistence.saving() || persistence.rewriting() => {}
+            Stage::Wait => {
+                self.loader = Some(crate::client::Session::trusted(now));
+                self.parts.set(Conditions::LOADING, true);
+                match source {
+                    ReloadSource::Snapshot { save: true, .. } => {
+                        self.set_reload_stage(Stage::Save);
+                        self.begin_save(now, false);
+                    }
+                    ReloadSource::AppendOnly if self.parts.config.appendonly => {
+                        self.parts.keyspace.journal.seal();
+                        self.parts.persistence.flush(&self.parts.keyspace.journal);
+                        self.set_reload_stage(Stage::Flush);
+                    }
+                    _ => self.load_file(now),
+                }
+            }
+            Stage::Flush => match persistence.flush_state() {
+                FlushState::Pending => {}
+                FlushState::Done => {
+                    persistence.end_flush();
+                    self.load_file(now);
+                }
+                FlushState::Failed => {
+                    persistence.end_flush();
+                    self.end_reload(Some("ERR Writing to the append only file failed"));
+                }
+            },
+            Stage::Free if self.parts.keyspace.store.garbage() > 0 => {
+                self.parts.keyspace.store.free_some(FREED_IN_STEP);
+            }
+            Stage::Free => self.load_file(now),
+            Stage::Save | Stage::Load => {}
+        }
+    }
+
+    fn set_reload_stage(&mut self, stage: Stage) {
+        if let Some(reload) = &mut self.reload {
+            reload.stage = stage;
+        }
+    }
+
+    /// The snapshot to load was written, or failed.
+    pub(super) fn reload_saved(&mut self, now: Now, ok: bool) {
+        if self.reload.as_ref().is_none_or(|r| r.stage != Stage::Save) {
+            return;
+        }
+        if ok {
+            self.load_file(now);
+        } else {
+            self.end_reload(Some("ERR"));
+        }
+    }
+
+    fn load_file(&mut self, now: Now) {
+        let Some(reload) = &mut self.reload else {
+            return;
+        };
+        reload.stage = Stage::Load;
+        let (from, flush) = match reload.source {
+            ReloadSource::AppendOnly => (Source::AppendOnly, true),
+            ReloadSource::Snapshot { flush, .. } => (Source::Snapshot, flush),
+        };
+        if flush {
+            reload.old = Some(
+                self.parts
+                    .keyspace
+                    .write(Signal::None, |store| store.exchange(store.blank())),
+            );
+        }
+        let persistence = &mut self.parts.persistence;
+        persistence.begin_load(now, from);
+        if let Some((_, file)) = &reload.backup {
+            persistence.load_from(file);
+        } else if reload.conn.is_none() {
+            // (It is gone only if the server is about to exit. Loading fails then.)
+            let file = String::from(persistence.received().complete().unwrap_or_default());
+            persistence.load_from(&file);
+        }
+    }
+
+    /// The data was loaded.
+    pub(crate) fn reloaded(&mut self) {
+        let parts = &mut self.parts;
+        if let Some(old) = self.reload.as_mut().and_then(|reload| reload.old.take()) {
+            parts.keyspace.write(Signal::None, |store| {
+                // Put the old store back and replace it: `replace` frees the old data in steps.
+                let new = store.exchange(old);
+                store.replace(new);
+            });
+        }
+        libraries::refresh(parts);
+        parts.keyspace.write(Signal::All, Store::announce_all);
+        self.end_reload(None);
+    }
+
+    /// The file could not be loaded: restores the old data.
+    pub(super) fn reload_failed(&mut self) {
+        if self.loads_received() {
+            let text = "The master's snapshot could not be loaded from its temporary file. Exiting: the data files are unchanged";
+            self.parts.log(LogLevel::Warning, text);
+            return (self.parts.pending.outbox).push_back(Effect::Exit { code: 1 });
+        }
+        let Some(reload) = &mut self.reload else {
+            return;
+        };
+        let why = match reload.source {
+            ReloadSource::AppendOnly => "ERR Error trying to load the AOF files, check server logs",
+            ReloadSource::Snapshot { .. } => "ERR Error trying to load the RDB dump",
+        };
+        if let Some(old) = reload.old.take() {
+            self.parts.keyspace.write(Signal::None, |store| {
+                let partial = store.exchange(old);
+                store.discard_all(partial);
+            });
+        }
+        libraries::refresh(&mut self.parts);
+        self.end_reload(Some(why));
+    }
+
+    /// Answers the client and lets all others continue.
+    fn end_reload(&mut self, error: Option<&str>) {
+        let Some(reload) = self.reload.take() else {
+            return;
+        };
+        self.loader = None;
+        let parts = &mut self.parts;
+        mem::take(&mut self.applier).discard(&mut parts.keyspace.store);
+        parts.set(Conditions::LOADING, false);
+        if reload.stage == Stage::Load {
+            parts.keyspace.effects.data_replaced();
+            parts.persistence.end_load(parts.keyspace.changes);
+        }
+        self.apply_append_only();
+        let Some(conn) = reload.conn else {
+            self.parts.persistence.remove_received();
+            return self.save_synchronised(self.now);
+        };
+        let parts = &mut self.parts;
+        match (error, reload.backup) {
+            (None, Some((client, file))) => {
+                parts.log(
+                    LogLevel::Warning,
+                    format!("GROUP RESTORE: {file} has replaced the data"),
+                );
+                let journal = &mut parts.keyspace.journal;
+                parts
+                    .replication
+                    .on_restored(self.now, journal, client, file);
+                parts.persistence.rebase(journal.end());
+            }
+            (Some(_), Some((_, file))) => {
+                let error = format!(
+                    "ERR {file} could not be loaded, and the data is unchanged. The log says why"
+                );
+                parts.fail(conn, error);
+            }
+            (None, None) => parts.log(
+                LogLevel::Warning,
+                match reload.source {
+                    ReloadSource::AppendOnly => "Append Only File loaded by DEBUG LOADAOF",
+                    ReloadSource::Snapshot { .. } => "DB reloaded by DEBUG RELOAD",
+                },
+            ),
+            (Some(error), None) => {
+                parts.stats.error(error);
+                if let Some(session) = parts.sessions.clients.get_mut(conn) {
+                    session.out.error(error);
+                    parts.unblock(conn);
+                }
+            }
+        }
+        parts.reloaded();
+    }
+}

@@ -1,0 +1,7 @@
+//! Snapshots and the append-only file: the commands, and the driver of the crate `reprise-persistence`.
+
+pub(crate) mod commands;
+pub(crate) mod driver;
+#[cfg(test)]
+pub(crate) mod tests;
+pub(crate) mod unwritten;

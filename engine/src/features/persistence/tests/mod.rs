@@ -1,0 +1,8 @@
+//! Tests of snapshots and append-only files.
+
+pub(crate) mod files;
+pub(crate) mod first_base;
+pub(crate) mod full_disk;
+pub(crate) mod loading;
+pub(crate) mod saves;
+pub(crate) mod snapshots;

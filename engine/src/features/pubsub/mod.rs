@@ -1,0 +1,460 @@
+//! Pub/sub: channels, patterns, sharded channels of the cluster, and keyspace notifications.
+
+pub(crate) mod notified_key;
+#[cfg(test)]
+pub(crate) mod tests;
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use super::tracking;
+use crate::client::{
+    Blocked, KeyEvent, NotifiedKey, Publication, ReplyMode, Scope, Session, alert,
+};
+use crate::config::NotifyEvents;
+use crate::data::error::{CommandError, Outcome};
+use crate::data::help::write_help;
+use crate::executor::server_state::{Parts, Server};
+use crate::executor::state::sessions::Sessions;
+use crate::face::{ConnId, Now};
+use crate::features::memory::client_memory;
+use crate::features::peers::state::caller::Caller;
+use crate::resp::{Output, Push};
+use crate::value::glob::glob_match;
+
+/// Writes the confirmation of a subscription change.
+fn announce(out: &mut Output, what: &str, name: Option<&[u8]>, count: usize) {
+    out.push(3);
+    out.bulk(what.as_bytes());
+    match name {
+        Some(name) => out.bulk(name),
+        None => out.null(),
+    }
+    out.int(count as i64);
+}
+
+fn subscribe_to(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, what: &str) -> Outcome {
+    let session = &mut *s.session;
+    let start = session.out.position();
+    let mut mine = session.subscriptions.take().unwrap_or_default();
+    for name in names {
+        (s.parts.sessions.channels).subscribe(session.conn, &mut mine, scope, name);
+        announce(&mut session.out, what, Some(name), mine.count(scope));
+    }
+    keep(session, mine);
+    if s.parts.config.group_witness && s.parts.replication.group().is_active() {
+        subscribe_at_leader(s, names, scope, start);
+    }
+    Ok(())
+}
+
+/// At a witness: holds back the confirmations from `start` on, until the leader has the subscriptions.
+#[cold]
+fn subscribe_at_leader(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, start: u64) {
+    let feed = &mut s.parts.forwarding.relays.feed;
+    (feed.new_names).extend(names.iter().map(|name| (scope, Box::from(*name))));
+    if !s.session.is(alert::MULTI | alert::MUTED | alert::TRUSTED) {
+        s.session.out.suspend(start);
+        s.session.blocked = Some(Box::new(Blocked::Cluster));
+        feed.new_clients.push(Caller::of(s.session));
+    }
+}
+
+fn unsubscribe_from(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, what: &str) -> Outcome {
+    let session = &mut *s.session;
+    let mut mine = session.subscriptions.take().unwrap_or_default();
+    let all: Vec<Box<[u8]>>;
+    let mut which: Vec<&[u8]> = names.to_vec();
+    if names.is_empty() {
+        all = mine.names(scope).iter().cloned().collect();
+        which = all.iter().map(|name| &**name).collect();
+        if which.is_empty() {
+            announce(&mut session.out, what, None, mine.count(scope));
+        }
+    }
+    for name in which {
+        (s.parts.sessions.channels).unsubscribe(session.conn, &mut mine, scope, name);
+        announce(&mut session.out, what, Some(name), mine.count(scope));
+    }
+    keep(session, mine);
+    Ok(())
+}
+
+/// Marks what was just written as a push message, which CLIENT REPLY OFF and SKIP do not suppress.
+fn mark_as_push(session: &mut Session) {
+    if session.reply_mode != ReplyMode::On {
+        session.muted_from = session.out.position();
+    }
+}
+
+fn keep(session: &mut Session, mine: Box<crate::client::Subscriptions>) {
+    mark_as_push(session);
+    session.set(alert::SUBSCRIBED, !mine.is_empty());
+    session.subscriptions = (!mine.is_empty()).then_some(mine);
+}
+
+/// `SUBSCRIBE channel [channel …]`. <https://redis.io/commands/subscribe/>
+pub(crate) fn subscribe(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    subscribe_to(s, &args[1..], Scope::Channel, "subscribe")
+}
+
+/// `PSUBSCRIBE pattern [pattern …]`. <https://redis.io/commands/psubscribe/>
+pub(crate) fn psubscribe(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    subscribe_to(s, &args[1..], Scope::Pattern, "psubscribe")
+}
+
+/// `SSUBSCRIBE shardchannel [shardchannel …]`. <https://redis.io/commands/ssubscribe/>
+pub(crate) fn ssubscribe(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    subscribe_to(s, &args[1..], Scope::Shard, "ssubscribe")
+}
+
+/// `UNSUBSCRIBE [channel …]`. <https://redis.io/commands/unsubscribe/>
+pub(crate) fn unsubscribe(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    unsubscribe_from(s, &args[1..], Scope::Channel, "unsubscribe")
+}
+
+/// `PUNSUBSCRIBE [pattern …]`. <https://redis.io/commands/punsubscribe/>
+pub(crate) fn punsubscribe(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    unsubscribe_from(s, &args[1..], Scope::Pattern, "punsubscribe")
+}
+
+/// `SUNSUBSCRIBE [shardchannel …]`. <https://redis.io/commands/sunsubscribe/>
+pub(crate) fn sunsubscribe(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    unsubscribe_from(s, &args[1..], Scope::Shard, "sunsubscribe")
+}
+
+/// `PUBLISH channel message`. In a cluster the message is sent over the bus, otherwise replicas get it through the
+/// replication stream. <https://redis.io/commands/publish/>
+pub(crate) fn publish(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let receivers = publish_to(s, Scope::Channel, args);
+    propagate_publish(s, args, false);
+    s.session.out.int(receivers as i64);
+    Ok(())
+}
+
+/// `SPUBLISH shardchannel message`. <https://redis.io/commands/spublish/>
+pub(crate) fn spublish(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let receivers = publish_to(s, Scope::Shard, args);
+    propagate_publish(s, args, true);
+    s.session.out.int(receivers as i64);
+    Ok(())
+}
+
+/// Sends the message to all subscribers, after the invalidations that earlier commands of the same transaction or
+/// script have caused. A subscriber that is the caller itself gets it after the reply.
+fn publish_to(s: &mut Server<'_>, scope: Scope, args: &[&[u8]]) -> usize {
+    if s.parts.keyspace.watches.tracking.any_due() {
+        tracking::deliver(s.parts, None, s.now);
+    }
+    deliver(s.parts, None, s.now, scope, args[1], args[2])
+}
+
+fn propagate_publish(s: &mut Server<'_>, args: &[&[u8]], sharded: bool) {
+    match &mut s.parts.cluster {
+        Some(cluster) => cluster.publish(args[1], args[2], sharded),
+        // The append-only file gets PUBLISH as well; it is skipped when that is loaded.
+        None if s.parts.replication.wants_journal() => {
+            s.parts.keyspace.effects.also(s.session.db, args)
+        }
+        None => {}
+    }
+}
+
+/// Sends a message to all subscribers; returns their number. `current` is a session that is taken out and whose reply
+/// is complete; others whose commands are running get the message after their replies.
+pub(crate) fn deliver(
+    parts: &mut Parts,
+    current: Option<&mut Session>,
+    now: Now,
+    scope: Scope,
+    channel: &[u8],
+    message: &[u8],
+) -> usize {
+    deliver_by_prefix(parts, current, now, scope, (channel, message), b"")
+}
+
+/// Like [`deliver`], but a pattern counts only if it begins with `prefix`.
+#[inline]
+pub(crate) fn deliver_by_prefix(
+    parts: &mut Parts,
+    mut current: Option<&mut Session>,
+    now: Now,
+    scope: Scope,
+    (channel, message): (&[u8], &[u8]),
+    prefix: &[u8],
+) -> usize {
+    let conns: Vec<ConnId> = parts.sessions.channels.listeners(scope, channel).collect();
+    let mut receivers = conns.len();
+    let kind: &[u8] = match scope {
+        Scope::Shard => b"smessage",
+        _ => b"message",
+    };
+    if !conns.is_empty() {
+        let about = notified_key::of(channel, message);
+        let message = Push::new(&[kind, channel, message]);
+        for conn in conns {
+            send(
+                parts,
+                current.as_deref_mut(),
+                conn,
+                now,
+                &message,
+                about.as_ref(),
+            );
+        }
+    }
+    if scope == Scope::Shard {
+        return receivers;
+    }
+    let mut matches: Vec<(Box<[u8]>, Vec<ConnId>)> = Vec::new();
+    for (pattern, listeners) in parts.sessions.channels.all(Scope::Pattern) {
+        if pattern.starts_with(prefix) && glob_match(pattern, channel, false) {
+            matches.push((pattern.clone(), listeners.iter().copied().collect()));
+        }
+    }
+    for (pattern, conns) in matches {
+        receivers += conns.len();
+        let about = notified_key::of(channel, message);
+        let message = Push::new(&[b"pmessage", &pattern, channel, message]);
+        for conn in conns {
+            send(
+                parts,
+                current.as_deref_mut(),
+                conn,
+                now,
+                &message,
+                about.as_ref(),
+            );
+        }
+    }
+    receivers
+}
+
+/// Sends the words of another server's message to the subscribers of the channel or pattern that it is for.
+pub(crate) fn deliver_as_it_is(parts: &mut Parts, now: Now, scope: Scope, words: &[&[u8]]) {
+    let conns: Vec<ConnId> = parts.sessions.channels.listeners(scope, words[1]).collect();
+    let about =
+        (words.last_chunk()).and_then(|[channel, message]| notified_key::of(channel, message));
+    let message = Push::new(words);
+    for conn in conns {
+        send(parts, None, conn, now, &message, about.as_ref());
+    }
+}
+
+/// `about`: the key of a keyspace notification, of which not every user may hear.
+fn send(
+    parts: &mut Parts,
+    current: Option<&mut Session>,
+    conn: ConnId,
+    now: Now,
+    message: &Push,
+    about: Option<&NotifiedKey>,
+) {
+    let acl = &parts.acl;
+    let write = |session: &mut Session| {
+        let limits = about.zip(session.limited_user(acl));
+        if limits.is_none_or(|(about, user)| user.may_hear_of(about.db, &about.key)) {
+            message.write(&mut session.out);
+            mark_as_push(session);
+        }
+    };
+    if let Some(session) = current.filter(|session| session.conn == conn) {
+        return write(session);
+    }
+    if parts.is_replying(conn) {
+        return parts
+            .keyspace
+            .events
+            .hold(conn, message.clone(), about.cloned());
+    }
+    let overrun = match parts.sessions.clients.get_mut(conn) {
+        Some(session) => {
+            write(session);
+            crate::client::limits::overrun(session, &parts.config, now)
+        }
+        None => return,
+    };
+    if overrun {
+        return client_memory::close_for_output(parts, conn, now);
+    }
+    parts.sessions.clients.queue_output(conn);
+}
+
+/// Publishes the queued keyspace notifications, and sends the messages that had to wait for the end of a reply. For
+/// `current` see [`deliver`].
+#[cold]
+pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session>, now: Now) {
+    if parts.keyspace.watches.tracking.any_due() {
+        // Others learn first that a key is invalid, then what happened to it.
+        tracking::deliver(parts, None, now);
+    }
+    let chosen = parts.config.notify_keyspace_events;
+    for publication in parts.keyspace.events.take() {
+        let event = match publication {
+            Publication::Event(event) => event,
+            Publication::Message {
+                conn,
+                message,
+                about,
+            } => {
+                send(
+                    parts,
+                    current.as_deref_mut(),
+                    conn,
+                    now,
+                    &message,
+                    about.as_ref(),
+                );
+                continue;
+            }
+        };
+        if parts.sessions.channels.nobody_listens() {
+            continue;
+        }
+        let mut tell = |space: &str, of: &[u8], message: &[u8]| {
+            let mut channel = alloc::format!("__{space}@{}__:", event.db).into_bytes();
+            channel.extend_from_slice(of);
+            let current = current.as_deref_mut();
+            deliver(parts, current, now, Scope::Channel, &channel, message);
+        };
+        if chosen.contains(NotifyEvents::KEYSPACE) {
+            tell("keyspace", &event.key, event.name.as_bytes());
+        }
+        if chosen.contains(NotifyEvents::KEYEVENT) {
+            tell("keyevent", event.name.as_bytes(), &event.key);
+        }
+        if !event.fields.is_empty() {
+            tell_of_fields(chosen, &event, tell);
+        }
+    }
+}
+
+/// Has `tell` publish an event on the channels that name its fields: their kind, the rest of their name, the message.
+fn tell_of_fields(
+    chosen: NotifyEvents,
+    KeyEvent {
+        name, key, fields, ..
+    }: &KeyEvent,
+    mut tell: impl FnMut(&str, &[u8], &[u8]),
+) {
+    let counted = |text: &Vec<u8>| [alloc::format!("{}:", text.len()).as_bytes(), text].concat();
+    let (name, list) = (
+        name.as_bytes(),
+        Vec::from_iter(fields.iter().map(counted)).join(&b','),
+    );
+    if chosen.contains(NotifyEvents::SUBKEYSPACE) {
+        tell("subkeyspace", key, &[name, &list].join(&b'|'));
+    }
+    if chosen.contains(NotifyEvents::SUBKEYEVENT) {
+        tell("subkeyevent", name, &[&counted(key)[..], &list].join(&b'|'));
+    }
+    // With a line break in the key, nobody could tell where the field begins.
+    if chosen.contains(NotifyEvents::SUBKEYSPACE_ITEM) && !key.contains(&b'\n') {
+        for field in fields {
+            tell("subkeyspaceitem", &[&key[..], field].join(&b'\n'), name);
+        }
+    }
+    if chosen.contains(NotifyEvents::SUBKEYSPACE_EVENT) {
+        tell("subkeyspaceevent", &[name, key].join(&b'|'), &list);
+    }
+}
+
+/// Replies with the names of all channels that match the pattern, if one is given.
+fn names(s: &mut Server<'_>, scope: Scope, args: &[&[u8]]) -> Outcome {
+    if args.len() > 3 {
+        return Err(CommandError::subcommand("PUBSUB", args[1]));
+    }
+    let matching: Vec<&Box<[u8]>> = (s.parts.sessions.channels.all(scope).keys())
+        .filter(|name| {
+            args.get(2)
+                .is_none_or(|pattern| glob_match(pattern, name, false))
+        })
+        .collect();
+    s.session.out.bulks(matching);
+    Ok(())
+}
+
+fn counts(s: &mut Server<'_>, scope: Scope, names: &[&[u8]]) -> Outcome {
+    s.session.out.array(names.len() * 2);
+    for name in names {
+        s.session.out.bulk(name);
+        s.session
+            .out
+            .int(s.parts.sessions.channels.count(scope, name) as i64);
+    }
+    Ok(())
+}
+
+/// `PUBSUB CHANNELS [pattern]`. <https://redis.io/commands/pubsub-channels/>
+pub(crate) fn channels(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    names(s, Scope::Channel, args)
+}
+
+/// `PUBSUB SHARDCHANNELS [pattern]`. <https://redis.io/commands/pubsub-shardchannels/>
+pub(crate) fn shardchannels(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    names(s, Scope::Shard, args)
+}
+
+/// `PUBSUB NUMSUB [channel …]`. <https://redis.io/commands/pubsub-numsub/>
+pub(crate) fn numsub(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    counts(s, Scope::Channel, &args[2..])
+}
+
+/// `PUBSUB SHARDNUMSUB [shardchannel …]`. <https://redis.io/commands/pubsub-shardnumsub/>
+pub(crate) fn shardnumsub(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    counts(s, Scope::Shard, &args[2..])
+}
+
+/// `PUBSUB NUMPAT`. <https://redis.io/commands/pubsub-numpat/>
+pub(crate) fn numpat(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    let patterns = s.parts.sessions.channels.all(Scope::Pattern).len();
+    s.session.out.int(patterns as i64);
+    Ok(())
+}
+
+/// `PUBSUB HELP`. <https://redis.io/commands/pubsub-help/>
+pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    write_help(&mut s.session.out, "PUBSUB", HELP);
+    Ok(())
+}
+
+/// Removes all subscriptions of a session that ends or is reset.
+pub(crate) fn forget(parts: &mut Parts, session: &mut Session) {
+    if let Some(mut mine) = session.subscriptions.take() {
+        parts.sessions.channels.forget(session.conn, &mut mine);
+        parts.keyspace.events.forget(session.conn);
+    }
+    session.set(alert::SUBSCRIBED, false);
+}
+
+/// Ends the subscriptions to sharded channels whose slots have moved to other nodes, and tells the subscribers.
+pub(crate) fn drop_shard_channels(sessions: &mut Sessions, is_lost: impl Fn(&[u8]) -> bool) {
+    for name in sessions.channels.shard_channels(is_lost) {
+        let conns: Vec<ConnId> = sessions.channels.listeners(Scope::Shard, &name).collect();
+        for conn in conns {
+            let Some(session) = sessions.clients.get_mut(conn) else {
+                continue;
+            };
+            let mut mine = session.subscriptions.take().unwrap_or_default();
+            (sessions.channels).unsubscribe(conn, &mut mine, Scope::Shard, &name);
+            let count = mine.count(Scope::Shard);
+            announce(&mut session.out, "sunsubscribe", Some(&name), count);
+            keep(session, mine);
+            sessions.clients.queue_output(conn);
+        }
+    }
+}
+
+const HELP: &[&str] = &[
+    "CHANNELS [<pattern>]",
+    "    Return the currently active channels matching a <pattern> (default: '*').",
+    "NUMPAT",
+    "    Return number of subscriptions to patterns.",
+    "NUMSUB [<channel> ...]",
+    "    Return the number of subscribers for the specified channels, excluding",
+    "    pattern subscriptions(default: no channels).",
+    "SHARDCHANNELS [<pattern>]",
+    "    Return the currently active shard level channels matching a <pattern> (default: '*').",
+    "SHARDNUMSUB [<shardchannel> ...]",
+    "    Return the number of subscribers for the specified shard level channel(s)",
+];

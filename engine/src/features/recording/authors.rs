@@ -1,0 +1,127 @@
+//! Signs changes in the [change log](crate::changes) with the client that has made them, and names that client to the replicas.
+
+use crate::acl::Acl;
+use crate::changes::{Author, Protocol};
+use crate::client::{Session, alert};
+use crate::data::effects::Effects;
+use crate::executor::describe;
+use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::table::{Command, Handler};
+use crate::face::Now;
+
+/// No more of a client's name, or its user's, is noted: they may be repeated with each write.
+const NAME_BYTES: usize = 256;
+
+/// Before the effects of a command are journalled, if there are bylines. `write`: whether the command itself may be.
+#[inline(never)]
+pub(crate) fn before_end(parts: &mut Parts, session: &Session, command: &str, write: bool) {
+    let keyspace = &mut parts.keyspace;
+    if let Some(bylines) = keyspace.effects.bylines_before_end(write) {
+        bylines.set_author(session.id, || author(&parts.acl, session));
+        (keyspace.effects).write_byline(&mut keyspace.journal, command, write);
+    }
+}
+
+/// Journals and signs the effects of the transaction or script that the session has begun with this command.
+pub(crate) fn close(parts: &mut Parts, session: &Session, command: &str) {
+    let keyspace = &mut parts.keyspace;
+    if let Some(bylines) = keyspace.effects.bylines_before_close() {
+        bylines.set_author(session.id, || author(&parts.acl, session));
+        (keyspace.effects).write_byline(&mut keyspace.journal, command, false);
+    }
+    keyspace.effects.close(&mut keyspace.journal);
+    sign(parts, session, command);
+}
+
+/// Journals and signs effects that a command has after its end.
+pub(crate) fn end_late(parts: &mut Parts, session: &Session, command: &str, db: usize) {
+    before_end(parts, session, command, false);
+    let keyspace = &mut parts.keyspace;
+    (keyspace.effects).end(&mut keyspace.journal, db, false, &[], None);
+    sign(parts, session, command);
+}
+
+/// The primary has sent a byline with this text.
+pub(crate) fn hear_byline(parts: &mut Parts, text: &[u8]) {
+    if let Some(log) = &mut parts.keyspace.effects.log {
+        log.set_byline(text);
+    }
+}
+
+/// After a command, if there is a log.
+#[inline(never)]
+pub(crate) fn after_command(parts: &mut Parts, session: &Session, now: Now, command: &Command) {
+    if !session.is_script() && matches!(command.handler, Handler::Server(_)) {
+        let effects = &mut parts.keyspace.effects;
+        if let ("auth" | "hello" | "reset" | "client|setname", Some(log)) =
+            (command.name, &mut effects.log)
+        {
+            log.forget(session.id);
+            effects.bylines.iter_mut().for_each(|it| it.forget_author());
+        }
+        // (The client of a suspended script may be gone when it ends.)
+        if effects.is_nested() {
+            introduce(&mut parts.keyspace.effects, &parts.acl, session);
+        }
+    }
+    if let Some(log) = &mut parts.keyspace.effects.log {
+        log.now_us = now.unix_us;
+    }
+    sign(parts, session, command.name);
+}
+
+/// Signs what the session's command has changed, unless that is a part of a transaction or script.
+fn sign(parts: &mut Parts, session: &Session, command: &str) {
+    let is_loading = parts.is(Conditions::LOADING);
+    let effects = &mut parts.keyspace.effects;
+    let is_nested = effects.is_nested();
+    let Some(log) = &mut effects.log else {
+        return;
+    };
+    if is_nested || !log.is_unsigned() {
+        return;
+    }
+    if is_loading {
+        return log.discard();
+    }
+    // (The primary's command gets into the journal after it was executed.)
+    let offset = parts.keyspace.journal.end() + u64::from(is_from_primary(session));
+    if session.is_primary() && log.sign_as_told(offset) {
+        return;
+    }
+    if !session.is_script() {
+        introduce(&mut parts.keyspace.effects, &parts.acl, session);
+    }
+    if let Some(log) = &mut parts.keyspace.effects.log {
+        log.sign(offset, session.id, command);
+    }
+}
+
+/// Sessions that load files or import keys have no id.
+fn is_from_primary(session: &Session) -> bool {
+    session.is_primary() && session.id != 0
+}
+
+#[inline]
+fn introduce(effects: &mut Effects, acl: &Acl, session: &Session) {
+    let log = effects.log.as_mut();
+    let Some(log) = log.filter(|log| session.id != 0 && !log.knows(session.id)) else {
+        return;
+    };
+    log.introduce(&author(acl, session));
+}
+
+fn author(acl: &Acl, session: &Session) -> Author {
+    let cut = |name: &[u8]| name[..name.len().min(NAME_BYTES)].into();
+    Author {
+        id: session.id,
+        protocol: match session.is(alert::MEMCACHED) {
+            true => Protocol::Memcached,
+            false if is_from_primary(session) => Protocol::Replication,
+            false => Protocol::Resp,
+        },
+        address: describe::address(&session.peer).into(),
+        name: cut(&session.name),
+        user: cut(acl.name(session.user)),
+    }
+}

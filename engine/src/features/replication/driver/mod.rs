@@ -1,0 +1,274 @@
+//! Connects replication to the rest of the engine: performs its actions and passes events to it.
+
+pub(crate) mod flush_before_load;
+pub(crate) mod incoming;
+pub(crate) mod primary_stream;
+pub(crate) mod sync_file;
+
+use alloc::vec::Vec;
+use bytes::Bytes;
+
+use crate::client::{Blocked, alert};
+use crate::config::{AppendFsync, Config};
+use crate::engine::Engine;
+use crate::executor::server_state::Conditions;
+use crate::face::{ConnId, Effect, Now};
+use crate::features::peers::driver::links::LinkKind;
+use crate::features::persistence::driver::snapshot::Reader;
+use crate::rdb::Origin;
+use crate::replication::{Action, Filter, Settings};
+
+/// The settings of replication, from the configuration.
+pub(crate) fn settings(config: &Config) -> Settings {
+    let text = |s: &alloc::string::String| (!s.is_empty()).then(|| s.clone());
+    let bytes = |s: &[u8]| (!s.is_empty()).then(|| Vec::from(s));
+    let limit = config.client_output_buffer_limit.replica;
+    Settings {
+        announce_ip: text(&config.replica_announce_ip),
+        backlog_bytes: config.repl_backlog_size,
+        backlog_ttl_s: config.repl_backlog_ttl,
+        diskless_load: true,
+        // A group may be unable to commit until the replica has its data, so that waits neither for a disk nor for others.
+        diskless_sync: config.repl_diskless_sync || config.is_group_member(),
+        diskless_sync_delay_s: match config.is_group_member() {
+            true => 0,
+            false => u64::from(config.repl_diskless_sync_delay),
+        },
+        diskless_sync_max_replicas: config.repl_diskless_sync_max_replicas as usize,
+        dual_channel: config.dual_channel_replication_enabled,
+        full_sync_buffer_bytes: config.replica_full_sync_buffer_limit,
+        output_hard_bytes: limit.hard_bytes,
+        output_soft_bytes: limit.soft_bytes,
+        output_soft_s: limit.soft_seconds,
+        listening_port: if config.replica_announce_port > 0 {
+            config.replica_announce_port
+        } else if config.tls_replication && config.tls_port > 0 {
+            config.tls_port
+        } else {
+            config.port
+        },
+        min_replicas_max_lag_s: u64::from(config.min_replicas_max_lag),
+        min_replicas_to_write: config.min_replicas_to_write as usize,
+        min_replicas_to_ack: config.min_replicas_to_ack as usize,
+        min_replicas_ack_timeout_ms: u64::from(config.min_replicas_ack_timeout),
+        acks_when_durable: config.appendonly && config.appendfsync == AppendFsync::Always,
+        ping_period_s: u64::from(config.repl_ping_replica_period),
+        primary_auth: bytes(config.password_for_peers()),
+        primary_user: bytes(config.user_for_peers()),
+        rdb_channel: config.repl_rdb_channel,
+        replica_announced: config.replica_announced,
+        replica_priority: i64::from(config.replica_priority),
+        replica_read_only: config.replica_read_only,
+        timeout_s: u64::from(config.repl_timeout),
+    }
+}
+
+impl Engine {
+    /// Does the work of this server's group, if it has one.
+    pub(crate) fn update_group(&mut self, now: Now) {
+        if !self.starting() && self.parts.replication.group().has_work() {
+            self.update_membership(now);
+        }
+    }
+
+    /// Performs the actions of replication until there are none left. True if there were any.
+    pub(crate) fn run_replication_actions(&mut self, now: Now) -> bool {
+        if self.starting() {
+            return false;
+        }
+        self.update_unapplied_note();
+        self.note_saved_data();
+        let mut any = false;
+        let synced = self.parts.persistence.synced_offset();
+        self.parts.replication.set_synced(synced);
+        (self.parts.replication).update_acknowledgements(now, &self.parts.keyspace.journal);
+        while let Some(action) = self
+            .parts
+            .replication
+            .poll_action(now, &mut self.parts.keyspace.journal)
+        {
+            any = true;
+            self.replication_action(now, action);
+        }
+        // A transfer can end in many ways.
+        if any && self.parts.is(Conditions::AWAITS_DATA) {
+            self.parts.update_conditions();
+        }
+        any
+    }
+
+    /// Has the append-only file say whether this server is an incomplete replica. One that has started as a primary is none.
+    fn update_unapplied_note(&mut self) {
+        let parts = &mut self.parts;
+        if parts.replication.has_unapplied() && !parts.is_or_starts_as_replica() {
+            parts.replication.accept_unapplied();
+        }
+        if parts.replication.take_note_change() && parts.config.appendonly {
+            parts.persistence.schedule_rewrite();
+        }
+    }
+
+    fn replication_action(&mut self, now: Now, action: Action) {
+        match action {
+            Action::CancelSnapshot => {
+                self.snapshot_wanted = None;
+                self.cancel_sync_file();
+                self.cancel_snapshot(Reader::Replicas);
+            }
+            Action::Close { conn } => self.close(conn),
+            Action::Overrun { conn } => {
+                if let Some(session) = self.parts.sessions.clients.get(conn) {
+                    let client = crate::executor::describe::describe(&self.parts, session, now);
+                    self.parts.log(
+                        crate::LogLevel::Warning,
+                        alloc::format!("Client {client} scheduled to be closed ASAP for overcoming of output buffer limits."),
+                    );
+                }
+                self.close(conn);
+            }
+            Action::Connect { host, port } => {
+                let conn = self.open_link(host, port, LinkKind::Primary);
+                self.parts.replication.connecting(conn);
+            }
+            Action::ConnectForSnapshot { host, port } => {
+                let conn = self.open_link(host, port, LinkKind::PrimarySnapshot);
+                self.parts.replication.connecting(conn);
+            }
+            Action::Demoted => self.demoted(),
+            Action::FailoverOver => self.update_pause(),
+            Action::Promoted => {
+                self.end_stream();
+                crate::features::replication::own_keys::adopt(&mut self.parts);
+                self.parts.update_conditions();
+                self.parts.pending.outbox.push_back(Effect::Role('M'));
+            }
+            Action::Log { level, text } => self.parts.log(level, text),
+            Action::Payload(bytes) => {
+                if let Some(incoming) = &mut self.incoming {
+                    self.parts.persistence.received_chunk(&bytes);
+                    incoming.feed(bytes);
+                }
+            }
+            Action::PayloadAbort => self.discard_incoming(),
+            Action::PayloadBegin { size } => self.begin_incoming(now, size),
+            Action::PayloadEnd { .. } => {
+                if let Some(incoming) = &mut self.incoming {
+                    incoming.end();
+                }
+            }
+            Action::Rewound => self
+                .parts
+                .persistence
+                .rebase(self.parts.keyspace.journal.end()),
+            Action::Send { conn, bytes } => self.send(now, conn, bytes),
+            Action::Stream(bytes) => self.apply_stream(now, &bytes),
+            Action::StreamBegin { conn, db } => self.begin_stream(conn, db, now),
+            Action::StreamEnd => self.end_stream(),
+            Action::WantSnapshot {
+                filter, diskless, ..
+            } => self.snapshot_for_replicas(now, filter, diskless),
+        }
+    }
+
+    /// Begins a snapshot for replicas; later, if another is in progress or a script is suspended.
+    pub(crate) fn snapshot_for_replicas(&mut self, now: Now, filter: Filter, diskless: bool) {
+        let origin = match self.parts.replication.snapshot_is_for_valkey() {
+            true => Origin::Valkey,
+            false => Origin::Redis,
+        };
+        let begun = if !self.may_begin_snapshot(Reader::Replicas) {
+            false
+        } else if diskless || filter != Filter::ALL {
+            self.begin_snapshot(now, Reader::Replicas, filter, origin)
+        } else {
+            self.begin_sync_file(now, origin)
+        };
+        if begun {
+            self.parts
+                .replication
+                .snapshot_began(now, &mut self.parts.keyspace.journal);
+        } else {
+            self.snapshot_wanted = Some((filter, diskless));
+        }
+    }
+
+    /// This server has become a replica.
+    fn demoted(&mut self) {
+        let now = self.time();
+        let parts = &mut self.parts;
+        if parts.suspended.is_half_done() || parts.keyspace.effects.has_collected() {
+            // A slow script goes on to its end, and into the journal: our data continues nobody's history.
+            parts.keyspace.effects.keep_until_close();
+            parts.replication.change_id();
+        }
+        if parts.replies_need_replicas() {
+            // Their writes may be lost now, and must not be acknowledged by the journal of another primary.
+            parts.sessions.clients.doom_waiting();
+            if let Some(caller) = parts.suspended.caller() {
+                parts.sessions.clients.doom(caller);
+            }
+        }
+        self.parts.update_conditions();
+        self.parts.pending.outbox.push_back(Effect::Role('S'));
+        const UNBLOCKED: &str = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
+        for conn in self.parts.sessions.blocked.clone() {
+            let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
+                continue;
+            };
+            if matches!(session.blocked.as_deref(), Some(Blocked::Wait { .. })) {
+                self.parts.fail(conn, UNBLOCKED);
+                if let Some(session) = self.parts.sessions.clients.get_mut(conn) {
+                    session.set(alert::CLOSING, true);
+                }
+            }
+        }
+        self.parts.suspended.transfers.abort(UNBLOCKED.as_bytes());
+        crate::executor::blocking::unblock_all_after_demotion(&mut self.parts, now);
+    }
+
+    /// Sends bytes to a replica or to our primary.
+    fn send(&mut self, now: Now, conn: ConnId, bytes: Bytes) {
+        self.parts.stats.replication_out += bytes.len() as u64;
+        if let Some(session) = self.parts.sessions.clients.get_mut(conn) {
+            session.set(alert::REPLICA, true);
+            session.out.shared(bytes);
+            let pending = session.out.pending();
+            self.parts.replication.output_pending(now, conn, pending);
+            self.parts.sessions.clients.queue_output(conn);
+        } else {
+            self.links.send(conn, bytes);
+        }
+    }
+
+    /// Answers WAIT and WAITAOF when enough replicas have acknowledged or the timeout is reached.
+    pub(crate) fn answer_waits(&mut self, now: Now) {
+        for conn in self.parts.sessions.blocked.clone() {
+            let parts = &mut self.parts;
+            let Some(session) = parts.sessions.clients.get_mut(conn) else {
+                parts.sessions.blocked.retain(|c| *c != conn);
+                continue;
+            };
+            let Some(Blocked::Wait {
+                wish: condition,
+                until_us,
+            }) = session.blocked.as_deref()
+            else {
+                continue;
+            };
+            if let Some(error) = condition.error(&parts.config) {
+                // WAITAOF needs the append-only file, which has been turned off.
+                parts.fail(conn, error);
+                continue;
+            }
+            let state = crate::features::replication::commands::wait_state(
+                condition,
+                &parts.replication,
+                &parts.persistence,
+            );
+            if condition.is_met(state) || until_us.is_some_and(|until| now.mono_us >= until) {
+                condition.answer(state, &mut session.out);
+                parts.unblock(conn);
+            }
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! Migrations: slots move to another shard as a whole, while clients go on using them.
+//!
+//! ```text
+//! source (`export`)                                target (`import`)
+//!   CLUSTER TRANSFER BEGIN id source slots  ──▶    ledger: importing
+//!   CLUSTER TRANSFER DATA commands …        ──▶    executed and journalled, but hidden
+//!   ledger: offered
+//!   CLUSTER TRANSFER PREPARE                ──▶    answered when its replicas and its disk have all that
+//!   commands on the slots wait from here on
+//!   CLUSTER TRANSFER TAKE                   ──▶    ledger: taken. When that is safe, it claims the slots and answers
+//! ```
+//!
+//! The target decides, by the record `taken`. A source that has not heard its answer, or has only inherited the record
+//! `offered`, asks for it (`CLUSTER TRANSFER OUTCOME`); `records` does that, and all else that follows from the
+//! [ledger](crate::cluster::ledger). With Redis or Valkey on either side, slots move key by key (`by_keys`).
+
+mod by_keys;
+pub(crate) mod commands;
+mod context;
+pub(crate) mod epoch_bumps;
+mod export;
+mod import;
+mod jobs;
+mod orders;
+pub(crate) mod rebalance;
+mod records;
+mod reports;
+pub(crate) mod retirement;
+pub(crate) mod slot_orders;
+pub(crate) mod state;
+pub(crate) mod takeover;
+#[cfg(test)]
+pub(crate) mod tests;
+pub(crate) mod transfer;
+mod trim;
+
+use crate::client::Scope;
+use crate::executor::server_state::Parts;
+use crate::face::Now;
+use crate::features::{forwarding, pubsub};
+pub(crate) use context::Context;
+pub(crate) use jobs::{cancel, start};
+pub(crate) use orders::order;
+use state::Watch;
+pub(crate) use trim::{has_old_keys, report_left_over_keys, trim, trim_step};
+
+/// How often everything is looked at that waits for time or for other nodes, in microseconds.
+const PERIOD_US: u64 = 100_000;
+
+/// Whether there is work that can be done at once. (For all other work the cluster's timer is enough.)
+pub(crate) fn can_continue(parts: &Parts) -> bool {
+    let moves = &parts.moves;
+    let is_due = moves.orders.can_continue();
+    (is_due || !moves.jobs.is_empty())
+        && !parts.is_data_frozen()
+        && (is_due
+            || moves
+                .exports()
+                .any(|export| export.can_continue(&parts.keyspace.store)))
+}
+
+/// Does all that can be done now. `may_copy`: also one step of each copy.
+pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
+    takeover::advance(&mut Context::of(parts), now);
+    epoch_bumps::advance(&mut Context::of(parts), now);
+    slot_orders::advance(parts, now);
+    if !parts.is_data_frozen() {
+        advance_migrations(&mut Context::of(parts), now, may_copy);
+        tell_clients(parts, now);
+    }
+}
+
+fn advance_migrations(cx: &mut Context<'_>, now: Now, may_copy: bool) {
+    let is_period = now.mono_us >= cx.moves.next_period_us;
+    if is_period {
+        cx.moves.next_period_us = now.mono_us + PERIOD_US / 2;
+    }
+    if is_period || cx.moves.rebalancer.is_busy() {
+        rebalance::advance(cx, now);
+    }
+    if is_period || cx.moves.orders.can_continue() {
+        orders::advance(cx, now);
+    }
+    jobs::advance(cx, now, may_copy);
+    import::advance(cx, now);
+    let versions = |cx: &Context<'_>| Some((cx.cluster.ledger().version(), cx.cluster.version()));
+    let waits = cx.moves.watches.values().any(Watch::waits);
+    if is_period || waits || versions(cx) != cx.moves.seen {
+        records::advance(cx, now);
+        records::notice_ended_offers(cx);
+        trim::hide(cx);
+        cx.moves.seen = versions(cx);
+    }
+}
+
+/// Does what migrations have left for the executor.
+fn tell_clients(parts: &mut Parts, now: Now) {
+    for text in core::mem::take(&mut parts.moves.announcements) {
+        let (channel, text) = (rebalance::CHANNEL, text.as_bytes());
+        pubsub::deliver(parts, None, now, Scope::Channel, channel, text);
+    }
+    if core::mem::take(&mut parts.moves.has_changed_offers) {
+        forwarding::redirect_moved(parts, now);
+        parts.keyspace.watches.waits.touch_database(None);
+    }
+}
