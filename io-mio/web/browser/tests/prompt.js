@@ -38,6 +38,18 @@ export default {
     await tab.look("prompt");
   },
 
+  async "pasted lines are commands of their own, up to the first error"({ servers, tab }) {
+    const server = await servers.start();
+    await server.call("MSET", "tmp:1", "a", "user:1", "Ada");
+    await tab.open(server, "prompt");
+    await tab.field("Command").focus();
+    await tab.page.keyboard.insertText("DEL tmp:1\r\nGET user:1\n\nSELECT 99\nDEL user:1\n");
+    await tab.page.keyboard.press("Enter");
+    await tab.sees(".log", /\(integer\) 1> GET user:1"Ada".*out of range\(1 line not run\)/);
+    assert.equal(await tab.field("Command").inputValue(), "DEL user:1");
+    assert.deepEqual(await server.call("KEYS", "*"), ["user:1"]);
+  },
+
   async "commands that do not end can be stopped"({ servers, tab }) {
     const server = await servers.start();
     const hasClient = async (pattern) => pattern.test(await server.call("CLIENT", "LIST"));

@@ -4,6 +4,7 @@ import { ReplyError } from "../client/resp.js";
 import { splitWords } from "../client/words.js";
 import { button, h, patch } from "../ui/dom.js";
 import { VERBATIM } from "../ui/fields.js";
+import { counted } from "../ui/format.js";
 import { Hints } from "./hints.js";
 import { History, hasSecret } from "./history.js";
 import { Log } from "./log.js";
@@ -11,9 +12,12 @@ import { replyLines } from "./reply.js";
 import { Terminal } from "./terminal.js";
 
 const CANDIDATES_SHOWN = 12;
+const ROWS_MAX = 8;
 const HELP = "↑ and ↓ go through the history, Tab completes a command, Esc stops one, and clear empties the output.";
 
 export const promptView = (session) => new PromptView(session);
+
+const linesOf = (text) => text.split("\n").filter((line) => line.trim() !== "");
 
 class PromptView {
   #session;
@@ -25,8 +29,12 @@ class PromptView {
   #state = h("span", { class: "note", role: "status" });
   #hint = h("p", { class: "hint", id: "hint" });
   #stop = button("Stop", () => this.#interrupt(), { class: "danger" });
-  #input = h("input", {
+  /** The lines of a paste that wait for the reply to an earlier one. */
+  #queue = [];
+  /** An `input` would join pasted lines into one command. */
+  #input = h("textarea", {
     ...VERBATIM,
+    rows: 1,
     "aria-label": "Command",
     "aria-describedby": "hint",
     oninput: () => this.#showHint(),
@@ -36,9 +44,18 @@ class PromptView {
   constructor(session) {
     this.#session = session;
     this.#terminal = new Terminal(session, {
-      onReply: (reply) => this.#log.add(replyLines(reply), reply instanceof ReplyError ? "bad" : null),
-      onProblem: (error) => this.#log.add([error.message], "bad"),
-      onState: () => this.#showState(),
+      onReply: (reply) => {
+        this.#log.add(replyLines(reply), reply instanceof ReplyError ? "bad" : null);
+        if (reply instanceof ReplyError) this.#haltQueue();
+      },
+      onProblem: (error) => {
+        this.#log.add([error.message], "bad");
+        this.#haltQueue();
+      },
+      onState: () => {
+        this.#showState();
+        queueMicrotask(() => this.#runQueue());
+      },
     });
     const line = h(
       "form",
@@ -67,14 +84,30 @@ class PromptView {
   }
 
   close() {
+    this.#queue = [];
     this.#terminal.stop();
   }
 
   #submit(event) {
     event.preventDefault();
-    const line = this.#input.value;
-    if (this.#terminal.isWaiting || line.trim() === "") return;
+    if (this.#terminal.isWaiting) return;
+    this.#queue = linesOf(this.#input.value);
     this.#setLine("");
+    this.#runQueue();
+  }
+
+  #runQueue() {
+    while (this.#queue.length > 0 && !this.#terminal.isWaiting) this.#run(this.#queue.shift());
+  }
+
+  /** After an error, such as that of a SELECT, the next line might do harm. The user decides. */
+  #haltQueue() {
+    if (this.#queue.length === 0) return;
+    this.#log.add([`(${counted(this.#queue.length, "line")} not run)`], "note");
+    this.#setLine([...this.#queue.splice(0), ...linesOf(this.#input.value)].join("\n"));
+  }
+
+  #run(line) {
     const secret = hasSecret(line);
     this.#history.add(secret ? null : line);
     if (line.trim().toLowerCase() === "clear") return this.#log.clear();
@@ -84,6 +117,7 @@ class PromptView {
       this.#terminal.run(splitWords(line));
     } catch (error) {
       this.#log.add([error.message], "bad");
+      this.#haltQueue();
     }
   }
 
@@ -93,7 +127,8 @@ class PromptView {
     // Tab leaves the input as usual when there is nothing to complete.
     const completed = event.key === "Tab" && !event.shiftKey && this.#hints.complete(line);
     if (completed) this.#setLine(completed);
-    else if (event.key === "ArrowUp" || event.key === "ArrowDown")
+    else if (event.key === "Enter" && !event.shiftKey && !event.isComposing) this.#input.form.requestSubmit();
+    else if ((event.key === "ArrowUp" || event.key === "ArrowDown") && !line.includes("\n"))
       this.#setLine(this.#history.move(event.key === "ArrowUp" ? -1 : 1, line));
     else if (event.key === "Escape" || (event.ctrlKey && event.key === "c" && !copies)) this.#interrupt();
     else return;
@@ -104,6 +139,7 @@ class PromptView {
     if (this.#stop.hidden) return;
     this.#terminal.stop();
     this.#log.add(["(stopped)"], "note");
+    this.#haltQueue();
     this.#input.focus();
   }
 
@@ -121,6 +157,9 @@ class PromptView {
 
   #showHint() {
     const line = this.#input.value;
+    this.#input.rows = Math.min(line.split("\n").length, ROWS_MAX);
+    const commands = linesOf(line).length;
+    if (commands > 1) return patch(this.#hint, h("span", `Enter runs these ${commands} lines, up to the first error.`));
     const [known, names] = [this.#hints.describe(line), this.#hints.candidates(line)];
     if (known && (names.length === 0 || names.includes(line.trim().toUpperCase()))) {
       return patch(this.#hint, h("code", known.syntax), h("span", known.summary));
