@@ -1,13 +1,18 @@
 // JSON documents, as a tree that is read as far as it is open. The web page has this file in `keys/types/`.
 //
 // Values stay text: as numbers of JavaScript, large integers would change, and 1.0 would become 1.
+//
+// An index names another element once the array has changed. So a write compares the `anchor` of its place: the
+// outermost array element on its path, or else the value itself. If that was too large to read, the whole key counts.
 
 import { sameBytes, toText } from "../../client/bytes.js";
+import { beginsLikeJson } from "../../client/json.js";
+import { ReplyError } from "../../client/resp.js";
 import { ask } from "../../ui/dialog.js";
 import { button, h, note, replaceKeepingFocus } from "../../ui/dom.js";
 import { VERBATIM, labelled, textField } from "../../ui/fields.js";
 import { count, counted, preview, size } from "../../ui/format.js";
-import { change, expectAbsent, expectUnchanged } from "../change.js";
+import { change, expectAbsent } from "../change.js";
 import { pager } from "../collection.js";
 import { PAGE_ROWS } from "./paging.js";
 
@@ -15,6 +20,8 @@ import { PAGE_ROWS } from "./paging.js";
 const ROOT = ".";
 const SHOWN_BYTES = 2000;
 const EDITED_BYTES = 256 * 1024;
+/** An anchor that is closed is read only up to this size, since a page has many. */
+const CLOSED_ANCHOR_BYTES = 4096;
 const LENGTHS = { array: "JSON.ARRLEN", object: "JSON.OBJLEN", string: "JSON.STRLEN" };
 
 class DocumentEditor {
@@ -23,18 +30,18 @@ class DocumentEditor {
   #host;
   /** For the path of each array or object that is open, the index of the first item that is shown. */
   #open = new Map([[ROOT, 0]]);
-  #loads = 0;
+  /** It began before the tree was read. */
+  #watch = null;
 
   constructor(key, _type, host) {
     this.#key = key;
     this.#host = host;
   }
 
-  async load() {
-    const load = ++this.#loads;
+  async load(watch) {
     const connection = await this.#key.link();
     const root = await this.#read(connection, { path: ROOT, label: "$", title: "$" });
-    if (load !== this.#loads) return;
+    this.#watch = watch;
     const scrolled = this.element.firstChild?.scrollTop ?? 0;
     replaceKeepingFocus(this.element, h("div", { class: "tree json" }, h("ul", root && this.#item(root))));
     this.element.firstChild.scrollTop = scrolled;
@@ -42,13 +49,22 @@ class DocumentEditor {
 
   /** The value at a place, with its items if it is open; null if there is none. */
   async #read(connection, place) {
-    const node = await readNode(connection, this.#key.name, place);
+    // First, so that it is never newer than what is shown.
+    const anchor = place.anchor ?? (await this.#readAnchor(connection, place));
+    const node = await readNode(connection, this.#key.name, { ...place, anchor });
     if (!node || !isContainer(node) || !this.#open.has(node.path)) return node;
     const wanted = this.#open.get(node.path);
     const first = wanted < node.length ? wanted : 0;
     const { places, reachable } = await readPlaces(connection, this.#key.name, node, first);
     const items = await Promise.all(places.map((item) => this.#read(connection, item)));
     return { ...node, first, reachable, items: items.filter(Boolean) };
+  }
+
+  /** The root cannot move, and is not removed here, so it needs no text. */
+  async #readAnchor(connection, { path, array }) {
+    const bytesMax = this.#open.has(path) ? EDITED_BYTES : CLOSED_ANCHOR_BYTES;
+    const text = path === ROOT ? null : await readText(connection, this.#key.name, path, bytesMax).catch(ifMissing);
+    return { path, array, text };
   }
 
   #item(node) {
@@ -88,12 +104,10 @@ class DocumentEditor {
   }
 
   /** Opens an array or an object at an item; closes it if there is none. */
-  async #show(node, first) {
+  #show(node, first) {
     if (first === undefined) this.#open.delete(node.path);
     else this.#open.set(node.path, first);
-    this.element.ariaBusy = "true";
-    await this.#host.attempt(() => this.load());
-    this.element.ariaBusy = "false";
+    this.#host.reload();
   }
 
   async #edit(node) {
@@ -101,23 +115,19 @@ class DocumentEditor {
     const old = await readText(await this.#key.link(), name, node.path);
     if (!old) throw new Error(`The page edits values of up to ${size(EDITED_BYTES)}. Edit a part of this one.`);
     const field = documentField("Value (JSON)", toText(old), isContainer(node) ? 16 : 3);
-    await this.#ask({ title: `Edit ${node.title}`, action: "Save", content: field.element }, async (connection) => {
-      const value = field.read();
-      await this.#expectType(connection, node);
-      expectUnchanged(sameBytes(await readText(connection, name, node.path), old));
-      return [["JSON.SET", name, node.path, value]];
-    });
+    const condition = this.#conditionFor(node, { path: node.path, text: old });
+    const plan = () => [["JSON.SET", name, node.path, field.read()]];
+    this.#ask({ title: `Edit ${node.title}`, action: "Save", content: field.element }, condition, plan);
   }
 
-  async #add(node) {
+  #add(node) {
     const { name } = this.#key;
     const member = node.type === "object" && textField("Name");
     const field = documentField("Value (JSON)");
     const content = [member && member.element, field.element];
     this.#open.set(node.path, node.first ?? 0);
-    await this.#ask({ title: `Add to ${node.title}`, action: "Add", content }, async (connection) => {
+    this.#ask({ title: `Add to ${node.title}`, action: "Add", content }, this.#conditionFor(node), async (connection) => {
       const value = field.read();
-      await this.#expectType(connection, node);
       if (!member) return [["JSON.ARRAPPEND", name, node.path, value]];
       const place = placeIn(node, member.read());
       expectAbsent(await readNode(connection, name, place), "member");
@@ -125,34 +135,42 @@ class DocumentEditor {
     });
   }
 
-  async #remove(node) {
-    const { name } = this.#key;
-    const old = await readText(await this.#key.link(), name, node.path);
+  #remove(node) {
     const content = h(
       "p",
       "Remove ",
       h("code", node.title),
       node.isLast ? "? It is all that the document has, so the key is deleted, too." : "?",
     );
-    await this.#ask({ title: "Remove value", action: "Remove", dangerous: true, content }, async (connection) => {
-      const now = await this.#expectType(connection, node);
-      expectUnchanged(summary(now) === summary(node) && sameBytes(await readText(connection, name, node.path), old));
-      return [["JSON.DEL", name, node.path]];
-    });
+    const plan = () => [["JSON.DEL", this.#key.name, node.path]];
+    const dialog = { title: "Remove value", action: "Remove", dangerous: true, content };
+    this.#ask(dialog, this.#conditionFor(node, node.anchor), plan);
   }
 
-  async #expectType(connection, node) {
-    const now = await readNode(connection, this.#key.name, node);
-    expectUnchanged(now?.type === node.type);
-    return now;
+  /** `replaced` is the `{ path, text }` that the write destroys, if any. */
+  #conditionFor(node, replaced) {
+    const { anchor, path, type } = node;
+    const parts = [...new Set([anchor.array && anchor, replaced])].filter(Boolean);
+    if (parts.some(({ text }) => text === null)) return { watch: this.#watch, mayForce: !anchor.array };
+    const isUnchanged = async (connection) => {
+      const now = await readNode(connection, this.#key.name, { path });
+      if (now?.type !== type) return false;
+      for (const part of parts) if (!(await isStill(connection, this.#key.name, part))) return false;
+      return true;
+    };
+    return { type: json.name, isUnchanged };
   }
 
-  async #ask(dialog, plan) {
-    const submit = async () => {
-      const [reply] = await change(this.#key, json.name, plan);
+  /** Also a write that was refused is a reason to read again. */
+  async #ask(dialog, condition, plan) {
+    let tried = false;
+    const submit = async (submission) => {
+      tried = true;
+      const [reply] = await change(this.#key, condition, plan, submission);
       if (reply === null) throw new Error("The document would be nested too deeply. Nothing was written.");
     };
-    if (await ask({ ...dialog, submit })) await this.#host.reload();
+    await ask({ ...dialog, submit });
+    if (tried) await this.#host.reload();
   }
 }
 
@@ -182,6 +200,8 @@ function placeIn(parent, step) {
     path: (parent.path === ROOT ? "" : parent.path) + selector,
     label: isPlain ? step : JSON.stringify(step).slice(0, 100),
     title: parent.title + (isPlain ? `.${step}` : selector.slice(0, 100)),
+    anchor: parent.anchor.array ? parent.anchor : undefined,
+    array: parent.type === "array" ? { path: parent.path, length: parent.length } : undefined,
     isLast: parent.path === ROOT && parent.length === 1,
   };
 }
@@ -203,9 +223,18 @@ async function readPlaces(connection, key, node, first) {
   return { reachable, places: indexes.map((index) => placeIn(node, names ? toText(names[index]) : index)) };
 }
 
+/** Whether a value has the text that was read. Equal scalars are common, so their array must also keep its length. */
+async function isStill(connection, key, { path, text, array }) {
+  if (!sameBytes(await readText(connection, key, path), text)) return false;
+  return !array || beginsLikeJson(text) || (await connection.call("JSON.ARRLEN", key, array.path)) === array.length;
+}
+
+/** For a value that has just been removed. */
+const ifMissing = (error) => (error instanceof ReplyError ? null : Promise.reject(error));
+
 /** A value as indented text; null if it is too large for that. */
-async function readText(connection, key, path) {
-  if ((await connection.call("JSON.DEBUG", "MEMORY", key, path)) > EDITED_BYTES) return null;
+async function readText(connection, key, path, bytesMax = EDITED_BYTES) {
+  if ((await connection.call("JSON.DEBUG", "MEMORY", key, path)) > bytesMax) return null;
   const text = await connection.call("JSON.GET", key, "INDENT", "  ", "NEWLINE", "\n", "SPACE", " ", path);
   return text?.fullLength > text?.length ? null : text;
 }

@@ -1,6 +1,7 @@
 // Sketches. They keep no items, so each shows its figures and answers questions. The web page has this file in `keys/types/`.
 
 import { toText } from "../../client/bytes.js";
+import { throwErrors } from "../../client/connection.js";
 import { toPairs } from "../../client/resp.js";
 import { ask, form, submitButton } from "../../ui/dialog.js";
 import { button, facts, h, note, numeric, patch, replaceKeepingFocus, table, wide } from "../../ui/dom.js";
@@ -17,7 +18,7 @@ const ITEMS_LISTED = 100;
  *   info                                 the command that gives its figures
  *   summary(connection, key)             what else can be shown of it, if anything
  *   question(), answer(connection, key, value)   the input for a question, and the answer as a sentence
- *   writes: [{ label, fields, command }]  its buttons
+ *   writes: [{ label, fields, command, inVain }]   its buttons; `inVain` is the error if the reply says "no"
  */
 class SketchEditor {
   #key;
@@ -46,9 +47,14 @@ class SketchEditor {
     replaceKeepingFocus(this.#content, facts(figures.map(shownFigure)), summary);
   }
 
-  async #write({ label, fields, command }) {
+  async #write({ label, fields, command, inVain }) {
     const inputs = fields();
-    const submit = () => change(this.#key, this.#type.name, () => [command(this.#key.name, valuesOf(inputs))]);
+    const plan = () => [command(this.#key.name, valuesOf(inputs))];
+    const submit = async (submission) => {
+      // Commands that take several items reply for each, and that may be an error.
+      const [reply] = throwErrors((await change(this.#key, { type: this.#type.name }, plan, submission)).flat());
+      if (inVain && !reply) throw new Error(`${inVain} Nothing was written.`);
+    };
     if (await ask({ title: label, action: label, content: elementsOf(inputs), submit })) await this.#host.reload();
   }
 }
@@ -63,8 +69,9 @@ const numberField = (label, value = "") => textField(label, value, { required: t
 const itemField = () => nameField("Item");
 const itemQuestion = () => nameField("Item to look up");
 
-const ofItem = (label, name) => ({
+const ofItem = (label, name, inVain) => ({
   label,
+  inVain,
   fields: () => ({ item: itemField() }),
   command: (key, { item }) => [name, key, item],
 });
@@ -81,7 +88,7 @@ const bloom = {
   info: "BF.INFO",
   newFields: () => ({ rate: numberField("Error rate", 0.01), capacity: numberField("Capacity", 1000) }),
   add: (_connection, key, { rate, capacity }) => [["BF.RESERVE", key, rate, capacity]],
-  writes: [ofItem("Add item", "BF.ADD")],
+  writes: [ofItem("Add item", "BF.ADD", "This item is probably in the filter already.")],
   question: itemQuestion,
   answer: async (connection, key, item) =>
     (await connection.call("BF.EXISTS", key, item)) ? "It is probably in the filter." : "It is not in the filter.",
@@ -93,7 +100,7 @@ const cuckoo = {
   info: "CF.INFO",
   newFields: () => ({ capacity: numberField("Capacity", 1024) }),
   add: (_connection, key, { capacity }) => [["CF.RESERVE", key, capacity]],
-  writes: [ofItem("Add item", "CF.ADD"), ofItem("Remove item", "CF.DEL")],
+  writes: [ofItem("Add item", "CF.ADD"), ofItem("Remove item", "CF.DEL", "This item is not in the filter.")],
   question: itemQuestion,
   async answer(connection, key, item) {
     const times = await connection.call("CF.COUNT", key, item);

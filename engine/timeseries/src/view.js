@@ -6,6 +6,7 @@ import { splitWords } from "../../client/words.js";
 import { facts, h, note, numeric, patch, svg, wide } from "../../ui/dom.js";
 import { choiceField, textField } from "../../ui/fields.js";
 import { count, dateTime, duration, keyName } from "../../ui/format.js";
+import { expectAbsent } from "../change.js";
 import { CollectionEditor } from "../collection.js";
 import { PAGE_ROWS, pageOf } from "./paging.js";
 
@@ -34,8 +35,8 @@ class SeriesEditor {
     this.element = h("div", h("div", { class: "tools" }, this.#span.element), this.#overview, this.#samples.element);
   }
 
-  async load() {
-    await Promise.all([this.#loadOverview(), this.#samples.load()]);
+  async load(watch) {
+    await Promise.all([this.#loadOverview(), this.#samples.load(watch)]);
   }
 
   async #loadOverview() {
@@ -77,10 +78,13 @@ const series = {
     labels: textField("Labels, if the series is new", "", { placeholder: "room kitchen unit celsius" }),
   }),
 
-  add(_, key, { time, value, labels }) {
+  async add(connection, key, { time, value, labels }) {
     const words = splitWords(labels);
     if (words.length % 2) throw new Error("Each label needs a value.");
-    return [["TS.ADD", key, time, value, ...(words.length > 0 ? ["LABELS", ...words] : [])]];
+    // A key that is new gives an error here.
+    const [found] = time === "*" ? [] : await connection.attempt([["TS.RANGE", key, time, time]]);
+    expectAbsent(found?.length > 0, "sample");
+    return [["TS.ADD", key, time, value, "ON_DUPLICATE", "BLOCK", ...(words.length > 0 ? ["LABELS", ...words] : [])]];
   },
 
   remove: (key, row) => [["TS.DEL", key, row.time, row.time]],
@@ -88,12 +92,20 @@ const series = {
     {
       label: "Edit",
       fields: (row) => ({ value: valueField(row.value) }),
-      commands: (_, key, row, { value }) => [["TS.ADD", key, row.time, value, "ON_DUPLICATE", "LAST"]],
+      commands: (_, key, row, { value }) => [["TS.ADD", key, row.time, value, "ON_DUPLICATE", policyFor(row, value)]],
     },
   ],
 };
 
 export default [series];
+
+/** The policy under which a value replaces the row's. Under LAST, a series with IGNORE drops one that differs little. */
+function policyFor(row, value) {
+  const [old, wanted] = [Number(row.value.replace("inf", "Infinity")), Number(value)];
+  if (Number.isNaN(old)) return "LAST";
+  if (Number.isNaN(wanted)) throw new Error("A number cannot be replaced by nan. Delete the sample, and add it again.");
+  return wanted > old ? "MAX" : "MIN";
+}
 
 function valueField(value) {
   return textField("Value", value, { required: true, pattern: "-?(0|[1-9]\\d*)(\\.\\d+)?([eE][+\\-]?\\d+)?|nan" });

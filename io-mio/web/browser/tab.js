@@ -82,6 +82,24 @@ export class Tab {
     await this.fill(values);
     await this.sees("dialog .problem", text);
     await this.page.keyboard.press("Escape");
+    await this.page.locator("dialog").waitFor({ state: "detached" });
+  }
+
+  /** Plays a slow network: the page's next message with this word in it waits until it is released. */
+  async holdBack(word) {
+    await this.page.evaluate((text) => {
+      const { send } = WebSocket.prototype;
+      window.release = null;
+      WebSocket.prototype.send = function (bytes) {
+        if (!new TextDecoder().decode(bytes).includes(text)) return send.call(this, bytes);
+        WebSocket.prototype.send = send;
+        window.release = () => send.call(this, bytes);
+      };
+    }, word);
+    return {
+      isHeld: () => until(() => this.page.evaluate(() => window.release !== null)),
+      release: () => this.page.evaluate(() => window.release()),
+    };
   }
 
   /** Carries out the plan that the dialog shows, expects this outcome, and closes it. */

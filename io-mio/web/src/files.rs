@@ -127,6 +127,7 @@ const FILES: &[(&str, &str)] = files![
     "topology/sentinel.js",
     "topology/view.js",
     "ui/address.js",
+    "ui/countdown.js",
     "ui/dialog.js",
     "ui/dom.js",
     "ui/fields.js",

@@ -1,6 +1,7 @@
 // The page at the members of a group.
 
 import assert from "node:assert/strict";
+import { meetColleague } from "../colleague.js";
 import { freePort } from "../servers.js";
 import { until, untilEqual } from "../until.js";
 
@@ -69,6 +70,8 @@ export default {
       assert.ok(member.port - (await leader.call("TTL", "user:ada")) < 100);
       await leader.call("PERSIST", "user:ada");
     }
+    await tab.open(follower, "keys");
+    await meetColleague(tab, leader, "doc");
     await tab.open(follower, "now");
     await tab.sees(tab.panel("Memory by prefix"), "all 2 keys");
   },

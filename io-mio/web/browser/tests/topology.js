@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { startCluster } from "../cluster.js";
+import { meetColleague } from "../colleague.js";
 import { untilEqual } from "../until.js";
 
 const node = (tab, server, kind = "") => tab.page.locator(`.node${kind}`).filter({ hasText: server.address });
@@ -70,6 +71,20 @@ export default {
     await tab.field("Name or pattern").fill("x");
     await tab.button("Search").click();
     await untilEqual(() => tab.settled().locator(".row .name").allTextContents(), ["x:{b}"]);
+  },
+
+  async "conflicts: in a cluster, also through a replica"({ servers, tab }) {
+    const [first, , third, replica] = await startCluster(servers, ["cluster-forward yes"]);
+    await tab.open(first, "keys");
+    await meetColleague(tab, third, "a");
+    await tab.open(replica, "keys");
+    await meetColleague(tab, first, "b");
+
+    await first.call("SET", "b", "read at the replica");
+    await replica.call("CONFIG", "SET", "cluster-forward", "no");
+    await untilEqual(() => replica.all([["READONLY"], ["GET", "b"]]), ["OK", "read at the replica"]);
+    await tab.open(replica, "keys?key=b");
+    await untilEqual(() => tab.field("Value").inputValue(), "read at the replica");
   },
 
   async "a cluster whose slots move and whose node fails"({ servers, tab }) {

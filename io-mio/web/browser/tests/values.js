@@ -1,9 +1,9 @@
 // The editor of each type. What it writes is checked in the server.
 
 import assert from "node:assert/strict";
+import { CONFLICT } from "../colleague.js";
 import { untilEqual } from "../until.js";
 
-const CONFLICT = "Somebody else has changed this";
 const TTL = { "Time to live in seconds": "9000" };
 const range = (length) => [...Array(length).keys()];
 

@@ -2,8 +2,9 @@
 
 import { fromBinary, toBinary } from "../client/bytes.js";
 import { folderOf } from "../client/survey.js";
+import { countdown } from "../ui/countdown.js";
 import { h, note, patchKeepingFocus } from "../ui/dom.js";
-import { count, counted, duration, explain, keyName, size } from "../ui/format.js";
+import { count, counted, explain, keyName, size } from "../ui/format.js";
 import { describe } from "./describe.js";
 import { Matches } from "./matches.js";
 import { KeyTree } from "./tree.js";
@@ -181,7 +182,7 @@ export class KeyBrowser {
       "a",
       attributes,
       label(name, name === prefix ? "" : prefix),
-      facts.ttlMs > 0 && h("span", { class: "note", title: "Time to live" }, duration(facts.ttlMs)),
+      facts.deadline && h("span", { class: "note", title: "Time to live" }, countdown(facts.deadline)),
       facts.type && badge(facts.type),
       h("span", { class: "note size" }, facts.error ? "no access" : facts.bytes != null && size(facts.bytes)),
     );

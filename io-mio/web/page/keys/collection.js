@@ -4,7 +4,7 @@ import { typedPattern } from "../client/bytes.js";
 import { ask } from "../ui/dialog.js";
 import { button, h, note, replaceKeepingFocus, table } from "../ui/dom.js";
 import { elementsOf, textField, valuesOf } from "../ui/fields.js";
-import { change, expectUnchanged } from "./change.js";
+import { change } from "./change.js";
 
 export class CollectionEditor {
   #key;
@@ -13,6 +13,8 @@ export class CollectionEditor {
   /** Where each page up to the present one begins; undefined for the first. */
   #starts = [undefined];
   #filter = null;
+  /** It began before the rows were read. */
+  #watch = null;
   #page = h("div", { tabindex: -1 });
 
   /** The host has `reload()`, and `attempt(work)`, which shows what goes wrong. */
@@ -24,10 +26,11 @@ export class CollectionEditor {
     this.element = h("div", h("div", { class: "tools" }, type.filter && this.#filterForm(), add), this.#page);
   }
 
-  async load() {
+  async load(watch) {
     const starts = this.#starts;
     const page = await this.#type.page(await this.#key.link(), this.#key.name, starts.at(-1), this.#filter);
     if (starts !== this.#starts) return;
+    this.#watch = watch;
     const columns = [...this.#type.columns, { title: h("span", { class: "unseen" }, "Actions"), class: "actions" }];
     const rows = page.rows.map((row, index) => [...this.#type.cells(row), this.#actions(row, index)]);
     const empty = note(page.next === null ? "Nothing here." : "Nothing found so far.");
@@ -47,7 +50,7 @@ export class CollectionEditor {
 
   #turn(starts) {
     this.#starts = starts;
-    this.#host.attempt(() => this.load());
+    this.#host.reload();
   }
 
   #filterForm() {
@@ -85,43 +88,50 @@ export class CollectionEditor {
   #add() {
     const fields = this.#type.newFields();
     const plan = (connection) => this.#type.add(connection, this.#key.name, valuesOf(fields));
-    return this.#askAndChange({ title: `Add ${this.#type.element}`, action: "Add", content: elementsOf(fields) }, plan);
+    const dialog = { title: `Add ${this.#type.element}`, action: "Add", content: elementsOf(fields) };
+    return this.#askAndChange(dialog, (submission) => change(this.#key, { type: this.#type.name }, plan, submission));
   }
 
   async #edit(edit, shown) {
     const row = edit.load ? await edit.load(await this.#key.link(), this.#key.name, shown) : shown;
-    if (Object.values(row).some((part) => part?.fullLength)) throw new Error("The page edits elements of up to 1 MiB.");
-    const fields = edit.fields(row);
-    const plan = async (connection) => {
-      expectUnchanged(await this.#type.isUnchanged(connection, this.#key.name, row));
-      return edit.commands(connection, this.#key.name, row, valuesOf(fields));
-    };
+    if (isCut(row)) throw new Error("The page edits elements of up to 1 MiB.");
+    const [fields, condition] = [edit.fields(row), this.#conditionFor(row, edit.isUnchanged)];
+    const plan = (connection) => edit.commands(connection, this.#key.name, row, valuesOf(fields));
+    const isIdle = () => Object.values(fields).every((field) => field.isEdited?.() === false);
     this.#askAndChange(
       { title: `${edit.label}: ${this.#type.title(row)}`, action: "Save", content: elementsOf(fields) },
-      plan,
+      (submission) => isIdle() || change(this.#key, condition, plan, submission),
     );
   }
 
   #remove(row) {
-    const plan = async (connection) => {
-      expectUnchanged(await this.#type.isUnchanged(connection, this.#key.name, row));
-      return this.#type.remove(this.#key.name, row);
-    };
+    const [condition, plan] = [this.#conditionFor(row), () => this.#type.remove(this.#key.name, row)];
     const content = h("p", "Delete ", h("code", this.#type.title(row)), "? Only a recording can bring it back.");
-    this.#askAndChange({ title: `Delete ${this.#type.element}`, action: "Delete", dangerous: true, content }, plan);
+    this.#askAndChange(
+      { title: `Delete ${this.#type.element}`, action: "Delete", dangerous: true, content },
+      (submission) => change(this.#key, condition, plan, submission),
+    );
+  }
+
+  /** A row that the page has not read whole cannot be compared. */
+  #conditionFor(row, isUnchanged = this.#type.isUnchanged) {
+    if (row.isPartial || isCut(row)) return { watch: this.#watch, mayForce: !this.#type.shifts };
+    return { type: this.#type.name, isUnchanged: (connection) => isUnchanged(connection, this.#key.name, row) };
   }
 
   /** Also a change that was refused is a reason to read again: it has shown that the table is out of date. */
-  async #askAndChange(dialog, plan) {
+  async #askAndChange(dialog, write) {
     let tried = false;
-    const submit = () => {
+    const submit = (submission) => {
       tried = true;
-      return change(this.#key, this.#type.name, plan);
+      return write(submission);
     };
     await ask({ ...dialog, submit });
     if (tried) await this.#host.reload();
   }
 }
+
+const isCut = (row) => Object.values(row).some((part) => part?.fullLength);
 
 /** `previous` and `next` are what the buttons do, or false. */
 export function pager(position, previous, next) {

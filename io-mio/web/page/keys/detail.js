@@ -4,8 +4,10 @@ import { ownerOf } from "../client/nodes.js";
 import { ReplyError } from "../client/resp.js";
 import { KeyHistory } from "../history/key.js";
 import { keyAddress } from "../ui/address.js";
+import { countdown } from "../ui/countdown.js";
 import { button, facts, h, note, patch, replaceKeepingFocus } from "../ui/dom.js";
-import { count, duration, explain, keyName, size } from "../ui/format.js";
+import { count, explain, keyName, size } from "../ui/format.js";
+import { Watch } from "./change.js";
 import { CollectionEditor } from "./collection.js";
 import { describe } from "./describe.js";
 import { deleteKey, expireKey, renameKey } from "./dialogs.js";
@@ -15,7 +17,12 @@ export class KeyDetail {
   #key;
   #listener;
   #type = null;
-  #ttlMs = null;
+  #deadline = null;
+  /** It began before what is shown was read. */
+  #watch = new Watch();
+  /** The last reading that was asked for. They run one after the other. */
+  #reading = Promise.resolve();
+  #isClosed = false;
   #editor = null;
   #facts = h("div");
   #value = h("div", { class: "value", tabindex: -1 }, note("Loading…"));
@@ -35,7 +42,7 @@ export class KeyDetail {
     const buttons = h(
       "div",
       { class: "buttons" },
-      button("Reload", () => this.#reload()),
+      button("Reload", () => this.#revert()),
       this.#actions,
     );
     const name = h("a", { href: keyAddress(key.database, key.name), title: "The link to this key" }, keyName(key.name));
@@ -57,17 +64,36 @@ export class KeyDetail {
   }
 
   close() {
+    this.#isClosed = true;
     this.#history.close();
+    this.#watch.end();
   }
 
-  async #reload({ value = true } = {}) {
+  #revert() {
+    this.#key.drafts.clear();
+    this.#reload();
+  }
+
+  async #reload() {
     this.element.ariaBusy = "true";
     if (!this.#history.element.hidden) this.#history.load();
-    await this.#attempt(async () => {
-      await this.#readFacts();
-      if (value) await this.#editor?.load();
-    });
-    this.element.ariaBusy = "false";
+    const reading = (this.#reading = this.#reading.then(() => this.#read()));
+    await reading;
+    if (reading === this.#reading) this.element.ariaBusy = "false";
+  }
+
+  async #read() {
+    const watch = await Watch.begin(this.#key);
+    this.#key.isWatched = watch.isActive;
+    if (!this.#isClosed) {
+      await this.#attempt(async () => {
+        await this.#readFacts();
+        await this.#editor?.load(watch);
+      });
+    }
+    this.#watch.end();
+    this.#watch = watch;
+    if (this.#isClosed) watch.end();
   }
 
   async #attempt(work) {
@@ -90,12 +116,12 @@ export class KeyDetail {
     const entries = type && [
       ["Type", badge(type.name)],
       type.length && !(length instanceof ReplyError) && [type.unit, count(length)],
-      known.bytes !== null && ["Memory", size(known.bytes)],
-      known.ttlMs !== null && ["Time to live", known.ttlMs < 0 ? "no expiry" : duration(known.ttlMs)],
+      known.bytes != null && ["Memory", size(known.bytes)],
+      known.deadline !== undefined && ["Time to live", known.deadline ? countdown(known.deadline) : "no expiry"],
       owner && ["Node", owner.isSelf ? "this one" : owner.address],
     ];
     patch(this.#facts, entries && facts(entries));
-    this.#ttlMs = known.ttlMs;
+    this.#deadline = known.deadline ?? null;
     if (known.type !== this.#type) this.#replaceEditor(known.type, type);
     this.#listener.onRead(known);
   }
@@ -116,17 +142,21 @@ export class KeyDetail {
     for (const action of this.#actions) action.hidden = name === "none";
   }
 
+  // A dialog that is cancelled may have found the key changed, so each is followed by a reading.
+
   async #rename() {
-    const name = await renameKey(this.#key);
+    const name = await renameKey(this.#key, this.#watch);
     if (name) this.#listener.onRenamed(name);
+    else this.#reload();
   }
 
   async #expire() {
-    // Only the facts are read again: the editor may hold text that is not saved yet.
-    if (await expireKey(this.#key, this.#ttlMs)) this.#reload({ value: false });
+    await expireKey(this.#key, this.#watch, this.#deadline);
+    this.#reload();
   }
 
   async #delete() {
-    if (await deleteKey(this.#key)) this.#reload();
+    if (await deleteKey(this.#key, this.#watch)) this.#revert();
+    else this.#reload();
   }
 }

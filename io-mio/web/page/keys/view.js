@@ -2,9 +2,10 @@
 //
 // All three are in the page's address. The controls only change that, and `visit` follows it.
 
-import { sameBytes } from "../client/bytes.js";
+import { sameBytes, toBinary } from "../client/bytes.js";
 import { Link } from "../client/link.js";
 import { addressOf, goTo } from "../ui/address.js";
+import { updateCountdowns } from "../ui/countdown.js";
 import { button, h, note, patch, setChildren } from "../ui/dom.js";
 import { labelled, textField } from "../ui/fields.js";
 import { KeyBrowser } from "./browser.js";
@@ -20,6 +21,11 @@ class KeysView {
   /** `{ db, find, key, folder, show }` from the address; null before the first visit. */
   #place = null;
   #link = new Link(() => this.#open());
+  /** A cluster's replica may lag behind the primary at which a key is watched, so such a key is read there. */
+  #primaryLink = new Link(() => this.#open({ atPrimary: true }));
+  /** What was typed into editors and not saved: by database and name, a map that the key's editor fills. */
+  #drafts = new Map();
+  #ticker = null;
   /** The latest listing. It is settled when the browser has begun with it. */
   #listing = null;
   #select = h("select", { "aria-label": "Database", onchange: () => this.#go({ db: this.#select.value, key: null }) });
@@ -63,7 +69,7 @@ class KeysView {
     const [db, find] = [address.number("db"), address.text("find")];
     const [key, folder] = [address.bytes("key"), address.bytes("folder")];
     this.#place = { db, find, key, folder, show: address.text("show") || null };
-    if (db !== old?.db) this.#link.close();
+    if (db !== old?.db) this.#closeLinks();
     if (db !== old?.db || find !== old.find) this.#list();
     const isOtherKey = db !== old?.db || !sameBytes(key, old.key);
     if (isOtherKey) this.#choose(key);
@@ -72,10 +78,24 @@ class KeysView {
     if (isOtherPlace && (key ?? folder)) this.#listing.then(() => this.#browser.reveal(key ?? folder));
   }
 
+  start() {
+    this.#ticker ??= setInterval(() => updateCountdowns(this.element), 1000);
+  }
+
+  stop() {
+    clearInterval(this.#ticker);
+    this.#ticker = null;
+  }
+
   close() {
     this.#chosen?.close();
     this.#browser.stop();
+    this.#closeLinks();
+  }
+
+  #closeLinks() {
     this.#link.close();
+    this.#primaryLink.close();
   }
 
   #address(changes) {
@@ -87,13 +107,13 @@ class KeysView {
     goTo(this.#address(changes), this.#address(), () => this.#choose(this.#place.key));
   }
 
-  async #open() {
+  async #open({ atPrimary = false } = {}) {
     const connection = await this.#session.open(this.#place.db);
     // To look at a key is not to use it, as far as eviction goes. A cluster's replica serves only who asks for it.
     await connection.attempt([
       ["CLIENT", "NO-TOUCH", "ON"],
-      ...(this.#session.mode === "cluster" ? [["READONLY"]] : []),
-      ...(this.#onlyThisNode.checked ? [["CLIENT", "FORWARD", "OFF"]] : []),
+      ...(this.#session.mode === "cluster" && !atPrimary ? [["READONLY"]] : []),
+      ...(this.#onlyThisNode.checked && !atPrimary ? [["CLIENT", "FORWARD", "OFF"]] : []),
     ]);
     return connection;
   }
@@ -122,11 +142,18 @@ class KeysView {
   #key(name) {
     const database = this.#place.db;
     const link = async () => {
-      const connection = await this.#link.get();
+      const connection = await (key.isWatched && this.#session.mode === "cluster" ? this.#primaryLink : this.#link).get();
       if (database !== this.#place.db) throw new Error("Another database has been chosen meanwhile.");
       return connection;
     };
-    return { session: this.#session, database, name, link };
+    const key = { session: this.#session, database, name, link, isWatched: false };
+    return key;
+  }
+
+  #draftsOf({ database, name }) {
+    const id = `${database} ${toBinary(name)}`;
+    if (!this.#drafts.has(id)) this.#drafts.set(id, new Map());
+    return this.#drafts.get(id);
   }
 
   #choose(name) {
@@ -135,10 +162,13 @@ class KeysView {
     this.#chosen = null;
     if (!name) return setChildren(this.#detail, note("Choose a key to see its value."));
     const key = this.#key(name);
+    key.drafts = this.#draftsOf(key);
     this.#chosen = new KeyDetail(key, {
       addressOf: (show) => this.#address({ show }),
       onRead: (facts) => key.database === this.#place.db && this.#browser.update(name, facts),
       onRenamed: (newName) => {
+        for (const [offset, draft] of key.drafts) this.#draftsOf({ ...key, name: newName }).set(offset, draft);
+        key.drafts.clear();
         this.#browser.update(name, { type: "none" });
         this.#showNew(newName);
       },

@@ -20,14 +20,20 @@ export function nameField(label, bytes = NOTHING, attributes = {}) {
   return { element: field.element, read: () => unescapeBytes(field.read()) };
 }
 
-/** Whole seconds as text, so that they stay exact; null if it is left empty. */
-export function secondsField(label, value = "") {
-  const field = textField(label, value, {
+/**
+ * A time to live in whole seconds: as text, so that they stay exact, or null if it is left empty. It begins with what
+ * is left until `deadline`, by the browser's clock. Writing that back would prolong it, hence `isEdited()`.
+ */
+export function expiryField(deadline = null) {
+  const left = deadline === null ? "" : Math.max(1, Math.ceil((deadline - Date.now()) / 1000));
+  let isEdited = false;
+  const field = textField("Time to live in seconds", left, {
     inputmode: "numeric",
     pattern: "[1-9][0-9]{0,14}",
     placeholder: "no expiry",
+    oninput: () => (isEdited = true),
   });
-  return { element: field.element, read: () => field.read() || null };
+  return { element: field.element, read: () => field.read() || null, isEdited: () => isEdited };
 }
 
 export function choiceField(label, choices, onchange = () => {}) {

@@ -10,9 +10,11 @@
 //   page(connection, key, start, filter)    `{ rows, next, footer }`; `next` is the next page's start, or null
 //   filter                                  the input that narrows the pages down, if there is one
 //   columns, cells(row), title(row)         how a row is shown and named
-//   isUnchanged(connection, key, row)       whether the server still has the row as it was read
+//   isUnchanged(connection, key, row)       whether the server still has the row as it was read. It is not asked
+//                                           about a row with `isPartial`, which the page has not read whole
+//   shifts                                  whether a write can move the other elements to other indexes
 //   add(connection, key, values), remove(key, row)                       the commands that do so
-//   edits: [{ label, load, fields, commands }], views: [{ label, content }]   further buttons of a row
+//   edits: [{ label, load, isUnchanged, fields, commands }], views: [{ label, content }]   further buttons of a row
 //
 // The server makes `registered.js` from the views that the crates of further types bring.
 

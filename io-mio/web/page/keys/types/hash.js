@@ -2,9 +2,10 @@
 
 import { sameBytes } from "../../client/bytes.js";
 import { ReplyError, STRING_BYTES_MAX } from "../../client/resp.js";
+import { countdown, deadlineIn } from "../../ui/countdown.js";
 import { h, numeric, wide } from "../../ui/dom.js";
-import { nameField, secondsField, valueField } from "../../ui/fields.js";
-import { duration, keyName, preview, size } from "../../ui/format.js";
+import { expiryField, nameField, valueField } from "../../ui/fields.js";
+import { keyName, preview, size } from "../../ui/format.js";
 import { expectAbsent, expectUnchanged } from "../change.js";
 import { PATTERN_FILTER, scanPage } from "./paging.js";
 
@@ -22,7 +23,7 @@ export const hash = {
   cells: (row) => [
     keyName(row.field),
     row.value ? preview(row.value) : h("span", { class: "note" }, size(row.length)),
-    row.ttlMs > 0 ? duration(row.ttlMs) : "",
+    row.deadline ? countdown(row.deadline) : "",
   ],
 
   async page(connection, key, start, pattern) {
@@ -30,11 +31,7 @@ export const hash = {
     return { rows: found.length > 0 ? await readFields(connection, key, found) : [], next };
   },
 
-  async isUnchanged(connection, key, row) {
-    if (row.value) return sameBytes(await connection.call("HGET", key, row.field), row.value);
-    return (await connection.call("HSTRLEN", key, row.field)) === row.length;
-  },
-
+  isUnchanged: async (connection, key, row) => sameBytes(await connection.call("HGET", key, row.field), row.value),
   newFields: () => ({ field: nameField("Field"), value: valueField("Value") }),
   remove: (key, row) => [["HDEL", key, row.field]],
 
@@ -52,9 +49,10 @@ export const hash = {
     },
     {
       label: "Expiry",
-      fields: (row) => ({
-        seconds: secondsField("Time to live in seconds", row.ttlMs > 0 ? Math.ceil(row.ttlMs / 1000) : ""),
-      }),
+      isUnchanged: async (connection, key, row) =>
+        (await hash.isUnchanged(connection, key, row)) &&
+        (await readTimes(connection, "HPEXPIRETIME", key, [row.field]))[0] === row.expiresAt,
+      fields: (row) => ({ seconds: expiryField(row.deadline) }),
       commands: (_, key, row, { seconds }) => [
         [...(seconds ? ["HEXPIRE", key, seconds] : ["HPERSIST", key]), "FIELDS", 1, row.field],
       ],
@@ -64,16 +62,26 @@ export const hash = {
 
 async function readFields(connection, key, fields) {
   const lengths = await connection.all(fields.map((field) => ["HSTRLEN", key, field]));
-  const [times] = await connection.attempt([["HPTTL", key, "FIELDS", fields.length, ...fields]]);
+  const [ends, times] = await Promise.all(
+    ["HPEXPIRETIME", "HPTTL"].map((command) => readTimes(connection, command, key, fields)),
+  );
   const rows = fields.map((field, index) => ({
     field,
     length: lengths[index],
-    ttlMs: times instanceof ReplyError ? null : times[index],
+    isPartial: lengths[index] > LISTED_BYTES_MAX,
+    expiresAt: ends[index],
+    deadline: deadlineIn(times[index]),
   }));
-  const short = rows.filter((row) => row.length <= LISTED_BYTES_MAX);
+  const short = rows.filter((row) => !row.isPartial);
   const values = await connection.all(short.map((row) => ["HGET", key, row.field]));
   short.forEach((row, index) => (row.value = values[index]));
   return rows.filter((row) => row.value !== null);
+}
+
+/** Empty for a user who may not ask. */
+async function readTimes(connection, command, key, fields) {
+  const [times] = await connection.attempt([[command, key, "FIELDS", fields.length, ...fields]]);
+  return times instanceof ReplyError ? [] : times;
 }
 
 async function loadValue(connection, key, row) {
@@ -81,5 +89,5 @@ async function loadValue(connection, key, row) {
   if (row.length > STRING_BYTES_MAX) throw new Error("The page edits elements of up to 1 MiB.");
   const value = await connection.call("HGET", key, row.field);
   expectUnchanged(value !== null);
-  return { ...row, value };
+  return { ...row, value, isPartial: false };
 }

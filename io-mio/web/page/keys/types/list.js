@@ -12,6 +12,7 @@ export const list = {
   length: "LLEN",
   unit: "Elements",
   element: "element",
+  shifts: true,
   filter: { label: "From index", placeholder: "0" },
   columns: [numeric("Index"), wide("Value")],
   cells: (row) => [row.index, preview(row.value)],
@@ -22,12 +23,17 @@ export const list = {
     if (!Number.isSafeInteger(start) || start < 0) throw new Error("An index is a whole number from 0.");
     const values = await connection.call("LRANGE", key, start, start + PAGE_ROWS);
     return pageOf(
-      values.map((value, index) => ({ index: start + index, value })),
+      values.map((value, index) => ({ index: start + index, value, run: values.slice(0, index + 1) })),
       (last) => last.index + 1,
     );
   },
 
-  isUnchanged: async (connection, key, row) => sameBytes(await connection.call("LINDEX", key, row.index), row.value),
+  /** An equal element may have moved to the index. So the `run` of the page's elements up to this one must be the same. */
+  async isUnchanged(connection, key, { index, run }) {
+    const values = await connection.call("LRANGE", key, index + 1 - run.length, index);
+    return run.every((value, at) => sameBytes(values[at] ?? null, value));
+  },
+
   newFields: () => ({
     value: valueField("Value"),
     push: choiceField("Where", [

@@ -1,6 +1,6 @@
 // Streams, the newest entry first, with their consumer groups. Entries can be added and deleted, and never change.
 
-import { toText } from "../../client/bytes.js";
+import { sameBytes, toText } from "../../client/bytes.js";
 import { ReplyError, toObject, toPairs } from "../../client/resp.js";
 import { splitWords } from "../../client/words.js";
 import { h, note, numeric, table, wide } from "../../ui/dom.js";
@@ -34,7 +34,13 @@ export const stream = {
     return { ...pageOf(rows, (last) => `(${last.id}`), footer: await groups(connection, key) };
   },
 
-  isUnchanged: async (connection, key, row) => (await connection.call("XRANGE", key, row.id, row.id)).length === 1,
+  /** A stream that was made anew may have another entry with this ID. */
+  async isUnchanged(connection, key, row) {
+    const [[, words] = []] = await connection.call("XRANGE", key, row.id, row.id);
+    const shown = row.fields.flat();
+    return words?.length === shown.length && shown.every((word, at) => sameBytes(word, words[at]));
+  },
+
   remove: (key, row) => [["XDEL", key, row.id]],
   newFields: () => ({
     id: textField("ID", "*", { required: true }),

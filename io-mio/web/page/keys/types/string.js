@@ -25,18 +25,26 @@ class StringEditor {
   }
 
   async load() {
-    const part = await readForEditing(await this.#key.link(), this.#key.name, this.#offset);
-    if (part.offset !== this.#offset) return;
-    if (part.offset > 0 && part.offset >= part.total) return this.#turn(0);
-    const field = (isWhole(part) ? valueField : bytesField)("Value", part.bytes, 14);
-    const status = h("span", { class: "note", role: "status" }, this.#saved && "Saved.");
+    const { drafts } = this.#key;
+    const stored = await readForEditing(await this.#key.link(), this.#key.name, this.#offset);
+    if (stored.offset !== this.#offset) return;
+    if (stored.offset > 0 && stored.offset >= stored.total) return this.#turn(0);
+    // A draft stays with the bytes from which it was made, so saving it cannot overwrite newer ones.
+    const draft = drafts.get(stored.offset);
+    const part = draft?.part ?? stored;
+    const field = draft?.field ?? (isWhole(part) ? valueField : bytesField)("Value", part.bytes, 14);
+    const state = draft ? "Not saved yet. Reload discards this text." : this.#saved && "Saved.";
+    const status = h("span", { class: "note", role: "status" }, state);
     const append = !isWhole(part) && button("Append", () => this.#append(), { "data-focus": "append" });
     const editor = form(field.element, [submitButton("Save", { "data-focus": "save" }), append, status], () =>
       this.#save(part, field.read()),
     );
-    editor.addEventListener("input", () => status.replaceChildren());
+    editor.addEventListener("input", ({ target }) => {
+      if (target.matches("textarea")) drafts.set(part.offset, { part, field });
+      status.replaceChildren();
+    });
     this.#saved = false;
-    replaceKeepingFocus(this.element, this.#pager(part), editor);
+    replaceKeepingFocus(this.element, this.#pager(stored), editor);
   }
 
   #pager({ offset, bytes, total }) {
@@ -57,13 +65,15 @@ class StringEditor {
   async #save(part, bytes) {
     if (isWhole(part)) await this.#replaceWhole(part.bytes, bytes);
     else await this.#replacePart(part, bytes);
+    this.#key.drafts.delete(part.offset);
     this.#saved = true;
     await this.#host.reload();
   }
 
   async #replaceWhole(old, bytes) {
-    const connection = await this.#key.link();
-    expectUnchanged((await connection.call("SET", this.#key.name, bytes, "IFEQ", old, "KEEPTTL")) !== null);
+    const plan = () => [["SET", this.#key.name, bytes, "IFEQ", old, "KEEPTTL"]];
+    const [reply] = await change(this.#key, { isInCommand: true }, plan);
+    expectUnchanged(reply !== null);
   }
 
   #replacePart(part, bytes) {
@@ -72,15 +82,16 @@ class StringEditor {
         `A part of a long string must keep its length: ${count(part.bytes.length)} bytes, not ${count(bytes.length)}.`,
       );
     }
-    return change(this.#key, "string", async (connection) => {
-      expectUnchanged(sameBytes((await readPart(connection, this.#key.name, part.offset)).bytes, part.bytes));
-      return [["SETRANGE", this.#key.name, part.offset, bytes]];
-    });
+    const { name } = this.#key;
+    const isUnchanged = async (connection) =>
+      sameBytes((await readPart(connection, name, part.offset)).bytes, part.bytes);
+    return change(this.#key, { type: "string", isUnchanged }, () => [["SETRANGE", name, part.offset, bytes]]);
   }
 
   async #append() {
     const field = valueField("Value");
-    const submit = () => change(this.#key, "string", () => [["APPEND", this.#key.name, field.read()]]);
+    const plan = () => [["APPEND", this.#key.name, field.read()]];
+    const submit = (submission) => change(this.#key, { type: "string" }, plan, submission);
     if (await ask({ title: "Append to the string", action: "Append", content: field.element, submit }))
       this.#host.reload();
   }
@@ -111,9 +122,9 @@ export const string = {
   Editor: StringEditor,
   newFields: () => ({ value: valueField("Value") }),
 
-  async create(key, { value }, seconds) {
-    const connection = await key.link();
-    const expiry = seconds === null ? [] : ["EX", seconds];
-    expectAbsent((await connection.call("SET", key.name, value, "NX", ...expiry)) === null, "key");
+  async create(key, { value }, seconds, submission) {
+    const plan = () => [["SET", key.name, value, "NX", ...(seconds === null ? [] : ["EX", seconds])]];
+    const [reply] = await change(key, { isInCommand: true }, plan, submission);
+    expectAbsent(reply === null, "key");
   },
 };
