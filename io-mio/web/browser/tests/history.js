@@ -188,6 +188,38 @@ export default {
     await untilEqual(() => changed(entries(tab).first()), ["-5", "+4"]);
   },
 
+  async "an undo keeps to the key that was named, and Esc does not stop it"({ servers, tab }) {
+    const server = await servers.start(RECORD);
+    await as(server, "shop", ["SET", "ord:1", 1], ["SET", "ord:10", 1], ["SET", "ORD:1x", 1], ["SET", "ord:[1]", 1]);
+    await tab.open(server, "changes?key=ord:[1]");
+    await untilEqual(() => writes(tab), ["SET ord:[1] 1"]);
+    await filter(tab, { "Key name or pattern": "ord:1" });
+    await untilEqual(() => writes(tab), ["SET ord:1 1"]);
+    await tab.button("Undo all that match").click();
+    await tab.sees(tab.settled().locator("dialog"), "To delete1");
+    const step = await tab.holdBack("SELECT");
+    await tab.button("Undo").last().click();
+    await step.isHeld();
+    for (let presses = 0; presses < 3; presses++) await tab.page.keyboard.press("Escape");
+    await step.release();
+    await tab.sees("dialog[open]", "Done: 1 written.");
+    assert.deepEqual((await server.call("KEYS", "*")).sort(), ["ORD:1x", "ord:10", "ord:[1]"]);
+  },
+
+  async "restoring a value overwrites no change that the history did not show"({ servers, tab }) {
+    const server = await servers.start(RECORD);
+    await as(server, "shop", ["SET", "price", 1], ["SET", "price", 2]);
+    await tab.open(server, "keys?key=price&show=history");
+    await entries(tab).first().waitFor();
+    await as(server, "colleague", ["SET", "price", 3]);
+    await tab.button("Restore this value").click();
+    await tab.sees("dialog", "Somebody else has changed this key");
+    assert.ok(await tab.button("Restore").isDisabled());
+    await tab.field("Also overwrite what was written since").check();
+    await tab.confirmUndo("Done: 1 written.");
+    assert.equal(await server.call("GET", "price"), "1");
+  },
+
   async "history is only for who may read the key, and undo for who may write it"({ servers, tab }) {
     const server = await servers.start([
       "user app on nopass %R~app:* +@all",

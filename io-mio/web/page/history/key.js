@@ -40,18 +40,18 @@ export class KeyHistory {
     return h(
       "ol",
       { class: "history" },
-      changes.map((change, index) => this.#entry(change, index === 0)),
+      changes.map((change) => this.#entry(change, changes[0])),
     );
   }
 
-  #entry(change, isLatest) {
+  #entry(change, latest) {
     const [before, after] = [toValue(change.before), toValue(change.after)];
     const restore = (label, value, side) => {
       if (!exists(value)) return null;
       // An undo keeps times to live, so it would only delete the key.
       const disabled = value.expires !== null && value.expires < Date.now();
       const text = disabled ? `${label} (expired)` : label;
-      return button(text, () => this.#restore(change, value, side), { class: "small", disabled });
+      return button(text, () => this.#restore(change, value, side, latest), { class: "small", disabled });
     };
     return h(
       "li",
@@ -61,13 +61,13 @@ export class KeyHistory {
       h(
         "div",
         { class: "buttons" },
-        !isLatest && restore("Restore this value", after, "after"),
+        change !== latest && restore("Restore this value", after, "after"),
         restore("Restore the value before", before, "before"),
       ),
     );
   }
 
-  async #restore({ id, time, source }, value, side) {
+  async #restore({ id, time, source }, value, side, latest) {
     const { session, database, name } = this.#key;
     const point = side === "after" ? id : id.replace(/\d+$/, (number) => number - 1);
     const question = h("p", "Give ", h("code", keyName(name)), ` the value that it had ${side} ${exactTime(time)}?`);
@@ -77,6 +77,7 @@ export class KeyHistory {
       intro: [question, content(value)],
       sources: [source],
       options: ["NAME", name, "DB", database, "TO", point],
+      seenUntil: latest.time,
     };
     if (await undo(session, request)) this.#onRestored();
   }

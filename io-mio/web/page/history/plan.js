@@ -11,9 +11,10 @@ export class Plan {
   parts = [];
   /** Sentences for the user. */
   warnings = [];
-  /** How many items `carryOut` has undone, and those that it had to leave, each with a `note`. */
+  /** How many items `carryOut` has undone, and those that it had to leave whole or in part, each with a `note`. */
   undone = 0;
   left = [];
+  partly = [];
 
   #session;
   #connection = null;
@@ -49,8 +50,9 @@ export class Plan {
     return this.parts[0].label;
   }
 
+  /** A node of an older release lacks some figures. */
   sum(figure) {
-    return this.parts.reduce((sum, part) => sum + part[figure], 0);
+    return this.parts.reduce((sum, part) => sum + (part[figure] ?? 0), 0);
   }
 
   /** The first items, without their steps. With "KEPT", those that it leaves alone. */
@@ -102,7 +104,12 @@ export class Plan {
   async #next({ source, plan }, cursor, count, ...options) {
     const reply = await this.#call(source, "UNDO", "NEXT", plan, cursor, "COUNT", count, ...options);
     const { items, next } = toObject(reply);
-    const toItem = (item) => ({ ...item, kind: toText(item.kind), action: toText(item.action) });
+    const toItem = (item) => ({
+      ...item,
+      kind: toText(item.kind),
+      action: toText(item.action),
+      elements: (item.elements ?? []).map(toObject),
+    });
     return { items: items.map(toObject).map(toItem), next };
   }
 
@@ -133,14 +140,21 @@ export class Plan {
     const error = replies.find((reply) => reply instanceof ReplyError);
     const hasMoved = error?.code === "MOVED" || error?.code === "ASK";
     if (error && !hasMoved) return error;
-    const note = hasMoved ? "its slot has moved: use reprise undo" : replies.some(isChanged) && "written meanwhile";
-    if (note) this.left.push({ ...item, steps: null, action: "keep", note });
+    const leave = (list, action, note) => list.push({ ...item, steps: null, elements: [], action, note });
+    if (hasMoved) leave(this.left, "keep", "its slot has moved: use reprise undo");
+    else if (item.kind === "key" && isPartly(replies)) leave(this.partly, "restore", "in part: written meanwhile");
+    else if (replies.some(isChanged)) leave(this.left, "keep", "written meanwhile");
     else this.undone++;
     return null;
   }
 }
 
 const isChanged = (reply) => toText(reply) === "CHANGED";
+
+function isPartly(replies) {
+  const has = (word) => replies.some((reply) => toText(reply) === word);
+  return has("PARTLY") || (has("CHANGED") && has("RESTORED"));
+}
 
 /** Keys of one database that follow each other are one run. Any other item is a run of its own. */
 function runsOf(items) {

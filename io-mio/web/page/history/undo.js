@@ -6,14 +6,16 @@ import { bar } from "../now/charts.js";
 import { addressOf } from "../ui/address.js";
 import { showDialog } from "../ui/dialog.js";
 import { button, facts, h, note, patch, setChildren, table, wide } from "../ui/dom.js";
-import { count, counted, exactTime, explain, keyName } from "../ui/format.js";
+import { count, counted, dateTime, exactTime, explain, keyName, preview } from "../ui/format.js";
 import { Plan } from "./plan.js";
 
 const ITEMS_SHOWN = 50;
+const UNSEEN = "Somebody else has changed this key since the page read its history. That change would be lost.";
 const ACTIONS = { restore: "restore", delete: "delete", keep: "leave alone" };
 
 /**
  * `sources` are the servers, and `options` those of UNDO PLAN. `action` names the button, and `intro` says what is undone.
+ * If the user has chosen from a list of changes, `seenUntil` is the time of the newest.
  * Resolves when the dialog is closed, with whether anything may have been written.
  */
 export const undo = (session, request) => new UndoDialog(session, request).closed;
@@ -24,6 +26,7 @@ class UndoDialog {
   #dialog;
   #plan = null;
   #hasBegun = false;
+  #isRunning = false;
   #isStopped = false;
   #body = h("div", { class: "form" });
   #problem = h("p", { class: "problem", role: "alert" });
@@ -39,10 +42,11 @@ class UndoDialog {
     const buttons = h("div", { class: "buttons" }, this.#confirm, this.#stop, this.#cancel);
     const content = h("div", { class: "form undo" }, request.intro, this.#body, this.#option, this.#problem, buttons);
     this.closed = new Promise((resolve) => {
-      this.#dialog = showDialog(request.title, content, () => {
+      const onClosed = () => {
         this.#plan.end();
         resolve(this.#hasBegun);
-      });
+      };
+      this.#dialog = showDialog(request.title, content, onClosed, () => !this.#isRunning);
     });
     this.#preview();
   }
@@ -50,7 +54,7 @@ class UndoDialog {
   async #preview() {
     this.#plan?.end();
     const plan = (this.#plan = new Plan(this.#session));
-    const { sources, options } = this.#request;
+    const { sources, options, seenUntil = Infinity } = this.#request;
     this.#confirm.disabled = true;
     this.#dialog.ariaBusy = "true";
     patch(this.#problem);
@@ -59,9 +63,10 @@ class UndoDialog {
       await plan.make(sources, this.#overwrite.checked ? [...options, "OVERWRITE"] : options);
       const [items, kept] = [await plan.firstItems(ITEMS_SHOWN), await plan.firstItems(ITEMS_SHOWN, "KEPT")];
       if (plan !== this.#plan) return;
-      setChildren(this.#body, drawPlan(plan, items, kept));
-      this.#option.hidden = plan.sum("keep") === 0 && !this.#overwrite.checked;
-      this.#confirm.disabled = writesOf(plan) === 0;
+      const unseen = plan.parts.some(({ last }) => last > seenUntil);
+      setChildren(this.#body, unseen && h("p", { class: "doubtful" }, UNSEEN), drawPlan(plan, items, kept));
+      this.#option.hidden = plan.sum("keep") + plan.sum("partial") === 0 && !unseen && !this.#overwrite.checked;
+      this.#confirm.disabled = writesOf(plan) === 0 || (unseen && !this.#overwrite.checked);
     } catch (error) {
       if (plan !== this.#plan) return;
       setChildren(this.#body);
@@ -72,7 +77,8 @@ class UndoDialog {
 
   async #carryOut() {
     const plan = this.#plan;
-    this.#hasBegun = true;
+    this.#hasBegun = this.#isRunning = true;
+    addEventListener("beforeunload", askBeforeLeaving);
     this.#confirm.hidden = this.#option.hidden = this.#cancel.hidden = true;
     this.#stop.hidden = false;
     this.#stop.focus();
@@ -82,6 +88,8 @@ class UndoDialog {
       return !this.#isStopped;
     };
     const isFinished = await plan.carryOut(goesOn).catch((error) => patch(this.#problem, explain(error)));
+    this.#isRunning = false;
+    removeEventListener("beforeunload", askBeforeLeaving);
     plan.end();
     const writes = h("a", { href: addressOf("changes", { client: plan.label }) }, keyName(plan.label));
     writes.addEventListener("click", () => this.#dialog.close());
@@ -91,12 +99,14 @@ class UndoDialog {
   }
 }
 
+const askBeforeLeaving = (event) => event.preventDefault();
 const writesOf = (plan) => plan.sum("restore") + plan.sum("delete");
 
 function drawPlan(plan, items, kept) {
   const figures = [
     ["To restore", plan.sum("restore")],
     ["To delete", plan.sum("delete")],
+    ["Only in part", plan.sum("partial")],
     ["Left alone", plan.sum("keep")],
     ["Expired by now", plan.sum("expired")],
     ["As they were", plan.sum("unchanged")],
@@ -121,9 +131,9 @@ function extent(plan) {
 }
 
 function itemTable(label, items, total) {
-  const cells = ({ kind, db, name, type, action, note: remark }) => [
+  const cells = ({ kind, db, name, type, action, note: remark, ...item }) => [
     ACTIONS[action],
-    [keyName(name), db > 0 && h("span", { class: "note" }, ` db ${db}`), remark && note(toText(remark))],
+    [keyName(name), db > 0 && h("span", { class: "note" }, ` db ${db}`), remark && note(toText(remark)), elements(item)],
     kind === "key" ? type && badge(toText(type)) : kind,
   ];
   return (
@@ -134,19 +144,49 @@ function itemTable(label, items, total) {
   );
 }
 
+/** Of a key that is undone element by element. */
+function elements({ elements: listed, "undone-elements": undone, "kept-elements": kept }) {
+  if (listed.length === 0) return null;
+  const unlisted = undone + kept - listed.length;
+  const rows = [...listed.map(elementLine), ...(unlisted > 0 ? [note(`and ${count(unlisted)} more`)] : [])];
+  return h(
+    "ul",
+    { class: "elements" },
+    rows.map((row) => h("li", row)),
+  );
+}
+
+/** An element without a name is the key's time to live. A set's members and a counter have only one of name and value. */
+function elementLine({ name, action, value, wanted, note: remark }) {
+  const shown = (bytes) => (bytes === null ? "none" : name === null ? dateTime(toText(bytes)) : preview(bytes));
+  const values = toText(action) === "restore" ? [value, wanted] : [value];
+  return [
+    h("span", { class: "note" }, ACTIONS[toText(action)], " "),
+    name === null ? "expiry" : name.length > 0 ? keyName(name) : "value",
+    values.some((bytes) => bytes?.length > 0) && `: ${values.map(shown).join(" → ")}`,
+    remark && h("span", { class: "note" }, ` (${toText(remark)})`),
+  ];
+}
+
 function drawProgress(plan) {
-  const [done, all] = [plan.undone + plan.left.length, writesOf(plan)];
-  return [h("p", `${count(done)} of ${count(all)}…`), bar(done / all, 0, "done")];
+  const [done, all] = [plan.undone + plan.partly.length + plan.left.length, writesOf(plan)];
+  const text = `${count(done)} of ${count(all)}… It goes on until it is done, or until you press Stop.`;
+  return [h("p", text), bar(done / all, 0, "done")];
 }
 
 function drawResult(plan, isFinished, writes) {
-  const left = plan.left.length + plan.sum("keep");
+  const [written, left] = [plan.undone + plan.partly.length, plan.left.length + plan.sum("keep")];
+  const isPartial = plan.sum("partial") + plan.partly.length > 0;
+  const figures = `${count(written)} written${left > 0 ? `, ${count(left)} left alone` : ""}`;
   const outcome = isFinished
-    ? `Done: ${count(plan.undone)} written${left > 0 ? `, ${count(left)} left alone` : ""}.`
-    : `Stopped after ${count(plan.undone)} of ${count(writesOf(plan))}. The same undo goes on from here.`;
+    ? `${isPartial ? "Undone only in part" : "Done"}: ${figures}.`
+    : `Stopped after ${count(written)} of ${count(writesOf(plan))}. The same undo goes on from here.`;
+  const [hasRest, overtaken] = [isPartial || left > 0, [...plan.partly, ...plan.left]];
   return [
-    h("p", { class: isFinished ? "good" : "doubtful", role: "status" }, outcome),
-    itemTable("Left alone", plan.left.slice(0, ITEMS_SHOWN), plan.left.length),
-    plan.undone > 0 && note("These writes are recorded as ", writes, ", and can be undone."),
+    h("p", { class: isFinished && !hasRest ? "good" : "doubtful", role: "status" }, outcome),
+    isFinished && hasRest && h("p", "What others have written stays. To overwrite that, too, begin this undo again."),
+    plan.warnings.map((text) => h("p", { class: "doubtful" }, text)),
+    itemTable("Written meanwhile", overtaken.slice(0, ITEMS_SHOWN), overtaken.length),
+    written > 0 && note("These writes are recorded as ", writes, ", and can be undone."),
   ];
 }

@@ -2,7 +2,7 @@
 //
 // The filter is in the page's address. The controls only change that, and `visit` follows it.
 
-import { searchPattern, toText, unescapeBytes } from "../client/bytes.js";
+import { toText, typedPattern, unescapeBytes } from "../client/bytes.js";
 import { addressOf, goTo } from "../ui/address.js";
 import { button, h, note, table, wide } from "../ui/dom.js";
 import { elementsOf, textField, valuesOf } from "../ui/fields.js";
@@ -32,7 +32,7 @@ class ChangesView {
   #fields = {
     client: textField("Client", "", { type: "search", placeholder: "name, user or host" }),
     command: textField("Command", "", { type: "search", placeholder: "flushall, or a function" }),
-    key: textField("Key name or pattern", "", { type: "search", placeholder: "ada, or price:*" }),
+    key: textField("Key name or pattern", "", { type: "search", placeholder: "price:1, or price:*" }),
     db: textField("Database", "", { inputmode: "numeric", pattern: "[0-9]{1,9}", placeholder: "all" }),
     since: textField("Since", "", { type: "search", placeholder: "10m, or 09:29" }),
   };
@@ -131,8 +131,11 @@ class ChangesView {
   }
 }
 
+/** The filter also chooses what an undo writes, so a name stands for no other key, even with `?` or `[` in it. */
+const isPattern = (key) => key.includes("*");
+
 function limitOf({ key, db }) {
-  const parts = [key && [" that match ", h("code", key)], db && ` in database ${db}`].filter(Boolean);
+  const parts = [key && [isPattern(key) ? " that match " : " with the name ", h("code", key)], db && ` in database ${db}`].filter(Boolean);
   return parts.length > 0 && h("p", "Only keys", parts, " are restored.");
 }
 
@@ -141,7 +144,7 @@ async function wordsOf({ client, command, key, db, since }, connection) {
   return {
     client: client ? ["CLIENT", unescapeBytes(client)] : [],
     command: command ? ["COMMAND", unescapeBytes(command)] : [],
-    key: key ? ["KEY", searchPattern(key)] : [],
+    key: key ? (isPattern(key) ? ["KEY", typedPattern(key)] : ["NAME", unescapeBytes(key)]) : [],
     db: db ? ["DB", db] : [],
     since: since ? ["SINCE", parseSince(since.trim(), await timeAt(connection))] : [],
   };
