@@ -3,7 +3,9 @@
 use crate::log::{Logger, words};
 use crate::sys;
 use reprise_engine::config::Config;
-use reprise_engine::config::file::{CommandLine, FileError, Loader, Step, check_encoding, lines};
+use reprise_engine::config::file::{
+    AfterLine, CommandLine, FileError, Loader, check_encoding, lines,
+};
 use reprise_engine::resp::word;
 use reprise_engine::sentinel;
 use std::ffi::{CStr, CString, OsStr};
@@ -309,14 +311,14 @@ fn load_text(loader: &mut Loader, file: &str, text: &[u8], depth: usize) -> Resu
         };
         let dir = loader.config().dir.clone();
         match loader.line(number, line).map_err(invalid)? {
-            Step::Next => {}
-            Step::Include(pattern) if depth < MAX_INCLUDE_DEPTH => {
+            AfterLine::Next => {}
+            AfterLine::Include(pattern) if depth < MAX_INCLUDE_DEPTH => {
                 loader.begin_include();
                 load_files(loader, &pattern, depth + 1)?;
                 loader.end_include();
                 continue;
             }
-            Step::Include(_) => {
+            AfterLine::Include(_) => {
                 return Err(at_line("Files include each other without end".into()));
             }
         }

@@ -36,7 +36,7 @@ struct Rules {
 
 /// What is being tested, and so which reply is expected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum TrialStage {
     /// Not connected, or still connecting.
     Away,
     /// The administrator sets the rules; the trial follows.
@@ -97,7 +97,7 @@ pub struct AclClient {
     admin: Option<Conn>,
     guest: Option<Conn>,
     rules: Rules,
-    step: Step,
+    step: TrialStage,
     /// The reply to the guest's BLPOP, until the administrator has its replies, too.
     blpop_reply: Option<Reply>,
     /// Number of sessions so far. Each has a channel of its own, because old messages may arrive late.
@@ -137,7 +137,7 @@ impl AclClient {
                 keys: 'a',
                 hears: false,
             },
-            step: Step::Away,
+            step: TrialStage::Away,
             blpop_reply: None,
             sessions: 0,
             until,
@@ -147,8 +147,9 @@ impl AclClient {
 
     /// Starts a session, or ends one that got no reply in time.
     pub fn tick(&mut self, env: &mut Context<'_>) {
-        if self.step != Step::Away || env.now >= self.until {
-            if self.step == Step::Expelled && env.now < self.until && self.was_not_expelled() {
+        if self.step != TrialStage::Away || env.now >= self.until {
+            if self.step == TrialStage::Expelled && env.now < self.until && self.was_not_expelled()
+            {
                 return self.confirm_violation(env, Doubt::Stayed);
             }
             return self.end_session(env);
@@ -191,7 +192,7 @@ impl AclClient {
             Notice::Readable => self.read(env, who),
             Notice::Closed { .. } => {
                 self.read(env, who);
-                if self.step == Step::Expelled && who == Who::Guest {
+                if self.step == TrialStage::Expelled && who == Who::Guest {
                     env.marks.hit("acl.expelled");
                 }
                 self.end_session(env);
@@ -212,7 +213,7 @@ impl AclClient {
         for conn in [self.admin.take(), self.guest.take()].into_iter().flatten() {
             env.net.close(env.now, conn.end);
         }
-        self.step = Step::Away;
+        self.step = TrialStage::Away;
         let pause = self.rng.range(20 * MS, 400 * MS);
         self.wake_at = (env.now < self.until).then_some(env.now + pause);
     }
@@ -226,7 +227,7 @@ impl AclClient {
     }
 
     fn grant(&mut self, env: &mut Context<'_>, next: Trial) {
-        self.step = Step::Granting(next);
+        self.step = TrialStage::Granting(next);
         self.send_rules(env, &[]);
     }
 
@@ -335,7 +336,7 @@ impl AclClient {
         }
         conn.wanted = 0;
         let got = std::mem::take(&mut conn.got);
-        if let Step::Waiting { key } = self.step {
+        if let TrialStage::Waiting { key } = self.step {
             return self.blpop_reply(env, key, who, got);
         }
         self.on_replies(env, got);
@@ -372,30 +373,30 @@ impl AclClient {
     fn on_replies(&mut self, env: &mut Context<'_>, got: Vec<Reply>) {
         let last = got.last().cloned().unwrap_or(Reply::Nil);
         match self.step {
-            Step::Away | Step::Expelled | Step::Waiting { .. } => {}
-            Step::Granting(next) if last == Reply::ok() => match next {
+            TrialStage::Away | TrialStage::Expelled | TrialStage::Waiting { .. } => {}
+            TrialStage::Granting(next) if last == Reply::ok() => match next {
                 Trial::Enter => {
-                    self.step = Step::Entering;
+                    self.step = TrialStage::Entering;
                     let guest = self.guest_name();
                     self.send(env, Who::Guest, &[&["AUTH", &guest, "any"]]);
                 }
                 Trial::Ask => self.start_test(env),
                 Trial::Execute { key } => {
-                    self.step = Step::Executing { key };
+                    self.step = TrialStage::Executing { key };
                     self.send(env, Who::Guest, &[&["EXEC"]]);
                 }
                 Trial::Expel => {
                     // This message must not arrive.
-                    self.step = Step::Expelled;
+                    self.step = TrialStage::Expelled;
                     let channel = self.channel();
                     self.send(env, Who::Admin, &[&["PUBLISH", &channel, "secret"]]);
                 }
             },
             // (The server may be loading.)
-            Step::Granting(_) => self.end_session(env),
-            Step::Entering if last == Reply::ok() => self.start_test(env),
-            Step::Entering => self.end_session(env),
-            Step::Asking { key, script } => {
+            TrialStage::Granting(_) => self.end_session(env),
+            TrialStage::Entering if last == Reply::ok() => self.start_test(env),
+            TrialStage::Entering => self.end_session(env),
+            TrialStage::Asking { key, script } => {
                 // (An error may come from EVAL itself, before the script runs.)
                 if !script {
                     self.check_set_reply(env, key, &last, "alone");
@@ -404,14 +405,14 @@ impl AclClient {
                 }
                 self.change_rules(env, Trial::Ask);
             }
-            Step::Queueing { key } => {
+            TrialStage::Queueing { key } => {
                 self.check_set_reply(env, key, &last, "queued");
                 if last == Reply::Simple(b"QUEUED".to_vec()) {
                     return self.change_rules(env, Trial::Execute { key });
                 }
                 self.end_session(env);
             }
-            Step::Executing { key } => {
+            TrialStage::Executing { key } => {
                 // (An error for the whole transaction has other reasons.)
                 if let Reply::Array(replies) = &last
                     && let [reply] = &replies[..]
@@ -423,7 +424,7 @@ impl AclClient {
                 }
                 self.change_rules(env, Trial::Ask);
             }
-            Step::Subscribing => {
+            TrialStage::Subscribing => {
                 let refused = last.error_code() == Some(b"NOPERM");
                 if refused == self.rules.hears {
                     let text = format!("under {:?} SUBSCRIBE was answered {last:?}", self.rules);
@@ -433,18 +434,18 @@ impl AclClient {
                     return self.change_rules(env, Trial::Ask);
                 }
                 let to_come = self.rng.range(1, 5) as u32;
-                self.step = Step::Publishing { to_come, heard: 0 };
+                self.step = TrialStage::Publishing { to_come, heard: 0 };
                 self.publish(env, to_come);
             }
-            Step::Doubting(Doubt::Missed) => {
+            TrialStage::Doubting(Doubt::Missed) => {
                 let text = "PUBLISH did not reach its one subscriber";
                 self.report_violation(env, Invariant::Protocol, text.into());
             }
-            Step::Doubting(Doubt::Stayed) => {
+            TrialStage::Doubting(Doubt::Stayed) => {
                 let text = "a subscriber stayed whose right to the channel was gone";
                 self.report_violation(env, Invariant::Permissions, text.into());
             }
-            Step::Publishing { .. } => {
+            TrialStage::Publishing { .. } => {
                 let missed = |reply: &&Reply| matches!(reply, Reply::Int(n) if *n != 1);
                 if got.iter().any(|reply| missed(&reply)) {
                     return self.confirm_violation(env, Doubt::Missed);
@@ -469,17 +470,17 @@ impl AclClient {
     }
 
     fn on_message(&mut self, env: &mut Context<'_>, channel: &[u8], text: &[u8]) {
-        if let Step::Publishing { to_come, heard } = self.step
+        if let TrialStage::Publishing { to_come, heard } = self.step
             && channel == self.channel().as_bytes()
             && text == (heard + 1).to_string().as_bytes()
         {
-            self.step = Step::Publishing {
+            self.step = TrialStage::Publishing {
                 to_come,
                 heard: heard + 1,
             };
             return self.check_all_received(env);
         }
-        if self.step == Step::Doubting(Doubt::Missed) {
+        if self.step == TrialStage::Doubting(Doubt::Missed) {
             // The message was sent before the connection ended.
             return;
         }
@@ -495,7 +496,7 @@ impl AclClient {
     /// Takes the right to the channel away once all messages and replies have arrived.
     fn check_all_received(&mut self, env: &mut Context<'_>) {
         let answered = self.admin.as_ref().is_some_and(|conn| conn.wanted == 0);
-        if let Step::Publishing { to_come, heard } = self.step
+        if let TrialStage::Publishing { to_come, heard } = self.step
             && heard == to_come
             && answered
         {
@@ -513,7 +514,7 @@ impl AclClient {
 
     /// Sends PING to the guest's connection: a violation is reported only if it is answered.
     fn confirm_violation(&mut self, env: &mut Context<'_>, confirm_violation: Doubt) {
-        self.step = Step::Doubting(confirm_violation);
+        self.step = TrialStage::Doubting(confirm_violation);
         self.send(env, Who::Guest, &[&["PING"]]);
     }
 
@@ -529,18 +530,18 @@ impl AclClient {
         let name = format!("{key}:{}", self.rng.below(3));
         match self.rng.below(6) {
             0 => {
-                self.step = Step::Subscribing;
+                self.step = TrialStage::Subscribing;
                 let channel = self.channel();
                 self.send(env, Who::Guest, &[&["SUBSCRIBE", &channel]]);
             }
             1 => {
-                self.step = Step::Asking { key, script: true };
+                self.step = TrialStage::Asking { key, script: true };
                 let script = "return redis.call('SET', ARGV[1], 'v')";
                 self.send(env, Who::Guest, &[&["EVAL", script, "0", &name]]);
             }
             2 => {
                 let key = self.rules.keys;
-                self.step = Step::Waiting { key };
+                self.step = TrialStage::Waiting { key };
                 self.blpop_reply = None;
                 // (Each has a list of its own, because elements that nobody popped remain.)
                 let list = format!("{key}:{}", env.now);
@@ -549,11 +550,11 @@ impl AclClient {
                 self.send_rules(env, &["RPUSH", &list, "v"]);
             }
             3 | 4 => {
-                self.step = Step::Queueing { key };
+                self.step = TrialStage::Queueing { key };
                 self.send(env, Who::Guest, &[&["MULTI"], &["SET", &name, "v"]]);
             }
             _ => {
-                self.step = Step::Asking { key, script: false };
+                self.step = TrialStage::Asking { key, script: false };
                 self.send(env, Who::Guest, &[&["SET", &name, "v"]]);
             }
         }

@@ -45,12 +45,12 @@ pub struct Toy {
     pending: Vec<u8>,
     /// For each sync in flight: the length of the log that it makes durable.
     syncs: VecDeque<(OpId, u64)>,
-    last_requests: VecDeque<(OpId, Step)>,
+    last_requests: VecDeque<(OpId, AwaitedDiskReply)>,
     executed: u64,
 }
 
 #[derive(Debug, PartialEq)]
-enum Step {
+enum AwaitedDiskReply {
     OpenRead,
     Read,
     Other,
@@ -94,7 +94,7 @@ impl Toy {
                 path: LOG.into(),
                 mode: OpenMode::Read,
             },
-            Step::OpenRead,
+            AwaitedDiskReply::OpenRead,
         );
         toy
     }
@@ -123,22 +123,22 @@ impl Toy {
                 };
                 assert_eq!(expected, op, "disk answers come in order");
                 match (step, result) {
-                    (Step::OpenRead, Ok(_)) => {
+                    (AwaitedDiskReply::OpenRead, Ok(_)) => {
                         self.disk(
                             DiskRequest::Read {
                                 file: FILE,
                                 offset: 0,
                                 len: u32::MAX,
                             },
-                            Step::Read,
+                            AwaitedDiskReply::Read,
                         );
                     }
-                    (Step::OpenRead, Err(_)) => self.loaded(now),
-                    (Step::Read, Ok(DiskReply::Data(bytes))) => {
+                    (AwaitedDiskReply::OpenRead, Err(_)) => self.loaded(now),
+                    (AwaitedDiskReply::Read, Ok(DiskReply::Data(bytes))) => {
                         self.loaded = bytes;
                         self.loaded(now);
                     }
-                    (Step::Sync, result) => {
+                    (AwaitedDiskReply::Sync, result) => {
                         let Some((_, upto)) = self.syncs.pop_front() else {
                             return;
                         };
@@ -196,8 +196,11 @@ impl Toy {
         }
         if !self.pending.is_empty() {
             let data = vec![Bytes::from(std::mem::take(&mut self.pending))];
-            self.disk(DiskRequest::Write { file: FILE, data }, Step::Other);
-            let op = self.disk(DiskRequest::Sync { file: FILE }, Step::Sync);
+            self.disk(
+                DiskRequest::Write { file: FILE, data },
+                AwaitedDiskReply::Other,
+            );
+            let op = self.disk(DiskRequest::Sync { file: FILE }, AwaitedDiskReply::Sync);
             self.syncs.push_back((op, self.journalled));
         }
         self.release();
@@ -235,7 +238,7 @@ impl Toy {
         self.effects.push_back(Effect::Exit { code: 1 });
     }
 
-    fn disk(&mut self, request: DiskRequest, step: Step) -> OpId {
+    fn disk(&mut self, request: DiskRequest, step: AwaitedDiskReply) -> OpId {
         self.next_op += 1;
         let op = OpId(self.next_op);
         self.last_requests.push_back((op, step));
@@ -273,7 +276,7 @@ impl Toy {
                     path: LOG.into(),
                     len: at as u64,
                 },
-                Step::Other,
+                AwaitedDiskReply::Other,
             );
         }
         self.disk(
@@ -282,14 +285,17 @@ impl Toy {
                 path: LOG.into(),
                 mode: OpenMode::Append,
             },
-            Step::Other,
+            AwaitedDiskReply::Other,
         );
         if self.bug != Some(ToyBug::ForgetsSyncDir) {
-            self.disk(DiskRequest::SyncDir { path: ".".into() }, Step::Other);
+            self.disk(
+                DiskRequest::SyncDir { path: ".".into() },
+                AwaitedDiskReply::Other,
+            );
         }
         // What was loaded may be in the page cache only: replies wait for it as for a write.
         self.journalled = at as u64;
-        let op = self.disk(DiskRequest::Sync { file: FILE }, Step::Sync);
+        let op = self.disk(DiskRequest::Sync { file: FILE }, AwaitedDiskReply::Sync);
         self.syncs.push_back((op, self.journalled));
     }
 

@@ -4,7 +4,7 @@ use reprise_tests::cluster::Cluster;
 use reprise_tests::compare::Pair;
 use reprise_tests::compare::grammar::Grammar;
 use reprise_tests::compare::pool;
-use reprise_tests::compare::script::{self, Step};
+use reprise_tests::compare::script::{self, ScriptStep};
 use reprise_tests::server::{Launch, replay, subject_is_oracle};
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Conn, Server, oracle, sentinel, subject};
@@ -180,7 +180,7 @@ fn send_random_commands(server: &Server, grammar: &Grammar, seeds: std::ops::Ran
     for seed in seeds {
         let mut conns: [Conn; 2] = [server.conn(), server.conn()];
         for step in script::generate(grammar, seed).steps {
-            if let Step::Command { conn, args, .. } = step {
+            if let ScriptStep::Command { conn, args, .. } = step {
                 conns[conn].send(&args);
                 let _ = conns[conn].try_reply(Duration::from_millis(2));
             }

@@ -44,7 +44,7 @@ enum Node {
 
 /// A leaf, and the lowest indexes in it and in the next one.
 #[derive(Clone, Copy)]
-struct Found<'a> {
+struct LocatedLeaf<'a> {
     leaf: &'a [u8],
     first: u64,
     next: Option<u64>,
@@ -65,7 +65,8 @@ impl Tree {
 
     /// The elements from `index` downwards.
     pub fn downwards(&self, index: u64) -> impl Iterator<Item = Element<'_>> {
-        let previous = |it: &Found<'_>| (it.first > self.first).then(|| self.find(it.first - 1));
+        let previous =
+            |it: &LocatedLeaf<'_>| (it.first > self.first).then(|| self.find(it.first - 1));
         successors(Some(self.find(index)), previous).flat_map(move |it| {
             let wanted = Elements::of(it.leaf).take_while(|(at, _)| *at <= index);
             Vec::from_iter(wanted).into_iter().rev()
@@ -201,14 +202,14 @@ impl Tree {
     }
 
     /// The leaf that `index` belongs into.
-    fn find(&self, index: u64) -> Found<'_> {
+    fn find(&self, index: u64) -> LocatedLeaf<'_> {
         let (mut tree, mut next) = (self, None);
         while let Node::Branch(children) = &tree.node {
             let at = position(children, index);
             next = children.get(at + 1).map(|child| child.first).or(next);
             tree = &children[at];
         }
-        Found {
+        LocatedLeaf {
             leaf: tree.leaf_bytes(),
             first: tree.first,
             next,

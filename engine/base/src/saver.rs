@@ -35,11 +35,11 @@ pub struct Saver {
 struct Run {
     version: u64,
     text: Bytes,
-    step: Step,
+    step: ReplaceStage,
 }
 
 #[derive(Clone, Debug)]
-enum Step {
+enum ReplaceStage {
     Opening,
     Writing,
     Syncing,
@@ -114,7 +114,7 @@ impl Saver {
         self.run = Some(Run {
             version: self.version,
             text: text.into(),
-            step: Step::Opening,
+            step: ReplaceStage::Opening,
         });
         DiskRequest::Open {
             file: self.file,
@@ -130,32 +130,32 @@ impl Saver {
         };
         let file = self.file;
         let (next, request) = match (&run.step, result) {
-            (Step::Abandoning(error), _) => {
+            (ReplaceStage::Abandoning(error), _) => {
                 let error = error.clone();
                 return self.fail(now_ms, error);
             }
-            (Step::Writing | Step::Syncing, Err(error)) => {
-                (Step::Abandoning(error), DiskRequest::Close { file })
+            (ReplaceStage::Writing | ReplaceStage::Syncing, Err(error)) => {
+                (ReplaceStage::Abandoning(error), DiskRequest::Close { file })
             }
             (_, Err(error)) => return self.fail(now_ms, error),
-            (Step::Opening, Ok(_)) => (
-                Step::Writing,
+            (ReplaceStage::Opening, Ok(_)) => (
+                ReplaceStage::Writing,
                 DiskRequest::Write {
                     file,
                     data: vec![run.text.clone()],
                 },
             ),
-            (Step::Writing, Ok(_)) => (Step::Syncing, DiskRequest::Sync { file }),
-            (Step::Syncing, Ok(_)) => (Step::Closing, DiskRequest::Close { file }),
-            (Step::Closing, Ok(_)) => {
+            (ReplaceStage::Writing, Ok(_)) => (ReplaceStage::Syncing, DiskRequest::Sync { file }),
+            (ReplaceStage::Syncing, Ok(_)) => (ReplaceStage::Closing, DiskRequest::Close { file }),
+            (ReplaceStage::Closing, Ok(_)) => {
                 let (from, to) = (self.temporary(), self.path.clone());
                 let request = DiskRequest::Rename { from, to };
-                return self.step(Step::Renaming, request);
+                return self.step(ReplaceStage::Renaming, request);
             }
-            (Step::Renaming, Ok(_)) => {
-                return self.step(Step::SyncingDir, sync_name(&self.path));
+            (ReplaceStage::Renaming, Ok(_)) => {
+                return self.step(ReplaceStage::SyncingDir, sync_name(&self.path));
             }
-            (Step::SyncingDir, Ok(_)) => {
+            (ReplaceStage::SyncingDir, Ok(_)) => {
                 self.durable = run.version;
                 self.run = None;
                 self.has_failed = false;
@@ -165,7 +165,7 @@ impl Saver {
         self.step(next, request)
     }
 
-    fn step(&mut self, next: Step, request: DiskRequest) -> Progress {
+    fn step(&mut self, next: ReplaceStage, request: DiskRequest) -> Progress {
         if let Some(run) = &mut self.run {
             run.step = next;
         }

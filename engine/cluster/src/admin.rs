@@ -4,7 +4,7 @@
 //! reply until then. Subcommands that move slots need only [`Cluster::epoch_version`].
 
 use super::bus::MessageFlags;
-use super::marks::{Mark, Step};
+use super::marks::{Mark, MarkKind};
 use super::node::{NodeId, NodeKey};
 use super::slots::SlotSet;
 use super::{Cluster, Decision, Offer};
@@ -188,7 +188,7 @@ impl Cluster {
         self.imported.remove(&slot);
         self.moves.ledger.forget_slot(slot);
         self.nodes.slots.migrating.insert(slot, to);
-        self.mark(slot, Step::Migrating, to);
+        self.mark(slot, MarkKind::Migrating, to);
         if !self.advertises(slot) {
             // We have just got this slot, and our packets so far denied it. Redis 7.0 remembers that even after it has
             // imported the slot, and would give it to any claimant: claim it before it moves on.
@@ -211,7 +211,7 @@ impl Cluster {
         }
         self.moves.ledger.forget_slot(slot);
         self.nodes.slots.importing.insert(slot, from);
-        self.mark(slot, Step::Importing, from);
+        self.mark(slot, MarkKind::Importing, from);
         self.save_lazily(now)
     }
 
@@ -251,7 +251,7 @@ impl Cluster {
             self.nodes.slots.migrating.remove(&slot);
         }
         // A source keeps its mark when the slot goes, and a target when it comes.
-        let is_migrating = |mark: &Mark| mark.step == Step::Migrating;
+        let is_migrating = |mark: &Mark| mark.step == MarkKind::Migrating;
         if !self.is_open(slot)
             && self.moves.ledger.mark_of(slot).map(is_migrating) == Some(new == me)
         {
@@ -281,7 +281,7 @@ impl Cluster {
         let source = (new == me).then(|| self.nodes.slots.importing.remove(&slot).or(outbid));
         if let Some(source) = source.flatten() {
             self.note_import(now, slot, source);
-            self.mark(slot, Step::Imported, source);
+            self.mark(slot, MarkKind::Imported, source);
             if self.bump_epoch() {
                 self.log(
                     LogLevel::Warning,

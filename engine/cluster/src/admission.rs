@@ -33,7 +33,7 @@ use reprise_base::{ConnId, Now};
 
 /// How far the check of a link has come.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum AdmissionStage {
     /// No challenge was sent.
     #[default]
     Unchecked,
@@ -47,14 +47,14 @@ pub(super) enum Standing {
     Proven(NodeId),
 }
 
-impl Standing {
+impl AdmissionStage {
     pub fn is_admitted(self) -> bool {
-        matches!(self, Standing::Known(_) | Standing::Proven(_))
+        matches!(self, AdmissionStage::Known(_) | AdmissionStage::Proven(_))
     }
 
     /// Whether the exchange of challenges and proofs has begun, and has not ended.
     pub fn is_pending(self) -> bool {
-        !self.is_admitted() && self != Standing::Unchecked
+        !self.is_admitted() && self != AdmissionStage::Unchecked
     }
 }
 
@@ -100,7 +100,7 @@ impl Cluster {
         }
         let old = core::mem::replace(&mut self.admission.keys, keys);
         let keeps_all = (old.iter().flatten()).all(|key| self.admission.keys().contains(key));
-        let stays = |standing| keeps_all && matches!(standing, Standing::Proven(_));
+        let stays = |standing| keeps_all && matches!(standing, AdmissionStage::Proven(_));
         let links = self.links.iter();
         let outdated = links.filter(|(_, link)| link.open && !stays(link.standing));
         let outdated: Vec<ConnId> = outdated.map(|(conn, _)| *conn).collect();
@@ -127,7 +127,7 @@ impl Cluster {
         let challenge = self.admission.challenge();
         let node = self.node_of(conn);
         let meets = node.is_some_and(|node| node.flags.any(Flags::MEET));
-        let standing = Standing::Challenging { challenge, meets };
+        let standing = AdmissionStage::Challenging { challenge, meets };
         self.advance_check(conn, standing, Some(Extension::Challenge(challenge)));
     }
 
@@ -139,18 +139,18 @@ impl Cluster {
         let (header, inbound) = (&packet.header, link.inbound);
         let (challenge, proofs) = credentials(&packet.body);
         let is_proven = match (link.standing, challenge) {
-            (Standing::Known(id) | Standing::Proven(id), _) => {
+            (AdmissionStage::Known(id) | AdmissionStage::Proven(id), _) => {
                 if id != header.sender {
                     self.close(conn);
                 }
                 return id == header.sender;
             }
-            (Standing::Unchecked, _) if !self.has_password() => return true,
-            (Standing::Unchecked, Some(connector)) if inbound => {
+            (AdmissionStage::Unchecked, _) if !self.has_password() => return true,
+            (AdmissionStage::Unchecked, Some(connector)) if inbound => {
                 self.answer_challenge(conn, connector);
                 return false;
             }
-            (Standing::Challenging { challenge, meets }, Some(acceptor)) => {
+            (AdmissionStage::Challenging { challenge, meets }, Some(acceptor)) => {
                 let challenges = Challenges {
                     connector: challenge,
                     acceptor,
@@ -158,7 +158,7 @@ impl Cluster {
                 self.send_proofs(now, conn, challenges, meets);
                 return false;
             }
-            (Standing::AwaitingProof(challenges), _) => {
+            (AdmissionStage::AwaitingProof(challenges), _) => {
                 self.check_proofs(conn, challenges, header.sender, proofs)
             }
             _ => false,
@@ -174,13 +174,18 @@ impl Cluster {
                 return false;
             }
             self.begin_joining_if_alone(now, conn);
-            self.advance_check(conn, Standing::Known(header.sender), None);
+            self.advance_check(conn, AdmissionStage::Known(header.sender), None);
         }
         self.send_waiting(conn);
         true
     }
 
-    fn advance_check(&mut self, conn: ConnId, to: Standing, next: Option<Extension<'static>>) {
+    fn advance_check(
+        &mut self,
+        conn: ConnId,
+        to: AdmissionStage,
+        next: Option<Extension<'static>>,
+    ) {
         if let Some(link) = self.links.get_mut(&conn) {
             (link.standing, link.credentials) = (to, next);
         }
@@ -197,7 +202,7 @@ impl Cluster {
             connector,
             acceptor,
         };
-        self.advance_check(conn, Standing::AwaitingProof(challenges), None);
+        self.advance_check(conn, AdmissionStage::AwaitingProof(challenges), None);
         let body = Body::Ping {
             kind: Kind::Pong,
             gossip: Vec::new(),
@@ -224,7 +229,11 @@ impl Cluster {
         };
         let keys = self.admission.keys().iter().take(MAX_PROOFS);
         let proofs = Extension::Proofs(keys.map(|key| statement.prove(key)).collect());
-        self.advance_check(conn, Standing::AwaitingProof(challenges), Some(proofs));
+        self.advance_check(
+            conn,
+            AdmissionStage::AwaitingProof(challenges),
+            Some(proofs),
+        );
         self.greet(now, conn, if meets { Kind::Meet } else { Kind::Ping });
     }
 
@@ -255,7 +264,7 @@ impl Cluster {
             verifier: prover.as_str(),
         };
         let answer = by_connector.then(|| Extension::Proofs(vec![ours.prove(key)]));
-        self.advance_check(conn, Standing::Proven(prover), answer);
+        self.advance_check(conn, AdmissionStage::Proven(prover), answer);
         true
     }
 
@@ -302,9 +311,9 @@ impl Cluster {
             let ours = node.link.and_then(|conn| self.links.get(&conn));
             match ours.map(|link| link.standing) {
                 // The member can prove itself, so this is another process. Its links end if its password changes.
-                Some(Standing::Proven(_)) => false,
+                Some(AdmissionStage::Proven(_)) => false,
                 // It has answered at its own address without a proof. Behind NAT it connects from another.
-                Some(Standing::Known(_)) => announces(node),
+                Some(AdmissionStage::Known(_)) => announces(node),
                 _ => announces(node) && node.ip == link.peer,
             }
         };
@@ -340,7 +349,7 @@ impl Cluster {
         self.links.get(&conn).is_some_and(|link| {
             !self.has_password()
                 || !link.inbound
-                || matches!(link.standing, Standing::Proven(_))
+                || matches!(link.standing, AdmissionStage::Proven(_))
                 || self.is_trusted(&link.peer)
         })
     }
@@ -349,7 +358,8 @@ impl Cluster {
     /// a proof, and the handshake adds or moves it.
     pub(super) fn accepts_address(&mut self, now: Now, conn: ConnId, entry: &Gossip<'_>) -> bool {
         let link = self.links.get(&conn);
-        let is_vouched = link.is_some_and(|link| matches!(link.standing, Standing::Proven(_)));
+        let is_vouched =
+            link.is_some_and(|link| matches!(link.standing, AdmissionStage::Proven(_)));
         if !self.has_password() || is_vouched || self.is_trusted(entry.ip) {
             return true;
         }

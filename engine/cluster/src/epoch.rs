@@ -5,7 +5,7 @@
 //! may pick the same, and one of them must pick again.
 
 use super::bus::{Kind, MessageFlags};
-use super::marks::Step;
+use super::marks::MarkKind;
 use super::node::{Flags, NodeKey};
 use super::slots::{Bitmap, SlotSet};
 use super::{Cluster, Decision};
@@ -260,7 +260,7 @@ impl Cluster {
             return false;
         };
         let mark = self.moves.ledger.mark_of(slot);
-        let is_complete = mark.is_some_and(|mark| mark.step == Step::Imported);
+        let is_complete = mark.is_some_and(|mark| mark.step == MarkKind::Imported);
         table.importing.contains_key(&slot)
             && !self.are_of_one_shard(self.nodes.my_key(), claimant)
             && (is_complete || self.are_of_one_shard(owner, claimant))

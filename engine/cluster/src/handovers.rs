@@ -12,7 +12,7 @@
 //! In nodes.conf such a slot is the new owner's, and marked as migrating to it. It must not be ours there: we may have
 //! taken a higher epoch than the new owner's since, and after a restart our claim would make it delete the keys.
 
-use super::marks::Step;
+use super::marks::MarkKind;
 use super::node::{Flags, NodeKey};
 use super::nodes::Nodes;
 use super::slots::{Bitmap, SlotSet, bit};
@@ -165,7 +165,7 @@ impl Cluster {
             self.nodes.slots.importing.remove(&slot);
             self.nodes.assign(slot, Some(me));
             self.note_import(now, slot, giver);
-            self.mark(slot, Step::Imported, giver);
+            self.mark(slot, MarkKind::Imported, giver);
         }
         self.bump_epoch();
         self.todo.update_state = true;

@@ -14,7 +14,7 @@
 //! In the journal it is the command `REPLCONF GETACK * SLOTS ledger`, of which Redis and Valkey read no more than
 //! `GETACK`. In a snapshot it is the aux field [`reprise_base::rdb::LEDGER_AUX`].
 
-use super::marks::{Mark, Step};
+use super::marks::{Mark, MarkKind};
 use super::node::NodeId;
 use super::series;
 use super::slots::SlotSet;
@@ -45,10 +45,10 @@ const STAGES: [(Stage, &str); 4] = [
     (Stage::Dropped, "dropped"),
 ];
 
-const STEPS: [(Step, &str); 3] = [
-    (Step::Migrating, "going-to"),
-    (Step::Importing, "coming-from"),
-    (Step::Imported, "came-from"),
+const STEPS: [(MarkKind, &str); 3] = [
+    (MarkKind::Migrating, "going-to"),
+    (MarkKind::Importing, "coming-from"),
+    (MarkKind::Imported, "came-from"),
 ];
 
 /// One migration, and perhaps earlier ones of its series.
@@ -194,7 +194,7 @@ impl Ledger {
     }
 
     /// Replaces the mark of a slot.
-    pub fn mark(&mut self, slot: u16, step: Step, peer: NodeId) {
+    pub fn mark(&mut self, slot: u16, step: MarkKind, peer: NodeId) {
         self.unmark(slot);
         match (self.marks.iter_mut()).find(|mark| (mark.step, mark.peer) == (step, peer)) {
             Some(mark) => mark.slots.extend([slot]),
@@ -381,17 +381,17 @@ mod tests {
     fn a_slot_has_its_latest_mark_until_it_moves_as_a_whole() {
         let (mut ledger, mut loaded) = (Ledger::default(), Ledger::default());
         let whole = record(b'a', Stage::Importing, "3");
-        (1..5).for_each(|slot| ledger.mark(slot, Step::Importing, whole.peer));
-        ledger.mark(1, Step::Imported, whole.peer);
-        ledger.mark(9, Step::Migrating, whole.peer);
+        (1..5).for_each(|slot| ledger.mark(slot, MarkKind::Importing, whole.peer));
+        ledger.mark(1, MarkKind::Imported, whole.peer);
+        ledger.mark(9, MarkKind::Migrating, whole.peer);
         ledger.unmark(4);
         ledger.add(whole);
         assert!(loaded.load(ledger.take_change().unwrap().as_bytes()));
         let steps = [1, 2, 3, 4, 9].map(|slot| loaded.mark_of(slot).map(|mark| mark.step));
-        let (imported, importing) = (Some(Step::Imported), Some(Step::Importing));
+        let (imported, importing) = (Some(MarkKind::Imported), Some(MarkKind::Importing));
         assert_eq!(
             steps,
-            [imported, importing, None, None, Some(Step::Migrating)]
+            [imported, importing, None, None, Some(MarkKind::Migrating)]
         );
         assert_eq!(loaded.records(), ledger.records());
     }

@@ -2,7 +2,7 @@
 //!
 //! Two nodes have two links: each opens one to send its pings, and answers pings on the other.
 
-use super::admission::Standing;
+use super::admission::AdmissionStage;
 use super::bus::{self, Extension, FrameError, Kind};
 use super::node::NodeKey;
 use super::{Action, Cluster};
@@ -36,7 +36,7 @@ pub struct Link {
     /// Whether a valid packet of `node` has arrived. Until then our own link may end at another node that has its address.
     pub(super) has_answered: bool,
     /// How far the check of the password has come.
-    pub(super) standing: Standing,
+    pub(super) standing: AdmissionStage,
     /// The challenge or the proofs that our next PING, PONG or MEET carries.
     pub(super) credentials: Option<Extension<'static>>,
     received: Vec<u8>,
@@ -69,7 +69,7 @@ impl Link {
             told_shard: false,
             unsent: 0,
             has_answered: false,
-            standing: Standing::Unchecked,
+            standing: AdmissionStage::Unchecked,
             credentials: None,
             received: Vec::new(),
             waiting: Vec::new(),

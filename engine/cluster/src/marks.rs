@@ -13,7 +13,7 @@ use reprise_base::{LogLevel, Now};
 
 /// What an operator has last said about a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum MarkKind {
     /// Its keys go to the peer.
     Migrating,
     /// Its keys come from the peer.
@@ -26,7 +26,7 @@ pub enum Step {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mark {
     /// How far they have got.
-    pub step: Step,
+    pub step: MarkKind,
     /// The primary on the other side at that time.
     pub peer: NodeId,
     /// A slot is in one mark at most.
@@ -35,8 +35,8 @@ pub struct Mark {
 
 impl Cluster {
     /// Marks a slot.
-    pub(super) fn mark(&mut self, slot: u16, step: Step, peer: NodeKey) {
-        if step == Step::Imported {
+    pub(super) fn mark(&mut self, slot: u16, step: MarkKind, peer: NodeKey) {
+        if step == MarkKind::Imported {
             self.completed_imports.insert(slot);
         }
         if let Some(peer) = self.nodes.get(peer) {
@@ -75,7 +75,7 @@ impl Cluster {
 
     fn reopen_migrating_among(&mut self, now: Now, slots: &SlotSet) {
         let mut marks = self.moves.ledger.marks().to_vec();
-        marks.retain(|mark| mark.step == Step::Migrating);
+        marks.retain(|mark| mark.step == MarkKind::Migrating);
         (marks.iter_mut()).for_each(|mark| mark.slots.intersect(slots));
         self.reopen(now, marks);
     }
@@ -91,11 +91,11 @@ impl Cluster {
                 let is_mine = self.nodes.me().slots.contains(slot);
                 let table = &mut self.nodes.slots;
                 let earlier = match (step, is_mine) {
-                    (Step::Migrating, true) => {
+                    (MarkKind::Migrating, true) => {
                         self.imported.remove(&slot);
                         table.migrating.insert(slot, peer)
                     }
-                    (Step::Migrating, false) => continue,
+                    (MarkKind::Migrating, false) => continue,
                     (_, false) => table.importing.insert(slot, peer),
                     (_, true) => {
                         self.note_import(now, slot, peer);
@@ -105,7 +105,7 @@ impl Cluster {
                 open.extend(earlier.is_none().then_some(slot));
             }
             if !open.is_empty() {
-                let side = if step == Step::Migrating {
+                let side = if step == MarkKind::Migrating {
                     "to"
                 } else {
                     "from"
@@ -131,16 +131,17 @@ impl Cluster {
         self.complete_imports(now, leads_group);
         // (Slots are also opened by a nodes.conf, and for keys that were loaded.)
         let table = &self.nodes.slots;
-        let migrating = (table.migrating.iter()).map(|(slot, to)| (*slot, Step::Migrating, *to));
+        let migrating =
+            (table.migrating.iter()).map(|(slot, to)| (*slot, MarkKind::Migrating, *to));
         let importing =
-            (table.importing.iter()).map(|(slot, from)| (*slot, Step::Importing, *from));
+            (table.importing.iter()).map(|(slot, from)| (*slot, MarkKind::Importing, *from));
         let open = migrating.chain(importing);
         let unmarked = open.filter(|(slot, ..)| self.moves.ledger.mark_of(*slot).is_none());
         for (slot, step, peer) in unmarked.collect::<Vec<_>>() {
             self.mark(slot, step, peer);
         }
         let is_old = |mark: &Mark| {
-            mark.step == Step::Imported || !mark.slots.iter().all(|slot| self.is_open(slot))
+            mark.step == MarkKind::Imported || !mark.slots.iter().all(|slot| self.is_open(slot))
         };
         self.moves.ledger.marks().iter().any(is_old)
     }
@@ -148,15 +149,15 @@ impl Cluster {
     /// Forgets the marks of moves that have ended. An import that could not be completed is an operator's business again.
     pub fn forget_old_marks(&mut self) {
         for Mark { step, peer, slots } in self.moves.ledger.marks().to_vec() {
-            let may_be_claimed = step == Step::Imported && !self.hears_shard_of(peer);
+            let may_be_claimed = step == MarkKind::Imported && !self.hears_shard_of(peer);
             for slot in slots.iter() {
                 if may_be_claimed && self.nodes.me().slots.contains(slot) {
                     continue;
                 }
                 if !self.is_open(slot) {
                     self.moves.ledger.unmark(slot);
-                } else if step == Step::Imported {
-                    self.moves.ledger.mark(slot, Step::Importing, peer);
+                } else if step == MarkKind::Imported {
+                    self.moves.ledger.mark(slot, MarkKind::Importing, peer);
                 }
             }
         }
@@ -203,7 +204,7 @@ impl Cluster {
                 Some(owner) if is_predecessor(owner) => true,
                 // (It has claimed the slot, and has stepped down since.)
                 None if is_predecessor(table.importing[slot]) => true,
-                owner => mark.step == Step::Imported && owner.is_none_or(is_given_up),
+                owner => mark.step == MarkKind::Imported && owner.is_none_or(is_given_up),
             }
         };
         let slots: SlotSet = table
@@ -220,7 +221,7 @@ impl Cluster {
             let peer = self.moves.ledger.mark_of(slot).map(|mark| mark.peer);
             if let Some(source) = peer.and_then(|id| self.nodes.find(&id)) {
                 self.note_import(now, slot, source);
-                self.mark(slot, Step::Imported, source);
+                self.mark(slot, MarkKind::Imported, source);
             }
         }
         self.log(
@@ -236,7 +237,7 @@ impl Cluster {
     pub(super) fn may_have_imported_from(&self, slot: u16, node: NodeKey, is_first: bool) -> bool {
         let mark = self.moves.ledger.mark_of(slot);
         let source = mark
-            .filter(|mark| mark.step != Step::Migrating && !self.is_replaying_ledger())
+            .filter(|mark| mark.step != MarkKind::Migrating && !self.is_replaying_ledger())
             .and_then(|mark| self.node_named(mark.peer));
         let shards = source.map(|source| source.shard.zip(self.nodes.node(node).shard));
         shards.is_some_and(|known| is_first || known.is_none_or(|(one, other)| one == other))
@@ -267,7 +268,7 @@ impl Cluster {
 
     fn is_imported(&self, slot: u16) -> bool {
         match self.moves.ledger.mark_of(slot) {
-            Some(mark) => mark.step != Step::Migrating,
+            Some(mark) => mark.step != MarkKind::Migrating,
             None => self.imported.contains_key(&slot),
         }
     }

@@ -41,7 +41,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::face::{DiskRequest, FileId, Now};
 use reprise_base::journal::Journal;
-use steps::{Purpose, Step, manifest_steps};
+use steps::{AofStep, Purpose, manifest_steps};
 
 /// Which part of the append-only file a disk answer belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -163,7 +163,7 @@ pub(super) struct Aof {
     /// increment begins with this one if the journal knows of none.
     pub inherited_db: Option<u32>,
     appender: Option<Appender>,
-    chain: Option<(Purpose, Chain<Step>)>,
+    chain: Option<(Purpose, Chain<AofStep>)>,
     /// A chain whose directory sync failed and must be retried.
     retry: Option<(u64, Purpose)>,
     rewrite: Option<Rewrite>,
@@ -604,16 +604,16 @@ impl Aof {
     // ---- helpers
 
     /// The steps that must precede any change in the directory: create it, and lock the append-only file.
-    fn dir_steps(&self, settings: &Settings) -> Vec<(Step, DiskRequest)> {
+    fn dir_steps(&self, settings: &Settings) -> Vec<(AofStep, DiskRequest)> {
         let mut steps = Vec::new();
         if !self.dir_made {
             let path = settings.append_dirname.clone();
-            steps.push((Step::MakeDir, DiskRequest::MakeDir { path }));
+            steps.push((AofStep::MakeDir, DiskRequest::MakeDir { path }));
             let path = ".".to_string();
-            steps.push((Step::MakeDir, DiskRequest::SyncDir { path }));
+            steps.push((AofStep::MakeDir, DiskRequest::SyncDir { path }));
         }
         if !self.locked {
-            steps.push((Step::Lock, lock::lock_aof(settings)));
+            steps.push((AofStep::Lock, lock::lock_aof(settings)));
         }
         steps
     }

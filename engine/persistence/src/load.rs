@@ -235,7 +235,7 @@ enum Form {
 }
 
 /// Result of one parser step.
-enum Found {
+enum ParseOutcome {
     Item(LoadItem),
     /// No item; call again.
     Nothing,

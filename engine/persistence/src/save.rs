@@ -30,7 +30,7 @@ pub(super) enum Wait {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum SaveOperation {
     Lock,
     LockLog,
     Mark,
@@ -80,7 +80,7 @@ struct Running {
     started_ms: u64,
     changes: u64,
     stream: Option<Stream>,
-    chain: Option<Chain<Step>>,
+    chain: Option<Chain<SaveOperation>>,
     target: String,
     fingerprint: Fingerprint,
     /// The number of the first base that has all of its data.
@@ -250,7 +250,10 @@ impl Save {
                 true => file::SNAPSHOT_LOCK,
                 false => file::OTHER_SNAPSHOT_LOCK,
             };
-            steps.push((Step::Lock, lock::lock_snapshot(lock, &running.target, 0)));
+            steps.push((
+                SaveOperation::Lock,
+                lock::lock_snapshot(lock, &running.target, 0),
+            ));
             running.is_new = aof.order.add_snapshot(running.id());
         }
         if !self.is_unmarked && aof.may_exist() {
@@ -260,17 +263,17 @@ impl Save {
             };
             let marker = aof.order.mark(running.id(), running.seq, extent);
             let dir = || settings.append_dirname.clone();
-            steps.push((Step::Mark, DiskRequest::MakeDir { path: dir() }));
+            steps.push((SaveOperation::Mark, DiskRequest::MakeDir { path: dir() }));
             // (A marker beside another server's append-only file would make it load our snapshot.)
-            steps.extend((!aof.locked).then(|| (Step::LockLog, lock::lock_aof(settings))));
+            steps.extend((!aof.locked).then(|| (SaveOperation::LockLog, lock::lock_aof(settings))));
             let create = marker.create(file::SNAPSHOT_MARKER, settings);
-            steps.extend(create.map(|request| (Step::Mark, request)));
-            steps.push((Step::Mark, DiskRequest::SyncDir { path: dir() }));
+            steps.extend(create.map(|request| (SaveOperation::Mark, request)));
+            steps.push((SaveOperation::Mark, DiskRequest::SyncDir { path: dir() }));
         }
         let from = running.complete.take().unwrap_or_default();
         let (to, path) = (running.target.clone(), ".".to_string());
-        steps.push((Step::Rename, DiskRequest::Rename { from, to }));
-        steps.push((Step::SyncDir, DiskRequest::SyncDir { path }));
+        steps.push((SaveOperation::Rename, DiskRequest::Rename { from, to }));
+        steps.push((SaveOperation::SyncDir, DiskRequest::SyncDir { path }));
         running.chain = Some(Chain::start(steps, Ticket::Save(Wait::Chain), outbox));
     }
 
@@ -333,8 +336,10 @@ impl Save {
             (Wait::Chain, _, Some(chain)) => {
                 // Where no lock can be made, the save goes on without one.
                 let result = result.or_else(|error| {
-                    match matches!(chain.current(), Some(Step::Lock | Step::LockLog))
-                        && error.kind != DiskErrorKind::Locked
+                    match matches!(
+                        chain.current(),
+                        Some(SaveOperation::Lock | SaveOperation::LockLog)
+                    ) && error.kind != DiskErrorKind::Locked
                     {
                         true => Ok(DiskReply::Done),
                         false => Err(error),
@@ -347,7 +352,7 @@ impl Save {
                         self.succeed(now, outbox);
                     }
                     Progress::Failed(step, error) => {
-                        if running.is_new && step != Step::SyncDir {
+                        if running.is_new && step != SaveOperation::SyncDir {
                             order.on_not_saved(running.id(), settings, outbox);
                         }
                         let (temp, target, dir) = (
@@ -357,17 +362,17 @@ impl Save {
                         );
                         let why = &error.message;
                         outbox.warn(match step {
-                        Step::Lock => lock::snapshot_refusal(target, settings, why),
-                        Step::LockLog => lock::refusal(settings, why),
-                        Step::Mark => format!(
+                        SaveOperation::Lock => lock::snapshot_refusal(target, settings, why),
+                        SaveOperation::LockLog => lock::refusal(settings, why),
+                        SaveOperation::Mark => format!(
                             "Error recording in {} that {target} is saved: {why}",
                             settings.append_dirname
                         ),
-                        Step::Rename => format!(
+                        SaveOperation::Rename => format!(
                             "Error moving temp DB file {temp} on the final destination {target} (in server root \
                              dir {dir}): {why}"
                         ),
-                        Step::SyncDir => format!("Write error saving DB on disk(fsyncFileDir): {why}"),
+                        SaveOperation::SyncDir => format!("Write error saving DB on disk(fsyncFileDir): {why}"),
                     });
                         outbox.remove(temp);
                         self.fail(now, outbox);

@@ -131,7 +131,7 @@ enum State {
     Connect,
     Connecting,
     /// The replies that we wait for, in order.
-    Handshake(VecDeque<Step>),
+    Handshake(VecDeque<HandshakeRequest>),
     /// The connection for the snapshot is being opened.
     Channel,
     /// Waiting for the snapshot's header line.
@@ -154,7 +154,7 @@ enum State {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum HandshakeRequest {
     Ping,
     Auth,
     Port,
@@ -439,7 +439,7 @@ impl Following {
         match &self.state {
             State::Connect if may_retry && now_us >= self.attempt_us + pause_us => self.connect(cx),
             // It may have to end another snapshot first.
-            State::Handshake(steps) if steps.front() == Some(&Step::Psync) => {}
+            State::Handshake(steps) if steps.front() == Some(&HandshakeRequest::Psync) => {}
             State::Connected { .. } if self.received.is_waiting() => {}
             State::Connecting | State::Handshake(_) | State::Connected { .. } if is_silent => {
                 self.time_out(cx);
@@ -479,7 +479,7 @@ impl Following {
         }
         cx.out
             .notice("Non blocking connect for SYNC fired the event.");
-        self.state = State::Handshake([Step::Ping].into());
+        self.state = State::Handshake([HandshakeRequest::Ping].into());
         self.send(cx, &[b"PING"]);
     }
 
@@ -736,8 +736,8 @@ impl Following {
         match &mut self.state {
             State::Handshake(steps) => match steps.front().copied() {
                 // A primary sends empty lines while it prepares its answer.
-                Some(Step::Psync) if line.is_empty() => {}
-                Some(Step::Psync) => self.handle_psync_reply(cx, serving, line),
+                Some(HandshakeRequest::Psync) if line.is_empty() => {}
+                Some(HandshakeRequest::Psync) => self.handle_psync_reply(cx, serving, line),
                 Some(step) => {
                     steps.pop_front();
                     self.handle_reply(cx, step, line);

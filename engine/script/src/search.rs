@@ -263,7 +263,7 @@ unsafe extern "C-unwind" fn gsub(state: *mut ffi::lua_State) -> c_int {
             let matched = matcher.at(at).unwrap_or_else(|why| raise(state, why));
             if let Some(end) = matched {
                 done += 1;
-                let found = Found {
+                let found = GsubMatch {
                     text,
                     captures: matcher.captures(),
                     whole: (at, end),
@@ -292,13 +292,13 @@ unsafe extern "C-unwind" fn gsub(state: *mut ffi::lua_State) -> c_int {
 }
 
 /// A match of `gsub`.
-struct Found<'a> {
+struct GsubMatch<'a> {
     text: &'a [u8],
     captures: &'a [Capture],
     whole: (usize, usize),
 }
 
-impl Found<'_> {
+impl GsubMatch<'_> {
     unsafe fn push(&self, state: *mut ffi::lua_State, number: usize) {
         // SAFETY: the caller guarantees it.
         unsafe { push_capture(state, self.text, self.captures, number, self.whole) };

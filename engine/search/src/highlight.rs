@@ -46,7 +46,7 @@ struct Summary {
 }
 
 /// A word of a text.
-struct Place {
+struct WordSpan {
     span: Range<usize>,
     is_match: bool,
 }
@@ -106,7 +106,7 @@ impl Highlighting {
         let mut places = Vec::new();
         for token in tokens(&text) {
             let (span, is_match) = (token.span, is_match(&token.word));
-            places.extend((is_match || summary.is_some()).then_some(Place { span, is_match }));
+            places.extend((is_match || summary.is_some()).then_some(WordSpan { span, is_match }));
             pace.spend_on(WORD, &token.word).await;
         }
         let mut writer = Writer {
@@ -191,7 +191,12 @@ impl Summary {
     }
 
     /// The passages with the most different matches, in the order of the text, as ranges of `places`.
-    async fn passages(&self, text: &[u8], places: &[Place], pace: &mut Pace) -> Vec<Range<usize>> {
+    async fn passages(
+        &self,
+        text: &[u8],
+        places: &[WordSpan],
+        pace: &mut Pace,
+    ) -> Vec<Range<usize>> {
         let mut all: Vec<Cluster> = Vec::new();
         let mut seen = BTreeSet::new();
         for (at, place) in places.iter().enumerate() {
@@ -265,7 +270,7 @@ impl Writer<'_> {
     async fn write(
         &mut self,
         mut span: Range<usize>,
-        places: &[Place],
+        places: &[WordSpan],
         pace: &mut Pace,
     ) -> Outcome {
         for place in places {

@@ -1,7 +1,7 @@
 //! Whether an instance is down: in our opinion (SDOWN), and in that of enough sentinels (ODOWN).
 
 use super::Sentinel;
-use super::failover::{Mode, Step};
+use super::failover::{FailoverStage, Mode};
 use super::group::GroupId;
 use super::instance::{InstanceId, Kind};
 use super::links::{Channel, Question};
@@ -128,7 +128,7 @@ impl Sentinel {
         };
         // Our own vote is saved before we ask for others.
         let election = (group.failover.as_ref())
-            .filter(|f| f.step == Step::WaitStart && self.saves.is_tried(f.version));
+            .filter(|f| f.step == FailoverStage::WaitStart && self.saves.is_tried(f.version));
         let asks = primary.down || election.is_some_and(|f| f.mode == Mode::Coordinated);
         let (epoch, candidate) = match election {
             Some(failover) => (failover.epoch, self.my_id.clone()),
@@ -198,7 +198,7 @@ impl Sentinel {
             self.log(LogLevel::Notice, text);
         }
         let votes = (self.groups.get(&group)).and_then(|group| group.failover.as_ref());
-        if self.tilt.is_none() && votes.is_some_and(|f| f.step == Step::WaitStart) {
+        if self.tilt.is_none() && votes.is_some_and(|f| f.step == FailoverStage::WaitStart) {
             self.advance_failover(group);
         }
     }

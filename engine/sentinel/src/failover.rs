@@ -41,7 +41,7 @@ pub enum Order {
 
 /// The step of a failover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Step {
+pub enum FailoverStage {
     /// Waiting for votes.
     WaitStart,
     /// Choosing a replica.
@@ -56,16 +56,16 @@ pub enum Step {
     UpdateConfig,
 }
 
-impl Step {
+impl FailoverStage {
     /// Its name in `failover-state`.
     pub fn name(self) -> &'static str {
         match self {
-            Step::WaitStart => "wait_start",
-            Step::SelectReplica => "select_slave",
-            Step::Promote => "send_slaveof_noone",
-            Step::WaitPromotion => "wait_promotion",
-            Step::ReconfigureReplicas => "reconf_slaves",
-            Step::UpdateConfig => "update_config",
+            FailoverStage::WaitStart => "wait_start",
+            FailoverStage::SelectReplica => "select_slave",
+            FailoverStage::Promote => "send_slaveof_noone",
+            FailoverStage::WaitPromotion => "wait_promotion",
+            FailoverStage::ReconfigureReplicas => "reconf_slaves",
+            FailoverStage::UpdateConfig => "update_config",
         }
     }
 }
@@ -84,7 +84,7 @@ pub struct Failover {
     /// When the primary last refused to hand over.
     pub refused_ms: Option<u64>,
     /// The current step.
-    pub step: Step,
+    pub step: FailoverStage,
     /// When that began.
     pub since_ms: u64,
     /// When the election began.
@@ -97,7 +97,7 @@ impl Failover {
     /// The new primary, once it is one.
     pub fn new_primary(&self) -> Option<InstanceId> {
         self.promoted
-            .filter(|_| self.step >= Step::ReconfigureReplicas)
+            .filter(|_| self.step >= FailoverStage::ReconfigureReplicas)
     }
 }
 
@@ -147,7 +147,7 @@ impl Sentinel {
                 mode,
                 by_handover,
                 refused_ms: None,
-                step: Step::WaitStart,
+                step: FailoverStage::WaitStart,
                 since_ms: now_ms,
                 started_ms,
                 promoted: None,
@@ -179,7 +179,7 @@ impl Sentinel {
             .get(&id)
             .and_then(|group| group.failover.as_ref());
         let can_begin = |f: &Failover| f.version > before && self.saves.is_tried(f.version);
-        if failover.is_some_and(|f| f.step == Step::WaitStart && can_begin(f)) {
+        if failover.is_some_and(|f| f.step == FailoverStage::WaitStart && can_begin(f)) {
             self.ask_others(id, true);
         }
     }
@@ -215,7 +215,7 @@ impl Sentinel {
         while let Some(before) = failover(self) {
             self.run_step(id, &before);
             let is_waiting = failover(self).is_none_or(|after| after.step == before.step);
-            if is_waiting || before.step >= Step::Promote || self.crashed {
+            if is_waiting || before.step >= FailoverStage::Promote || self.crashed {
                 return;
             }
         }
@@ -223,19 +223,21 @@ impl Sentinel {
 
     fn run_step(&mut self, id: GroupId, failover: &Failover) {
         match failover.step {
-            Step::Promote | Step::WaitPromotion if self.handover_lost_primary(id, failover) => {
+            FailoverStage::Promote | FailoverStage::WaitPromotion
+                if self.handover_lost_primary(id, failover) =>
+            {
                 self.promote_without_handover(id);
             }
-            Step::WaitStart => self.wait_for_votes(id, failover),
+            FailoverStage::WaitStart => self.wait_for_votes(id, failover),
             // A replica that does not answer is waited for as long as for a ping.
-            Step::SelectReplica
+            FailoverStage::SelectReplica
                 if self.awaits_replicas(id)
                     && self.elapsed(failover.since_ms) < self.periods.ping => {}
-            Step::SelectReplica => self.choose_replica(id),
-            Step::Promote => self.promote(id, failover),
-            Step::WaitPromotion => self.give_up_after_timeout(id, failover),
-            Step::ReconfigureReplicas => self.reconfigure_replicas(id, failover),
-            Step::UpdateConfig => {
+            FailoverStage::SelectReplica => self.choose_replica(id),
+            FailoverStage::Promote => self.promote(id, failover),
+            FailoverStage::WaitPromotion => self.give_up_after_timeout(id, failover),
+            FailoverStage::ReconfigureReplicas => self.reconfigure_replicas(id, failover),
+            FailoverStage::UpdateConfig => {
                 let new = failover.promoted.and_then(|id| self.instances.get(&id));
                 if let Some(address) = new.map(|new| new.address.clone()) {
                     self.switch_primary(id, address);
@@ -244,7 +246,7 @@ impl Sentinel {
         }
     }
 
-    pub(super) fn enter_step(&mut self, id: GroupId, step: Step) {
+    pub(super) fn enter_step(&mut self, id: GroupId, step: FailoverStage) {
         let now_ms = self.now_ms;
         let group = self.groups.get_mut(&id);
         if let Some(failover) = group.and_then(|group| group.failover.as_mut()) {
@@ -264,7 +266,7 @@ impl Sentinel {
             if self.simulated.after_election {
                 return self.crash();
             }
-            self.enter_step(id, Step::SelectReplica);
+            self.enter_step(id, FailoverStage::SelectReplica);
             let kind = "+failover-state-select-slave";
             return self.event(LogLevel::Warning, kind, Some(primary), "");
         }
@@ -286,7 +288,7 @@ impl Sentinel {
         if let Some(failover) = group.and_then(|group| group.failover.as_mut()) {
             failover.promoted = Some(replica);
         }
-        self.enter_step(id, Step::Promote);
+        self.enter_step(id, FailoverStage::Promote);
         let kind = "+failover-state-send-slaveof-noone";
         self.event(LogLevel::Notice, kind, Some(replica), "");
     }
@@ -304,7 +306,7 @@ impl Sentinel {
         }
         let kind = "+failover-state-wait-promotion";
         self.event(LogLevel::Notice, kind, Some(replica), "");
-        self.enter_step(id, Step::WaitPromotion);
+        self.enter_step(id, FailoverStage::WaitPromotion);
         if let Some(now) = self.groups.get_mut(&id).and_then(|g| g.failover.as_mut())
             && now.by_handover
         {

@@ -1,7 +1,7 @@
 //! A failover in which the primary takes part: it pauses writes until the chosen replica has all of them, and then the
 //! two swap roles (`FAILOVER TO`).
 
-use super::failover::{Failover, Mode, Step};
+use super::failover::{Failover, FailoverStage, Mode};
 use super::group::GroupId;
 use super::instance::{Instance, InstanceId};
 use super::links::Question;
@@ -54,12 +54,13 @@ impl Sentinel {
             self.ask(primary, Question::Nothing, &[b"CLIENT", b"UNPAUSE"]);
         }
         let failover = self.groups.get_mut(&id).and_then(|g| g.failover.as_mut());
-        let Some(failover) = failover.filter(|f| f.by_handover && f.step == Step::WaitPromotion)
+        let Some(failover) =
+            failover.filter(|f| f.by_handover && f.step == FailoverStage::WaitPromotion)
         else {
             return;
         };
         // The replica may be about to come online.
-        failover.step = Step::Promote;
+        failover.step = FailoverStage::Promote;
         if failover.refused_ms.replace(self.now_ms).is_none() {
             let text = format!(
                 "The primary does not hand over ({}). It needs a replica that is online, and must allow FAILOVER, \
@@ -80,7 +81,7 @@ impl Sentinel {
         let failover = group
             .filter(|group| group.primary == id)
             .and_then(|group| group.failover.as_ref());
-        failover.is_some_and(|f| f.by_handover && f.step == Step::WaitPromotion)
+        failover.is_some_and(|f| f.by_handover && f.step == FailoverStage::WaitPromotion)
     }
 
     /// Whether a plain `SENTINEL FAILOVER` waits for a primary that is down.
@@ -95,7 +96,7 @@ impl Sentinel {
         if let Some(failover) = self.groups.get_mut(&id).and_then(|g| g.failover.as_mut()) {
             failover.by_handover = false;
         }
-        self.enter_step(id, Step::Promote);
+        self.enter_step(id, FailoverStage::Promote);
     }
 
     /// After a handover: has a server save its new role, and its clients look for the primary.

@@ -5,7 +5,7 @@
 
 use super::Sentinel;
 use super::address::Address;
-use super::failover::{Failover, Step};
+use super::failover::{Failover, FailoverStage};
 use super::group::GroupId;
 use super::instance::{InstanceId, Progress};
 use super::links::Question;
@@ -155,7 +155,7 @@ impl Sentinel {
             self.redirect(*replica, &target, "+slave-reconf-sent-be");
         }
         // The switch closes the connections: these commands must have left before.
-        self.enter_step(id, Step::UpdateConfig);
+        self.enter_step(id, FailoverStage::UpdateConfig);
     }
 
     /// The group has this primary from now on. The old one counts as a replica, and is made one when it returns.

@@ -1,7 +1,7 @@
 //! What follows from a server's INFO: new replicas, changed roles, and servers that must be corrected.
 
 use super::Sentinel;
-use super::failover::Step;
+use super::failover::FailoverStage;
 use super::info::{self, Report};
 use super::instance::{InstanceId, Kind, Progress};
 use alloc::format;
@@ -132,7 +132,7 @@ impl Sentinel {
             .get(&id)
             .and_then(|i| self.groups.get(&i.group));
         let failover = group.and_then(|group| group.failover.as_ref());
-        failover.is_some_and(|f| f.step == Step::WaitPromotion && f.promoted == Some(id))
+        failover.is_some_and(|f| f.step == FailoverStage::WaitPromotion && f.promoted == Some(id))
     }
 
     /// Whether the primary of an instance's group works: then servers may be told to follow it.
@@ -252,7 +252,7 @@ impl Sentinel {
         let Some(failover) = &mut group.failover else {
             return;
         };
-        failover.step = Step::ReconfigureReplicas;
+        failover.step = FailoverStage::ReconfigureReplicas;
         failover.since_ms = now_ms;
         group.config_epoch = failover.epoch;
         let by_handover = failover.by_handover;

@@ -21,7 +21,7 @@ use crate::copy_on_write::make_mut;
 use crate::mover::Mover;
 use crate::siphash::siphash;
 use alloc::rc::Rc;
-use leaf::{Leaf, LeafIter, Place};
+use leaf::{EntryPosition, Leaf, LeafIter};
 use node::{Children, Node, Range};
 use smallvec::SmallVec;
 
@@ -363,7 +363,7 @@ impl HashTable {
                     last = found.range.end().map(|end| (end - 1) >> CURSOR_SHIFT);
                 }
             } else {
-                let mut entries: SmallVec<(u64, Place), { leaf::MAX_ENTRIES }> = leaf
+                let mut entries: SmallVec<(u64, EntryPosition), { leaf::MAX_ENTRIES }> = leaf
                     .iter()
                     .map(|place| (self.hash(leaf.pair(&place).0), place))
                     .filter(|(hash, _)| *hash >= from)

@@ -35,27 +35,27 @@ const SIGN: u32 = 1 << 31;
 
 /// An element and its distance from the query; ordered by distance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Found(u64);
+pub struct NearElement(u64);
 
-impl Found {
+impl NearElement {
     #[inline]
-    pub(crate) fn new(distance: f32, element: u32) -> Found {
+    pub(crate) fn new(distance: f32, element: u32) -> NearElement {
         // With the sign inverted, and the other bits of negative numbers too, the bits are in the order of the numbers.
         let bits = distance.to_bits();
         let ordered = bits ^ ((bits as i32 >> 31) as u32 | SIGN);
-        Found(u64::from(ordered) << 32 | u64::from(element))
+        NearElement(u64::from(ordered) << 32 | u64::from(element))
     }
 
     /// An element whose distance is yet to be set.
     #[inline]
-    pub(crate) fn unmeasured(element: u32) -> Found {
-        Found::new(0.0, element)
+    pub(crate) fn unmeasured(element: u32) -> NearElement {
+        NearElement::new(0.0, element)
     }
 
     /// Replaces the distance.
     #[inline]
     pub fn set_distance(&mut self, distance: f32) {
-        *self = Found::new(distance, self.element());
+        *self = NearElement::new(distance, self.element());
     }
 
     /// The element's number.
@@ -313,18 +313,22 @@ impl Graph {
     }
 
     /// Walks from the entry towards the query, down to the level above `level`.
-    pub(crate) fn approach(&self, level: usize, measure: &impl Fn(&mut [Found])) -> Option<Found> {
+    pub(crate) fn approach(
+        &self,
+        level: usize,
+        measure: &impl Fn(&mut [NearElement]),
+    ) -> Option<NearElement> {
         if self.is_empty() {
             return None;
         }
-        let mut around = vec![Found::unmeasured(self.entry())];
+        let mut around = vec![NearElement::unmeasured(self.entry())];
         measure(&mut around);
         let mut nearest = around[0];
         for level in (level + 1..=self.top_level()).rev() {
             loop {
                 let links = self.links(nearest.element(), level);
                 around.clear();
-                around.extend(links.iter().copied().map(Found::unmeasured));
+                around.extend(links.iter().copied().map(NearElement::unmeasured));
                 measure(&mut around);
                 match around.iter().copied().min() {
                     Some(next) if next < nearest => nearest = next,

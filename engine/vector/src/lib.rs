@@ -25,7 +25,7 @@ use alloc::vec::Vec;
 
 pub use code::{Code, Quantisation};
 pub use filter::Filter;
-pub use graph::{Found, Links};
+pub use graph::{Links, NearElement};
 pub use kernel::encoded;
 pub use metric::Metric;
 pub use paged::Paged;
@@ -296,7 +296,7 @@ impl VectorSet {
     }
 
     /// The elements nearest to a vector of `dim` dimensions, nearest first.
-    pub fn search(&self, vector: &[f32], search: &Search<'_>) -> Vec<Found> {
+    pub fn search(&self, vector: &[f32], search: &Search<'_>) -> Vec<NearElement> {
         let mut searching = Searching::new(self, vector, *search);
         while searching.advance().is_some() {}
         let mut found = searching.into_found();

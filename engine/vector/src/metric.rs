@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 use super::paged::Paged;
-use super::{Code, Found};
+use super::{Code, NearElement};
 
 /// The distances between elements.
 pub trait Metric {
@@ -16,17 +16,17 @@ pub trait Metric {
     fn are_twins(&self, a: u32, b: u32) -> bool;
 
     /// Sets the distance of each of `others` to that from one element.
-    fn measure(&self, from: u32, others: &mut [Found]);
+    fn measure(&self, from: u32, others: &mut [NearElement]);
 
     /// Some elements with their distances from one.
-    fn measured(&self, from: u32, others: impl Iterator<Item = u32>) -> SmallVec<Found, 32> {
-        let mut others: SmallVec<_, _> = others.map(Found::unmeasured).collect();
+    fn measured(&self, from: u32, others: impl Iterator<Item = u32>) -> SmallVec<NearElement, 32> {
+        let mut others: SmallVec<_, _> = others.map(NearElement::unmeasured).collect();
         self.measure(from, &mut others);
         others
     }
 
     /// The one of some elements that is nearest to another.
-    fn nearest(&self, to: u32, others: impl Iterator<Item = u32>) -> Option<Found> {
+    fn nearest(&self, to: u32, others: impl Iterator<Item = u32>) -> Option<NearElement> {
         self.measured(to, others).into_iter().min()
     }
 
@@ -34,14 +34,15 @@ pub trait Metric {
     ///
     /// By default `m`: first those that are nearer to the new one than to each other, so that the links lead into all
     /// directions, then the nearest of the rest.
-    fn choose(&self, near: &[Found], _level: usize, m: usize) -> Vec<Found> {
-        let (mut chosen, mut rest): (Vec<Found>, Vec<Found>) = (Vec::new(), Vec::new());
+    fn choose(&self, near: &[NearElement], _level: usize, m: usize) -> Vec<NearElement> {
+        let (mut chosen, mut rest): (Vec<NearElement>, Vec<NearElement>) = (Vec::new(), Vec::new());
         for found in near {
             if chosen.len() == m {
                 return chosen;
             }
-            let apart =
-                |other: &Found| self.between(found.element(), other.element()) > found.distance();
+            let apart = |other: &NearElement| {
+                self.between(found.element(), other.element()) > found.distance()
+            };
             if chosen.iter().all(apart) {
                 chosen.push(*found);
             } else {
@@ -64,7 +65,7 @@ impl<F: Fn(u32, u32) -> f32> Metric for F {
         false
     }
 
-    fn measure(&self, from: u32, others: &mut [Found]) {
+    fn measure(&self, from: u32, others: &mut [NearElement]) {
         for other in others {
             other.set_distance(self(from, other.element()));
         }
@@ -81,13 +82,13 @@ impl Metric for Paged<Code> {
         self.at(a).is_same(self.at(b))
     }
 
-    fn measure(&self, from: u32, others: &mut [Found]) {
+    fn measure(&self, from: u32, others: &mut [NearElement]) {
         measure(self, self.at(from), others);
     }
 }
 
 /// Sets the distance of each of some elements to that from the query.
-pub(crate) fn measure(vectors: &Paged<Code>, query: &Code, elements: &mut [Found]) {
+pub(crate) fn measure(vectors: &Paged<Code>, query: &Code, elements: &mut [NearElement]) {
     const AT_A_TIME: usize = 32;
     elements
         .iter()

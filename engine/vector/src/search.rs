@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 use core::ops::Range;
 
-use super::graph::{Found, Graph};
+use super::graph::{Graph, NearElement};
 use super::metric::{Metric, measure};
 use super::seen::Seen;
 use super::{Code, Filter, VectorSet};
@@ -100,7 +100,7 @@ impl<'a> Searching<'a> {
     /// Compares some elements, and returns how many; `None` if the search has ended.
     #[inline]
     pub fn advance(&mut self) -> Option<usize> {
-        let measure = |found: &mut [Found]| measure(&self.set.vectors, &self.query, found);
+        let measure = |found: &mut [NearElement]| measure(&self.set.vectors, &self.query, found);
         let accepts = |number| self.search.accepts(self.set, number);
         match &mut self.left {
             Left::Graph(exploration) => {
@@ -117,7 +117,7 @@ impl<'a> Searching<'a> {
     }
 
     /// The nearest elements, in any order. They may be more than were asked for.
-    pub fn into_found(self) -> Vec<Found> {
+    pub fn into_found(self) -> Vec<NearElement> {
         let mut found = self.best.heap.into_vec();
         if let Left::Graph(exploration) = self.left {
             found.extend(exploration.twins.heap);
@@ -138,7 +138,7 @@ impl<'a> GraphSearch<'a> {
     pub fn new(
         graph: &'a Graph,
         effort: usize,
-        measure: &impl Fn(&mut [Found]),
+        measure: &impl Fn(&mut [NearElement]),
         accepts: &impl Fn(u32) -> bool,
     ) -> GraphSearch<'a> {
         let mut best = Best::new(effort);
@@ -151,7 +151,7 @@ impl<'a> GraphSearch<'a> {
     #[inline]
     pub fn advance(
         &mut self,
-        measure: &impl Fn(&mut [Found]),
+        measure: &impl Fn(&mut [NearElement]),
         metric: &impl Metric,
         accepts: &impl Fn(u32) -> bool,
     ) -> Option<usize> {
@@ -159,7 +159,7 @@ impl<'a> GraphSearch<'a> {
     }
 
     /// The nearest elements, in any order: up to `effort`, and as many of their twins.
-    pub fn into_found(self) -> Vec<Found> {
+    pub fn into_found(self) -> Vec<NearElement> {
         let mut found = self.best.heap.into_vec();
         found.extend(self.exploration.twins.heap);
         found
@@ -170,7 +170,7 @@ impl<'a> GraphSearch<'a> {
 struct Scan {
     unmeasured: Range<u32>,
     /// Measured elements that are not returned yet, in reverse order.
-    measured: Vec<Found>,
+    measured: Vec<NearElement>,
 }
 
 impl Scan {
@@ -182,11 +182,11 @@ impl Scan {
     }
 
     #[inline]
-    fn next(&mut self, measure: &impl Fn(&mut [Found])) -> Option<Found> {
+    fn next(&mut self, measure: &impl Fn(&mut [NearElement])) -> Option<NearElement> {
         const AT_A_TIME: usize = 16;
         if self.measured.is_empty() {
             let elements = self.unmeasured.by_ref().take(AT_A_TIME);
-            self.measured.extend(elements.map(Found::unmeasured));
+            self.measured.extend(elements.map(NearElement::unmeasured));
             measure(&mut self.measured);
             self.measured.reverse();
         }
@@ -198,7 +198,7 @@ impl Scan {
 pub(crate) struct Best {
     count: usize,
     /// The heap's order decides in how many steps VSIM sorts the result, which a replay must repeat.
-    heap: BinaryHeap<Found>,
+    heap: BinaryHeap<NearElement>,
 }
 
 impl Best {
@@ -209,23 +209,23 @@ impl Best {
     }
 
     /// The elements, nearest first.
-    pub fn into_sorted(self) -> Vec<Found> {
+    pub fn into_sorted(self) -> Vec<NearElement> {
         self.heap.into_sorted_vec()
     }
 
     #[inline]
-    fn has_room_for(&self, found: Found) -> bool {
+    fn has_room_for(&self, found: NearElement) -> bool {
         self.heap.len() < self.count || self.heap.peek().is_some_and(|worst| found <= *worst)
     }
 
     /// Like [`Best::has_room_for`], but not for one that is as far as the farthest.
-    fn is_improved_by(&self, found: Found) -> bool {
-        let is_nearer = |worst: &Found| found.distance() < worst.distance();
+    fn is_improved_by(&self, found: NearElement) -> bool {
+        let is_nearer = |worst: &NearElement| found.distance() < worst.distance();
         self.heap.len() < self.count || self.heap.peek().is_some_and(is_nearer)
     }
 
     #[inline]
-    fn add(&mut self, found: Found) {
+    fn add(&mut self, found: NearElement) {
         if self.heap.len() >= self.count {
             self.heap.pop();
         }
@@ -238,9 +238,9 @@ pub(crate) struct Exploration<'a> {
     graph: &'a Graph,
     level: usize,
     seen: Seen,
-    open: BinaryHeap<Reverse<Found>>,
+    open: BinaryHeap<Reverse<NearElement>>,
     /// The elements that the last `advance` has seen for the first time.
-    reached: Vec<Found>,
+    reached: Vec<NearElement>,
     /// The nearest elements that were reached from their twins. They are kept apart: among the others they would fill all
     /// places, and the search would end at the first vector that many elements have.
     twins: Best,
@@ -262,7 +262,12 @@ impl<'a> Exploration<'a> {
         }
     }
 
-    pub fn start_at(&mut self, starts: &[Found], best: &mut Best, accepts: &impl Fn(u32) -> bool) {
+    pub fn start_at(
+        &mut self,
+        starts: &[NearElement],
+        best: &mut Best,
+        accepts: &impl Fn(u32) -> bool,
+    ) {
         for start in starts {
             self.seen.add(start.element());
             self.visit(*start, false, best, accepts);
@@ -274,7 +279,7 @@ impl<'a> Exploration<'a> {
     pub fn advance(
         &mut self,
         best: &mut Best,
-        measure: &impl Fn(&mut [Found]),
+        measure: &impl Fn(&mut [NearElement]),
         metric: &impl Metric,
         accepts: &impl Fn(u32) -> bool,
     ) -> Option<usize> {
@@ -302,7 +307,7 @@ impl<'a> Exploration<'a> {
     #[inline]
     fn visit(
         &mut self,
-        found: Found,
+        found: NearElement,
         is_twin: bool,
         best: &mut Best,
         accepts: &impl Fn(u32) -> bool,

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use hashbrown::HashSet;
 
-use super::Found;
+use super::NearElement;
 
 /// The largest graph for a bit set: clearing a bit for each element is faster than hashing those that a usual search sees.
 const MOST_BITS: usize = 1 << 22;
@@ -40,12 +40,12 @@ impl Seen {
 
     /// Adds elements, and replaces the content of `new` by those that are new.
     #[inline]
-    pub fn add_all(&mut self, elements: &[u32], new: &mut Vec<Found>) {
-        new.resize(elements.len(), Found::unmeasured(0));
+    pub fn add_all(&mut self, elements: &[u32], new: &mut Vec<NearElement>) {
+        new.resize(elements.len(), NearElement::unmeasured(0));
         let mut count = 0;
         for &element in elements {
             // Without a branch, which could not be predicted.
-            new[count] = Found::unmeasured(element);
+            new[count] = NearElement::unmeasured(element);
             count += usize::from(self.add(element));
         }
         new.truncate(count);

@@ -12,7 +12,7 @@ use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
 use reprise_value::number::parse_f64;
-use reprise_vector::{Filter, Found, Search, Searching, VectorSet};
+use reprise_vector::{Filter, NearElement, Search, Searching, VectorSet};
 
 /// How many of the nearest elements a search keeps in mind, unless EF says otherwise.
 const DEFAULT_EFFORT: usize = 100;
@@ -191,7 +191,7 @@ async fn reply_nearest(
     let mut found = searching.into_found();
     let count = o.count.min(found.len());
     pace.sort(&mut found, 0..count, Ord::cmp).await;
-    let is_near = |found: &Found| f64::from(found.distance()) / 2.0 <= o.epsilon;
+    let is_near = |found: &NearElement| f64::from(found.distance()) / 2.0 <= o.epsilon;
     let found = &found[..found[..count].partition_point(is_near)];
     match (o.with_scores, o.with_attributes) {
         (false, false) => out.array(found.len()),

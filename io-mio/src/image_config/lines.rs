@@ -2,7 +2,7 @@
 //! So they can be compared as text, and split at blanks.
 
 use super::Result;
-use reprise_engine::config::file::{Loader, Step, canonical_words, lines};
+use reprise_engine::config::file::{AfterLine, Loader, canonical_words, lines};
 use reprise_engine::resp::{quote, word};
 use std::path::Path;
 
@@ -55,13 +55,12 @@ impl Flat {
                 &self.loader.config().dir.0,
             );
             match step {
-                Ok(Step::Include(path)) if depth == crate::args::MAX_INCLUDE_DEPTH => {
+                Ok(AfterLine::Include(path)) if depth == crate::args::MAX_INCLUDE_DEPTH => {
                     return Err(format!("{path} includes itself"));
                 }
-                Ok(Step::Include(pattern)) => {
-                    (crate::args::included_files(dir, &pattern).iter())
-                        .try_for_each(|path| self.add(&read(path)?, depth + 1))?
-                }
+                Ok(AfterLine::Include(pattern)) => (crate::args::included_files(dir, &pattern)
+                    .iter())
+                .try_for_each(|path| self.add(&read(path)?, depth + 1))?,
                 Ok(_) if line.starts_with("dir ") => {
                     self.lines.push(format!("dir {}", quoted(dir)))
                 }

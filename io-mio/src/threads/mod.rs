@@ -184,7 +184,7 @@ pub enum ThreadEvent {
 }
 
 /// A connection that an I/O thread serves.
-struct Place {
+struct ServedConnection {
     id: ConnId,
     thread: usize,
     /// Its socket takes no output.
@@ -241,7 +241,7 @@ pub struct IoThreads {
     at: usize,
     later: Vec<usize>,
     /// Connections of I/O threads, by index.
-    places: Vec<Option<Place>>,
+    places: Vec<Option<ServedConnection>>,
     /// The arenas of this turn.
     taken: Vec<ReadBatch>,
     taken_bytes: usize,
@@ -728,7 +728,7 @@ impl IoThreads {
         if self.places.len() <= index {
             self.places.resize_with(index + 1, || None);
         }
-        self.places[index] = Some(Place {
+        self.places[index] = Some(ServedConnection {
             id: conn.id,
             thread: number,
             blocked: false,
@@ -743,12 +743,12 @@ impl IoThreads {
         self.threads.get_mut(number - 1)
     }
 
-    fn place(&mut self, id: ConnId) -> Option<&mut Place> {
+    fn place(&mut self, id: ConnId) -> Option<&mut ServedConnection> {
         let place = self.places.get_mut(id.index())?.as_mut()?;
         (place.id == id).then_some(place)
     }
 
-    fn forget(&mut self, id: ConnId) -> Option<Place> {
+    fn forget(&mut self, id: ConnId) -> Option<ServedConnection> {
         let place = self.places.get_mut(id.index())?;
         let place = place.take_if(|place| place.id == id)?;
         if let Some(thread) = self.thread(place.thread) {

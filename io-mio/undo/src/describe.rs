@@ -5,7 +5,7 @@ use crate::visible::{VisibleEffect, may_see, may_see_effect};
 use reprise_engine::changes::{Cause, Change, Protocol};
 use reprise_engine::resp::Output;
 use reprise_engine::undo::{Rights, is_label};
-use reprise_record::past::{Found, Target};
+use reprise_record::past::{RecordedChange, Target};
 
 /// The number of a change's fields.
 pub const FIELDS: usize = 13;
@@ -60,7 +60,7 @@ pub fn cut(text: &[u8], most: usize) -> Vec<u8> {
 }
 
 /// The [`FIELDS`] of a change without the head of their map, as far as a user may see them.
-pub fn change(found: &Found<'_>, rights: &Rights, resp3: bool) -> Vec<u8> {
+pub fn change(found: &RecordedChange<'_>, rights: &Rights, resp3: bool) -> Vec<u8> {
     let mut out = Output::default();
     out.resp3 = resp3;
     let (change, author, mut map) = (found.change, found.change.author.as_deref(), Map(&mut out));
@@ -94,7 +94,7 @@ pub fn change(found: &Found<'_>, rights: &Rights, resp3: bool) -> Vec<u8> {
     out.take_back(0)
 }
 
-fn scope(found: &Found<'_>, rights: &Rights) -> &'static str {
+fn scope(found: &RecordedChange<'_>, rights: &Rights) -> &'static str {
     let widest = found.targets().into_iter().find_map(|target| match target {
         Target::Key(_) => None,
         _ if !may_see(rights, target) => None,

@@ -7,7 +7,7 @@ use crate::select::Selector;
 use crate::value::Value;
 use crate::visible::VisibleEffect;
 use reprise_engine::resp::Output;
-use reprise_record::past::{self, EventId, Found, Key, Past, Point, State, Target};
+use reprise_record::past::{self, EventId, Key, Past, Point, RecordedChange, State, Target};
 use std::collections::HashSet;
 
 /// The most elements that the values before the changes of one reply have together, and so those after them.
@@ -71,7 +71,7 @@ pub fn key(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
     };
     let (count, elements) = (request.count.unwrap_or(20), request.elements.unwrap_or(100));
     let elements = elements.min(ELEMENTS_MAX / count);
-    let mut take = |found: &Found<'_>| {
+    let mut take = |found: &RecordedChange<'_>| {
         let effects = found.change.effects.iter();
         let own =
             Vec::from_iter(effects.filter(|it| found.targets_of(it).contains(&Target::Key(key))));

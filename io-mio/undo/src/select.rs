@@ -5,7 +5,7 @@ use crate::request::Request;
 use crate::visible::{may_see, may_see_effect};
 use reprise_engine::changes::{Cause, Change, Effect, Protocol};
 use reprise_engine::undo::{Question, is_label};
-use reprise_record::past::{EventId, Filter, Found, Order, Past, Point, Target};
+use reprise_record::past::{EventId, Filter, Order, Past, Point, RecordedChange, Target};
 use reprise_record::time;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -102,7 +102,7 @@ impl<'a> Selector<'a> {
     }
 
     /// Whether a change has the request's command, among those that its user may see.
-    fn has_command(&self, found: &Found<'_>) -> bool {
+    fn has_command(&self, found: &RecordedChange<'_>) -> bool {
         let has_all = |change: &Change<'_>| self.commands.iter().all(|it| it.has_origin(change));
         let rights = &self.request.question.rights;
         has_all(found.change)
@@ -115,7 +115,7 @@ impl<'a> Selector<'a> {
             })
     }
 
-    fn has_origin(&self, found: &Found<'_>) -> bool {
+    fn has_origin(&self, found: &RecordedChange<'_>) -> bool {
         let change = found.change;
         self.has_command(found)
             && (self.clients.is_empty() || self.clients.iter().any(|it| it.has_origin(change)))
@@ -134,7 +134,7 @@ impl<'a> Selector<'a> {
     }
 
     /// Whether a list has a change.
-    pub fn lists(&self, found: &Found<'_>) -> bool {
+    pub fn lists(&self, found: &RecordedChange<'_>) -> bool {
         self.has_time(found.change)
             && self.has_origin(found)
             && found.targets().into_iter().any(|it| self.is_shown(it))
@@ -147,7 +147,7 @@ impl<'a> Selector<'a> {
     }
 
     /// Whether a change is one to undo, if it is not too early or too late.
-    fn undoes(&self, found: &Found<'_>) -> bool {
+    fn undoes(&self, found: &RecordedChange<'_>) -> bool {
         let (request, change) = (self.request, found.change);
         let is_meant = |label| {
             self.names_undos
@@ -161,7 +161,7 @@ impl<'a> Selector<'a> {
     }
 
     /// Whether somebody has asked for a write that the request is about.
-    fn has_request(&self, found: &Found<'_>) -> bool {
+    fn has_request(&self, found: &RecordedChange<'_>) -> bool {
         let effects = found.change.effects.iter();
         let mut targets =
             (effects.filter(|it| it.cause == Cause::Request)).flat_map(|it| found.targets_of(it));
@@ -173,7 +173,7 @@ impl<'a> Selector<'a> {
         &self,
         past: &Past,
         (before, count): (Point, usize),
-        take: &mut dyn FnMut(&Found<'_>) -> Option<T>,
+        take: &mut dyn FnMut(&RecordedChange<'_>) -> Option<T>,
     ) -> Result<Vec<(EventId, T)>> {
         let command = self.commands.first().and_then(|it| it.command.clone());
         let anybody = self.clients.is_empty().then(Filter::default);
@@ -223,7 +223,7 @@ impl<'a> Selector<'a> {
         } else if let Some(id) = request.change {
             choice.take_with_its_parts(past, past.resolve(id))?;
         } else {
-            let mut take = |found: &Found<'_>| {
+            let mut take = |found: &RecordedChange<'_>| {
                 (self.undoes(found) && self.is_visible(found)).then_some(found.change.unix_us)
             };
             if let Some((id, _)) = self.newest(past, (Point::End, 1), &mut take)?.pop() {
@@ -236,7 +236,7 @@ impl<'a> Selector<'a> {
     }
 
     /// Whether the request is about something that a change writes, and its user may know of that.
-    pub fn is_visible(&self, found: &Found<'_>) -> bool {
+    pub fn is_visible(&self, found: &RecordedChange<'_>) -> bool {
         found.targets().into_iter().any(|it| self.is_shown(it))
     }
 }
@@ -288,7 +288,7 @@ enum Which {
 }
 
 impl Choice<'_> {
-    pub fn has(&self, found: &Found<'_>) -> bool {
+    pub fn has(&self, found: &RecordedChange<'_>) -> bool {
         match &self.which {
             Which::Matching => self.selector.undoes(found),
             Which::Undo(label) => {

@@ -2,7 +2,7 @@
 
 use reprise_engine::changes::{Cause, Effect};
 use reprise_engine::undo::Rights;
-use reprise_record::past::{Found, Target};
+use reprise_record::past::{RecordedChange, Target};
 use std::borrow::Cow;
 
 /// Whether a user may know that something was written.
@@ -20,7 +20,7 @@ pub fn may_see(rights: &Rights, target: Target<'_>) -> bool {
 }
 
 /// Whether a user may know of an effect at all.
-pub fn may_see_effect(rights: &Rights, found: &Found<'_>, effect: &Effect<'_>) -> bool {
+pub fn may_see_effect(rights: &Rights, found: &RecordedChange<'_>, effect: &Effect<'_>) -> bool {
     let targets = found.targets_of(effect);
     targets.iter().any(|it| may_see(rights, *it)) || targets.is_empty() && rights.may_read_all(None)
 }
@@ -35,7 +35,11 @@ pub struct VisibleEffect<'a> {
 }
 
 impl<'a> VisibleEffect<'a> {
-    pub fn of(rights: &Rights, found: &Found<'a>, effect: &Effect<'a>) -> VisibleEffect<'a> {
+    pub fn of(
+        rights: &Rights,
+        found: &RecordedChange<'a>,
+        effect: &Effect<'a>,
+    ) -> VisibleEffect<'a> {
         let keys =
             Vec::from_iter(found.targets_of(effect).into_iter().filter_map(
                 |target| match target {

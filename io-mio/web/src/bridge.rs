@@ -13,7 +13,7 @@ use socket2::Socket;
 use tungstenite::protocol::{Role, WebSocketConfig};
 use tungstenite::{Bytes, Error, Message, WebSocket};
 
-use crate::places::Place;
+use crate::places::AdmittedConnection;
 use crate::wait::{Waiter, is_transient};
 
 /// The page cuts longer requests into several messages.
@@ -23,7 +23,7 @@ const PIECE_BYTES: usize = 64 * 1024;
 const PING_AFTER: Duration = Duration::from_secs(30);
 
 /// Returns when either side has closed or broken the protocol. Both sockets must be non-blocking.
-pub(crate) fn run(place: &Place, server: Socket, waiter: &Waiter) -> io::Result<()> {
+pub(crate) fn run(place: &AdmittedConnection, server: Socket, waiter: &Waiter) -> io::Result<()> {
     let config = WebSocketConfig::default()
         .read_buffer_size(PIECE_BYTES)
         .write_buffer_size(0)
@@ -50,7 +50,7 @@ pub(crate) fn run(place: &Place, server: Socket, waiter: &Waiter) -> io::Result<
 struct Bridge<'a> {
     browser: WebSocket<&'a TcpStream>,
     server: Socket,
-    place: &'a Place,
+    place: &'a AdmittedConnection,
     login: Login,
     /// What the server has not yet taken of the browser's last message.
     to_server: Bytes,

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use socket2::Socket;
 use tungstenite::http::Method;
 
-use crate::places::Place;
+use crate::places::AdmittedConnection;
 use crate::request::{self, Request};
 use crate::response::{Refusal, Response};
 use crate::wait::TimedStream;
@@ -32,7 +32,10 @@ pub(crate) enum Answer {
     Upgrade { handshake: Vec<u8>, server: Socket },
 }
 
-pub(crate) fn serve(place: &Place, Shared { site, waiter }: &Shared) -> io::Result<()> {
+pub(crate) fn serve(
+    place: &AdmittedConnection,
+    Shared { site, waiter }: &Shared,
+) -> io::Result<()> {
     let stream = place.stream();
     let within = |time| TimedStream {
         stream,

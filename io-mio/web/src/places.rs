@@ -13,12 +13,12 @@ use std::sync::{Arc, Weak};
 pub(crate) struct Places {
     most: usize,
     /// The oldest is first.
-    taken: Vec<Weak<Place>>,
+    taken: Vec<Weak<AdmittedConnection>>,
 }
 
 /// A connection that has a place, until this is dropped.
 #[derive(Debug)]
-pub(crate) struct Place {
+pub(crate) struct AdmittedConnection {
     stream: TcpStream,
     peer: IpAddr,
     has_logged_in: AtomicBool,
@@ -41,12 +41,12 @@ impl Places {
         &mut self,
         stream: TcpStream,
         peer: SocketAddr,
-    ) -> Result<Arc<Place>, TcpStream> {
+    ) -> Result<Arc<AdmittedConnection>, TcpStream> {
         self.taken.retain(|place| place.strong_count() > 0);
         if self.taken.len() >= self.most && !self.close_one() {
             return Err(stream);
         }
-        let place = Arc::new(Place {
+        let place = Arc::new(AdmittedConnection {
             stream,
             peer: peer.ip(),
             has_logged_in: AtomicBool::new(false),
@@ -76,7 +76,7 @@ impl Places {
     }
 }
 
-impl Place {
+impl AdmittedConnection {
     /// The connection.
     pub(crate) fn stream(&self) -> &TcpStream {
         &self.stream

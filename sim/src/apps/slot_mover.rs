@@ -43,11 +43,11 @@ struct Move {
     group: u16,
     source: u16,
     target: u16,
-    step: Step,
+    step: MoveStage,
 }
 
 #[derive(Debug)]
-enum Step {
+enum MoveStage {
     Importing,
     Migrating,
     ListKeys,
@@ -94,7 +94,7 @@ impl SlotMover {
             group,
             source,
             target,
-            step: Step::Importing,
+            step: MoveStage::Importing,
         })
     }
 
@@ -105,7 +105,7 @@ impl SlotMover {
         };
         let says = |start: &str| matches!(&reply, Some(Reply::Error(text)) if text.starts_with(start.as_bytes()));
         // (The target's error may answer a second attempt, after it has executed the first.)
-        if matches!(current.step, Step::Migrate(_))
+        if matches!(current.step, MoveStage::Migrate(_))
             && let Some(op) = self.in_doubt.pop()
             && (reply.is_none() || says("IOERR") || says("ERR Target") || says("UNBLOCKED"))
         {
@@ -121,34 +121,34 @@ impl SlotMover {
         let source = env.nodes[usize::from(current.source)].cluster();
         let is_primary = source.is_some_and(|view| view.primary);
         current.step = match (&current.step, &reply) {
-            _ if says("ERR I'm already the owner") => Step::AssignOnTarget,
-            _ if says("ERR I'm not the owner") && has_left() => Step::AssignOnTarget,
+            _ if says("ERR I'm already the owner") => MoveStage::AssignOnTarget,
+            _ if says("ERR I'm not the owner") && has_left() => MoveStage::AssignOnTarget,
             _ if says("ERR Target instance replied with error: OOM") && env.now >= self.until => {
-                Step::MakeRoom
+                MoveStage::MakeRoom
             }
             (_, None | Some(Reply::Error(_))) => {
                 self.wake_at = Some(env.now + 100 * MS + self.rng.exponential(4 * self.pause_us));
-                Step::Importing
+                MoveStage::Importing
             }
-            (Step::MakeRoom, _) => Step::Importing,
-            (Step::Importing, _) => Step::Migrating,
-            (Step::ListKeys, Some(Reply::Array(keys))) if !keys.is_empty() => {
-                Step::Migrate(keys.iter().map(crate::history::show).collect())
+            (MoveStage::MakeRoom, _) => MoveStage::Importing,
+            (MoveStage::Importing, _) => MoveStage::Migrating,
+            (MoveStage::ListKeys, Some(Reply::Array(keys))) if !keys.is_empty() => {
+                MoveStage::Migrate(keys.iter().map(crate::history::show).collect())
             }
-            (Step::ListKeys, _) if is_primary => Step::AssignOnTarget,
-            (Step::ListKeys, _) => {
+            (MoveStage::ListKeys, _) if is_primary => MoveStage::AssignOnTarget,
+            (MoveStage::ListKeys, _) => {
                 env.marks.hit("operator.asked-replica-for-keys");
-                Step::Importing
+                MoveStage::Importing
             }
-            (Step::Migrating, _) => Step::ListKeys,
-            (Step::Migrate(_), _) => {
+            (MoveStage::Migrating, _) => MoveStage::ListKeys,
+            (MoveStage::Migrate(_), _) => {
                 env.marks.hit("keys.migrated");
-                Step::ListKeys
+                MoveStage::ListKeys
             }
-            (Step::AssignOnTarget, _) => Step::AssignOnSource,
-            (Step::AssignOnSource, _) => Step::SaveOnTarget,
-            (Step::SaveOnTarget, _) => Step::SaveOnSource,
-            (Step::SaveOnSource | Step::Check(_), _) => Step::Check(30),
+            (MoveStage::AssignOnTarget, _) => MoveStage::AssignOnSource,
+            (MoveStage::AssignOnSource, _) => MoveStage::SaveOnTarget,
+            (MoveStage::SaveOnTarget, _) => MoveStage::SaveOnSource,
+            (MoveStage::SaveOnSource | MoveStage::Check(_), _) => MoveStage::Check(30),
         };
     }
 
@@ -156,7 +156,9 @@ impl SlotMover {
         let Some(current) = &mut self.current else {
             return;
         };
-        current.step = tries.checked_sub(1).map_or(Step::Importing, Step::Check);
+        current.step = tries
+            .checked_sub(1)
+            .map_or(MoveStage::Importing, MoveStage::Check);
         if agreed_owner(env.nodes, current.group).map(shard_of) == Some(shard_of(current.target)) {
             env.marks.hit("keys.slot-moved");
             self.current = None;
@@ -170,13 +172,13 @@ impl Move {
         let (source, target, slot) = (self.source, self.target, workload::slot(self.group));
         let set = |what: &str, node| format!("CLUSTER SETSLOT {slot} {what} {}", name(node));
         match &self.step {
-            Step::Importing => (target, set("IMPORTING", source)),
-            Step::Migrating => (source, set("MIGRATING", target)),
-            Step::ListKeys => (
+            MoveStage::Importing => (target, set("IMPORTING", source)),
+            MoveStage::Migrating => (source, set("MIGRATING", target)),
+            MoveStage::ListKeys => (
                 source,
                 format!("CLUSTER GETKEYSINSLOT {slot} {}", rng.pick(&[1, 3, 10])),
             ),
-            Step::Migrate(keys) => {
+            MoveStage::Migrate(keys) => {
                 let (ip, port, keys) = (node::ip(target), node::PORT, keys.join(" "));
                 let (ms, replace) = (
                     rng.pick(&[1000, 60_000]),
@@ -188,11 +190,11 @@ impl Move {
                     format!("MIGRATE {ip} {port}  0 {ms}{replace} KEYS {keys}"),
                 )
             }
-            Step::MakeRoom => (target, "CONFIG SET maxmemory 0".into()),
-            Step::AssignOnTarget => (target, set("NODE", target)),
-            Step::AssignOnSource => (source, set("NODE", target)),
-            Step::SaveOnTarget => (target, "CLUSTER SAVECONFIG".into()),
-            Step::SaveOnSource | Step::Check(_) => (source, "CLUSTER SAVECONFIG".into()),
+            MoveStage::MakeRoom => (target, "CONFIG SET maxmemory 0".into()),
+            MoveStage::AssignOnTarget => (target, set("NODE", target)),
+            MoveStage::AssignOnSource => (source, set("NODE", target)),
+            MoveStage::SaveOnTarget => (target, "CLUSTER SAVECONFIG".into()),
+            MoveStage::SaveOnSource | MoveStage::Check(_) => (source, "CLUSTER SAVECONFIG".into()),
         }
     }
 }
@@ -214,7 +216,7 @@ impl Application for SlotMover {
             self.pause_us = self.pause_us.min(LAST_PAUSE_US);
         }
         if let Some(current) = &mut self.current
-            && matches!(current.step, Step::Importing)
+            && matches!(current.step, MoveStage::Importing)
         {
             current.source = primary_beside(env.nodes, current.source);
             current.target = primary_beside(env.nodes, current.target);
@@ -223,14 +225,14 @@ impl Application for SlotMover {
             None if env.now >= self.until => self.wake_at = None,
             None => self.current = self.next_move(env.nodes),
             Some(Move {
-                step: Step::Check(tries),
+                step: MoveStage::Check(tries),
                 ..
             }) => self.check(env, *tries),
             Some(current) => {
                 let replaces = self.in_doubt.iter().any(|op| op.group == current.group);
                 let (node, line) = current.order(replaces, &mut self.rng);
                 let mut connection = Connection::open(env, self.host, node);
-                if let Step::Migrate(keys) = &current.step {
+                if let MoveStage::Migrate(keys) = &current.step {
                     let cmds = keys.iter().map(|key| {
                         let words = ["MIGRATE", key].into_iter();
                         words

@@ -61,14 +61,17 @@ impl Bench {
 }
 
 #[derive(Clone, Debug)]
-enum Step {
+enum FileOperation {
     Write(Vec<u8>),
     Sync,
 }
 
-fn steps() -> impl Strategy<Value = Vec<Step>> {
-    let write = prop::collection::vec(1u8.., 1..60).prop_map(Step::Write);
-    prop::collection::vec(prop_oneof![3 => write, 1 => Just(Step::Sync)], 1..30)
+fn steps() -> impl Strategy<Value = Vec<FileOperation>> {
+    let write = prop::collection::vec(1u8.., 1..60).prop_map(FileOperation::Write);
+    prop::collection::vec(
+        prop_oneof![3 => write, 1 => Just(FileOperation::Sync)],
+        1..30,
+    )
 }
 
 proptest! {
@@ -82,11 +85,11 @@ proptest! {
         let (mut written, mut synced) = (Vec::new(), 0);
         for step in steps {
             match step {
-                Step::Write(bytes) => {
+                FileOperation::Write(bytes) => {
                     bench.write(&bytes).unwrap();
                     written.extend(bytes);
                 }
-                Step::Sync => {
+                FileOperation::Sync => {
                     bench.sync().unwrap();
                     synced = written.len();
                 }

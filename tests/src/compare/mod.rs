@@ -24,7 +24,7 @@ pub mod witness;
 
 use grammar::Grammar;
 pub use run::Pair;
-use script::{Script, Step};
+use script::{Script, ScriptStep};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -67,7 +67,7 @@ impl Finding {
             return "(unknown)".to_owned();
         }
         match self.script.steps.get(self.difference.step) {
-            Some(Step::Command { args, .. }) => {
+            Some(ScriptStep::Command { args, .. }) => {
                 String::from_utf8_lossy(args.first().map_or(b"", Vec::as_slice)).to_lowercase()
             }
             _ => String::new(),
@@ -164,7 +164,7 @@ pub fn compare(pair: &Pair, seed: u64, count: u64, limit: usize, only: &[String]
     while done < count && outcome.findings.len() < limit {
         let script = script::generate(&grammar, seed);
         for step in &script.steps {
-            if let Step::Command { row, .. } = step {
+            if let ScriptStep::Command { row, .. } = step {
                 *outcome.compared.entry(row.clone()).or_default() += 1;
                 done += 1;
             }

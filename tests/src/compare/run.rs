@@ -1,7 +1,7 @@
 //! Executes a script on both servers, step by step, and compares the replies.
 
 use super::policy::agree;
-use super::script::{Script, Step};
+use super::script::{Script, ScriptStep};
 use super::table::{self, Policy};
 use super::witness::{self, Witness};
 use super::{Difference, allowed, pool};
@@ -108,7 +108,7 @@ impl Pair {
                 }
                 return Some(difference);
             }
-            if let Step::Command { args, .. } = &script.steps[difference.step]
+            if let ScriptStep::Command { args, .. } = &script.steps[difference.step]
                 && difference.subject.is_error()
                 && difference.oracle.is_error()
             {
@@ -142,9 +142,9 @@ impl Pair {
         self.witness(timed, false);
         for (at, step) in script.steps.iter().enumerate() {
             let (conn, args) = match step {
-                Step::Command { conn, args, .. } => (conn, args),
-                Step::Omitted => continue,
-                Step::Expire => {
+                ScriptStep::Command { conn, args, .. } => (conn, args),
+                ScriptStep::Omitted => continue,
+                ScriptStep::Expire => {
                     pass(EXPIRY);
                     if !script.lazy {
                         sides.iter_mut().for_each(Side::delete_expired_keys);
@@ -152,7 +152,7 @@ impl Pair {
                     self.witness(timed, false);
                     continue;
                 }
-                Step::Audit => match audits_differ(sides.each_ref().map(Side::audit)) {
+                ScriptStep::Audit => match audits_differ(sides.each_ref().map(Side::audit)) {
                     Some([subject, oracle]) => {
                         return Some(Difference {
                             step: at,
@@ -324,11 +324,11 @@ impl Pair {
 type Queued = (Policy, String, Vec<Vec<u8>>);
 
 /// An item of a comparison of all data: how to compare it, its description, and the reply.
-type Found = (Policy, String, Value);
+type AuditItem = (Policy, String, Value);
 
 /// The first items that differ, with their descriptions.
-fn audits_differ([subject, oracle]: [Vec<Found>; 2]) -> Option<[Value; 2]> {
-    let named = |(_, what, value): Found| Value::Array(vec![Value::simple(&what), value]);
+fn audits_differ([subject, oracle]: [Vec<AuditItem>; 2]) -> Option<[Value; 2]> {
+    let named = |(_, what, value): AuditItem| Value::Array(vec![Value::simple(&what), value]);
     for (a, b) in subject.into_iter().zip(oracle) {
         if a.1 != b.1 || !agree(a.0, &a.2, &b.2) {
             return Some([named(a), named(b)]);
@@ -499,7 +499,7 @@ impl Side {
     }
 
     /// The content of all databases, as commands and their replies.
-    fn audit(&self) -> Vec<Found> {
+    fn audit(&self) -> Vec<AuditItem> {
         let mut control = connect(self.port);
         let mut found = Vec::new();
         for database in pool::DATABASES {

@@ -13,12 +13,12 @@ pub struct Script {
     /// Whether active expiry is off: expired keys remain until a command accesses them.
     pub lazy: bool,
     /// The steps.
-    pub steps: Vec<Step>,
+    pub steps: Vec<ScriptStep>,
 }
 
 /// A step, which is executed on both servers.
 #[derive(Clone, Debug)]
-pub enum Step {
+pub enum ScriptStep {
     /// Send a command and compare the replies.
     Command {
         /// The connection, 0 or 1.
@@ -36,10 +36,10 @@ pub enum Step {
     Expire,
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for ScriptStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Step::Command { conn, args, .. } => {
+            ScriptStep::Command { conn, args, .. } => {
                 let plain = |arg: &Vec<u8>| {
                     !arg.is_empty() && arg.iter().all(|b| b.is_ascii_graphic() && *b != b'"')
                 };
@@ -64,9 +64,9 @@ impl fmt::Display for Step {
                     words.join(" ")
                 )
             }
-            Step::Audit => write!(f, "(audit of all keys)"),
-            Step::Omitted => write!(f, "(left out)"),
-            Step::Expire => write!(f, "(wait for short expiries)"),
+            ScriptStep::Audit => write!(f, "(audit of all keys)"),
+            ScriptStep::Omitted => write!(f, "(left out)"),
+            ScriptStep::Expire => write!(f, "(wait for short expiries)"),
         }
     }
 }
@@ -75,7 +75,7 @@ impl Script {
     /// Leaves a step out; with an EXEC, its whole transaction.
     pub fn omit(&mut self, at: usize) {
         let start = self.multi_of(at).unwrap_or(at);
-        self.steps[start..=at].fill(Step::Omitted);
+        self.steps[start..=at].fill(ScriptStep::Omitted);
     }
 
     /// If this step is an EXEC, has the commands of its transaction executed one by one, and returns true.
@@ -83,14 +83,14 @@ impl Script {
         let Some(start) = self.multi_of(at) else {
             return false;
         };
-        (self.steps[start], self.steps[at]) = (Step::Omitted, Step::Omitted);
+        (self.steps[start], self.steps[at]) = (ScriptStep::Omitted, ScriptStep::Omitted);
         true
     }
 
     /// The MULTI that belongs to this step, if it is an EXEC.
     fn multi_of(&self, at: usize) -> Option<usize> {
-        let sender = |step: &Step, name: &[u8]| match step {
-            Step::Command { conn, args, .. }
+        let sender = |step: &ScriptStep, name: &[u8]| match step {
+            ScriptStep::Command { conn, args, .. }
                 if args.len() == 1 && args[0].eq_ignore_ascii_case(name) =>
             {
                 Some(*conn)
@@ -107,14 +107,14 @@ impl Script {
     pub fn is_timed(&self) -> bool {
         !self.lazy
             && self.steps.iter().any(|step| match step {
-                Step::Command { args, .. } => {
+                ScriptStep::Command { args, .. } => {
                     args.iter().any(|arg| arg == SHORT_MS.as_bytes())
                         || args.windows(2).any(|pair| {
                             matches!(&pair[0].to_ascii_uppercase()[..], b"EXAT" | b"PXAT")
                         })
                         || is_brief(args)
                 }
-                Step::Audit | Step::Expire | Step::Omitted => false,
+                ScriptStep::Audit | ScriptStep::Expire | ScriptStep::Omitted => false,
             })
     }
 }
@@ -195,16 +195,16 @@ pub fn generate(grammar: &Grammar, seed: u64) -> Script {
         } else {
             &row.name
         };
-        script.steps.push(Step::Command {
+        script.steps.push(ScriptStep::Command {
             conn,
             row: name.to_owned(),
             args,
         });
         if settle || draw.chance(1) {
-            script.steps.push(Step::Expire);
+            script.steps.push(ScriptStep::Expire);
         }
     }
-    script.steps.extend([Step::Expire, Step::Audit]);
+    script.steps.extend([ScriptStep::Expire, ScriptStep::Audit]);
     script
 }
 

@@ -2,7 +2,7 @@
 
 use super::Difference;
 use super::run::Pair;
-use super::script::{Script, Step};
+use super::script::{Script, ScriptStep};
 
 /// Removes steps, then arguments, while any difference remains.
 pub fn shrink(pair: &Pair, script: Script, difference: Difference) -> (Script, Difference) {
@@ -57,7 +57,8 @@ fn arguments(pair: &Pair, best: &mut (Script, Difference)) {
     let mut at = 0;
     while at < best.0.steps.len() {
         let mut arg = 1;
-        while let Some(Step::Command { args, .. }) = best.0.steps.get(at).filter(|_| arg < 64) {
+        while let Some(ScriptStep::Command { args, .. }) = best.0.steps.get(at).filter(|_| arg < 64)
+        {
             if arg >= args.len() {
                 break;
             }
@@ -77,14 +78,14 @@ fn arguments(pair: &Pair, best: &mut (Script, Difference)) {
 }
 
 fn edit(script: &mut Script, at: usize, change: impl FnOnce(&mut Vec<Vec<u8>>)) {
-    if let Some(Step::Command { args, .. }) = script.steps.get_mut(at) {
+    if let Some(ScriptStep::Command { args, .. }) = script.steps.get_mut(at) {
         change(args);
     }
 }
 
 fn args_at(script: &Script, at: usize, arg: usize) -> usize {
     match script.steps.get(at) {
-        Some(Step::Command { args, .. }) => args.get(arg).map_or(0, Vec::len),
+        Some(ScriptStep::Command { args, .. }) => args.get(arg).map_or(0, Vec::len),
         _ => 0,
     }
 }

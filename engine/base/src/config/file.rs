@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Command-line options are treated as lines after the file: `--port 7001` is the line `port "7001"`. The caller reads
-//! the files: an `include` line returns a [`Step`]; the caller passes that file's lines to the same [`Loader`] between
+//! the files: an `include` line returns an [`AfterLine`]; the caller passes that file's lines to the same [`Loader`] between
 //! [`Loader::begin_include`] and [`Loader::end_include`], then continues with the next line.
 
 use super::comments::{split_line, without_quoted_comment};
@@ -81,7 +81,7 @@ impl SentinelLine {
 /// What the caller must do after a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use]
-pub enum Step {
+pub enum AfterLine {
     /// Continue with the next line.
     Next,
     /// Load the files that match this path or glob pattern, then continue.
@@ -182,7 +182,7 @@ impl Loader {
     }
 
     /// Parses and applies one line.
-    pub fn line(&mut self, number: usize, line: &[u8]) -> Result<Step, FileError> {
+    pub fn line(&mut self, number: usize, line: &[u8]) -> Result<AfterLine, FileError> {
         let line = trimmed(line);
         let error = |reason| FileError {
             line: Some((number, String::from_utf8_lossy(line).into_owned())),
@@ -260,16 +260,16 @@ impl Loader {
         }
     }
 
-    fn directive(&mut self, number: usize, line: &[u8]) -> Result<Step, Reason> {
+    fn directive(&mut self, number: usize, line: &[u8]) -> Result<AfterLine, Reason> {
         if line.first().is_none_or(|&b| b == b'#') {
-            return Ok(Step::Next);
+            return Ok(AfterLine::Next);
         }
         let (words, _) = split_line(line).ok_or("Unbalanced quotes in configuration line")?;
         let Some((name, values)) = words.split_first() else {
-            return Ok(Step::Next);
+            return Ok(AfterLine::Next);
         };
         match Directive::find(name).or_else(|| find_ssl_alias(name)) {
-            Some(directive) => self.set(directive, values).map(|()| Step::Next),
+            Some(directive) => self.set(directive, values).map(|()| AfterLine::Next),
             // (`--sentinel` among the arguments is a line without values.)
             None if name.eq_ignore_ascii_case(b"sentinel") && !values.is_empty() => {
                 if !self.config.sentinel_mode {
@@ -285,7 +285,7 @@ impl Loader {
                 }
                 self.config.sentinel.push(line);
                 self.sentinel_lines.push(self.source());
-                Ok(Step::Next)
+                Ok(AfterLine::Next)
             }
             None => self.file_only(name, values),
         }
@@ -397,12 +397,12 @@ impl Loader {
         last.unwrap_or_else(|| commands.find(name).is_some())
     }
 
-    fn file_only(&mut self, name: &[u8], values: &[Vec<u8>]) -> Result<Step, Reason> {
+    fn file_only(&mut self, name: &[u8], values: &[Vec<u8>]) -> Result<AfterLine, Reason> {
         match (name.to_ascii_lowercase().as_slice(), values) {
             (b"include", [path]) => {
                 let path =
                     core::str::from_utf8(path).map_err(|_| "argument must be valid UTF-8")?;
-                return Ok(Step::Include(path.to_string()));
+                return Ok(AfterLine::Include(path.to_string()));
             }
             (b"rename-command", [from, to]) => {
                 if !self.command_exists(from) {
@@ -425,7 +425,7 @@ impl Loader {
                 });
             }
         }
-        Ok(Step::Next)
+        Ok(AfterLine::Next)
     }
 }
 

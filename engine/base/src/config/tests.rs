@@ -1,6 +1,6 @@
 //! The table compared with answers of a real Redis; CONFIG SET, files and rewriting.
 
-use super::file::{CommandLine, Loader, Step, lines};
+use super::file::{AfterLine, CommandLine, Loader, lines};
 use super::rewrite::rewrite;
 use super::*;
 use alloc::format;
@@ -10,7 +10,7 @@ use proptest::prelude::*;
 fn load(text: &str) -> Result<Config, file::FileError> {
     let mut loader = Loader::default();
     for (number, line) in lines(text.as_bytes()) {
-        assert_eq!(loader.line(number, line)?, Step::Next);
+        assert_eq!(loader.line(number, line)?, AfterLine::Next);
     }
     loader.finish()
 }
@@ -19,10 +19,10 @@ fn load(text: &str) -> Result<Config, file::FileError> {
 fn load_including(main: &str, included: &str) -> Result<Config, file::FileError> {
     let mut loader = Loader::default();
     for (number, line) in lines(main.as_bytes()) {
-        if let Step::Include(_) = loader.line(number, line)? {
+        if let AfterLine::Include(_) = loader.line(number, line)? {
             loader.begin_include();
             for (number, line) in lines(included.as_bytes()) {
-                assert_eq!(loader.line(number, line)?, Step::Next);
+                assert_eq!(loader.line(number, line)?, AfterLine::Next);
             }
             loader.end_include();
         }
@@ -459,7 +459,7 @@ fn file_errors_name_the_line() {
     );
     assert_eq!(
         Loader::default().line(1, b"include /etc/*.conf"),
-        Ok(Step::Include("/etc/*.conf".into()))
+        Ok(AfterLine::Include("/etc/*.conf".into()))
     );
 }
 

@@ -35,7 +35,7 @@ impl Model {
 }
 
 #[derive(Clone, Debug)]
-enum Step {
+enum JournalOperation {
     Raw(usize),
     Command(Vec<usize>),
     Select(u32),
@@ -47,18 +47,18 @@ enum Step {
     Rebase(u64),
 }
 
-fn step() -> impl Strategy<Value = Step> {
+fn step() -> impl Strategy<Value = JournalOperation> {
     prop_oneof![
-        6 => (0usize..3000).prop_map(Step::Raw),
-        1 => (0usize..200_000).prop_map(Step::Raw),
-        6 => prop::collection::vec(0usize..300, 1..6).prop_map(Step::Command),
-        3 => (0u32..20).prop_map(Step::Select),
-        1 => Just(Step::ForgetDb),
-        6 => Just(Step::Seal),
-        2 => (1usize..80).prop_map(Step::SealEach),
-        6 => (any::<u16>(), prop_oneof![0u64..5000, Just(u64::MAX)]).prop_map(|(a, b)| Step::Read(a, b)),
-        3 => any::<u16>().prop_map(Step::Retain),
-        1 => (0u64..1 << 40).prop_map(Step::Rebase),
+        6 => (0usize..3000).prop_map(JournalOperation::Raw),
+        1 => (0usize..200_000).prop_map(JournalOperation::Raw),
+        6 => prop::collection::vec(0usize..300, 1..6).prop_map(JournalOperation::Command),
+        3 => (0u32..20).prop_map(JournalOperation::Select),
+        1 => Just(JournalOperation::ForgetDb),
+        6 => Just(JournalOperation::Seal),
+        2 => (1usize..80).prop_map(JournalOperation::SealEach),
+        6 => (any::<u16>(), prop_oneof![0u64..5000, Just(u64::MAX)]).prop_map(|(a, b)| JournalOperation::Read(a, b)),
+        3 => any::<u16>().prop_map(JournalOperation::Retain),
+        1 => (0u64..1 << 40).prop_map(JournalOperation::Rebase),
     ]
 }
 
@@ -92,18 +92,18 @@ proptest! {
         };
         for step in steps {
             match step {
-                Step::Raw(n) => {
+                JournalOperation::Raw(n) => {
                     let bytes = fill(n);
                     journal.append_raw(&bytes);
                     model.bytes.extend_from_slice(&bytes);
                 }
-                Step::Command(lens) => {
+                JournalOperation::Command(lens) => {
                     let args: Vec<Vec<u8>> = lens.into_iter().map(&mut fill).collect();
                     let slices: Vec<&[u8]> = args.iter().map(|arg| &arg[..]).collect();
                     journal.append_command(&slices);
                     model.bytes.extend_from_slice(&command(&args));
                 }
-                Step::Select(db) => {
+                JournalOperation::Select(db) => {
                     journal.select(db);
                     if model.db != Some(db) {
                         model.db = Some(db);
@@ -111,15 +111,15 @@ proptest! {
                         model.bytes.extend_from_slice(&command(&args));
                     }
                 }
-                Step::ForgetDb => {
+                JournalOperation::ForgetDb => {
                     journal.forget_db();
                     model.db = None;
                 }
-                Step::Seal => {
+                JournalOperation::Seal => {
                     journal.seal();
                     model.sealed = model.end();
                 }
-                Step::SealEach(n) => {
+                JournalOperation::SealEach(n) => {
                     for _ in 0..n {
                         let bytes = fill(20);
                         journal.append_raw(&bytes);
@@ -128,16 +128,16 @@ proptest! {
                     }
                     model.sealed = model.end();
                 }
-                Step::Read(part, max) => {
+                JournalOperation::Read(part, max) => {
                     let from = between(model.retained, model.sealed, part);
                     let to = model.sealed.min(from.saturating_add(max));
                     prop_assert!(read_all(&journal, from, max) == model.slice(from, to));
                 }
-                Step::Retain(part) => {
+                JournalOperation::Retain(part) => {
                     model.retained = between(model.retained, model.sealed, part);
                     journal.retain_from(model.retained);
                 }
-                Step::Rebase(offset) => {
+                JournalOperation::Rebase(offset) => {
                     journal.rebase(offset);
                     model = Model::new(offset);
                 }

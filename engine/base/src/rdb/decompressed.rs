@@ -24,7 +24,7 @@ const GROWTH_MAX: usize = 4;
 #[derive(Debug, Default)]
 pub struct Decompressed {
     /// In the order of the piece.
-    strings: Vec<Found>,
+    strings: Vec<DecompressedString>,
     blocks: Vec<Vec<u8>>,
     /// The index of the piece in the decoder's buffer.
     pub(super) start: usize,
@@ -33,7 +33,7 @@ pub struct Decompressed {
 }
 
 #[derive(Debug)]
-struct Found {
+struct DecompressedString {
     /// Where it is in the piece, without its header.
     packed: Range<usize>,
     block: usize,
@@ -51,7 +51,7 @@ impl Decompressed {
                 continue;
             };
             // An attempt that fails counts, too.
-            let Some(left) = budget.checked_sub(length + size_of::<Found>()) else {
+            let Some(left) = budget.checked_sub(length + size_of::<DecompressedString>()) else {
                 continue;
             };
             budget = left;
@@ -76,7 +76,7 @@ impl Decompressed {
         if lzf::decompress_into(&piece[packed.start..], packed.len(), out) != Some(length) {
             return false;
         }
-        self.strings.push(Found {
+        self.strings.push(DecompressedString {
             packed,
             block,
             plain: start..start + length,

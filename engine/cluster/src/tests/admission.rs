@@ -3,7 +3,7 @@
 use super::disk::Disk;
 use super::world::{TIMEOUT, World};
 use super::*;
-use crate::admission::Standing;
+use crate::admission::AdmissionStage;
 use crate::bus::{Body, Extension};
 use crate::proof::{Challenges, Statement};
 use alloc::{format, vec};
@@ -134,7 +134,7 @@ fn members_stay_while_a_password_is_set_and_changed() {
             assert!(hears(&mut world, host, next) && hears(&mut world, next, host));
             assert!(world.settled(), "{}", world.log_text());
         }
-        let is_proven = |link: &Link| matches!(link.standing, Standing::Proven(_));
+        let is_proven = |link: &Link| matches!(link.standing, AdmissionStage::Proven(_));
         assert!((0..6).all(|host| world.c(host).links.values().all(is_proven)));
     }
 }
@@ -216,7 +216,7 @@ fn a_proof_is_valid_for_one_link_and_one_receiver() {
             world.order(0, |c, now| c.on_bytes(now, conn, &bus::encode(&packet)));
         };
         say(world, Extension::Challenge([7; 32]));
-        let Standing::AwaitingProof(challenges) = world.c(0).links[&conn].standing else {
+        let AdmissionStage::AwaitingProof(challenges) = world.c(0).links[&conn].standing else {
             panic!("no challenge");
         };
         let statement = Statement {

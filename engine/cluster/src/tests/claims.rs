@@ -308,7 +308,7 @@ fn a_slot_that_is_being_imported_waits_for_setslot_although_its_source_has_given
         bench.c.nodes.slots.importing.insert(100, source);
         bench.c.nodes.slots.unclaimed.insert(100);
         if is_imported {
-            bench.c.mark(100, crate::marks::Step::Imported, source);
+            bench.c.mark(100, crate::marks::MarkKind::Imported, source);
         }
         claim(&mut bench, claimant, 4, "100-100");
         assert_eq!(bench.owns(1, 100), waits);

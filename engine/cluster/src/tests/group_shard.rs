@@ -5,7 +5,7 @@ use super::candidates::led_by;
 use super::claims::claim;
 use super::*;
 use crate::bus::Extension;
-use crate::marks::Step;
+use crate::marks::MarkKind;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
@@ -86,7 +86,7 @@ fn a_leader_claims_the_slots_of_a_member_but_not_those_that_have_left_the_shard(
 fn a_leader_goes_on_moving_the_slots_that_it_claims_from_a_member() {
     let mut bench = Bench::new(0);
     claim(&mut bench, REPLICA, 4, "0-9");
-    bench.c.ledger_mut().mark(7, Step::Migrating, id(1));
+    bench.c.ledger_mut().mark(7, MarkKind::Migrating, id(1));
     bench.node(REPLICA).lease = Some(bench.now.mono_ms());
     bench.run(Cluster::update_state);
     led_by(&mut bench, 0);

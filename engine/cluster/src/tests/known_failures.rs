@@ -309,8 +309,8 @@ fn an_interrupted_move_leaves_one_slot_map() {
         world.create(3);
         world.ledger.claims_unchecked = true; // epochs taken without an election may be the same
         let [zero, one] = [0, 1].map(|host| world.id(host));
-        type Step<'a> = (usize, &'a dyn Fn(&mut Cluster, Now) -> Result<(), Refused>);
-        let moves: [Step<'_>; 4] = [
+        type HostOrder<'a> = (usize, &'a dyn Fn(&mut Cluster, Now) -> Result<(), Refused>);
+        let moves: [HostOrder<'_>; 4] = [
             (1, &|c, now| c.set_slot_importing(now, 7, zero.as_bytes())),
             (0, &|c, now| c.set_slot_migrating(now, 7, one.as_bytes())),
             (1, &|c, now| c.set_slot_node(now, 7, one.as_bytes(), 0)),

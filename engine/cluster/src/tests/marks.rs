@@ -1,7 +1,7 @@
 //! Failovers at the end of a move key by key. (Those in its middle are the simulator's.)
 
 use super::super::Decision;
-use super::super::marks::Step;
+use super::super::marks::MarkKind;
 use super::world::{TIMEOUT, World};
 
 /// Slot 7 is moving from 0 to 1, whose replicas are 3 and 4.
@@ -161,12 +161,12 @@ fn marks_outlast_the_move_until_they_are_forgotten() {
     };
     assert_eq!(
         steps(&world),
-        [Step::Migrating, Step::Imported, Step::Migrating].map(Some)
+        [MarkKind::Migrating, MarkKind::Imported, MarkKind::Migrating].map(Some)
     );
     for host in [0, 1] {
         assert!(world.order(host, |c, now| c.tend_open_slots(now, false)));
         world.order(host, |c, _| c.forget_old_marks());
         assert!(!world.order(host, |c, now| c.tend_open_slots(now, false)));
     }
-    assert_eq!(steps(&world), [None, None, Some(Step::Migrating)]);
+    assert_eq!(steps(&world), [None, None, Some(MarkKind::Migrating)]);
 }

@@ -9,7 +9,7 @@ use super::errors::wrong_arity;
 use super::run;
 use super::targets::{Order, Targets, change_targets};
 use crate::path::is_root;
-use crate::value::{Edit, Node, Number, Step, Value};
+use crate::value::{Edit, Node, Number, PathStep, Value};
 
 /// `JSON.DEL key [path]`, and `JSON.FORGET`. <https://redis.io/commands/json.del/>
 pub(super) fn del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
@@ -36,7 +36,7 @@ async fn plan_deletion(mut call: Call<'_>) -> Result<Plan, CommandError> {
         let located = editor.locate(steps, &mut call).await?;
         let mut position = located.expect("no earlier deletion has moved it").position;
         let edit = match (position.pop(), steps.last()) {
-            (Some(index), Some(Step::Index(_))) => Edit::RemoveElement(index),
+            (Some(index), Some(PathStep::Index(_))) => Edit::RemoveElement(index),
             (Some(index), _) => Edit::RemoveMember(index),
             (None, _) => unreachable!("only the root's own path matches it"),
         };

@@ -11,7 +11,7 @@ use reprise_keyspace::data::pace::LOOKUP;
 use super::call::{Call, Rules};
 use crate::Document;
 use crate::path::{Origin, spelled_out};
-use crate::value::{Edit, Node, Position, Precision, Step, Trash, Value};
+use crate::value::{Edit, Node, PathStep, Position, Precision, Trash, Value};
 use crate::work::{BYTES, LimitError};
 
 /// What a write does to its key.
@@ -71,7 +71,7 @@ impl<'a> Editor<'a> {
     /// The value at these steps after all edits so far, unless one of them has removed it.
     pub(super) async fn locate(
         &mut self,
-        steps: &[Step<'_>],
+        steps: &[PathStep<'_>],
         call: &mut Call<'_>,
     ) -> Result<Option<Located<'_>>, CommandError> {
         /// An edit copies up to a kilobyte, for each level.
@@ -159,7 +159,7 @@ impl Spelling {
     /// Notes an edit at these steps, whose command has so many further bytes.
     pub(super) async fn note<'s>(
         &mut self,
-        steps: impl IntoIterator<Item = Step<'s>>,
+        steps: impl IntoIterator<Item = PathStep<'s>>,
         other_bytes: usize,
         call: &mut Call<'_>,
     ) -> Result<(), LimitError> {
@@ -169,7 +169,7 @@ impl Spelling {
     /// The same; with a `value`, as a JSON.SET of that.
     pub(super) async fn note_as<'s>(
         &mut self,
-        steps: impl IntoIterator<Item = Step<'s>>,
+        steps: impl IntoIterator<Item = PathStep<'s>>,
         value: Option<&[u8]>,
         other_bytes: usize,
         call: &mut Call<'_>,

@@ -14,7 +14,7 @@ use super::set::{Destination, Options, check_format};
 use super::targets::is_number_element;
 use crate::format::parse::Rounding;
 use crate::path::is_root;
-use crate::value::{Built, Edit, Kind, Node, Position, Step, Trash, Value};
+use crate::value::{Built, Edit, Kind, Node, PathStep, Position, Trash, Value};
 use crate::work::{LimitError, Work};
 
 /// `JSON.MERGE key path value`. <https://redis.io/commands/json.merge/>
@@ -82,7 +82,7 @@ async fn plan_merge(mut call: Call<'_>) -> Result<Plan, CommandError> {
 
 /// Returns whether the value was a [number in an array](is_number_element). `None` if it is gone, or if the patch would be nested too deeply there.
 async fn merge_at(
-    steps: &[Step<'_>],
+    steps: &[PathStep<'_>],
     patch: &Built,
     editor: &mut Editor<'_>,
     call: &mut Call<'_>,
@@ -116,7 +116,7 @@ async fn merged(
         .filter_map(|member| Some((member.name?, member.value)))
     {
         work.spend(3 * LOOKUP + name.size() / 16).await?;
-        let (old, mut position) = (node.value().follow(Step::Name(name)), Position::new());
+        let (old, mut position) = (node.value().follow(PathStep::Name(name)), Position::new());
         let edit = match (old, patch.kind()) {
             (None, Kind::Null) => continue,
             (Some((index, _)), Kind::Null) => Edit::RemoveMember(index),

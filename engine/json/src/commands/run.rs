@@ -33,7 +33,7 @@ pub(super) trait Function<R>:
 impl<R, F: AsyncFn(Call<'_>) -> Result<R, CommandError> + Copy + 'static> Function<R> for F {}
 
 /// A command's keys, and the places of those that exist.
-pub(super) type Found<'a> = (&'a [&'a [u8]], &'a [Option<Place>]);
+pub(super) type LookedUpKeys<'a> = (&'a [&'a [u8]], &'a [Option<Place>]);
 
 /// Runs a read of the key `args[1]`.
 pub(super) fn read(d: &mut Data<'_>, args: &[&[u8]], function: impl Function<()>) -> Outcome {
@@ -44,7 +44,7 @@ pub(super) fn read(d: &mut Data<'_>, args: &[&[u8]], function: impl Function<()>
 pub(super) fn read_found(
     d: &mut Data<'_>,
     args: &[&[u8]],
-    (keys, places): Found<'_>,
+    (keys, places): LookedUpKeys<'_>,
     function: impl Function<()>,
 ) -> Outcome {
     // To a command with several keys, one of another type is as a missing one.
@@ -111,7 +111,7 @@ pub(super) fn write_found(
 pub(super) fn plan<R: 'static>(
     d: &mut Data<'_>,
     args: &[&[u8]],
-    (keys, places): Found<'_>,
+    (keys, places): LookedUpKeys<'_>,
     function: impl Function<R>,
 ) -> Result<Option<R>, CommandError> {
     let (rules, is_again) = (Rules::of(d), d.keyspace.long.prepared.is_some());

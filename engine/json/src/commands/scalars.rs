@@ -18,7 +18,7 @@ use crate::Document;
 use crate::format::parse::leading_number;
 use crate::format::print::Style;
 use crate::path::{is_legacy, simple};
-use crate::value::{Edit, Kind, Node, Number, Overwrite, Step, Value, View};
+use crate::value::{Edit, Kind, Node, Number, Overwrite, PathStep, Value, View};
 
 #[derive(Clone, Copy, Debug)]
 enum Operation {
@@ -109,7 +109,7 @@ fn calculate_in_place(
     };
     let mut is_element = false;
     let value = simple::find(args[2], document.root(), |step| {
-        is_element = matches!(step, Step::Index(_))
+        is_element = matches!(step, PathStep::Index(_))
     })?;
     // The floats of an array may have a precision.
     let number = value

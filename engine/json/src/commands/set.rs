@@ -21,7 +21,7 @@ use crate::format::parse::Rounding;
 use crate::format::print;
 use crate::path::{Followed, is_root};
 use crate::value::{
-    Built, Edit, Kind, Node, Position, Precision, Step, TextBuf, Trash, Value, View,
+    Built, Edit, Kind, Node, PathStep, Position, Precision, TextBuf, Trash, Value, View,
 };
 
 /// The options of JSON.SET that concern the document.
@@ -239,7 +239,7 @@ pub(super) enum Destination<'a> {
     Existing(Targets<'a>),
     /// Into a new member of an object, with the first of these names, and within objects with the others.
     Member {
-        object: Vec<Step<'a>>,
+        object: Vec<PathStep<'a>>,
         names: Vec<TextBuf>,
         is_portable: bool,
     },
@@ -366,7 +366,7 @@ impl<'a> Destination<'a> {
                 spelling.note([], other_bytes, call).await?;
             }
             Destination::Member { object, names, .. } if self.has_room(value, call) => {
-                let name = Step::Name(names[0].text());
+                let name = PathStep::Name(names[0].text());
                 let position = match editor.locate(object, call).await? {
                     Some(at)
                         if at.value.kind() == Kind::Object && at.value.follow(name).is_none() =>

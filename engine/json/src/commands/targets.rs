@@ -9,12 +9,12 @@ use smallvec::SmallVec;
 use super::call::Call;
 use super::editor::{Editor, Located, Plan, Spelling, other_bytes};
 use crate::path::simple;
-use crate::value::{Edit, Scratch, Step, Value};
+use crate::value::{Edit, PathStep, Scratch, Value};
 
 pub(super) struct Targets<'a> {
     pub list: SmallVec<Target<'a>, 1>,
     /// Those of all targets.
-    steps: SmallVec<Step<'a>, 4>,
+    steps: SmallVec<PathStep<'a>, 4>,
     /// Whether Redis would have found the same.
     pub is_portable: bool,
     /// Whether one may be within another.
@@ -72,7 +72,7 @@ impl<'a> Targets<'a> {
         self.list.push(Target { value, steps, rank });
     }
 
-    pub(super) fn steps(&self, target: &Target<'a>) -> &[Step<'a>] {
+    pub(super) fn steps(&self, target: &Target<'a>) -> &[PathStep<'a>] {
         &self.steps[target.steps.clone()]
     }
 
@@ -117,15 +117,15 @@ impl<'a> Targets<'a> {
 
 /// Redis keeps an array of numbers of one kind in a form in which JSON.CLEAR and JSON.MERGE cannot change an element. As our
 /// replica it would lose such a write, so that is journalled as JSON.SET.
-pub(super) fn is_number_element(steps: &[Step<'_>], value: Value<'_>) -> bool {
-    matches!(steps.last(), Some(Step::Index(_))) && value.number().is_some()
+pub(super) fn is_number_element(steps: &[PathStep<'_>], value: Value<'_>) -> bool {
+    matches!(steps.last(), Some(PathStep::Index(_))) && value.number().is_some()
 }
 
 /// Names in ascending order; then indexes, and names that are numbers, in descending order.
-fn order_of_siblings(a: Step<'_>, b: Step<'_>) -> Ordering {
+fn order_of_siblings(a: PathStep<'_>, b: PathStep<'_>) -> Ordering {
     let number = |step| match step {
-        Step::Index(index) => Some(index),
-        Step::Name(name) => str::from_utf8(name.bytes(&mut Scratch::new()))
+        PathStep::Index(index) => Some(index),
+        PathStep::Name(name) => str::from_utf8(name.bytes(&mut Scratch::new()))
             .ok()?
             .parse()
             .ok(),
@@ -135,7 +135,7 @@ fn order_of_siblings(a: Step<'_>, b: Step<'_>) -> Ordering {
         (a, b) => a.is_some().cmp(&b.is_some()),
     };
     by_number.then_with(|| match (a, b) {
-        (Step::Name(a), Step::Name(b)) => a.compare(b),
+        (PathStep::Name(a), PathStep::Name(b)) => a.compare(b),
         _ => Ordering::Equal,
     })
 }

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use reprise_keyspace::data::pace::BYTES_PER_UNIT;
 
-use crate::value::{Step, Value, View};
+use crate::value::{PathStep, Value, View};
 use crate::work::{LimitError, Work};
 
 /// When numbers are equal.
@@ -53,7 +53,7 @@ pub(crate) async fn are_equal<'a, 'b>(
             };
             work.spend(parent.lookup_units() + name.size() / BYTES_PER_UNIT)
                 .await?;
-            match parent.follow(Step::Name(name)) {
+            match parent.follow(PathStep::Name(name)) {
                 Some((_, other)) => break (item.value, other.value),
                 None => return Ok(false),
             }

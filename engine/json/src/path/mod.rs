@@ -30,7 +30,7 @@ pub(crate) use compare::{Numbers, are_equal};
 pub use parse::PathError;
 pub(crate) use select::Followed;
 
-use crate::value::{Node, Scratch, Step, TextBuf, Value};
+use crate::value::{Node, PathStep, Scratch, TextBuf, Value};
 use crate::work::{LimitError, Work};
 
 /// A path that has been parsed.
@@ -161,13 +161,13 @@ pub(crate) fn is_root(path: &[u8]) -> bool {
 }
 
 /// A path of these steps that means the same in Redis.
-pub(crate) fn spelled_out<'a>(steps: impl IntoIterator<Item = Step<'a>>) -> Vec<u8> {
+pub(crate) fn spelled_out<'a>(steps: impl IntoIterator<Item = PathStep<'a>>) -> Vec<u8> {
     let mut path = alloc::vec![b'$'];
     for step in steps {
         path.push(b'[');
         match step {
-            Step::Index(index) => reprise_value::number::write_i64(&mut path, index as i64),
-            Step::Name(name) => {
+            PathStep::Index(index) => reprise_value::number::write_i64(&mut path, index as i64),
+            PathStep::Name(name) => {
                 path.push(b'"');
                 for &byte in name.bytes(&mut Scratch::new()) {
                     path.extend(matches!(byte, b'"' | b'\\').then_some(b'\\'));

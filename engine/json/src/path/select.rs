@@ -6,20 +6,20 @@ use alloc::vec::Vec;
 
 use super::regex::Regexes;
 use super::{Path, Segment, Selector};
-use crate::value::{Item, Kind, Step, TextBuf, Value};
+use crate::value::{Item, Kind, PathStep, TextBuf, Value};
 use crate::work::{LimitError, Work};
 
 /// The matches of a path in their order. A value may be among them more than once.
 pub(crate) struct Matches<'a> {
-    found: Vec<Found<'a>>,
+    found: Vec<PathMatch<'a>>,
     /// For each value on the way to a match, its parent's entry and the step from there.
-    ways: Vec<(usize, Step<'a>)>,
+    ways: Vec<(usize, PathStep<'a>)>,
     /// Whether Redis would have found the same.
     pub is_portable: bool,
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Found<'a> {
+pub(super) struct PathMatch<'a> {
     pub value: Value<'a>,
     /// Its entry of [`Matches::ways`].
     way: usize,
@@ -30,7 +30,7 @@ const NO_WAY: usize = usize::MAX;
 
 /// How far a path of single names and indexes leads.
 pub(crate) struct Followed<'a> {
-    pub steps: Vec<Step<'a>>,
+    pub steps: Vec<PathStep<'a>>,
     /// The value after those steps.
     pub value: Value<'a>,
     /// The rest of the path: names, and `None` for indexes.
@@ -45,7 +45,7 @@ impl<'a> Matches<'a> {
     }
 
     /// The steps to a match, the last one first.
-    pub(crate) fn way_back(&self, index: usize) -> impl Iterator<Item = Step<'a>> {
+    pub(crate) fn way_back(&self, index: usize) -> impl Iterator<Item = PathStep<'a>> {
         let last = self.ways.get(self.found[index].way);
         core::iter::successors(last, |(parent, _)| self.ways.get(*parent)).map(|(_, step)| *step)
     }
@@ -104,8 +104,8 @@ impl Path {
 
 /// Matches that are being collected.
 pub(super) struct List<'a> {
-    pub found: Vec<Found<'a>>,
-    ways: Option<Vec<(usize, Step<'a>)>>,
+    pub found: Vec<PathMatch<'a>>,
+    ways: Option<Vec<(usize, PathStep<'a>)>>,
 }
 
 impl<'a> List<'a> {
@@ -117,16 +117,16 @@ impl<'a> List<'a> {
     }
 
     /// Notes the way to an item of `parent`.
-    fn reach(&mut self, parent: Found<'a>, index: usize, item: Item<'a>) -> Found<'a> {
+    fn reach(&mut self, parent: PathMatch<'a>, index: usize, item: Item<'a>) -> PathMatch<'a> {
         let way = self.ways.as_mut().map_or(NO_WAY, |ways| {
             ways.push((parent.way, item.step(index)));
             ways.len() - 1
         });
         let value = item.value;
-        Found { value, way }
+        PathMatch { value, way }
     }
 
-    fn push(&mut self, parent: Found<'a>, index: usize, item: Item<'a>) {
+    fn push(&mut self, parent: PathMatch<'a>, index: usize, item: Item<'a>) {
         let found = self.reach(parent, index, item);
         self.found.push(found);
     }
@@ -171,7 +171,7 @@ impl<'a, 'w> Search<'a, 'w> {
         value: Value<'a>,
         list: &mut List<'a>,
     ) -> Result<(), LimitError> {
-        list.found.push(Found { value, way: NO_WAY });
+        list.found.push(PathMatch { value, way: NO_WAY });
         for segment in segments {
             for start in core::mem::take(&mut list.found) {
                 self.select(&segment.selectors, start, list).await?;
@@ -193,11 +193,11 @@ impl<'a, 'w> Search<'a, 'w> {
         value: Value<'a>,
     ) -> Option<(usize, Item<'a>)> {
         value.follow(match *selector {
-            Selector::Name(ref name) => Step::Name(name.text()),
-            Selector::Index(index @ 0..) => Step::Index(index.try_into().ok()?),
+            Selector::Name(ref name) => PathStep::Name(name.text()),
+            Selector::Index(index @ 0..) => PathStep::Index(index.try_into().ok()?),
             Selector::Index(from_end) if value.kind() == Kind::Array => match value.len() as i64 {
-                len if len + from_end >= 0 => Step::Index((len + from_end) as usize),
-                1.. if self.is_as_in_redis() => Step::Index(0),
+                len if len + from_end >= 0 => PathStep::Index((len + from_end) as usize),
+                1.. if self.is_as_in_redis() => PathStep::Index(0),
                 _ => return None,
             },
             _ => return None,
@@ -208,7 +208,7 @@ impl<'a, 'w> Search<'a, 'w> {
     async fn select_within(
         &mut self,
         selectors: &[Selector],
-        start: Found<'a>,
+        start: PathMatch<'a>,
         list: &mut List<'a>,
     ) -> Result<(), LimitError> {
         let mut open = vec![(start, start.value.items().enumerate())];
@@ -230,7 +230,7 @@ impl<'a, 'w> Search<'a, 'w> {
     async fn select(
         &mut self,
         selectors: &[Selector],
-        parent: Found<'a>,
+        parent: PathMatch<'a>,
         list: &mut List<'a>,
     ) -> Result<(), LimitError> {
         let value = parent.value;
@@ -271,7 +271,7 @@ impl<'a, 'w> Search<'a, 'w> {
     async fn slice(
         &mut self,
         (start, end, step): (Option<i64>, Option<i64>, i64),
-        parent: Found<'a>,
+        parent: PathMatch<'a>,
         list: &mut List<'a>,
     ) -> Result<(), LimitError> {
         let (array, len) = (parent.value, parent.value.len() as i64);

@@ -2,7 +2,7 @@
 
 use super::parse::is_name_byte;
 use super::{is_legacy, is_root};
-use crate::value::{Kind, Scratch, Step, Text, Value};
+use crate::value::{Kind, PathStep, Scratch, Text, Value};
 
 /// A longer path is left to the parser, which has a limit.
 const SIMPLE_MAX: usize = 1024;
@@ -12,7 +12,7 @@ const SIMPLE_MAX: usize = 1024;
 pub(crate) fn find<'a>(
     path: &[u8],
     mut value: Value<'a>,
-    mut visit: impl FnMut(Step<'a>),
+    mut visit: impl FnMut(PathStep<'a>),
 ) -> Option<Value<'a>> {
     if is_root(path) {
         return Some(value);
@@ -27,19 +27,19 @@ pub(crate) fn find<'a>(
                 let is_plain = |it: &&u8| it.is_ascii() && **it != b'\\' && *it != quote;
                 let (name, after) = inner.split_at(inner.iter().take_while(is_plain).count());
                 (
-                    Step::Name(Text::of(name, scratch)),
+                    PathStep::Name(Text::of(name, scratch)),
                     after.strip_prefix(&[*quote, b']'])?,
                 )
             }
             [b'[', inner @ ..] => {
                 let (digits, after) = inner.split_at(inner.iter().position(|it| *it == b']')?);
-                (Step::Index(index(digits, value)?), &after[1..])
+                (PathStep::Index(index(digits, value)?), &after[1..])
             }
             _ => {
                 let start = rest.strip_prefix(b".").or((!needs_dot).then_some(rest))?;
                 let len = start.iter().take_while(|it| is_name_byte(**it)).count();
                 let (name, after) = (len > 0).then(|| start.split_at(len))?;
-                (Step::Name(Text::of(name, scratch)), after)
+                (PathStep::Name(Text::of(name, scratch)), after)
             }
         };
         let (index, item) = value.follow(step)?;

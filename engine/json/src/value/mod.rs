@@ -87,15 +87,15 @@ pub struct Item<'a> {
 
 /// The way from an array or an object to one of its items.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step<'a> {
+pub(crate) enum PathStep<'a> {
     Index(usize),
     Name(Text<'a>),
 }
 
 impl<'a> Item<'a> {
     /// The way to it, if it has this index.
-    pub(crate) fn step(self, index: usize) -> Step<'a> {
-        self.name.map_or(Step::Index(index), Step::Name)
+    pub(crate) fn step(self, index: usize) -> PathStep<'a> {
+        self.name.map_or(PathStep::Index(index), PathStep::Name)
     }
 
     #[inline]
@@ -178,14 +178,16 @@ impl<'a> Value<'a> {
 
     /// The item to which a step leads, with its index.
     #[inline]
-    pub(crate) fn follow(self, step: Step<'_>) -> Option<(usize, Item<'a>)> {
+    pub(crate) fn follow(self, step: PathStep<'_>) -> Option<(usize, Item<'a>)> {
         match (step, self.kind(), self.0) {
-            (Step::Index(index), Kind::Array, _) => Some((index, self.item(index)?)),
-            (Step::Name(name), Kind::Object, Form::Packed(bytes)) => {
+            (PathStep::Index(index), Kind::Array, _) => Some((index, self.item(index)?)),
+            (PathStep::Name(name), Kind::Object, Form::Packed(bytes)) => {
                 let (index, name, value) = Run::of(bytes).member(name)?;
                 Some((index, Item::packed((Some(name), value))))
             }
-            (Step::Name(name), Kind::Object, Form::Large(large)) => large.container()?.member(name),
+            (PathStep::Name(name), Kind::Object, Form::Large(large)) => {
+                large.container()?.member(name)
+            }
             _ => None,
         }
     }

@@ -213,10 +213,14 @@ fn an_object_finds_its_members_while_it_grows_and_shrinks() {
         node.edit(&[], &Edit::AddMember(name(n), Number::Int(n).into()), trash);
     }
     for n in (0..6000).map(|n| n * 7 % 6000) {
-        let (index, member) = node.value().follow(Step::Name(name(n).text())).unwrap();
+        let (index, member) = node.value().follow(PathStep::Name(name(n).text())).unwrap();
         assert_eq!(member.value.number(), Some(Number::Int(n)));
         node.edit(&[], &Edit::RemoveMember(index), trash);
-        assert!(node.value().follow(Step::Name(name(n).text())).is_none());
+        assert!(
+            node.value()
+                .follow(PathStep::Name(name(n).text()))
+                .is_none()
+        );
         if n % 1500 == 0 {
             node.invariants();
         }

@@ -208,25 +208,25 @@ impl<'a> Words<'a> {
 }
 
 /// The numbers that INCREX is called with.
-struct Step<N> {
+struct BoundedIncrement<N> {
     by: N,
     lower: N,
     upper: N,
 }
 
-impl<N: Copy + PartialOrd> Step<N> {
+impl<N: Copy + PartialOrd> BoundedIncrement<N> {
     /// Parses the bounds; those that are not given are `default`'s.
     fn parse(
         words: &Words<'_>,
-        default: Step<N>,
+        default: BoundedIncrement<N>,
         parse: impl Fn(&[u8]) -> Option<N>,
         errors: [&'static str; 2],
-    ) -> Result<Step<N>, CommandError> {
+    ) -> Result<BoundedIncrement<N>, CommandError> {
         let one = |text: Option<&[u8]>, default: N, error: &'static str| match text {
             Some(text) => parse(text).ok_or(CommandError::fixed(error)),
             None => Ok(default),
         };
-        let step = Step {
+        let step = BoundedIncrement {
             by: default.by,
             lower: one(words.lower, default.lower, errors[0])?,
             upper: one(words.upper, default.upper, errors[1])?,
@@ -243,7 +243,7 @@ impl<N: Copy + PartialOrd> Step<N> {
 /// What INCREX does: the new value and how much it is more than the old one; `None` if it would be out of bounds.
 type Sum<N> = Result<Option<(N, N)>, CommandError>;
 
-impl Step<i64> {
+impl BoundedIncrement<i64> {
     fn add_to(&self, old: i64, saturate: bool) -> Sum<i64> {
         let sum = i128::from(old) + i128::from(self.by);
         let new = sum.clamp(self.lower.into(), self.upper.into()) as i64;
@@ -260,7 +260,7 @@ impl Step<i64> {
     }
 }
 
-impl Step<LongDouble> {
+impl BoundedIncrement<LongDouble> {
     fn add_to(&self, old: LongDouble, saturate: bool) -> Sum<LongDouble> {
         let sum = old + self.by;
         let new = if sum < self.lower {
@@ -297,7 +297,7 @@ pub fn increx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 fn increx_integer(d: &mut Data<'_>, name: &[u8], words: &Words<'_>) -> Outcome {
-    let default = Step {
+    let default = BoundedIncrement {
         by: words.by_int.unwrap_or(1),
         lower: i64::MIN,
         upper: i64::MAX,
@@ -306,7 +306,7 @@ fn increx_integer(d: &mut Data<'_>, name: &[u8], words: &Words<'_>) -> Outcome {
         "ERR LBOUND is not an integer or out of range",
         "ERR UBOUND is not an integer or out of range",
     ];
-    let step = Step::parse(words, default, parse_i64, errors)?;
+    let step = BoundedIncrement::parse(words, default, parse_i64, errors)?;
     let deadline = words.deadline(d)?;
     let key = d.first_key(name);
     let found = d.lookup_no_stats(key);
@@ -325,7 +325,7 @@ fn increx_integer(d: &mut Data<'_>, name: &[u8], words: &Words<'_>) -> Outcome {
 }
 
 fn increx_float(d: &mut Data<'_>, name: &[u8], by: LongDouble, words: &Words<'_>) -> Outcome {
-    let default = Step {
+    let default = BoundedIncrement {
         by,
         lower: -LongDouble::MAX,
         upper: LongDouble::MAX,
@@ -334,7 +334,7 @@ fn increx_float(d: &mut Data<'_>, name: &[u8], by: LongDouble, words: &Words<'_>
         "ERR LBOUND is not a valid float",
         "ERR UBOUND is not a valid float",
     ];
-    let step = Step::parse(words, default, LongDouble::parse, errors)?;
+    let step = BoundedIncrement::parse(words, default, LongDouble::parse, errors)?;
     let deadline = words.deadline(d)?;
     let key = d.first_key(name);
     let found = d.lookup_no_stats(key);

@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 
 use super::context::Data;
 use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace};
-use crate::store::{Found, Key, KeyPattern, OldValues};
+use crate::store::{Key, KeyPattern, OldValues, PatternValue};
 
 /// So many keys are prefetched together.
 const PREFETCHED: usize = 16;
@@ -21,7 +21,7 @@ pub struct Lookups {
     old: Rc<RefCell<OldValues>>,
     /// Names of keys, each with the index of its pattern.
     asked: RefCell<VecDeque<(Vec<u8>, usize)>>,
-    answers: RefCell<VecDeque<Found>>,
+    answers: RefCell<VecDeque<PatternValue>>,
     /// The earliest time at which a key that was met, or one of its fields, expires; in Unix milliseconds.
     first_deadline: Cell<u64>,
 }
@@ -63,7 +63,7 @@ impl Lookups {
     }
 
     /// The answer to the oldest question.
-    pub async fn next(&self, pace: &mut Pace) -> Found {
+    pub async fn next(&self, pace: &mut Pace) -> PatternValue {
         loop {
             let answer = self.answers.borrow_mut().pop_front();
             match answer {
@@ -109,7 +109,7 @@ impl Lookups {
         old: &OldValues,
         key: Key<'_>,
         pattern: usize,
-    ) -> Option<Found> {
+    ) -> Option<PatternValue> {
         if let Some(settled) = old.settled(key.bytes, pattern) {
             return settled;
         }

@@ -138,7 +138,7 @@ pub(crate) fn split_flag<'a>(args: &[&'a [u8]], flag: &[u8]) -> (bool, Vec<&'a [
 }
 
 /// What a scan of a collection has found so far.
-pub(crate) struct Found<'a> {
+pub(crate) struct ScanResults<'a> {
     pattern: Option<&'a [u8]>,
     /// How many elements it has met, and the work that was.
     met: usize,
@@ -148,9 +148,9 @@ pub(crate) struct Found<'a> {
     replied: usize,
 }
 
-impl<'a> Found<'a> {
-    fn new(pattern: Option<&'a [u8]>) -> Found<'a> {
-        Found {
+impl<'a> ScanResults<'a> {
+    fn new(pattern: Option<&'a [u8]>) -> ScanResults<'a> {
+        ScanResults {
             pattern,
             met: 0,
             units: 0,
@@ -189,12 +189,12 @@ pub(crate) fn scan_collection<C: Collection + 'static>(
     d: &mut Data<'_>,
     args: &[&[u8]],
     options: &[&[u8]],
-    part: impl Fn(&C, u64, usize, &mut Found<'_>) -> u64 + 'static,
+    part: impl Fn(&C, u64, usize, &mut ScanResults<'_>) -> u64 + 'static,
 ) -> Outcome {
     let (mut cursor, units) = (cursor(args[2])?, d.read_units());
     let key = d.first_key(args[1]);
     let Some(place) = d.lookup_read(key) else {
-        Found::new(None).end(d.out, 0);
+        ScanResults::new(None).end(d.out, 0);
         return Ok(());
     };
     let ValueRef::Object(value) = d.keyspace.store.entry(d.db, place).value() else {
@@ -204,14 +204,14 @@ pub(crate) fn scan_collection<C: Collection + 'static>(
     let o = Options::parse(options, false)?;
     let (count, len) = (usize::try_from(o.count).unwrap_or(usize::MAX), value.len());
     if !long::exceeds(units / 4, count.min(len), len, value.content_bytes()) {
-        let mut found = Found::new(o.pattern);
+        let mut found = ScanResults::new(o.pattern);
         cursor = part(collection, cursor, count, &mut found);
         found.end(d.out, cursor);
         return Ok(());
     }
     let pattern = o.pattern.map(<[u8]>::to_vec);
     long::reply_from(d, args[1], async move |collection: &C, out, pace| {
-        let mut found = Found::new(pattern.as_deref());
+        let mut found = ScanResults::new(pattern.as_deref());
         loop {
             let most = (count - found.met).min(PART).min(pace.left());
             cursor = part(collection, cursor, most, &mut found);

@@ -37,7 +37,7 @@ pub use key::{Hasher, Key};
 pub(crate) use listing::{Extent, ListingId, Page};
 pub use notices::{Notice, Signal};
 pub(crate) use old_objects::OldObjects;
-pub(crate) use old_values::{Found, KeyPattern, OldValues};
+pub(crate) use old_values::{KeyPattern, OldValues, PatternValue};
 pub use operations::{Deadline, Store};
 pub use sizes::Sizes;
 pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};

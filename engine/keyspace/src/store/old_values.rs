@@ -12,7 +12,7 @@ use super::table::Table;
 use crate::value::number::ItoaBuffer;
 
 /// A string or a field of a hash, if there is one.
-pub(crate) type Found = Option<Box<[u8]>>;
+pub(crate) type PatternValue = Option<Box<[u8]>>;
 
 /// The keys that have an element between `before` and `after`; with a `field`, that field of their hashes.
 pub struct KeyPattern {
@@ -27,7 +27,7 @@ impl KeyPattern {
     }
 
     /// What it refers to in a value. Fields that expire before `due_before` do not exist.
-    pub fn find(&self, value: ValueRef<'_>, due_before: u64) -> Found {
+    pub fn find(&self, value: ValueRef<'_>, due_before: u64) -> PatternValue {
         KeyPattern::read(value, self.field.as_deref(), due_before)
     }
 
@@ -52,7 +52,7 @@ impl KeyPattern {
 /// What is kept of a key that existed.
 enum Settled {
     /// What each pattern finds in it.
-    Found(Vec<Found>),
+    PatternValue(Vec<PatternValue>),
     /// It is expanded only if it is looked up.
     Cold(Entry),
 }
@@ -97,10 +97,10 @@ impl OldValues {
 
     /// What the pattern with this index finds in a key, or `Some(None)` if the key did not exist. `None` if the table still
     /// has it as it was.
-    pub fn settled(&self, key: &[u8], pattern: usize) -> Option<Option<Found>> {
+    pub fn settled(&self, key: &[u8], pattern: usize) -> Option<Option<PatternValue>> {
         let find = |value: ValueRef<'_>| self.patterns[pattern].find(value, self.due_before);
         let found = |settled: &Settled| match settled {
-            Settled::Found(all) => all[pattern].clone(),
+            Settled::PatternValue(all) => all[pattern].clone(),
             Settled::Cold(entry) => entry.view().read(find),
         };
         (self.settled.get(key).map(|it| it.as_ref().map(found)))
@@ -114,7 +114,7 @@ impl OldValues {
                 Some(copy) => Settled::Cold(copy),
                 None => {
                     let find = |pattern: &KeyPattern| pattern.find(entry.value(), self.due_before);
-                    Settled::Found(self.patterns.iter().map(find).collect())
+                    Settled::PatternValue(self.patterns.iter().map(find).collect())
                 }
             };
             let found = entry.filter(|entry| self.shows(*entry)).map(found);

@@ -6,7 +6,7 @@ use super::super::manifest::Manifest;
 use super::super::outbox::{Action, Answer, Outbox, Ticket};
 use super::super::policy::{Failure, RETRY_MS, Remedy, remedy};
 use super::super::{Settings, file, lock};
-use super::steps::{Purpose, Step, failure_text, file_name, manifest_steps, sync_dir};
+use super::steps::{AofStep, Purpose, failure_text, file_name, manifest_steps, sync_dir};
 use super::{Aof, PreparedIncrement, Stage, State, Wait};
 use alloc::format;
 use alloc::string::String;
@@ -32,7 +32,7 @@ impl Aof {
     pub(super) fn start_chain(
         &mut self,
         purpose: Purpose,
-        steps: impl IntoIterator<Item = (Step, DiskRequest)>,
+        steps: impl IntoIterator<Item = (AofStep, DiskRequest)>,
         outbox: &mut Outbox,
     ) {
         let chain = Chain::start(steps, Ticket::Aof(Wait::Chain), outbox);
@@ -50,8 +50,8 @@ impl Aof {
             return Verdict::Fine;
         };
         let result = match chain.current() {
-            Some(Step::Lock) => lock::judge(result, settings, outbox),
-            Some(Step::RemoveHistory | Step::MoveStray) => ignore_not_found(result),
+            Some(AofStep::Lock) => lock::judge(result, settings, outbox),
+            Some(AofStep::RemoveHistory | AofStep::MoveStray) => ignore_not_found(result),
             _ => result,
         };
         let verdict = match chain.on_disk(&result, Ticket::Aof(Wait::Chain), outbox) {
@@ -224,7 +224,7 @@ impl Aof {
         &mut self,
         now: Now,
         purpose: Purpose,
-        step: Step,
+        step: AofStep,
         error: DiskError,
         settings: &Settings,
         outbox: &mut Outbox,
@@ -247,14 +247,17 @@ impl Aof {
         }
         if matches!(
             step,
-            Step::OpenManifest | Step::WriteManifest | Step::SyncManifest | Step::RenameManifest
+            AofStep::OpenManifest
+                | AofStep::WriteManifest
+                | AofStep::SyncManifest
+                | AofStep::RenameManifest
         ) {
             outbox.close(file::MANIFEST);
             outbox.remove(settings.temp_manifest_path());
         }
         // After the manifest's rename its files must stay, even if a retry of the directory sync fails at an earlier
         // step.
-        if step == Step::SyncDir || self.dir_error.is_some() {
+        if step == AofStep::SyncDir || self.dir_error.is_some() {
             let promised = self.state == State::On;
             if remedy(Failure::DirSync, settings.fsync, promised) == Remedy::Exit {
                 return Verdict::Fatal;
@@ -289,7 +292,7 @@ impl Aof {
                 // Until the strays have been moved, a base of that name is the one that they came with.
                 let may_have_strays = matches!(
                     step,
-                    Step::MakeDir | Step::Mark | Step::MoveStray | Step::Lock
+                    AofStep::MakeDir | AofStep::Mark | AofStep::MoveStray | AofStep::Lock
                 );
                 let renamed = increment_path.or((!may_have_strays).then_some(base_path));
                 for path in [settings.temp_base_path()].into_iter().chain(renamed) {
@@ -317,9 +320,9 @@ impl Aof {
                 entry.name
             ));
             let path = settings.aof_path(&entry.name);
-            steps.push((Step::RemoveHistory, DiskRequest::Remove { path }));
+            steps.push((AofStep::RemoveHistory, DiskRequest::Remove { path }));
         }
-        steps.push((Step::SyncFiles, sync_dir(settings)));
+        steps.push((AofStep::SyncFiles, sync_dir(settings)));
         steps.extend(manifest_steps(settings, &target));
         self.start_chain(Purpose::Manifest { target }, steps, outbox);
     }

@@ -4,7 +4,7 @@ use super::super::order::Extent;
 use super::super::outbox::{Action, Outbox};
 use super::super::{Settings, file};
 use super::steps::{
-    Purpose, Step, create_increment, empty_snapshot, file_name, manifest_steps, open, sync_dir,
+    AofStep, Purpose, create_increment, empty_snapshot, file_name, manifest_steps, open, sync_dir,
 };
 use super::{Aof, PreparedIncrement, Sizes, State};
 use alloc::string::String;
@@ -50,17 +50,17 @@ impl Aof {
             };
             (self.settled_bytes, self.figures.base_size) = (bytes.len() as u64, bytes.len() as u64);
             let (from, to) = (settings.temp_base_path(), settings.aof_path(&name));
-            steps.push((Step::Base, open(file::BASE, &from, OpenMode::Create)));
+            steps.push((AofStep::Base, open(file::BASE, &from, OpenMode::Create)));
             steps.push((
-                Step::Base,
+                AofStep::Base,
                 DiskRequest::Write {
                     file: file::BASE,
                     data: vec![bytes],
                 },
             ));
-            steps.push((Step::Base, DiskRequest::Sync { file: file::BASE }));
-            steps.push((Step::Base, DiskRequest::Close { file: file::BASE }));
-            steps.push((Step::RenameBase, DiskRequest::Rename { from, to }));
+            steps.push((AofStep::Base, DiskRequest::Sync { file: file::BASE }));
+            steps.push((AofStep::Base, DiskRequest::Close { file: file::BASE }));
+            steps.push((AofStep::RenameBase, DiskRequest::Rename { from, to }));
             outbox.notice(format!("Creating AOF base file {name} on server start"));
         }
         let file = self.other_file();
@@ -71,16 +71,16 @@ impl Aof {
             path
         } else {
             let path = settings.aof_path(&target.increments[target.increments.len() - 1].name);
-            steps.push((Step::OpenIncrement, open(file, &path, OpenMode::Append)));
+            steps.push((AofStep::OpenIncrement, open(file, &path, OpenMode::Append)));
             // The loaded data may only have been in the page cache: sync it before it counts as durable.
-            steps.push((Step::SyncIncrement, DiskRequest::Sync { file }));
+            steps.push((AofStep::SyncIncrement, DiskRequest::Sync { file }));
             path
         };
         if self.order.lacks_marker() {
             steps.extend(self.marker_steps(0, settings));
         }
         // Sync the directory even if nothing changed: a crashed process may have left names that are not durable yet.
-        steps.push((Step::SyncFiles, sync_dir(settings)));
+        steps.push((AofStep::SyncFiles, sync_dir(settings)));
         if target != self.manifest || sizes.manifest_is_old {
             steps.extend(manifest_steps(settings, &target));
         }

@@ -5,7 +5,7 @@ use super::super::outbox::{Action, Answer, Outbox, Ticket};
 use super::super::policy::{FAILURES_BEFORE_BACKOFF, MAX_BACKOFF_STEPS};
 use super::super::stream::{Stream, StreamOp, StreamProgress, StreamWait};
 use super::super::{Fsync, Settings, file};
-use super::steps::{Purpose, Step, create_increment, manifest_steps, sync_dir};
+use super::steps::{AofStep, Purpose, create_increment, manifest_steps, sync_dir};
 use super::{Aof, Rewrite, Stage, State, Wait};
 use alloc::format;
 use alloc::string::String;
@@ -190,7 +190,7 @@ impl Aof {
         let path = settings.aof_path(&target.add_increment(&settings.append_filename).name);
         let mut steps = self.dir_steps(settings);
         steps.extend(create_increment(file, &path));
-        steps.push((Step::SyncFiles, sync_dir(settings)));
+        steps.push((AofStep::SyncFiles, sync_dir(settings)));
         steps.extend(manifest_steps(settings, &target));
         self.start_chain(Purpose::Prepare { target, file, path }, steps, outbox);
     }
@@ -377,7 +377,7 @@ impl Aof {
 
     /// Moves aside the increments that no manifest lists. Beside the new base and a manifest with an older increment,
     /// or with none, loading would take them for damage. They are kept: their manifest may have been lost.
-    fn stray_steps(&self, settings: &Settings, outbox: &mut Outbox) -> Vec<(Step, DiskRequest)> {
+    fn stray_steps(&self, settings: &Settings, outbox: &mut Outbox) -> Vec<(AofStep, DiskRequest)> {
         let mut steps = Vec::new();
         for name in self.strays.iter().filter(|name| !self.manifest.lists(name)) {
             outbox.warn(format!(
@@ -385,10 +385,10 @@ impl Aof {
             ));
             let from = settings.aof_path(name);
             let to = format!("{from}.stray");
-            steps.push((Step::MoveStray, DiskRequest::Rename { from, to }));
+            steps.push((AofStep::MoveStray, DiskRequest::Rename { from, to }));
         }
         if !steps.is_empty() {
-            steps.push((Step::MoveStray, sync_dir(settings)));
+            steps.push((AofStep::MoveStray, sync_dir(settings)));
         }
         steps
     }
@@ -398,10 +398,10 @@ impl Aof {
         &mut self,
         seq: u64,
         settings: &Settings,
-    ) -> Vec<(Step, DiskRequest)> {
+    ) -> Vec<(AofStep, DiskRequest)> {
         let markers = self.order.mark_for_base(seq).into_iter();
         let requests = markers.flat_map(|marker| marker.create(file::BASE_MARKER, settings));
-        requests.map(|request| (Step::Mark, request)).collect()
+        requests.map(|request| (AofStep::Mark, request)).collect()
     }
 
     pub(super) fn switch(&mut self, settings: &Settings, outbox: &mut Outbox) {
@@ -425,7 +425,7 @@ impl Aof {
             steps.extend(self.stray_steps(settings, outbox));
         }
         steps.push((
-            Step::RenameBase,
+            AofStep::RenameBase,
             DiskRequest::Rename {
                 from,
                 to: base_path.clone(),
@@ -441,9 +441,9 @@ impl Aof {
             let from = appender.path.clone();
             // Loading treats an increment that no manifest lists as damage, unless a newer base exists: so rename the
             // base first.
-            steps.push((Step::SyncFiles, sync_dir(settings)));
+            steps.push((AofStep::SyncFiles, sync_dir(settings)));
             steps.push((
-                Step::RenameIncrement,
+                AofStep::RenameIncrement,
                 DiskRequest::Rename {
                     from,
                     to: to.clone(),
@@ -453,7 +453,7 @@ impl Aof {
         }
         target.retire_increments(usize::from(self.state != State::Off));
         // Sync the directory first: the names must be durable before a manifest lists them.
-        steps.push((Step::SyncFiles, sync_dir(settings)));
+        steps.push((AofStep::SyncFiles, sync_dir(settings)));
         steps.extend(manifest_steps(settings, &target));
         self.start_chain(
             Purpose::Switch {

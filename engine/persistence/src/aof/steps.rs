@@ -11,7 +11,7 @@ use reprise_base::rdb;
 
 /// A step of a chain, named in the log if it fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum AofStep {
     MakeDir,
     Lock,
     OpenIncrement,
@@ -109,12 +109,12 @@ pub(crate) fn dir_failure(settings: &Settings, why: &str) -> String {
 
 /// Creates an empty increment and opens it for append, so that writes continue correctly after a truncation. A crash
 /// may have left a file of that name: it is emptied and synced, or its old content could reappear.
-pub(super) fn create_increment(file: FileId, path: &str) -> [(Step, DiskRequest); 4] {
+pub(super) fn create_increment(file: FileId, path: &str) -> [(AofStep, DiskRequest); 4] {
     [
-        (Step::OpenIncrement, open(file, path, OpenMode::Create)),
-        (Step::OpenIncrement, DiskRequest::Sync { file }),
-        (Step::OpenIncrement, DiskRequest::Close { file }),
-        (Step::OpenIncrement, open(file, path, OpenMode::Append)),
+        (AofStep::OpenIncrement, open(file, path, OpenMode::Create)),
+        (AofStep::OpenIncrement, DiskRequest::Sync { file }),
+        (AofStep::OpenIncrement, DiskRequest::Close { file }),
+        (AofStep::OpenIncrement, open(file, path, OpenMode::Append)),
     ]
 }
 
@@ -123,35 +123,38 @@ pub(crate) fn manifest_requests(settings: &Settings, target: &Manifest) -> [Disk
     manifest_steps(settings, target).map(|(_, request)| request)
 }
 
-pub(super) fn manifest_steps(settings: &Settings, target: &Manifest) -> [(Step, DiskRequest); 6] {
+pub(super) fn manifest_steps(
+    settings: &Settings,
+    target: &Manifest,
+) -> [(AofStep, DiskRequest); 6] {
     let (from, to) = (settings.temp_manifest_path(), settings.manifest_path());
     let data = vec![Bytes::from(target.format())];
     [
         (
-            Step::OpenManifest,
+            AofStep::OpenManifest,
             open(file::MANIFEST, &from, OpenMode::Create),
         ),
         (
-            Step::WriteManifest,
+            AofStep::WriteManifest,
             DiskRequest::Write {
                 file: file::MANIFEST,
                 data,
             },
         ),
         (
-            Step::SyncManifest,
+            AofStep::SyncManifest,
             DiskRequest::Sync {
                 file: file::MANIFEST,
             },
         ),
         (
-            Step::WriteManifest,
+            AofStep::WriteManifest,
             DiskRequest::Close {
                 file: file::MANIFEST,
             },
         ),
-        (Step::RenameManifest, DiskRequest::Rename { from, to }),
-        (Step::SyncDir, sync_dir(settings)),
+        (AofStep::RenameManifest, DiskRequest::Rename { from, to }),
+        (AofStep::SyncDir, sync_dir(settings)),
     ]
 }
 
@@ -172,7 +175,7 @@ pub(super) fn empty_snapshot(now: Now, settings: &Settings) -> Bytes {
 }
 
 pub(super) fn failure_text(
-    step: Step,
+    step: AofStep,
     purpose: &Purpose,
     settings: &Settings,
     why: &str,
@@ -187,16 +190,16 @@ pub(super) fn failure_text(
         Purpose::Manifest { .. } | Purpose::Lock => "",
     };
     match step {
-        Step::MakeDir => dir_failure(settings, why),
-        Step::Lock => lock::refusal(settings, why),
-        Step::OpenIncrement => format!("Can't open the append-only file {increment}: {why}"),
-        Step::SyncIncrement => format!("Fail to fsync the AOF file: {why}"),
-        Step::Base => format!("Write error writing append only file on disk: {why}"),
-        Step::Mark => format!("Can't create a file in the append-only dir {dir}: {why}"),
-        Step::MoveStray => {
+        AofStep::MakeDir => dir_failure(settings, why),
+        AofStep::Lock => lock::refusal(settings, why),
+        AofStep::OpenIncrement => format!("Can't open the append-only file {increment}: {why}"),
+        AofStep::SyncIncrement => format!("Fail to fsync the AOF file: {why}"),
+        AofStep::Base => format!("Write error writing append only file on disk: {why}"),
+        AofStep::Mark => format!("Can't create a file in the append-only dir {dir}: {why}"),
+        AofStep::MoveStray => {
             format!("Can't rename a file that the AOF manifest does not name: {why}")
         }
-        Step::RenameBase => {
+        AofStep::RenameBase => {
             let to = match purpose {
                 Purpose::Switch { base_path, .. } => base_path.as_str(),
                 _ => "its place",
@@ -204,23 +207,25 @@ pub(super) fn failure_text(
             let from = settings.temp_base_path();
             format!("Error trying to rename the temporary AOF base file {from} into {to}: {why}")
         }
-        Step::RenameIncrement => {
+        AofStep::RenameIncrement => {
             let from = settings.temp_increment_path();
             format!(
                 "Error trying to rename the temporary AOF incr file {from} into {increment}: {why}"
             )
         }
-        Step::OpenManifest => format!("Can't open the AOF manifest file temp-{manifest}: {why}"),
-        Step::WriteManifest => {
+        AofStep::OpenManifest => format!("Can't open the AOF manifest file temp-{manifest}: {why}"),
+        AofStep::WriteManifest => {
             format!("Error trying to write the temporary AOF manifest file temp-{manifest}: {why}")
         }
-        Step::SyncManifest => format!("Fail to fsync the temp AOF file temp-{manifest}: {why}."),
-        Step::RenameManifest => {
+        AofStep::SyncManifest => format!("Fail to fsync the temp AOF file temp-{manifest}: {why}."),
+        AofStep::RenameManifest => {
             format!(
                 "Error trying to rename the temporary AOF manifest file temp-{manifest} into {manifest}: {why}"
             )
         }
-        Step::RemoveHistory => format!("Can't remove a history file of the AOF: {why}"),
-        Step::SyncFiles | Step::SyncDir => format!("Fail to fsync AOF directory {dir}: {why}."),
+        AofStep::RemoveHistory => format!("Can't remove a history file of the AOF: {why}"),
+        AofStep::SyncFiles | AofStep::SyncDir => {
+            format!("Fail to fsync AOF directory {dir}: {why}.")
+        }
     }
 }

@@ -26,7 +26,7 @@ use reprise_base::rdb::{Decoder, Event, Facts};
 /// What is known about the files so far.
 #[derive(Debug, Default)]
 pub(super) struct Survey {
-    step: Step,
+    step: ProbeStage,
     snapshot: Option<Fingerprint>,
     /// The snapshot exists, but cannot be read.
     error: Option<String>,
@@ -42,13 +42,13 @@ pub(super) struct Survey {
 
 impl Survey {
     /// The stage of loading that waits for the answer to this step.
-    fn at(self, step: Step) -> Stage {
+    fn at(self, step: ProbeStage) -> Stage {
         Stage::Survey(Survey { step, ..self })
     }
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-enum Step {
+enum ProbeStage {
     /// Opening an increment for its length, and closing it.
     Measure,
     Measured,
@@ -137,8 +137,8 @@ impl Load {
     /// Opens the next increment, or else the snapshot.
     fn open_next(&mut self, survey: Survey, settings: &Settings, outbox: &mut Outbox) {
         let (step, path) = match survey.unmeasured.last() {
-            Some((_, name)) => (Step::Measure, settings.aof_path(name)),
-            None => (Step::Open, settings.db_filename.clone()),
+            Some((_, name)) => (ProbeStage::Measure, settings.aof_path(name)),
+            None => (ProbeStage::Open, settings.db_filename.clone()),
         };
         let (file, mode) = (file::SURVEY, OpenMode::Read);
         self.ask(
@@ -162,7 +162,7 @@ impl Load {
             len: len as u32,
         };
         let (step, request) = match (survey.step, result, &mut survey.snapshot) {
-            (Step::Measure, result, _) => {
+            (ProbeStage::Measure, result, _) => {
                 let (seq, name) = survey.unmeasured.pop().unwrap_or_default();
                 match result {
                     Ok(DiskReply::Opened { len }) => {
@@ -177,33 +177,33 @@ impl Load {
                     // (Loading reports a part that is missing.)
                     _ => return self.open_next(survey, settings, outbox),
                 }
-                (Step::Measured, DiskRequest::Close { file })
+                (ProbeStage::Measured, DiskRequest::Close { file })
             }
-            (Step::Measured, ..) => return self.open_next(survey, settings, outbox),
-            (Step::Open, Ok(DiskReply::Opened { len }), snapshot) => {
+            (ProbeStage::Measured, ..) => return self.open_next(survey, settings, outbox),
+            (ProbeStage::Open, Ok(DiskReply::Opened { len }), snapshot) => {
                 snapshot.get_or_insert_default().len = len;
-                (Step::Head, read(0, HEAD_BYTES))
+                (ProbeStage::Head, read(0, HEAD_BYTES))
             }
-            (Step::Open, result, _) => {
+            (ProbeStage::Open, result, _) => {
                 let error = result.err().filter(|it| it.kind != DiskErrorKind::NotFound);
                 survey.error = error.map(|error| error.message);
                 return self.on_identified(survey, settings, outbox);
             }
-            (Step::Head, Ok(DiskReply::Data(head)), Some(snapshot)) => {
+            (ProbeStage::Head, Ok(DiskReply::Data(head)), Some(snapshot)) => {
                 snapshot.head = head;
                 let offset = snapshot.len.saturating_sub(TAIL_BYTES as u64);
-                (Step::Tail, read(offset, TAIL_BYTES))
+                (ProbeStage::Tail, read(offset, TAIL_BYTES))
             }
-            (Step::Tail, Ok(DiskReply::Data(tail)), Some(snapshot)) => {
+            (ProbeStage::Tail, Ok(DiskReply::Data(tail)), Some(snapshot)) => {
                 snapshot.tail = tail;
-                (Step::Close, DiskRequest::Close { file })
+                (ProbeStage::Close, DiskRequest::Close { file })
             }
-            (Step::Head | Step::Tail, result, _) => {
+            (ProbeStage::Head | ProbeStage::Tail, result, _) => {
                 survey.error = result.err().map(|error| error.message);
-                (Step::Close, DiskRequest::Close { file })
+                (ProbeStage::Close, DiskRequest::Close { file })
             }
-            (Step::Close, ..) => return self.on_identified(survey, settings, outbox),
-            (Step::Time, result, _) => {
+            (ProbeStage::Close, ..) => return self.on_identified(survey, settings, outbox),
+            (ProbeStage::Time, result, _) => {
                 // (Loading reports a part that is missing.)
                 let time = match result {
                     Ok(DiskReply::Modified { unix_us }) => Some(unix_us),
@@ -290,7 +290,7 @@ impl Load {
     fn ask_time(&mut self, survey: Survey, outbox: &mut Outbox) {
         let path = survey.paths.last().cloned().unwrap_or_default();
         let request = DiskRequest::Modified { path };
-        self.ask(survey.at(Step::Time), request, outbox);
+        self.ask(survey.at(ProbeStage::Time), request, outbox);
     }
 
     /// Times do not survive every copy, so they can only confirm the configuration.

@@ -6,7 +6,7 @@ use super::super::{Settings, aof_sum, file};
 use super::refuse::{remedies, unreadable_log, unreadable_snapshot};
 use super::tail::Tail;
 use super::{
-    Figures, File, Form, Found, Kind, Load, LoadItem, PIECE, Reading, SIGNATURES, Stage,
+    Figures, File, Form, Kind, Load, LoadItem, PIECE, ParseOutcome, Reading, SIGNATURES, Stage,
     is_snapshot,
 };
 use alloc::boxed::Box;
@@ -134,10 +134,10 @@ impl Load {
     pub fn poll(&mut self, now: Now, settings: &Settings, outbox: &mut Outbox) -> Option<LoadItem> {
         while let Stage::Reading = self.stage {
             match self.parse(now, settings, outbox) {
-                Found::Item(item) => return Some(item),
-                Found::Nothing | Found::Refused => {}
-                Found::Short => self.begin_tail(settings, outbox),
-                Found::NeedMore => {
+                ParseOutcome::Item(item) => return Some(item),
+                ParseOutcome::Nothing | ParseOutcome::Refused => {}
+                ParseOutcome::Short => self.begin_tail(settings, outbox),
+                ParseOutcome::NeedMore => {
                     let reading = self.reading.as_mut()?;
                     if let Some((piece, decompressed)) = reading.pieces.pop_front() {
                         self.figures.loaded_bytes += piece.len() as u64;
@@ -227,17 +227,22 @@ impl Load {
         }
     }
 
-    pub(super) fn parse(&mut self, now: Now, settings: &Settings, outbox: &mut Outbox) -> Found {
+    pub(super) fn parse(
+        &mut self,
+        now: Now,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) -> ParseOutcome {
         let Some(reading) = &mut self.reading else {
-            return Found::Refused;
+            return ParseOutcome::Refused;
         };
         if let Some(command) = reading.ready.pop_front() {
-            return Found::Item(LoadItem::Command(command));
+            return ParseOutcome::Item(LoadItem::Command(command));
         }
         match &mut reading.form {
-            Form::Unknown(_) | Form::Zeros(_) | Form::Tail(_) => Found::NeedMore,
+            Form::Unknown(_) | Form::Zeros(_) | Form::Tail(_) => ParseOutcome::NeedMore,
             Form::Commands(reader) => match reader.next_command() {
-                Next::NeedMore => Found::NeedMore,
+                Next::NeedMore => ParseOutcome::NeedMore,
                 Next::Note(note) => {
                     let end = reader.offset();
                     if reading.transaction.is_none() {
@@ -245,7 +250,7 @@ impl Load {
                     }
                     self.on_note(&note, end, settings, outbox)
                 }
-                Next::Short => Found::Short,
+                Next::Short => ParseOutcome::Short,
                 Next::Damage(at) if at - reader.offset() < reader.rest().len() as u64 => {
                     self.damaged(at, settings, outbox)
                 }
@@ -258,7 +263,7 @@ impl Load {
                     let end = reader.offset();
                     reading.sort(command, end);
                     self.ends_in_history_note = false;
-                    Found::Nothing
+                    ParseOutcome::Nothing
                 }
             },
             Form::Snapshot(decoder) => match decoder.next_event() {
@@ -275,17 +280,17 @@ impl Load {
         end: u64,
         settings: &Settings,
         outbox: &mut Outbox,
-    ) -> Found {
+    ) -> ParseOutcome {
         if let Some(history) = aof_sum::read_history(note, end) {
             self.facts.replication = history;
             self.ends_in_history_note = true;
         }
         let Some((seq, len)) = aof_sum::read_previous(note) else {
-            return Found::Nothing;
+            return ParseOutcome::Nothing;
         };
         let is_it = |file: &&File| file.kind == Kind::Increment(seq) && file.len != len;
         match self.files[..self.current].iter().find(is_it) {
-            None => Found::Nothing,
+            None => ParseOutcome::Nothing,
             Some(previous) => {
                 let (name, has) = (&previous.name, previous.len);
                 let text = format!(
@@ -299,16 +304,21 @@ impl Load {
     }
 
     /// Handles an invalid byte at offset `at` of a command file: if only zeros follow, the file may end there.
-    pub(super) fn damaged(&mut self, at: u64, settings: &Settings, outbox: &mut Outbox) -> Found {
+    pub(super) fn damaged(
+        &mut self,
+        at: u64,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) -> ParseOutcome {
         let last = self.is_last();
         let Some(Reading { form, .. }) = &mut self.reading else {
-            return Found::Refused;
+            return ParseOutcome::Refused;
         };
         if let Form::Commands(reader) = form {
             let tail = &reader.rest()[(at - reader.offset()) as usize..];
             if last && tail.iter().all(|&byte| byte == 0) {
                 *form = Form::Zeros(at);
-                return Found::NeedMore;
+                return ParseOutcome::NeedMore;
             }
         }
         self.refuse_format(at, settings, outbox)
@@ -503,24 +513,24 @@ impl Load {
         event: Event,
         settings: &Settings,
         outbox: &mut Outbox,
-    ) -> Found {
+    ) -> ParseOutcome {
         let log = |level, text| outbox.log(level, text);
         if self.facts.learn(now, &event, log) {
-            return Found::Nothing;
+            return ParseOutcome::Nothing;
         }
         match event {
-            Event::NeedMore => Found::NeedMore,
+            Event::NeedMore => ParseOutcome::NeedMore,
             Event::End { checked } => {
                 let (keys, expired) = (self.figures.keys, self.figures.expired);
                 let unchecked = !checked && settings.rdb_checksum;
                 let log = |level, text| outbox.log(level, text);
                 self.facts.end(keys, expired, unchecked, log);
                 self.snapshot_ends(settings, outbox);
-                Found::Nothing
+                ParseOutcome::Nothing
             }
             event => {
                 self.figures.keys += u64::from(matches!(event, Event::Key { .. }));
-                Found::Item(LoadItem::Snapshot {
+                ParseOutcome::Item(LoadItem::Snapshot {
                     event,
                     base: self.is_base(),
                 })

@@ -5,7 +5,7 @@ use super::super::Settings;
 use super::super::file;
 use super::super::manifest::ManifestError;
 use super::super::outbox::{Action, Outbox};
-use super::{Form, Found, Load};
+use super::{Form, Load, ParseOutcome};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec;
@@ -74,9 +74,9 @@ impl Load {
         outbox.push(Action::LoadFailed);
     }
 
-    pub(super) fn refuse_item(&mut self, text: String, outbox: &mut Outbox) -> Found {
+    pub(super) fn refuse_item(&mut self, text: String, outbox: &mut Outbox) -> ParseOutcome {
         self.refuse([text], outbox);
-        Found::Refused
+        ParseOutcome::Refused
     }
 
     /// Invalid byte at this offset of a command file: its end is cut off, if that is allowed, or loading fails.
@@ -85,9 +85,9 @@ impl Load {
         at: u64,
         settings: &Settings,
         outbox: &mut Outbox,
-    ) -> Found {
+    ) -> ParseOutcome {
         if self.cut_corrupt_tail(settings, outbox) {
-            return Found::Refused;
+            return ParseOutcome::Refused;
         }
         let expected = match self.reading.as_ref().map(|reading| &reading.form) {
             Some(Form::Commands(reader)) => reader.expected(),
@@ -99,7 +99,7 @@ impl Load {
         );
         let place = self.place(at, expected, settings);
         self.refuse([text, place], outbox);
-        Found::Refused
+        ParseOutcome::Refused
     }
 
     /// Checksum mismatch for the bytes between these offsets.
@@ -109,7 +109,7 @@ impl Load {
         to: u64,
         settings: &Settings,
         outbox: &mut Outbox,
-    ) -> Found {
+    ) -> ParseOutcome {
         let name = self.file_name();
         let text = format!(
             "Bad checksum reading the append only file {name}: the bytes from offset {from} to {to} are not those that \
@@ -124,7 +124,7 @@ impl Load {
         error: &rdb::RdbError,
         settings: &Settings,
         outbox: &mut Outbox,
-    ) -> Found {
+    ) -> ParseOutcome {
         use rdb::RdbErrorKind::{Checksum, ShortRead, Signature, Version};
         let at = error.offset;
         let inside = |what: &dyn core::fmt::Display| {
@@ -163,7 +163,7 @@ impl Load {
         let expected = decoder.map_or("the signature and version", |decoder| decoder.expected());
         lines.push(self.place(at, expected, settings));
         self.refuse(lines, outbox);
-        Found::Refused
+        ParseOutcome::Refused
     }
 
     pub(super) fn refuse_manifest(

@@ -11,7 +11,7 @@ use super::seats::Seats;
 use super::shard::Shard;
 use super::stamp::{Id, Position, Roster, Stamp, Term};
 use super::status::{Applicant, Fitness, Status};
-use super::voter::{Standing, Voter};
+use super::voter::{Role, Voter};
 use super::{Facts, GroupSettings};
 use crate::ReplId;
 use crate::actions::Outbox;
@@ -377,7 +377,7 @@ impl Member {
             None => [founder, Some(self.voter.term().leader)].contains(&Some(status.member())),
         };
         let ours: Vec<&Status> = self.peers.present().filter(is_ours).collect();
-        let candidates = (ours.iter()).filter(|s| s.ballot.standing == Standing::Candidate);
+        let candidates = (ours.iter()).filter(|s| s.ballot.role == Role::Candidate);
         let candidate = candidates.max_by_key(|status| status.ballot.term);
         if let Some(candidate) = candidate {
             self.voter.vote(&candidate.ballot);
@@ -386,7 +386,7 @@ impl Member {
         let can_win = self.is_electable(|status| self.voter.would_count(&status.ballot));
         self.supports = if let Some(candidate) = promised {
             Some(candidate.member())
-        } else if self.voter.standing() == Standing::Candidate {
+        } else if self.voter.role() == Role::Candidate {
             Some(name)
         } else if leader.is_some() || self.voter.is_bound() {
             // A leader with an earlier term than ours stands again when it sees that.
@@ -510,7 +510,7 @@ impl Member {
         let seen = supporters.map(|s| s.ballot.term).max().unwrap_or_default();
         if !is_supported {
             self.voter.resign();
-        } else if self.voter.standing() != Standing::Candidate || seen > term {
+        } else if self.voter.role() != Role::Candidate || seen > term {
             let charter = founding.map(|founding| founding.charter(Id(self.random.word())));
             if self.voter.stand(seen, charter) {
                 let number = self.voter.term().number;

@@ -5,7 +5,7 @@ use super::seats::Seat;
 use super::stamp::Stamp;
 use super::status::Fitness;
 use super::voter::Ballot;
-use super::voter::Standing;
+use super::voter::Role;
 use crate::Context;
 use crate::primary::Serving;
 use alloc::format;
@@ -62,7 +62,7 @@ impl Pending {
                 Err(error) => return Some(Err(error)),
             }
         }
-        let leads = member.voter.standing() == Standing::Leader;
+        let leads = member.voter.role() == Role::Leader;
         let is_done = match &self.order {
             _ if !self.has_begun => {
                 let busy = "TRYAGAIN The members of the group are changing";

@@ -3,7 +3,7 @@
 use super::Group;
 use super::member::Member;
 use super::stamp::{Roster, Stamp};
-use super::voter::Standing;
+use super::voter::Role;
 use alloc::vec::Vec;
 use reprise_base::Now;
 
@@ -64,7 +64,7 @@ impl Group {
             is_intact: voter.is_intact(),
             is_witness: voter.is_witness(),
             is_retiring: local.facts.is_retiring,
-            stands: voter.standing() == Standing::Candidate,
+            stands: voter.role() == Role::Candidate,
             leads: self.leads(),
             serves: self.serves_for_us(now) > 0,
             is_settled: voter.is_settled(),

@@ -3,7 +3,7 @@
 //! A status is `name=value` fields between semicolons. Unknown ones are ignored, and an empty one is left out.
 
 use super::stamp::{Id, Malformed, Stamp, number};
-use super::voter::{Ballot, Standing};
+use super::voter::{Ballot, Role};
 use crate::ReplId;
 use core::fmt;
 use core::str::FromStr;
@@ -75,7 +75,7 @@ impl Status {
     }
 
     pub fn leads(&self) -> bool {
-        self.ballot.standing == Standing::Leader
+        self.ballot.role == Role::Leader
     }
 
     /// Whether the others should hear of this at once, given that they know `earlier`.
@@ -84,12 +84,7 @@ impl Status {
             let witnessed = s.ballot.is_witness.then(|| s.ballot.position());
             let offered = s.for_witness.as_ref().map(|stamp| stamp.position);
             let (ballot, wishes) = (&s.ballot, (s.supports, s.successor, s.can_win, s.fitness));
-            let part = (
-                ballot.member,
-                ballot.term,
-                ballot.standing,
-                ballot.is_intact,
-            );
+            let part = (ballot.member, ballot.term, ballot.role, ballot.is_intact);
             (
                 part,
                 wishes,
@@ -137,10 +132,10 @@ impl FromStr for Status {
         let ballot = Ballot {
             member: fields.needed("name")?,
             term: fields.needed("term")?,
-            standing: match (fields.is("leader"), fields.is("candidate")) {
-                (true, _) => Standing::Leader,
-                (_, true) => Standing::Candidate,
-                _ => Standing::Follower,
+            role: match (fields.is("leader"), fields.is("candidate")) {
+                (true, _) => Role::Leader,
+                (_, true) => Role::Candidate,
+                _ => Role::Follower,
             },
             stamp: fields.optional("stamp")?,
             is_intact: fields.is("intact"),
@@ -197,8 +192,8 @@ impl fmt::Display for Status {
         write!(f, ";name={};term={}", ballot.member, ballot.term)?;
         write!(f, ";offset={};is=", self.offset)?;
         for (flag, holds) in [
-            ("leader", ballot.standing == Standing::Leader),
-            ("candidate", ballot.standing == Standing::Candidate),
+            ("leader", ballot.role == Role::Leader),
+            ("candidate", ballot.role == Role::Candidate),
             ("intact", ballot.is_intact),
             ("witness", ballot.is_witness),
             ("electable", self.can_win),

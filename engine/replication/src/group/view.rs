@@ -4,7 +4,7 @@ use super::member::Member;
 use super::seats::Seat;
 use super::stamp::{Id, Roster, Stamp};
 use super::status::{Fitness, Status};
-use super::voter::Standing;
+use super::voter::Role;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::Now;
@@ -61,8 +61,8 @@ pub struct MemberView {
 impl Member {
     /// The leader of our group, if we know of one now.
     pub fn leader(&self) -> Option<Id> {
-        match self.voter.standing() {
-            Standing::Leader => Some(self.voter.name()),
+        match self.voter.role() {
+            Role::Leader => Some(self.voter.name()),
             _ => self.other_leader().map(Status::member),
         }
     }
@@ -119,12 +119,12 @@ impl Member {
         };
         let rosters = || stamp.into_iter().flat_map(Stamp::rosters);
         GroupView {
-            state: match self.voter.standing() {
-                Standing::Leader => "leader",
-                Standing::Candidate => "candidate",
-                Standing::Follower if leader.is_none() || self.obstacle.is_some() => "waiting",
-                Standing::Follower if self.voter.is_witness() => "witness",
-                Standing::Follower => "follower",
+            state: match self.voter.role() {
+                Role::Leader => "leader",
+                Role::Candidate => "candidate",
+                Role::Follower if leader.is_none() || self.obstacle.is_some() => "waiting",
+                Role::Follower if self.voter.is_witness() => "witness",
+                Role::Follower => "follower",
             },
             name: self.voter.name().to_string(),
             term: self.voter.term().number,

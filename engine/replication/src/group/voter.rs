@@ -25,7 +25,7 @@ pub struct Ballot {
     /// The term that the member has promised on its disk.
     pub term: Term,
     /// The member's role in that term. A member that has stopped standing or leading never does so again in the same term.
-    pub standing: Standing,
+    pub role: Role,
     pub stamp: Option<Stamp>,
     /// The member's position is at least that of all that it has acknowledged under this name.
     pub is_intact: bool,
@@ -33,7 +33,7 @@ pub struct Ballot {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Standing {
+pub enum Role {
     Follower,
     Candidate,
     Leader,
@@ -52,11 +52,11 @@ pub struct Voter {
     retention: Retention,
     /// The leader of our term may hold a lease of ours.
     is_bound: bool,
-    role: Role,
+    role_state: RoleState,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-enum Role {
+enum RoleState {
     Follower,
     Candidate {
         /// Whether each voter is intact.
@@ -109,7 +109,7 @@ impl Voter {
             stamp,
             changed: position,
             synced: Position::default(),
-            role: Role::Follower,
+            role_state: RoleState::Follower,
         }
     }
 
@@ -150,11 +150,11 @@ impl Voter {
         (saved.term == self.record.term).then_some(saved.term)
     }
 
-    pub fn standing(&self) -> Standing {
-        match self.role {
-            Role::Follower => Standing::Follower,
-            Role::Candidate { .. } => Standing::Candidate,
-            Role::Leader { .. } => Standing::Leader,
+    pub fn role(&self) -> Role {
+        match self.role_state {
+            RoleState::Follower => Role::Follower,
+            RoleState::Candidate { .. } => Role::Candidate,
+            RoleState::Leader { .. } => Role::Leader,
         }
     }
 
@@ -164,7 +164,7 @@ impl Voter {
         Some(Ballot {
             member: saved.member,
             term: saved.term,
-            standing: (self.durable_term()).map_or(Standing::Follower, |_| self.standing()),
+            role: (self.durable_term()).map_or(Role::Follower, |_| self.role()),
             stamp: match saved.is_witness {
                 true => saved.witnessed.clone(),
                 false => self.stamp.clone(),
@@ -228,23 +228,24 @@ impl Voter {
 
     /// Promises a candidate's term, unless we may not.
     pub fn vote(&mut self, candidate: &Ballot) -> bool {
-        let may = candidate.standing == Standing::Candidate
+        let may = candidate.role == Role::Candidate
             && candidate.term > self.record.term
             && !self.is_bound;
         if may {
-            (self.record.term, self.role) = (candidate.term, Role::Follower);
+            (self.record.term, self.role_state) = (candidate.term, RoleState::Follower);
         }
         may
     }
 
     /// Promises a leader's term and grants it a lease, unless we may not. Its election has ended all earlier leases.
     pub fn follow(&mut self, leader: &Ballot) -> bool {
-        let may = leader.standing == Standing::Leader
+        let may = leader.role == Role::Leader
             && leader.term >= self.record.term
             && leader.member != self.name()
             && (leader.stamp.as_ref()).is_some_and(|stamp| self.may_take(stamp));
         if may {
-            (self.record.term, self.role, self.is_bound) = (leader.term, Role::Follower, true);
+            (self.record.term, self.role_state, self.is_bound) =
+                (leader.term, RoleState::Follower, true);
         }
         may
     }
@@ -258,7 +259,7 @@ impl Voter {
     pub fn shows_resignation(&self, ballot: &Ballot) -> bool {
         let term = self.record.term;
         ballot.member == term.leader
-            && (ballot.term > term || ballot.term == term && ballot.standing == Standing::Follower)
+            && (ballot.term > term || ballot.term == term && ballot.role == Role::Follower)
     }
 
     /// The leader of our term has told this process that it has this position.
@@ -304,7 +305,7 @@ impl Voter {
         if may {
             self.record.term = Term { number, leader };
             let votes = BTreeMap::new();
-            self.role = Role::Candidate { votes, charter };
+            self.role_state = RoleState::Candidate { votes, charter };
         }
         may
     }
@@ -317,14 +318,14 @@ impl Voter {
     /// Counts a ballot, if it is a vote for us.
     pub fn count(&mut self, ballot: &Ballot) {
         let is_vote = ballot.term == self.record.term && self.would_count(ballot);
-        if let (Role::Candidate { votes, .. }, true) = (&mut self.role, is_vote) {
+        if let (RoleState::Candidate { votes, .. }, true) = (&mut self.role_state, is_vote) {
             votes.insert(ballot.member, ballot.is_intact);
         }
     }
 
     /// Whether we may [take office](Voter::take_office).
     pub fn is_elected(&self) -> bool {
-        let Role::Candidate { votes, charter } = &self.role else {
+        let RoleState::Candidate { votes, charter } = &self.role_state else {
             return false;
         };
         let vote = |id: Id| match id == self.name() {
@@ -342,14 +343,15 @@ impl Voter {
     /// Begins to lead, if we are elected.
     pub fn take_office(&mut self, log: &mut impl Log) {
         let is_elected = self.is_elected();
-        let (Role::Candidate { charter, .. }, true) = (&mut self.role, is_elected) else {
+        let (RoleState::Candidate { charter, .. }, true) = (&mut self.role_state, is_elected)
+        else {
             return;
         };
         let mut stamp = (charter.take().or(self.stamp.take())).expect("it was elected with one");
         let marks = Marks::begin(&mut stamp, self.record.term, log);
         self.retention.on_elected(stamp.position);
         self.on_stamp(Some(stamp));
-        self.role = Role::Leader {
+        self.role_state = RoleState::Leader {
             first: marks.last,
             marks,
         };
@@ -357,28 +359,28 @@ impl Voter {
 
     /// Stops standing or leading.
     pub fn resign(&mut self) {
-        self.role = Role::Follower;
+        self.role_state = RoleState::Follower;
     }
 
     // ── Leading ─────────────────────────────────────────────────────────────────────────────────
 
     pub fn marks(&self) -> Option<&Marks> {
-        match &self.role {
-            Role::Leader { marks, .. } => Some(marks),
+        match &self.role_state {
+            RoleState::Leader { marks, .. } => Some(marks),
             _ => None,
         }
     }
 
     fn leading(&mut self) -> Option<(&mut Marks, &mut Stamp)> {
-        match &mut self.role {
-            Role::Leader { marks, .. } => Some((marks, self.stamp.as_mut()?)),
+        match &mut self.role_state {
+            RoleState::Leader { marks, .. } => Some((marks, self.stamp.as_mut()?)),
             _ => None,
         }
     }
 
     /// Whether we lead, and the data that we have inherited is committed.
     pub fn is_established(&self) -> bool {
-        matches!(&self.role, Role::Leader { marks, first } if marks.committed >= *first)
+        matches!(&self.role_state, RoleState::Leader { marks, first } if marks.committed >= *first)
     }
 
     /// Whether we lead and no other member can be elected, given who has granted us a lease in this term that still runs.

@@ -33,7 +33,7 @@ pub(super) struct Channel {
     dialect: Dialect,
     conn: Option<ConnId>,
     /// The replies that we wait for on it, in order.
-    steps: VecDeque<Step>,
+    steps: VecDeque<ChannelRequest>,
     /// What the link carries.
     link: LinkPhase,
     /// The start of an incomplete line on the link.
@@ -54,7 +54,7 @@ pub(super) enum Dialect {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum ChannelRequest {
     Auth,
     Options,
     Version,
@@ -146,7 +146,7 @@ impl Following {
         let mut steps = VecDeque::new();
         if let Some(auth) = self.auth(cx) {
             self.send_on_channel(cx, &auth);
-            steps.push_back(Step::Auth);
+            steps.push_back(ChannelRequest::Auth);
         }
         let Some(channel) = &mut self.channel else {
             return;
@@ -168,7 +168,7 @@ impl Following {
             options.extend([&b"main-ch-client-id"[..], client.as_bytes()]);
         }
         options.extend([&b"listening-port"[..], port.as_bytes()]);
-        steps.extend([Step::Options, Step::Version]);
+        steps.extend([ChannelRequest::Options, ChannelRequest::Version]);
         channel.steps = steps;
         options.extend(self.naming_options());
         self.send_on_channel(cx, &options);
@@ -189,24 +189,24 @@ impl Following {
         };
         let error = line.first() == Some(&b'-');
         match channel.steps.front() {
-            Some(Step::Auth) if error => {
+            Some(ChannelRequest::Auth) if error => {
                 let line = format!(
                     "Unable to AUTH to MASTER: {}",
                     reprise_base::resp::user_error(line)
                 );
                 return self.retry_later(cx, line);
             }
-            Some(Step::Options) if error => return self.do_without_channel(cx, line),
+            Some(ChannelRequest::Options) if error => return self.do_without_channel(cx, line),
             // A primary sends empty lines while it prepares its answer.
-            Some(Step::Sync) if line.is_empty() => return,
-            Some(Step::Sync) => return self.handle_snapshot_origin(cx, line),
+            Some(ChannelRequest::Sync) if line.is_empty() => return,
+            Some(ChannelRequest::Sync) => return self.handle_snapshot_origin(cx, line),
             _ => {}
         }
         channel.steps.pop_front();
         if !channel.steps.is_empty() {
             return;
         }
-        channel.steps.push_back(Step::Sync);
+        channel.steps.push_back(ChannelRequest::Sync);
         match &channel.dialect {
             Dialect::Redis { .. } => self.send_on_channel(cx, &[b"PSYNC", b"?", b"-1"]),
             Dialect::Valkey => {

@@ -1,6 +1,6 @@
 //! The handshake with a primary: each line of reply, and our next step.
 
-use super::{Dialect, Following, Probe, State, Step, parse_origin};
+use super::{Dialect, Following, HandshakeRequest, Probe, State, parse_origin};
 use crate::failover::Handover;
 use crate::group::GROUP;
 use crate::id::ReplId;
@@ -34,42 +34,50 @@ fn is_refusal(line: &[u8]) -> bool {
 }
 
 impl Following {
-    pub(super) fn handle_reply(&mut self, cx: &mut Context<'_>, step: Step, line: &[u8]) {
+    pub(super) fn handle_reply(
+        &mut self,
+        cx: &mut Context<'_>,
+        step: HandshakeRequest,
+        line: &[u8],
+    ) {
         let text = || String::from_utf8_lossy(line);
         let error = line.first() == Some(&b'-');
         match step {
-            Step::Ping if !is_pong(line) => {
+            HandshakeRequest::Ping if !is_pong(line) => {
                 let line = format!("Error reply to PING from master: '{}'", text());
                 return self.retry_later(cx, line);
             }
-            Step::Ping => {
+            HandshakeRequest::Ping => {
                 cx.out
                     .notice("Master replied to PING, replication can continue...");
                 return self.send_options(cx);
             }
-            Step::Auth if error => {
+            HandshakeRequest::Auth if error => {
                 let line = format!(
                     "Unable to AUTH to MASTER: {}",
                     reprise_base::resp::user_error(line)
                 );
                 return self.retry_later(cx, line);
             }
-            Step::Capa if line.strip_prefix(b"-") == Some(OTHER_NODE.as_bytes()) => {
+            HandshakeRequest::Capa if line.strip_prefix(b"-") == Some(OTHER_NODE.as_bytes()) => {
                 let line = "Another node has the address of our master. Waiting for its new one";
                 return self.retry_later(cx, line.into());
             }
             // If the primary let us in a moment later, the link would lack our options.
-            Step::Port | Step::Ip | Step::Capa | Step::Version
+            HandshakeRequest::Port
+            | HandshakeRequest::Ip
+            | HandshakeRequest::Capa
+            | HandshakeRequest::Version
                 if is_refusal(line) && self.insists_on_options(cx) =>
             {
                 self.refusals = self.refusals.saturating_add(1);
                 let line = format!("Error reply to REPLCONF from master: '{}'", text());
                 return self.retry_later(cx, line);
             }
-            Step::Port | Step::Ip | Step::Capa if error => {
+            HandshakeRequest::Port | HandshakeRequest::Ip | HandshakeRequest::Capa if error => {
                 let option = match step {
-                    Step::Port => "listening-port",
-                    Step::Ip => "ip-address",
+                    HandshakeRequest::Port => "listening-port",
+                    HandshakeRequest::Ip => "ip-address",
                     _ => "capa",
                 };
                 cx.out.notice(format!(
@@ -77,15 +85,15 @@ impl Following {
                     text()
                 ));
             }
-            Step::Version if line == OLD_GROUP_OFFER && cx.expects_old_group() => {
+            HandshakeRequest::Version if line == OLD_GROUP_OFFER && cx.expects_old_group() => {
                 return self.retry_later(
                     cx,
                     format!("Not synchronizing with the master: {OLD_GROUP_REFUSAL}"),
                 );
             }
-            Step::Version if !is_refusal(line) => self.refusals = 0,
-            Step::DataEnd => self.data_end_unknown = error,
-            Step::Group => return self.handle_group_reply(cx, line),
+            HandshakeRequest::Version if !is_refusal(line) => self.refusals = 0,
+            HandshakeRequest::DataEnd => self.data_end_unknown = error,
+            HandshakeRequest::Group => return self.handle_group_reply(cx, line),
             _ => {}
         }
         if matches!(&self.state, State::Handshake(steps) if steps.is_empty()) {
@@ -103,7 +111,7 @@ impl Following {
             return self.cut(cx);
         };
         self.send(cx, &[b"REPLCONF", GROUP, report.to_string().as_bytes()]);
-        self.state = State::Handshake([Step::Group].into());
+        self.state = State::Handshake([HandshakeRequest::Group].into());
     }
 
     fn handle_group_reply(&mut self, cx: &mut Context<'_>, line: &[u8]) {
@@ -129,15 +137,15 @@ impl Following {
         let mut steps = VecDeque::new();
         if let Some(auth) = self.auth(cx) {
             self.send(cx, &auth);
-            steps.push_back(Step::Auth);
+            steps.push_back(HandshakeRequest::Auth);
         }
         self.announced_no_port = settings.listening_port == 0;
         let port = settings.listening_port.to_string();
         self.send(cx, &[b"REPLCONF", b"listening-port", port.as_bytes()]);
-        steps.push_back(Step::Port);
+        steps.push_back(HandshakeRequest::Port);
         if let Some(ip) = &settings.announce_ip {
             self.send(cx, &[b"REPLCONF", b"ip-address", ip.as_bytes()]);
-            steps.push_back(Step::Ip);
+            steps.push_back(HandshakeRequest::Ip);
         }
         let mut capabilities: Vec<&[u8]> =
             [&b"REPLCONF"[..], b"capa", b"eof", b"capa", b"psync2"].to_vec();
@@ -152,16 +160,16 @@ impl Following {
         }
         capabilities.extend(self.naming_options());
         self.send(cx, &capabilities);
-        steps.push_back(Step::Capa);
+        steps.push_back(HandshakeRequest::Capa);
         self.send(cx, &VERSION);
-        steps.push_back(Step::Version);
+        steps.push_back(HandshakeRequest::Version);
         // Our history may end with pings of the former primary, sent after the new one had left it. They do not
         // justify a full synchronisation.
         let data_end = cx.journal.data_end();
         if self.resume.is_some() && (cx.journal.start()..cx.journal.end()).contains(&data_end) {
             let offset = data_end.to_string();
             self.send(cx, &[b"REPLCONF", b"data-end", offset.as_bytes()]);
-            steps.push_back(Step::DataEnd);
+            steps.push_back(HandshakeRequest::DataEnd);
         }
         self.data_end_unknown = false;
         self.state = State::Handshake(steps);
@@ -205,7 +213,7 @@ impl Following {
                 .notice("Partial resynchronization not possible (no cached master)");
             self.send(cx, &[b"PSYNC", b"?", b"-1"]);
         }
-        self.state = State::Handshake([Step::Psync].into());
+        self.state = State::Handshake([HandshakeRequest::Psync].into());
     }
 
     pub(super) fn handle_psync_reply(

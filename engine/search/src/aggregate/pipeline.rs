@@ -18,7 +18,7 @@ use super::groups::Groups;
 use super::held::{Held, Row, memory_of, spend};
 use super::order::{First, SortBy, sort_key};
 use super::part::{PartReader, PartWriter};
-use super::plan::{Formula, Plan, Step};
+use super::plan::{Formula, PipelineStep, Plan};
 use super::results::Results;
 
 /// What a run takes from the server.
@@ -73,14 +73,14 @@ pub struct Pipeline<'a> {
 impl<'a> Pipeline<'a> {
     /// With all steps.
     pub fn new(plan: &'a Plan, settings: Settings) -> Pipeline<'a> {
-        let stage = |step: &'a Step| match step {
-            Step::Apply(formula, slot) => Stage::Apply(formula, *slot),
-            Step::Filter(formula) => Stage::Filter(formula),
-            Step::Group(grouping) => {
+        let stage = |step: &'a PipelineStep| match step {
+            PipelineStep::Apply(formula, slot) => Stage::Apply(formula, *slot),
+            PipelineStep::Filter(formula) => Stage::Filter(formula),
+            PipelineStep::Group(grouping) => {
                 Stage::Group(Groups::new(grouping, settings.groups_max, settings.seed))
             }
-            Step::Sort { order, most } => Stage::Sort(order, First::new(*most)),
-            &Step::Limit { offset, count } => Stage::Limit {
+            PipelineStep::Sort { order, most } => Stage::Sort(order, First::new(*most)),
+            &PipelineStep::Limit { offset, count } => Stage::Limit {
                 skip: offset,
                 take: count,
             },

@@ -36,12 +36,12 @@ const EXPRESSION_BYTES_MAX: usize = 256 << 10;
 pub struct Plan {
     /// What is in each slot of the row of a hit.
     pub origins: Vec<Origin>,
-    pub steps: Vec<Step>,
+    pub steps: Vec<PipelineStep>,
     /// What the client sees of the last rows.
     pub columns: Vec<Column>,
 }
 
-pub enum Step {
+pub enum PipelineStep {
     /// With the slot of its result.
     Apply(Formula, usize),
     Filter(Formula),
@@ -152,13 +152,14 @@ impl Plan {
 
     pub fn draws_samples(&self) -> bool {
         let is_sample = |reducer: &Reducer| matches!(reducer, Reducer::RandomSample(..));
-        (self.steps.iter())
-            .any(|step| matches!(step, Step::Group(it) if it.reducers.iter().any(is_sample)))
+        (self.steps.iter()).any(
+            |step| matches!(step, PipelineStep::Group(it) if it.reducers.iter().any(is_sample)),
+        )
     }
 }
 
 /// Where steps find a property, and where it is shown.
-struct Place {
+struct PropertySlot {
     slot: usize,
     column: usize,
 }
@@ -167,7 +168,7 @@ struct Planner<'a> {
     context: &'a Context<'a>,
     plan: Plan,
     /// The properties so far.
-    slots: BTreeMap<Rc<[u8]>, Place>,
+    slots: BTreeMap<Rc<[u8]>, PropertySlot>,
     /// After a GROUPBY, the number of slots in a row.
     group_width: Option<usize>,
     loads_all: bool,
@@ -204,21 +205,21 @@ impl Planner<'_> {
             }
             Clause::Apply { expression, name } => {
                 let formula = self.formula(expression)?;
-                Step::Apply(formula, self.define(name, Origin::Computed, Shown::Always)?)
+                PipelineStep::Apply(formula, self.define(name, Origin::Computed, Shown::Always)?)
             }
-            Clause::Filter(expression) => Step::Filter(self.formula(expression)?),
+            Clause::Filter(expression) => PipelineStep::Filter(self.formula(expression)?),
             Clause::GroupBy(properties, ref reducers) => {
-                Step::Group(self.grouping(properties, reducers)?)
+                PipelineStep::Group(self.grouping(properties, reducers)?)
             }
             Clause::SortBy(ref order, most) => {
                 // A second sort keeps the order of the first among rows that it finds equal.
                 let is_first = !core::mem::replace(&mut self.is_sorted, true);
-                Step::Sort {
+                PipelineStep::Sort {
                     order: self.order(order, is_first)?,
                     most: self.sorted_rows(most, later),
                 }
             }
-            Clause::Limit { offset, count } => Step::Limit { offset, count },
+            Clause::Limit { offset, count } => PipelineStep::Limit { offset, count },
         };
         self.plan.steps.push(step);
         Ok(())
@@ -266,7 +267,7 @@ impl Planner<'_> {
         let columns = &mut self.plan.columns;
         let at = self.slots.get(&name).map_or(columns.len(), |it| it.column);
         self.slots
-            .insert(Rc::clone(&name), Place { slot, column: at });
+            .insert(Rc::clone(&name), PropertySlot { slot, column: at });
         let name = Value::Text(name);
         columns.splice(
             at..columns.len().min(at + 1),
@@ -303,7 +304,7 @@ impl Planner<'_> {
 
     /// The slot of a property that a step uses. A field of the schema is loaded if it has not been.
     fn slot(&mut self, name: &[u8]) -> Result<usize, CommandError> {
-        if let Some(&Place { slot, .. }) = self.slots.get(name) {
+        if let Some(&PropertySlot { slot, .. }) = self.slots.get(name) {
             return self.count_property().map(|()| slot);
         }
         let definition = self.context.definition;

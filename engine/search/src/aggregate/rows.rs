@@ -15,7 +15,7 @@ use reprise_value::number::parse_f64;
 use super::held::{Held, Row};
 use crate::expression::{MATCHED_TERMS_MAX, Value};
 use crate::index::{DocumentId, Item, SortValue, TermId};
-use crate::query::{self, Step, View};
+use crate::query::{self, PlanOperator, View};
 use crate::schema::{Definition, FieldKind, KeyType, TextFields};
 use crate::source::{Locator, Source};
 
@@ -111,11 +111,11 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
         );
         while let Some(plan) = open.pop() {
             match &plan.step {
-                Step::Term(term) if term.tag_field.is_none() => {
+                PlanOperator::Term(term) if term.tag_field.is_none() => {
                     let terms = term.lists.iter().map(|list| (list.id, list.fields));
                     words.push((Value::text(term.word), terms.collect()));
                 }
-                Step::Not(_) => {}
+                PlanOperator::Not(_) => {}
                 _ => open.extend(plan.children().iter().rev()),
             }
         }

@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 
 use super::boxed;
 use super::matches::{CHUNK, Lookup, Match, Union, merge_by_max, retain};
-use super::plan::{List, Plan, Step, Term};
+use super::plan::{List, Plan, PlanOperator, Term};
 use super::positions::Positions;
 use super::score::{Scorer, Scoring, scaled};
 use super::tree::{Kind, Proximity};
@@ -38,15 +38,15 @@ impl Evaluator<'_> {
         pace: &mut Pace,
     ) -> Vec<Match> {
         let mut matches = match &plan.step {
-            Step::Term(term) => self.term(term, among, pace).await,
-            Step::And(parts, proximity) => {
+            PlanOperator::Term(term) => self.term(term, among, pace).await,
+            PlanOperator::And(parts, proximity) => {
                 boxed(|| self.intersection(parts, *proximity, among, pace)).await
             }
-            Step::Or(parts) => boxed(|| self.union(parts, among, pace)).await,
-            Step::Not(part) | Step::Optional(part) => {
+            PlanOperator::Or(parts) => boxed(|| self.union(parts, among, pace)).await,
+            PlanOperator::Not(part) | PlanOperator::Optional(part) => {
                 let found = boxed(|| self.matches(part, among, pace)).await;
                 let (mut found, mut all) = (Lookup(&found), self.all(among, pace).await);
-                let is_negated = matches!(plan.step, Step::Not(_));
+                let is_negated = matches!(plan.step, PlanOperator::Not(_));
                 let keep = |it: Match| match found.score(it.document) {
                     Some(score) => (!is_negated).then_some(score),
                     None => Some(0.0),
@@ -54,7 +54,7 @@ impl Evaluator<'_> {
                 retain(&mut all, 1, pace, keep).await;
                 all
             }
-            Step::Leaf(kind) => boxed(|| self.leaf(kind, plan.estimate, among, pace)).await,
+            PlanOperator::Leaf(kind) => boxed(|| self.leaf(kind, plan.estimate, among, pace)).await,
         };
         if plan.weight != 1.0 {
             retain(&mut matches, 1, pace, |it| {

@@ -10,7 +10,7 @@ use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use super::boxed;
 use super::evaluate::Evaluator;
 use super::matches::Match;
-use super::plan::{Plan, Step};
+use super::plan::{Plan, PlanOperator};
 use super::positions::Positions;
 use super::score::{B, K1, Scorer, Scoring, hamming};
 use super::tree::{Kind, Query};
@@ -112,7 +112,7 @@ impl Evaluator<'_> {
             _ => "BM25",
         };
         let text = match &plan.step {
-            Step::Term(term) => {
+            PlanOperator::Term(term) => {
                 let frequency = self.frequencies(term, among, pace).await.first()?.score;
                 let (word, idf) = (
                     String::from_utf8_lossy(term.word),
@@ -139,11 +139,13 @@ impl Evaluator<'_> {
                     ),
                 }
             }
-            Step::Leaf(Kind::All) => {
+            PlanOperator::Leaf(Kind::All) => {
                 format!("*: ({name} {score:.2} of a term that each document has once)")
             }
-            Step::Leaf(_) | Step::Not(_) => format!("({name} {score:.2} of a filter)"),
-            Step::And(..) | Step::Or(_) | Step::Optional(_) => {
+            PlanOperator::Leaf(_) | PlanOperator::Not(_) => {
+                format!("({name} {score:.2} of a filter)")
+            }
+            PlanOperator::And(..) | PlanOperator::Or(_) | PlanOperator::Optional(_) => {
                 let sum = if weight > 0.0 {
                     score / weight
                 } else {

@@ -30,7 +30,7 @@ use core::pin::Pin;
 
 pub use matches::Match;
 pub use parse::circle;
-pub use plan::{MatchedTerms, Plan, Step};
+pub use plan::{MatchedTerms, Plan, PlanOperator};
 pub use profile::Profile;
 pub use request::Request;
 pub use score::Scorer;

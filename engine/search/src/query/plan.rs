@@ -22,7 +22,7 @@ const COUNTED_MAX: usize = 1024;
 
 /// A node of a query, for one view of an index.
 pub struct Plan<'a> {
-    pub step: Step<'a>,
+    pub step: PlanOperator<'a>,
     pub weight: f64,
     /// About how many documents it matches.
     pub estimate: usize,
@@ -30,7 +30,7 @@ pub struct Plan<'a> {
     pub matched: Cell<usize>,
 }
 
-pub enum Step<'a> {
+pub enum PlanOperator<'a> {
     Term(Term<'a>),
     And(Vec<Plan<'a>>, Proximity),
     Or(Vec<Plan<'a>>),
@@ -82,22 +82,26 @@ impl<'a> Plan<'a> {
 
     pub fn children(&self) -> &[Plan<'a>] {
         match &self.step {
-            Step::And(children, _) | Step::Or(children) => children,
-            Step::Not(child) | Step::Optional(child) => core::slice::from_ref(child),
-            Step::Term(_) | Step::Leaf(_) => &[],
+            PlanOperator::And(children, _) | PlanOperator::Or(children) => children,
+            PlanOperator::Not(child) | PlanOperator::Optional(child) => {
+                core::slice::from_ref(child)
+            }
+            PlanOperator::Term(_) | PlanOperator::Leaf(_) => &[],
         }
     }
 
     /// Calls `visit` for each list of a word that is not negated.
     pub(super) fn visit_words(&self, visit: &mut impl FnMut(&List<'a>)) {
         match &self.step {
-            Step::Term(term) if term.tag_field.is_none() => term.lists.iter().for_each(visit),
-            Step::Not(_) => {}
+            PlanOperator::Term(term) if term.tag_field.is_none() => {
+                term.lists.iter().for_each(visit)
+            }
+            PlanOperator::Not(_) => {}
             _ => (self.children().iter()).for_each(|child| child.visit_words(visit)),
         }
     }
 
-    fn of(step: Step<'a>, estimate: usize) -> Plan<'a> {
+    fn of(step: PlanOperator<'a>, estimate: usize) -> Plan<'a> {
         Plan {
             step,
             weight: 1.0,
@@ -109,7 +113,7 @@ impl<'a> Plan<'a> {
     fn of_list(word: &'a [u8], list: List<'a>, tag_field: Option<usize>) -> Plan<'a> {
         let (lists, documents) = (SmallVec::from([list]), list.postings.len());
         Plan::of(
-            Step::Term(Term {
+            PlanOperator::Term(Term {
                 word,
                 lists,
                 documents,
@@ -120,16 +124,16 @@ impl<'a> Plan<'a> {
     }
 
     fn union(mut children: Vec<Plan<'a>>) -> Plan<'a> {
-        children.retain(|child| !matches!(child.step, Step::Leaf(Kind::Nothing)));
+        children.retain(|child| !matches!(child.step, PlanOperator::Leaf(Kind::Nothing)));
         match children.len() {
-            0 => Plan::of(Step::Leaf(&Kind::Nothing), 0),
+            0 => Plan::of(PlanOperator::Leaf(&Kind::Nothing), 0),
             1 => children.remove(0),
             _ => {
                 let estimate = children
                     .iter()
                     .map(|it| it.estimate)
                     .fold(0, usize::saturating_add);
-                Plan::of(Step::Or(children), estimate)
+                Plan::of(PlanOperator::Or(children), estimate)
             }
         }
     }
@@ -154,7 +158,7 @@ impl<'a> Planner<'a> {
             children.push(boxed(|| self.plan(child, pace)).await?);
         }
         pace.spend(3 * LOOKUP).await;
-        let leaf = |estimate| Plan::of(Step::Leaf(&node.kind), estimate);
+        let leaf = |estimate| Plan::of(PlanOperator::Leaf(&node.kind), estimate);
         let mut plan = match &node.kind {
             Kind::Word {
                 word,
@@ -195,11 +199,14 @@ impl<'a> Planner<'a> {
             Kind::Or(_) => Plan::union(children),
             Kind::And(_, proximity) => {
                 let estimate = children.iter().map(|it| it.estimate).min().unwrap_or(0);
-                Plan::of(Step::And(children, *proximity), estimate)
+                Plan::of(PlanOperator::And(children, *proximity), estimate)
             }
             // These need the candidates of others, so they come last.
-            Kind::Not(_) => Plan::of(Step::Not(children.remove(0).into()), usize::MAX - 1),
-            Kind::Optional(_) => Plan::of(Step::Optional(children.remove(0).into()), usize::MAX),
+            Kind::Not(_) => Plan::of(PlanOperator::Not(children.remove(0).into()), usize::MAX - 1),
+            Kind::Optional(_) => Plan::of(
+                PlanOperator::Optional(children.remove(0).into()),
+                usize::MAX,
+            ),
             Kind::Numbers(field, range) => {
                 let numbers = index.numbers(*field).expect("the field has numbers");
                 let count = numbers.within(&range.inclusive()).take(COUNTED_MAX).count();
@@ -249,7 +256,7 @@ impl<'a> Planner<'a> {
             tag_field: None,
         };
         let estimate = term.documents;
-        (estimate > 0).then(|| Plan::of(Step::Term(term), estimate))
+        (estimate > 0).then(|| Plan::of(PlanOperator::Term(term), estimate))
     }
 
     /// The words that sound like this one.

@@ -7,7 +7,7 @@ use core::cell::Cell;
 use reprise_base::resp::Output;
 use reprise_keyspace::data::pace::Pace;
 
-use super::plan::{Plan, Step};
+use super::plan::{Plan, PlanOperator};
 use super::tree::Kind;
 
 /// Gets the plan of the query that runs in a [view](super::View).
@@ -24,7 +24,7 @@ impl Profile {
     pub(super) async fn note(&self, plan: &Plan<'_>, nearest: Option<usize>, pace: &mut Pace) {
         let mut out = Output::default();
         out.resp3 = self.resp3;
-        let is_filtered = !matches!(plan.step, Step::Leaf(Kind::All));
+        let is_filtered = !matches!(plan.step, PlanOperator::Leaf(Kind::All));
         if let Some(hits) = nearest {
             begin_node(&mut out, "VECTOR", hits, usize::from(is_filtered));
             if is_filtered {
@@ -48,20 +48,22 @@ impl Profile {
             kind_name(&plan.step),
             matched,
             match plan.step {
-                Step::Term(_) => 2,
+                PlanOperator::Term(_) => 2,
                 _ => usize::from(!children.is_empty()),
             },
         );
         match &plan.step {
-            Step::Term(term) => {
+            PlanOperator::Term(term) => {
                 out.simple("Term");
                 out.bulk(term.word);
                 out.simple("Estimated number of matches");
                 out.int(term.documents as i64);
             }
-            Step::Or(_)
+            PlanOperator::Or(_)
                 if self.is_limited
-                    && children.iter().all(|it| matches!(it.step, Step::Term(_))) =>
+                    && children
+                        .iter()
+                        .all(|it| matches!(it.step, PlanOperator::Term(_))) =>
             {
                 out.simple("Child iterators");
                 out.simple(&format!(
@@ -70,12 +72,12 @@ impl Profile {
                 ));
                 return &[];
             }
-            Step::And(..) | Step::Or(_) => {
+            PlanOperator::And(..) | PlanOperator::Or(_) => {
                 out.simple("Child iterators");
                 out.array(children.len());
             }
-            Step::Not(_) | Step::Optional(_) => out.simple("Child iterator"),
-            Step::Leaf(_) => {}
+            PlanOperator::Not(_) | PlanOperator::Optional(_) => out.simple("Child iterator"),
+            PlanOperator::Leaf(_) => {}
         }
         children
     }
@@ -90,19 +92,19 @@ fn begin_node(out: &mut Output, kind: &str, matched: usize, further: usize) {
     out.int(matched as i64);
 }
 
-fn kind_name(step: &Step<'_>) -> &'static str {
+fn kind_name(step: &PlanOperator<'_>) -> &'static str {
     match step {
-        Step::Term(term) if term.tag_field.is_some() => "TAG",
-        Step::Term(_) => "TEXT",
-        Step::And(..) => "INTERSECT",
-        Step::Or(_) => "UNION",
-        Step::Not(_) => "NOT",
-        Step::Optional(_) => "OPTIONAL",
-        Step::Leaf(Kind::All) => "WILDCARD",
-        Step::Leaf(Kind::Numbers(..)) => "NUMERIC",
-        Step::Leaf(Kind::Places(..)) => "GEO",
-        Step::Leaf(Kind::Missing(_)) => "MISSING",
-        Step::Leaf(Kind::Vectors { .. }) => "VECTOR",
-        Step::Leaf(_) => "EMPTY",
+        PlanOperator::Term(term) if term.tag_field.is_some() => "TAG",
+        PlanOperator::Term(_) => "TEXT",
+        PlanOperator::And(..) => "INTERSECT",
+        PlanOperator::Or(_) => "UNION",
+        PlanOperator::Not(_) => "NOT",
+        PlanOperator::Optional(_) => "OPTIONAL",
+        PlanOperator::Leaf(Kind::All) => "WILDCARD",
+        PlanOperator::Leaf(Kind::Numbers(..)) => "NUMERIC",
+        PlanOperator::Leaf(Kind::Places(..)) => "GEO",
+        PlanOperator::Leaf(Kind::Missing(_)) => "MISSING",
+        PlanOperator::Leaf(Kind::Vectors { .. }) => "VECTOR",
+        PlanOperator::Leaf(_) => "EMPTY",
     }
 }

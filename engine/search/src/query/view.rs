@@ -12,7 +12,7 @@ use reprise_keyspace::module::query::Scope;
 use super::evaluate::{Among, Evaluator, documents};
 use super::key_order;
 use super::matches::{Lookup, Match, Union, retain};
-use super::plan::{Plan, Step};
+use super::plan::{Plan, PlanOperator};
 use super::positions::Positions;
 use super::profile::Profile;
 use super::score::{Scorer, Scoring};
@@ -114,8 +114,9 @@ impl View {
             Some(keys) => Some(self.documents_of(keys, pace).await),
             None => None,
         };
-        let is_unfiltered =
-            query.nearest.is_some() && keys.is_none() && matches!(plan.step, Step::Leaf(Kind::All));
+        let is_unfiltered = query.nearest.is_some()
+            && keys.is_none()
+            && matches!(plan.step, PlanOperator::Leaf(Kind::All));
         let mut matches = match is_unfiltered {
             true => Vec::new(),
             false => evaluator.matches(plan, keys.as_deref(), pace).await,

@@ -82,11 +82,11 @@ struct Check {
     included: Vec<Dictionary>,
     excluded: Vec<Dictionary>,
     timeout_ms: Option<u64>,
-    found: Found,
+    found: Suggestions,
 }
 
 #[derive(Default)]
-struct Found {
+struct Suggestions {
     documents: usize,
     /// For each word, the similar ones with the numbers of their documents. One that is correct is among its own.
     similar: Vec<BTreeMap<Word, usize>>,
@@ -94,7 +94,7 @@ struct Found {
     len: usize,
 }
 
-impl Found {
+impl Suggestions {
     fn add(&mut self, at: usize, word: &[u8], documents: usize) -> Outcome {
         *self.similar[at].entry(word.into()).or_default() += documents;
         self.len += 1;
@@ -151,9 +151,9 @@ impl Check {
         let mut query = Query::parse(&request, &definition)?;
         let words = distinct_words(&query)?;
         (query.nearest, query.scorer) = (None, None);
-        let found = Found {
+        let found = Suggestions {
             similar: alloc::vec![BTreeMap::new(); words.len()],
-            ..Found::default()
+            ..Suggestions::default()
         };
         Ok(Check {
             query,

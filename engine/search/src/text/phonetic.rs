@@ -17,7 +17,7 @@ pub fn sound(word: &[u8]) -> Option<Word> {
     let has = |letters: &[u8]| word.windows(letters.len()).any(|it| it == letters);
     let is_slavic_or_german = has(b"w") || has(b"k") || has(b"cz");
     let (mut place, mut code) = (
-        Place {
+        LetterCursor {
             word,
             at: 0,
             is_slavic_or_german,
@@ -35,13 +35,13 @@ pub fn sound(word: &[u8]) -> Option<Word> {
 }
 
 /// A letter of a word. Offsets count from there.
-struct Place<'a> {
+struct LetterCursor<'a> {
     word: &'a [u8],
     at: usize,
     is_slavic_or_german: bool,
 }
 
-impl Place<'_> {
+impl LetterCursor<'_> {
     /// Whether one of these groups of letters begins at an offset.
     fn has(&self, offset: isize, groups: &str) -> bool {
         let rest = (self.at.checked_add_signed(offset)).and_then(|at| self.word.get(at..));

@@ -7,7 +7,7 @@ use half::{bf16, f16};
 use reprise_value::hashtable::prefetch_lines;
 use reprise_value::number::write_significant;
 use reprise_vector::encoded::Component;
-use reprise_vector::{Found, Metric, Paged};
+use reprise_vector::{Metric, NearElement, Paged};
 
 use super::value::Vector;
 
@@ -208,12 +208,12 @@ impl<'a> Numbered<'a> {
 
     /// Sets the distance of each of some vectors to that from a query's.
     #[inline]
-    pub fn measure_from(&self, from: &Vector, found: &mut [Found]) {
+    pub fn measure_from(&self, from: &Vector, found: &mut [NearElement]) {
         self.measure_in(&self.space, from, found);
     }
 
     #[inline]
-    fn measure_in(&self, space: &Space, from: &Vector, found: &mut [Found]) {
+    fn measure_in(&self, space: &Space, from: &Vector, found: &mut [NearElement]) {
         self.comparisons.set(self.comparisons.get() + found.len());
         (found.iter()).for_each(|it| self.vectors.prefetch(it.element()));
         for found in found.chunks_mut(BATCH) {
@@ -243,18 +243,18 @@ impl Metric for Numbered<'_> {
             || (self.space.distance == Distance::Cosine && self.between(a, b) < SAME_DIRECTION)
     }
 
-    fn measure(&self, from: u32, others: &mut [Found]) {
+    fn measure(&self, from: u32, others: &mut [NearElement]) {
         self.measure_in(&self.space.of_links(), self.vectors.at(from), others);
     }
 
     /// Only links that no chosen one makes needless, by leading to a vector that is clearly nearer to their end. Beside
     /// the choice of vector sets, a search needs about a tenth fewer comparisons for the same recall.
-    fn choose(&self, near: &[Found], level: usize, m: usize) -> Vec<Found> {
+    fn choose(&self, near: &[NearElement], level: usize, m: usize) -> Vec<NearElement> {
         const CLEARLY: f32 = 1.1;
         let most = if level == 0 { m + m / 2 } else { m };
-        let mut chosen: Vec<Found> = Vec::with_capacity(most);
+        let mut chosen: Vec<NearElement> = Vec::with_capacity(most);
         for found in near {
-            let is_apart = |other: &Found| {
+            let is_apart = |other: &NearElement| {
                 self.between(found.element(), other.element()) * CLEARLY > found.distance()
             };
             if chosen.len() < most && chosen.iter().all(is_apart) {

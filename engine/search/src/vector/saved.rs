@@ -25,7 +25,7 @@ use core::pin::Pin;
 use reprise_keyspace::data::pace::{LOOKUP, Pace, step};
 use reprise_value::ordered_map::OrderedMap;
 use reprise_vector::graph::{Graph, MAX_LEVEL, capacity};
-use reprise_vector::{Found, Links, Metric, Paged};
+use reprise_vector::{Links, Metric, NearElement, Paged};
 
 use super::distance::Numbered;
 use super::index::{State, VectorIndex};
@@ -324,7 +324,7 @@ impl Metric for WithGaps<'_> {
         self.are_vectors(a, b) && self.0.are_twins(a, b)
     }
 
-    fn measure(&self, from: u32, others: &mut [Found]) {
+    fn measure(&self, from: u32, others: &mut [NearElement]) {
         for other in others {
             other.set_distance(self.between(from, other.element()));
         }

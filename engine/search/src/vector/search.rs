@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
-use reprise_vector::{Found, GraphSearch};
+use reprise_vector::{GraphSearch, NearElement};
 use smallvec::SmallVec;
 
 use super::distance::{BATCH, Numbered};
@@ -131,11 +131,11 @@ impl<'a> Search<'a> {
     }
 
     /// At least `effort` near vectors of candidates from the graph; `None` if they had better all be compared.
-    async fn walk(&self, effort: usize, pace: &mut Pace) -> Option<Vec<Found>> {
+    async fn walk(&self, effort: usize, pace: &mut Pace) -> Option<Vec<NearElement>> {
         let (state, space) = (self.state, self.state.options.space);
         let mut budget = self.budget_of_walk(effort)?;
         let metric = Numbered::new(space, &state.vectors);
-        let measure = |found: &mut [Found]| metric.measure_from(&self.query.vector, found);
+        let measure = |found: &mut [NearElement]| metric.measure_from(&self.query.vector, found);
         let accepts = |number| self.candidates.include(state.vectors.at(number).doc);
         let mut walk = GraphSearch::new(&state.graph, effort, &measure, &accepts);
         while let Some(compared) = walk.advance(&measure, &metric, &accepts) {
@@ -170,7 +170,7 @@ impl<'a> Search<'a> {
     }
 
     /// The result from what a walk has found, and from the vectors that are not linked yet.
-    async fn complete(mut self, found: &[Found], pace: &mut Pace) -> Vec<Neighbour> {
+    async fn complete(mut self, found: &[NearElement], pace: &mut Pace) -> Vec<Neighbour> {
         let (state, vectors) = (self.state, &self.state.vectors);
         if state.options.space.has_double_precision() {
             let found = found.iter().map(|it| vectors.at(it.element()));

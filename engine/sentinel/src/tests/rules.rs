@@ -2,7 +2,7 @@
 
 use super::world::{DOWN_AFTER, TIMEOUT, World};
 use crate::Order;
-use crate::failover::Step;
+use crate::failover::FailoverStage;
 use crate::group::{Group, GroupId};
 use crate::instance::{Instance, InstanceId, Kind};
 use crate::links::{Channel, Link};
@@ -75,7 +75,7 @@ impl Bench {
         self.s.links.get_mut(&self.s.instances[&id].link).unwrap()
     }
 
-    fn step(&mut self) -> Option<Step> {
+    fn step(&mut self) -> Option<FailoverStage> {
         self.group().failover.as_ref().map(|failover| failover.step)
     }
 
@@ -86,7 +86,7 @@ impl Bench {
     }
 
     /// Lets time pass, and goes on with the failover.
-    fn pass(&mut self, ms: u64) -> Option<Step> {
+    fn pass(&mut self, ms: u64) -> Option<FailoverStage> {
         self.s.now_ms += ms;
         self.s.advance_failover(self.id);
         self.step()
@@ -186,7 +186,7 @@ fn a_sentinel_in_tilt_calls_nobody_down_and_leads_nothing() {
         assert_eq!(opinion.unwrap().down, tilt.is_none());
     }
     bench.get_vote(0);
-    assert_eq!(bench.step(), Some(Step::WaitStart));
+    assert_eq!(bench.step(), Some(FailoverStage::WaitStart));
 }
 
 #[test]
@@ -218,9 +218,9 @@ fn after_a_vote_or_an_attempt_the_next_attempt_waits_for_two_timeouts() {
 #[test]
 fn of_ordered_failovers_only_a_coordinated_one_needs_votes() {
     for (order, step) in [
-        (Order::Plain, Step::SelectReplica),
-        (Order::Force, Step::SelectReplica),
-        (Order::Coordinated, Step::WaitStart),
+        (Order::Plain, FailoverStage::SelectReplica),
+        (Order::Force, FailoverStage::SelectReplica),
+        (Order::Coordinated, FailoverStage::WaitStart),
     ] {
         let mut bench = Bench::new(3);
         (bench.s.fail_over(bench.now(), b"main", order)).unwrap();
@@ -242,7 +242,7 @@ fn votes_are_asked_for_once_and_only_when_the_own_one_is_saved() {
     bench.s.ask_for_votes(bench.id, bench.s.version());
     assert_eq!(bench.count("is-master-down"), 0);
     bench.get_vote(0);
-    assert_eq!(bench.step(), Some(Step::SelectReplica));
+    assert_eq!(bench.step(), Some(FailoverStage::SelectReplica));
     bench.s.ask_for_votes(bench.id, 0);
     assert_eq!(bench.count("is-master-down"), 0);
     bench.s.ask_others(bench.id, true);
@@ -252,9 +252,9 @@ fn votes_are_asked_for_once_and_only_when_the_own_one_is_saved() {
 #[test]
 fn nobody_leads_before_its_epoch_is_saved() {
     let mut bench = Bench::standing(1);
-    assert_eq!(bench.pass(1), Some(Step::WaitStart));
+    assert_eq!(bench.pass(1), Some(FailoverStage::WaitStart));
     bench.save();
-    assert_eq!(bench.pass(0), Some(Step::SelectReplica));
+    assert_eq!(bench.pass(0), Some(FailoverStage::SelectReplica));
 }
 
 #[test]
@@ -336,7 +336,7 @@ fn an_election_is_given_up_after_the_timeout() {
     let started_ms = bench.group().failover.as_ref().unwrap().started_ms;
     assert_eq!(
         bench.pass(started_ms - bench.s.now_ms + TIMEOUT),
-        Some(Step::WaitStart)
+        Some(FailoverStage::WaitStart)
     );
     assert_eq!(bench.pass(1), None);
 }
@@ -345,15 +345,15 @@ fn an_election_is_given_up_after_the_timeout() {
 fn elected() -> Bench {
     let mut bench = Bench::standing(1);
     bench.save();
-    assert_eq!(bench.pass(0), Some(Step::SelectReplica));
+    assert_eq!(bench.pass(0), Some(FailoverStage::SelectReplica));
     bench
 }
 
 #[test]
 fn the_choice_waits_a_second_for_the_offsets_of_replicas_that_work() {
     let mut bench = elected();
-    assert_eq!(bench.pass(999), Some(Step::SelectReplica));
-    assert_eq!(bench.pass(1), Some(Step::WaitPromotion));
+    assert_eq!(bench.pass(999), Some(FailoverStage::SelectReplica));
+    assert_eq!(bench.pass(1), Some(FailoverStage::WaitPromotion));
 
     let mut bench = elected();
     bench.instance(bench.replica).down = true;
@@ -373,7 +373,7 @@ fn the_choice_waits_a_second_for_the_offsets_of_replicas_that_work() {
 fn a_promotion_is_given_up_after_the_timeout() {
     let mut bench = elected();
     bench.pass(1000);
-    assert_eq!(bench.pass(TIMEOUT), Some(Step::WaitPromotion));
+    assert_eq!(bench.pass(TIMEOUT), Some(FailoverStage::WaitPromotion));
     assert_eq!(bench.pass(1), None);
 }
 
@@ -420,7 +420,9 @@ fn a_replica_is_chosen_only_if_it_answers_and_its_data_is_recent() {
 fn the_last_orders_to_replicas_leave_before_the_primary_is_switched() {
     let mut bench = elected();
     bench.pass(1000);
-    bench.s.enter_step(bench.id, Step::ReconfigureReplicas);
-    assert_eq!(bench.pass(TIMEOUT + 1), Some(Step::UpdateConfig));
+    bench
+        .s
+        .enter_step(bench.id, FailoverStage::ReconfigureReplicas);
+    assert_eq!(bench.pass(TIMEOUT + 1), Some(FailoverStage::UpdateConfig));
     assert_eq!(bench.pass(0), None);
 }

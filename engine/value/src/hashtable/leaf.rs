@@ -49,14 +49,14 @@ pub(super) struct Leaf(Rc<[u8]>);
 
 /// The position of an entry in its leaf.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct EntryPosition {
     index: usize,
     start: usize,
     field: Range<usize>,
     value: Range<usize>,
 }
 
-impl Place {
+impl EntryPosition {
     fn size(&self) -> usize {
         self.value.end - self.start
     }
@@ -186,7 +186,7 @@ impl Leaf {
     }
 
     /// Whether an entry of these lengths may be added, or replace `old`, without exceeding the leaf's maximum size.
-    pub(super) fn has_room(&self, field: usize, value: usize, old: Option<&Place>) -> bool {
+    pub(super) fn has_room(&self, field: usize, value: usize, old: Option<&EntryPosition>) -> bool {
         let (entries, freed) = match old {
             Some(place) => (self.count(), place.size()),
             None => (self.count() + 1, 0),
@@ -236,7 +236,7 @@ impl Leaf {
 
     /// Finds a field; `tag` is the low byte of its hash.
     #[inline]
-    pub(super) fn find(&self, tag: u8, field: &[u8]) -> Option<Place> {
+    pub(super) fn find(&self, tag: u8, field: &[u8]) -> Option<EntryPosition> {
         let (count, slots) = (self.count(), self.slots());
         let (tags, _) = self.0[HEADER..HEADER + slots].as_chunks::<16>();
         for (group, tags) in tags.iter().enumerate() {
@@ -261,7 +261,7 @@ impl Leaf {
 
     /// The position of the `index`-th entry.
     #[inline(always)]
-    pub(super) fn place(&self, index: usize) -> Place {
+    pub(super) fn place(&self, index: usize) -> EntryPosition {
         let (groups, _) = self.sizes().as_chunks::<16>();
         let mut start = self.data();
         for (group, sizes) in groups.iter().take(index / 16 + 1).enumerate() {
@@ -274,7 +274,7 @@ impl Leaf {
     }
 
     #[cold]
-    fn place_by_walking(&self, index: usize) -> Place {
+    fn place_by_walking(&self, index: usize) -> EntryPosition {
         let mut place = self.place_at(0, self.data());
         for i in 1..=index {
             place = self.place_at(i, place.value.end);
@@ -296,7 +296,7 @@ impl Leaf {
     }
 
     #[inline(always)]
-    fn place_at(&self, index: usize, start: usize) -> Place {
+    fn place_at(&self, index: usize, start: usize) -> EntryPosition {
         let size = self.size_at(index, start);
         let mut at = match self.sizes()[index] {
             SIZE_IN_ENTRY => start + 8,
@@ -312,7 +312,7 @@ impl Leaf {
             shift += 7;
         }
         let value = at + 1 + field;
-        Place {
+        EntryPosition {
             index,
             start,
             field: at + 1..value,
@@ -322,17 +322,17 @@ impl Leaf {
 
     /// The value of an entry.
     #[inline]
-    pub(super) fn value(&self, place: &Place) -> &[u8] {
+    pub(super) fn value(&self, place: &EntryPosition) -> &[u8] {
         &self.0[place.value.clone()]
     }
 
     /// The leaf's allocation, and where the value of an entry is in it.
-    pub(super) fn share(&self, place: Place) -> (Rc<[u8]>, Range<usize>) {
+    pub(super) fn share(&self, place: EntryPosition) -> (Rc<[u8]>, Range<usize>) {
         (Rc::clone(&self.0), place.value)
     }
 
     /// The field and value of an entry.
-    pub(super) fn pair(&self, place: &Place) -> (&[u8], &[u8]) {
+    pub(super) fn pair(&self, place: &EntryPosition) -> (&[u8], &[u8]) {
         (&self.0[place.field.clone()], self.value(place))
     }
 
@@ -380,7 +380,7 @@ impl Leaf {
     }
 
     /// Replaces an entry's value.
-    pub(super) fn replace(&mut self, place: &Place, value: &[u8]) {
+    pub(super) fn replace(&mut self, place: &EntryPosition, value: &[u8]) {
         if place.value.len() == value.len() {
             return self.bytes_mut()[place.value.clone()].copy_from_slice(value);
         }
@@ -400,7 +400,7 @@ impl Leaf {
     }
 
     /// Removes an entry.
-    pub(super) fn remove(&mut self, place: &Place) {
+    pub(super) fn remove(&mut self, place: &EntryPosition) {
         let (count, slots, used, data) = (self.count(), self.slots(), self.used(), self.data());
         let bytes = self.bytes_mut();
         for array in 0..ARRAYS {
@@ -589,9 +589,9 @@ impl<'a> LeafIter<'a> {
 }
 
 impl Iterator for LeafIter<'_> {
-    type Item = Place;
+    type Item = EntryPosition;
 
-    fn next(&mut self) -> Option<Place> {
+    fn next(&mut self) -> Option<EntryPosition> {
         if self.index >= self.leaf.count() {
             return None;
         }

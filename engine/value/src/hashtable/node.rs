@@ -96,7 +96,7 @@ impl Range {
 }
 
 /// A leaf and its position in the tree.
-pub(super) struct Found<'a> {
+pub(super) struct LocatedLeaf<'a> {
     pub(super) leaf: &'a Leaf,
     pub(super) range: Range,
 }
@@ -191,13 +191,13 @@ impl Node {
     }
 
     /// The leaf for this hash, and its range of hashes.
-    pub(super) fn locate(&self, hash: u64) -> Found<'_> {
+    pub(super) fn locate(&self, hash: u64) -> LocatedLeaf<'_> {
         let mut node = self;
         loop {
             let index = node.index(hash);
             match &node.children {
                 Children::Leaves(children) => {
-                    return Found {
+                    return LocatedLeaf {
                         leaf: &children[index].to,
                         range: node.range(hash),
                     };

@@ -1,6 +1,6 @@
 //! Changes to a [`Tree`].
 
-use super::tree::{Child, FANOUT, Hash, NONE, Node, Place, Slot, Tree};
+use super::tree::{Child, FANOUT, Hash, MemberPosition, NONE, Node, Slot, Tree};
 use crate::copy_on_write::make_mut;
 use crate::zset::leaf::Leaf;
 use alloc::rc::Rc;
@@ -95,7 +95,7 @@ impl Tree {
     }
 
     /// Changes the score of the member at a place.
-    fn rescore(&mut self, place: Place, hash: Hash, member: &[u8], score: f64) {
+    fn rescore(&mut self, place: MemberPosition, hash: Hash, member: &[u8], score: f64) {
         let leaf = self.leaf(place.leaf);
         let count = leaf.count();
         // If the new score is between those of the leaf's first and last members, the member stays in the leaf.
@@ -125,7 +125,7 @@ impl Tree {
         Some(score)
     }
 
-    fn remove_at(&mut self, place: Place, hash: Hash) {
+    fn remove_at(&mut self, place: MemberPosition, hash: Hash) {
         self.index.remove(hash.0, place.leaf);
         self.cut(place, 1);
     }
@@ -160,7 +160,7 @@ impl Tree {
     }
 
     /// Removes the member at a place, and prefetches for a queue: the one after it, or before it if `back`, is popped next.
-    fn pop(&mut self, place: Place, back: bool) {
+    fn pop(&mut self, place: MemberPosition, back: bool) {
         let leaf = self.leaf(place.leaf);
         let hash = self.hash(leaf.member(place.at));
         let next = if back {
@@ -176,7 +176,7 @@ impl Tree {
     }
 
     /// Removes `n` members from a leaf, but not from the index; then merges or frees small parts.
-    fn cut(&mut self, place: Place, n: usize) {
+    fn cut(&mut self, place: MemberPosition, n: usize) {
         self.leaf_edit(place.leaf, |leaf| leaf.remove(place.at, n));
         self.count(place.leaf, -(n as i64));
         self.len -= n;

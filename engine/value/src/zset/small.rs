@@ -38,7 +38,7 @@ fn stored<R>(score: f64, write: impl FnOnce(Element<'_>) -> R) -> R {
 }
 
 /// The position of an existing member.
-pub(super) struct Found {
+pub(super) struct LocatedMember {
     pub(super) rank: usize,
     pub(super) pos: Pos,
     pub(super) score: f64,
@@ -49,10 +49,10 @@ pub(super) struct Last(Pos);
 
 /// Finds a member.
 #[inline]
-pub(super) fn find(pack: &Pack, member: &[u8]) -> Result<Found, Last> {
+pub(super) fn find(pack: &Pack, member: &[u8]) -> Result<LocatedMember, Last> {
     let (rank, pos) = pack.search(&Element::of_text(member), 2).map_err(Last)?;
     let score = score_at(pack, pos);
-    Ok(Found { rank, pos, score })
+    Ok(LocatedMember { rank, pos, score })
 }
 
 /// The score of the pair at `pos`.

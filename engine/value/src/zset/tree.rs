@@ -181,7 +181,7 @@ pub(super) fn hash_with(key: (u64, u64), member: &[u8]) -> Hash {
 
 /// A member's position. Valid until the tree changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct MemberPosition {
     pub(super) leaf: u32,
     pub(super) at: usize,
 }
@@ -251,10 +251,10 @@ impl Tree {
     }
 
     /// Finds a member.
-    pub(super) fn find(&self, hash: Hash, member: &[u8]) -> Option<Place> {
+    pub(super) fn find(&self, hash: Hash, member: &[u8]) -> Option<MemberPosition> {
         for leaf in self.index.leaves(hash.0) {
             if let Some(at) = self.leaf(leaf).find(hash.tag(), member) {
-                return Some(Place { leaf, at });
+                return Some(MemberPosition { leaf, at });
             }
         }
         None
@@ -268,7 +268,7 @@ impl Tree {
     }
 
     /// The rank of the member at a place.
-    pub(super) fn rank_of(&self, place: Place) -> usize {
+    pub(super) fn rank_of(&self, place: MemberPosition) -> usize {
         let Slot { parent, about, .. } = self.leaves.get(place.leaf as usize);
         let (mut child, mut parent, mut about) = (place.leaf, *parent, *about);
         // The distance from the start of `child`, or from its end: each node adds up its shorter side.
@@ -335,7 +335,7 @@ impl Tree {
     }
 
     /// The place of the member with this rank.
-    pub(super) fn select(&self, rank: usize) -> Option<Place> {
+    pub(super) fn select(&self, rank: usize) -> Option<MemberPosition> {
         if rank >= self.len {
             return None;
         }
@@ -345,7 +345,7 @@ impl Tree {
             let (child, rank) = node.select(left, total)?;
             (number, left, total) = (child.number, rank, child.count);
             if node.level == 0 {
-                return Some(Place {
+                return Some(MemberPosition {
                     leaf: number,
                     at: left as usize,
                 });
@@ -505,7 +505,7 @@ impl Tree {
                 assert!(leaf.count() > 0 && child.count == leaf.count() as u64);
                 for at in 0..leaf.count() {
                     let (score, member) = leaf.pair(at);
-                    let place = Place {
+                    let place = MemberPosition {
                         leaf: child.number,
                         at,
                     };

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Constant, Operator, Step};
+use super::{Constant, Instruction, Operator};
 use reprise_value::number::parse_c_double;
 
 /// The operators. Of those that a word begins with, the longest counts.
@@ -33,7 +33,7 @@ const OPERATORS: &[(&[u8], Operator)] = &[
 /// A word of an expression.
 pub(super) enum Token {
     End,
-    Value(Step),
+    Value(Instruction),
     Operator(Operator),
 }
 
@@ -79,14 +79,14 @@ impl<'a> Lexer<'a> {
         let after_value = core::mem::replace(&mut self.after_value, true);
         Ok(Token::Value(match *self.rest() {
             [] => return Ok(Token::End),
-            [b'-', b'0'..=b'9', ..] if !after_value => Step::Constant(self.number()?),
-            [b'0'..=b'9', ..] => Step::Constant(self.number()?),
-            [b'"' | b'\'', ..] => Step::Constant(self.string()?),
-            [b'[', ..] => Step::Constant(self.list()?),
+            [b'-', b'0'..=b'9', ..] if !after_value => Instruction::Constant(self.number()?),
+            [b'0'..=b'9', ..] => Instruction::Constant(self.number()?),
+            [b'"' | b'\'', ..] => Instruction::Constant(self.string()?),
+            [b'[', ..] => Instruction::Constant(self.list()?),
             [b'.', ..] => {
                 self.at += 1;
                 let name = self.take(|b| b.is_ascii_alphanumeric() || b == b'_' || b == b'-');
-                Step::Attribute(name.into())
+                Instruction::Attribute(name.into())
             }
             _ => return self.operator(),
         }))
@@ -100,7 +100,7 @@ impl<'a> Lexer<'a> {
             && !after.first().copied().is_some_and(belongs)
         {
             self.take(belongs);
-            return Ok(Token::Value(Step::Constant(Constant::Null)));
+            return Ok(Token::Value(Instruction::Constant(Constant::Null)));
         }
         let matching = OPERATORS.iter().filter(|(name, _)| rest.starts_with(name));
         let Some((name, operator)) = matching.max_by_key(|(name, _)| name.len()) else {

@@ -19,7 +19,7 @@ use reprise_value::number::parse_c_double;
 /// A compiled expression.
 #[derive(Clone, Debug)]
 pub struct Filter {
-    program: Vec<Step>,
+    program: Vec<Instruction>,
 }
 
 /// Where an expression is wrong: the offset of what could not be read, or 0 if that is the end.
@@ -27,7 +27,7 @@ pub struct Filter {
 pub struct SyntaxError(pub usize);
 
 #[derive(Clone, Debug)]
-enum Step {
+enum Instruction {
     Constant(Constant),
     /// The attribute of this name.
     Attribute(Vec<u8>),
@@ -121,12 +121,12 @@ impl Filter {
         let mut stack: Vec<Value<'_>> = Vec::with_capacity(8);
         for step in &self.program {
             let value = match step {
-                Step::Constant(constant) => constant.value(),
-                Step::Attribute(name) => match json::attribute(attributes, name) {
+                Instruction::Constant(constant) => constant.value(),
+                Instruction::Attribute(name) => match json::attribute(attributes, name) {
                     Some(value) => value,
                     None => return false,
                 },
-                Step::Operator(operator) => {
+                Instruction::Operator(operator) => {
                     let right = stack.pop().unwrap_or(Value::Null);
                     let left = match operator {
                         Operator::Not => Value::Null,
@@ -144,14 +144,14 @@ impl Filter {
 /// Converts infix to postfix order (Dijkstra's shunting yard).
 #[derive(Default)]
 struct Compiler {
-    program: Vec<Step>,
+    program: Vec<Instruction>,
     pending: Vec<Operator>,
     /// Values on the stack after what was compiled.
     depth: usize,
 }
 
 impl Compiler {
-    fn value(&mut self, step: Step) -> Option<()> {
+    fn value(&mut self, step: Instruction) -> Option<()> {
         self.program.push(step);
         self.depth += 1;
         Some(())
@@ -160,7 +160,7 @@ impl Compiler {
     fn emit(&mut self, operator: Operator) -> Option<()> {
         let operands = if operator == Operator::Not { 1 } else { 2 };
         self.depth = self.depth.checked_sub(operands)? + 1;
-        self.program.push(Step::Operator(operator));
+        self.program.push(Instruction::Operator(operator));
         Some(())
     }
 

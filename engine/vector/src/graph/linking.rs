@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::cell::Cell;
 use core::cmp::Reverse;
 
-use super::{Found, Graph, Links, capacity, top_key};
+use super::{Graph, Links, NearElement, capacity, top_key};
 use crate::metric::Metric;
 use crate::search::{Best, Exploration};
 
@@ -46,17 +46,17 @@ impl Graph {
         // An element's distance from itself is not always 0: quantisation rounds, and a vector of zeros is equally far from all.
         let own_distance = metric.between(new, new);
         let twin = Cell::new(None);
-        let is_twin = |other: &Found| {
+        let is_twin = |other: &NearElement| {
             other.distance() == own_distance && metric.are_twins(new, other.element())
         };
-        let measure = |others: &mut [Found]| {
+        let measure = |others: &mut [NearElement]| {
             metric.measure(new, others);
             if twin.get().is_none() {
                 twin.set(others.iter().copied().find(is_twin));
             }
         };
-        let entry: Vec<Found> = self.approach(level, &measure).into_iter().collect();
-        let mut levels: Vec<(usize, Vec<Found>)> = Vec::new();
+        let entry: Vec<NearElement> = self.approach(level, &measure).into_iter().collect();
+        let mut levels: Vec<(usize, Vec<NearElement>)> = Vec::new();
         for level in (0..=level.min(self.top_level())).rev() {
             if twin.get().is_some() {
                 break;
@@ -98,9 +98,9 @@ impl Graph {
     }
 
     /// Puts a new element into the chain of its twin.
-    fn join_twin(&mut self, new: u32, twin: Found, m: usize, metric: &impl Metric) {
+    fn join_twin(&mut self, new: u32, twin: NearElement, m: usize, metric: &impl Metric) {
         if let Some(next) = self.linked_twin(twin.element(), metric) {
-            return self.splice(new, twin, Found::new(twin.distance(), next), 0);
+            return self.splice(new, twin, NearElement::new(twin.distance(), next), 0);
         }
         self.offer(new, twin, 0, m, metric);
         if self.links(new, 0).is_empty() {
@@ -109,7 +109,14 @@ impl Graph {
     }
 
     /// Links a new element to another, unless that has enough links to nearer ones.
-    fn offer(&mut self, new: u32, found: Found, level: usize, m: usize, metric: &impl Metric) {
+    fn offer(
+        &mut self,
+        new: u32,
+        found: NearElement,
+        level: usize,
+        m: usize,
+        metric: &impl Metric,
+    ) {
         let (other, distance) = (found.element(), found.distance());
         if !self.has_room(other, level, m) {
             let farthest = self.farthest_by(other, level, metric);
@@ -126,7 +133,14 @@ impl Graph {
 
     /// Links an isolated element to another one. If the other is full, the element is spliced into one of its links: the
     /// one whose far end is nearest, so that the detour is shortest.
-    fn attach(&mut self, alone: u32, found: Found, level: usize, m: usize, metric: &impl Metric) {
+    fn attach(
+        &mut self,
+        alone: u32,
+        found: NearElement,
+        level: usize,
+        m: usize,
+        metric: &impl Metric,
+    ) {
         let ends = self.links(found.element(), level);
         match metric.nearest(alone, ends.iter().copied()) {
             Some(end) if !self.has_room(found.element(), level, m) => {
@@ -137,7 +151,7 @@ impl Graph {
     }
 
     /// Puts an element between two that are linked.
-    fn splice(&mut self, middle: u32, a: Found, b: Found, level: usize) {
+    fn splice(&mut self, middle: u32, a: NearElement, b: NearElement, level: usize) {
         self.unlink(a.element(), b.element(), level);
         for end in [a, b] {
             self.link(middle, end.element(), end.distance(), level);

@@ -26,7 +26,7 @@ pub struct Measurement {
 
 /// A line of a distribution: `count` requests took at most `us`.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Step {
+pub struct Percentile {
     /// The share of all requests that the line stands for.
     pub percent: f64,
     /// The latency.
@@ -114,11 +114,11 @@ impl Measurement {
     }
 
     /// The percentiles 0, 50, 75, 87.5, … as far as they differ, and 100.
-    pub fn by_percentile(&self) -> Vec<Step> {
+    pub fn by_percentile(&self) -> Vec<Percentile> {
         let (mut steps, mut percent) = (Vec::new(), 0.0);
         for step in self.recorded() {
             if percent <= step.percent {
-                steps.push(Step { percent, ..step });
+                steps.push(Percentile { percent, ..step });
             }
             if step.count == self.latencies_us.len() {
                 steps.push(step);
@@ -131,9 +131,9 @@ impl Measurement {
     }
 
     /// The share of requests up to each 0.1 ms, and from 2.1 ms on up to each millisecond, as far as it differs.
-    pub fn by_latency(&self) -> Vec<Step> {
+    pub fn by_latency(&self) -> Vec<Percentile> {
         let mut recorded = self.recorded().peekable();
-        let mut steps: Vec<Step> = Vec::new();
+        let mut steps: Vec<Percentile> = Vec::new();
         let (mut level, mut stride, mut count) = (100, 100, 0);
         while recorded.peek().is_some() {
             let us = self.latencies_us.highest_equivalent(level);
@@ -152,16 +152,16 @@ impl Measurement {
     }
 
     /// A step for each latency that occurs.
-    fn recorded(&self) -> impl Iterator<Item = Step> {
+    fn recorded(&self) -> impl Iterator<Item = Percentile> {
         self.latencies_us.iter_recorded().scan(0, |count, value| {
             *count += value.count_at_value();
             Some(self.step(value.value_iterated_to(), *count))
         })
     }
 
-    fn step(&self, us: u64, count: u64) -> Step {
+    fn step(&self, us: u64, count: u64) -> Percentile {
         let percent = 100.0 * count as f64 / self.latencies_us.len() as f64;
-        Step { percent, us, count }
+        Percentile { percent, us, count }
     }
 }
 

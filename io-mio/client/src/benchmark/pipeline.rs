@@ -53,7 +53,7 @@ impl Pipelines {
 pub struct Pipeline {
     bytes: Vec<u8>,
     /// In the order of their offsets.
-    places: Vec<Place>,
+    places: Vec<Placeholder>,
     /// How many of them are for numbers.
     numbers: u64,
     keyspace: u64,
@@ -75,7 +75,7 @@ pub struct Variant {
 
 /// The bytes from `start` to `end` are overwritten: by a tag or by a number, according to their length.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct Placeholder {
     start: usize,
     end: usize,
     /// Counts the places of its kind.
@@ -92,7 +92,7 @@ impl Pipeline {
         seed: u64,
     ) -> Pipeline {
         let bytes = batch.bytes.repeat(times);
-        let place = |start, len, rank| Place {
+        let place = |start, len, rank| Placeholder {
             start,
             end: start + len,
             rank,
@@ -132,7 +132,7 @@ impl Pipeline {
 
     /// Whether its keys follow the slots of the node that they are sent to.
     pub fn has_tags(&self) -> bool {
-        self.places.iter().any(Place::is_tag)
+        self.places.iter().any(Placeholder::is_tag)
     }
 
     /// A random number for choosing the slot of a pipeline.
@@ -165,7 +165,7 @@ impl Pipeline {
     }
 }
 
-impl Place {
+impl Placeholder {
     fn is_tag(&self) -> bool {
         self.end - self.start == size_of::<Tag>()
     }

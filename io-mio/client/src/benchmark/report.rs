@@ -1,6 +1,6 @@
 //! The results of a test in the three formats of `redis-benchmark`. Scripts read them, so every character counts.
 
-use super::latency::{Measurement, Step, ms};
+use super::latency::{Measurement, Percentile, ms};
 use super::measure;
 use super::nodes::{Node, Persistence};
 use super::options::Options;
@@ -125,9 +125,9 @@ fn latencies(result: &Measurement) -> String {
     text + &format!("    {}\n    {}\n", names.join(" "), figures.join(" "))
 }
 
-fn distribution(heading: &str, steps: &[Step]) -> String {
+fn distribution(heading: &str, steps: &[Percentile]) -> String {
     let mut text = format!("\n{heading}:\n");
-    for &Step { percent, us, count } in steps {
+    for &Percentile { percent, us, count } in steps {
         let ms = ms(us);
         text += &format!("{percent:.3}% <= {ms:.3} milliseconds (cumulative count {count})\n");
     }

@@ -53,7 +53,7 @@ pub enum Order {
 }
 
 /// A change in a recording.
-pub struct Found<'a> {
+pub struct RecordedChange<'a> {
     /// Its number.
     pub id: EventId,
     /// Its time, author and effects.
@@ -105,7 +105,7 @@ impl Keys {
     }
 }
 
-impl<'a> Found<'a> {
+impl<'a> RecordedChange<'a> {
     /// What it writes, each once.
     pub fn targets(&self) -> Vec<Target<'a>> {
         if self.change.replaces_all() {
@@ -256,7 +256,7 @@ impl<'a> Search<'a> {
         span: &Span,
         numbers: Range<u64>,
         order: Order,
-        visit: &mut dyn FnMut(&Found<'_>) -> bool,
+        visit: &mut dyn FnMut(&RecordedChange<'_>) -> bool,
     ) -> Result<bool, Error> {
         if numbers.is_empty() {
             return Ok(true);
@@ -294,7 +294,7 @@ impl<'a> Search<'a> {
                     file: span.number,
                     change: *number,
                 };
-                if !visit(&Found {
+                if !visit(&RecordedChange {
                     id,
                     change,
                     is_masked,
@@ -328,7 +328,7 @@ impl Past {
         from: Point,
         to: Point,
         order: Order,
-        visit: &mut dyn FnMut(&Found<'_>) -> bool,
+        visit: &mut dyn FnMut(&RecordedChange<'_>) -> bool,
     ) -> Result<(), Error> {
         let (from, to, search) = (self.find(from)?.0, self.find(to)?.0, Search::new(filter));
         let mut spans = from.span..=to.span;

@@ -18,7 +18,7 @@ mod thin;
 mod trace;
 
 pub use crate::player::EventId;
-pub use changes::{Filter, Found, Keys, Order, Target};
+pub use changes::{Filter, Keys, Order, RecordedChange, Target};
 pub use states::{Definitions, State};
 pub(crate) use trace::Difference;
 
@@ -99,7 +99,7 @@ pub enum Error {
 
 /// A point as the files have it: after so many changes in the span with this index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct SpanPosition {
     span: usize,
     after: u64,
 }
@@ -289,35 +289,35 @@ impl Past {
         (self.spans.binary_search_by_key(&number, |span| span.number)).ok()
     }
 
-    fn id(&self, place: Place) -> EventId {
+    fn id(&self, place: SpanPosition) -> EventId {
         EventId {
             file: self.spans[place.span].number,
             change: place.after,
         }
     }
 
-    fn end_of(&self, span: usize) -> Result<Place, Error> {
+    fn end_of(&self, span: usize) -> Result<SpanPosition, Error> {
         let after = self.spans[span].count(self)?;
-        Ok(Place { span, after })
+        Ok(SpanPosition { span, after })
     }
 
-    /// Where a point is. If it is not in the recording, the error comes with the place that is nearest. `Place::after` may be
+    /// Where a point is. If it is not in the recording, the error comes with the place that is nearest. `SpanPosition::after` may be
     /// beyond the span's end, which is not looked at.
-    fn find(&self, point: Point) -> Result<(Place, Option<Error>), Error> {
-        let end_of = |span| Place {
+    fn find(&self, point: Point) -> Result<(SpanPosition, Option<Error>), Error> {
+        let end_of = |span| SpanPosition {
             span,
             after: u64::MAX,
         };
         let id = match point {
-            Point::Start => return Ok((Place::default(), None)),
+            Point::Start => return Ok((SpanPosition::default(), None)),
             Point::End => return Ok((end_of(self.spans.len() - 1), None)),
             Point::Time(unix_us) => {
                 let has_begun = |span: &Span| span.header.now.unix_us <= unix_us;
                 let Some(span) = self.spans.iter().rposition(has_begun) else {
-                    return Ok((Place::default(), Some(self.not_recorded())));
+                    return Ok((SpanPosition::default(), Some(self.not_recorded())));
                 };
                 let after = self.tolerate(self.spans[span].count_until(self, unix_us))?;
-                let place = after.map(|after| Place { span, after });
+                let place = after.map(|after| SpanPosition { span, after });
                 let why = || Error::Unreadable(self.problems().pop().unwrap_or_default());
                 return Ok((place.unwrap_or(end_of(span)), place.is_none().then(why)));
             }
@@ -325,17 +325,17 @@ impl Past {
         };
         let Some(span) = self.span_of(id.file) else {
             let earlier = self.spans.iter().rposition(|span| span.number < id.file);
-            let place = earlier.map_or(Place::default(), end_of);
+            let place = earlier.map_or(SpanPosition::default(), end_of);
             return Ok((place, Some(self.not_recorded())));
         };
         let after = id
             .change
             .saturating_sub(matches!(point, Point::Before(_)).into());
-        Ok((Place { span, after }, None))
+        Ok((SpanPosition { span, after }, None))
     }
 
     /// Where a point is that has to be in the recording.
-    fn locate(&self, point: Point) -> Result<Place, Error> {
+    fn locate(&self, point: Point) -> Result<SpanPosition, Error> {
         let (place, error) = self.find(point)?;
         if let Some(error) = error {
             return Err(error);

@@ -7,7 +7,7 @@ use super::selection::{Position, Prefilter, Selection};
 use super::snapshot::{self, Cursor, Piece};
 use super::span::{Base, Log, Span};
 use super::thin::Thinner;
-use super::{Error, EventId, Found, Past};
+use super::{Error, EventId, Past, RecordedChange};
 use crate::footprint::{Class, Footprint};
 use crate::index::{ChangeSegment, has};
 use reprise_engine::Engine;
@@ -21,12 +21,12 @@ const CHECKED_BYTES: u64 = 1 << 20;
 
 /// A change that concerns the selected keys is about to be applied, or has been.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum ChangePhase {
     Before,
     After,
 }
 
-type Observer<'a> = &'a mut dyn FnMut(Step, &Found<'_>, &mut Engine) -> bool;
+type Observer<'a> = &'a mut dyn FnMut(ChangePhase, &RecordedChange<'_>, &mut Engine) -> bool;
 
 /// A snapshot, and the changes after it up to some point.
 pub(super) struct Stretch<'a> {
@@ -170,7 +170,12 @@ impl<'a> Stretch<'a> {
         links: &mut HashSet<[Vec<u8>; 2]>,
     ) -> Result<bool, Error> {
         self.apply(engine, selection, true, &mut |step, found, engine| {
-            for effect in found.change.effects.iter().filter(|_| step == Step::After) {
+            for effect in found
+                .change
+                .effects
+                .iter()
+                .filter(|_| step == ChangePhase::After)
+            {
                 let footprint = Footprint::of(effect, false);
                 for db in footprint.databases() {
                     links.extend(footprint.written().flat_map(|it| links_of(engine, db, it)));
@@ -205,7 +210,7 @@ impl<'a> Stretch<'a> {
                             change: number,
                         };
                         let (is_masked, mut has_begun) = (false, false);
-                        let found = Found {
+                        let found = RecordedChange {
                             id,
                             change,
                             is_masked,
@@ -228,7 +233,7 @@ impl<'a> Stretch<'a> {
                                 continue;
                             }
                             if !std::mem::replace(&mut has_begun, true)
-                                && !observer(Step::Before, &found, engine)
+                                && !observer(ChangePhase::Before, &found, engine)
                             {
                                 return Ok(false);
                             }
@@ -249,7 +254,7 @@ impl<'a> Stretch<'a> {
                                     .unreadable(format!("change {id} cannot be applied: {why}")));
                             }
                         }
-                        Ok(!has_begun || observer(Step::After, &found, engine))
+                        Ok(!has_begun || observer(ChangePhase::After, &found, engine))
                     })?;
             if !goes_on {
                 return Ok(false);

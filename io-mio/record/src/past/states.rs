@@ -1,10 +1,10 @@
 //! What keys, functions and definitions were at a point.
 
 use super::keys::Shares;
-use super::scratch::{Step, Stretch};
+use super::scratch::{ChangePhase, Stretch};
 use super::selection::{Selection, end_of};
 use super::thin::Fields;
-use super::{Error, Key, Past, Place, Point};
+use super::{Error, Key, Past, Point, SpanPosition};
 use reprise_engine::snapshot::preview::Preview;
 use reprise_engine::store::ItemMeta;
 use reprise_engine::{Engine, Now};
@@ -161,7 +161,7 @@ impl Past {
                 .filter(|it| *it > first.after)
                 .min()
                 .unwrap_or(u64::MAX);
-            let end = Place { after, ..*first };
+            let end = SpanPosition { after, ..*first };
             let group;
             (group, rest) = rest.split_at(rest.partition_point(|(place, _)| *place < end).max(1));
             let mut stretch = self.stretch(*first, group[group.len() - 1].0.after)?;
@@ -193,7 +193,7 @@ impl Past {
     }
 
     /// The snapshot for a place, and the changes up to one that is there or later.
-    pub(super) fn stretch(&self, first: Place, last: u64) -> Result<Stretch<'_>, Error> {
+    pub(super) fn stretch(&self, first: SpanPosition, last: u64) -> Result<Stretch<'_>, Error> {
         let span = &self.spans[first.span];
         let base = span.base(self, first.after)?;
         match base.snapshot().after > first.after {
@@ -203,14 +203,14 @@ impl Past {
     }
 
     /// Where the data of a point is best found.
-    pub(super) fn locate_data(&self, point: Point) -> Result<Place, Error> {
+    pub(super) fn locate_data(&self, point: Point) -> Result<SpanPosition, Error> {
         let mut place = self.locate(point)?;
         // A server that has not loaded its files yet has the data of the one before it.
         while self.is_before_loading(place)? {
             place = match (place.span.checked_sub(1), point) {
                 (Some(span), _) => self.end_of(span)?,
                 (None, Point::Start | Point::Time(_)) if self.spans[0].count(self)? > 0 => {
-                    Place { span: 0, after: 1 }
+                    SpanPosition { span: 0, after: 1 }
                 }
                 (None, _) => break,
             };
@@ -224,7 +224,7 @@ impl Past {
         Ok(place)
     }
 
-    fn is_before_loading(&self, place: Place) -> Result<bool, Error> {
+    fn is_before_loading(&self, place: SpanPosition) -> Result<bool, Error> {
         let span = &self.spans[place.span];
         if place.after > 0 || !span.has_inputs() {
             return Ok(false);
@@ -290,8 +290,8 @@ fn states(
         })
     };
     let engine = stretch.play(selection, &mut |step, found, engine| match step {
-        Step::Before => answer(found.id.change, engine, now),
-        Step::After => {
+        ChangePhase::Before => answer(found.id.change, engine, now),
+        ChangePhase::After => {
             now = span.time(found.change.unix_us);
             true
         }

@@ -1,11 +1,11 @@
 //! The changes of some keys, with the beginnings of their values before and after each.
 
 use super::changes::{Search, any_target};
-use super::scratch::{Step, Stretch};
+use super::scratch::{ChangePhase, Stretch};
 use super::selection::{Selection, end_of};
 use super::snapshot::Piece;
 use super::span::Span;
-use super::{Error, Filter, Found, Key, Keys, Order, Past, Place, Point, Target};
+use super::{Error, Filter, Key, Keys, Order, Past, Point, RecordedChange, SpanPosition, Target};
 use crate::footprint::Footprint;
 use reprise_engine::Engine;
 use reprise_engine::snapshot::preview::Preview;
@@ -21,7 +21,7 @@ pub(crate) struct Difference {
     pub now: Value,
 }
 
-type Visitor<'a> = &'a mut dyn FnMut(&Found<'_>, &[Difference]) -> bool;
+type Visitor<'a> = &'a mut dyn FnMut(&RecordedChange<'_>, &[Difference]) -> bool;
 
 /// Follows some keys of one database.
 struct Trace<'a> {
@@ -53,7 +53,7 @@ impl Past {
             self.find(to)?.0,
         );
         let start = self.id(from);
-        let visit = &mut |found: &Found<'_>, differences: &[Difference]| {
+        let visit = &mut |found: &RecordedChange<'_>, differences: &[Difference]| {
             found.id <= start || visit(found, differences)
         };
         let mut trace = Trace {
@@ -136,7 +136,7 @@ impl Trace<'_> {
             let is_replaced = replacements.contains(&to);
             if !self.between(span, from, to - u64::from(is_replaced))?
                 || is_replaced
-                    && !self.replacement(Place {
+                    && !self.replacement(SpanPosition {
                         span: at,
                         after: to,
                     })?
@@ -173,7 +173,7 @@ impl Trace<'_> {
     }
 
     fn without_values(&mut self, span: &Span, from: u64, to: u64) -> Result<bool, Error> {
-        let visit = &mut |found: &Found<'_>| (self.visit)(found, &[]);
+        let visit = &mut |found: &RecordedChange<'_>| (self.visit)(found, &[]);
         (self.search).run(self.past, span, from + 1..to + 1, Order::Oldest, visit)
     }
 
@@ -201,7 +201,7 @@ impl Trace<'_> {
                 return true;
             }
             let candidates = self.candidates(found, engine);
-            if step == Step::Before {
+            if step == ChangePhase::Before {
                 let value = |name: &Vec<u8>| (name.clone(), engine.preview(self.db, name));
                 before = candidates.keys().map(value).collect();
                 return true;
@@ -220,7 +220,7 @@ impl Trace<'_> {
     }
 
     /// Those of the keys that a change may change, and whether it names each.
-    fn candidates(&self, found: &Found<'_>, engine: &Engine) -> BTreeMap<Vec<u8>, bool> {
+    fn candidates(&self, found: &RecordedChange<'_>, engine: &Engine) -> BTreeMap<Vec<u8>, bool> {
         let (mut names, mut takes_all) = (BTreeMap::new(), false);
         for effect in &found.change.effects {
             any_target(&Footprint::of(effect, false), |target| {
@@ -246,7 +246,7 @@ impl Trace<'_> {
     }
 
     /// The change that has replaced all data.
-    fn replacement(&mut self, place: Place) -> Result<bool, Error> {
+    fn replacement(&mut self, place: SpanPosition) -> Result<bool, Error> {
         let (past, span) = (self.past, &self.past.spans[place.span]);
         let mut differences = Vec::new();
         let names = self.keys.names().filter(|_| !span.is_masked());
@@ -255,7 +255,7 @@ impl Trace<'_> {
                 true => Some(None),
                 false => self.value(
                     name,
-                    Place {
+                    SpanPosition {
                         after: place.after - 1,
                         ..place
                     },
@@ -276,7 +276,7 @@ impl Trace<'_> {
         if names.is_some() && differences.is_empty() {
             return Ok(true);
         }
-        let visit = &mut |found: &Found<'_>| (self.visit)(found, &differences);
+        let visit = &mut |found: &RecordedChange<'_>| (self.visit)(found, &differences);
         (self.search).run(
             past,
             span,
@@ -287,11 +287,11 @@ impl Trace<'_> {
     }
 
     /// The first place with a snapshot of the data that a change has loaded.
-    fn loaded(&self, place: Place) -> Result<Option<Place>, Error> {
+    fn loaded(&self, place: SpanPosition) -> Result<Option<SpanPosition>, Error> {
         let (past, span) = (self.past, &self.past.spans[place.span]);
         if !span.is_indexed() {
             let base = past.tolerate(span.base(past, place.after))?;
-            return Ok(base.map(|it| Place {
+            return Ok(base.map(|it| SpanPosition {
                 after: it.snapshot().after,
                 ..place
             }));
@@ -301,15 +301,15 @@ impl Trace<'_> {
         let own = span
             .snapshots()
             .find(is_of_it)
-            .map(|after| Place { after, ..place });
+            .map(|after| SpanPosition { after, ..place });
         let is_continued = replaced.is_none() && span.handover().is_some();
-        Ok(own.or(is_continued.then_some(Place {
+        Ok(own.or(is_continued.then_some(SpanPosition {
             span: place.span + 1,
             after: 0,
         })))
     }
 
-    fn value(&self, name: &[u8], place: Place) -> Result<Value, Error> {
+    fn value(&self, name: &[u8], place: SpanPosition) -> Result<Value, Error> {
         let mut selection = Selection::default();
         selection.add(name, end_of(place.after));
         let stretch = self.past.stretch(place, place.after);

@@ -3,7 +3,7 @@
 use super::options::Options;
 use super::{Error, words};
 use crate::footprint::Footprint;
-use crate::past::{self, Difference, Found, Key, Keys, Past, Point};
+use crate::past::{self, Difference, Key, Keys, Past, Point, RecordedChange};
 use crate::player::{EventId, Moment, Needs, Part, Recording, Stop};
 use reprise_engine::changes::{Change, Effect};
 use std::fmt::Write as _;
@@ -161,7 +161,11 @@ impl<'a> Entry<'a> {
         }
     }
 
-    fn of(filter: &past::Filter, found: &'a Found<'a>, differences: &'a [Difference]) -> Entry<'a> {
+    fn of(
+        filter: &past::Filter,
+        found: &'a RecordedChange<'a>,
+        differences: &'a [Difference],
+    ) -> Entry<'a> {
         let mut entry = Entry::whole(found.id, found.change);
         let Some(keys) = &filter.keys else {
             return entry;

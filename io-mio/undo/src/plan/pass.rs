@@ -3,19 +3,19 @@
 //! A flush happens to keys that no change names. These share the track of their database, which a named key begins with.
 
 use super::share::Share;
-use super::track::{Chosen, Event, Track, Write, WriteKind};
+use super::track::{ChangeToUndo, Event, Track, Write, WriteKind};
 use crate::describe;
 use crate::failure::Result;
 use crate::select::{Choice, is_command, is_from_primary, label_of};
 use reprise_engine::changes::{Author, Cause, Effect};
-use reprise_record::past::{EventId, Found, Gap, Key, Order, Past, Point, Target};
+use reprise_record::past::{EventId, Gap, Key, Order, Past, Point, RecordedChange, Target};
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
 /// About what a named key needs until it is planned, besides three copies of its name.
 const KEY_BYTES: usize = 1000;
 
-/// The keys of a database that changes have named, each with how many of `Pass::wholesale` its track has had.
+/// The keys of a database that changes have named, each with how many of `Pass::database_events` its track has had.
 type Named = HashMap<Box<[u8]>, (Track, usize)>;
 
 #[derive(Default)]
@@ -25,10 +25,10 @@ pub struct Pass {
     pub databases: BTreeMap<usize, Track>,
     pub rest: Track,
     /// What has happened to all keys of a database, or of all.
-    wholesale: Vec<(Option<usize>, Event)>,
+    database_events: Vec<(Option<usize>, Event)>,
     /// The points before and after each row of chosen changes of definitions that no other change of them interrupts.
     pub definitions: Vec<(Point, Point)>,
-    is_in_row: bool,
+    is_in_definition_run: bool,
     /// The last change of definitions is a step of an undo.
     pub undo_has_defined: bool,
     /// Who has written later, in words.
@@ -71,7 +71,7 @@ impl Pass {
         )?;
         gaps.for_each(|_| pass.add_gap(request.to));
         for (db, keys) in &mut pass.named {
-            (keys.values_mut()).for_each(|key| catch_up(key, *db, &pass.wholesale));
+            (keys.values_mut()).for_each(|key| catch_up(key, *db, &pass.database_events));
         }
         Ok(pass)
     }
@@ -95,11 +95,11 @@ impl Pass {
         self.add_wholesale(None, Event::Gap(to));
         match to {
             Some(to) if self.definitions.is_empty() => self.definitions.push((to, Point::End)),
-            _ => self.is_in_row = false,
+            _ => self.is_in_definition_run = false,
         }
     }
 
-    fn add_change(&mut self, choice: &Choice<'_>, found: &Found<'_>, share: &mut Share) {
+    fn add_change(&mut self, choice: &Choice<'_>, found: &RecordedChange<'_>, share: &mut Share) {
         let (selector, change) = (choice.selector, found.change);
         let request = selector.request;
         if change.replaces_all() {
@@ -120,7 +120,7 @@ impl Pass {
         let is_flush = |it: &Effect<'_>| is_command(it, &["flushall", "flushdb"]);
         let swaps = change.effects.iter().any(|it| is_command(it, &["swapdb"]));
         for effect in &change.effects {
-            let chosen = Event::Chosen(Chosen {
+            let chosen = Event::Chosen(ChangeToUndo {
                 id: found.id,
                 is_flush: is_flush(effect) && !swaps,
                 may_be_arrival: is_anonymous && request.question.in_cluster,
@@ -149,18 +149,26 @@ impl Pass {
         }
     }
 
-    fn add(&mut self, found: &Found<'_>, target: Target<'_>, event: Event, share: &mut Share) {
+    fn add(
+        &mut self,
+        found: &RecordedChange<'_>,
+        target: Target<'_>,
+        event: Event,
+        share: &mut Share,
+    ) {
         match target {
             Target::Key(key) => return self.add_to_key(key, event, share),
             Target::Database(db) => self.add_wholesale(Some(db), event),
             Target::AllDatabases => self.add_wholesale(None, event),
             Target::Functions | Target::Definitions(_) => {}
         }
-        let (was_in_row, is_chosen) = (self.is_in_row, matches!(event, Event::Chosen(_)));
-        (self.is_in_row, self.undo_has_defined) = (is_chosen, label_of(found.change).is_some());
+        let (was_in_definition_run, is_chosen) =
+            (self.is_in_definition_run, matches!(event, Event::Chosen(_)));
+        (self.is_in_definition_run, self.undo_has_defined) =
+            (is_chosen, label_of(found.change).is_some());
         match self.definitions.last_mut() {
             _ if !is_chosen => {}
-            Some((_, after)) if was_in_row => *after = Point::After(found.id),
+            Some((_, after)) if was_in_definition_run => *after = Point::After(found.id),
             _ => (self.definitions).push((Point::Before(found.id), Point::After(found.id))),
         }
     }
@@ -172,11 +180,11 @@ impl Pass {
         let mut track = *self.of_database(key.db);
         let keys = self.named.entry(key.db).or_default();
         if let Some(known) = keys.get_mut(key.name) {
-            catch_up(known, key.db, &self.wholesale);
+            catch_up(known, key.db, &self.database_events);
             known.0.apply(event);
         } else if track.before.is_some() || !matches!(event, Event::Written(_)) {
             track.apply(event);
-            keys.insert(key.name.into(), (track, self.wholesale.len()));
+            keys.insert(key.name.into(), (track, self.database_events.len()));
             if share.add(KEY_BYTES + 3 * key.name.len()) {
                 for (&db, keys) in &mut self.named {
                     keys.retain(|name, _| share.has(Key { db, name }));
@@ -186,7 +194,7 @@ impl Pass {
     }
 
     fn add_wholesale(&mut self, db: Option<usize>, event: Event) {
-        self.wholesale.push((db, event));
+        self.database_events.push((db, event));
         match db {
             Some(db) => self.databases.entry(db).or_insert(self.rest).apply(event),
             None => {
@@ -195,7 +203,7 @@ impl Pass {
         }
     }
 
-    fn author(&mut self, found: &Found<'_>) -> u32 {
+    fn author(&mut self, found: &RecordedChange<'_>) -> u32 {
         let known = (found.change.author.clone(), found.change.command.to_vec());
         *self.author_numbers.entry(known).or_insert_with(|| {
             self.authors.push(describe::author(found.change));
@@ -204,7 +212,11 @@ impl Pass {
     }
 }
 
-fn catch_up((track, seen): &mut (Track, usize), db: usize, wholesale: &[(Option<usize>, Event)]) {
-    let missed = wholesale[std::mem::replace(seen, wholesale.len())..].iter();
+fn catch_up(
+    (track, seen): &mut (Track, usize),
+    db: usize,
+    database_events: &[(Option<usize>, Event)],
+) {
+    let missed = database_events[std::mem::replace(seen, database_events.len())..].iter();
     (missed.filter(|it| it.0.is_none_or(|it| it == db))).for_each(|(_, event)| track.apply(*event));
 }

@@ -6,7 +6,7 @@ use reprise_record::past::{EventId, Point};
 #[derive(Clone, Copy, Debug)]
 pub enum Event {
     /// A change that is to be undone.
-    Chosen(Chosen),
+    Chosen(ChangeToUndo),
     /// Any other write.
     Written(Write),
     /// The key may have changed without a trace. With a point, that is to be undone, too, and the key was right there.
@@ -18,7 +18,7 @@ pub enum Event {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Chosen {
+pub struct ChangeToUndo {
     pub id: EventId,
     /// It has left no key in the database.
     pub is_flush: bool,
@@ -48,12 +48,12 @@ pub struct Track {
     /// The points before the first chosen change, and before the first that no other write has followed since.
     pub before: Option<(Point, Point)>,
     /// The last chosen change.
-    pub last: Option<Chosen>,
+    pub last: Option<ChangeToUndo>,
     /// The last write after it.
     pub later: Option<Write>,
     pub has_gap: bool,
     pub left: Option<EventId>,
-    /// See [`Chosen::may_be_arrival`], of the first.
+    /// See [`ChangeToUndo::may_be_arrival`], of the first.
     pub may_have_arrived: bool,
     has_arrived: bool,
 }
@@ -114,7 +114,7 @@ mod tests {
     }
 
     fn chosen(change: u64) -> Event {
-        Event::Chosen(Chosen {
+        Event::Chosen(ChangeToUndo {
             id: id(change),
             is_flush: false,
             may_be_arrival: false,

@@ -14,7 +14,7 @@ use std::hash::BuildHasher;
 type Bits = [u64; 8];
 const MAX_OPS: usize = 512;
 
-struct Step<'a> {
+struct PlaceableOp<'a> {
     op: &'a Op,
     transitions: Transitions<'a>,
     /// The latest time at which it can have been executed.
@@ -29,7 +29,7 @@ struct Step<'a> {
 pub(super) struct Search<'g, 'a> {
     states: &'g mut States<'a>,
     /// In order of invocation.
-    steps: Vec<Step<'a>>,
+    steps: Vec<PlaceableOp<'a>>,
     /// The steps that were answered, and the others.
     answered: Bits,
     unanswered: Bits,
@@ -53,7 +53,7 @@ impl<'g, 'a> Search<'g, 'a> {
         ops: &[&'a Op],
         forks: &[Fork],
     ) -> Search<'g, 'a> {
-        let mut steps: Vec<Step<'a>> = ops
+        let mut steps: Vec<PlaceableOp<'a>> = ops
             .iter()
             .map(|op| {
                 let must = history.executed_in(op).is_some();
@@ -67,7 +67,7 @@ impl<'g, 'a> Search<'g, 'a> {
                     .iter()
                     .map(|fork| history.may_lose(op, *fork))
                     .collect();
-                Step {
+                PlaceableOp {
                     op,
                     transitions: states.transitions(Effect {
                         op,
@@ -222,7 +222,7 @@ impl<'g, 'a> Search<'g, 'a> {
     fn open<'s>(
         &'s self,
         done: &Bits,
-    ) -> impl Iterator<Item = (usize, &'s Step<'a>)> + use<'s, 'g, 'a> {
+    ) -> impl Iterator<Item = (usize, &'s PlaceableOp<'a>)> + use<'s, 'g, 'a> {
         without(&self.answered, done).map(|index| (index, &self.steps[index]))
     }
 
@@ -231,7 +231,7 @@ impl<'g, 'a> Search<'g, 'a> {
         &'s self,
         done: &Bits,
         horizon: Micros,
-    ) -> impl Iterator<Item = (usize, &'s Step<'a>)> + use<'s, 'g, 'a> {
+    ) -> impl Iterator<Item = (usize, &'s PlaceableOp<'a>)> + use<'s, 'g, 'a> {
         self.open(done)
             .take_while(move |(_, step)| step.op.invoke <= horizon)
     }

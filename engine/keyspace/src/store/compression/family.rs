@@ -15,10 +15,10 @@ use crate::data_type::FlatForm;
 const WINDOWS_MAX: u32 = 64;
 
 /// It is due earlier if the ratio of a window differs by one part in so many from what is expected.
-const CHANGE: usize = 8;
+const RETRAIN_DRIFT_DIVISOR: usize = 8;
 
 /// A new dictionary has to save one part in so many.
-const IMPROVEMENT: usize = 20;
+const MIN_GAIN_DIVISOR: usize = 20;
 
 /// Beyond so many old dictionaries, the one with the fewest values is retired.
 const OLD_MAX: usize = 8;
@@ -169,7 +169,8 @@ impl Family {
                 {
                     let found = core::mem::take(window);
                     let expected = expected.get_or_insert(found).per_mille();
-                    let has_changed = found.per_mille().abs_diff(expected) > expected / CHANGE;
+                    let has_changed =
+                        found.per_mille().abs_diff(expected) > expected / RETRAIN_DRIFT_DIVISOR;
                     *windows += 1;
                     if *windows >= if has_changed { self.pause } else { WINDOWS_MAX } {
                         self.renewal = Renewal::Training(Training::new(sample_bytes));
@@ -232,7 +233,7 @@ impl Family {
                 current_tally: Tally { compressed, .. },
                 candidate_tally,
                 ..
-            } if candidate_tally.compressed < compressed - compressed / IMPROVEMENT => {
+            } if candidate_tally.compressed < compressed - compressed / MIN_GAIN_DIVISOR => {
                 let old = core::mem::replace(&mut self.current, candidate);
                 self.old.push(old.dictionary);
                 self.renewal = Renewal::watching(Some(candidate_tally));

@@ -3,11 +3,11 @@
 //! `small` has them with bounds for `cargo test`, and `large` with those for `.ci/run-long`.
 
 use super::super::stamp::{Id, Term};
-use super::super::voter::Standing;
+use super::super::voter::Role;
 use super::history::Commit;
 use super::server::Fault::*;
 use super::server::Server;
-use super::world::{Action, Step, World};
+use super::world::{Action, Transition, World};
 use super::{Budget, Case, Goal, PANEL, Servers};
 
 const A: usize = 0;
@@ -250,10 +250,10 @@ fn early_loss() -> Case {
     Case {
         is_unfounded: true,
         opening: &[
-            Action(A, Step::Stand(0)),
-            Action(B, Step::Vote(FIRST, Standing::Candidate)),
-            Action(C, Step::Vote(FIRST, Standing::Candidate)),
-            Action(A, Step::TakeOffice),
+            Action(A, Transition::Stand(0)),
+            Action(B, Transition::Vote(FIRST, Role::Candidate)),
+            Action(C, Transition::Vote(FIRST, Role::Candidate)),
+            Action(A, Transition::TakeOffice),
         ],
         faults: &[LoseData],
         ..lost_files()
@@ -317,11 +317,11 @@ fn growth() -> Case {
     Case {
         founders: &[A],
         opening: &[
-            Action(B, Step::Follow(FIRST, Standing::Leader)),
-            Action(B, Step::Receive),
-            Action(A, Step::BeginChange(ALL)),
-            Action(C, Step::Follow(FIRST, Standing::Leader)),
-            Action(C, Step::Receive),
+            Action(B, Transition::Follow(FIRST, Role::Leader)),
+            Action(B, Transition::Receive),
+            Action(A, Transition::BeginChange(ALL)),
+            Action(C, Transition::Follow(FIRST, Role::Leader)),
+            Action(C, Transition::Receive),
         ],
         rosters: &[&[B]],
         candidates: &[A, B],
@@ -455,8 +455,8 @@ fn handover() -> Case {
     Case {
         has_endless_leases: true,
         opening: &[
-            Action(B, Step::Follow(FIRST, Standing::Leader)),
-            Action(C, Step::Follow(FIRST, Standing::Leader)),
+            Action(B, Transition::Follow(FIRST, Role::Leader)),
+            Action(C, Transition::Follow(FIRST, Role::Leader)),
         ],
         ..leases()
     }

@@ -3,7 +3,7 @@
 use super::super::founding::charter;
 use super::super::seats::Seats;
 use super::super::stamp::{Id, Position, Roster, Stamp, Term};
-use super::super::voter::{Ballot, Standing};
+use super::super::voter::{Ballot, Role};
 use super::history::{History, Mistake};
 use super::server::{Fault, NAMES, Server, Tally};
 use super::{Budget, Case, PANEL, Servers};
@@ -32,17 +32,17 @@ struct OldBallot(Ballot);
 
 /// What the server with this index does.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Action(pub usize, pub Step);
+pub struct Action(pub usize, pub Transition);
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Step {
+pub enum Transition {
     /// For a term after this number and its own; without data, as a founder.
     Stand(u64),
     /// For a new generation.
     Recover,
-    /// On the ballot that has this term and standing.
-    Vote(Term, Standing),
-    Follow(Term, Standing),
+    /// On the ballot that has this term and role.
+    Vote(Term, Role),
+    Follow(Term, Role),
     TakeOffice,
     Resign,
     Write,
@@ -64,8 +64,8 @@ pub enum Step {
 /// Only what a follower reads, so that states which differ in the rest are one.
 impl Hash for OldBallot {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        let stamp = (self.0.stamp.as_ref()).filter(|_| self.0.standing == Standing::Leader);
-        (self.0.term, self.0.standing, stamp.map(Stamp::lineage)).hash(hasher);
+        let stamp = (self.0.stamp.as_ref()).filter(|_| self.0.role == Role::Leader);
+        (self.0.term, self.0.role, stamp.map(Stamp::lineage)).hash(hasher);
     }
 }
 
@@ -76,9 +76,9 @@ impl fmt::Display for Action {
         let term = |term: Term| alloc::format!("{}{}", term.number, letter(term.leader.0 - 1));
         write!(f, "{} ", letter(self.0 as u64))?;
         match self.1 {
-            Step::Vote(of, _) => write!(f, "Vote({})", term(of)),
-            Step::Follow(of, _) => write!(f, "Follow({})", term(of)),
-            Step::Witness(at) => write!(f, "Witness({}.{})", term(at.term), at.index),
+            Transition::Vote(of, _) => write!(f, "Vote({})", term(of)),
+            Transition::Follow(of, _) => write!(f, "Follow({})", term(of)),
+            Transition::Witness(at) => write!(f, "Witness({}.{})", term(at.term), at.index),
             step => write!(f, "{step:?}"),
         }
     }
@@ -116,12 +116,12 @@ impl World {
             let others = || (case.founders.iter()).filter(|index| ![0, PANEL].contains(index));
             let term = Term { number, leader };
             let copy = |index| match case.witnesses.contains(index) {
-                true => Step::Witness(Position { term, index: 0 }),
-                false => Step::Receive,
+                true => Transition::Witness(Position { term, index: 0 }),
+                false => Transition::Receive,
             };
-            script.push(Action(0, Step::Stand(0)));
-            script.extend(others().map(|i| Action(*i, Step::Vote(term, Standing::Candidate))));
-            script.push(Action(0, Step::TakeOffice));
+            script.push(Action(0, Transition::Stand(0)));
+            script.extend(others().map(|i| Action(*i, Transition::Vote(term, Role::Candidate))));
+            script.push(Action(0, Transition::TakeOffice));
             script.extend(others().map(|index| Action(*index, copy(index))));
         }
         let mut quick = case.clone();
@@ -145,36 +145,54 @@ impl World {
             let (leads, has_stamp) = (voter.marks().is_some(), voter.stamp().is_some());
             if case.candidates.contains(&index) {
                 let (stands, latest) = (left.candidacies > 0, self.latest_term().number);
-                may(stands, Step::Stand(0));
-                may(stands && latest > voter.term().number, Step::Stand(latest));
-                may(left.recoveries > 0 && has_stamp && !leads, Step::Recover);
+                may(stands, Transition::Stand(0));
+                may(
+                    stands && latest > voter.term().number,
+                    Transition::Stand(latest),
+                );
+                may(
+                    left.recoveries > 0 && has_stamp && !leads,
+                    Transition::Recover,
+                );
             }
             for OldBallot(ballot) in self.ballots.iter() {
-                may(true, Step::Vote(ballot.term, ballot.standing));
-                may(true, Step::Follow(ballot.term, ballot.standing));
+                may(true, Transition::Vote(ballot.term, ballot.role));
+                may(true, Transition::Follow(ballot.term, ballot.role));
             }
             for offer in self.offers.iter() {
-                may(voter.may_take(offer), Step::Witness(offer.position));
+                may(voter.may_take(offer), Transition::Witness(offer.position));
             }
-            may(voter.standing() == Standing::Candidate, Step::TakeOffice);
-            may(leads && case.has_leases, Step::Resign);
-            may(leads && left.writes > 0, Step::Write);
+            may(voter.role() == Role::Candidate, Transition::TakeOffice);
+            may(leads && case.has_leases, Transition::Resign);
+            may(leads && left.writes > 0, Transition::Write);
             for roster in case.rosters {
-                may(leads && left.changes > 0, Step::BeginChange(roster));
+                may(leads && left.changes > 0, Transition::BeginChange(roster));
             }
-            may(leads && !case.rosters.is_empty(), Step::EndChange);
+            may(leads && !case.rosters.is_empty(), Transition::EndChange);
             let is_behind = |leader: &Server| leader.data != server.data;
-            may(self.source_of(server).is_some_and(is_behind), Step::Receive);
-            may(server.data != server.synced, Step::Sync);
-            may(server.saving.is_some(), Step::Save);
-            may(voter.is_bound() && !case.has_endless_leases, Step::Unbind);
+            may(
+                self.source_of(server).is_some_and(is_behind),
+                Transition::Receive,
+            );
+            may(server.data != server.synced, Transition::Sync);
+            may(server.saving.is_some(), Transition::Save);
+            may(
+                voter.is_bound() && !case.has_endless_leases,
+                Transition::Unbind,
+            );
             if case.failing.contains(&index) {
-                may(left.switches > 0 && !server.is_stopping, Step::SwitchPolicy);
-                may(left.switches > 0 && !server.is_stopping, Step::BeginStop);
+                may(
+                    left.switches > 0 && !server.is_stopping,
+                    Transition::SwitchPolicy,
+                );
+                may(
+                    left.switches > 0 && !server.is_stopping,
+                    Transition::BeginStop,
+                );
                 for &fault in case.faults {
                     may(
                         left.restarts > 0 && server.can_suffer(fault),
-                        Step::Restart(fault),
+                        Transition::Restart(fault),
                     );
                 }
             }
@@ -217,14 +235,14 @@ impl World {
         if !self.perform(case, &mut server, step) {
             return None;
         }
-        let part = |s: &Server| (s.voter.term(), s.voter.standing());
+        let part = |s: &Server| (s.voter.term(), s.voter.role());
         if part(&server) != part(before) {
             server.tally = Tally::default();
         }
         let mut next = self.clone();
         next.servers[index] = Arc::new(server);
         // A voter must not rely on hearing of its disk between two saves.
-        if step != Step::Save {
+        if step != Transition::Save {
             next.end_turn(case, index);
         }
         next.record(before, index, step);
@@ -233,16 +251,16 @@ impl World {
     }
 
     /// Changes only this server; false if nothing happens.
-    fn perform(&self, case: &Case, server: &mut Server, step: Step) -> bool {
-        let ballot = |term, standing| {
+    fn perform(&self, case: &Case, server: &mut Server, step: Transition) -> bool {
+        let ballot = |term, role| {
             let mut all = self.ballots.iter().map(|old| &old.0);
-            let found = all.find(|b| (b.term, b.standing) == (term, standing));
+            let found = all.find(|b| (b.term, b.role) == (term, role));
             found.expect("it was shown")
         };
         let (voter, data) = (&mut server.voter, &mut server.data);
         let (position, generation) = (voter.position(), voter.stamp().map(|s| s.lineage().1));
         match step {
-            Step::Stand(number) => {
+            Transition::Stand(number) => {
                 let group = Id(self.ballots.len() as u64 + 1);
                 let founds = generation.is_none();
                 let charter = founds.then(|| Stamp {
@@ -252,60 +270,66 @@ impl World {
                 let leader = Id::default();
                 return voter.stand(Term { number, leader }, charter);
             }
-            Step::Recover => {
+            Transition::Recover => {
                 let (group, generation) = voter.stamp().expect("it has data").lineage();
                 let charter = charter(group, Vec::from([voter.name()]), seats(generation + 1));
                 return voter.stand(Term::default(), Some(charter));
             }
-            Step::Vote(term, standing) => return voter.vote(ballot(term, standing)),
-            Step::Follow(term, standing) => {
+            Transition::Vote(term, role) => return voter.vote(ballot(term, role)),
+            Transition::Follow(term, role) => {
                 let is_new = case.has_leases || term != voter.term();
                 server.granted = case.has_leases.then_some(term);
-                return voter.follow(ballot(term, standing)) && is_new;
+                return voter.follow(ballot(term, role)) && is_new;
             }
-            Step::TakeOffice => voter.take_office(data),
-            Step::Write => voter.mark_writes(data),
-            Step::BeginChange(servers) => {
+            Transition::TakeOffice => voter.take_office(data),
+            Transition::Write => voter.mark_writes(data),
+            Transition::BeginChange(servers) => {
                 let roster = self.roster(servers);
                 if voter.stamp().is_some_and(|stamp| stamp.roster != roster) {
                     voter.begin_change(roster, seats(generation.unwrap_or(0)), data);
                 }
             }
-            Step::EndChange => return voter.end_change(data),
-            Step::Witness(at) => {
+            Transition::EndChange => return voter.end_change(data),
+            Transition::Witness(at) => {
                 let offer = self.offers.iter().find(|offer| offer.position == at);
                 voter.witness(offer.expect("it was offered"));
             }
-            Step::Resign => voter.resign(),
-            Step::Receive => server.receive(&self.source_of(server).expect("it follows").data),
-            Step::Sync => server.sync(),
-            Step::Save => server.finish_save(),
-            Step::SwitchPolicy => server.is_lazy ^= true,
-            Step::BeginStop => server.is_stopping = true,
-            Step::Unbind => {
+            Transition::Resign => voter.resign(),
+            Transition::Receive => {
+                server.receive(&self.source_of(server).expect("it follows").data)
+            }
+            Transition::Sync => server.sync(),
+            Transition::Save => server.finish_save(),
+            Transition::SwitchPolicy => server.is_lazy ^= true,
+            Transition::BeginStop => server.is_stopping = true,
+            Transition::Unbind => {
                 voter.unbind();
                 server.granted = None;
             }
-            Step::Restart(fault) => server.restart(fault, Id(self.last_name + 1)),
+            Transition::Restart(fault) => server.restart(fault, Id(self.last_name + 1)),
         }
         match step {
-            Step::TakeOffice => server.voter.marks().is_some(),
-            Step::BeginChange(_) | Step::Witness(_) => server.voter.position() != position,
+            Transition::TakeOffice => server.voter.marks().is_some(),
+            Transition::BeginChange(_) | Transition::Witness(_) => {
+                server.voter.position() != position
+            }
             _ => true,
         }
     }
 
     /// Does what a step means beyond its server, which was like this before.
-    fn record(&mut self, before: &Server, index: usize, step: Step) {
+    fn record(&mut self, before: &Server, index: usize, step: Transition) {
         let server = Arc::clone(&self.servers[index]);
         let (voter, left) = (&server.voter, &mut self.budget);
         match step {
-            Step::Stand(_) => left.candidacies = left.candidacies.saturating_sub(1),
-            Step::Recover => left.recoveries = left.recoveries.saturating_sub(1),
-            Step::Write => left.writes = left.writes.saturating_sub(1),
-            Step::BeginChange(_) => left.changes = left.changes.saturating_sub(1),
-            Step::SwitchPolicy | Step::BeginStop => left.switches = left.switches.saturating_sub(1),
-            Step::Restart(fault) => {
+            Transition::Stand(_) => left.candidacies = left.candidacies.saturating_sub(1),
+            Transition::Recover => left.recoveries = left.recoveries.saturating_sub(1),
+            Transition::Write => left.writes = left.writes.saturating_sub(1),
+            Transition::BeginChange(_) => left.changes = left.changes.saturating_sub(1),
+            Transition::SwitchPolicy | Transition::BeginStop => {
+                left.switches = left.switches.saturating_sub(1)
+            }
+            Transition::Restart(fault) => {
                 left.restarts = left.restarts.saturating_sub(1);
                 self.last_name = self.last_name.max(voter.name().0);
                 let history = Arc::make_mut(&mut self.history);
@@ -321,18 +345,18 @@ impl World {
                     history.mistake = Some(Mistake::LostMemory);
                 }
             }
-            Step::TakeOffice => {
+            Transition::TakeOffice => {
                 let stamp = voter.stamp().expect("a leader has one");
                 Arc::make_mut(&mut self.history).note_office(stamp, &server.data);
             }
-            Step::Receive => {
+            Transition::Receive => {
                 let lineage = |server: &Server| server.voter.stamp().map(Stamp::lineage);
                 let both = lineage(before).zip(lineage(&server));
                 if both.is_some_and(|(old, new)| old.0 != new.0 || old.1 > new.1) {
                     Arc::make_mut(&mut self.history).mistake = Some(Mistake::TookOlderLineage);
                 }
             }
-            Step::Unbind => {
+            Transition::Unbind => {
                 for holder in &mut self.servers {
                     if holder.tally.grants.has(voter.name()) {
                         Arc::make_mut(holder).tally.grants.set(voter.name(), false);
@@ -363,10 +387,10 @@ impl World {
         ballots.iter().for_each(|ballot| self.keep(ballot));
         all.clone().for_each(|i| self.grant(case, i, &ballots));
         for index in all {
-            match self.servers[index].voter.standing() {
-                Standing::Follower => {}
-                Standing::Candidate => self.count(index, &ballots),
-                Standing::Leader => self.lead(case, index, &ballots),
+            match self.servers[index].voter.role() {
+                Role::Follower => {}
+                Role::Candidate => self.count(index, &ballots),
+                Role::Leader => self.lead(case, index, &ballots),
             }
         }
     }
@@ -385,8 +409,8 @@ impl World {
     }
 
     fn keep(&mut self, ballot: &Ballot) {
-        let key = |b: &Ballot| (b.term, b.standing == Standing::Leader);
-        if ballot.standing != Standing::Follower
+        let key = |b: &Ballot| (b.term, b.role == Role::Leader);
+        if ballot.role != Role::Follower
             && let Err(at) = (self.ballots).binary_search_by_key(&key(ballot), |old| key(&old.0))
         {
             Arc::make_mut(&mut self.ballots).insert(at, OldBallot(ballot.clone()));

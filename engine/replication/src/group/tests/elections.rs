@@ -3,9 +3,9 @@
 use super::super::Shard;
 use super::*;
 
-fn standing(bench: &mut Bench) -> (Standing, u64) {
+fn role(bench: &mut Bench) -> (Role, u64) {
     let ballot = bench.own().ballot;
-    (ballot.standing, ballot.term.number)
+    (ballot.role, ballot.term.number)
 }
 
 fn leave_out_a(stamp: &mut Stamp) {
@@ -17,21 +17,21 @@ fn leave_out_a(stamp: &mut Stamp) {
 fn a_member_stands_only_while_a_majority_without_newer_data_supports_it() {
     let mut bench = Bench::idle();
     assert_eq!(bench.own().supports, Some(A));
-    assert_eq!(standing(&mut bench), (Standing::Follower, 1));
+    assert_eq!(role(&mut bench), (Role::Follower, 1));
     bench.other(B).supports = Some(A);
     bench.stamp_of(B).position.index = 1;
     bench.turn();
-    assert_eq!(standing(&mut bench), (Standing::Follower, 1));
+    assert_eq!(role(&mut bench), (Role::Follower, 1));
     bench.other(C).supports = Some(A);
     bench.turn();
-    assert_eq!(standing(&mut bench), (Standing::Candidate, 2));
+    assert_eq!(role(&mut bench), (Role::Candidate, 2));
     // It goes on, although another would be a better choice now.
     bench.other(B).can_win = true;
     bench.turn();
-    assert_eq!(standing(&mut bench), (Standing::Candidate, 2));
+    assert_eq!(role(&mut bench), (Role::Candidate, 2));
     bench.other(C).supports = Some(B);
     bench.turn();
-    assert_eq!(standing(&mut bench), (Standing::Follower, 2));
+    assert_eq!(role(&mut bench), (Role::Follower, 2));
     assert_eq!(bench.own().supports, Some(B));
 }
 
@@ -45,10 +45,10 @@ fn a_candidate_stands_again_only_after_a_later_term_of_a_supporter() {
     bench.other(C).ballot.term = term(2, A);
     bench.other(C).ballot.is_intact = false;
     bench.turn();
-    assert_eq!(standing(&mut bench), (Standing::Candidate, 2));
+    assert_eq!(role(&mut bench), (Role::Candidate, 2));
     bench.other(B).ballot.term = term(5, C);
     bench.turn();
-    assert_eq!(standing(&mut bench), (Standing::Candidate, 6));
+    assert_eq!(role(&mut bench), (Role::Candidate, 6));
 }
 
 #[test]
@@ -80,11 +80,11 @@ fn a_member_that_could_not_lead_does_not_say_that_it_can_win() {
 #[test]
 fn a_leader_of_an_earlier_term_is_supported_but_gets_no_lease() {
     let mut bench = Bench::idle();
-    bench.promote(C, 2, Standing::Candidate);
+    bench.promote(C, 2, Role::Candidate);
     bench.turn();
     assert_eq!(bench.own().supports, Some(C));
-    bench.promote(C, 2, Standing::Follower);
-    bench.promote(B, 1, Standing::Leader);
+    bench.promote(C, 2, Role::Follower);
+    bench.promote(B, 1, Role::Leader);
     bench.turn();
     let own = bench.own();
     assert_eq!(
@@ -101,7 +101,7 @@ fn a_member_follows_a_new_leader_that_has_a_seat_for_it() {
         if !has_seat {
             leave_out_a(bench.stamp_of(C));
         }
-        bench.promote(C, 2, Standing::Leader);
+        bench.promote(C, 2, Role::Leader);
         bench.turn();
         assert_eq!(bench.own().ballot.term == term(2, C), has_seat);
         assert_eq!(bench.member().followed().is_some(), has_seat);
@@ -121,7 +121,7 @@ fn a_candidate_of_another_group_or_without_a_place_for_the_member_gets_no_vote()
     for change in [|stamp: &mut Stamp| stamp.group = C, leave_out_a] {
         let mut bench = Bench::idle();
         change(bench.stamp_of(C));
-        bench.promote(C, 2, Standing::Candidate);
+        bench.promote(C, 2, Role::Candidate);
         bench.turn();
         assert_eq!(bench.own().ballot.term, term(1, B));
     }
@@ -143,7 +143,7 @@ fn the_last_leaders_choice_comes_before_newer_data() {
 fn a_member_that_recovers_its_group_follows_no_leader_that_returns() {
     let mut bench = Bench::idle();
     bench.member().recover().unwrap();
-    bench.promote(B, 9, Standing::Leader);
+    bench.promote(B, 9, Role::Leader);
     let now = bench.now;
     let status = Status {
         serial: 99,
@@ -153,7 +153,7 @@ fn a_member_that_recovers_its_group_follows_no_leader_that_returns() {
     member.hear(now, None, status).unwrap();
     member.update(now, &mut Default::default());
     assert_eq!(member.voter.term(), term(2, A));
-    assert_eq!(member.voter.standing(), Standing::Candidate);
+    assert_eq!(member.voter.role(), Role::Candidate);
 }
 
 #[test]

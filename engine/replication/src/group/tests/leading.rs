@@ -36,7 +36,7 @@ fn a_leader_stops_serving_when_nothing_was_committed_for_the_command_timeout() {
 fn a_leader_steps_down_for_a_later_one_only() {
     for (number, leads) in [(1, true), (3, false)] {
         let mut bench = Bench::leader();
-        bench.promote(B, number, Standing::Leader);
+        bench.promote(B, number, Role::Leader);
         bench.turn();
         assert_eq!(bench.leads(), leads);
     }

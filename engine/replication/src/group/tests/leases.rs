@@ -6,7 +6,7 @@ use super::*;
 fn a_member_that_has_started_votes_only_after_the_longest_lease() {
     let mut bench = Bench::started();
     bench.silent = Vec::from([B]);
-    bench.promote(C, 2, Standing::Candidate);
+    bench.promote(C, 2, Role::Candidate);
     bench.pass(LONGEST_US - 1);
     assert_eq!(bench.own().ballot.term, term(1, B));
     assert_eq!(bench.member().next_us - bench.now.mono_us, 1);
@@ -18,11 +18,11 @@ fn a_member_that_has_started_votes_only_after_the_longest_lease() {
 /// B has just been heard as the leader, at 7 s by its own clock. Now it is silent, and C stands.
 fn bound() -> Bench {
     let mut bench = Bench::idle();
-    bench.promote(B, 1, Standing::Leader);
+    bench.promote(B, 1, Role::Leader);
     bench.other(B).sent_us = 7_000_000;
     bench.turn();
     bench.silent.push(B);
-    bench.promote(C, 2, Standing::Candidate);
+    bench.promote(C, 2, Role::Candidate);
     bench
 }
 
@@ -49,7 +49,7 @@ fn a_lease_keeps_its_length_when_the_timeout_is_shortened() {
 fn a_lease_ends_when_its_holder_has_stepped_down() {
     let mut bench = bound();
     bench.silent.clear();
-    bench.promote(B, 1, Standing::Follower);
+    bench.promote(B, 1, Role::Follower);
     bench.turn();
     assert_eq!(bench.own().ballot.term, term(2, C));
 }

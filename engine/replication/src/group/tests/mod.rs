@@ -9,7 +9,7 @@ use super::member::Member;
 use super::message::Report;
 use super::stamp::{Id, Position, Stamp, Term};
 use super::status::{Fitness, Status};
-use super::voter::Standing;
+use super::voter::Role;
 use super::{Facts, GroupOrder, GroupSettings};
 use crate::{Action, Replication, Settings};
 use alloc::format;
@@ -209,9 +209,9 @@ impl Bench {
     }
 
     /// Another member stands for this term, or leads in it.
-    fn promote(&mut self, id: Id, number: u64, standing: Standing) {
+    fn promote(&mut self, id: Id, number: u64, role: Role) {
         let status = self.other(id);
-        (status.ballot.term, status.ballot.standing) = (term(number, id), standing);
+        (status.ballot.term, status.ballot.role) = (term(number, id), role);
         status.supports = Some(id);
     }
 

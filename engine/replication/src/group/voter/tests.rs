@@ -48,9 +48,9 @@ fn ballot(voter: &Voter) -> Ballot {
 fn a_candidacy_is_shown_once_it_is_durable() {
     let mut voter = member(1, 0);
     assert!(voter.stand(Term::default(), None));
-    assert_eq!(ballot(&voter).standing, Standing::Follower);
+    assert_eq!(ballot(&voter).role, Role::Follower);
     save(&mut voter);
-    assert_eq!(ballot(&voter).standing, Standing::Candidate);
+    assert_eq!(ballot(&voter).role, Role::Candidate);
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn a_member_votes_once_and_only_for_a_candidate() {
     let (mut voter, leader) = (member(2, 0), elect(member(1, 0), &mut Vec::new()));
     let mut shown = ballot(&leader);
     assert!(!voter.vote(&shown));
-    shown.standing = Standing::Candidate;
+    shown.role = Role::Candidate;
     assert!(voter.vote(&shown) && !voter.vote(&shown));
 }
 
