@@ -142,44 +142,44 @@ impl Engine {
     /// From now on, requests for room under `maxmemory` fail as if nothing could be evicted: each whose bit is set, going
     /// round. 0 ends that.
     pub fn refuse_room(&mut self, pattern: u64) {
-        self.parts.pool.refusals = pattern;
-        self.parts.update_conditions();
+        self.state.pool.refusals = pattern;
+        self.state.update_conditions();
     }
 
     /// The work that is left to do.
     pub fn backlog(&self, now: Now) -> Backlog {
-        let store = &self.parts.keyspace.store;
+        let store = &self.state.keyspace.store;
         let first = store.next_deadline();
         Backlog {
             overdue_ms: first.map_or(0, |at| now.unix_ms().saturating_sub(at)),
-            used_bytes: crate::features::memory::evict::used(&self.parts),
+            used_bytes: crate::features::memory::evict::used(&self.state),
             garbage_bytes: store.garbage_bytes(),
-            expired: self.parts.stats.expired + self.parts.stats.expired_fields,
-            evicted: self.parts.stats.evicted,
+            expired: self.state.stats.expired + self.state.stats.expired_fields,
+            evicted: self.state.stats.evicted,
             compressed: store.compression_report().counts.compressed,
         }
     }
 
     /// The memory of a client in bytes, as `CLIENT LIST` shows it.
     pub fn client_memory(&self, conn: ConnId) -> usize {
-        (self.parts.sessions.clients.get(conn)).map_or(0, |session| session.memory())
+        (self.state.sessions.clients.get(conn)).map_or(0, |session| session.memory())
     }
 
     /// The address that a Sentinel gives as the primary's.
     pub fn sentinel_primary(&self, name: &[u8]) -> Option<(String, u16)> {
-        let sentinel = self.parts.sentinel.as_ref()?;
+        let sentinel = self.state.sentinel.as_ref()?;
         let (host, port) = sentinel.primary_address(name)?;
         Some((host.to_string(), port))
     }
 
     /// The address of the server that it follows, if it is a replica.
     pub fn followed_server(&self) -> Option<(&str, u16)> {
-        self.parts.replication.primary()
+        self.state.replication.primary()
     }
 
     /// The role and replication state.
     pub fn standing(&self) -> Standing {
-        let replication = &self.parts.replication;
+        let replication = &self.state.replication;
         let mut replid = [b'0'; 40];
         let ids = replication.ids();
         replid.copy_from_slice(ids.current().as_str().as_bytes());
@@ -189,21 +189,21 @@ impl Engine {
             (id, until)
         });
         Standing {
-            loading: self.parts.is(Conditions::LOADING),
+            loading: self.state.is(Conditions::LOADING),
             primary: !replication.following(),
             replid,
-            offset: self.parts.keyspace.journal.end(),
-            data_end: self.parts.keyspace.journal.data_end(),
+            offset: self.state.keyspace.journal.end(),
+            data_end: self.state.keyspace.journal.data_end(),
             previous,
             link_up: replication.link_up(),
-            journalling: self.parts.keyspace.effects.wanted,
+            journalling: self.state.keyspace.effects.wanted,
             full_syncs: self.full_syncs,
         }
     }
 
     /// Its state as a replica.
     pub fn replica_probe(&self) -> ReplicaProbe {
-        let (config, replication) = (&self.parts.config, &self.parts.replication);
+        let (config, replication) = (&self.state.config, &self.state.replication);
         ReplicaProbe {
             shows_link_up: replication.link_up() && !replication.is_unsaved(),
             has_keys: self.has_keys(),
@@ -216,45 +216,45 @@ impl Engine {
 
     /// Whether it is a primary that serves no data, because it is not the established leader of its shard's group.
     pub fn lacks_quorum(&self) -> bool {
-        !self.parts.replication.following()
-            && !crate::features::cluster::slot_ledger::leads(&self.parts)
+        !self.state.replication.following()
+            && !crate::features::cluster::slot_ledger::leads(&self.state)
     }
 
     /// Its part in a group.
     pub fn group_probe(&self, now: Now) -> Option<GroupProbe> {
-        self.parts.replication.group().probe(now)
+        self.state.replication.group().probe(now)
     }
 
     /// Its group, as `GROUP STATUS` shows it.
     pub fn group_view(&self, now: Now) -> GroupView {
-        self.parts.replication.group().view(now)
+        self.state.replication.group().view(now)
     }
 
     /// Whether the append-only file is on, has its base, and has had no failed sync in an older increment.
     pub fn has_whole_log(&self) -> bool {
-        self.parts.persistence.synced_offset().is_some()
+        self.state.persistence.synced_offset().is_some()
     }
 
     /// Whether a transaction or script has begun and not ended: the data may have a part of its changes.
     pub fn is_suspended(&self) -> bool {
-        self.parts.suspended.owns_data()
+        self.state.suspended.owns_data()
     }
 
     /// Whether a script has run for longer than `busy-reply-threshold`, and has not ended yet.
     pub fn is_busy(&self) -> bool {
-        self.parts.suspended.busy().is_some()
+        self.state.suspended.busy().is_some()
     }
 
     /// Whether the first database has this key, be it expired or not.
     pub fn stores(&self, key: &[u8]) -> bool {
-        let store = &self.parts.keyspace.store;
+        let store = &self.state.keyspace.store;
         store.find(0, store.hasher().key(key)).is_some()
     }
 
     /// All keys, sorted: O(n).
     pub fn dump(&self) -> Vec<DumpedKey> {
         let mut keys = Vec::new();
-        for (db, database) in (0u32..).zip(self.parts.keyspace.store.databases()) {
+        for (db, database) in (0u32..).zip(self.state.keyspace.store.databases()) {
             let mut position = Some(0);
             while let Some(at) = position {
                 position = database.table().walk(at, |_, entry| {
@@ -273,12 +273,12 @@ impl Engine {
 
     /// The code of its function libraries.
     pub fn libraries(&self) -> impl Iterator<Item = &[u8]> {
-        self.parts.keyspace.store.functions()
+        self.state.keyspace.store.functions()
     }
 
     /// The commands that make the definitions of its indexes, each after the number of its database.
     pub fn definitions(&self) -> Vec<Vec<u8>> {
-        let (store, mut all) = (&self.parts.keyspace.store, Vec::new());
+        let (store, mut all) = (&self.state.keyspace.store, Vec::new());
         for db in (0..store.databases().len()).filter(|db| store.has_indexes(*db)) {
             let commands = definitions::all(store).flat_map(|(_, it)| (it.commands)(store, db));
             all.extend(
@@ -290,7 +290,7 @@ impl Engine {
 
     /// When the first field of a hash expires, in Unix milliseconds.
     pub fn first_field_deadline(&self, db: usize, key: &[u8]) -> Option<u64> {
-        let store = &self.parts.keyspace.store;
+        let store = &self.state.keyspace.store;
         match store
             .entry(db, store.find(db, store.hasher().key(key))?)
             .value()
@@ -302,12 +302,12 @@ impl Engine {
 
     /// In cluster mode: a number that grows whenever slots, roles or epochs change in its view. Cheap to get.
     pub fn cluster_version(&self) -> Option<u64> {
-        Some(self.parts.cluster.as_ref()?.version())
+        Some(self.state.cluster.as_ref()?.version())
     }
 
     /// The members of its cluster as it knows them, itself included.
     pub fn cluster_members(&self) -> Vec<MemberProbe> {
-        let Some(nodes) = self.parts.cluster.as_ref().map(|cluster| cluster.nodes()) else {
+        let Some(nodes) = self.state.cluster.as_ref().map(|cluster| cluster.nodes()) else {
             return Vec::new();
         };
         let members = nodes.iter().map(|(_, node)| MemberProbe {
@@ -322,7 +322,7 @@ impl Engine {
 
     /// Its view of the cluster, in cluster mode.
     pub fn cluster_probe(&self) -> Option<ClusterProbe> {
-        let cluster = self.parts.cluster.as_ref()?;
+        let cluster = self.state.cluster.as_ref()?;
         let nodes = cluster.nodes();
         let runs = nodes.ranges().into_iter();
         let (current_epoch, last_vote_epoch) = cluster.epochs();
@@ -334,7 +334,7 @@ impl Engine {
             state_ok: cluster.state(self.now) == crate::cluster::State::Ok,
             primary: !cluster.is_replica(),
             migrations: self
-                .parts
+                .state
                 .moves
                 .reports
                 .iter()

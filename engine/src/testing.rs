@@ -57,7 +57,7 @@ pub(crate) fn settle(engine: &mut Engine) {
     loop {
         let Some(effect) = engine.poll_effect() else {
             // Loading a large file continues without disk requests.
-            if engine.parts.is(Conditions::LOADING) && engine.deadline() == Some(0) {
+            if engine.state.is(Conditions::LOADING) && engine.deadline() == Some(0) {
                 engine.handle(NOW, Input::Tick);
                 continue;
             }
@@ -131,13 +131,13 @@ pub fn run_and_journal(engine: &mut Engine, now: Now, command: &str) -> (String,
     let mut request = Vec::new();
     write_command(&mut request, &words);
     // The journal is only written if it has a reader, such as a replica.
-    engine.parts.keyspace.effects.wanted = true;
-    let from = engine.parts.keyspace.journal.end();
+    engine.state.keyspace.effects.wanted = true;
+    let from = engine.state.keyspace.journal.end();
     let reads = [(conn(), &request[..])];
     let mut turn = engine.receive(&reads);
     while turn.step(now) {}
     drop(turn);
-    while crate::features::long_commands::steps::can_step(&engine.parts) {
+    while crate::features::long_commands::steps::can_step(&engine.state) {
         let mut turn = engine.receive(&[]);
         while turn.step(now) {}
     }
@@ -222,7 +222,7 @@ pub fn shown(bytes: &[u8]) -> String {
 
 /// The commands in the journal from this offset on.
 pub fn journalled(engine: &mut Engine, from: u64) -> Vec<String> {
-    let journal = &mut engine.parts.keyspace.journal;
+    let journal = &mut engine.state.keyspace.journal;
     journal.seal();
     let bytes: Vec<u8> = journal
         .read(from, u64::MAX)
@@ -255,13 +255,13 @@ pub fn effects_of(engine: &mut Engine, command: &str) -> Vec<String> {
 
 /// Switches the connection to RESP2 or RESP3.
 pub fn protocol(engine: &mut Engine, version: u32) {
-    let session = engine.parts.sessions.clients.get_mut(conn()).unwrap();
+    let session = engine.state.sessions.clients.get_mut(conn()).unwrap();
     session.out.resp3 = version == 3;
 }
 
 /// Selects a database.
 pub fn select(engine: &mut Engine, db: usize) {
-    engine.parts.sessions.clients.get_mut(conn()).unwrap().db = db;
+    engine.state.sessions.clients.get_mut(conn()).unwrap().db = db;
 }
 
 /// Replaces Unix times in milliseconds by `T`, since they differ from run to run.

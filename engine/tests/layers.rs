@@ -234,17 +234,19 @@ fn circles(graph: &Graph) -> BTreeSet<Vec<&str>> {
         .collect()
 }
 
-/// The lines that do more with `Parts` than import it, take it as an argument, or make a handle of it.
+/// The lines that do more with `ServerState` than import it, take it as an argument, or make a handle of it.
 fn uses_of_whole_state(code: &str) -> Vec<&str> {
     let allowed = [
-        "parts: &mut Parts",
-        "Executor::of(parts)",
-        "Executor::of(s.parts)",
+        "state: &mut ServerState",
+        "Executor::of(state)",
+        "Executor::of(s.state)",
+        "mod state",
+        "state::",
     ];
     let uses_it = |line: &&str| {
         let rest = (allowed.iter()).fold(line.to_string(), |rest, text| rest.replace(text, ""));
         let mut names = rest.split(|c| !is_in_name(c));
-        !line.starts_with("use ") && names.any(|name| name.eq_ignore_ascii_case("parts"))
+        !line.starts_with("use ") && names.any(|name| ["state", "ServerState"].contains(&name))
     };
     code.lines().filter(uses_it).collect()
 }
@@ -280,7 +282,7 @@ fn features_with_a_handle_leave_the_rest_of_the_state_alone() {
         assert!(code.contains("Executor::of("), "{feature}");
         assert_eq!(uses_of_whole_state(&code), [""; 0], "{feature}");
     }
-    let sly = "fn f(all: &mut Parts)\ng(s.parts)\nlet x = Executor::of(parts);";
+    let sly = "fn f(all: &mut ServerState)\ng(s.state)\nlet x = Executor::of(state);";
     assert_eq!(uses_of_whole_state(sly).len(), 2);
 }
 

@@ -19,8 +19,8 @@ use crate::resp::{c_string, is_plain_name};
 
 /// All clients by ID, including the one that runs the command and the link to our primary.
 fn all_clients<'a>(s: &'a Server<'_>) -> Vec<&'a Session> {
-    let mut all: Vec<&Session> = s.parts.sessions.clients.iter().collect();
-    for session in [Some(&*s.session), s.parts.sessions.primary.as_deref()]
+    let mut all: Vec<&Session> = s.state.sessions.clients.iter().collect();
+    for session in [Some(&*s.session), s.state.sessions.primary.as_deref()]
         .into_iter()
         .flatten()
     {
@@ -40,7 +40,7 @@ pub(crate) fn id(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     s.session.word_bytes = args.iter().map(|word| word.len()).sum();
     let mut line = Vec::with_capacity(LINE);
-    write_line(&mut line, s.parts, s.session, s.now);
+    write_line(&mut line, s.state, s.session, s.now);
     line.push(b'\n');
     s.session.word_bytes = 0;
     s.session.out.verbatim(&line);
@@ -57,11 +57,11 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 fn lines(s: &Server<'_>, args: &[&[u8]]) -> Result<Vec<u8>, CommandError> {
-    let filter = Filter::parse(s.parts, &args[2..], false)?;
+    let filter = Filter::parse(s.state, &args[2..], false)?;
     let own = s.session.id;
     let mut chosen: Vec<&Session> = all_clients(s)
         .into_iter()
-        .filter(|c| !(filter.skip_self && c.id == own) && filter.matches(s.parts, c, s.now))
+        .filter(|c| !(filter.skip_self && c.id == own) && filter.matches(s.state, c, s.now))
         .collect();
     if let ids @ [_, ..] = filter.ids() {
         // In the order of the arguments, and as often.
@@ -71,7 +71,7 @@ fn lines(s: &Server<'_>, args: &[&[u8]]) -> Result<Vec<u8>, CommandError> {
     }
     let mut text = Vec::with_capacity(chosen.len() * LINE);
     for client in chosen {
-        write_line(&mut text, s.parts, client, s.now);
+        write_line(&mut text, s.state, client, s.now);
         text.push(b'\n');
     }
     Ok(text)
@@ -129,12 +129,12 @@ pub(crate) fn kill(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let filter = if old_form {
         Filter::by_address(args[2])
     } else {
-        Filter::parse(s.parts, &args[2..], true)?
+        Filter::parse(s.state, &args[2..], true)?
     };
     let own = s.session.id;
     let condemned: Vec<(u64, ConnId)> = all_clients(s)
         .into_iter()
-        .filter(|c| filter.matches(s.parts, c, s.now) && !(filter.skip_self && c.id == own))
+        .filter(|c| filter.matches(s.state, c, s.now) && !(filter.skip_self && c.id == own))
         .map(|c| (c.id, c.conn))
         .collect();
     let count = condemned.len() as i64;
@@ -142,8 +142,8 @@ pub(crate) fn kill(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         if id == own {
             s.session.set(alert::CLOSING, true);
         } else {
-            s.parts.replication.condemn(s.now, conn);
-            s.parts.sessions.clients.doom(conn);
+            s.state.replication.condemn(s.now, conn);
+            s.state.sessions.clients.doom(conn);
         }
     }
     match (old_form, count) {
@@ -206,7 +206,7 @@ pub(crate) fn no_touch(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn import_source(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     s.session.imports = match args[2].to_ascii_lowercase().as_slice() {
         b"off" => false,
-        _ if !s.parts.config.import_mode => {
+        _ if !s.state.config.import_mode => {
             return Err(CommandError::fixed("ERR Server is not in import mode"));
         }
         b"on" => true,
@@ -242,38 +242,38 @@ pub(crate) fn unblock(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
     };
     let id = integer(args[2])?;
-    let parts = &mut *s.parts;
+    let state = &mut *s.state;
     let conn = u64::try_from(id)
         .ok()
-        .and_then(|id| parts.sessions.clients.by_id(id));
+        .and_then(|id| state.sessions.clients.by_id(id));
     let mut done = false;
     if let Some(conn) = conn
-        && let Some(session) = parts.sessions.clients.get_mut(conn)
+        && let Some(session) = state.sessions.clients.get_mut(conn)
         && matches!(session.blocked.as_deref(), Some(Blocked::Keys(_)))
     {
         if with_error {
             let error = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
-            blocking::refuse(parts, conn, s.now, error);
+            blocking::refuse(state, conn, s.now, error);
         } else {
-            blocking::give_up(parts, conn, s.now);
+            blocking::give_up(state, conn, s.now);
         }
         done = true;
     } else if let Some(conn) = conn
-        && let Some(session) = parts.sessions.clients.get_mut(conn)
+        && let Some(session) = state.sessions.clients.get_mut(conn)
         && let Some(Blocked::Wait {
             wish: condition, ..
         }) = session.blocked.as_deref()
     {
         if with_error {
-            parts.fail(conn, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+            state.fail(conn, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
         } else {
-            let state = crate::features::replication::commands::wait_state(
+            let progress = crate::features::replication::commands::wait_state(
                 condition,
-                &parts.replication,
-                &parts.persistence,
+                &state.replication,
+                &state.persistence,
             );
-            condition.answer(state, &mut session.out);
-            parts.unblock(conn);
+            condition.answer(progress, &mut session.out);
+            state.unblock(conn);
         }
         done = true;
     }
@@ -298,24 +298,24 @@ pub(crate) fn pause(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let now_ms = s.now.mono_ms();
     // An active pause is not shortened, and its stricter mode stays in force.
     let before = s
-        .parts
+        .state
         .pauses
         .pause
         .filter(|before| before.until_ms > now_ms);
     let (least_ms, held_all) = before.map_or((0, false), |before| (before.until_ms, before.all));
-    s.parts.pauses.pause = Some(Pause {
+    s.state.pauses.pause = Some(Pause {
         until_ms: (until_us / 1000).max(least_ms),
         all: all || held_all,
     });
-    s.parts.update_pause();
+    s.state.update_pause();
     s.session.out.ok();
     Ok(())
 }
 
 /// `CLIENT UNPAUSE`. <https://redis.io/commands/client-unpause/>
 pub(crate) fn unpause(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    s.parts.pauses.pause = None;
-    s.parts.update_pause();
+    s.state.pauses.pause = None;
+    s.state.update_pause();
     s.session.out.ok();
     Ok(())
 }
@@ -329,7 +329,7 @@ pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// Blocks the client that runs the command.
 pub(crate) fn block(s: &mut Server<'_>, what: Blocked) {
     s.session.blocked = Some(Box::new(what));
-    s.parts.sessions.blocked.push(s.session.conn);
+    s.state.sessions.blocked.push(s.session.conn);
 }
 
 const HELP: &[&str] = &[

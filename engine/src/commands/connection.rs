@@ -93,11 +93,11 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         s.session.out.resp3 = protocol == 3;
     }
     let (cluster, replica) = (
-        s.parts.config.cluster_enabled,
-        s.parts.is(Conditions::REPLICA),
+        s.state.config.cluster_enabled,
+        s.state.is(Conditions::REPLICA),
     );
     let id = s.session.id;
-    let is_sentinel = s.parts.sentinel.is_some();
+    let is_sentinel = s.state.sentinel.is_some();
     let out = &mut s.session.out;
     out.map(if is_sentinel { 6 } else { 7 });
     out.bulk(b"server");
@@ -129,7 +129,7 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `AUTH [username] password`. <https://redis.io/commands/auth/>
 pub(crate) fn auth(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     match args {
-        [_, _] if s.parts.acl.is_open() => {
+        [_, _] if s.state.acl.is_open() => {
             return Err(CommandError::fixed(
                 "ERR AUTH <password> called without any password configured for the default user. Are you sure your \
                  configuration is correct?",
@@ -157,10 +157,10 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
             "ERR can only reset normal client connections",
         ));
     }
-    execute::discard(s.parts, s.session);
-    crate::features::pubsub::forget(s.parts, s.session);
-    crate::features::monitoring::monitor::forget(&mut s.parts.sessions, s.session);
-    crate::features::tracking::forget(&mut s.parts.keyspace.watches.tracking, s.session);
+    execute::discard(s.state, s.session);
+    crate::features::pubsub::forget(s.state, s.session);
+    crate::features::monitoring::monitor::forget(&mut s.state.sessions, s.session);
+    crate::features::tracking::forget(&mut s.state.keyspace.watches.tracking, s.session);
     let session = &mut *s.session;
     session.db = 0;
     session.name = Default::default();
@@ -174,7 +174,7 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     session.goes_elsewhere = false;
     session.out.resp3 = false;
     session.set(alert::ASKING | alert::READONLY | alert::MUTED, false);
-    permission::begin(&s.parts.acl, session);
+    permission::begin(&s.state.acl, session);
     session.out.simple("RESET");
     Ok(())
 }
@@ -187,8 +187,8 @@ pub(crate) fn select(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR value is out of range, value must between -2147483648 and 2147483647",
         ));
     }
-    let databases = s.parts.keyspace.store.databases().len();
-    if s.parts.config.cluster_enabled && databases == 1 && index != 0 {
+    let databases = s.state.keyspace.store.databases().len();
+    if s.state.config.cluster_enabled && databases == 1 && index != 0 {
         return Err(CommandError::fixed(
             "ERR SELECT is not allowed in cluster mode",
         ));

@@ -26,15 +26,15 @@ fn named(index: &Index, name: &[u8]) -> Option<&'static Command> {
 /// `COMMAND`. <https://redis.io/commands/command/>
 pub(crate) fn all(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let out = &mut s.session.out;
-    out.array(s.parts.index.callable().count());
-    let commands = s.parts.index.callable();
+    out.array(s.state.index.callable().count());
+    let commands = s.state.index.callable();
     commands.for_each(|command| write_info(out, command));
     Ok(())
 }
 
 /// `COMMAND COUNT`. <https://redis.io/commands/command-count/>
 pub(crate) fn count(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let commands = s.parts.index.callable().count();
+    let commands = s.state.index.callable().count();
     s.session.out.int(commands as i64);
     Ok(())
 }
@@ -47,7 +47,7 @@ pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let out = &mut s.session.out;
     out.array(args.len() - 2);
     for name in &args[2..] {
-        match named(&s.parts.index, name) {
+        match named(&s.state.index, name) {
             Some(command) => write_info(out, command),
             None => out.null(),
         }
@@ -253,9 +253,9 @@ fn key_flags(out: &mut Output, flags: u16) {
 /// `COMMAND DOCS [name …]`. <https://redis.io/commands/command-docs/>
 pub(crate) fn docs(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let wanted: Vec<&Command> = match &args[2..] {
-        [] => s.parts.index.callable().collect(),
+        [] => s.state.index.callable().collect(),
         some => (some.iter())
-            .filter_map(|name| named(&s.parts.index, name))
+            .filter_map(|name| named(&s.state.index, name))
             .collect(),
     };
     let out = &mut s.session.out;
@@ -414,7 +414,7 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
         _ => return Err(CommandError::SYNTAX),
     };
-    let found: Vec<&str> = (s.parts.index.callable())
+    let found: Vec<&str> = (s.state.index.callable())
         .flat_map(|command| core::iter::once(command).chain(command.subcommands))
         .filter(|command| matches(command))
         .map(|command| command.name)
@@ -479,14 +479,14 @@ fn keys_of<'a>(index: &Index, args: &[&'a [u8]]) -> Result<Vec<(&'a [u8], u16)>,
 
 /// `COMMAND GETKEYS command [arg …]`. <https://redis.io/commands/command-getkeys/>
 pub(crate) fn getkeys(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let keys = keys_of(&s.parts.index, &args[2..])?;
+    let keys = keys_of(&s.state.index, &args[2..])?;
     s.session.out.bulks(keys.iter().map(|(key, _)| key));
     Ok(())
 }
 
 /// `COMMAND GETKEYSANDFLAGS command [arg …]`. <https://redis.io/commands/command-getkeysandflags/>
 pub(crate) fn getkeysandflags(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let keys = keys_of(&s.parts.index, &args[2..])?;
+    let keys = keys_of(&s.state.index, &args[2..])?;
     let out = &mut s.session.out;
     out.array(keys.len());
     for (key, flags) in keys {

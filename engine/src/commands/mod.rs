@@ -22,7 +22,7 @@ use crate::features::monitoring::commands::info;
 pub use crate::features::monitoring::commands::metrics::{METRICS, Metric, MetricKind};
 
 use crate::executor::describe::describe;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::table;
 use crate::face::Now;
 
@@ -38,17 +38,17 @@ pub fn sentinel_catalogue() -> crate::acl::Catalogue {
 }
 
 /// The state of a crashing server for the crash report: INFO, the clients and the current or last command.
-pub(crate) fn crash_report(parts: &Parts, now: Now) -> String {
+pub(crate) fn crash_report(state: &ServerState, now: Now) -> String {
     let mut text = String::from("\n------ INFO OUTPUT ------\n");
-    text += &info::marked_report(parts, now);
+    text += &info::marked_report(state, now);
     text += "\n------ CLIENT LIST OUTPUT ------\n";
-    for session in parts.sessions.clients.iter() {
-        text += &describe(parts, session, now);
+    for session in state.sessions.clients.iter() {
+        text += &describe(state, session, now);
         text.push('\n');
     }
-    if let Some((id, conn, command)) = parts.process.current {
+    if let Some((id, conn, command)) = state.process.current {
         text += "\n------ CURRENT CLIENT INFO ------\n";
         text += &alloc::format!("id={id} conn={conn:?} cmd={command}\n");
     }
-    crate::resp::unmarked(text, parts.config.hide_user_data_from_log)
+    crate::resp::unmarked(text, state.config.hide_user_data_from_log)
 }

@@ -166,7 +166,7 @@ fn debug_sleep_suspends_all_clients() {
     drop(turn);
     assert_eq!(collect(&mut engine, a), "+OK +OK");
     assert_eq!(collect(&mut engine, b), "+PONG");
-    let stats = &engine.parts.stats.commands;
+    let stats = &engine.state.stats.commands;
     assert_eq!(stats.iter().map(|s| s.micros).max(), Some(500_000));
     // A client that must wait longer than the turn is served in a later one.
     let mut turn = engine.receive(&reads);

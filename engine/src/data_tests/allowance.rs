@@ -153,7 +153,7 @@ fn results_that_are_stored_share_what_is_left_with_running_commands() {
         "COPY s copy",
         "BITOP NOT d text",
     ];
-    let (left, memory) = ((10 << 20) - used(&e.parts), &e.parts.keyspace.memory);
+    let (left, memory) = ((10 << 20) - used(&e.state), &e.state.keyspace.memory);
     let taken = memory.reserve(left as usize - 10_000, 10 << 20);
     assert_refused(&mut e, &["LCS short short"]);
     assert_refused(&mut e, &commands);
@@ -183,7 +183,7 @@ fn the_working_memory_of_unions_and_their_kin_counts() {
         "ZINTER 2 z s",
         "ZDIFF 2 z a",
     ];
-    let (left, memory) = ((10 << 20) - used(&e.parts), &e.parts.keyspace.memory);
+    let (left, memory) = ((10 << 20) - used(&e.state), &e.state.keyspace.memory);
     let taken = memory.reserve(left as usize - 10_000, 10 << 20);
     assert_refused(&mut e, &commands);
     assert_eq!(run(&mut e, "SDIFFCARD 4 s a b c"), ":6000");
@@ -200,7 +200,7 @@ fn the_working_memory_of_unions_and_their_kin_counts() {
     run(&mut e, "DEL d");
     run(&mut e, "CONFIG SET maxmemory 100mb");
     // (A value may have 100 MB, and a reservation also takes the margin of 12.)
-    let _taken = (e.parts.keyspace.memory).reserve((88 << 20) - stored - 100_000, 100 << 20);
+    let _taken = (e.state.keyspace.memory).reserve((88 << 20) - stored - 100_000, 100 << 20);
     assert_refused(&mut e, &["ZUNIONSTORE d 2 z s"]);
 }
 
@@ -242,12 +242,12 @@ fn full_cache(policy: &str) -> Engine {
 fn keys_are_evicted_before_a_large_write() {
     let mut e = full_cache("allkeys-lru");
     assert!(run(&mut e, "SETRANGE large 50000000 x").starts_with(REFUSED));
-    assert_eq!(e.parts.stats.evicted, 0);
+    assert_eq!(e.state.stats.evicted, 0);
     let effects = effects_of(&mut e, "SETRANGE large 30000000 x");
     let (last, deletions) = effects.split_last().unwrap();
     assert_eq!(last, "SETRANGE large 30000000 x");
     assert!((27..31).contains(&deletions.len()), "{effects:?}");
-    assert!(used(&e.parts) < 41 << 20);
+    assert!(used(&e.state) < 41 << 20);
     e.invariants();
 
     // The size of this result is not known before.
@@ -264,9 +264,9 @@ fn keys_are_evicted_before_a_large_write() {
     let append = format!("JSON.STRAPPEND j $[*] '\"{}\"'", "x".repeat(80_000));
     assert!(run(&mut e, &append).starts_with("*200 :80000"));
     assert!(
-        (15..=21).contains(&e.parts.stats.evicted),
+        (15..=21).contains(&e.state.stats.evicted),
         "{}",
-        e.parts.stats.evicted
+        e.state.stats.evicted
     );
     e.invariants();
 }
@@ -291,7 +291,7 @@ fn a_large_write_is_refused_where_nothing_may_be_evicted() {
 fn what_a_primary_has_accepted_is_not_refused() {
     let mut e = engine_after(&["CONFIG SET maxmemory 1mb"]);
     let args: [&[u8]; 4] = [b"SETRANGE", b"large", b"30000000", b"x"];
-    let request = Request::new(&args, e.parts.index.find(args[0]));
-    execute::process(&mut e.parts, &mut Session::trusted(NOW), NOW, request);
+    let request = Request::new(&args, e.state.index.find(args[0]));
+    execute::process(&mut e.state, &mut Session::trusted(NOW), NOW, request);
     assert_eq!(run(&mut e, "STRLEN large"), ":30000001");
 }

@@ -48,7 +48,7 @@ fn time_to_live_is_journalled_as_deadline() {
     assert_eq!(run_at(&mut e, later(500), "TTL k"), ":10");
     assert_eq!(run_at(&mut e, later(10_501), "PTTL k"), ":-2");
     assert_eq!(run(&mut e, "DBSIZE"), ":0", "the look-up deleted it");
-    e.parts.config.lazyfree_lazy_expire = true;
+    e.state.config.lazyfree_lazy_expire = true;
     run(&mut e, "SET k v");
     assert_eq!(effects_of(&mut e, "EXPIRE k -1"), ["UNLINK k"]);
     e.invariants();
@@ -132,7 +132,7 @@ fn replica_caches_a_cardinality_without_journalling_it() {
 #[test]
 fn replica_hides_expired_keys_from_clients_but_not_from_its_primary() {
     let mut e = engine();
-    e.parts.config.replica_read_only = false;
+    e.state.config.replica_read_only = false;
     run(&mut e, "MSET a 1 b 2 c 3");
     for key in ["a", "b", "c"] {
         run(&mut e, &format!("PEXPIRE {key} 10"));
@@ -160,7 +160,7 @@ fn replica_hides_expired_keys_from_clients_but_not_from_its_primary() {
     ] {
         assert_eq!(run_at(&mut e, now, command), reply, "{command}");
     }
-    let session = e.parts.sessions.clients.get_mut(conn()).unwrap();
+    let session = e.state.sessions.clients.get_mut(conn()).unwrap();
     session.set(alert::TRUSTED, true);
     for (command, reply) in [
         ("EXISTS a c", ":2"),
@@ -230,7 +230,7 @@ fn scan_deletes_expired_keys() {
     let reply = run_at(&mut e, now, "SCAN 0 COUNT 100000");
     assert_eq!(bulk_strings(&reply).len(), 501);
     assert_eq!(run_at(&mut e, now, "DBSIZE"), ":500");
-    assert_eq!(e.parts.stats.expired, 500);
+    assert_eq!(e.state.stats.expired, 500);
     e.invariants();
 }
 
@@ -382,9 +382,9 @@ fn changes_hits_and_misses_are_counted_as_in_redis() {
     ] {
         let count = |e: &Engine| {
             (
-                e.parts.keyspace.changes,
-                e.parts.stats.hits,
-                e.parts.stats.misses,
+                e.state.keyspace.changes,
+                e.state.stats.hits,
+                e.state.stats.misses,
             )
         };
         let before = count(&e);
@@ -423,7 +423,7 @@ fn inspecting_a_key_keeps_its_idle_time() {
             "{command}"
         );
     }
-    e.parts.config.maxmemory_policy = crate::config::MaxmemoryPolicy::AllkeysLfu;
+    e.state.config.maxmemory_policy = crate::config::MaxmemoryPolicy::AllkeysLfu;
     assert!(run(&mut e, "OBJECT IDLETIME k").starts_with("-ERR An LFU maxmemory policy is"));
     assert!(run(&mut e, "OBJECT FREQ k").starts_with(':'));
 }
@@ -506,7 +506,7 @@ fn huge_negative_counts_are_limited_by_the_output_buffer() {
     assert_eq!(run(&mut e, "HRANDFIELD h -999999999"), out_of_range);
     for command in ["HRANDFIELD h", "SRANDMEMBER s", "ZRANDMEMBER z"] {
         let mut client = join(&mut e, 1);
-        e.parts.config.client_output_buffer_limit.normal.hard_bytes = 1000;
+        e.state.config.client_output_buffer_limit.normal.hard_bytes = 1000;
         let script = format!(
             "EVAL \"return redis.call('{}', -999999999)\" 0",
             command.replace(' ', "', '")
@@ -522,7 +522,7 @@ fn huge_negative_counts_are_limited_by_the_output_buffer() {
             ""
         );
         assert!(
-            e.parts
+            e.state
                 .sessions
                 .clients
                 .get(client)

@@ -334,7 +334,7 @@ fn changing_a_list_leaves_its_copy_unchanged() {
 #[test]
 fn list_that_expired_within_its_transaction_serves_no_client() {
     let mut e = engine();
-    e.parts.config.enable_debug_command = crate::config::ProtectedAction::Yes;
+    e.state.config.enable_debug_command = crate::config::ProtectedAction::Yes;
     let (a, waiter) = (join(&mut e, 1), join(&mut e, 2));
     assert_eq!(send(&mut e, waiter, NOW, "BLPOP l 0"), "");
     for command in ["MULTI", "RPUSH l x", "PEXPIRE l 100", "DEBUG SLEEP 0.2"] {

@@ -55,8 +55,8 @@ fn dump_and_restore_round_trip() {
         );
         assert_eq!(restored, "+OK", "{command}");
         let digest = "DEBUG DIGEST-VALUE k";
-        here.parts.config.enable_debug_command = crate::config::ProtectedAction::Yes;
-        there.parts.config.enable_debug_command = crate::config::ProtectedAction::Yes;
+        here.state.config.enable_debug_command = crate::config::ProtectedAction::Yes;
+        there.state.config.enable_debug_command = crate::config::ProtectedAction::Yes;
         assert_eq!(run(&mut here, digest), run(&mut there, digest), "{command}");
         let busy = run(&mut there, &alloc::format!("RESTORE k 0 \"{quoted}\""));
         assert_eq!(busy, "-BUSYKEY Target key name already exists.");

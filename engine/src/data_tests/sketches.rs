@@ -291,8 +291,8 @@ fn replicate(primary: &mut Engine, replica: &mut Engine, commands: &[&str]) -> S
             };
             let words = split_words(quoted.as_bytes()).unwrap();
             let args = Vec::from_iter(words.iter().map(Vec::as_slice));
-            let request = Request::new(&args, replica.parts.index.find(args[0]));
-            execute::process(&mut replica.parts, &mut session, NOW, request);
+            let request = Request::new(&args, replica.state.index.find(args[0]));
+            execute::process(&mut replica.state, &mut session, NOW, request);
         }
         let digests = [&mut *primary, replica].map(|e| run(e, "DEBUG DIGEST"));
         assert_eq!(digests[0], digests[1], "{command}");
@@ -436,7 +436,7 @@ fn long_commands_let_others_pass_and_give_what_they_give_at_once() {
         &format!("TDIGEST.ADD t{values}"),
     ];
     let [in_steps, at_once] = &mut [open_engine(), open_engine()];
-    at_once.parts.config.long_command_step = 0;
+    at_once.state.config.long_command_step = 0;
     for command in setup {
         assert_eq!(run(in_steps, command), run(at_once, command));
     }

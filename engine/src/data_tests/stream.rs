@@ -143,7 +143,7 @@ fn blocked_consumer_gets_an_error_when_its_group_is_deleted() {
             format!("{}: {answer}", commands[1])
         );
         // The client is no longer blocked.
-        assert!(!e.parts.keyspace.watches.waits.any_ready());
+        assert!(!e.state.keyspace.watches.waits.any_ready());
     }
 }
 
@@ -235,7 +235,7 @@ fn replies_of_several_streams_are_limited() {
 #[test]
 fn duplicates_of_a_primary_never_add_entries() {
     let mut e = engine();
-    let session = e.parts.sessions.clients.get_mut(conn()).unwrap();
+    let session = e.state.sessions.clients.get_mut(conn()).unwrap();
     session.set(crate::client::alert::TRUSTED, true);
     run(&mut e, "XADD s IDMP p m 1-0 f v");
     run_at(&mut e, after_ms(200_000), "XADD s IDMP p m * f v");
@@ -286,7 +286,7 @@ fn digest_matches_redis() {
 
 /// The stream at a key, encoded as in a snapshot.
 fn dump(e: &Engine, key: &str) -> alloc::vec::Vec<u8> {
-    let store = &e.parts.keyspace.store;
+    let store = &e.state.keyspace.store;
     let place = store.find(0, store.hasher().key(key.as_bytes())).unwrap();
     match store.entry(0, place).value() {
         ValueRef::Object(Object::Stream(stream)) => {
@@ -302,7 +302,7 @@ fn replaying_the_journal_gives_the_same_stream() {
     let commands = include_str!("../golden/streams.txt");
     let (mut here, mut there) = (engine(), engine());
     // Like a replica, which executes its primary's commands unconditionally.
-    let session = there.parts.sessions.clients.get_mut(conn()).unwrap();
+    let session = there.state.sessions.clients.get_mut(conn()).unwrap();
     session.set(crate::client::alert::TRUSTED, true);
     let mut open = false;
     for line in commands.lines() {
@@ -325,8 +325,8 @@ fn replaying_the_journal_gives_the_same_stream() {
         // Within a transaction, the commands that compare would only be queued, too.
         open = command == "MULTI" || (open && command != "EXEC");
         let key = "s";
-        let hash = here.parts.keyspace.store.hasher().key(key.as_bytes());
-        let has_stream = here.parts.keyspace.store.find(0, hash).is_some();
+        let hash = here.state.keyspace.store.hasher().key(key.as_bytes());
+        let has_stream = here.state.keyspace.store.find(0, hash).is_some();
         if has_stream && !open {
             let entries = "XRANGE s - +";
             assert_eq!(
@@ -347,7 +347,7 @@ fn replaying_the_journal_gives_the_same_stream() {
 fn clients_blocked_longest_are_served_first() {
     let mut e = engine();
     run(&mut e, "XGROUP CREATE s g $ MKSTREAM");
-    e.parts.config.slowlog_log_slower_than = 0;
+    e.state.config.slowlog_log_slower_than = 0;
     let waits = [
         "XREADGROUP GROUP g a BLOCK 0 STREAMS s >",
         "XREAD BLOCK 0 STREAMS s $",

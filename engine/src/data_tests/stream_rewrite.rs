@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 
 /// Checks that the commands for the stream `s` give another server the same.
 fn assert_rebuilt(source: &mut Engine) {
-    let store = &source.parts.keyspace.store;
+    let store = &source.state.keyspace.store;
     let object = store.object(0, store.hasher().key(b"s"));
     let stream = object.and_then(Stream::of).expect("a stream");
     let (mut job, mut commands) = (StreamJob::new(Rc::new(stream.clone())), Vec::new());

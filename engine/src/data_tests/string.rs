@@ -32,7 +32,7 @@ fn conditions_on_values_need_read_permission() {
 #[test]
 fn numbers_that_replace_hidden_keys_do_not_expire() {
     let mut e = engine();
-    e.parts.config.replica_read_only = false;
+    e.state.config.replica_read_only = false;
     for key in ["a", "b", "c"] {
         run(&mut e, &alloc::format!("SET {key} 5 PX 1"));
     }

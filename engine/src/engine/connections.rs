@@ -27,7 +27,7 @@ impl Engine {
         self.links.add(conn, kind);
         self.guard_login(conn, (&host, port), kind);
         self.require_proof(conn, &host, port, kind);
-        let config = &self.parts.config;
+        let config = &self.state.config;
         let tls = match kind {
             LinkKind::Primary | LinkKind::PrimarySnapshot | LinkKind::Sentinel => {
                 config.tls_replication
@@ -36,7 +36,7 @@ impl Engine {
             // Keys are migrated to another node of the cluster.
             LinkKind::Bus | LinkKind::Target | LinkKind::Call => config.tls_cluster,
         };
-        self.parts.pending.outbox.push_back(Effect::Connect {
+        self.state.pending.outbox.push_back(Effect::Connect {
             conn,
             host,
             port,
@@ -52,15 +52,15 @@ impl Engine {
             self.end_stream();
         }
         self.remove_client(conn);
-        self.parts.pending.outbox.push_back(Effect::Close { conn });
+        self.state.pending.outbox.push_back(Effect::Close { conn });
     }
 
     /// Closes the connections that commands and limits have marked for closing.
     pub(crate) fn close_marked_clients(&mut self, now: Now) {
-        while let Some(conn) = self.parts.sessions.clients.next_doomed() {
-            if self.is_link(conn) || self.parts.sessions.clients.get(conn).is_some() {
+        while let Some(conn) = self.state.sessions.clients.next_doomed() {
+            if self.is_link(conn) || self.state.sessions.clients.get(conn).is_some() {
                 self.closed(now, conn, "");
-                self.parts.pending.outbox.push_back(Effect::Close { conn });
+                self.state.pending.outbox.push_back(Effect::Close { conn });
             }
         }
     }
@@ -76,14 +76,14 @@ impl Engine {
             None => {}
             Some(LinkKind::Primary | LinkKind::PrimarySnapshot) => {
                 self.links.opened(conn, peer, local);
-                self.parts
+                self.state
                     .replication
-                    .connected(now, &mut self.parts.keyspace.journal, conn);
+                    .connected(now, &mut self.state.keyspace.journal, conn);
             }
             Some(LinkKind::Bus) => self.bus_connected(now, conn, peer, local),
             Some(LinkKind::Sentinel) => self.sentinel_connected(now, conn, peer, local),
-            Some(LinkKind::Target) => self.parts.suspended.transfers.opened(conn),
-            Some(LinkKind::Call) => self.parts.calls.on_connected(conn),
+            Some(LinkKind::Target) => self.state.suspended.transfers.opened(conn),
+            Some(LinkKind::Call) => self.state.calls.on_connected(conn),
         }
     }
 
@@ -99,15 +99,15 @@ impl Engine {
         } else if kind == Some(LinkKind::Sentinel) {
             self.with_sentinel(now, |sentinel| sentinel.on_closed(now, conn, reason));
         } else if kind == Some(LinkKind::Target) {
-            self.parts.suspended.transfers.closed(conn);
+            self.state.suspended.transfers.closed(conn);
         } else if kind == Some(LinkKind::Call) {
-            self.parts.calls.on_closed(conn, reason);
+            self.state.calls.on_closed(conn, reason);
         } else {
-            self.parts
+            self.state
                 .replication
-                .closed(now, &mut self.parts.keyspace.journal, conn, reason);
+                .closed(now, &mut self.state.keyspace.journal, conn, reason);
             // (What has arrived may still have to be applied.)
-            if kind == Some(LinkKind::Primary) && !self.parts.replication.link_up() {
+            if kind == Some(LinkKind::Primary) && !self.state.replication.link_up() {
                 self.end_stream();
             }
         }
@@ -117,18 +117,18 @@ impl Engine {
     /// snapshot or a sync, but not for keys or the end of a pause. If the client closes its side of the connection,
     /// report that only afterwards: it expects its requests to be executed and answered. Ask between two turns.
     pub fn works_for(&self, conn: ConnId) -> bool {
-        let parts = &self.parts;
-        let Some(session) = parts.sessions.clients.get(conn) else {
+        let state = &self.state;
+        let Some(session) = state.sessions.clients.get(conn) else {
             return false;
         };
         let is_patient = self.now.mono_ms() < session.active_ms + HALF_CLOSED_MS;
         self.holds_up(conn)
-            || parts.suspended.runs_for(conn)
+            || state.suspended.runs_for(conn)
             || match session.blocked.as_deref() {
                 None => is_patient && session.out.waits_for().is_some(),
                 Some(Blocked::Migrate | Blocked::Reload | Blocked::Save | Blocked::Steps) => true,
                 Some(Blocked::Paused) => {
-                    parts.is_in_foreground_save()
+                    state.is_in_foreground_save()
                         || self.save_wanted
                         || session.memcached.cursor.is_some()
                         || is_patient && session.must_read_first
@@ -140,9 +140,9 @@ impl Engine {
                     | Blocked::ConfigSet
                     | Blocked::Sentinel { .. },
                 ) => is_patient,
-                Some(Blocked::Forwarded) => is_patient && parts.forwarding.relays.works_for(conn),
+                Some(Blocked::Forwarded) => is_patient && state.forwarding.relays.works_for(conn),
                 Some(Blocked::Cluster) => {
-                    is_patient && parts.undo.waiting.contains_key(&session.id)
+                    is_patient && state.undo.waiting.contains_key(&session.id)
                 }
                 Some(
                     Blocked::Keys(_) | Blocked::Script | Blocked::Shutdown | Blocked::Wait { .. },
@@ -154,11 +154,11 @@ impl Engine {
     /// nothing else.
     #[inline]
     pub(crate) fn holds_up(&self, conn: ConnId) -> bool {
-        let clients = &self.parts.sessions.clients;
-        (!self.parts.long.is_empty()
+        let clients = &self.state.sessions.clients;
+        (!self.state.long.is_empty()
             || clients.resuming()
             || self
-                .parts
+                .state
                 .is(crate::executor::server_state::Conditions::BACKPRESSURE))
             && (clients.get(conn)).is_some_and(|session| session.is_held_up)
     }
@@ -166,14 +166,14 @@ impl Engine {
     /// Whether a client has sent enough for the next time that its requests go to the leader of our group.
     #[inline]
     pub(crate) fn has_relay_backlog(&self, conn: ConnId) -> bool {
-        self.parts.forwarding.relays.works_for(conn)
-            && (self.parts.sessions.clients.get(conn)).is_some_and(|s| s.query.len() >= BATCH_BYTES)
+        self.state.forwarding.relays.works_for(conn)
+            && (self.state.sessions.clients.get(conn)).is_some_and(|s| s.query.len() >= BATCH_BYTES)
     }
 
     /// Whether a long command is going on in steps.
     #[inline]
     pub fn has_long_command(&self) -> bool {
-        !self.parts.long.is_empty()
+        !self.state.long.is_empty()
     }
 
     /// Whether a connection is a link between servers, not a client's.
@@ -189,10 +189,10 @@ impl Engine {
             Some(_) if self.links.unconfirmed.contains_key(&conn) => {}
             Some(_) if self.proofs.is_due(conn) => self.receive_proof(self.now, conn, bytes),
             Some(LinkKind::Primary | LinkKind::PrimarySnapshot) => {
-                self.parts.stats.replication_in += bytes.len() as u64;
-                self.parts.replication.receive(
+                self.state.stats.replication_in += bytes.len() as u64;
+                self.state.replication.receive(
                     self.now,
-                    &mut self.parts.keyspace.journal,
+                    &mut self.state.keyspace.journal,
                     conn,
                     bytes,
                 );
@@ -208,11 +208,11 @@ impl Engine {
                 self.with_sentinel(now, |sentinel| sentinel.on_received(now, conn, bytes));
             }
             Some(LinkKind::Target) => self
-                .parts
+                .state
                 .suspended
                 .transfers
                 .receive(conn, bytes, self.now),
-            Some(LinkKind::Call) => self.parts.calls.on_bytes(conn, bytes),
+            Some(LinkKind::Call) => self.state.calls.on_bytes(conn, bytes),
         }
     }
 
@@ -224,22 +224,22 @@ impl Engine {
         peer: Address,
         local: Address,
     ) {
-        let parts = &mut self.parts;
-        let bus = parts.cluster.as_ref().map_or(0, |c| c.connections());
+        let state = &mut self.state;
+        let bus = state.cluster.as_ref().map_or(0, |c| c.connections());
         let refusal = limits::refusal(
-            &parts.config,
-            parts.acl.is_open() && !self.hellos.leads_to(&peer),
+            &state.config,
+            state.acl.is_open() && !self.hellos.leads_to(&peer),
             &peer,
-            parts.sessions.clients.len(),
+            state.sessions.clients.len(),
             bus,
         );
-        let id = parts.sessions.clients.take_id();
-        let needs_password = limits::needs_password(&parts.config, listener, &local);
+        let id = state.sessions.clients.take_id();
+        let needs_password = limits::needs_password(&state.config, listener, &local);
         let mut session = Session::new(id, conn, listener, peer, local, now);
         session.needs_password = needs_password;
         match refusal {
             Some(error) => {
-                parts.stats.rejected_connections += 1;
+                state.stats.rejected_connections += 1;
                 match listener {
                     Listener::Memcached => memcached::refuse_connection(&mut session.out, error),
                     _ => session.out.error(error),
@@ -247,19 +247,19 @@ impl Engine {
                 session.set(alert::CLOSING, true);
             }
             None => {
-                parts.stats.connections += 1;
-                crate::features::acl::permission::begin(&parts.acl, &mut session);
+                state.stats.connections += 1;
+                crate::features::acl::permission::begin(&state.acl, &mut session);
             }
         }
-        parts.sessions.clients.add(session);
-        parts.sessions.clients.queue_output(conn);
+        state.sessions.clients.add(session);
+        state.sessions.clients.queue_output(conn);
     }
 
     pub(super) fn remove_client(&mut self, conn: ConnId) {
-        let Some(mut session) = self.parts.sessions.clients.remove(conn) else {
+        let Some(mut session) = self.state.sessions.clients.remove(conn) else {
             return;
         };
-        let transaction = self.parts.suspended.transaction.as_mut();
+        let transaction = self.state.suspended.transaction.as_mut();
         match transaction.filter(|t| t.conn == conn && t.gone.is_none()) {
             // A transaction that has begun is completed without its client.
             Some(transaction) => {
@@ -272,17 +272,17 @@ impl Engine {
 
     /// Releases what a closed session holds: its transaction, blocked command, subscriptions, MONITOR and tracking.
     pub(crate) fn release_session(&mut self, mut session: Box<Session>) {
-        crate::executor::execute::discard(&mut self.parts, &mut session);
-        crate::executor::blocking::forget(&mut self.parts.keyspace.watches.waits, &mut session);
-        crate::features::long_commands::forget(&mut self.parts, session.conn);
+        crate::executor::execute::discard(&mut self.state, &mut session);
+        crate::executor::blocking::forget(&mut self.state.keyspace.watches.waits, &mut session);
+        crate::features::long_commands::forget(&mut self.state, session.conn);
         crate::features::forwarding::forget(
-            &mut self.parts.forwarding,
-            &mut self.parts.calls,
+            &mut self.state.forwarding,
+            &mut self.state.calls,
             session.conn,
         );
-        (self.parts.undo).forget(&mut self.parts.keyspace, session.id);
-        crate::features::pubsub::forget(&mut self.parts, &mut session);
-        crate::features::monitoring::monitor::forget(&mut self.parts.sessions, &mut session);
-        crate::features::tracking::forget(&mut self.parts.keyspace.watches.tracking, &mut session);
+        (self.state.undo).forget(&mut self.state.keyspace, session.id);
+        crate::features::pubsub::forget(&mut self.state, &mut session);
+        crate::features::monitoring::monitor::forget(&mut self.state.sessions, &mut session);
+        crate::features::tracking::forget(&mut self.state.keyspace.watches.tracking, &mut session);
     }
 }

@@ -96,7 +96,7 @@ impl Engine {
             owner
         };
         self.disk_queue.pending.push_back((op, owner, event));
-        (self.parts.pending.outbox).push_back(Effect::Disk { op, request });
+        (self.state.pending.outbox).push_back(Effect::Disk { op, request });
     }
 
     /// Passes the disk's reply to the owner of its request: an append, or else the oldest.
@@ -113,17 +113,17 @@ impl Engine {
         }
         match answered.map(|(_, owner, _)| owner) {
             None | Some(DiskOwner::Nobody) => {}
-            Some(DiskOwner::Append) => self.parts.persistence.on_append(now, result),
+            Some(DiskOwner::Append) => self.state.persistence.on_append(now, result),
             Some(DiskOwner::AclFile) => self.on_acl_file_reply(now, result),
             Some(DiskOwner::Boot) => self.on_boot_reply(now, result),
             Some(DiskOwner::Cluster) => {
                 self.with_cluster(now, |cluster| cluster.on_disk(now, result))
             }
             Some(DiskOwner::ConfigFile) => self.on_config_file_reply(result),
-            Some(DiskOwner::Group) => self.parts.replication.on_group_disk(now, result),
+            Some(DiskOwner::Group) => self.state.replication.on_group_disk(now, result),
             Some(DiskOwner::SyncFile) => self.on_sync_file_reply(now, result),
             Some(DiskOwner::Persistence) => {
-                self.parts.persistence.on_disk(now, result);
+                self.state.persistence.on_disk(now, result);
                 self.answer_reconfigured();
             }
         }
@@ -131,7 +131,7 @@ impl Engine {
 
     /// Begins start-up: reads the users, then nodes.conf in cluster mode, then the data.
     pub(crate) fn boot(&mut self) {
-        self.parts.set(Conditions::LOADING, true);
+        self.state.set(Conditions::LOADING, true);
         self.boot = Some(Boot::Users);
         if !self.begin_users() {
             self.begin_data(self.now);
@@ -141,16 +141,16 @@ impl Engine {
     /// Goes on with start-up after the users: nodes.conf in cluster mode, then the data.
     pub(crate) fn begin_data(&mut self, now: Now) {
         self.boot = None;
-        if self.parts.sentinel.is_some() {
+        if self.state.sentinel.is_some() {
             self.boot = Some(Boot::SyncSentinelFile);
-            self.disk(DiskOwner::Boot, sync_name(&self.parts.config.config_file));
+            self.disk(DiskOwner::Boot, sync_name(&self.state.config.config_file));
             return self.start_sentinel(now);
         }
-        if self.parts.cluster.is_none() {
+        if self.state.cluster.is_none() {
             return self.begin_load(now);
         }
         self.boot = Some(Boot::Lock);
-        let path = alloc::format!("{}.lock", self.parts.config.cluster_config_file);
+        let path = alloc::format!("{}.lock", self.state.config.cluster_config_file);
         self.disk(
             DiskOwner::Boot,
             DiskRequest::Lock {
@@ -163,9 +163,9 @@ impl Engine {
 
     /// Two processes with the same nodes.conf would have the same node ID, so the second one does not start.
     fn cluster_locked(&mut self, result: Result<DiskReply, DiskError>) {
-        let path = self.parts.config.cluster_config_file.clone();
+        let path = self.state.config.cluster_config_file.clone();
         let must_save =
-            self.parts.config.cluster_config_save_behavior == ClusterConfigSaveBehavior::Sync;
+            self.state.config.cluster_config_save_behavior == ClusterConfigSaveBehavior::Sync;
         match result {
             Err(error) if error.kind == DiskErrorKind::Locked => {
                 let text = alloc::format!(
@@ -173,9 +173,9 @@ impl Engine {
                      Please make sure that different nodes use different cluster configuration files.",
                     error.message
                 );
-                self.parts.log(LogLevel::Warning, text);
+                self.state.log(LogLevel::Warning, text);
                 return self
-                    .parts
+                    .state
                     .pending
                     .outbox
                     .push_back(Effect::Exit { code: 1 });
@@ -186,16 +186,16 @@ impl Engine {
                     "Can't open {path} in order to acquire a lock: {}. A cluster node must be able to write this file.",
                     error.message
                 );
-                self.parts.log(LogLevel::Warning, text);
+                self.state.log(LogLevel::Warning, text);
                 let exit = Effect::Exit { code: 1 };
-                return self.parts.pending.outbox.push_back(exit);
+                return self.state.pending.outbox.push_back(exit);
             }
             Err(error) => {
                 let text = alloc::format!(
                     "Can't lock {path}.lock: {}. Make sure that no other node uses {path}.",
                     error.message
                 );
-                self.parts.log(LogLevel::Warning, text);
+                self.state.log(LogLevel::Warning, text);
             }
             Ok(_) => {}
         }
@@ -221,7 +221,7 @@ impl Engine {
                 "Could not sync the directory of the configuration: {}. A power failure may undo its last change.",
                 error.message
             );
-            self.parts.log(LogLevel::Warning, text);
+            self.state.log(LogLevel::Warning, text);
         }
         let text = match (self.boot.take(), result) {
             (Some(Boot::Open), Ok(DiskReply::Opened { len })) => {
@@ -240,20 +240,20 @@ impl Engine {
             (Some(Boot::Read), Ok(DiskReply::Data(bytes))) => {
                 self.boot = Some(Boot::Sync(bytes));
                 self.disk(DiskOwner::Nobody, DiskRequest::Close { file });
-                let sync = sync_name(&self.parts.config.cluster_config_file);
+                let sync = sync_name(&self.state.config.cluster_config_file);
                 return self.disk(DiskOwner::Boot, sync);
             }
             (Some(Boot::Sync(bytes)), _) => Some(bytes),
             (Some(Boot::SyncSentinelFile), _) => return,
             (_, Err(error)) => {
-                let path = &self.parts.config.cluster_config_file;
+                let path = &self.state.config.cluster_config_file;
                 let text = alloc::format!(
                     "Loading the cluster node config from {path}: {}",
                     error.message
                 );
-                self.parts.log(LogLevel::Warning, text);
+                self.state.log(LogLevel::Warning, text);
                 return self
-                    .parts
+                    .state
                     .pending
                     .outbox
                     .push_back(Effect::Exit { code: 1 });

@@ -16,20 +16,20 @@ const CLIENTS_PER_ROUND: usize = 1000;
 impl Engine {
     /// Runs periodic work that is due, including upkeep.
     pub(super) fn housekeeping(&mut self, now: Now) {
-        self.parts.end_pause_if_over(now);
+        self.state.end_pause_if_over(now);
         // Nothing else may touch the data between two steps of a script or transaction.
-        if now.mono_us < self.next_housekeeping_us() || self.parts.suspended.owns_data() {
+        if now.mono_us < self.next_housekeeping_us() || self.state.suspended.owns_data() {
             return;
         }
-        if self.parts.debug.pause_housekeeping {
+        if self.state.debug.pause_housekeeping {
             self.next_round_us = now.mono_us + HOUSEKEEPING_PERIOD_US;
             self.upkeep
-                .schedule(now, &self.parts, HOUSEKEEPING_PERIOD_US);
+                .schedule(now, &self.state, HOUSEKEEPING_PERIOD_US);
             return;
         }
         let round = now.mono_us >= self.next_round_us;
         // (Both at once, so that an idle server wakes up only ten times a second.)
-        if round || now.mono_us >= self.upkeep.due_us(&self.parts) {
+        if round || now.mono_us >= self.upkeep.due_us(&self.state) {
             self.upkeep(now);
         }
         if round {
@@ -39,23 +39,23 @@ impl Engine {
 
     /// When [`Engine::housekeeping`] is due next, in monotonic microseconds.
     pub(super) fn next_housekeeping_us(&self) -> u64 {
-        self.next_round_us.min(self.upkeep.due_us(&self.parts))
+        self.next_round_us.min(self.upkeep.due_us(&self.state))
     }
 
     fn housekeeping_round(&mut self, now: Now) {
         self.next_round_us = now.mono_us + HOUSEKEEPING_PERIOD_US;
-        self.parts
+        self.state
             .persistence
-            .tick(now, self.parts.keyspace.changes);
+            .tick(now, self.state.keyspace.changes);
         self.watch_set_aside(now);
         self.enforce_limits(now);
-        crate::features::memcached::housekeeping(&mut self.parts);
-        self.parts.sessions.clients.count_some(now);
-        (self.parts.undo).end_idle_plans(&mut self.parts.keyspace, now);
-        crate::features::forwarding::redirect_moved(&mut self.parts, now);
-        let used = self.parts.process.startup_bytes
-            + (self.parts.keyspace.store.bytes() + self.parts.keyspace.journal.bytes_held()) as u64;
-        let stats = &mut self.parts.stats;
+        crate::features::memcached::housekeeping(&mut self.state);
+        self.state.sessions.clients.count_some(now);
+        (self.state.undo).end_idle_plans(&mut self.state.keyspace, now);
+        crate::features::forwarding::redirect_moved(&mut self.state, now);
+        let used = self.state.process.startup_bytes
+            + (self.state.keyspace.store.bytes() + self.state.keyspace.journal.bytes_held()) as u64;
+        let stats = &mut self.state.stats;
         if used > stats.peak_bytes {
             (stats.peak_bytes, stats.peak_s) = (used, now.unix_us / 1_000_000);
         }
@@ -80,31 +80,31 @@ impl Engine {
     /// Closes clients that are idle for longer than `timeout` or exceed their output buffer limit. Each client is
     /// checked at least once a second.
     fn enforce_limits(&mut self, now: Now) {
-        let config = &self.parts.config;
+        let config = &self.state.config;
         let limits = &config.client_output_buffer_limit;
         let limited = |limit: OutputLimit| limit.hard_bytes > 0 || limit.soft_bytes > 0;
-        let listens = limited(limits.pubsub) && !self.parts.sessions.channels.nobody_listens();
+        let listens = limited(limits.pubsub) && !self.state.sessions.channels.nobody_listens();
         if config.timeout == 0 && !limited(limits.normal) && !listens {
             return;
         }
-        let most = CLIENTS_PER_ROUND.max(self.parts.sessions.clients.len() / 10 + 1);
+        let most = CLIENTS_PER_ROUND.max(self.state.sessions.clients.len() / 10 + 1);
         let (some, next) = self
-            .parts
+            .state
             .sessions
             .clients
             .some_from(self.next_checked, most);
         self.next_checked = next;
         for conn in some {
-            let parts = &mut self.parts;
-            let Some(session) = parts.sessions.clients.get_mut(conn) else {
+            let state = &mut self.state;
+            let Some(session) = state.sessions.clients.get_mut(conn) else {
                 continue;
             };
             // (A replica is silent while it waits for its snapshot to begin, or for an election.)
-            if limits::idle(session, &parts.config, now) && !parts.replication.is_server(conn) {
-                parts.sessions.clients.doom(conn);
-                parts.log(LogLevel::Verbose, "Closing idle client");
-            } else if limits::overrun(session, &parts.config, now) {
-                client_memory::close_for_output(parts, conn, now);
+            if limits::idle(session, &state.config, now) && !state.replication.is_server(conn) {
+                state.sessions.clients.doom(conn);
+                state.log(LogLevel::Verbose, "Closing idle client");
+            } else if limits::overrun(session, &state.config, now) {
+                client_memory::close_for_output(state, conn, now);
             }
         }
     }

@@ -33,7 +33,7 @@ use alloc::vec::Vec;
 use crate::client::{Session, alert};
 use crate::config::Config;
 use crate::data::stats::Stats;
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::state::requests::DeferredRequest;
 use crate::executor::state::sessions::Sessions;
 use crate::executor::table::Index;
@@ -72,7 +72,7 @@ const EVICTED_WITH_CONFIG_SET: usize = 256;
 
 /// The state machine. The crate's documentation says how it is driven.
 pub struct Engine {
-    pub(crate) parts: Parts,
+    pub(crate) state: ServerState,
     pub(crate) scratch: Scratch,
     /// When the next round of housekeeping is due, in monotonic microseconds.
     pub(crate) next_round_us: u64,
@@ -167,7 +167,7 @@ impl Engine {
             false if config.declares_group() => Index::of_member(&config.renamed_commands),
             false => Index::renamed(&config.renamed_commands),
         };
-        let mut parts = Parts {
+        let mut state = ServerState {
             keyspace: Keyspace::new(
                 Store::new(databases, hasher).with_modules(MODULES),
                 Random::new(seed, "commands"),
@@ -221,21 +221,21 @@ impl Engine {
             },
             config,
         };
-        parts.process.startup_bytes =
-            crate::features::memory::evict::FIXED_BYTES + parts.keyspace.store.bytes() as u64;
-        (parts.persistence).keep_replaced_files(parts.config.aof_disable_auto_gc);
-        (parts.replication.group_mut()).configure(GroupSettings::of(&parts.config));
-        if parts.config.is_group_member() {
-            parts.replication.start_in_group(now);
-            parts.set(Conditions::NOT_SERVING, true);
-        } else if let Some((host, port)) = parts.config.replicaof.0.clone() {
-            parts.replication.start_following(now, &host, port);
+        state.process.startup_bytes =
+            crate::features::memory::evict::FIXED_BYTES + state.keyspace.store.bytes() as u64;
+        (state.persistence).keep_replaced_files(state.config.aof_disable_auto_gc);
+        (state.replication.group_mut()).configure(GroupSettings::of(&state.config));
+        if state.config.is_group_member() {
+            state.replication.start_in_group(now);
+            state.set(Conditions::NOT_SERVING, true);
+        } else if let Some((host, port)) = state.config.replicaof.0.clone() {
+            state.replication.start_following(now, &host, port);
         }
-        parts.update_conditions();
-        crate::features::memory::evict::configure(&mut parts);
+        state.update_conditions();
+        crate::features::memory::evict::configure(&mut state);
         let mut engine = Engine {
-            config_files: config_files::ConfigFiles::new(&parts.config),
-            parts,
+            config_files: config_files::ConfigFiles::new(&state.config),
+            state,
             scratch: Scratch::default(),
             next_round_us: now.mono_us,
             upkeep: Upkeep::default(),
@@ -282,22 +282,22 @@ impl Engine {
 
     /// The current configuration.
     pub fn config(&self) -> &Config {
-        &self.parts.config
+        &self.state.config
     }
 
     /// All metrics in Prometheus's text format.
     pub fn metrics(&self, now: Now) -> String {
-        crate::features::monitoring::commands::metrics::render(&self.parts, now)
+        crate::features::monitoring::commands::metrics::render(&self.state, now)
     }
 
     /// The engine's state for a crash report: INFO, the clients, the last command.
     pub fn crash_report(&self) -> String {
-        crate::commands::crash_report(&self.parts, self.now)
+        crate::commands::crash_report(&self.state, self.now)
     }
 
     /// The name of the last command, which may still be running.
     pub fn current_command(&self) -> Option<&'static str> {
-        self.parts.process.current.map(|(_, _, command)| command)
+        self.state.process.current.map(|(_, _, command)| command)
     }
 
     /// Handles an event.
@@ -312,13 +312,13 @@ impl Engine {
 
     fn on_report(&mut self, report: Report) {
         match report {
-            Report::Turns(turns) => self.parts.stats.turns.add(turns),
+            Report::Turns(turns) => self.state.stats.turns.add(turns),
             Report::Defrag(report) => self.count_defrag(report),
-            Report::Certificates(report) => self.parts.logs.certificates = report,
-            Report::Recording(report) => self.parts.logs.recording = report,
-            Report::RecordingExtent(extent) => self.parts.logs.recording_extent = extent,
+            Report::Certificates(report) => self.state.logs.certificates = report,
+            Report::Recording(report) => self.state.logs.recording = report,
+            Report::RecordingExtent(extent) => self.state.logs.recording_extent = extent,
             Report::Waste(report) => self.report_waste(report),
-            Report::AnswersHistory => self.parts.undo.is_offered = true,
+            Report::AnswersHistory => self.state.undo.is_offered = true,
             Report::AllowsBylines => self.allow_bylines(),
         }
     }
@@ -343,15 +343,15 @@ impl Engine {
                 local,
             } => self.accepted(now, conn, listener, peer, local),
             Input::Certificate { conn, names } => {
-                permission::authenticate_by_certificate(&mut self.parts, now, conn, &names);
+                permission::authenticate_by_certificate(&mut self.state, now, conn, &names);
             }
             Input::Connected { conn, local, peer } => self.connected(now, conn, &peer, &local),
             Input::Closed { conn, reason } => self.closed(now, conn, &reason),
             Input::Memory(report) => {
-                let longest = &mut self.parts.stats.longest_turn_cpu_us;
+                let longest = &mut self.state.stats.longest_turn_cpu_us;
                 *longest = report.longest_turn_cpu_us.max(*longest);
-                self.parts.stats.turns.add(report.turns);
-                self.parts.process.memory_report = report;
+                self.state.stats.turns.add(report.turns);
+                self.state.process.memory_report = report;
             }
             Input::Reconfigured { refused } => {
                 self.reconfigured.push_back(refused);
@@ -360,10 +360,10 @@ impl Engine {
             Input::Reload { config, names } => self.reload_files(config, &names),
             Input::Tick => {
                 self.last_upkeep = UpkeepWork::default();
-                scripting::advance(&mut self.parts, now);
-                let suspended = &self.parts.suspended;
+                scripting::advance(&mut self.state, now);
+                let suspended = &self.state.suspended;
                 if !suspended.transfers.suspends_server() && suspended.interleaving.is_none() {
-                    scripting::debugging::advance(&mut self.parts, now);
+                    scripting::debugging::advance(&mut self.state, now);
                 }
             }
             Input::Shutdown { signal } => self.on_signal(now, signal),
@@ -373,7 +373,7 @@ impl Engine {
                 return self.on_disk_reply(now, op, result);
             }
             Input::Disk { op, result } => self.on_disk_reply(now, op, result),
-            Input::Threads(report) => self.parts.process.threads_report = report,
+            Input::Threads(report) => self.state.process.threads_report = report,
             Input::Program { id, event } => {
                 self.with_sentinel(now, |sentinel| sentinel.on_program(now, id, event));
             }
@@ -398,7 +398,7 @@ impl Engine {
         self.settled = false;
         self.step_due = true;
         self.check_lease(now);
-        if let Some(log) = &mut self.parts.keyspace.effects.log {
+        if let Some(log) = &mut self.state.keyspace.effects.log {
             log.now_us = now.unix_us;
         }
     }
@@ -410,16 +410,16 @@ impl Engine {
             return;
         }
         let now = self.now;
-        crate::features::memory::client_memory::enforce(&mut self.parts, None, now);
+        crate::features::memory::client_memory::enforce(&mut self.state, None, now);
         self.close_marked_clients(now);
         let starting = self.starting();
-        let replication = &mut self.parts.replication;
+        let replication = &mut self.state.replication;
         if !starting && replication.deadline().is_some_and(|due| due <= now.mono_us) {
-            replication.tick(now, &mut self.parts.keyspace.journal);
+            replication.tick(now, &mut self.state.keyspace.journal);
         }
-        if self.parts.replication.failing_over() {
-            let parts = &mut self.parts;
-            (parts.replication).advance_failover(now, &mut parts.keyspace.journal);
+        if self.state.replication.failing_over() {
+            let state = &mut self.state;
+            (state.replication).advance_failover(now, &mut state.keyspace.journal);
         }
         self.cluster_tick(now);
         self.sentinel_tick(now);
@@ -427,16 +427,16 @@ impl Engine {
         if self.can_resume_stream() {
             self.apply_stream(now, &[]);
         }
-        crate::features::long_commands::inner::drop_prepared(&mut self.parts);
+        crate::features::long_commands::inner::drop_prepared(&mut self.state);
         if self
-            .parts
+            .state
             .pauses
             .failover_pause_until_ms
             .is_some_and(|until| now.mono_ms() >= until)
         {
             self.end_failover_pause();
         }
-        while let Some(request) = self.parts.pending.requests.pop_front() {
+        while let Some(request) = self.state.pending.requests.pop_front() {
             self.perform(now, request);
         }
         if core::mem::take(&mut self.save_wanted) {
@@ -445,7 +445,7 @@ impl Engine {
         if let Some((filter, diskless)) = self.snapshot_wanted.take() {
             self.snapshot_for_replicas(now, filter, diskless);
         }
-        while let Some((conn, file)) = self.parts.restores.pop_front() {
+        while let Some((conn, file)) = self.state.restores.pop_front() {
             self.begin_restore(now, conn, file);
         }
         self.reload_step(now);
@@ -462,8 +462,8 @@ impl Engine {
                 self.load_incoming(now);
             }
             if self.stream_can_continue() {
-                let parts = &mut self.parts;
-                (parts.replication).continue_stream(now, &mut parts.keyspace.journal);
+                let state = &mut self.state;
+                (state.replication).continue_stream(now, &mut state.keyspace.journal);
             }
         }
         self.sync_file_step();
@@ -472,11 +472,11 @@ impl Engine {
         loop {
             // First, so that a mark reaches the disk with the writes before it.
             self.update_group(now);
-            self.parts.keyspace.journal.seal();
+            self.state.keyspace.journal.seal();
             let diskless = self.snapshot_is_diskless();
-            self.parts
+            self.state
                 .persistence
-                .pump(now, &self.parts.keyspace.journal, diskless);
+                .pump(now, &self.state.keyspace.journal, diskless);
             let any = self.run_persistence_actions(now)
                 | self.run_replication_actions(now)
                 | self.run_cluster_actions(now)
@@ -486,43 +486,43 @@ impl Engine {
                 break;
             }
         }
-        if self.parts.config.declares_group() {
+        if self.state.config.declares_group() {
             self.announce_group(now);
         }
-        if !self.parts.sessions.blocked.is_empty() {
+        if !self.state.sessions.blocked.is_empty() {
             self.answer_waits(now);
         }
-        crate::features::config::commands::confirm_append_only(&mut self.parts);
-        crate::executor::blocking::unblock_timed_out(&mut self.parts, now);
-        if !self.parts.suspended.owns_data() {
-            crate::executor::blocking::serve(&mut self.parts, now);
+        crate::features::config::commands::confirm_append_only(&mut self.state);
+        crate::executor::blocking::unblock_timed_out(&mut self.state, now);
+        if !self.state.suspended.owns_data() {
+            crate::executor::blocking::serve(&mut self.state, now);
         }
-        crate::features::pubsub::publish_events(&mut self.parts, None, now);
-        self.parts.logs.add_waiting(&self.parts.config);
-        if self.parts.keyspace.watches.tracking.is_on() {
-            crate::features::tracking::broadcast(&mut self.parts, now);
+        crate::features::pubsub::publish_events(&mut self.state, None, now);
+        self.state.logs.add_waiting(&self.state.config);
+        if self.state.keyspace.watches.tracking.is_on() {
+            crate::features::tracking::broadcast(&mut self.state, now);
         }
-        crate::features::memory::client_memory::enforce(&mut self.parts, None, now);
+        crate::features::memory::client_memory::enforce(&mut self.state, None, now);
         self.close_marked_clients(now);
         self.update_backpressure();
-        self.parts.update_conditions();
+        self.state.update_conditions();
         self.release_replies();
-        let parts = &mut self.parts;
-        let replicas = parts.replication.needed_from(&parts.keyspace.journal);
-        let others = [parts.persistence.needed_from(), parts.moves.needed_from()];
+        let state = &mut self.state;
+        let replicas = state.replication.needed_from(&state.keyspace.journal);
+        let others = [state.persistence.needed_from(), state.moves.needed_from()];
         let others = others.into_iter().flatten().min();
         let needed = others.map_or(replicas, |others| others.min(replicas));
-        parts.keyspace.journal.retain_from(needed);
-        let is_read = !parts.replication.following()
-            && !parts.is(Conditions::LOADING)
-            && (parts.replication.wants_journal() || others.is_some());
-        parts.keyspace.effects.want(is_read);
+        state.keyspace.journal.retain_from(needed);
+        let is_read = !state.replication.following()
+            && !state.is(Conditions::LOADING)
+            && (state.replication.wants_journal() || others.is_some());
+        state.keyspace.effects.want(is_read);
         self.update_bylines();
     }
 
     /// Updates the condition that makes commands wait.
     pub(crate) fn update_pause(&mut self) {
-        self.parts.update_pause();
+        self.state.update_pause();
     }
 
     /// Performs what a command has requested to be done after it.
@@ -532,7 +532,7 @@ impl Engine {
             DeferredRequest::AbortShutdown => self.abort_shutdown(),
             DeferredRequest::Bgsave => {
                 if !self.begin_save(now, true) {
-                    self.parts.persistence.promise_save();
+                    self.state.persistence.promise_save();
                 }
             }
             DeferredRequest::Emptied => self.emptied(now),
@@ -553,52 +553,52 @@ impl Engine {
     /// Applies changed directives to all modules.
     fn reconfigure(&mut self, now: Now) {
         self.add_commands_of_members();
-        let config = &self.parts.config;
+        let config = &self.state.config;
         let cluster = clustering::settings(config);
-        self.parts
+        self.state
             .replication
             .configure(replicate::settings(config));
-        (self.parts.replication.group_mut()).configure(GroupSettings::of(config));
-        let persistence = &mut self.parts.persistence;
-        persistence.configure(persist::settings(config, &self.parts.process.run_id));
+        (self.state.replication.group_mut()).configure(GroupSettings::of(config));
+        let persistence = &mut self.state.persistence;
+        persistence.configure(persist::settings(config, &self.state.process.run_id));
         persistence.keep_replaced_files(config.aof_disable_auto_gc);
         self.apply_append_only();
-        self.parts.update_conditions();
+        self.state.update_conditions();
         self.with_cluster(now, |c| c.set_settings(now, cluster));
         self.update_bus_keys(now);
-        let settings = sentinel::settings(&self.parts.config);
+        let settings = sentinel::settings(&self.state.config);
         self.with_sentinel(now, |s| s.set_settings(settings));
-        if !self.parts.suspended.owns_data() {
+        if !self.state.suspended.owns_data() {
             self.evict_some(now, EVICTED_WITH_CONFIG_SET);
         }
     }
 
     /// Turns the append-only file on or off, as configured; while data is loaded, that waits for the end.
     pub(crate) fn apply_append_only(&mut self) {
-        let parts = &mut self.parts;
-        let wanted = parts.config.appendonly;
-        if wanted != parts.persistence.settings().append_only && !parts.is(Conditions::LOADING) {
-            let journal = &mut parts.keyspace.journal;
+        let state = &mut self.state;
+        let wanted = state.config.appendonly;
+        if wanted != state.persistence.settings().append_only && !state.is(Conditions::LOADING) {
+            let journal = &mut state.keyspace.journal;
             journal.seal();
-            parts.persistence.set_append_only(wanted, journal.sealed());
+            state.persistence.set_append_only(wanted, journal.sealed());
         }
     }
 
     /// Answers CONFIG SET with the runtime's replies, once the lock on the append-only directory has been taken or
     /// refused, if the change needs one.
     fn answer_reconfigured(&mut self) {
-        while !self.parts.persistence.locking()
+        while !self.state.persistence.locking()
             && let Some(refused) = self.reconfigured.pop_front()
         {
-            let refused = refused.or_else(|| persist::refused(&mut self.parts));
-            if let (Some(_), Some(change)) = (&refused, self.parts.pending.config_changes.front()) {
-                self.config_files.on_refusal(change, &self.parts.config);
+            let refused = refused.or_else(|| persist::refused(&mut self.state));
+            if let (Some(_), Some(change)) = (&refused, self.state.pending.config_changes.front()) {
+                self.config_files.on_refusal(change, &self.state.config);
             }
-            crate::features::config::commands::reconfigured(&mut self.parts, refused);
-            let parts = &mut self.parts;
+            crate::features::config::commands::reconfigured(&mut self.state, refused);
+            let state = &mut self.state;
             // A client waits for the first base, so that begins now, and not at the next tick.
-            if !parts.pending.awaiting_first_base.is_empty() && !parts.is(Conditions::LOADING) {
-                parts.persistence.tick(self.now, parts.keyspace.changes);
+            if !state.pending.awaiting_first_base.is_empty() && !state.is(Conditions::LOADING) {
+                state.persistence.tick(self.now, state.keyspace.changes);
             }
         }
     }
@@ -613,9 +613,9 @@ impl Engine {
     /// The next effect for the caller to perform. Poll all effects before output.
     pub fn poll_effect(&mut self) -> Option<Effect> {
         self.settle();
-        let effect = self.parts.pending.outbox.pop_front();
+        let effect = self.state.pending.outbox.pop_front();
         self.drained |= effect.is_none();
-        effect.or_else(|| self.parts.undo.tasks.pop_front().map(Effect::History))
+        effect.or_else(|| self.state.undo.tasks.pop_front().map(Effect::History))
     }
 
     /// The next connection with bytes to send. Each is returned once until it has new bytes: if the network does not
@@ -623,7 +623,7 @@ impl Engine {
     #[must_use]
     pub fn poll_output(&mut self) -> Option<ConnId> {
         debug_assert!(self.drained, "effects leave before output");
-        self.parts
+        self.state
             .sessions
             .clients
             .next_ready()
@@ -634,13 +634,13 @@ impl Engine {
     /// [`Engine::output`], but faster.
     #[inline]
     pub fn whole_output(&self, conn: ConnId) -> Option<&[u8]> {
-        self.parts.sessions.clients.get(conn)?.out.whole()
+        self.state.sessions.clients.get(conn)?.out.whole()
     }
 
     /// The bytes that may be sent to a connection now.
     pub fn output(&self, conn: ConnId) -> impl Iterator<Item = &[u8]> {
         let client = self
-            .parts
+            .state
             .sessions
             .clients
             .get(conn)
@@ -651,16 +651,16 @@ impl Engine {
 
     /// The network has taken `n` bytes of [`Engine::output`].
     pub fn sent(&mut self, conn: ConnId, n: usize) {
-        self.parts.stats.bytes_out += n as u64;
-        self.parts.stats.writes += 1;
-        let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
-            self.parts.suspended.transfers.progress(conn, self.now);
+        self.state.stats.bytes_out += n as u64;
+        self.state.stats.writes += 1;
+        let Some(session) = self.state.sessions.clients.get_mut(conn) else {
+            self.state.suspended.transfers.progress(conn, self.now);
             return self.links.advance(conn, n);
         };
         session.out.advance(n);
         if session.is(alert::REPLICA | alert::CLOSING)
             || session.must_read_first
-            || self.parts.sessions.clients.weighs()
+            || self.state.sessions.clients.weighs()
         {
             self.output_has_shrunk(conn);
         }
@@ -668,37 +668,37 @@ impl Engine {
 
     #[inline(never)]
     fn output_has_shrunk(&mut self, conn: ConnId) {
-        self.parts.sessions.clients.weigh(conn);
-        let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
+        self.state.sessions.clients.weigh(conn);
+        let Some(session) = self.state.sessions.clients.get_mut(conn) else {
             return;
         };
         if session.is(alert::REPLICA) {
             let pending = session.out.pending();
-            self.parts
+            self.state
                 .replication
                 .output_pending(self.now, conn, pending);
             self.settled = false;
         }
         if session.is(alert::CLOSING) && session.out.pending() == 0 {
             self.remove_client(conn);
-            self.parts.pending.outbox.push_back(Effect::Close { conn });
+            self.state.pending.outbox.push_back(Effect::Close { conn });
         } else if session.must_read_first {
-            crate::features::memory::reply_memory::resume_if_read(&mut self.parts, conn);
+            crate::features::memory::reply_memory::resume_if_read(&mut self.state, conn);
         }
     }
 
     /// How often a client has sent eight requests or more at once, since the start or CONFIG RESETSTAT.
     #[inline]
     pub fn pipelines(&self) -> u64 {
-        self.parts.stats.pipelines
+        self.state.stats.pipelines
     }
 
     /// Whether the reply to a new request would have to wait for an fsync that is in progress.
     pub fn waits_for_disk(&self) -> bool {
-        let parts = &self.parts;
-        parts.is(Conditions::STRICT)
-            && parts.persistence.durable_offset() < parts.keyspace.journal.end()
-            && parts.persistence.syncing()
+        let state = &self.state;
+        state.is(Conditions::STRICT)
+            && state.persistence.durable_offset() < state.keyspace.journal.end()
+            && state.persistence.syncing()
     }
 
     /// Whether files are still being loaded or opened. Replication starts afterwards: a full synchronisation must not
@@ -712,7 +712,7 @@ impl Engine {
     /// # Panics
     /// An invariant does not hold.
     pub fn quick_invariants(&self) {
-        crate::executor::invariants::check(&self.parts);
+        crate::executor::invariants::check(&self.state);
     }
 
     /// Checks all internal invariants: O(n), for tests and the simulator.
@@ -721,13 +721,13 @@ impl Engine {
     /// An invariant does not hold.
     pub fn invariants(&self) {
         self.quick_invariants();
-        self.parts.keyspace.store.invariants();
+        self.state.keyspace.store.invariants();
         #[cfg(feature = "verify")]
         self.check_mirror();
-        if let Some(cluster) = &self.parts.cluster {
+        if let Some(cluster) = &self.state.cluster {
             cluster.invariants();
         }
-        if let Some(sentinel) = &self.parts.sentinel {
+        if let Some(sentinel) = &self.state.sentinel {
             sentinel.invariants();
         }
     }

@@ -58,31 +58,31 @@ impl Engine {
     /// A signal asks for a shutdown.
     pub(super) fn on_signal(&mut self, now: Now, signal: &'static str) {
         let text = format!("Received {signal} scheduling shutdown...");
-        self.parts.log(LogLevel::Warning, text);
-        self.parts.pauses.held_signal = Some(signal);
+        self.state.log(LogLevel::Warning, text);
+        self.state.pauses.held_signal = Some(signal);
         self.obey_held_signal(now);
     }
 
     /// Begins the shutdown that is configured for the last signal, unless that has to wait.
     pub(super) fn obey_held_signal(&mut self, now: Now) {
         let must_wait =
-            self.parts.debug.pause_housekeeping || self.parts.suspended.interleaving.is_some();
-        let Some(signal) = self.parts.pauses.held_signal.take_if(|_| !must_wait) else {
+            self.state.debug.pause_housekeeping || self.state.suspended.interleaving.is_some();
+        let Some(signal) = self.state.pauses.held_signal.take_if(|_| !must_wait) else {
             return;
         };
-        let config = &self.parts.config;
+        let config = &self.state.config;
         let flags = match signal {
             "SIGINT" => config.shutdown_on_sigint,
             _ => config.shutdown_on_sigterm,
         };
-        if !retirement::begin(&mut self.parts, now, flags, true) {
+        if !retirement::begin(&mut self.state, now, flags, true) {
             self.shut_down(now, flags, Asker::Signal);
         }
     }
 
     /// Begins a shutdown that has waited for a replica to take over.
     fn end_retirement(&mut self, now: Now) {
-        match retirement::poll(&mut self.parts, now) {
+        match retirement::poll(&mut self.state, now) {
             Some(Ok(retired)) => {
                 let asker = match retired.is_by_signal {
                     true => Asker::Signal,
@@ -91,7 +91,7 @@ impl Engine {
                 self.shut_down(now, retired.flags, asker);
             }
             Some(Err(why)) if self.shutdown.is_none() => {
-                self.parts.log(LogLevel::Warning, why);
+                self.state.log(LogLevel::Warning, why);
                 self.fail_waiting_clients();
             }
             // (Another shutdown has begun meanwhile.)
@@ -101,7 +101,7 @@ impl Engine {
 
     /// Begins a shutdown.
     pub(crate) fn shut_down(&mut self, now: Now, options: ShutdownFlags, asker: Asker) {
-        if self.parts.sentinel.is_some() {
+        if self.state.sentinel.is_some() {
             return self.shut_down_sentinel();
         }
         if let Some(shutdown) = &mut self.shutdown {
@@ -113,16 +113,16 @@ impl Engine {
         if self.begin_retirement(now, options, asker) {
             return;
         }
-        self.parts
+        self.state
             .log(LogLevel::Warning, "User requested shutdown...");
         self.report_status(Status::Stopping);
-        if self.parts.suspended.is_half_done() && self.saves_at(options) {
+        if self.state.suspended.is_half_done() && self.saves_at(options) {
             let text = "The final snapshot waits for the running script. SHUTDOWN NOSAVE exits without it.";
-            self.parts.log(LogLevel::Warning, text);
+            self.state.log(LogLevel::Warning, text);
         }
-        let wait = !options.now && self.parts.config.shutdown_timeout > 0 && self.replicas_lag();
+        let wait = !options.now && self.state.config.shutdown_timeout > 0 && self.replicas_lag();
         // Writes wait from here on: replicas and files must contain the last one.
-        self.parts.pauses.shutting_down = true;
+        self.state.pauses.shutting_down = true;
         self.update_pause();
         let aborted_jobs = AbortedJobs::default();
         let begin = |stage| {
@@ -134,13 +134,13 @@ impl Engine {
             })
         };
         self.shutdown = if wait {
-            self.parts.log(
+            self.state.log(
                 LogLevel::Notice,
                 "Waiting for replicas before shutting down.",
             );
-            self.parts.replication.request_acks();
-            let timeout_us = u64::from(self.parts.config.shutdown_timeout) * 1_000_000;
-            self.parts.pauses.shutdown_deadline_us = Some(now.mono_us + timeout_us);
+            self.state.replication.request_acks();
+            let timeout_us = u64::from(self.state.config.shutdown_timeout) * 1_000_000;
+            self.state.pauses.shutdown_deadline_us = Some(now.mono_us + timeout_us);
             begin(Stage::Replicas(now.mono_us + timeout_us))
         } else {
             begin(Stage::Save)
@@ -154,9 +154,9 @@ impl Engine {
     fn stop_waiting_for_replicas(&mut self, now: Now) {
         self.log_replicas(now);
         // A PING after the final snapshot would put the replicas ahead of it: they could not continue after a restart.
-        self.parts.replication.hold_stream(true);
+        self.state.replication.hold_stream(true);
         self.set_stage(Stage::Save);
-        if self.parts.persistence.writes_first_base() {
+        if self.state.persistence.writes_first_base() {
             self.first_base_is_missing();
         }
     }
@@ -168,18 +168,18 @@ impl Engine {
         };
         if options.force {
             let text = "Writing initial AOF. Exit anyway.";
-            self.parts.log(LogLevel::Warning, text);
+            self.state.log(LogLevel::Warning, text);
             return self.set_stage(Stage::Save);
         }
         // Redis refuses always. A full synchronisation, though, comes at a time that nobody has chosen.
-        if asker == Asker::Client || !self.parts.persistence.was_rebased() {
+        if asker == Asker::Client || !self.state.persistence.was_rebased() {
             return self.fail_shutdown(NO_FIRST_BASE);
         }
         let text = "The shutdown waits for the initial AOF. SHUTDOWN FORCE exits without it.";
-        self.parts.log(LogLevel::Warning, text);
+        self.state.log(LogLevel::Warning, text);
         self.abort_background_save();
-        self.parts.persistence.end_flush();
-        self.parts.persistence.schedule_rewrite();
+        self.state.persistence.end_flush();
+        self.state.persistence.schedule_rewrite();
         self.set_stage(Stage::FirstBase);
     }
 
@@ -191,13 +191,13 @@ impl Engine {
 
     /// Whether such a shutdown writes a final snapshot.
     fn saves_at(&self, options: ShutdownFlags) -> bool {
-        let points = !self.parts.config.save.0.is_empty();
-        !options.nosave && (options.save || points) && !self.parts.is(Conditions::LOADING)
+        let points = !self.state.config.save.0.is_empty();
+        !options.nosave && (options.save || points) && !self.state.is(Conditions::LOADING)
     }
 
     fn replicas_lag(&self) -> bool {
-        let replication = &self.parts.replication;
-        replication.replica_count() > replication.acked_replicas(self.parts.keyspace.journal.end())
+        let replication = &self.state.replication;
+        replication.replica_count() > replication.acked_replicas(self.state.keyspace.journal.end())
     }
 
     /// Advances the shutdown, if there is one.
@@ -208,16 +208,16 @@ impl Engine {
             return;
         };
         // A transaction that waits for MIGRATE must be saved as a whole or not at all.
-        if self.parts.suspended.transfers.suspends_server() {
+        if self.state.suspended.transfers.suspends_server() {
             return;
         }
-        let lacks_base = self.parts.persistence.writes_first_base();
+        let lacks_base = self.state.persistence.writes_first_base();
         match stage {
             Stage::Replicas(until) if self.replicas_lag() && now.mono_us < until => {}
             Stage::Replicas(_) => self.stop_waiting_for_replicas(now),
             Stage::FirstBase if !lacks_base => self.set_stage(Stage::Save),
             Stage::FirstBase if options.force => self.first_base_is_missing(),
-            Stage::FirstBase if self.parts.persistence.rewrite_has_failed() => {
+            Stage::FirstBase if self.state.persistence.rewrite_has_failed() => {
                 self.fail_shutdown(NO_FIRST_BASE)
             }
             Stage::FirstBase => {}
@@ -232,7 +232,7 @@ impl Engine {
                 self.run_persistence_actions(now);
                 // A snapshot in progress lacks the last writes. Wait for it to end, so that its end is not mistaken
                 // for the end of the final one.
-                if self.parts.persistence.saving() || self.snapshot_under_way() {
+                if self.state.persistence.saving() || self.snapshot_under_way() {
                     self.abort_background_save();
                     self.abort_background_rewrite();
                     self.cancel_snapshot(
@@ -241,7 +241,7 @@ impl Engine {
                     return;
                 }
                 if self.begin_save(now, false) {
-                    self.parts.log(
+                    self.state.log(
                         LogLevel::Notice,
                         "Saving the final RDB snapshot before exiting.",
                     );
@@ -254,7 +254,7 @@ impl Engine {
             Stage::Flush if lacks_base && !options.force => self.first_base_is_missing(),
             Stage::Flush => {
                 let conf = self
-                    .parts
+                    .state
                     .cluster
                     .as_ref()
                     .is_none_or(|c| c.durable() >= c.version());
@@ -262,12 +262,12 @@ impl Engine {
                     // The cluster state has changed since nodes.conf was saved last.
                     self.with_cluster(now, |cluster| cluster.flush(now));
                 }
-                if self.parts.replication.group().is_active() && !self.starting() {
+                if self.state.replication.group().is_active() && !self.starting() {
                     // Its file is to say that the others are complete.
                     self.update_membership(now);
                 }
-                let is_saved = options.force || self.parts.replication.group().is_saved();
-                match self.parts.persistence.flush_state() {
+                let is_saved = options.force || self.state.replication.group().is_saved();
+                match self.state.persistence.flush_state() {
                     FlushState::Pending => {}
                     FlushState::Done if !conf || !is_saved => {}
                     // The server itself has written to the log meanwhile, such as a PING for replicas.
@@ -276,12 +276,12 @@ impl Engine {
                         self.fail_shutdown("Writing to the append only file failed")
                     }
                     // Temporary files are still being removed.
-                    FlushState::Done | FlushState::Failed if !self.parts.persistence.is_quiet() => {
+                    FlushState::Done | FlushState::Failed if !self.state.persistence.is_quiet() => {
                     }
                     FlushState::Done | FlushState::Failed => {
-                        self.parts
+                        self.state
                             .log(LogLevel::Warning, "Redis is now ready to exit, bye bye...");
-                        self.parts
+                        self.state
                             .pending
                             .outbox
                             .push_back(Effect::Exit { code: 0 });
@@ -299,9 +299,9 @@ impl Engine {
     }
 
     fn flush_rest(&mut self) -> bool {
-        let parts = &mut self.parts;
-        parts.keyspace.journal.seal();
-        parts.persistence.flush_rest(&parts.keyspace.journal)
+        let state = &mut self.state;
+        state.keyspace.journal.seal();
+        state.persistence.flush_rest(&state.keyspace.journal)
     }
 
     fn set_stage(&mut self, stage: Stage) {
@@ -313,12 +313,12 @@ impl Engine {
     fn flush(&mut self) {
         // An unfinished rewrite would leave its temporary file behind.
         self.abort_background_rewrite();
-        let (now, parts) = (self.now, &mut self.parts);
-        parts.keyspace.journal.seal();
-        parts.persistence.flush(&parts.keyspace.journal);
-        if let Some(history) = parts.replication.rdb_info(&parts.keyspace.journal) {
+        let (now, state) = (self.now, &mut self.state);
+        state.keyspace.journal.seal();
+        state.persistence.flush(&state.keyspace.journal);
+        if let Some(history) = state.replication.rdb_info(&state.keyspace.journal) {
             let id = history.replid.as_str();
-            parts.persistence.name_history(id, history.stream_db);
+            state.persistence.name_history(id, history.stream_db);
         }
         self.with_cluster(now, |cluster| cluster.flush(now));
         self.set_stage(Stage::Flush);
@@ -326,27 +326,27 @@ impl Engine {
 
     /// Aborts BGSAVE, unless only the rename of its file is left.
     fn abort_background_save(&mut self) {
-        let persistence = &mut self.parts.persistence;
+        let persistence = &mut self.state.persistence;
         let background = persistence.saving_in_background();
         persistence.abort_save();
         let ended = background && !persistence.saving();
         if ended && let Some(shutdown) = &mut self.shutdown {
             shutdown.aborted_jobs.save = true;
             let text = "There is a child saving an .rdb. Killing it!";
-            self.parts.log(LogLevel::Warning, text);
+            self.state.log(LogLevel::Warning, text);
         }
     }
 
     /// Aborts a rewrite of the append-only file. The existing files hold all the data.
     fn abort_background_rewrite(&mut self) {
-        let persistence = &mut self.parts.persistence;
+        let persistence = &mut self.state.persistence;
         if persistence.rewriting()
             && let Some(shutdown) = &mut self.shutdown
         {
             persistence.abort_rewrite();
             shutdown.aborted_jobs.rewrite = true;
             let text = "There is a child rewriting the AOF. Killing it!";
-            self.parts.log(LogLevel::Warning, text);
+            self.state.log(LogLevel::Warning, text);
         }
     }
 
@@ -366,7 +366,7 @@ impl Engine {
         aborted_jobs.save &= !ok;
         if !ok && options.force {
             let text = "Error trying to save the DB. Exit anyway.";
-            self.parts.log(LogLevel::Warning, text);
+            self.state.log(LogLevel::Warning, text);
         }
         if ok || options.force {
             return self.flush();
@@ -376,13 +376,13 @@ impl Engine {
 
     /// SHUTDOWN ABORT.
     pub(super) fn abort_shutdown(&mut self) {
-        self.parts
+        self.state
             .log(LogLevel::Notice, "Shutdown manually aborted.");
-        self.parts.pauses.held_signal = None;
+        self.state.pauses.held_signal = None;
         if self.retirement.take().is_some() {
             self.fail_waiting_clients();
         }
-        if retirement::end(&mut self.parts.moves, &mut self.parts.calls).is_some() {
+        if retirement::end(&mut self.state.moves, &mut self.state.calls).is_some() {
             self.fail_waiting_clients();
         }
         if self.shutdown.is_some() {
@@ -392,30 +392,30 @@ impl Engine {
     }
 
     fn report_status(&mut self, status: Status) {
-        self.parts.pending.outbox.push_back(Effect::Status(status));
+        self.state.pending.outbox.push_back(Effect::Status(status));
     }
 
     /// Logs which replicas are in sync, once the wait for them is over.
     fn log_replicas(&mut self, now: Now) {
-        let parts = &mut self.parts;
-        let end = parts.keyspace.journal.end();
-        let lagging = parts.replication.lagging(now, end);
-        let all = parts.replication.replica_count();
+        let state = &mut self.state;
+        let end = state.keyspace.journal.end();
+        let lagging = state.replication.lagging(now, end);
+        let all = state.replication.replica_count();
         let in_sync = all - lagging.len();
         for text in lagging {
-            parts.log(LogLevel::Warning, text);
+            state.log(LogLevel::Warning, text);
         }
         if all > 0 {
             let text = format!("{in_sync} of {all} replicas are in sync when shutting down.");
-            parts.log(LogLevel::Notice, text);
+            state.log(LogLevel::Notice, text);
         }
     }
 
     /// The shutdown has failed: the server keeps running.
     pub(super) fn fail_shutdown(&mut self, why: &str) {
-        self.parts.log(LogLevel::Warning, why);
+        self.state.log(LogLevel::Warning, why);
         self.report_status(Status::Failed);
-        self.parts.log(
+        self.state.log(
             LogLevel::Warning,
             "Errors trying to shut down the server. Check the logs for more information.",
         );
@@ -425,29 +425,29 @@ impl Engine {
     fn resume_after_shutdown(&mut self) {
         let aborted_jobs =
             (self.shutdown.take()).map_or(AbortedJobs::default(), |shutdown| shutdown.aborted_jobs);
-        self.parts.pauses.shutdown_deadline_us = None;
-        let failing_over = self.parts.replication.failing_over();
-        self.parts.replication.hold_stream(failing_over);
-        self.parts.persistence.end_flush();
+        self.state.pauses.shutdown_deadline_us = None;
+        let failing_over = self.state.replication.failing_over();
+        self.state.replication.hold_stream(failing_over);
+        self.state.persistence.end_flush();
         if aborted_jobs.save {
-            self.parts.persistence.schedule_save();
+            self.state.persistence.schedule_save();
         }
         if aborted_jobs.rewrite {
-            self.parts.persistence.schedule_rewrite();
+            self.state.persistence.schedule_rewrite();
         }
-        self.parts.pauses.shutting_down = false;
+        self.state.pauses.shutting_down = false;
         self.update_pause();
         self.apply_stream(self.now, &[]); // applies the commands that were held back
         self.fail_waiting_clients();
     }
 
     fn fail_waiting_clients(&mut self) {
-        for conn in self.parts.sessions.blocked.clone() {
-            let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
+        for conn in self.state.sessions.blocked.clone() {
+            let Some(session) = self.state.sessions.clients.get_mut(conn) else {
                 continue;
             };
             if matches!(session.blocked.as_deref(), Some(Blocked::Shutdown)) {
-                self.parts
+                self.state
                     .fail(conn, "ERR Errors trying to SHUTDOWN. Check logs.");
             }
         }
@@ -487,7 +487,7 @@ mod tests {
             }
             if !went_on && matches!(asked.front(), Some((_, DiskRequest::Sync { .. }))) {
                 went_on = true;
-                engine.parts.keyspace.journal.append_command(&[b"PING"]); // as for replicas
+                engine.state.keyspace.journal.append_command(&[b"PING"]); // as for replicas
                 engine.handle(NOW, Input::Tick);
                 continue;
             }
@@ -537,7 +537,7 @@ mod tests {
         let ends = [11, 25, 40].map(|seconds| {
             engine.handle(after_ms(seconds * 1000), Input::Tick);
             while engine.poll_effect().is_some() {}
-            engine.parts.keyspace.journal.end()
+            engine.state.keyspace.journal.end()
         });
         assert!(engine.shutdown.is_some());
         assert_eq!(ends, [ends[0]; 3]);

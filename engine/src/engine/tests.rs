@@ -139,7 +139,7 @@ fn answers(engine: &mut Engine, pieces: &[&[u8]]) -> Vec<u8> {
 
 /// The string at `key`, and its capacity.
 fn long_string(engine: &Engine, key: &str) -> (Vec<u8>, usize) {
-    let store = &engine.parts.keyspace.store;
+    let store = &engine.state.keyspace.store;
     match store.object(0, store.hasher().key(key.as_bytes())) {
         Some(Object::Str(text)) => (text.to_vec(), text.capacity()),
         other => panic!("{other:?}"),

@@ -45,21 +45,21 @@ impl Engine {
         if self.can_continue() {
             return Some((Timer::GoOn, 0));
         }
-        let parts = &self.parts;
-        let config = &parts.config;
-        let sessions = &parts.sessions;
+        let state = &self.state;
+        let config = &state.config;
+        let sessions = &state.sessions;
         let blocked = (sessions.blocked.iter())
             .filter_map(|&conn| sessions.clients.get(conn)?.blocked_until_us())
             .min();
-        let relays = (parts.forwarding.deadline()).filter(|_| parts.cluster.is_none());
-        let replication = [parts.replication.deadline(), self.hellos.deadline(), relays];
+        let relays = (state.forwarding.deadline()).filter(|_| state.cluster.is_none());
+        let replication = [state.replication.deadline(), self.hellos.deadline(), relays];
         let replication = replication.into_iter().flatten().min();
-        let cluster = parts.cluster.as_ref().map(|cluster| {
-            let at_once = crate::features::slot_moves::can_continue(parts).then_some(0);
-            let others = [at_once, parts.forwarding.deadline()].into_iter().flatten();
+        let cluster = state.cluster.as_ref().map(|cluster| {
+            let at_once = crate::features::slot_moves::can_continue(state).then_some(0);
+            let others = [at_once, state.forwarding.deadline()].into_iter().flatten();
             others.fold(cluster.deadline(), u64::min)
         });
-        let sentinel = parts.sentinel.as_ref().map(|sentinel| sentinel.deadline());
+        let sentinel = state.sentinel.as_ref().map(|sentinel| sentinel.deadline());
         let delayed = |per_key: &KeyDelay, delay| if delay == 0 { 0 } else { per_key.next_us() };
         // From the last to the first, so that of two with the same time the earlier in `Timer` wins.
         let mut next = (Timer::Housekeeping, self.next_periodic_work_us());
@@ -81,13 +81,13 @@ impl Engine {
         );
         consider(Timer::Sentinel, sentinel.filter(|_| self.boot.is_none()));
         consider(Timer::Cluster, cluster.filter(|_| self.boot.is_none()));
-        consider(Timer::Persistence, parts.persistence.deadline());
+        consider(Timer::Persistence, state.persistence.deadline());
         consider(Timer::Replication, replication.filter(|_| !self.starting()));
-        consider(Timer::Transfer, parts.suspended.transfers.deadline());
-        consider(Timer::Pause, parts.pause_ends_us());
+        consider(Timer::Transfer, state.suspended.transfers.deadline());
+        consider(Timer::Pause, state.pause_ends_us());
         consider(
             Timer::BlockedOnKeys,
-            parts.keyspace.watches.waits.deadline(),
+            state.keyspace.watches.waits.deadline(),
         );
         consider(Timer::BlockedClient, blocked);
         Some(next)
@@ -95,17 +95,17 @@ impl Engine {
 
     /// Whether there is work that can continue at once.
     fn can_continue(&self) -> bool {
-        let suspended = &self.parts.suspended;
-        let scripts = suspended.script_can_continue() || self.parts.scripts.can_continue();
-        self.parts.sessions.clients.resuming()
-            || crate::features::long_commands::steps::can_step(&self.parts)
+        let suspended = &self.state.suspended;
+        let scripts = suspended.script_can_continue() || self.state.scripts.can_continue();
+        self.state.sessions.clients.resuming()
+            || crate::features::long_commands::steps::can_step(&self.state)
             || (scripts && !suspended.transfers.suspends_server())
             || suspended.transfers.nested_has_ended()
             || suspended.transaction_rests
     }
 
     fn next_periodic_work_us(&self) -> u64 {
-        match self.parts.suspended.owns_data() {
+        match self.state.suspended.owns_data() {
             // (While a debugged script is stopped, or a script waits, periodic work is suspended.)
             true => self.now.mono_us + housekeeping::HOUSEKEEPING_PERIOD_US,
             false => self.next_housekeeping_us(),

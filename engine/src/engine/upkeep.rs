@@ -17,7 +17,7 @@
 
 use super::Engine;
 use crate::executor::field_upkeep::expire_fields;
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::Now;
 use crate::features::memory::evict::Room;
 use crate::features::memory::{compression, evict};
@@ -67,39 +67,39 @@ pub(super) struct Upkeep {
 
 impl Upkeep {
     /// When the next step is due, in monotonic microseconds.
-    pub fn due_us(&self, parts: &Parts) -> u64 {
-        match parts.stats.processed == self.commands {
+    pub fn due_us(&self, state: &ServerState) -> u64 {
+        match state.stats.processed == self.commands {
             true => self.next_us,
             false => self.next_us.min(self.last_us + BUSY_US),
         }
     }
 
     /// Schedules the next step after `pause_us`.
-    pub fn schedule(&mut self, now: Now, parts: &Parts, pause_us: u64) {
-        self.commands = parts.stats.processed;
+    pub fn schedule(&mut self, now: Now, state: &ServerState, pause_us: u64) {
+        self.commands = state.stats.processed;
         self.last_us = now.mono_us;
         self.next_us = now.mono_us + pause_us;
     }
 
     /// The number of items for the step that begins.
-    fn items(&self, now: Now, parts: &Parts) -> usize {
-        let commands = parts.stats.processed.saturating_sub(self.commands);
-        let brought = parts.keyspace.capped_changes.saturating_sub(self.brought);
+    fn items(&self, now: Now, state: &ServerState) -> usize {
+        let commands = state.stats.processed.saturating_sub(self.commands);
+        let brought = state.keyspace.capped_changes.saturating_sub(self.brought);
         let behind_us = (self.behind_since_us).map_or(0, |since| now.mono_us.saturating_sub(since));
         items(commands.max(brought), behind_us)
     }
 
     /// Ends a step. `left_over`: there is more to do now; `next_ms`: time until the next key or field expires.
-    fn end(&mut self, now: Now, parts: &Parts, left_over: bool, next_ms: Option<u64>) {
-        self.brought = parts.keyspace.capped_changes;
+    fn end(&mut self, now: Now, state: &ServerState, left_over: bool, next_ms: Option<u64>) {
+        self.brought = state.keyspace.capped_changes;
         if left_over {
             self.behind_since_us.get_or_insert(now.mono_us);
             // (Not at once: several inputs of one turn shall cause only one step.)
-            self.schedule(now, parts, 1);
+            self.schedule(now, state, 1);
         } else {
             self.behind_since_us = None;
             let next_us = next_ms.map_or(IDLE_US, |ms| ms.saturating_mul(1000));
-            self.schedule(now, parts, next_us.clamp(SOON_US, IDLE_US));
+            self.schedule(now, state, next_us.clamp(SOON_US, IDLE_US));
         }
     }
 }
@@ -113,22 +113,22 @@ fn items(done: u64, behind_us: u64) -> usize {
 impl Engine {
     /// Runs a step.
     pub(crate) fn upkeep(&mut self, now: Now) {
-        let items = self.upkeep.items(now, &self.parts);
-        evict::observe(&mut self.parts, now, items);
-        let stats = &self.parts.stats;
+        let items = self.upkeep.items(now, &self.state);
+        evict::observe(&mut self.state, now, items);
+        let stats = &self.state.stats;
         let before = (stats.expired, stats.expired_fields, stats.evicted);
         // Free memory last: the other kinds of work add to it.
         let left_over = self.expire_keys(now, items)
             | self.expire_fields(now, items)
-            | own_keys::expire(&mut self.parts, now, items)
-            | crate::features::slot_moves::trim_step(&mut self.parts)
-            | crate::features::memcached::upkeep(&mut self.parts, now)
+            | own_keys::expire(&mut self.state, now, items)
+            | crate::features::slot_moves::trim_step(&mut self.state)
+            | crate::features::memcached::upkeep(&mut self.state, now)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
             | self.keep_up_indexes(now, items)
             | self.compress_values(now)
-            | tracking::upkeep(&mut self.parts, now, items)
-            | !self.parts.keyspace.store.free_some(items);
-        let stats = &mut self.parts.stats;
+            | tracking::upkeep(&mut self.state, now, items)
+            | !self.state.keyspace.store.free_some(items);
+        let stats = &mut self.state.stats;
         let (keys, fields) = (stats.expired - before.0, stats.expired_fields - before.1);
         stats.expired_in_background += keys;
         stats.fields_expired_in_background += fields;
@@ -136,9 +136,9 @@ impl Engine {
             expired: keys + fields > 0,
             evicted: stats.evicted > before.2,
         };
-        let next = (self.parts.keyspace.store.next_deadline()).filter(|_| self.expires());
+        let next = (self.state.keyspace.store.next_deadline()).filter(|_| self.expires());
         let next_ms = next.map(|at| (at + 1).saturating_sub(now.unix_ms()));
-        self.upkeep.end(now, &self.parts, left_over, next_ms);
+        self.upkeep.end(now, &self.state, left_over, next_ms);
     }
 
     /// True if the next step is due at once. Never beside a snapshot: its steps, one in a turn, are far shorter.
@@ -149,7 +149,7 @@ impl Engine {
         }
         self.upkeep.indexed_us = now.mono_us;
         let expires = self.expires();
-        indexes::keep_up(&mut self.parts, now, items * UNITS_PER_ITEM, expires) && !gives_way
+        indexes::keep_up(&mut self.state, now, items * UNITS_PER_ITEM, expires) && !gives_way
     }
 
     /// Gives way to a snapshot as [`Engine::keep_up_indexes`] does.
@@ -159,20 +159,20 @@ impl Engine {
             return false;
         }
         self.upkeep.compressed_us = now.mono_us;
-        compression::upkeep(&mut self.parts, now) && !gives_way
+        compression::upkeep(&mut self.state, now) && !gives_way
     }
 
     /// Evicts up to `most` keys while the data exceeds `maxmemory`; true if more must be evicted.
     pub(super) fn evict_some(&mut self, now: Now, most: usize) -> bool {
-        let parts = &mut self.parts;
-        parts.is(Conditions::MAXMEMORY) && evict::evict(parts, now, most, 0) == Room::Evicting
+        let state = &mut self.state;
+        state.is(Conditions::MAXMEMORY) && evict::evict(state, now, most, 0) == Room::Evicting
     }
 
     /// Whether this server may delete expired keys and fields now: not on a replica, while paused or in import mode.
     fn expires(&self) -> bool {
         let stay =
             Conditions::REPLICA | Conditions::LOADING | Conditions::PAUSED | Conditions::IMPORT;
-        self.parts.debug.active_expire && !self.parts.is(stay)
+        self.state.debug.active_expire && !self.state.is(stay)
     }
 
     /// Deletes up to `most` expired keys; true if there may be more.
@@ -180,12 +180,12 @@ impl Engine {
         if !self.expires() {
             return false;
         }
-        let Parts {
+        let ServerState {
             config,
             stats,
             keyspace,
             ..
-        } = &mut self.parts;
+        } = &mut self.state;
         let mut left = most;
         for db in 0..keyspace.store.databases().len() {
             left -= keyspace.expire_due((config, stats), db, now, left);
@@ -199,13 +199,13 @@ impl Engine {
             return false;
         }
         let mut left = most;
-        for db in 0..self.parts.keyspace.store.databases().len() {
-            while let Some((key, place)) = self.parts.keyspace.store.due_fields(db, now.unix_ms()) {
+        for db in 0..self.state.keyspace.store.databases().len() {
+            while let Some((key, place)) = self.state.keyspace.store.due_fields(db, now.unix_ms()) {
                 if left == 0 {
                     return true;
                 }
-                let parts = &mut self.parts;
-                left -= expire_fields(parts, now, db, &key, place, left).clamp(1, left);
+                let state = &mut self.state;
+                left -= expire_fields(state, now, db, &key, place, left).clamp(1, left);
             }
         }
         false
@@ -239,7 +239,7 @@ mod tests {
         }
         let replies = collect(engine, conn());
         assert!(!replies.contains("-ERR"), "{replies}");
-        let first = engine.parts.keyspace.store.next_deadline();
+        let first = engine.state.keyspace.store.next_deadline();
         first.map_or(0, |at| now.unix_ms().saturating_sub(at))
     }
 
@@ -254,8 +254,8 @@ mod tests {
             let late_ms = turn(&mut e, after_ms(ms), (0..200).map(field));
             assert!(late_ms <= 10, "{late_ms} ms late after {ms} ms");
         }
-        assert!(e.parts.stats.expired > 120_000);
-        assert!(e.parts.stats.expired_fields > 50_000);
+        assert!(e.state.stats.expired > 120_000);
+        assert!(e.state.stats.expired_fields > 50_000);
     }
 
     #[test]
@@ -270,11 +270,11 @@ mod tests {
         e.handle(after_ms(40), Input::Tick);
         let mut now = after_ms(100);
         let mut steps = Vec::new();
-        while !e.parts.keyspace.store.database(0).is_empty() {
-            let before = e.parts.stats.expired;
+        while !e.state.keyspace.store.database(0).is_empty() {
+            let before = e.state.stats.expired;
             assert!(e.deadline().unwrap() <= now.mono_us, "the next step is due");
             e.handle(now, Input::Tick);
-            steps.push(e.parts.stats.expired - before);
+            steps.push(e.state.stats.expired - before);
             now.mono_us += 500;
         }
         assert!(

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 
 use super::gates::Verdict;
 use super::request::Request;
-use super::server_state::{Conditions, Parts};
+use super::server_state::{Conditions, ServerState};
 use super::table::Command;
 use super::{execute, gates, locks, replies};
 use crate::client::{Blocked, Session, WaitKind, Waiting, Waits, alert};
@@ -24,8 +24,8 @@ use crate::store::{Object, ValueRef};
 
 /// Blocks the session of the command that just ran.
 #[cold]
-pub(crate) fn begin(parts: &mut Parts, session: &mut Session, number: usize, args: &[&[u8]]) {
-    let Some(mut waiting) = parts.running.waiting.take() else {
+pub(crate) fn begin(state: &mut ServerState, session: &mut Session, number: usize, args: &[&[u8]]) {
+    let Some(mut waiting) = state.running.waiting.take() else {
         return;
     };
     waiting.number = number as u16;
@@ -35,25 +35,25 @@ pub(crate) fn begin(parts: &mut Parts, session: &mut Session, number: usize, arg
     if waiting.args.is_empty() {
         (waiting.request, waiting.args) = keep(args);
     }
-    parts.keyspace.watches.waits.add(session.conn, &waiting);
-    parts.keyspace.update_listeners();
+    state.keyspace.watches.waits.add(session.conn, &waiting);
+    state.keyspace.update_listeners();
     session.blocked = Some(Box::new(Blocked::Keys(waiting)));
 }
 
 /// Executes the commands that are blocked on keys that have changed.
-pub(crate) fn serve(parts: &mut Parts, now: Now) {
-    if parts.debug.stall_us > 0
-        || parts.suspended.owns_data()
-        || !parts.keyspace.watches.waits.any_ready()
+pub(crate) fn serve(state: &mut ServerState, now: Now) {
+    if state.debug.stall_us > 0
+        || state.suspended.owns_data()
+        || !state.keyspace.watches.waits.any_ready()
     {
         // DEBUG SLEEP in the transaction that changed the keys: wait until it is over. Or a suspended script.
         return;
     }
     // (The same command may have changed the configuration.)
-    parts.update_conditions();
-    while let Some(key) = parts.keyspace.watches.waits.next_ready() {
+    state.update_conditions();
+    while let Some(key) = state.keyspace.watches.waits.next_ready() {
         // Clients that block from here on have already seen the key's current value.
-        let mut tickets = 0..parts.keyspace.watches.waits.next_ticket();
+        let mut tickets = 0..state.keyspace.watches.waits.next_ticket();
         for kinds in [
             &[WaitKind::List][..],
             &[WaitKind::ZSet],
@@ -61,26 +61,26 @@ pub(crate) fn serve(parts: &mut Parts, now: Now) {
         ] {
             tickets.start = 0;
             while let Some((ticket, conn)) = (kinds.iter())
-                .filter(|kind| can_use(parts, &key, **kind, now))
+                .filter(|kind| can_use(state, &key, **kind, now))
                 .filter_map(|&kind| {
-                    (parts.keyspace.watches.waits).next_in_line(&key, kind, tickets.clone())
+                    (state.keyspace.watches.waits).next_in_line(&key, kind, tickets.clone())
                 })
                 .min()
             {
                 tickets.start = ticket + 1;
-                retry(parts, now, conn);
+                retry(state, now, conn);
             }
         }
     }
 }
 
 /// Whether the key has a value that clients blocked for `kind` can use. They do not wake up for an expired one.
-fn can_use(parts: &Parts, (db, key): &(usize, Vec<u8>), kind: WaitKind, now: Now) -> bool {
-    let place = parts
+fn can_use(state: &ServerState, (db, key): &(usize, Vec<u8>), kind: WaitKind, now: Now) -> bool {
+    let place = state
         .keyspace
         .store
-        .find(*db, parts.keyspace.store.hasher().key(key));
-    let entry = place.map(|place| parts.keyspace.store.entry(*db, place));
+        .find(*db, state.keyspace.store.hasher().key(key));
+    let entry = place.map(|place| state.keyspace.store.entry(*db, place));
     let deadline = entry.as_ref().and_then(|entry| entry.deadline());
     if deadline.is_some_and(|deadline| deadline < now.unix_ms()) {
         return false;
@@ -104,21 +104,21 @@ fn wait_kind(object: &Object) -> Option<WaitKind> {
 }
 
 /// Executes a blocked command again, if it would still be accepted.
-fn retry(parts: &mut Parts, now: Now, conn: ConnId) {
-    let Some(mut session) = parts.sessions.clients.take(conn) else {
+fn retry(state: &mut ServerState, now: Now, conn: ConnId) {
+    let Some(mut session) = state.sessions.clients.take(conn) else {
         return;
     };
     let waiting = match session.blocked.as_deref() {
         // (A client that is about to be closed would lose the element.)
         Some(Blocked::Keys(waiting)) if !session.is(alert::CLOSING) => waiting.clone(),
-        _ => return parts.sessions.clients.put(session),
+        _ => return state.sessions.clients.put(session),
     };
     let args: smallvec::SmallVec<&[u8], 8> =
         (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
     let number = usize::from(waiting.number);
-    let command = parts.index.all()[number];
-    if locks::must_keep_waiting(parts, waiting.db, command, &args) {
-        return parts.sessions.clients.put(session);
+    let command = state.index.all()[number];
+    if locks::must_keep_waiting(state, waiting.db, command, &args) {
+        return state.sessions.clients.put(session);
     }
     let request = Request {
         args: &args,
@@ -127,145 +127,156 @@ fn retry(parts: &mut Parts, now: Now, conn: ConnId) {
         first_hash: None,
     };
     let start = session.out.position();
-    match check_again(parts, &mut session, now, (number, command), &request) {
+    match check_again(state, &mut session, now, (number, command), &request) {
         Verdict::Pass => {}
         Verdict::Later => {
-            parts.pauses.skipped_client = true;
-            return parts.sessions.clients.put(session);
+            state.pauses.skipped_client = true;
+            return state.sessions.clients.put(session);
         }
         // (In a cluster, `redirect_moved` is about to run. A group's leader may serve again.)
         Verdict::Forward => {
-            parts.pauses.skipped_client |= parts.is(Conditions::NOT_SERVING);
-            return parts.sessions.clients.put(session);
+            state.pauses.skipped_client |= state.is(Conditions::NOT_SERVING);
+            return state.sessions.clients.put(session);
         }
         Verdict::Redirect(error) | Verdict::Refuse(error) => {
-            parts.stats.error(&error.0);
-            parts.stats.commands[number].rejected += 1;
+            state.stats.error(&error.0);
+            state.stats.commands[number].rejected += 1;
             session.out.error(&error.0);
-            return end(parts, session, &waiting, now, start);
+            return end(state, session, &waiting, now, start);
         }
     }
     // (What was prepared in vain for the command that wakes it is not for this one.)
-    let unused = parts.keyspace.long.prepared.take();
-    execute::execute(parts, &mut session, now, number, command, &request);
-    parts.keyspace.long.prepared = unused;
-    if parts.running.waiting.take().is_some() {
+    let unused = state.keyspace.long.prepared.take();
+    execute::execute(state, &mut session, now, number, command, &request);
+    state.keyspace.long.prepared = unused;
+    if state.running.waiting.take().is_some() {
         // It still waits, but may have changed something.
-        parts.sessions.clients.put(session);
-        return replies::after_nested(parts, now);
+        state.sessions.clients.put(session);
+        return replies::after_nested(state, now);
     }
-    count(parts, &mut session, &waiting, now, start);
-    end(parts, session, &waiting, now, start);
+    count(state, &mut session, &waiting, now, start);
+    end(state, session, &waiting, now, start);
 }
 
 /// The checks before a blocked command is executed again: those of a new command, and whether its user was switched
 /// off.
 fn check_again(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (number, command): (usize, &'static Command),
     request: &Request<'_>,
 ) -> Verdict {
     if session.is(alert::LIMITED)
-        && let Some(error) = revocation::refuse_switched_off(parts, session, command)
+        && let Some(error) = revocation::refuse_switched_off(state, session, command)
     {
         return Verdict::Refuse(error);
     }
-    gates::check(parts, session, now, (number, command), request)
+    gates::check(state, session, now, (number, command), request)
 }
 
 /// Counts a command that has waited, when it ends. Its time is what it took before it waited: the rest belongs to the
 /// command that woke it.
-fn count(parts: &mut Parts, session: &mut Session, waiting: &Waiting, now: Now, start: u64) {
+fn count(state: &mut ServerState, session: &mut Session, waiting: &Waiting, now: Now, start: u64) {
     let number = usize::from(waiting.number);
-    let stats = &mut parts.stats.commands[number];
+    let stats = &mut state.stats.commands[number];
     stats.calls += 1;
-    stats.add_time(waiting.micros, parts.config.latency_tracking);
-    parts.stats.processed += 1;
+    stats.add_time(waiting.micros, state.config.latency_tracking);
+    state.stats.processed += 1;
     session.commands += 1;
     let request_bytes = waiting.request.len() as u64;
     let reply_bytes = session.out.position().saturating_sub(start);
-    if !parts.logs.want(&parts.config, waiting.micros)
-        && !is_large(&parts.config, request_bytes, reply_bytes)
+    if !state.logs.want(&state.config, waiting.micros)
+        && !is_large(&state.config, request_bytes, reply_bytes)
     {
         return;
     }
     let words: Vec<&[u8]> = (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
     let ended = Ended {
-        command: parts.index.all()[number],
+        command: state.index.all()[number],
         words: &words,
         micros: Some(waiting.micros),
         request_bytes,
         reply_bytes,
         waited: true,
     };
-    ended.record(&mut parts.logs, now, &parts.config, Some(session));
+    ended.record(&mut state.logs, now, &state.config, Some(session));
 }
 
 /// Ends the waiting of a session that is taken out, and whose reply begins at `start`.
-fn end(parts: &mut Parts, mut session: Box<Session>, waiting: &Waiting, now: Now, start: u64) {
+fn end(
+    state: &mut ServerState,
+    mut session: Box<Session>,
+    waiting: &Waiting,
+    now: Now,
+    start: u64,
+) {
     let conn = session.conn;
     session.blocked = None;
-    parts.keyspace.watches.waits.remove(conn, waiting);
-    replies::after_reply(parts, &mut session, now, start);
+    state.keyspace.watches.waits.remove(conn, waiting);
+    replies::after_reply(state, &mut session, now, start);
     // (A worker of a queue has sent nothing more. A turn for it would cost as much as its command.)
     if !session.query.is_empty() || session.request_bytes > 0 || session.is_held_up {
-        parts.sessions.clients.resume(conn);
+        state.sessions.clients.resume(conn);
     }
-    parts.sessions.clients.put_with_output(session);
+    state.sessions.clients.put_with_output(session);
 }
 
 /// Unblocks a session with a reply.
-fn answer(parts: &mut Parts, conn: ConnId, now: Now, write: impl FnOnce(&mut Session, &Waiting)) {
-    let Some(mut session) = parts.sessions.clients.take(conn) else {
+fn answer(
+    state: &mut ServerState,
+    conn: ConnId,
+    now: Now,
+    write: impl FnOnce(&mut Session, &Waiting),
+) {
+    let Some(mut session) = state.sessions.clients.take(conn) else {
         return;
     };
     let Some(Blocked::Keys(waiting)) = session.blocked.as_deref().cloned() else {
-        return parts.sessions.clients.put(session);
+        return state.sessions.clients.put(session);
     };
     let start = session.out.position();
     write(&mut session, &waiting);
-    count(parts, &mut session, &waiting, now, start);
-    end(parts, session, &waiting, now, start);
+    count(state, &mut session, &waiting, now, start);
+    end(state, session, &waiting, now, start);
 }
 
 /// Unblocks a session as if its timeout were reached.
-pub(crate) fn give_up(parts: &mut Parts, conn: ConnId, now: Now) {
-    answer(parts, conn, now, |session, waiting| {
+pub(crate) fn give_up(state: &mut ServerState, conn: ConnId, now: Now) {
+    answer(state, conn, now, |session, waiting| {
         write_timeout_reply(&mut session.out, waiting.null);
     });
 }
 
 /// Unblocks a session with an error.
-pub(crate) fn refuse(parts: &mut Parts, conn: ConnId, now: Now, error: impl AsRef<[u8]>) {
+pub(crate) fn refuse(state: &mut ServerState, conn: ConnId, now: Now, error: impl AsRef<[u8]>) {
     let error = error.as_ref();
-    parts.stats.error(error);
-    let session = parts.sessions.clients.get(conn);
+    state.stats.error(error);
+    let session = state.sessions.clients.get(conn);
     if let Some(Blocked::Keys(waiting)) = session.and_then(|session| session.blocked.as_deref()) {
-        parts.stats.commands[usize::from(waiting.number)].failed += 1;
+        state.stats.commands[usize::from(waiting.number)].failed += 1;
     }
-    answer(parts, conn, now, |session, _| session.out.error(error));
+    answer(state, conn, now, |session, _| session.out.error(error));
 }
 
 /// Unblocks all sessions whose timeout is reached.
-pub(crate) fn unblock_timed_out(parts: &mut Parts, now: Now) {
-    parts.keyspace.watches.waits.touch_due(now.mono_us);
-    while let Some(conn) = parts.keyspace.watches.waits.overdue(now.mono_us) {
-        give_up(parts, conn, now);
+pub(crate) fn unblock_timed_out(state: &mut ServerState, now: Now) {
+    state.keyspace.watches.waits.touch_due(now.mono_us);
+    while let Some(conn) = state.keyspace.watches.waits.overdue(now.mono_us) {
+        give_up(state, conn, now);
     }
 }
 
 /// Unblocks all sessions with an error: this server has become a replica.
-pub(crate) fn unblock_all_after_demotion(parts: &mut Parts, now: Now) {
-    for conn in parts.keyspace.watches.waits.conns() {
+pub(crate) fn unblock_all_after_demotion(state: &mut ServerState, now: Now) {
+    for conn in state.keyspace.watches.waits.conns() {
         refuse(
-            parts,
+            state,
             conn,
             now,
             "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)",
         );
-        if let Some(session) = parts.sessions.clients.get_mut(conn) {
+        if let Some(session) = state.sessions.clients.get_mut(conn) {
             session.set(alert::CLOSING, true);
         }
     }

@@ -188,7 +188,7 @@ fn a_served_client_gets_another_turn_only_if_it_has_more_requests() {
                 let mut turn = engine.receive(reads);
                 while turn.step(NOW) {}
             }
-            assert_eq!(engine.parts.sessions.clients.resuming(), has_more);
+            assert_eq!(engine.state.sessions.clients.resuming(), has_more);
         }
     }
 }

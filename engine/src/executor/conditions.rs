@@ -1,6 +1,6 @@
 //! Server-wide conditions as bits: if none is set, a command needs a single comparison to skip all checks.
 
-use super::server_state::Parts;
+use super::server_state::ServerState;
 use crate::config::AppendFsync;
 
 bitflags::bitflags! {
@@ -65,7 +65,7 @@ bitflags::bitflags! {
     }
 }
 
-impl Parts {
+impl ServerState {
     /// Whether one of these conditions holds.
     #[inline]
     pub fn is(&self, condition: Conditions) -> bool {

@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::net::SocketAddr;
 
-use super::server_state::Parts;
+use super::server_state::ServerState;
 use crate::client::tracking::Mode;
 use crate::client::{Blocked, Scope, Session, alert};
 use crate::face::{Address, Now};
@@ -20,16 +20,16 @@ pub fn capabilities(session: &Session) -> &'static [u8] {
 }
 
 /// Writes the letters of a session's `flags`.
-pub fn write_flags(out: &mut Vec<u8>, parts: &Parts, session: &Session) {
+pub fn write_flags(out: &mut Vec<u8>, state: &ServerState, session: &Session) {
     let dirty = session
         .watched
         .iter()
-        .any(|w| parts.keyspace.watches.version(w.db, &w.key) != w.version);
+        .any(|w| state.keyspace.watches.version(w.db, &w.key) != w.version);
     let tracks = |has: fn(&Mode) -> bool| session.tracking.as_deref().is_some_and(has);
     let flags = [
         (session.is(alert::REPLICA), b'S'),
         (
-            session.is(alert::REPLICA) && parts.replication.is_snapshot_channel(session.conn),
+            session.is(alert::REPLICA) && state.replication.is_snapshot_channel(session.conn),
             b'C',
         ),
         (session.is_primary(), b'M'),
@@ -56,14 +56,14 @@ pub fn write_flags(out: &mut Vec<u8>, parts: &Parts, session: &Session) {
 }
 
 /// A client for the log: its line of CLIENT LIST, in which the names are marked as users' data.
-pub fn describe(parts: &Parts, session: &Session, now: Now) -> String {
+pub fn describe(state: &ServerState, session: &Session, now: Now) -> String {
     let mark = |field: &str| match field.split_once('=') {
         Some((label @ ("name" | "user"), name)) if !name.is_empty() => {
             alloc::format!("{label}={}", user_data(name))
         }
         _ => field.into(),
     };
-    let fields: Vec<String> = client_line(parts, session, now)
+    let fields: Vec<String> = client_line(state, session, now)
         .split(' ')
         .map(mark)
         .collect();
@@ -71,9 +71,9 @@ pub fn describe(parts: &Parts, session: &Session, now: Now) -> String {
 }
 
 /// The line of CLIENT LIST for a client, without a line end.
-pub fn client_line(parts: &Parts, session: &Session, now: Now) -> String {
+pub fn client_line(state: &ServerState, session: &Session, now: Now) -> String {
     let mut line = Vec::with_capacity(LINE);
-    write_line(&mut line, parts, session, now);
+    write_line(&mut line, state, session, now);
     String::from_utf8(line).unwrap_or_else(|e| String::from_utf8_lossy(e.as_bytes()).into_owned())
 }
 
@@ -82,7 +82,7 @@ pub const LINE: usize = 512;
 
 /// Writes the line of CLIENT LIST for a client, without a line end. (Without `format!`: there may be ten thousand
 /// clients.)
-pub fn write_line(out: &mut Vec<u8>, parts: &Parts, session: &Session, now: Now) {
+pub fn write_line(out: &mut Vec<u8>, state: &ServerState, session: &Session, now: Now) {
     let multi = session.multi.as_deref();
     let (qbuf, qbuf_free) = session.query_bytes();
     let (tail, tail_capacity) = session.out.tail();
@@ -92,16 +92,16 @@ pub fn write_line(out: &mut Vec<u8>, parts: &Parts, session: &Session, now: Now)
     };
     let command = session
         .last_command
-        .and_then(|number| parts.index.all().get(usize::from(number)));
+        .and_then(|number| state.index.all().get(usize::from(number)));
     let argv = match session.blocked.as_deref() {
         Some(Blocked::Keys(waiting)) => words_of(&waiting.args),
         _ => session.word_bytes + words_of(&session.partial_args),
     };
     // A replica's unsent data is in the journal, which all replicas share.
     let behind = match session.is(alert::REPLICA) {
-        true => parts
+        true => state
             .replication
-            .behind(session.conn, parts.keyspace.journal.end()) as usize,
+            .behind(session.conn, state.keyspace.journal.end()) as usize,
         false => 0,
     };
     let seconds = |since_ms: u64| (now.mono_ms().saturating_sub(since_ms) / 1000) as i64;
@@ -116,7 +116,7 @@ pub fn write_line(out: &mut Vec<u8>, parts: &Parts, session: &Session, now: Now)
     write_number(out, " age=", seconds(session.since_ms));
     write_number(out, " idle=", seconds(session.active_ms));
     out.extend_from_slice(b" flags=");
-    write_flags(out, parts, session);
+    write_flags(out, state, session);
     for (name, n) in [
         (" db=", session.db),
         (" sub=", subscribed(Scope::Channel)),
@@ -146,7 +146,7 @@ pub fn write_line(out: &mut Vec<u8>, parts: &Parts, session: &Session, now: Now)
     let events: &[u8] = if session.is_slow() { b"rw" } else { b"r" };
     let user = match session.is_primary() {
         true => b"(superuser)",
-        false => parts.acl.name(session.user),
+        false => state.acl.name(session.user),
     };
     for (name, text) in [
         (" events=", events),
@@ -165,7 +165,7 @@ pub fn write_line(out: &mut Vec<u8>, parts: &Parts, session: &Session, now: Now)
         out.extend_from_slice(name.as_bytes());
         out.extend_from_slice(text);
     }
-    let threads = &parts.process.threads_report;
+    let threads = &state.process.threads_report;
     let thread = threads.places.get(session.conn.index()).copied();
     for (name, n) in [
         (" io-thread=", thread.unwrap_or(0).into()),

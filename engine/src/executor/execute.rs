@@ -7,7 +7,7 @@ pub use super::replies::cut_talking_replica;
 use super::replies::{after_reply, finish_refusal};
 pub use super::request::{Request, resolve};
 use super::request::{find, wrong_arity};
-use super::server_state::{Conditions, Parts, Server};
+use super::server_state::{Conditions, Server, ServerState};
 use super::state::transaction::Transaction;
 use super::table::{Command, Handler, Properties, flag};
 use super::{blocking, gates, propagated, request, transaction};
@@ -41,49 +41,59 @@ pub enum Gated {
 /// Executes, queues or refuses a client's request. If the server is paused, blocks the session ([`Blocked::Paused`])
 /// instead: then keep the request and process it again later.
 #[inline(never)]
-pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
-    process_inlined(parts, session, now, request)
+pub fn process(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) -> Gated {
+    process_inlined(state, session, now, request)
 }
 
 /// [`process`] for the loop over a pipeline.
 #[inline(always)]
 pub(crate) fn process_inlined(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     request: Request<'_>,
 ) -> Gated {
     let gated = match session.is(alert::ASKING | alert::REPLICA) {
-        true => process_rare(parts, session, now, request),
-        false => process_one(parts, session, now, request),
+        true => process_rare(state, session, now, request),
+        false => process_one(state, session, now, request),
     };
-    after_request(parts, session, now, &request);
+    after_request(state, session, now, &request);
     gated
 }
 
 /// After any request: does what client-side caching needs.
 #[inline(always)]
 pub(crate) fn after_request(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     request: &Request<'_>,
 ) {
-    if parts.keyspace.watches.tracking.is_on() {
+    if state.keyspace.watches.tracking.is_on() {
         tracking::end_caching(session, request.command.map(|(_, command)| command));
-        if parts.keyspace.watches.tracking.any_due() {
-            tracking::deliver(parts, Some(session), now);
+        if state.keyspace.watches.tracking.any_due() {
+            tracking::deliver(state, Some(session), now);
         }
     }
 }
 
 #[cold]
 #[inline(never)]
-fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
+fn process_rare(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) -> Gated {
     let start = session.out.position();
-    let gated = process_one(parts, session, now, request);
+    let gated = process_one(state, session, now, request);
     if session.is(alert::REPLICA) {
-        cut_talking_replica(parts, session, now, start);
+        cut_talking_replica(state, session, now, start);
     }
     // ASKING holds for one command, or for one transaction.
     let again = request
@@ -97,43 +107,48 @@ fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Req
 }
 
 #[inline(always)]
-fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
+fn process_one(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) -> Gated {
     session.active_ms = now.mono_ms();
     let start = session.out.position();
     let (number, command) = match resolve(request.args, request.command) {
         Ok(found) => found,
         Err(error) => {
             if request.command.is_none() && super::http::is_http_request(request.args[0]) {
-                super::http::close_http(parts, session, now);
+                super::http::close_http(state, session, now);
                 return Gated::Stopped;
             }
-            let named = request.command.and_then(|_| find(parts, request.args));
+            let named = request.command.and_then(|_| find(state, request.args));
             session.last_command = named.map(|(number, _)| number as u16);
-            reject(parts, session, start, named, error);
+            reject(state, session, start, named, error);
             return Gated::Stopped;
         }
     };
     session.last_command = Some(number as u16);
-    match gates::check(parts, session, now, (number, command), &request) {
+    match gates::check(state, session, now, (number, command), &request) {
         Verdict::Pass => {}
-        verdict => return stop(parts, session, (number, command), start, verdict),
+        verdict => return stop(state, session, (number, command), start, verdict),
     }
     if session.is(alert::MULTI) && !command.is(flag::UNQUEUED) {
-        let flags = request::effective_flags(parts, command, request.args);
+        let flags = request::effective_flags(state, command, request.args);
         queue(session, number, flags, &request);
-    } else if session.is(alert::MULTI) && begin_exec(parts, session, now, &request, start) {
+    } else if session.is(alert::MULTI) && begin_exec(state, session, now, &request, start) {
         return Gated::Passed;
     } else {
-        call(parts, session, now, number, command, &request);
+        call(state, session, now, number, command, &request);
     }
-    after_command(parts, session, now, start);
+    after_command(state, session, now, start);
     Gated::Passed
 }
 
 /// Refuses a command, or lets its session wait, as the gates have said.
 #[cold]
 fn stop(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     (number, command): (usize, &'static Command),
     start: u64,
@@ -141,15 +156,15 @@ fn stop(
 ) -> Gated {
     match verdict {
         Verdict::Pass => return Gated::Passed,
-        Verdict::Later => parts.sessions.wait_for_pause(session),
+        Verdict::Later => state.sessions.wait_for_pause(session),
         Verdict::Forward => return Gated::Forward(number),
         Verdict::Redirect(error) if command.is(flag::EXEC) => {
-            parts.stats.commands[number].rejected += 1;
-            discard(parts, session);
-            reject(parts, session, start, None, error);
+            state.stats.commands[number].rejected += 1;
+            discard(state, session);
+            reject(state, session, start, None, error);
         }
         Verdict::Redirect(error) | Verdict::Refuse(error) => {
-            reject(parts, session, start, Some((number, command)), error);
+            reject(state, session, start, Some((number, command)), error);
         }
     }
     Gated::Stopped
@@ -157,10 +172,10 @@ fn stop(
 
 /// After a command: releases its reply, and sends messages, and replies to clients that were blocked on its keys.
 #[inline(always)]
-pub(crate) fn after_command(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
-    after_reply(parts, session, now, start);
-    if parts.keyspace.watches.waits.any_ready() {
-        blocking::serve(parts, now);
+pub(crate) fn after_command(state: &mut ServerState, session: &mut Session, now: Now, start: u64) {
+    after_reply(state, session, now, start);
+    if state.keyspace.watches.waits.any_ready() {
+        blocking::serve(state, now);
     }
 }
 
@@ -168,7 +183,7 @@ pub(crate) fn after_command(parts: &mut Parts, session: &mut Session, now: Now, 
 /// Transactions from a file or a link run at once, since their commands need not be timed.
 #[inline(never)]
 fn begin_exec(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     request: &Request<'_>,
@@ -177,31 +192,31 @@ fn begin_exec(
     let exec = request.command.filter(|(_, c)| c.is(flag::EXEC));
     exec.filter(|_| !session.is(alert::TRUSTED | alert::REPLICA))
         .is_some_and(|(number, _)| {
-            transaction::begin(parts, session, now, (number, request.args[0]), start)
+            transaction::begin(state, session, now, (number, request.args[0]), start)
         })
 }
 
 /// Ends a transaction after its last command, and counts EXEC.
-pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Transaction) {
+pub fn end_exec(state: &mut ServerState, session: &mut Session, now: Now, ended: Transaction) {
     let (since, number, start) = (ended.since, ended.exec, ended.start);
     if ended.interrupted {
         session.out.go_on();
         // (Otherwise the turn measures the time.)
         let micros = now.mono_us.saturating_sub(since.mono_us);
-        parts.stats.commands[number].micros += micros;
+        state.stats.commands[number].micros += micros;
     }
-    let command = parts.index.all()[number];
-    let word = transaction::end(ended, parts, session);
-    crate::features::replication::demotion::after_transaction(parts, session, now);
-    count(&mut parts.stats, session, number);
-    if !parts.sessions.monitors.is_empty() {
-        monitor::show(parts, session, since, command, &[&word]);
+    let command = state.index.all()[number];
+    let word = transaction::end(ended, state, session);
+    crate::features::replication::demotion::after_transaction(state, session, now);
+    count(&mut state.stats, session, number);
+    if !state.sessions.monitors.is_empty() {
+        monitor::show(state, session, since, command, &[&word]);
     }
     // (Commands that were blocked on keys see the current time.)
-    after_command(parts, session, now, start);
-    crate::features::config::confirmation::end_exec(parts, session, start);
+    after_command(state, session, now, start);
+    crate::features::config::confirmation::end_exec(state, session, start);
     session.set(alert::ASKING, false);
-    if parts.keyspace.watches.tracking.is_on() {
+    if state.keyspace.watches.tracking.is_on() {
         tracking::end_caching(session, Some(command));
     }
 }
@@ -233,18 +248,18 @@ fn queue(session: &mut Session, number: usize, flags: u32, request: &Request<'_>
 
 /// Replies with an error instead of executing the command; in MULTI, EXEC will then fail.
 pub fn reject(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     start: u64,
     command: Option<(usize, &'static Command)>,
     error: CommandError,
 ) {
-    propagated::note_error(parts, session, command.map(|(_, command)| command), &error);
+    propagated::note_error(state, session, command.map(|(_, command)| command), &error);
     if let Some(multi) = &mut session.multi {
         multi.aborted = true;
     }
     if let Some((number, command)) = command {
-        parts.stats.commands[number].rejected += 1;
+        state.stats.commands[number].rejected += 1;
         // A node that forwards a transaction has sent the rest already, which must not run as single commands.
         if command.has(Properties::BEGINS_TRANSACTION) && session.forwards == Some(false) {
             session.set(alert::CLOSING, true);
@@ -255,90 +270,90 @@ pub fn reject(
                 b"EXECABORT Transaction discarded because of: ",
                 error.0.strip_prefix(b"ERR ").unwrap_or(&error.0),
             ]);
-            discard(parts, session);
-            parts.stats.error(&error.0);
+            discard(state, session);
+            state.stats.error(&error.0);
             session.out.error(&error.0);
-            return finish_refusal(parts, session, start);
+            return finish_refusal(state, session, start);
         }
     }
-    parts.stats.error(&error.0);
+    state.stats.error(&error.0);
     session.out.error(&error.0);
-    finish_refusal(parts, session, start);
+    finish_refusal(state, session, start);
     // ASK shows that a key is not here. The client may create it elsewhere, so no failover may bring it back.
-    if parts.is(Conditions::ACKNOWLEDGED) && error.0.starts_with(b"ASK ") {
-        let offset = to_acknowledge(&parts.keyspace.journal);
+    if state.is(Conditions::ACKNOWLEDGED) && error.0.starts_with(b"ASK ") {
+        let offset = to_acknowledge(&state.keyspace.journal);
         session.out.hold(start, offset);
-        parts.sessions.clients.hold(session.conn, offset);
+        state.sessions.clients.hold(session.conn, offset);
     }
 }
 
 /// Discards a transaction, and unwatches all keys.
-pub fn discard(parts: &mut Parts, session: &mut Session) {
+pub fn discard(state: &mut ServerState, session: &mut Session) {
     session.multi = None;
     session.set(alert::MULTI, false);
-    unwatch(parts, session);
+    unwatch(state, session);
 }
 
 /// Unwatches all keys. True if none of them has changed.
-pub fn unwatch(parts: &mut Parts, session: &mut Session) -> bool {
-    parts.forwarding.unwatch(&mut parts.calls, session.conn);
+pub fn unwatch(state: &mut ServerState, session: &mut Session) -> bool {
+    state.forwarding.unwatch(&mut state.calls, session.conn);
     if session.watched.is_empty() {
         return true;
     }
     let mut unchanged = true;
     for watched in session.watched.drain(..) {
         // Every key must be unwatched, also after one that has changed.
-        unchanged &= parts.keyspace.watches.unwatch(&watched);
+        unchanged &= state.keyspace.watches.unwatch(&watched);
     }
     session.watched_bytes = 0;
-    parts.keyspace.watches.count_watcher(false);
+    state.keyspace.watches.count_watcher(false);
     unchanged
 }
 
 /// Executes a command without checking the gates; journals and counts it.
 #[inline(always)]
 pub fn call(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     number: usize,
     command: &'static Command,
     request: &Request<'_>,
 ) {
-    parts.process.current = Some((session.id, session.conn, command.name));
+    state.process.current = Some((session.id, session.conn, command.name));
     let start = session.out.position();
-    execute(parts, session, now, number, command, request);
-    if parts.keyspace.long.begun.is_some()
-        && !(reply_memory::admit_long_read(parts, session, now, (number, start))
-            && long_commands::begin(parts, session, number, request.args))
+    execute(state, session, now, number, command, request);
+    if state.keyspace.long.begun.is_some()
+        && !(reply_memory::admit_long_read(state, session, now, (number, start))
+            && long_commands::begin(state, session, number, request.args))
     {
         return;
     }
-    after_call(parts, session, now, (number, command), request.args);
+    after_call(state, session, now, (number, command), request.args);
 }
 
 /// Counts a command and shows it to monitors; blocks its session if it has not ended.
 #[inline(always)]
 fn after_call(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (number, command): (usize, &'static Command),
     args: &[&[u8]],
 ) {
-    match parts.running.waiting {
+    match state.running.waiting {
         // (A command that waits is counted when it ends.)
-        Some(_) => blocking::begin(parts, session, number, args),
-        None => count(&mut parts.stats, session, number),
+        Some(_) => blocking::begin(state, session, number, args),
+        None => count(&mut state.stats, session, number),
     }
-    if !parts.sessions.monitors.is_empty() && !session.is(alert::TRUSTED) {
-        monitor::show(parts, session, now, command, args);
+    if !state.sessions.monitors.is_empty() && !session.is(alert::TRUSTED) {
+        monitor::show(state, session, now, command, args);
     }
 }
 
 /// Like [`call`], but runs `body` in place of the command's handler. Only the effects that it names are journalled.
 pub(crate) fn call_in_place(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     request: &Request<'_>,
@@ -348,22 +363,22 @@ pub(crate) fn call_in_place(
         return;
     };
     session.last_command = Some(number as u16);
-    parts.process.current = Some((session.id, session.conn, command.name));
+    state.process.current = Some((session.id, session.conn, command.name));
     with_effects(
-        parts,
+        state,
         session,
         now,
         (number, command),
         request,
-        |parts, session| {
-            parts.keyspace.effects.nothing();
-            body(&mut parts.data(session, now, request.first_hash));
+        |state, session| {
+            state.keyspace.effects.nothing();
+            body(&mut state.data(session, now, request.first_hash));
             Ok(())
         },
     );
-    count(&mut parts.stats, session, number);
-    if !parts.sessions.monitors.is_empty() {
-        monitor::show(parts, session, now, command, request.args);
+    count(&mut state.stats, session, number);
+    if !state.sessions.monitors.is_empty() {
+        monitor::show(state, session, now, command, request.args);
     }
 }
 
@@ -378,36 +393,36 @@ pub(crate) fn count(stats: &mut Stats, session: &mut Session, number: usize) {
 /// Like [`call`], but does not count the command, nor block the session if it has to wait.
 #[inline(always)]
 pub(crate) fn execute(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     number: usize,
     command: &'static Command,
     request: &Request<'_>,
 ) {
-    if parts.index.is_renamed(command, request.args[0]) {
-        return execute_renamed(parts, session, now, number, command, request);
+    if state.index.is_renamed(command, request.args[0]) {
+        return execute_renamed(state, session, now, number, command, request);
     }
     with_effects(
-        parts,
+        state,
         session,
         now,
         (number, command),
         request,
         #[inline(always)]
-        |parts, session| {
-            if reply_memory::needs_limit(command, request.args) && parts.is(Conditions::MAXMEMORY) {
+        |state, session| {
+            if reply_memory::needs_limit(command, request.args) && state.is(Conditions::MAXMEMORY) {
                 // (A copy, so that the request itself can stay in registers.)
-                return run_handler_limited(parts, session, now, command, &{ *request });
+                return run_handler_limited(state, session, now, command, &{ *request });
             }
-            run_handler(parts, session, now, command, request)
+            run_handler(state, session, now, command, request)
         },
     );
 }
 
 #[inline(always)]
 fn run_handler(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     command: &'static Command,
@@ -415,13 +430,13 @@ fn run_handler(
 ) -> Outcome {
     match command.handler {
         Handler::Data(handler) => handler(
-            &mut parts.data(session, now, request.first_hash),
+            &mut state.data(session, now, request.first_hash),
             request.args,
         ),
         Handler::Server(handler) => handler(
             &mut Server {
                 now,
-                parts,
+                state,
                 session,
             },
             request.args,
@@ -432,50 +447,50 @@ fn run_handler(
 
 #[inline(never)]
 fn run_handler_limited(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     command: &'static Command,
     request: &Request<'_>,
 ) -> Outcome {
-    let run = |parts: &mut Parts, session: &mut Session| {
-        run_handler(parts, session, now, command, request)
+    let run = |state: &mut ServerState, session: &mut Session| {
+        run_handler(state, session, now, command, request)
     };
-    reply_memory::run_limited(parts, session, now, (command, request.args), run)
+    reply_memory::run_limited(state, session, now, (command, request.args), run)
 }
 
 /// Runs a command's handler; replies with its error, and journals and tracks what it did.
 #[inline(always)]
 fn with_effects(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (number, command): (usize, &'static Command),
     request: &Request<'_>,
-    handler: impl FnOnce(&mut Parts, &mut Session) -> Result<(), CommandError>,
+    handler: impl FnOnce(&mut ServerState, &mut Session) -> Result<(), CommandError>,
 ) {
     let start = session.out.position();
-    parts.keyspace.effects.begin();
+    state.keyspace.effects.begin();
     let db = session.db;
     // (If a command of a script turns tracking on, the script's own reads are not remembered.)
-    let tracks = parts.keyspace.watches.tracking.is_on();
+    let tracks = state.keyspace.watches.tracking.is_on();
     let before = match tracks {
-        true => parts.keyspace.watches.tracking.set_current(session.id),
+        true => state.keyspace.watches.tracking.set_current(session.id),
         false => 0,
     };
-    let outcome = handler(parts, session);
+    let outcome = handler(state, session);
     let called = (number, command);
-    after_handler(parts, session, now, called, request, (start, db), outcome);
+    after_handler(state, session, now, called, request, (start, db), outcome);
     if tracks {
-        parts.keyspace.watches.tracking.set_current(before);
-        tracking::remember(parts, session, command, request.args);
+        state.keyspace.watches.tracking.set_current(before);
+        tracking::remember(state, session, command, request.args);
     }
 }
 
 /// Replies with a handler's error, and passes on what it did. Its reply begins at `start`, and it began in the database `db`.
 #[inline(always)]
 fn after_handler(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (number, command): (usize, &'static Command),
@@ -485,38 +500,38 @@ fn after_handler(
 ) {
     if let Err(error) = outcome {
         session.out.truncate(start);
-        if !waits_for_eviction(parts, session, now, command, &error) {
-            parts.stats.commands[number].failed += 1;
-            propagated::note_error(parts, session, Some(command), &error);
-            parts.stats.error(&error.0);
+        if !waits_for_eviction(state, session, now, command, &error) {
+            state.stats.commands[number].failed += 1;
+            propagated::note_error(state, session, Some(command), &error);
+            state.stats.error(&error.0);
             session.out.error(&error.0);
         }
     }
-    parts.keyspace.deliver_notices();
-    parts.keyspace.store.unload();
-    if parts.keyspace.effects.bylines.is_some() {
-        authors::before_end(parts, session, command.name, command.may_write());
+    state.keyspace.deliver_notices();
+    state.keyspace.store.unload();
+    if state.keyspace.effects.bylines.is_some() {
+        authors::before_end(state, session, command.name, command.may_write());
     }
-    (parts.keyspace).end_command(db, command.may_write(), request.args, request.raw);
+    (state.keyspace).end_command(db, command.may_write(), request.args, request.raw);
     // (Also for reads: a WAIT after them waits until replicas have what they returned.)
-    session.last_offset = parts.keyspace.journal.end();
-    if parts.keyspace.effects.log.is_some() {
-        authors::after_command(parts, session, now, command);
+    session.last_offset = state.keyspace.journal.end();
+    if state.keyspace.effects.log.is_some() {
+        authors::after_command(state, session, now, command);
     }
     // (Only commands with the WRITE flag: the commands of a script call this function themselves.)
     if command.flags & flag::WRITE != 0
-        && parts.is(Conditions::REPLICA)
-        && parts.keyspace.effects.dirty > 0
+        && state.is(Conditions::REPLICA)
+        && state.keyspace.effects.dirty > 0
     {
         // (A copy, so that the request itself can stay in registers.)
-        own_keys::note(parts, session, command, &{ *request });
+        own_keys::note(state, session, command, &{ *request });
     }
 }
 
 /// Has a write that lacks memory wait until keys are evicted for it, if that is possible.
 #[cold]
 fn waits_for_eviction(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     command: &Command,
@@ -524,12 +539,12 @@ fn waits_for_eviction(
 ) -> bool {
     let may_wait = *error == NO_MEMORY
         && command.is(flag::WRITE)
-        && !parts.keyspace.long.allowed.any()
-        && parts.data(session, now, None).may_step;
-    let Some(reserved) = may_wait.then(|| evict::reserve_for_retry(parts)).flatten() else {
+        && !state.keyspace.long.allowed.any()
+        && state.data(session, now, None).may_step;
+    let Some(reserved) = may_wait.then(|| evict::reserve_for_retry(state)).flatten() else {
         return false;
     };
-    parts.keyspace.long.begun = Some(Work::Evict(reserved));
+    state.keyspace.long.begun = Some(Work::Evict(reserved));
     true
 }
 
@@ -538,7 +553,7 @@ fn waits_for_eviction(
 #[cold]
 #[inline(never)]
 fn execute_renamed(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     number: usize,
@@ -552,5 +567,5 @@ fn execute_renamed(
         raw: None,
         ..*request
     };
-    execute(parts, session, now, number, command, &request);
+    execute(state, session, now, number, command, &request);
 }

@@ -6,7 +6,7 @@
 use smallvec::SmallVec;
 
 use super::request::Request;
-use super::server_state::{Conditions, Parts};
+use super::server_state::{Conditions, ServerState};
 use super::table::{Command, Properties, flag};
 use super::{locks, request};
 use crate::acl::Context;
@@ -51,19 +51,19 @@ pub(crate) const READ_ONLY: &str = "READONLY You can't write against a read only
 /// Checks whether the command may be executed (or queued, in MULTI).
 #[inline(always)]
 pub fn check(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (number, command): (usize, &'static Command),
     request: &Request<'_>,
 ) -> Verdict {
-    if session.alerts == 0 && !parts.is(!Conditions::HELD_REPLIES) {
+    if session.alerts == 0 && !state.is(!Conditions::HELD_REPLIES) {
         return Pass;
     }
     if (session.is(alert::SUBSCRIBED | alert::UNAUTHENTICATED)
         || command.is(flag::NO_MULTI)
-        || parts.suspended.interleaving.is_some())
-        && let Some(verdict) = check_session(parts, session, now, command, request)
+        || state.suspended.interleaving.is_some())
+        && let Some(verdict) = check_session(state, session, now, command, request)
     {
         return verdict;
     }
@@ -73,10 +73,10 @@ pub fn check(
             false => Context::TopLevel,
         };
         let named = (number, command);
-        let verdict = permission::check(parts, session, now, named, request.args, context, None);
+        let verdict = permission::check(state, session, now, named, request.args, context, None);
         if let Err(denied) = verdict {
             return Refuse(permission::refusal(
-                &parts.acl,
+                &state.acl,
                 session.user,
                 denied,
                 command,
@@ -86,52 +86,52 @@ pub fn check(
     if !session.is(alert::TRUSTED) {
         // (Also before a request is forwarded: its reply will wait here.)
         if session.out.pending() > reply_memory::UNCHECKED_BYTES
-            && reply_memory::must_read_first(parts, session)
+            && reply_memory::must_read_first(state, session)
         {
             session.must_read_first = true;
             return Later;
         }
-        if parts.is(Conditions::COMPATIBILITY | Conditions::NOT_SERVING | Conditions::RESTING) {
-            if let Some(verdict) = check_group(parts, session, command, request) {
+        if state.is(Conditions::COMPATIBILITY | Conditions::NOT_SERVING | Conditions::RESTING) {
+            if let Some(verdict) = check_group(state, session, command, request) {
                 return verdict;
             }
-            if parts.is(Conditions::COMPATIBILITY) {
-                compatibility::sample(parts, session, command, request.args);
+            if state.is(Conditions::COMPATIBILITY) {
+                compatibility::sample(state, session, command, request.args);
             }
         }
-        if parts.is(Conditions::CLUSTER)
-            && let Some(verdict) = check_cluster(parts, session, now, command, request)
+        if state.is(Conditions::CLUSTER)
+            && let Some(verdict) = check_cluster(state, session, now, command, request)
         {
             return verdict;
         }
-        if parts.is(Conditions::MAXMEMORY) {
-            let fits = evict::make_room(parts, now);
-            if parts.keyspace.watches.tracking.any_due() {
-                tracking::deliver(parts, Some(session), now);
+        if state.is(Conditions::MAXMEMORY) {
+            let fits = evict::make_room(state, now);
+            if state.keyspace.watches.tracking.any_due() {
+                tracking::deliver(state, Some(session), now);
             }
-            if !fits && needs_room(parts, session, command, request) {
+            if !fits && needs_room(state, session, command, request) {
                 return refuse("OOM command not allowed when used memory > 'maxmemory'.");
             }
         }
     }
     let checked = Conditions::HELD_REPLIES | Conditions::CLUSTER | Conditions::MAXMEMORY;
-    if !parts.is(!checked) && !session.is(alert::REPLICA | alert::MONITORS) {
+    if !state.is(!checked) && !session.is(alert::REPLICA | alert::MONITORS) {
         return Pass;
     }
-    check_server(parts, session, now, command, request)
+    check_server(state, session, now, command, request)
 }
 
 /// The checks before permissions: whether the session may send this command now.
 #[cold]
 fn check_session(
-    parts: &Parts,
+    state: &ServerState,
     session: &mut Session,
     now: Now,
     command: &'static Command,
     request: &Request<'_>,
 ) -> Option<Verdict> {
-    if let Some(interleaving) = &parts.suspended.interleaving
-        && !interleaving::admits(interleaving, parts, session, now, command, request.args)
+    if let Some(interleaving) = &state.suspended.interleaving
+        && !interleaving::admits(interleaving, state, session, now, command, request.args)
     {
         session.is_held_up = true;
         return Some(Later);
@@ -153,15 +153,15 @@ fn check_session(
 /// The checks of a node of a cluster.
 #[inline]
 fn check_cluster(
-    parts: &Parts,
+    state: &ServerState,
     session: &Session,
     now: Now,
     command: &'static Command,
     request: &Request<'_>,
 ) -> Option<Verdict> {
-    let verdict = redirect::check(parts, session, now, command, request);
-    match parts.is(Conditions::NOT_SERVING) {
-        true => leader_gate::check_shard(parts, session, (command, request.args), verdict),
+    let verdict = redirect::check(state, session, now, command, request);
+    match state.is(Conditions::NOT_SERVING) {
+        true => leader_gate::check_shard(state, session, (command, request.args), verdict),
         false => verdict,
     }
 }
@@ -169,48 +169,48 @@ fn check_cluster(
 /// The checks of a member of a group.
 #[cold]
 fn check_group(
-    parts: &Parts,
+    state: &ServerState,
     session: &Session,
     command: &'static Command,
     request: &Request<'_>,
 ) -> Option<Verdict> {
-    (parts.is(Conditions::NOT_SERVING) && !parts.is(Conditions::CLUSTER))
-        .then(|| leader_gate::check(parts, session, command, request.args))
+    (state.is(Conditions::NOT_SERVING) && !state.is(Conditions::CLUSTER))
+        .then(|| leader_gate::check(state, session, command, request.args))
         .flatten()
         .or_else(|| {
-            (parts.is(Conditions::RESTING) && rest::must_wait(parts, command)).then_some(Later)
+            (state.is(Conditions::RESTING) && rest::must_wait(state, command)).then_some(Later)
         })
 }
 
 /// Whether a command is refused if no room can be made.
 #[cold]
 fn needs_room(
-    parts: &Parts,
+    state: &ServerState,
     session: &Session,
     command: &'static Command,
     request: &Request<'_>,
 ) -> bool {
-    request::effective_flags(parts, command, request.args) & flag::DENYOOM != 0
+    request::effective_flags(state, command, request.args) & flag::DENYOOM != 0
         || command.is(flag::EXEC) && queued(session) & flag::DENYOOM != 0
 }
 
 /// The checks after `maxmemory`: whether the server's role and state allow the command.
 #[inline(never)]
 fn check_server(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     command: &'static Command,
     request: &Request<'_>,
 ) -> Verdict {
-    let own = request::effective_flags(parts, command, request.args);
+    let own = request::effective_flags(state, command, request.args);
     let is = |flags: u32| own & flags != 0;
     let trusted = session.is(alert::TRUSTED);
-    if parts.is(Conditions::SENTINEL) && sentinel_gate::refuses(parts, session, command) {
+    if state.is(Conditions::SENTINEL) && sentinel_gate::refuses(state, session, command) {
         return refuse(sentinel_gate::DENIED);
     }
-    if parts.is(Conditions::TRACKING_FULL) && !trusted {
-        tracking::limit(parts, Some(session), now);
+    if state.is(Conditions::TRACKING_FULL) && !trusted {
+        tracking::limit(state, Some(session), now);
     }
     let exec = command.is(flag::EXEC);
     let any = |flags: u32| is(flags) || (exec && queued(session) & flags != 0);
@@ -219,41 +219,41 @@ fn check_server(
     };
     let writes = any(flag::WRITE);
     if !trusted {
-        if parts.is(Conditions::DISK_ERROR)
+        if state.is(Conditions::DISK_ERROR)
             && (writes || command.has(Properties::REPORTS_DISK_ERROR))
-            && let Some(gate) = parts.persistence.write_gate()
+            && let Some(gate) = state.persistence.write_gate()
         {
             return Refuse(CommandError::text(gate.message()));
         }
-        if parts.is(Conditions::AWAITS_DATA) && lacks(flag::LOADING) {
+        if state.is(Conditions::AWAITS_DATA) && lacks(flag::LOADING) {
             return refuse(LOADING);
         }
         if writes
-            && parts.is(Conditions::MIN_REPLICAS)
-            && lacks_replicas(parts, now, command, request)
+            && state.is(Conditions::MIN_REPLICAS)
+            && lacks_replicas(state, now, command, request)
         {
             return refuse("NOREPLICAS Not enough good replicas to write.");
         }
         if session.goes_elsewhere
-            && parts.is(Conditions::REPLICA)
-            && !parts.is(Conditions::CLUSTER)
+            && state.is(Conditions::REPLICA)
+            && !state.is(Conditions::CLUSTER)
             && (writes || (any(flag::READONLY) && !session.is(alert::READONLY)))
-            && let Some((host, port)) = parts.replication.primary()
+            && let Some((host, port)) = state.replication.primary()
         {
             return Refuse(CommandError::text(alloc::format!("REDIRECT {host}:{port}")));
         }
-        if writes && parts.is(Conditions::REPLICA) && parts.config.replica_read_only {
+        if writes && state.is(Conditions::REPLICA) && state.config.replica_read_only {
             return refuse(READ_ONLY);
         }
-        if parts.is(Conditions::STALE)
-            && !parts.config.replica_serve_stale_data
+        if state.is(Conditions::STALE)
+            && !state.config.replica_serve_stale_data
             && lacks(flag::STALE)
         {
             return refuse(
                 "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
             );
         }
-        if parts.is(Conditions::LOADING) && lacks(flag::LOADING) {
+        if state.is(Conditions::LOADING) && lacks(flag::LOADING) {
             return refuse(LOADING);
         }
     }
@@ -265,64 +265,64 @@ fn check_server(
         return refuse("ERR Replica can't interact with the keyspace");
     }
     // (Commands of our primary's stream cannot be refused.)
-    if parts.is(Conditions::SCRIPT)
+    if state.is(Conditions::SCRIPT)
         && !trusted
         && !is(flag::ALLOW_BUSY)
-        && let Some(busy) = parts.suspended.busy()
+        && let Some(busy) = state.suspended.busy()
     {
         return Refuse(busy);
     }
-    if parts.is(Conditions::PAUSED) && !trusted && !session.is(alert::REPLICA) {
+    if state.is(Conditions::PAUSED) && !trusted && !session.is(alert::REPLICA) {
         let all =
-            parts.pauses.pause.is_some_and(|p| p.all) && !command.has(Properties::FROM_MEMBER);
-        let waits = |(command, flags)| is_paused(parts, command, flags);
+            state.pauses.pause.is_some_and(|p| p.all) && !command.has(Properties::FROM_MEMBER);
+        let waits = |(command, flags)| is_paused(state, command, flags);
         if all
             || writes
             || waits((command, own))
-            || exec && queued_commands(parts, session).any(waits)
+            || exec && queued_commands(state, session).any(waits)
         {
             return Later;
         }
     }
     // (Messages go on: a sentinel sends them on the connection on which it waits for PING.)
-    if parts.is(Conditions::NO_BASE)
+    if state.is(Conditions::NO_BASE)
         && !trusted
         && !is(flag::PUBSUB)
         && (any(CHANGES)
-            || exec && queued_commands(parts, session).any(|(_, flags)| flags & CHANGES != 0))
+            || exec && queued_commands(state, session).any(|(_, flags)| flags & CHANGES != 0))
     {
         return Later;
     }
-    if parts.is(Conditions::UNSAVED)
+    if state.is(Conditions::UNSAVED)
         && !trusted
-        && (promotes(command, request.args) || exec && queues_promotion(parts, session))
+        && (promotes(command, request.args) || exec && queues_promotion(state, session))
     {
         return Later;
     }
     // (A long write that is prepared would lose its result.)
-    if parts.is(Conditions::BACKPRESSURE)
+    if state.is(Conditions::BACKPRESSURE)
         && !trusted
         && !is(flag::PUBSUB)
         && any(CHANGES)
-        && parts.keyspace.long.prepared.is_none()
+        && state.keyspace.long.prepared.is_none()
     {
         session.is_held_up = true;
         return Later;
     }
-    if parts.is(Conditions::LOCKS)
+    if state.is(Conditions::LOCKS)
         && !trusted
-        && locks::must_wait(parts, session, command, own, request)
+        && locks::must_wait(state, session, command, own, request)
     {
-        session.is_held_up |= parts.long.is_preparing();
+        session.is_held_up |= state.long.is_preparing();
         return Later;
     }
-    if parts
+    if state
         .conditions
         .contains(Conditions::ACKNOWLEDGED | Conditions::MIN_REPLICAS)
         && !trusted
     {
         let flags = if exec { own | queued(session) } else { own };
-        replica_gate::set_reply_wait(parts, session, (command, flags), request.args);
+        replica_gate::set_reply_wait(state, session, (command, flags), request.args);
     }
     Pass
 }
@@ -335,48 +335,48 @@ fn promotes(command: &Command, args: &[&[u8]]) -> bool {
         || command.name == "cluster|failover"
 }
 
-fn queues_promotion(parts: &Parts, session: &Session) -> bool {
-    queued_requests(parts, session).any(|(command, args)| promotes(command, &args))
+fn queues_promotion(state: &ServerState, session: &Session) -> bool {
+    queued_requests(state, session).any(|(command, args)| promotes(command, &args))
 }
 
 /// Whether a write is refused for lack of replicas.
-fn lacks_replicas(parts: &Parts, now: Now, command: &Command, request: &Request<'_>) -> bool {
+fn lacks_replicas(state: &ServerState, now: Now, command: &Command, request: &Request<'_>) -> bool {
     // It writes no key, and the source of a migration serves its slots to nobody until it has the answer.
     let is_question = || {
         command.has(Properties::TRANSFERS_SLOTS) && request.args[2].eq_ignore_ascii_case(b"outcome")
     };
-    !(parts.replication.writes_allowed(now) || is_question() && parts.replication.has_quorum())
+    !(state.replication.writes_allowed(now) || is_question() && state.replication.has_quorum())
 }
 
 /// Whether a command with these effective flags waits while writes are paused.
-fn is_paused(parts: &Parts, command: &Command, flags: u32) -> bool {
+fn is_paused(state: &ServerState, command: &Command, flags: u32) -> bool {
     // Its mark cannot be journalled now. Tools that move slots during CLIENT PAUSE rely on Redis's promises only.
     let is_by_client =
-        parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
+        state.pauses.failover_pause_until_ms.is_none() && !state.pauses.shutting_down;
     let opens_slot =
-        command.has(Properties::ASSIGNS_SLOT) && (!is_by_client || parts.replies_need_replicas());
-    let is_journalled = command.has(Properties::CHANGES_SCRIPTS) && parts.config.declares_group();
+        command.has(Properties::ASSIGNS_SLOT) && (!is_by_client || state.replies_need_replicas());
+    let is_journalled = command.has(Properties::CHANGES_SCRIPTS) && state.config.declares_group();
     opens_slot || is_journalled || flags & (flag::WRITE | flag::MAY_REPLICATE) != 0
 }
 
 /// The commands of a session's transaction, with their effective flags now: a function may have been replaced.
 pub(crate) fn queued_commands(
-    parts: &Parts,
+    state: &ServerState,
     session: &Session,
 ) -> impl Iterator<Item = (&'static Command, u32)> {
-    queued_requests(parts, session)
-        .map(|(command, args)| (command, request::effective_flags(parts, command, &args)))
+    queued_requests(state, session)
+        .map(|(command, args)| (command, request::effective_flags(state, command, &args)))
 }
 
 fn queued_requests<'a>(
-    parts: &Parts,
+    state: &ServerState,
     session: &'a Session,
 ) -> impl Iterator<Item = (&'static Command, SmallVec<&'a [u8], 8>)> {
     let queue = session.multi.iter().flat_map(|multi| &multi.queue);
     queue.map(|queued| {
         let args = queued.args.iter().map(|arg| arg.of(&queued.request));
         (
-            parts.index.all()[usize::from(queued.number)],
+            state.index.all()[usize::from(queued.number)],
             args.collect(),
         )
     })

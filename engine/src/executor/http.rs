@@ -1,6 +1,6 @@
 //! HTTP requests, which a web page can make a browser send to us: their connections are closed.
 
-use super::server_state::Parts;
+use super::server_state::ServerState;
 use crate::client::{Session, alert};
 use crate::face::{LogLevel, Now};
 
@@ -11,15 +11,15 @@ pub(crate) fn is_http_request(name: &[u8]) -> bool {
 
 /// Closes the connection of an HTTP client; logs a warning, at most once a minute.
 #[cold]
-pub(crate) fn close_http(parts: &mut Parts, session: &mut Session, now: Now) {
+pub(crate) fn close_http(state: &mut ServerState, session: &mut Session, now: Now) {
     let now_ms = now.mono_ms();
-    if parts
+    if state
         .process
         .warned_of_http_ms
         .is_none_or(|then| now_ms - then > 60_000)
     {
-        parts.process.warned_of_http_ms = Some(now_ms);
-        parts.log(
+        state.process.warned_of_http_ms = Some(now_ms);
+        state.log(
             LogLevel::Warning,
             "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Redis. \
              This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your Redis \

@@ -1,39 +1,39 @@
 //! What holds between two events, for all parts of the engine. For tests and the simulator.
 
-use super::server_state::Parts;
+use super::server_state::ServerState;
 use crate::client::{Blocked, alert, check_indexes};
 
 /// Checks everything that takes little time: not the data, and not the cluster's slots.
 ///
 /// # Panics
 /// An invariant does not hold.
-pub(crate) fn check(parts: &Parts) {
-    let (sessions, keyspace) = (&parts.sessions, &parts.keyspace);
+pub(crate) fn check(state: &ServerState) {
+    let (sessions, keyspace) = (&state.sessions, &state.keyspace);
     sessions.clients.invariants();
     keyspace.check_notices();
     keyspace.watches.waits.invariants();
     // A transaction whose client has left keeps the session, and all that it holds.
-    let gone = (parts.suspended.transaction.iter()).filter_map(|t| t.gone.as_deref());
+    let gone = (state.suspended.transaction.iter()).filter_map(|t| t.gone.as_deref());
     let all = sessions.clients.iter().chain(gone);
     check_indexes(all, &keyspace.watches, &sessions.channels);
     keyspace.journal.invariants();
-    parts.replication.invariants(&keyspace.journal);
-    parts.persistence.invariants(&keyspace.journal);
-    parts.forwarding.invariants();
-    parts.pool.hit_ratios.invariants();
-    check_blocked(parts);
-    crate::features::long_commands::invariants(parts);
-    for (condition, holds) in parts.derived_conditions() {
-        assert_eq!(parts.is(condition), holds, "condition {condition:?}");
+    state.replication.invariants(&keyspace.journal);
+    state.persistence.invariants(&keyspace.journal);
+    state.forwarding.invariants();
+    state.pool.hit_ratios.invariants();
+    check_blocked(state);
+    crate::features::long_commands::invariants(state);
+    for (condition, holds) in state.derived_conditions() {
+        assert_eq!(state.is(condition), holds, "condition {condition:?}");
     }
-    assert!(parts.running.waiting.is_none());
-    assert!(!keyspace.effects.is_open() || parts.suspended.owns_data());
+    assert!(state.running.waiting.is_none());
+    assert!(!keyspace.effects.is_open() || state.suspended.owns_data());
 }
 
 /// Checks the lists of sessions in a special state.
-fn check_blocked(parts: &Parts) {
-    for session in parts.sessions.clients.iter() {
-        let listed = parts
+fn check_blocked(state: &ServerState) {
+    for session in state.sessions.clients.iter() {
+        let listed = state
             .sessions
             .blocked
             .iter()
@@ -52,11 +52,11 @@ fn check_blocked(parts: &Parts) {
         };
         let expected = blocked.is_some_and(|why| !is_elsewhere(why));
         assert_eq!(listed.count(), usize::from(expected), "{blocked:?}");
-        let monitors = parts.sessions.monitors.contains(&session.conn);
+        let monitors = state.sessions.monitors.contains(&session.conn);
         assert_eq!(monitors, session.is(alert::MONITORS));
         // (During DEBUG RELOAD replication stands still, and does not close what it has dropped.)
-        if session.is(alert::REPLICA) && !session.is(alert::CLOSING) && !parts.debug.reloading {
-            assert!(parts.replication.is_replica(session.conn));
+        if session.is(alert::REPLICA) && !session.is(alert::CLOSING) && !state.debug.reloading {
+            assert!(state.replication.is_replica(session.conn));
         }
     }
 }
@@ -80,9 +80,9 @@ mod tests {
     #[should_panic(expected = "subscriptions")]
     fn lost_subscriptions_are_found() {
         broken("SUBSCRIBE a", |engine| {
-            let session = engine.parts.sessions.clients.get_mut(conn()).unwrap();
+            let session = engine.state.sessions.clients.get_mut(conn()).unwrap();
             let mut own = session.subscriptions.clone().unwrap();
-            engine.parts.sessions.channels.forget(conn(), &mut own);
+            engine.state.sessions.channels.forget(conn(), &mut own);
         });
     }
 
@@ -90,13 +90,13 @@ mod tests {
     #[should_panic(expected = "blocked on keys")]
     fn lost_waits_are_found() {
         broken("BLPOP a 0", |engine| {
-            engine.parts.keyspace.watches.waits = Waits::default();
+            engine.state.keyspace.watches.waits = Waits::default();
         });
     }
 
     #[test]
     #[should_panic(expected = "condition")]
     fn stale_conditions_are_found() {
-        broken("PING", |engine| engine.parts.config.maxmemory = 1);
+        broken("PING", |engine| engine.state.config.maxmemory = 1);
     }
 }

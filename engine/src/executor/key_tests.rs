@@ -253,7 +253,7 @@ struct Effects {
 
 /// The value and the deadline of a key.
 fn value(engine: &Engine, key: &str) -> Option<(Digest, Option<u64>)> {
-    let store = &engine.parts.keyspace.store;
+    let store = &engine.state.keyspace.store;
     let place = store.find(0, store.hasher().key(key.as_bytes()))?;
     let entry = store.entry(0, place);
     Some((digest::of_value(entry), entry.deadline()))
@@ -278,7 +278,7 @@ fn execute(words: &[Vec<u8>], way: Way, keys: &str) -> Effects {
     }
     let mut request = Vec::new();
     write_command(&mut request, &sent);
-    *engine.parts.keyspace.store.looked_up.borrow_mut() = Some(BTreeSet::new());
+    *engine.state.keyspace.store.looked_up.borrow_mut() = Some(BTreeSet::new());
     let reads = [(client, &request[..])];
     let mut turn = engine.receive(&reads);
     while turn.step(NOW) {}
@@ -288,7 +288,7 @@ fn execute(words: &[Vec<u8>], way: Way, keys: &str) -> Effects {
         reply = send(&mut engine, client, NOW, "EXEC");
     }
     let names = engine
-        .parts
+        .state
         .keyspace
         .store
         .looked_up

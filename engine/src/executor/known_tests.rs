@@ -64,7 +64,7 @@ fn subscribe_in_a_transaction_replies_in_order() {
 #[test]
 fn invalidations_do_not_interrupt_replies() {
     let mut engine = engine();
-    engine.parts.debug.active_expire = false;
+    engine.state.debug.active_expire = false;
     let a = join(&mut engine, 1);
     send(&mut engine, a, NOW, "HELLO 3");
     send(&mut engine, a, NOW, "CLIENT TRACKING ON");
@@ -519,7 +519,7 @@ fn searches_end_if_all_keys_have_expired() {
     for n in 0..100 {
         run(&mut engine, &format!("SET k{n} v PX 1"));
     }
-    engine.parts.set(Conditions::REPLICA, true);
+    engine.state.set(Conditions::REPLICA, true);
     let reply = run_at(&mut engine, after_ms(10), "RANDOMKEY");
     assert!(reply == "$-1" || reply.contains(" k"), "{reply}");
     let scanned = run_at(&mut engine, after_ms(10), "SCAN 0 COUNT 1000");

@@ -8,7 +8,7 @@
 use reprise_keyspace::module::links::linked_keys;
 
 use super::request::Request;
-use super::server_state::{Conditions, Parts};
+use super::server_state::{Conditions, ServerState};
 use super::table::{Command, Properties, flag, key};
 use crate::client::{Session, alert};
 
@@ -16,13 +16,13 @@ use crate::client::{Session, alert};
 /// script declares.
 #[cold]
 pub(crate) fn must_wait(
-    parts: &Parts,
+    state: &ServerState,
     session: &Session,
     command: &'static Command,
     flags: u32,
     request: &Request<'_>,
 ) -> bool {
-    if session.long_write_at == session.commands && parts.long.is_preparing() {
+    if session.long_write_at == session.commands && state.long.is_preparing() {
         // Or each of many that wait would do its first step again whenever one of them has ended.
         return true;
     }
@@ -31,7 +31,7 @@ pub(crate) fn must_wait(
         let queued = session.is(alert::MULTI);
         return !queued
             && writes_locked_key(
-                parts,
+                state,
                 Some(session.db),
                 command,
                 flags,
@@ -43,32 +43,32 @@ pub(crate) fn must_wait(
         return false;
     };
     multi.queue.iter().any(|queued| {
-        let command = parts.index.all()[usize::from(queued.number)];
+        let command = state.index.all()[usize::from(queued.number)];
         let word = |i: usize| queued.args[i].of(&queued.request);
         // (The transaction may contain a SELECT.)
-        writes_locked_key(parts, None, command, command.flags, queued.args.len(), word)
+        writes_locked_key(state, None, command, command.flags, queued.args.len(), word)
     })
 }
 
 /// Whether a blocked command that could be served must wait because of a migration.
 pub(super) fn must_keep_waiting(
-    parts: &mut Parts,
+    state: &mut ServerState,
     db: usize,
     command: &'static Command,
     args: &[&[u8]],
 ) -> bool {
     let word = |i: usize| args[i];
-    let holds = parts.is(Conditions::MIGRATING)
-        && writes_locked_key(parts, Some(db), command, command.flags, args.len(), word);
+    let holds = state.is(Conditions::MIGRATING)
+        && writes_locked_key(state, Some(db), command, command.flags, args.len(), word);
     if holds {
-        parts.suspended.transfers.note_skipped_client();
-        parts.pauses.skipped_client |= parts.long.is_preparing();
+        state.suspended.transfers.note_skipped_client();
+        state.pauses.skipped_client |= state.long.is_preparing();
     }
     holds
 }
 
 fn writes_locked_key<'a>(
-    parts: &Parts,
+    state: &ServerState,
     db: Option<usize>,
     command: &'static Command,
     flags: u32,
@@ -76,34 +76,34 @@ fn writes_locked_key<'a>(
     word: impl Fn(usize) -> &'a [u8],
 ) -> bool {
     if command.has(Properties::CHANGES_PRIMARY) {
-        return parts.long.holds_stream();
+        return state.long.holds_stream();
     }
     if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 {
         return false;
     }
     let may_write_any_key = command.is(flag::SCRIPT) && !command.is(flag::READONLY)
         || command.has(Properties::WRITES_DATABASE);
-    if may_write_any_key && parts.is(Conditions::MIGRATING) {
+    if may_write_any_key && state.is(Conditions::MIGRATING) {
         return true;
     }
-    let store = &parts.keyspace.store;
+    let store = &state.keyspace.store;
     let link_dbs = match db {
-        _ if !parts.is(Conditions::MIGRATING) => 0..0,
+        _ if !state.is(Conditions::MIGRATING) => 0..0,
         Some(db) => db..db + 1,
         None => 0..store.databases().len(),
     };
     let is_linked_to_locked = |key: &[u8]| {
         link_dbs.clone().any(|db| {
-            let linked = linked_keys(store, &parts.config, db, key);
-            (linked.iter()).any(|key| parts.suspended.transfers.is_locked(Some(db), key))
+            let linked = linked_keys(store, &state.config, db, key);
+            (linked.iter()).any(|key| state.suspended.transfers.is_locked(Some(db), key))
         })
     };
     let db = db.filter(|_| !command.has_key(key::OTHER_DB));
     let mut found = false;
     // If the arguments are contradictory there are no keys: the command will fail.
     let _ = command.each_key(words, &word, |i, _| {
-        found |= parts.suspended.transfers.is_locked(db, word(i))
-            || parts.long.is_locked(db, word(i))
+        found |= state.suspended.transfers.is_locked(db, word(i))
+            || state.long.is_locked(db, word(i))
             || is_linked_to_locked(word(i))
     });
     found

@@ -6,7 +6,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::request::Request;
-use super::server_state::{Conditions, Parts};
+use super::server_state::{Conditions, ServerState};
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
 use crate::config::{Config, PropagationErrorBehavior};
@@ -45,32 +45,32 @@ impl Origin {
 /// Logs and counts a command's error, if the command came from a primary, a replica or a file.
 #[inline]
 pub(crate) fn note_error(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &Session,
     command: Option<&Command>,
     error: &CommandError,
 ) {
     // (Errors of commands within a script are left to the script.)
     if session.is(alert::TRUSTED) && !session.is_script() {
-        let origin = match parts.is(Conditions::LOADING) {
+        let origin = match state.is(Conditions::LOADING) {
             true => Origin::File,
-            false if parts.is(Conditions::REPLICA) => Origin::Primary,
+            false if state.is(Conditions::REPLICA) => Origin::Primary,
             // An import of keys, which reports its own failure.
             false => return,
         };
-        log_error(parts, origin.roles(), command, error);
-        if is_from_primary(parts) {
-            (parts.replication).count_unapplied(|| describe(command, error));
+        log_error(state, origin.roles(), command, error);
+        if is_from_primary(state) {
+            (state.replication).count_unapplied(|| describe(command, error));
         } else if origin == Origin::File && names_missing_database(error) {
-            parts.persistence.reject_load(format!(
+            state.persistence.reject_load(format!(
                 "The append-only file uses a database that this server does not have. Nothing was changed. Start with the \
                  'databases' and 'cluster-enabled' that it was written with (now {} and {})",
-                parts.keyspace.store.databases().len(),
-                if parts.config.cluster_enabled { "yes" } else { "no" },
+                state.keyspace.store.databases().len(),
+                if state.config.cluster_enabled { "yes" } else { "no" },
             ));
         }
     } else if session.is(alert::REPLICA) {
-        log_error(parts, ("master", "replica"), command, error);
+        log_error(state, ("master", "replica"), command, error);
     }
 }
 
@@ -89,8 +89,8 @@ pub(crate) fn keep_transaction(session: &mut Session) {
 }
 
 /// Whether a trusted command is a primary's: on the link, or in a file that this server has written as a replica.
-pub(crate) fn is_from_primary(parts: &Parts) -> bool {
-    parts.is_or_starts_as_replica() || parts.replication.has_unapplied()
+pub(crate) fn is_from_primary(state: &ServerState) -> bool {
+    state.is_or_starts_as_replica() || state.replication.has_unapplied()
 }
 
 /// A command and its error, without the arguments that the error for an unknown command shows.
@@ -104,23 +104,27 @@ fn describe(command: Option<&Command>, error: &CommandError) -> String {
 
 #[cold]
 fn log_error(
-    parts: &mut Parts,
+    state: &mut ServerState,
     (us, them): (&str, &str),
     command: Option<&Command>,
     error: &CommandError,
 ) {
-    parts.stats.unexpected_errors += 1;
+    state.stats.unexpected_errors += 1;
     let text = format!(
         "== CRITICAL == This {us} is sending an error to its {them}: '{}' after processing the command '{}'",
         user_error(&error.0),
         command.map_or("<unknown>", |command| command.name),
     );
-    parts.log(LogLevel::Warning, text);
+    state.log(LogLevel::Warning, text);
 }
 
 /// The reason to exit after a command, if there is one. `errors_before` is the number of unexpected errors before it.
-pub(crate) fn fatal_error(parts: &Parts, origin: Origin, errors_before: u64) -> Option<String> {
-    if parts.stats.unexpected_errors == errors_before || !origin.ends_process(&parts.config) {
+pub(crate) fn fatal_error(
+    state: &ServerState,
+    origin: Origin,
+    errors_before: u64,
+) -> Option<String> {
+    if state.stats.unexpected_errors == errors_before || !origin.ends_process(&state.config) {
         return None;
     }
     let (us, them) = origin.roles();
@@ -131,12 +135,12 @@ pub(crate) fn fatal_error(parts: &Parts, origin: Origin, errors_before: u64) -> 
 
 /// The reason to exit after a command of the primary, if it is a write that our files may never get.
 #[inline]
-pub(crate) fn fatal_disk_error(parts: &Parts, request: &Request<'_>) -> Option<String> {
-    if !parts.is(Conditions::DISK_ERROR) || parts.config.replica_ignore_disk_write_errors {
+pub(crate) fn fatal_disk_error(state: &ServerState, request: &Request<'_>) -> Option<String> {
+    if !state.is(Conditions::DISK_ERROR) || state.config.replica_ignore_disk_write_errors {
         return None;
     }
     (request.command).filter(|(_, command)| command.flags & flag::WRITE != 0)?;
-    let why = parts.persistence.write_gate()?.message();
+    let why = state.persistence.write_gate()?.message();
     Some(format!(
         "Replica was unable to write command to disk, and ends (replica-ignore-disk-write-errors): {why}"
     ))

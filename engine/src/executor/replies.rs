@@ -2,7 +2,7 @@
 
 use alloc::format;
 
-use super::server_state::{Conditions, Parts};
+use super::server_state::{Conditions, ServerState};
 use super::table::{Properties, flag};
 use crate::client::{Blocked, ReplyMode, ReplyWait, Session, alert};
 use crate::face::{LogLevel, Now};
@@ -14,33 +14,33 @@ use crate::replication::to_acknowledge;
 /// After a reply that begins at `start`: releases it, and sends keyspace events, messages and invalidations. The
 /// session itself gets its invalidations last, as in Redis.
 #[inline(always)]
-pub(crate) fn after_reply(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
-    finish_reply(parts, session, start);
-    if !parts.keyspace.events.is_empty() {
-        pubsub::publish_events(parts, Some(session), now);
+pub(crate) fn after_reply(state: &mut ServerState, session: &mut Session, now: Now, start: u64) {
+    finish_reply(state, session, start);
+    if !state.keyspace.events.is_empty() {
+        pubsub::publish_events(state, Some(session), now);
     }
-    if parts.keyspace.watches.tracking.any_due() {
-        tracking::deliver(parts, Some(session), now);
+    if state.keyspace.watches.tracking.any_due() {
+        tracking::deliver(state, Some(session), now);
     }
 }
 
 /// After a command in a transaction or script: publishes its keyspace events, so that they come before the messages of
 /// the next ones.
 #[inline]
-pub(crate) fn after_nested(parts: &mut Parts, now: Now) {
-    if !parts.keyspace.events.is_empty() {
-        pubsub::publish_events(parts, None, now);
+pub(crate) fn after_nested(state: &mut ServerState, now: Now) {
+    if !state.keyspace.events.is_empty() {
+        pubsub::publish_events(state, None, now);
     }
 }
 
 /// After the reply to a command that was not executed: it shows no data, and waits for no replica.
-pub(crate) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
+pub(crate) fn finish_refusal(state: &mut ServerState, session: &mut Session, start: u64) {
     session.reply_wait = ReplyWait::Unknown;
-    match parts.is(Conditions::ACKNOWLEDGED | Conditions::NOT_SERVING) {
+    match state.is(Conditions::ACKNOWLEDGED | Conditions::NOT_SERVING) {
         true => finish_at_once(session, start),
         false => {
-            finish_reply(parts, session, start);
-            unwritten::forget(parts, session, start);
+            finish_reply(state, session, start);
+            unwritten::forget(state, session, start);
         }
     }
 }
@@ -55,7 +55,7 @@ pub(crate) fn finish_at_once(session: &mut Session, start: u64) {
 /// After every reply: drops it under CLIENT REPLY OFF or SKIP, and holds it back until the journal is in the append-only
 /// file or acknowledged by replicas.
 #[inline(always)]
-pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64) {
+pub(crate) fn finish_reply(state: &mut ServerState, session: &mut Session, start: u64) {
     if session.is(alert::MUTED) {
         mute(session, start);
     }
@@ -63,21 +63,21 @@ pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64)
         // The replication stream is not held back.
         return;
     }
-    if parts.is(Conditions::HELD_REPLIES) && !session.is(alert::TRUSTED) {
-        let data_end = parts.keyspace.journal.data_end();
-        if parts.is(Conditions::ACKNOWLEDGED)
+    if state.is(Conditions::HELD_REPLIES) && !session.is(alert::TRUSTED) {
+        let data_end = state.keyspace.journal.data_end();
+        if state.is(Conditions::ACKNOWLEDGED)
             || session.out.last_hold() != Some(data_end)
-                && data_end > parts.persistence.durable_offset()
+                && data_end > state.persistence.durable_offset()
         {
-            hold_reply(parts, session, start, data_end);
+            hold_reply(state, session, start, data_end);
         }
     }
 }
 
 #[inline(never)]
-fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u64) {
+fn hold_reply(state: &mut ServerState, session: &mut Session, start: u64, data_end: u64) {
     let wait = match session.blocked {
-        _ if !parts.is(Conditions::ACKNOWLEDGED) => ReplyWait::Unknown,
+        _ if !state.is(Conditions::ACKNOWLEDGED) => ReplyWait::Unknown,
         // Its command has not ended.
         Some(_) => session.reply_wait,
         None => core::mem::take(&mut session.reply_wait),
@@ -86,41 +86,41 @@ fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u6
         return;
     }
     // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
-    let is_member = parts.replication.group().is_active();
-    if session.multi.is_some() && (is_member || forwardable::is_on(parts, session)) {
+    let is_member = state.replication.group().is_active();
+    if session.multi.is_some() && (is_member || forwardable::is_on(state, session)) {
         return;
     }
     // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)
-    if parts.replies_need_replicas() && !shows_unacknowledged(parts, session) {
+    if state.replies_need_replicas() && !shows_unacknowledged(state, session) {
         return;
     }
-    let offset = match parts.is(Conditions::ACKNOWLEDGED) {
-        true => to_acknowledge(&parts.keyspace.journal),
+    let offset = match state.is(Conditions::ACKNOWLEDGED) {
+        true => to_acknowledge(&state.keyspace.journal),
         false => data_end,
     };
     // (With an empty journal, earlier replies may still wait for offset 1.)
     if offset > 0 {
         session.out.hold(start, offset);
-        parts.sessions.clients.hold(session.conn, offset);
-        unwritten::note(parts, session, start, offset);
+        state.sessions.clients.hold(session.conn, offset);
+        unwritten::note(state, session, start, offset);
     }
 }
 
 /// Whether the reply to the session's last command has to wait for replicas, because the command may have changed data
 /// or shown changes. Others must not wait: a replica has to be able to connect, and Sentinel to watch and to promote
 /// a server without replicas.
-fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
+fn shows_unacknowledged(state: &ServerState, session: &Session) -> bool {
     let Some(number) = session.last_command else {
         return false;
     };
-    let command = parts.index.all()[usize::from(number)];
+    let command = state.index.all()[usize::from(number)];
     let durable = || {
-        !parts.is(Conditions::STRICT)
-            || parts.persistence.durable_offset() >= parts.keyspace.journal.data_end()
+        !state.is(Conditions::STRICT)
+            || state.persistence.durable_offset() >= state.keyspace.journal.data_end()
     };
     let read_waits = || !(session.dirty_reads && durable());
     let changes = flag::WRITE | flag::MAY_REPLICATE;
-    let is_leader = parts.is(Conditions::ACKNOWLEDGED) && parts.config.declares_group();
+    let is_leader = state.is(Conditions::ACKNOWLEDGED) && state.config.declares_group();
     match command {
         _ if is_leader && command.is(flag::EXEC) => true,
         // Scripts and functions are a part of a group's data.
@@ -160,7 +160,7 @@ fn mute(session: &mut Session, start: u64) {
 
 /// Disconnects a replica whose command produced a reply: its connection may only carry the replication stream.
 #[cold]
-pub fn cut_talking_replica(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
+pub fn cut_talking_replica(state: &mut ServerState, session: &mut Session, now: Now, start: u64) {
     let waits = session.blocked.is_some();
     if session.out.position() == start && !waits {
         return;
@@ -168,13 +168,13 @@ pub fn cut_talking_replica(parts: &mut Parts, session: &mut Session, now: Now, s
     session.out.truncate(start);
     let command = session
         .last_command
-        .and_then(|number| parts.index.all().get(usize::from(number)));
+        .and_then(|number| state.index.all().get(usize::from(number)));
     let command = command.map_or("<unknown>", |c| c.name);
-    let client = super::describe::describe(parts, session, now);
-    parts.log(
+    let client = super::describe::describe(state, session, now);
+    state.log(
         LogLevel::Warning,
         format!("Replica generated a reply to command '{command}', disconnecting it: {client}"),
     );
     session.set(alert::CLOSING, true);
-    parts.sessions.clients.doom(session.conn);
+    state.sessions.clients.doom(session.conn);
 }

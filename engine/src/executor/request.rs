@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::server_state::Parts;
+use super::server_state::ServerState;
 use super::table::{Command, Properties, flag};
 use crate::data::error::CommandError;
 use crate::resp::{Arg, shown};
@@ -126,13 +126,13 @@ pub(crate) fn wrong_arity(command: &Command) -> CommandError {
 }
 
 /// Finds a command or subcommand; `None` if either is unknown. A container without a subcommand is found, too.
-pub(crate) fn find(parts: &Parts, args: &[&[u8]]) -> Option<(usize, &'static Command)> {
-    let (number, command) = parts.index.find(args[0])?;
+pub(crate) fn find(state: &ServerState, args: &[&[u8]]) -> Option<(usize, &'static Command)> {
+    let (number, command) = state.index.find(args[0])?;
     if command.subcommands.is_empty() || args.len() < 2 {
         return Some((number, command));
     }
     let sub = command.subcommand(args[1])?;
-    Some((parts.index.number(sub), sub))
+    Some((state.index.number(sub), sub))
 }
 
 /// The error for an unknown command.
@@ -158,19 +158,23 @@ pub fn unknown_command(args: &[&[u8]]) -> CommandError {
 
 /// The flags of a command for the gates; for a script, those that the script declares.
 #[inline]
-pub(crate) fn effective_flags(parts: &Parts, command: &'static Command, args: &[&[u8]]) -> u32 {
+pub(crate) fn effective_flags(
+    state: &ServerState,
+    command: &'static Command,
+    args: &[&[u8]],
+) -> u32 {
     match command.is(flag::SCRIPT) {
-        true => flags_of_script(parts, command, args),
+        true => flags_of_script(state, command, args),
         false => command.flags,
     }
 }
 
-fn flags_of_script(parts: &Parts, command: &'static Command, args: &[&[u8]]) -> u32 {
+fn flags_of_script(state: &ServerState, command: &'static Command, args: &[&[u8]]) -> u32 {
     let declared = match args.get(1) {
         Some(sha) if command.has(Properties::SCRIPT_BY_DIGEST) => script::sha_of(sha)
-            .and_then(|sha| parts.scripts.cache.get(&sha))
+            .and_then(|sha| state.scripts.cache.get(&sha))
             .map(|script| script.flags),
-        Some(name) if command.has(Properties::SCRIPT_BY_NAME) => parts
+        Some(name) if command.has(Properties::SCRIPT_BY_NAME) => state
             .scripts
             .libraries
             .function(name)

@@ -6,7 +6,7 @@ use alloc::format;
 use super::execute;
 use super::propagated::is_from_primary;
 use super::request::Request;
-use super::server_state::Parts;
+use super::server_state::ServerState;
 use super::table::{Handler, Properties, flag};
 use crate::client::Session;
 use crate::data::error::CommandError;
@@ -18,8 +18,8 @@ pub(crate) struct MissingDb(Option<u32>);
 
 impl MissingDb {
     /// The commands that follow are for this database.
-    pub fn of(parts: &Parts, db: u32) -> MissingDb {
-        MissingDb(Some(db).filter(|db| *db as usize >= parts.keyspace.store.databases().len()))
+    pub fn of(state: &ServerState, db: u32) -> MissingDb {
+        MissingDb(Some(db).filter(|db| *db as usize >= state.keyspace.store.databases().len()))
     }
 
     /// Its number.
@@ -31,7 +31,7 @@ impl MissingDb {
     #[inline]
     pub fn refuses(
         &mut self,
-        parts: &mut Parts,
+        state: &mut ServerState,
         session: &mut Session,
         request: Request<'_>,
     ) -> bool {
@@ -42,8 +42,8 @@ impl MissingDb {
             && command.is(flag::SELECT)
         {
             let db = parse_i64(db).and_then(|db| u32::try_from(db).ok());
-            if let Some(db) = db.filter(|_| is_from_primary(parts)) {
-                *self = MissingDb::of(parts, db);
+            if let Some(db) = db.filter(|_| is_from_primary(state)) {
+                *self = MissingDb::of(state, db);
             }
         }
         let Some(db) = self.0 else { return false };
@@ -52,7 +52,7 @@ impl MissingDb {
         if uses_it {
             let error = CommandError::text(format!("ERR There is no DB {db} here"));
             let start = session.out.position();
-            execute::reject(parts, session, start, request.command, error);
+            execute::reject(state, session, start, request.command, error);
         }
         uses_it
     }

@@ -34,7 +34,7 @@ use crate::resp::Output;
 use crate::sentinel::Sentinel;
 
 /// The whole state of the engine, divided by subject.
-pub struct Parts {
+pub struct ServerState {
     /// The configuration.
     pub config: Config,
     /// All data, and what has to be updated when it changes.
@@ -177,7 +177,7 @@ pub struct Debug {
     pub stall_us: u64,
 }
 
-impl Parts {
+impl ServerState {
     /// Whether a client has got a part of a reply that is not complete yet, since its command is running or suspended:
     /// messages for it have to wait.
     pub fn is_replying(&self, conn: ConnId) -> bool {
@@ -399,7 +399,7 @@ pub struct Server<'a> {
     /// The time, which does not advance while the command runs.
     pub now: Now,
     /// The engine's state.
-    pub parts: &'a mut Parts,
-    /// The session that sent the command; it has been taken out of `parts.sessions.clients`.
+    pub state: &'a mut ServerState,
+    /// The session that sent the command; it has been taken out of `state.sessions.clients`.
     pub session: &'a mut Session,
 }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 use super::request::{Request, with_words};
-use super::server_state::{Conditions, Parts, Server};
+use super::server_state::{Conditions, Server, ServerState};
 use super::state::transaction::{Admission, Transaction};
 use super::table::{Command, flag};
 use super::{execute, replies};
@@ -36,7 +36,7 @@ pub(crate) fn discard(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if !s.session.is(alert::MULTI) {
         return Err(CommandError::fixed("ERR DISCARD without MULTI"));
     }
-    execute::discard(s.parts, s.session);
+    execute::discard(s.state, s.session);
     s.session.out.ok();
     Ok(())
 }
@@ -45,33 +45,33 @@ pub(crate) fn discard(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// left.
 pub(crate) fn step(
     transaction: &mut Transaction,
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
-    must_wait: impl FnOnce(&mut Parts, &Session, Now, &'static Command, &[&[u8]]) -> bool,
+    must_wait: impl FnOnce(&mut ServerState, &Session, Now, &'static Command, &[&[u8]]) -> bool,
 ) -> bool {
     if session.out.pending() > reply_memory::UNCHECKED_BYTES
-        && refuses_next_read(transaction, parts, session)
+        && refuses_next_read(transaction, state, session)
     {
         return true;
     }
     let Some(queued) = transaction.multi.queue.get(transaction.next) else {
         return false;
     };
-    parts.scripts.step_us = Some(now.mono_us);
+    state.scripts.step_us = Some(now.mono_us);
     let allowed = Allowed {
         reads: transaction.is_plain,
         writes: transaction.is_plain,
     };
     let first_hash = hash_first_key(
-        parts,
+        state,
         &transaction.multi,
         transaction.next,
         &mut transaction.last_key,
     );
     let since = transaction.since;
     match execute_queued(
-        parts,
+        state,
         session,
         since,
         (queued, first_hash),
@@ -86,8 +86,8 @@ pub(crate) fn step(
             transaction.next += 1;
         }
     }
-    transaction.can_be_repeated &= transaction.write.is_some() || can_be_repeated(parts, queued);
-    parts.scripts.step_us = None;
+    transaction.can_be_repeated &= transaction.write.is_some() || can_be_repeated(state, queued);
+    state.scripts.step_us = None;
     true
 }
 
@@ -95,60 +95,60 @@ pub(crate) fn step(
 #[cold]
 fn refuses_next_read(
     transaction: &mut Transaction,
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
 ) -> bool {
     let queued = transaction.multi.queue.get(transaction.next);
     let Some(number) = queued.map(|queued| usize::from(queued.number)) else {
         return false;
     };
-    let is_refused = parts.is(Conditions::MAXMEMORY)
-        && parts.index.all()[number].is(flag::READONLY)
-        && session.out.position() - transaction.start > output_bytes_max(transaction, parts);
+    let is_refused = state.is(Conditions::MAXMEMORY)
+        && state.index.all()[number].is(flag::READONLY)
+        && session.out.position() - transaction.start > output_bytes_max(transaction, state);
     if is_refused {
-        parts.stats.commands[number].rejected += 1;
-        parts.stats.error(&NO_MEMORY.0);
+        state.stats.commands[number].rejected += 1;
+        state.stats.error(&NO_MEMORY.0);
         session.out.error(&NO_MEMORY.0);
         transaction.next += 1;
     }
     is_refused
 }
 
-fn output_bytes_max(transaction: &mut Transaction, parts: &Parts) -> u64 {
+fn output_bytes_max(transaction: &mut Transaction, state: &ServerState) -> u64 {
     let (multi, db) = (&transaction.multi, transaction.db);
     *(transaction.output_bytes_max)
-        .get_or_insert_with(|| reply_memory::transaction_bytes_max(parts, multi, db))
+        .get_or_insert_with(|| reply_memory::transaction_bytes_max(state, multi, db))
 }
 
 /// The hash of the first key of the command at this index. `last` is the last key that was hashed: most transactions work on one.
 #[inline]
 fn hash_first_key(
-    parts: &Parts,
+    state: &ServerState,
     multi: &Multi,
     at: usize,
     last: &mut Option<(usize, u64)>,
 ) -> Option<u64> {
     let key_of = |at: usize| {
         let queued: &Queued = &multi.queue[at];
-        let word = usize::from(parts.index.shape(queued.number.into()).key);
+        let word = usize::from(state.index.shape(queued.number.into()).key);
         let place = queued.args.get(word).filter(|_| word > 0)?;
         Some(place.of(&queued.request))
     };
     let key = key_of(at)?;
     if last.is_none_or(|(earlier, _)| key_of(earlier) != Some(key)) {
-        *last = Some((at, parts.keyspace.store.hasher().hash(key)));
+        *last = Some((at, state.keyspace.store.hasher().hash(key)));
     }
     last.map(|(_, hash)| hash)
 }
 
 /// Takes the transaction back, which has only read so far: it is executed again when its first write is prepared.
-pub(crate) fn postpone(transaction: Transaction, parts: &mut Parts, session: &mut Session) {
-    (transaction.reads.into_iter()).for_each(|(_, read)| read.abandon(&mut parts.keyspace.store));
+pub(crate) fn postpone(transaction: Transaction, state: &mut ServerState, session: &mut Session) {
+    (transaction.reads.into_iter()).for_each(|(_, read)| read.abandon(&mut state.keyspace.store));
     session.out.truncate(transaction.start);
-    take_back(parts, session, transaction.multi, transaction.db);
+    take_back(state, session, transaction.multi, transaction.db);
     if let Some(write) = transaction.write {
         let request = KeptRequest::new(transaction.exec, &[&transaction.word]);
-        inner::prepare(parts, session, request, *write);
+        inner::prepare(state, session, request, *write);
     }
 }
 
@@ -156,31 +156,31 @@ pub(crate) fn postpone(transaction: Transaction, parts: &mut Parts, session: &mu
 /// EXEC as the client wrote it, for MONITOR; empty if there are no monitors.
 pub(crate) fn end(
     mut transaction: Transaction,
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
 ) -> Box<[u8]> {
-    commit(parts, session);
+    commit(state, session);
     if !transaction.reads.is_empty() {
-        let bytes_max = match parts.is(Conditions::MAXMEMORY) && transaction.reads.len() > 1 {
-            true => output_bytes_max(&mut transaction, parts),
+        let bytes_max = match state.is(Conditions::MAXMEMORY) && transaction.reads.len() > 1 {
+            true => output_bytes_max(&mut transaction, state),
             false => u64::MAX,
         };
-        inner::reply_later(parts, session, transaction.reads.into_iter(), bytes_max);
+        inner::reply_later(state, session, transaction.reads.into_iter(), bytes_max);
     }
-    match parts.sessions.monitors.is_empty() {
+    match state.sessions.monitors.is_empty() {
         true => Box::default(),
         false => transaction.word.as_slice().into(),
     }
 }
 
 /// Makes a transaction that has only read a queued one again. (Keys that it has found expired stay deleted.)
-fn take_back(parts: &mut Parts, session: &mut Session, multi: Box<Multi>, db: usize) {
-    close(parts, session);
+fn take_back(state: &mut ServerState, session: &mut Session, multi: Box<Multi>, db: usize) {
+    close(state, session);
     (session.multi, session.db) = (Some(multi), db);
 }
 
-fn can_be_repeated(parts: &Parts, queued: &Queued) -> bool {
-    inner::can_be_repeated(parts.index.all()[usize::from(queued.number)])
+fn can_be_repeated(state: &ServerState, queued: &Queued) -> bool {
+    inner::can_be_repeated(state.index.all()[usize::from(queued.number)])
 }
 
 /// Whether a command leaves the connection as it is, so that EXEC's reply can be completed later.
@@ -193,27 +193,27 @@ fn leaves_connection_alone(command: &Command) -> bool {
 
 /// Begins to run a transaction step by step. False if EXEC fails or replies with null.
 pub(crate) fn begin(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (exec, word): (usize, &[u8]),
     start: u64,
 ) -> bool {
     let aborted = (session.multi.as_ref()).is_none_or(|multi| multi.aborted);
-    if aborted || must_abort(parts, session, now) {
+    if aborted || must_abort(state, session, now) {
         return false;
     }
-    let multi = take_queued(parts, session);
-    let mut commands = (multi.queue.iter()).map(|q| parts.index.all()[usize::from(q.number)]);
+    let multi = take_queued(state, session);
+    let mut commands = (multi.queue.iter()).map(|q| state.index.all()[usize::from(q.number)]);
     let is_plain = inner::is_plain(session) && commands.all(leaves_connection_alone);
     if !is_plain {
         // (A plain one keeps its watches until it is committed: it may be postponed.)
-        execute::unwatch(parts, session);
+        execute::unwatch(state, session);
     }
     session.out.array(multi.queue.len());
-    parts.keyspace.effects.open();
-    parts.suspended.used_by_scripts.clear();
-    parts.suspended.transaction = Some(Box::new(Transaction {
+    state.keyspace.effects.open();
+    state.suspended.used_by_scripts.clear();
+    state.suspended.transaction = Some(Box::new(Transaction {
         conn: session.conn,
         since: now,
         exec,
@@ -236,15 +236,15 @@ pub(crate) fn begin(
 
 /// Takes the commands of a transaction that is about to end, and notes what kinds there are. The outcome of WATCH shows
 /// data, too.
-fn take_queued(parts: &mut Parts, session: &mut Session) -> Box<Multi> {
+fn take_queued(state: &mut ServerState, session: &mut Session) -> Box<Multi> {
     let multi = session.multi.take().unwrap_or_default();
     let watched = match session.watched.is_empty() {
         true => 0,
         false => flag::READONLY,
     };
     session.transaction_flags = multi.flags | watched;
-    parts.suspended.admission = Admission {
-        lacks_room: evict::found_no_room(parts),
+    state.suspended.admission = Admission {
+        lacks_room: evict::found_no_room(state),
         writes: multi.flags & flag::WRITE != 0,
         administers: multi.flags & flag::ADMIN != 0,
         slots: None,
@@ -254,16 +254,16 @@ fn take_queued(parts: &mut Parts, session: &mut Session) -> Box<Multi> {
 
 /// Whether a watched key has changed. Also true if the user has lost permission to read a watched key, so that EXEC
 /// does not reveal whether it has changed; WATCH then reports the error.
-fn must_abort(parts: &Parts, session: &Session, now: Now) -> bool {
+fn must_abort(state: &ServerState, session: &Session, now: Now) -> bool {
     let hidden = session.is(alert::LIMITED) && !session.watched.is_empty();
-    if hidden && !revocation::may_read_watched_keys(parts, session) {
+    if hidden && !revocation::may_read_watched_keys(state, session) {
         return true;
     }
     // Forwarding has ended since WATCH, as with ASKING. Only that other connection could tell of a change.
-    if parts.forwarding.is_watching(session.conn) {
+    if state.forwarding.is_watching(session.conn) {
         return true;
     }
-    watched_changed(parts, session, now)
+    watched_changed(state, session, now)
 }
 
 /// `EXEC` of a transaction that runs in a single step. <https://redis.io/commands/exec/>
@@ -271,12 +271,12 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if !s.session.is(alert::MULTI) {
         return Err(CommandError::fixed("ERR EXEC without MULTI"));
     }
-    let multi = take_queued(s.parts, s.session);
-    let changed = must_abort(s.parts, s.session, s.now);
+    let multi = take_queued(s.state, s.session);
+    let changed = must_abort(s.state, s.session, s.now);
     // Unwatch first: the transaction's own changes do not matter.
-    execute::unwatch(s.parts, s.session);
+    execute::unwatch(s.state, s.session);
     if multi.aborted || changed {
-        execute::discard(s.parts, s.session);
+        execute::discard(s.state, s.session);
         if multi.aborted {
             return Err(CommandError::fixed(
                 "EXECABORT Transaction discarded because of previous errors.",
@@ -286,27 +286,27 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     s.session.out.array(multi.queue.len());
-    s.parts.keyspace.effects.open();
+    s.state.keyspace.effects.open();
     // (Nothing, unless it comes from the primary.)
-    let (mut allowed, db) = (s.parts.keyspace.long.allowed, s.session.db);
+    let (mut allowed, db) = (s.state.keyspace.long.allowed, s.session.db);
     for queued in &multi.queue {
         let executed = execute_queued(
-            s.parts,
+            s.state,
             s.session,
             s.now,
             (queued, None),
             allowed,
             |_, _, _, _, _| false,
         );
-        allowed.writes &= can_be_repeated(s.parts, queued);
+        allowed.writes &= can_be_repeated(s.state, queued);
         if let Executed::InPart(write) = executed {
-            take_back(s.parts, s.session, multi, db);
-            inner::pass_on(&mut s.parts.keyspace.long, *write);
+            take_back(s.state, s.session, multi, db);
+            inner::pass_on(&mut s.state.keyspace.long, *write);
             return Ok(());
         }
     }
-    commit(s.parts, s.session);
-    crate::features::replication::demotion::after_transaction(s.parts, s.session, s.now);
+    commit(s.state, s.session);
+    crate::features::replication::demotion::after_transaction(s.state, s.session, s.now);
     Ok(())
 }
 
@@ -322,12 +322,12 @@ enum Executed {
 /// Executes a queued command, in steps as far as `allowed`. The session still counts as being
 /// in MULTI, so nothing blocks.
 fn execute_queued(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (queued, first_hash): (&Queued, Option<u64>),
     allowed: Allowed,
-    must_wait: impl FnOnce(&mut Parts, &Session, Now, &'static Command, &[&[u8]]) -> bool,
+    must_wait: impl FnOnce(&mut ServerState, &Session, Now, &'static Command, &[&[u8]]) -> bool,
 ) -> Executed {
     with_words(
         &queued.args,
@@ -335,7 +335,7 @@ fn execute_queued(
         #[inline(always)]
         |args| {
             let number = usize::from(queued.number);
-            let command = parts.index.all()[number];
+            let command = state.index.all()[number];
             // A script was queued with the flags that it declared then, which do not even say that it reads.
             session.transaction_flags |= command.flags;
             let request = Request {
@@ -346,37 +346,37 @@ fn execute_queued(
             };
             if session.is(alert::LIMITED) {
                 let (named, multi) = ((number, command), Context::Multi);
-                let verdict = permission::check(parts, session, now, named, args, multi, None);
+                let verdict = permission::check(state, session, now, named, args, multi, None);
                 if let Err(denied) = verdict {
                     let error = permission::late_refusal(denied);
-                    parts.stats.error(&error.0);
+                    state.stats.error(&error.0);
                     session.out.error(&error.0);
                     return Executed::Wholly;
                 }
             }
-            if must_wait(parts, session, now, command, args) {
+            if must_wait(state, session, now, command, args) {
                 return Executed::NotYet;
             }
             let own = match command.is_on_data() {
                 true => allowed,
                 false => Allowed::default(),
             };
-            inner::before(parts, session.db, args, own);
-            execute::call(parts, session, now, number, command, &request);
-            let begun = inner::after(&mut parts.keyspace, number, args);
-            replies::after_nested(parts, now);
+            inner::before(state, session.db, args, own);
+            execute::call(state, session, now, number, command, &request);
+            let begun = inner::after(&mut state.keyspace, number, args);
+            replies::after_nested(state, now);
             begun.map_or(Executed::Wholly, Executed::InPart)
         },
     )
 }
 
 /// Journals the transaction's writes and ends it.
-fn commit(parts: &mut Parts, session: &mut Session) {
-    close(parts, session);
-    if session.transaction_flags & flag::ADMIN != 0 && parts.cluster.is_some() {
-        crate::features::cluster::slot_ledger::journal_marks(parts);
+fn commit(state: &mut ServerState, session: &mut Session) {
+    close(state, session);
+    if session.transaction_flags & flag::ADMIN != 0 && state.cluster.is_some() {
+        crate::features::cluster::slot_ledger::journal_marks(state);
     }
-    execute::discard(parts, session);
+    execute::discard(state, session);
 }
 
 /// For a command whose flags do not say so: the reply to its transaction, if any, waits for replicas as that to a read does.
@@ -385,11 +385,11 @@ pub(crate) fn depends_on_data(session: &mut Session) {
 }
 
 /// Journals the transaction's writes.
-fn close(parts: &mut Parts, session: &mut Session) {
-    crate::features::recording::authors::close(parts, session, "exec");
-    session.last_offset = parts.keyspace.journal.end();
+fn close(state: &mut ServerState, session: &mut Session) {
+    crate::features::recording::authors::close(state, session, "exec");
+    session.last_offset = state.keyspace.journal.end();
     // EXEC itself has changed nothing.
-    parts.keyspace.effects.begin();
+    state.keyspace.effects.begin();
 }
 
 /// `WATCH key [key …]`. <https://redis.io/commands/watch/>
@@ -403,14 +403,14 @@ pub(crate) fn watch(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             continue;
         }
         if s.session.watched.is_empty() {
-            s.parts.keyspace.watches.count_watcher(true);
+            s.state.keyspace.watches.count_watcher(true);
         }
-        let found = lookup(s.parts, db, key, s.now);
+        let found = lookup(s.state, db, key, s.now);
         s.session.watched_bytes += key.len() + size_of::<Watched>();
         let watched = Watched {
             db,
             key: key.to_vec(),
-            version: s.parts.keyspace.watch(db, key),
+            version: s.state.keyspace.watch(db, key),
             was_expired: found == KeyState::Overdue,
             was_absent: found == KeyState::Absent,
         };
@@ -422,17 +422,17 @@ pub(crate) fn watch(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `UNWATCH`. <https://redis.io/commands/unwatch/>
 pub(crate) fn unwatch(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    execute::unwatch(s.parts, s.session);
+    execute::unwatch(s.state, s.session);
     s.session.out.ok();
     Ok(())
 }
 
 /// Whether a watched key has changed or expired.
-fn watched_changed(parts: &Parts, session: &Session, now: Now) -> bool {
+fn watched_changed(state: &ServerState, session: &Session, now: Now) -> bool {
     session.watched.iter().any(|watched| {
-        let version = parts.keyspace.watches.version(watched.db, &watched.key);
+        let version = state.keyspace.watches.version(watched.db, &watched.key);
         let changes = version.saturating_sub(watched.version);
-        let found = lookup(parts, watched.db, &watched.key, now);
+        let found = lookup(state, watched.db, &watched.key, now);
         if watched.was_expired {
             // The key had already expired when it was watched: deleting it is no change.
             changes > 1 || (changes == 1 && found != KeyState::Absent)
@@ -451,14 +451,14 @@ enum KeyState {
 }
 
 /// Looks a key up without expiring it.
-fn lookup(parts: &Parts, db: usize, key: &[u8], now: Now) -> KeyState {
-    match parts
+fn lookup(state: &ServerState, db: usize, key: &[u8], now: Now) -> KeyState {
+    match state
         .keyspace
         .store
-        .find(db, parts.keyspace.store.hasher().key(key))
+        .find(db, state.keyspace.store.hasher().key(key))
     {
         None => KeyState::Absent,
-        Some(place) => match parts.keyspace.store.entry(db, place).deadline() {
+        Some(place) => match state.keyspace.store.entry(db, place).deadline() {
             Some(deadline) if deadline < now.unix_ms() => KeyState::Overdue,
             _ => KeyState::Present,
         },

@@ -51,9 +51,9 @@ pub(super) fn touched(data: &[u8]) -> usize {
     let mut count = 0;
     for line in data.split(|&byte| byte == b'\n').take(64) {
         let words: Vec<Vec<u8>> = line.split(|&byte| byte == b' ').map(Into::into).collect();
-        *world.engine.parts.keyspace.store.looked_up.borrow_mut() = Some(BTreeSet::new());
+        *world.engine.state.keyspace.store.looked_up.borrow_mut() = Some(BTreeSet::new());
         world.send(client, START, &request(&words));
-        let names = world.engine.parts.keyspace.store.looked_up.take();
+        let names = world.engine.state.keyspace.store.looked_up.take();
         let names = names.unwrap_or_default();
         check(&world, &words, &names);
         count += names.len();
@@ -75,7 +75,7 @@ fn request(words: &[Vec<u8>]) -> Vec<u8> {
 fn check(world: &World, words: &[Vec<u8>], names: &BTreeSet<Vec<u8>>) {
     let foreign = names.iter().find(|name| !name.starts_with(b"my:"));
     assert_eq!(foreign, None, "looked up by {words:?}");
-    let index = &world.engine.parts.index;
+    let index = &world.engine.state.index;
     let Some((_, command)) = index.find(&words[0]) else {
         return;
     };

@@ -258,7 +258,7 @@ fn call(world: &mut World, conn: ConnId, now: Now, words: &[&[u8]]) {
     let mut request = Vec::new();
     write_command(&mut request, words);
     let mut reads = &[(conn, &request[..])][..];
-    while !reads.is_empty() || !world.engine.parts.long.is_empty() {
+    while !reads.is_empty() || !world.engine.state.long.is_empty() {
         let mut turn = world.engine.receive(core::mem::take(&mut reads));
         while turn.step(now) {}
         drop(turn);
@@ -293,13 +293,13 @@ fn run(payload: &[u8], value: Value, commands: &[&str]) {
     };
     world.engine.handle(now, accepted);
     world.settle(now);
-    let parts = &mut world.engine.parts;
+    let state = &mut world.engine.state;
     // As if a replica read it.
-    parts.keyspace.effects.wanted = true;
-    let limits = dataset::Limits::new(&parts.config, &parts.keyspace.store);
+    state.keyspace.effects.wanted = true;
+    let limits = dataset::Limits::new(&state.config, &state.keyspace.store);
     let is_valid = dataset::decode_value(value, &limits).is_ok();
     call(&mut world, conn, now, &[b"RESTORE", b"k", b"0", payload]);
-    let is_stored = !world.engine.parts.keyspace.store.databases()[0].is_empty();
+    let is_stored = !world.engine.state.keyspace.store.databases()[0].is_empty();
     assert_eq!(is_stored, is_valid);
     for command in commands.iter().filter(|_| is_stored) {
         let words: Vec<&[u8]> = command.split(' ').map(str::as_bytes).collect();
@@ -314,7 +314,7 @@ fn run(payload: &[u8], value: Value, commands: &[&str]) {
 /// Checks what the key is against itself.
 fn check(engine: &crate::Engine) {
     use crate::store::{Object, ValueRef};
-    let store = &engine.parts.keyspace.store;
+    let store = &engine.state.keyspace.store;
     let Some(place) = store.find(0, store.hasher().key(b"k")) else {
         return;
     };

@@ -46,11 +46,11 @@ impl NoticeReader for Mirror {
 impl Engine {
     /// From now on, keeps a mirror of the data from the store's notices, which [`Engine::invariants`] compares with the store.
     pub fn keep_mirror(&mut self) {
-        (self.parts.keyspace).add_reader(Box::new(Mirror::default()));
+        (self.state.keyspace).add_reader(Box::new(Mirror::default()));
     }
 
     pub(crate) fn check_mirror(&self) {
-        let Some(Mirror(mirror)) = self.parts.keyspace.reader() else {
+        let Some(Mirror(mirror)) = self.state.keyspace.reader() else {
             return;
         };
         let keys = self.dump();
@@ -83,7 +83,7 @@ mod tests {
         run(&mut mirrored, "SET k v");
         mirrored.check_mirror();
         run(&mut other, command);
-        mirrored.parts.keyspace.store = other.parts.keyspace.store;
+        mirrored.state.keyspace.store = other.state.keyspace.store;
         mirrored.check_mirror();
     }
 

@@ -30,7 +30,7 @@ const STEPS_MIN: usize = 3;
 fn every_type_does_every_job() {
     for (module, kind) in MODULE_TYPES {
         let e = &mut engine();
-        let empty_bytes = e.parts.keyspace.store.bytes();
+        let empty_bytes = e.state.keyspace.store.bytes();
         grow(e, kind, "k", 0..kind.large);
         let digest = run(e, "DEBUG DIGEST");
         is_described(e, module, kind);
@@ -84,14 +84,14 @@ fn content(store: &Store) -> BTreeSet<Vec<Vec<u8>>> {
 }
 
 fn assert_same(here: &Engine, there: &Store, kind: &ModuleType) {
-    let is_same = content(&here.parts.keyspace.store) == content(there);
+    let is_same = content(&here.state.keyspace.store) == content(there);
     assert!(is_same, "{} has changed on its way", kind.info.name);
 }
 
 /// Sends requests; returns the replies, and the number of turns that they took.
 fn ask(e: &mut Engine, requests: &[u8]) -> (Vec<u8>, usize) {
     let (mut reads, mut turns) = (&[(conn(), requests)][..], 0);
-    while !reads.is_empty() || crate::features::long_commands::steps::can_step(&e.parts) {
+    while !reads.is_empty() || crate::features::long_commands::steps::can_step(&e.state) {
         let mut turn = e.receive(core::mem::take(&mut reads));
         while turn.step(NOW) {}
         turns += 1;
@@ -118,7 +118,7 @@ fn is_described(e: &mut Engine, module: &Module, kind: &ModuleType) {
     assert!(name.len() == 9 || matches!(kind.info.format, Format::Native { .. }));
 
     let mut shown = 0;
-    value(&e.parts.keyspace.store, "k").preview(3, &mut |_, _| shown += 1);
+    value(&e.state.keyspace.store, "k").preview(3, &mut |_, _| shown += 1);
     assert!((1..=3).contains(&shown), "{name} shows {shown} elements");
 
     assert!(module.web_view.contains("export default ["), "{name}");
@@ -128,7 +128,7 @@ fn is_described(e: &mut Engine, module: &Module, kind: &ModuleType) {
 }
 
 fn is_counted(e: &mut Engine, kind: &ModuleType, empty_bytes: usize) {
-    let counted = e.parts.keyspace.store.bytes() - empty_bytes;
+    let counted = e.state.keyspace.store.bytes() - empty_bytes;
     let usage: usize = run(e, "MEMORY USAGE k")[1..].parse().unwrap();
     let name = kind.info.name;
     assert!(counted.min(usage) > 500_000, "{name}: {counted}, {usage}");
@@ -143,12 +143,12 @@ fn is_dumped_and_restored_in_steps(e: &mut Engine, kind: &ModuleType) {
     let (reply, turns) = ask(there, &request);
     assert_eq!(reply, b"+OK\r\n", "{name}");
     assert!(turns >= STEPS_MIN, "RESTORE of {name} takes {turns} steps");
-    assert_same(e, &there.parts.keyspace.store, kind);
-    there.parts.config.long_command_step = 0;
+    assert_same(e, &there.state.keyspace.store, kind);
+    there.state.config.long_command_step = 0;
     assert!(dumped(there) == (payload.clone(), 1), "{name} at once");
 
     let examined = Examiner::new().examine(dump::restore(&payload, TYPES).unwrap());
-    let len = value(&e.parts.keyspace.store, "k").len() as u64;
+    let len = value(&e.state.keyspace.store, "k").len() as u64;
     assert_eq!(
         examined.map(|it| (it.type_name, it.elements)),
         Ok((name, len))
@@ -165,7 +165,7 @@ fn is_saved_and_loaded_in_steps(e: &mut Engine, kind: &ModuleType) {
         replication: None,
         aof_base: false,
     });
-    let store = &mut e.parts.keyspace.store;
+    let store = &mut e.state.keyspace.store;
     let mut writer = Writer::new(encoder, store.begin_walk(), AccessMeta::None);
     let mut pieces: Vec<Bytes> = Vec::new();
     while !writer.step(store, usize::MAX) {
@@ -175,7 +175,7 @@ fn is_saved_and_loaded_in_steps(e: &mut Engine, kind: &ModuleType) {
     assert!(steps >= STEPS_MIN, "{}: {steps} steps", kind.info.name);
     pieces.push(writer.take());
     let empty = Store::new(1, *store.hasher());
-    let loaded = IncomingSnapshot::load(&e.parts.config, NOW, empty, pieces).unwrap();
+    let loaded = IncomingSnapshot::load(&e.state.config, NOW, empty, pieces).unwrap();
     assert_same(e, &loaded, kind);
 
     assert_eq!(run(e, "DEBUG RELOAD"), "+OK");
@@ -183,7 +183,7 @@ fn is_saved_and_loaded_in_steps(e: &mut Engine, kind: &ModuleType) {
 }
 
 fn is_rewritten_in_steps(e: &mut Engine, kind: &ModuleType) {
-    let store = &mut e.parts.keyspace.store;
+    let store = &mut e.state.keyspace.store;
     let walks = store.begin_walk().is_some();
     let (mut writer, mut file, mut steps) = (CommandWriter::new(store, walks), Vec::new(), 0);
     while !writer.step(store, 1) {
@@ -193,20 +193,20 @@ fn is_rewritten_in_steps(e: &mut Engine, kind: &ModuleType) {
     assert!(steps >= 20 * STEPS_MIN, "{}: {steps} steps", kind.info.name);
     let there = &mut engine();
     assert_eq!(ask(there, &file).0, b"+OK\r\n+OK\r\n");
-    assert_same(e, &there.parts.keyspace.store, kind);
+    assert_same(e, &there.state.keyspace.store, kind);
 }
 
 fn is_defragmented(e: &mut Engine, kind: &ModuleType) {
     // Earlier jobs have left clones to be freed, and what is shared stays.
-    while !e.parts.keyspace.store.free_some(1000) {}
-    let bytes = e.parts.keyspace.store.bytes();
+    while !e.state.keyspace.store.free_some(1000) {}
+    let bytes = e.state.keyspace.store.bytes();
     let (mut report, mut steps) = (crate::DefragReport::default(), 1);
     while !e.defragment(10, &|_| true, &mut report) {
         steps += 1;
     }
     let (moved, blocks) = (
         report.blocks.0 as usize,
-        value(&e.parts.keyspace.store, "k").allocations(),
+        value(&e.state.keyspace.store, "k").allocations(),
     );
     assert!(
         moved >= blocks / 2,
@@ -214,7 +214,7 @@ fn is_defragmented(e: &mut Engine, kind: &ModuleType) {
         kind.info.name
     );
     assert!(moved / steps < 200, "{}: {steps} steps", kind.info.name);
-    assert_eq!(e.parts.keyspace.store.bytes(), bytes);
+    assert_eq!(e.state.keyspace.store.bytes(), bytes);
 }
 
 fn is_shared_until_it_changes(e: &mut Engine, kind: &ModuleType) {
@@ -231,7 +231,7 @@ fn is_shared_until_it_changes(e: &mut Engine, kind: &ModuleType) {
         [sum, run(e, &format!("DEBUG DIGEST-VALUE {key}"))]
     };
     let is_clone = |e: &Engine| {
-        let store = &e.parts.keyspace.store;
+        let store = &e.state.keyspace.store;
         let view = Views::new(0, &[b"copy"], &[Some(object(store, "copy"))]);
         view.show(&[Some(object(store, "small"))])
     };
@@ -245,19 +245,19 @@ fn is_shared_until_it_changes(e: &mut Engine, kind: &ModuleType) {
     let after = seen(e, "small");
     assert!(after[0] != before[0] && after[1] != before[1], "{after:?}");
 
-    let small = value(&e.parts.keyspace.store, "small");
+    let small = value(&e.state.keyspace.store, "small");
     assert!(
-        AnyValue::from(small.copy()) == small && small != value(&e.parts.keyspace.store, "copy")
+        AnyValue::from(small.copy()) == small && small != value(&e.state.keyspace.store, "copy")
     );
     assert_eq!(run(e, "DEL small copy"), ":2");
 }
 
 /// (`engine/tests/steps.rs` counts the allocator's calls, for every way to lose a key.)
 fn is_freed_in_steps(e: &mut Engine, kind: &ModuleType, empty_bytes: usize) {
-    let mut doomed = Object::Module(value(&e.parts.keyspace.store, "k"));
+    let mut doomed = Object::Module(value(&e.state.keyspace.store, "k"));
     assert_eq!(run(e, "FLUSHALL"), "+OK");
-    e.parts.keyspace.store.free_all();
-    assert_eq!(e.parts.keyspace.store.bytes(), empty_bytes);
+    e.state.keyspace.store.free_all();
+    assert_eq!(e.state.keyspace.store.bytes(), empty_bytes);
     let Object::Module(value) = &mut doomed else {
         unreachable!()
     };
@@ -347,7 +347,7 @@ fn a_decoder_refuses_an_unknown_type_by_its_name() {
     let e = &mut engine();
     run(e, "TAGGED.APPEND k text");
     let mut encoder = Encoder::new(Options::default());
-    let value = value(&e.parts.keyspace.store, "k");
+    let value = value(&e.state.keyspace.store, "k");
     encoder.key(b"k", &rdb::KeyMeta::default(), ValueView::Module(&value));
     let mut decoder = rdb::Decoder::new(None, false, &[]);
     decoder.feed(&[&b"REDIS0010"[..], &encoder.take()].concat());
@@ -375,7 +375,7 @@ fn long_strings_are_read_in_each_form_that_redis_writes() {
             let Ok(rdb::Value::Module(value)) = unpacked(&payload, piece_bytes) else {
                 panic!("{}", text.escape_ascii());
             };
-            value.digest(&mut |parts| assert_eq!(parts, [text]));
+            value.digest(&mut |state| assert_eq!(state, [text]));
         }
     }
 }

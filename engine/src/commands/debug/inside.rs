@@ -71,7 +71,7 @@ impl ChainStats {
 pub(super) fn database(s: &mut Server<'_>, db: &[u8]) -> Outcome {
     let database = usize::try_from(integer(db)?)
         .ok()
-        .and_then(|db| s.parts.keyspace.store.databases().get(db))
+        .and_then(|db| s.state.keyspace.store.databases().get(db))
         .ok_or(CommandError::fixed("ERR Out of range database"))?;
     // Deadlines are kept in an index sorted by time, not in a hash table, so only their number is reported.
     let expires = match database.expires() {
@@ -88,7 +88,7 @@ pub(super) fn database(s: &mut Server<'_>, db: &[u8]) -> Outcome {
 
 /// The entry at a key.
 fn entry<'a>(s: &'a Server<'_>, key: &[u8]) -> Result<EntryRef<'a>, CommandError> {
-    let store = &s.parts.keyspace.store;
+    let store = &s.state.keyspace.store;
     let place = store
         .find(s.session.db, store.hasher().key(key))
         .ok_or(CommandError::NO_SUCH_KEY)?;
@@ -142,7 +142,7 @@ pub(super) fn listpack(s: &mut Server<'_>, key: &[u8]) -> Outcome {
             Entry::Str(bytes) => format!("\n{{{number}}} \"{}\"", bytes.escape_ascii()),
         };
     }
-    s.parts.log(LogLevel::Notice, text);
+    s.state.log(LogLevel::Notice, text);
     let text = "Listpack structure printed on stdout";
     s.session.out.simple(text);
     Ok(())
@@ -165,7 +165,7 @@ pub(super) fn quicklist(s: &mut Server<'_>, key: &[u8]) -> Outcome {
         });
         number += 1;
     }
-    s.parts.log(LogLevel::Notice, text);
+    s.state.log(LogLevel::Notice, text);
     let text = "Quicklist structure printed on stdout";
     s.session.out.simple(text);
     Ok(())

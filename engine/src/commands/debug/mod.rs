@@ -32,7 +32,7 @@ const MAX_PACKED_THRESHOLD: u64 = (1 << 32) - (1 << 20);
 
 /// `DEBUG subcommand [arg …]`.
 pub(crate) fn debug(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let allowed = s.parts.config.enable_debug_command;
+    let allowed = s.state.config.enable_debug_command;
     if !allowed.allows(is_local(&s.session.peer)) {
         return Err(CommandError::fixed(
             "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it \
@@ -44,11 +44,11 @@ pub(crate) fn debug(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     match (name.as_slice(), &args[2..]) {
         (b"assert", []) => return crash(s, Crash::Assert),
         (b"change-repl-id", []) => {
-            s.parts.log(
+            s.state.log(
                 LogLevel::Notice,
                 "Changing replication IDs after receiving change-repl-id",
             );
-            s.parts.replication.change_id();
+            s.state.replication.change_id();
         }
         (b"client-eviction", []) => return reply_client_eviction(s),
         (b"close-cluster-link-on-packet-drop", [on]) => {
@@ -60,14 +60,14 @@ pub(crate) fn debug(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
         (b"config-rewrite-force-all", []) => return begin_rewrite(s, true),
         (b"digest", []) => {
-            let digest = digest::digest(&s.parts.keyspace.store);
+            let digest = digest::digest(&s.state.keyspace.store);
             reply_digest(&mut s.session.out, &digest);
             return Ok(());
         }
         (b"digest-value", keys) => return digest_value(s, keys),
         (b"drop-cluster-packet-filter", [kind]) => {
             let kind = integer(kind)?;
-            if let Some(cluster) = &mut s.parts.cluster {
+            if let Some(cluster) = &mut s.state.cluster {
                 cluster.set_deaf_to(kind);
             }
         }
@@ -85,16 +85,16 @@ pub(crate) fn debug(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         (b"loadaof", []) => return reload_dataset(s, ReloadSource::AppendOnly),
         (b"log", [text]) => {
             let text = format!("DEBUG LOG: {}", String::from_utf8_lossy(text));
-            s.parts.log(LogLevel::Warning, text);
+            s.state.log(LogLevel::Warning, text);
         }
         (b"object", [key, ..]) if args.len() <= 4 => return describe_object(s, key),
         (b"panic", []) => return crash(s, Crash::Panic),
         (b"pause-cron", [on]) => {
-            s.parts.debug.pause_housekeeping = integer(on).is_ok_and(|on| on != 0)
+            s.state.debug.pause_housekeeping = integer(on).is_ok_and(|on| on != 0)
         }
         (b"populate", [count, rest @ ..]) if rest.len() <= 2 => populate(s, count, rest)?,
         (b"set-disable-deny-scripts", [on]) => {
-            s.parts.scripts.unrestricted = *on != b"0";
+            s.state.scripts.unrestricted = *on != b"0";
             s.session.out.ok();
             return Ok(());
         }
@@ -104,7 +104,7 @@ pub(crate) fn debug(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             let bytes = bytes.ok_or(CommandError::fixed(
                 "ERR argument must be a memory value bigger than 1 and smaller than 4gb",
             ))?;
-            s.parts.config.quicklist_packed_threshold = bytes;
+            s.state.config.quicklist_packed_threshold = bytes;
         }
         (b"quicklist", [key] | [key, _]) => return inside::quicklist(s, key),
         (b"reload", options) => return reload(s, options),
@@ -116,7 +116,7 @@ pub(crate) fn debug(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         (name, [_]) if IGNORED.contains(&name) => {}
         (b"replicate", words @ [_, ..]) => {
             let db = s.session.db;
-            s.parts.keyspace.effects.also(db, words);
+            s.state.keyspace.effects.also(db, words);
         }
         (b"stringmatch-test", []) => {
             let text = "Apparently Redis did not crash: test passed";
@@ -124,10 +124,10 @@ pub(crate) fn debug(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             return Ok(());
         }
         (b"set-skip-checksum-validation", [on]) => {
-            s.parts.config.skip_checksums = integer(on).is_ok_and(|on| on != 0);
+            s.state.config.skip_checksums = integer(on).is_ok_and(|on| on != 0);
         }
         (b"set-active-expire", [on]) => {
-            s.parts.debug.active_expire = integer(on).is_ok_and(|on| on != 0);
+            s.state.debug.active_expire = integer(on).is_ok_and(|on| on != 0);
         }
         (b"sdslen", [key]) => return inside::lengths(s, key),
         (b"sleep", [seconds]) => sleep(s, seconds),
@@ -154,7 +154,7 @@ const IGNORED: [&[u8]; 9] = [
 ];
 
 fn cluster<'a>(s: &'a mut Server<'_>) -> Result<&'a mut Cluster, CommandError> {
-    s.parts.cluster.as_deref_mut().ok_or(CommandError::fixed(
+    s.state.cluster.as_deref_mut().ok_or(CommandError::fixed(
         "ERR Debug option only available for cluster mode enabled setup!",
     ))
 }
@@ -187,11 +187,11 @@ fn close_bus_links(s: &mut Server<'_>, which: &[u8], node: &[u8]) -> Result<(), 
 fn reply_client_eviction(s: &mut Server<'_>) -> Outcome {
     const MIN_POWER: u32 = 15;
     const MAX_POWER: u32 = 33;
-    if !s.parts.sessions.clients.weighs() {
+    if !s.state.sessions.clients.weighs() {
         return Err(CommandError::fixed("ERR maxmemory-clients is disabled."));
     }
     let mut pools = [(0, 0); (MAX_POWER - MIN_POWER + 1) as usize];
-    for session in s.parts.sessions.clients.iter() {
+    for session in s.state.sessions.clients.iter() {
         let bytes = session.memory();
         let pool =
             (usize::BITS - bytes.leading_zeros()).clamp(MIN_POWER, MAX_POWER + 1) - MIN_POWER;
@@ -215,7 +215,7 @@ fn reply_client_eviction(s: &mut Server<'_>) -> Outcome {
 
 /// Crashes the server, without a reply.
 fn crash(s: &mut Server<'_>, how: Crash) -> Outcome {
-    s.parts.pending.outbox.push_back(Effect::Crash(how));
+    s.state.pending.outbox.push_back(Effect::Crash(how));
     Ok(())
 }
 
@@ -225,7 +225,7 @@ fn reply_digest(out: &mut Output, digest: &Digest) {
 }
 
 fn digest_value(s: &mut Server<'_>, keys: &[&[u8]]) -> Outcome {
-    let store = &s.parts.keyspace.store;
+    let store = &s.state.keyspace.store;
     let out = &mut s.session.out;
     out.array(keys.len());
     for key in keys {
@@ -246,23 +246,23 @@ fn serialized_len(entry: EntryRef<'_>, config: &crate::config::Config) -> usize 
 }
 
 fn describe_object(s: &mut Server<'_>, key: &[u8]) -> Outcome {
-    let parts = &*s.parts;
-    let place = parts
+    let state = &*s.state;
+    let place = state
         .keyspace
         .store
-        .find(s.session.db, parts.keyspace.store.hasher().key(key))
+        .find(s.session.db, state.keyspace.store.hasher().key(key))
         .ok_or(CommandError::NO_SUCH_KEY)?;
-    let entry = parts.keyspace.store.entry(s.session.db, place);
-    let idle_s = access::idle_s(s.now, entry.access()) & access::idle_mask(&parts.keyspace.store);
+    let entry = state.keyspace.store.entry(s.session.db, place);
+    let idle_s = access::idle_s(s.now, entry.access()) & access::idle_mask(&state.keyspace.store);
     // Reports no real address: it would differ from run to run, and simulations must be reproducible.
     let list = match entry.value() {
-        ValueRef::Object(Object::List(list)) => inside::of_list(list, &parts.config),
+        ValueRef::Object(Object::List(list)) => inside::of_list(list, &state.config),
         _ => String::new(),
     };
     let text = format!(
         "Value at:0x0 refcount:1 encoding:{} serializedlength:{} lru:{} lru_seconds_idle:{idle_s}{list}",
         object::encoding_name(entry),
-        serialized_len(entry, &parts.config),
+        serialized_len(entry, &state.config),
         entry.access(),
     );
     s.session.out.simple(&text);
@@ -283,25 +283,25 @@ fn populate(s: &mut Server<'_>, keys: &[u8], rest: &[&[u8]]) -> Outcome {
     let keys = count(keys)?;
     let prefix = rest.first().map_or(&b"key"[..], |prefix| prefix);
     let size = rest.get(1).map_or(Ok(0), |size| count(size))?;
-    if size as u64 > s.parts.config.proto_max_bulk_len {
+    if size as u64 > s.state.config.proto_max_bulk_len {
         return Err(CommandError::TOO_LONG);
     }
     let (db, access) = (s.session.db, s.now.access_clock());
     for n in 0..keys {
         let name = [prefix, format!(":{n}").as_bytes()].concat();
-        let parts = &mut *s.parts;
-        let key = parts.keyspace.store.hasher().key(&name);
-        if parts.keyspace.store.find(db, key).is_some() {
+        let state = &mut *s.state;
+        let key = state.keyspace.store.hasher().key(&name);
+        if state.keyspace.store.find(db, key).is_some() {
             continue;
         }
         let mut value = format!("value:{n}").into_bytes();
         if size > 0 {
             value.resize(size, 0);
         }
-        parts.keyspace.write(Signal::All, |store| {
+        state.keyspace.write(Signal::All, |store| {
             store.set(db, key, Value::Bytes(&value), Deadline::Clear, access)
         });
-        if let Some(log) = &mut parts.keyspace.effects.log {
+        if let Some(log) = &mut state.keyspace.effects.log {
             log.add(db, Cause::Request, &[b"SET", &name, &value], None);
         }
     }
@@ -375,7 +375,7 @@ fn sleep(s: &mut Server<'_>, seconds: &[u8]) {
     let seconds = core::str::from_utf8(seconds).ok();
     let seconds = seconds.and_then(|text| text.parse::<f64>().ok());
     if let Some(seconds) = seconds.filter(|s| *s > 0.0 && s.is_finite()) {
-        let stall = &mut s.parts.debug.stall_us;
+        let stall = &mut s.state.debug.stall_us;
         *stall = stall.saturating_add((seconds * 1e6) as u64);
     }
 }
@@ -401,7 +401,7 @@ fn reload(s: &mut Server<'_>, options: &[&[u8]]) -> Outcome {
 /// Reloads the dataset from a file, and suspends the server until then.
 fn reload_dataset(s: &mut Server<'_>, source: ReloadSource) -> Outcome {
     // A dataset that is still incomplete must not replace the file that it is loaded from.
-    if s.parts.is(Conditions::LOADING) {
+    if s.state.is(Conditions::LOADING) {
         return Err(CommandError::fixed(
             "LOADING Redis is loading the dataset in memory",
         ));
@@ -412,11 +412,11 @@ fn reload_dataset(s: &mut Server<'_>, source: ReloadSource) -> Outcome {
         ));
     }
     let conn = s.session.conn;
-    s.parts
+    s.state
         .pending
         .requests
         .push_back(DeferredRequest::Reload { conn, source });
-    s.parts.debug.reloading = true;
+    s.state.debug.reloading = true;
     client::block(s, Blocked::Reload);
     Ok(())
 }

@@ -57,7 +57,7 @@ fn compare(cache: &mut Node, plain: &mut Node, keys: &[String]) {
     }
     let copies = cache
         .engine
-        .parts
+        .state
         .keyspace
         .store
         .compression_report()
@@ -79,7 +79,7 @@ fn every_type_survives_compression_eviction_and_defragmentation() {
         );
         let [mut cache, mut plain] =
             [&*settings, ""].map(|it| Node::start(config(it), Disk::default()));
-        let empty_bytes = cache.engine.parts.keyspace.store.bytes();
+        let empty_bytes = cache.engine.state.keyspace.store.bytes();
         cache.run("FT.CREATE hashes PREFIX 1 hash SCHEMA n NUMERIC");
         cache.run("FT.CREATE documents ON JSON SCHEMA $.n AS n NUMERIC");
         let (types, mut random) = (types(), Random::new([seed; 32], "memory"));
@@ -124,7 +124,7 @@ fn every_type_survives_compression_eviction_and_defragmentation() {
                 }
             }
             assert!(
-                used(&cache.engine.parts) < LIMIT + LIMIT / 4,
+                used(&cache.engine.state) < LIMIT + LIMIT / 4,
                 "{policy}: {key}"
             );
             if round % 50 == 49 {
@@ -133,15 +133,15 @@ fn every_type_survives_compression_eviction_and_defragmentation() {
         }
         let compressed = cache
             .engine
-            .parts
+            .state
             .keyspace
             .store
             .compression_report()
             .counts
             .compressed;
-        assert!(compressed > 10 && cache.engine.parts.stats.evicted > 100 && moved.blocks.0 > 100);
+        assert!(compressed > 10 && cache.engine.state.stats.evicted > 100 && moved.blocks.0 > 100);
         cache.run("FLUSHALL");
         cache.advance(500);
-        assert_eq!(cache.engine.parts.keyspace.store.bytes(), empty_bytes);
+        assert_eq!(cache.engine.state.keyspace.store.bytes(), empty_bytes);
     }
 }

@@ -76,6 +76,6 @@ fn a_debugged_script_does_not_keep_its_client() {
     node.run("EVAL \"while true do end\" 0");
     node.run("continue");
     node.turn();
-    assert!(node.engine.parts.suspended.script_can_continue());
+    assert!(node.engine.state.suspended.script_can_continue());
     assert!(!node.engine.works_for(client(0)));
 }

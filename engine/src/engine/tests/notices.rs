@@ -98,12 +98,12 @@ fn check(cases: &[Case], is_heard: bool) {
             node.join(2);
             node.send(2, "HELLO 3");
             node.send(2, "CLIENT TRACKING ON BCAST PREFIX k");
-            let changes = changes + node.engine.parts.keyspace.changes;
+            let changes = changes + node.engine.state.keyspace.changes;
             live(&mut node, command);
             let found = (
                 node.heard(2).contains("invalidate"),
                 is_watch_broken(&mut node),
-                node.engine.parts.keyspace.changes,
+                node.engine.state.keyspace.changes,
             );
             assert_eq!(found, (is_heard, is_heard, changes), "{command} {settings}");
         }
@@ -162,10 +162,10 @@ fn notices_are_made_only_while_somebody_listens() {
         ("CLIENT TRACKING ON", "CLIENT TRACKING OFF"),
         ("BLPOP k 0.05", "@200"),
     ] {
-        assert!(!node.engine.parts.keyspace.store.wants_notices());
+        assert!(!node.engine.state.keyspace.store.wants_notices());
         node.run(begin);
-        assert!(node.engine.parts.keyspace.store.wants_notices(), "{begin}");
+        assert!(node.engine.state.keyspace.store.wants_notices(), "{begin}");
         live(&mut node, &format!("{end} ; SET other v"));
     }
-    assert!(!node.engine.parts.keyspace.store.wants_notices());
+    assert!(!node.engine.state.keyspace.store.wants_notices());
 }

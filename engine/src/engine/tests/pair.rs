@@ -72,13 +72,13 @@ impl Pair {
 
     /// Gives the node this ledger, as if it had found it in its data.
     pub fn load_ledger(&mut self, text: &str) {
-        let cluster = self.node.engine.parts.in_cluster_mut();
+        let cluster = self.node.engine.state.in_cluster_mut();
         assert!(cluster.ledger_mut().load(text.as_bytes()));
     }
 
     /// Whether the node has keys in a slot, hidden or not.
     pub fn has_keys_in(&self, slot: u16) -> bool {
-        self.node.engine.parts.keyspace.store.slot_size(slot) > 0
+        self.node.engine.state.keyspace.store.slot_size(slot) > 0
     }
 
     /// A packet arrives on a new connection.

@@ -158,7 +158,7 @@ impl Turn<'_> {
         if self.reads.len() > 1 {
             (0..AHEAD).for_each(|read| self.prefetch_read(read));
         }
-        self.engine.parts.stats.turns_with_reads += u64::from(!self.reads.is_empty());
+        self.engine.state.stats.turns_with_reads += u64::from(!self.reads.is_empty());
         for (i, &(conn, bytes)) in self.reads.iter().enumerate() {
             self.prefetch_read(i + AHEAD);
             if self.engine.is_link(conn) {
@@ -166,10 +166,10 @@ impl Turn<'_> {
                 continue;
             }
             let now = self.engine.time();
-            let parts = &mut self.engine.parts;
-            parts.stats.bytes_in += bytes.len() as u64;
-            parts.stats.reads += 1;
-            let Some(session) = parts.sessions.clients.get_mut(conn) else {
+            let state = &mut self.engine.state;
+            state.stats.bytes_in += bytes.len() as u64;
+            state.stats.reads += 1;
+            let Some(session) = state.sessions.clients.get_mut(conn) else {
                 continue;
             };
             session.bytes_in += bytes.len() as u64;
@@ -194,23 +194,23 @@ impl Turn<'_> {
                     kept.reserve_exact(if fits { whole } else { room } - kept.len());
                 }
                 kept.extend_from_slice(bytes);
-                if kept.len() as u64 > parts.config.client_query_buffer_limit {
-                    client_memory::close_for_query(parts, conn, &kept, now);
+                if kept.len() as u64 > state.config.client_query_buffer_limit {
+                    client_memory::close_for_query(state, conn, &kept, now);
                     continue;
                 }
-                if login::is_flood(&parts.acl, session, &kept) {
+                if login::is_flood(&state.acl, session, &kept) {
                     // (Its first bytes are not logged: they may be a mistyped password.)
-                    client_memory::close_for_query(parts, conn, b"", now);
+                    client_memory::close_for_query(state, conn, b"", now);
                     continue;
                 }
                 let source = Source::kept(session, kept);
                 self.scratch.sources.push(source);
             }
-            parts.sessions.clients.weigh(conn);
+            state.sessions.clients.weigh(conn);
         }
-        let parts = &mut self.engine.parts;
-        while let Some(conn) = parts.sessions.clients.next_resumed() {
-            let Some(session) = parts.sessions.clients.get_mut(conn) else {
+        let state = &mut self.engine.state;
+        while let Some(conn) = state.sessions.clients.next_resumed() {
+            let Some(session) = state.sessions.clients.get_mut(conn) else {
                 continue;
             };
             session.is_held_up &= !session.runs();
@@ -226,7 +226,7 @@ impl Turn<'_> {
     #[inline(always)]
     fn prefetch_read(&self, read: usize) {
         if let Some(&(conn, bytes)) = self.reads.get(read) {
-            self.engine.parts.sessions.clients.prefetch(conn);
+            self.engine.state.sessions.clients.prefetch(conn);
             // (An I/O thread may have written them on another core.)
             prefetch_lines(bytes.as_ptr(), bytes.len().min(128));
         }
@@ -244,7 +244,7 @@ impl Turn<'_> {
         }
         // (Their segments were prefetched while decoding.)
         let lookups = self.scratch.batch.lookups.iter().copied();
-        self.engine.parts.keyspace.store.prefetch_located(lookups);
+        self.engine.state.keyspace.store.prefetch_located(lookups);
         // With a single request there is nothing to overlap.
         if self.scratch.batch.has_elements && self.scratch.batch.requests.len() > 1 {
             self.prefetch_elements();
@@ -254,16 +254,16 @@ impl Turn<'_> {
     /// Decodes requests of the current source, as many as the batch takes.
     #[inline(never)]
     fn decode_source(&mut self) -> Decode {
-        let parts = &mut self.engine.parts;
+        let state = &mut self.engine.state;
         let scratch = &mut self.scratch;
         let source = &mut scratch.sources[self.source];
-        let session = parts.sessions.clients.get_mut(source.conn);
+        let session = state.sessions.clients.get_mut(source.conn);
         let Some(session) = session.filter(|session| session.runs() && !source.halted) else {
             source.halted = true;
             return Decode::NextSource;
         };
         let limits = Limits {
-            bulk: parts.config.proto_max_bulk_len,
+            bulk: state.config.proto_max_bulk_len,
             unauthenticated: session.is(alert::UNAUTHENTICATED),
         };
         // The limits for a request depend on whether the AUTH before it succeeds: decode one at a time until then.
@@ -286,7 +286,7 @@ impl Turn<'_> {
             let (len, kind) =
                 match decode(bytes, &mut source.partial, &mut scratch.batch.args, &limits) {
                     Ok(Decoded::Command { len, canonical }) => {
-                        let (index, args) = (&parts.index, &scratch.batch.args);
+                        let (index, args) = (&state.index, &scratch.batch.args);
                         (
                             len,
                             RequestKind::command(index, bytes, args, first, canonical),
@@ -306,7 +306,7 @@ impl Turn<'_> {
                         session.awaited_bytes = source.partial.wanted(0);
                         session.pipelined += u64::from(source.requests);
                         session.pipelines += u64::from(source.requests > 0);
-                        parts.stats.pipelines += u64::from(source.requests >= PIPELINE_MIN);
+                        state.stats.pipelines += u64::from(source.requests >= PIPELINE_MIN);
                         source.requests = 0;
                         break Decode::NextSource;
                     }
@@ -325,16 +325,16 @@ impl Turn<'_> {
                 break Decode::More;
             }
         };
-        (scratch.batch).hash_keys(earlier, all, &parts.keyspace.store, db);
+        (scratch.batch).hash_keys(earlier, all, &state.keyspace.store, db);
         next
     }
 
     /// Decodes one request of the current source in memcached's protocol.
     #[inline(never)]
     fn decode_memcached(&mut self) -> Decode {
-        let parts = &mut self.engine.parts;
+        let state = &mut self.engine.state;
         let source = &mut self.scratch.sources[self.source];
-        let Some(session) = parts.sessions.clients.get_mut(source.conn) else {
+        let Some(session) = state.sessions.clients.get_mut(source.conn) else {
             return Decode::NextSource;
         };
         let bytes = source.origin.bytes(self.reads);
@@ -347,11 +347,11 @@ impl Turn<'_> {
         }
         let (start, bytes) = (source.decoded, &bytes[source.decoded..]);
         let limits = memcached::Limits {
-            block: parts.config.memcached_max_item_size as usize,
+            block: state.config.memcached_max_item_size as usize,
             unauthenticated: session.is(alert::UNAUTHENTICATED),
         };
         let framed = bytes.first().and_then(|first| {
-            let new = || match parts.config.memcached_protocol {
+            let new = || match state.config.memcached_protocol {
                 MemcachedProtocol::Auto => Dialect::of(*first),
                 MemcachedProtocol::Ascii => Dialect::Text,
                 MemcachedProtocol::Binary => Dialect::Binary,
@@ -363,7 +363,7 @@ impl Turn<'_> {
             session.awaited_bytes = source.partial.wanted(0);
             return Decode::NextSource;
         };
-        let store = &parts.keyspace.store;
+        let store = &state.keyspace.store;
         let hash = frame.key(&bytes[..len]).map(|key| store.hasher().hash(key));
         if let Some(hash) = hash {
             let table = store.database(session.db).table();
@@ -408,7 +408,7 @@ impl Turn<'_> {
                 Some((key, object)) if key == (item.db, hash) => object,
                 _ => {
                     let bytes = word(shape.key);
-                    let store = &self.engine.parts.keyspace.store;
+                    let store = &self.engine.state.keyspace.store;
                     let found = store.find_entry(item.db, Key { bytes, hash });
                     let object = found.and_then(|(_, entry)| entry.resident_object());
                     last = Some(((item.db, hash), object));

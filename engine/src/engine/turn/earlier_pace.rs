@@ -19,7 +19,7 @@ impl Turn<'_> {
         let Some(source) = source.filter(|source| is_script && !source.halted) else {
             return false;
         };
-        let clients = &mut self.engine.parts.sessions.clients;
+        let clients = &mut self.engine.state.sessions.clients;
         source.halted = source.done < source.origin.bytes(self.reads).len()
             && (clients.get(source.conn)).is_some_and(|s| ends(source.conn, s.out.pending()));
         if source.halted {

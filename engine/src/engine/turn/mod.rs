@@ -75,10 +75,10 @@ impl<'a> Turn<'a> {
         let mut scratch = mem::take(&mut engine.scratch);
         scratch.batch.clear();
         scratch.sources.clear();
-        let processed = engine.parts.stats.processed;
-        let resumes_exec = engine.parts.suspended.transaction.is_some();
+        let processed = engine.state.stats.processed;
+        let resumes_exec = engine.state.suspended.transaction.is_some();
         if resumes_exec {
-            rest::end_for_transaction(&mut engine.parts);
+            rest::end_for_transaction(&mut engine.state);
         }
         let mut turn = Turn {
             engine,
@@ -116,7 +116,7 @@ impl<'a> Turn<'a> {
     /// Does a step; with a clock, maybe more.
     fn step_on(&mut self, now: Now, clock: Option<&mut StepClock<'_>>) -> bool {
         // (The time of DEBUG SLEEP counts for the command.)
-        if self.engine.parts.debug.stall_us > 0 {
+        if self.engine.state.debug.stall_us > 0 {
             return false;
         }
         if let Some(running) = self.running.take() {
@@ -126,14 +126,14 @@ impl<'a> Turn<'a> {
             self.count_long_time(now);
         }
         // A running script blocks all clients until `busy-reply-threshold`; then they get BUSY.
-        if self.engine.parts.is(Conditions::SCRIPT) {
+        if self.engine.state.is(Conditions::SCRIPT) {
             // The script or transaction may itself wait for MIGRATE. (Clients that get BUSY need not wait.)
-            if self.engine.parts.suspended.transfers.suspends_server()
-                && self.engine.parts.suspended.busy().is_none()
+            if self.engine.state.suspended.transfers.suspends_server()
+                && self.engine.state.suspended.busy().is_none()
             {
                 return self.serve_only_links(now);
             }
-            if !scripting::advance(&mut self.engine.parts, now) && !self.script_rests(now) {
+            if !scripting::advance(&mut self.engine.state, now) && !self.script_rests(now) {
                 self.engine.begin(now);
                 return true;
             }
@@ -142,12 +142,12 @@ impl<'a> Turn<'a> {
             self.step_exec(now);
             return true;
         }
-        if self.engine.parts.debug.reloading {
+        if self.engine.state.debug.reloading {
             return self.serve_only_links(now);
         }
         loop {
             if self.at == self.scratch.batch.requests.len() && !self.next_batch(now) {
-                return steps::can_step(&self.engine.parts) && self.step_long(now);
+                return steps::can_step(&self.engine.state) && self.step_long(now);
             }
             let item = &self.scratch.batch.requests[self.at];
             self.at += 1;
@@ -161,17 +161,17 @@ impl<'a> Turn<'a> {
     /// Whether scripts and transactions have kept this turn for long enough.
     #[inline]
     fn is_time_to_rest(&mut self, now: Now) -> bool {
-        let parts = &self.engine.parts;
-        parts.replication.group().is_active()
+        let state = &self.engine.state;
+        state.replication.group().is_active()
             && now.mono_us
-                >= *(self.rest_us).get_or_insert_with(|| now.mono_us + rest::period_us(parts))
+                >= *(self.rest_us).get_or_insert_with(|| now.mono_us + rest::period_us(state))
     }
 
     /// Whether the turn goes on with other requests, and then ends, although a script has not.
     fn script_rests(&mut self, now: Now) -> bool {
-        let rests = self.is_time_to_rest(now) && self.engine.parts.suspended.script.is_some();
+        let rests = self.is_time_to_rest(now) && self.engine.state.suspended.script.is_some();
         if rests {
-            self.engine.parts.set(Conditions::RESTING, true);
+            self.engine.state.set(Conditions::RESTING, true);
         }
         rests
     }
@@ -190,16 +190,16 @@ impl<'a> Turn<'a> {
     fn step_long(&mut self, now: Now) -> bool {
         // (A write that has to wait at its end goes back in front of its session's requests.)
         self.close_sources(self.stalled);
-        let parts = &mut self.engine.parts;
-        let requests = parts.stats.processed.saturating_sub(self.processed);
+        let state = &mut self.engine.state;
+        let requests = state.stats.processed.saturating_sub(self.processed);
         if self.long_steps >= steps::steps_after(requests) {
             return false;
         }
         self.long_steps += 1;
         self.long_part = Some((LongPart::Step, now.mono_us));
-        steps::step(parts, now, request::dispatch);
+        steps::step(state, now, request::dispatch);
         // (Its write may have been prepared.)
-        self.resumes_exec = parts.suspended.transaction.is_some();
+        self.resumes_exec = state.suspended.transaction.is_some();
         true
     }
 
@@ -207,7 +207,7 @@ impl<'a> Turn<'a> {
     /// that time, as if the process were stopped. [`Turn::step`] does nothing until this was called. Afterwards keep
     /// stepping, or drop the turn, which keeps the remaining requests.
     pub fn stall(&mut self) -> Option<u64> {
-        let stall = mem::take(&mut self.engine.parts.debug.stall_us);
+        let stall = mem::take(&mut self.engine.state.debug.stall_us);
         self.stalled |= stall > 0;
         (stall > 0).then_some(stall)
     }
@@ -242,9 +242,9 @@ impl<'a> Turn<'a> {
     /// Gives the requests that were not executed back to their sessions; with `resume` they go on in the next turn.
     #[inline]
     fn close_sources(&mut self, resume: bool) {
-        let parts = &mut self.engine.parts;
+        let state = &mut self.engine.state;
         for source in self.scratch.sources.drain(..) {
-            let Some(session) = parts.sessions.clients.get_mut(source.conn) else {
+            let Some(session) = state.sessions.clients.get_mut(source.conn) else {
                 continue;
             };
             session.request_bytes = 0;
@@ -265,9 +265,9 @@ impl<'a> Turn<'a> {
                 Origin::Kept(kept) if source.done == 0 => kept.into_vec(),
                 origin => origin.bytes(self.reads)[source.done..].to_vec(),
             };
-            parts.sessions.clients.weigh(source.conn);
+            state.sessions.clients.weigh(source.conn);
             if resume {
-                parts.sessions.clients.resume(source.conn);
+                state.sessions.clients.resume(source.conn);
             }
         }
     }
@@ -294,9 +294,9 @@ impl Drop for Turn<'_> {
         // Links between servers are served even while clients are blocked.
         self.receive_links();
         let stalled = self.stall().is_some() || self.stalled;
-        let parts = &mut self.engine.parts;
-        let after_request = parts.stats.processed.saturating_sub(self.processed);
-        parts.stats.most_commands = parts.stats.most_commands.max(after_request);
+        let state = &mut self.engine.state;
+        let after_request = state.stats.processed.saturating_sub(self.processed);
+        state.stats.most_commands = state.stats.most_commands.max(after_request);
         self.close_sources(stalled);
         mem::swap(&mut self.engine.scratch, &mut self.scratch);
     }

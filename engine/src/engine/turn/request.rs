@@ -10,7 +10,7 @@ use crate::client::{Blocked, ReplyMode, Session, alert, limits};
 use crate::executor::execute::{self, Gated};
 use crate::executor::replies;
 use crate::executor::request::{Request, with_words};
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::Now;
 use crate::features::memcached::Rest;
 use crate::features::memory::client_memory;
@@ -29,27 +29,27 @@ impl Turn<'_> {
         mut at: usize,
         mut clock: Option<&mut StepClock<'_>>,
     ) -> Option<Now> {
-        let (batch, parts) = (&self.scratch.batch, &mut self.engine.parts);
+        let (batch, state) = (&self.scratch.batch, &mut self.engine.state);
         let mut item = &batch.requests[at];
         let source = &mut self.scratch.sources[item.source as usize];
-        let Some(mut session) = parts.sessions.clients.take(source.conn) else {
+        let Some(mut session) = state.sessions.clients.take(source.conn) else {
             (source.halted, source.done) = (true, usize::MAX);
             return None;
         };
         let all = source.origin.bytes(self.reads);
         let (before, next_step, unblocks) = loop {
-            if parts.config.maxmemory_clients != 0 && !session.is(alert::CLOSING) {
-                client_memory::enforce(parts, Some(&mut session), now);
+            if state.config.maxmemory_clients != 0 && !session.is(alert::CLOSING) {
+                client_memory::enforce(state, Some(&mut session), now);
             }
             // Another client's command may have closed it, too.
             if session.is(alert::CLOSING) {
                 (source.halted, self.at) = (true, at + 1);
-                parts.sessions.clients.put(session);
+                state.sessions.clients.put(session);
                 return None;
             }
-            let before @ (processed, reply_from) = (parts.stats.processed, session.out.position());
+            let before @ (processed, reply_from) = (state.stats.processed, session.out.position());
             let unblocks = execute_request(
-                parts,
+                state,
                 &mut session,
                 now,
                 (batch, item),
@@ -60,31 +60,31 @@ impl Turn<'_> {
             let (Some(next), Some(clock)) = (next, &mut clock) else {
                 break (before, None, unblocks);
             };
-            if !leaves_nothing(parts, &session) || is_large(&parts.config, item.len as u64, replied)
+            if !leaves_nothing(state, &session) || is_large(&state.config, item.len as u64, replied)
             {
                 break (before, None, unblocks);
             }
             let then = clock(precision_between(item, next));
             if let Some(number) = session
                 .last_command
-                .filter(|_| parts.stats.processed != processed)
+                .filter(|_| state.stats.processed != processed)
             {
                 let micros = then.mono_us.saturating_sub(now.mono_us);
-                if parts.logs.want(&parts.config, micros) {
+                if state.logs.want(&state.config, micros) {
                     break (before, Some(then), unblocks);
                 }
-                timing::add_time(parts, number, micros);
+                timing::add_time(state, number, micros);
             }
             source.done = item.start + item.len;
             session.note_executed(item.len);
-            parts.sessions.clients.note_output(&mut session);
+            state.sessions.clients.note_output(&mut session);
             (now, at, item) = (then, at + 1, next);
         };
         let conn = session.conn;
         self.at = at + 1;
         self.end_request(now, at, session, before);
         if unblocks {
-            self.engine.parts.unblock(conn);
+            self.engine.state.unblock(conn);
         }
         next_step
     }
@@ -98,13 +98,13 @@ impl Turn<'_> {
         session: Box<Session>,
         (processed, reply_from): (u64, u64),
     ) {
-        let (item, parts) = (&self.scratch.batch.requests[at], &mut self.engine.parts);
+        let (item, state) = (&self.scratch.batch.requests[at], &mut self.engine.state);
         let source = &mut self.scratch.sources[item.source as usize];
         // (The transaction may be another client's, whose script keeps the server busy.)
-        if (parts.suspended.transaction.as_ref()).is_some_and(|begun| begun.conn == source.conn) {
+        if (state.suspended.transaction.as_ref()).is_some_and(|begun| begun.conn == source.conn) {
             source.done = item.start + item.len;
             self.exec = Some(at);
-            return parts.sessions.clients.put(session);
+            return state.sessions.clients.put(session);
         }
         // Keep a request that waits for the end of a pause.
         if !matches!(session.blocked.as_deref(), Some(Blocked::Paused)) {
@@ -114,7 +114,7 @@ impl Turn<'_> {
             self.long_part = Some((LongPart::Beginning, now.mono_us));
         }
         let waits = || matches!(session.blocked.as_deref(), Some(Blocked::Keys(_)));
-        let ran = (parts.stats.processed != processed || waits()).then_some(session.last_command);
+        let ran = (state.stats.processed != processed || waits()).then_some(session.last_command);
         let since = (now.mono_us, reply_from);
         self.after_request(now, at, session, ran.flatten(), since);
         self.wait_for_deferred_requests(at);
@@ -124,18 +124,18 @@ impl Turn<'_> {
     /// snapshot would have the writes that follow its BGSAVE, and INFO would not know of it.
     #[inline]
     pub(super) fn wait_for_deferred_requests(&mut self, at: usize) {
-        let parts = &mut self.engine.parts;
-        if parts.pending.requests.is_empty() {
+        let state = &mut self.engine.state;
+        if state.pending.requests.is_empty() {
             return;
         }
         let source = &mut self.scratch.sources[self.scratch.batch.requests[at].source as usize];
         if !source.halted
             && source.done < source.origin.bytes(self.reads).len()
-            && let Some(session) = parts.sessions.clients.get_mut(source.conn)
+            && let Some(session) = state.sessions.clients.get_mut(source.conn)
         {
             source.halted = true;
             session.is_held_up = true;
-            parts.sessions.clients.resume(source.conn);
+            state.sessions.clients.resume(source.conn);
         }
     }
 
@@ -152,14 +152,14 @@ impl Turn<'_> {
     ) {
         let item = &self.scratch.batch.requests[at];
         let source = &mut self.scratch.sources[item.source as usize];
-        let parts = &mut self.engine.parts;
+        let state = &mut self.engine.state;
         source.halted = !session.runs();
         session.note_executed(item.len);
         let conn = source.conn;
         if session.is(alert::CLOSING) && session.out.pending() == 0 {
-            parts.sessions.clients.doom(conn);
+            state.sessions.clients.doom(conn);
         }
-        let overrun = limits::overrun(&mut session, &parts.config, now);
+        let overrun = limits::overrun(&mut session, &state.config, now);
         if let Some(number) = ran {
             let len = item.len as u64;
             let (waits, goes_on) = match session.blocked.as_deref() {
@@ -173,32 +173,32 @@ impl Turn<'_> {
                 since_us,
                 at: Some(at),
                 reply_bytes: replied,
-                large: is_large(&parts.config, len, replied),
+                large: is_large(&state.config, len, replied),
                 waits,
                 goes_on,
             });
         }
         if !overrun {
-            return parts.sessions.clients.put_with_output(session);
+            return state.sessions.clients.put_with_output(session);
         }
-        parts.sessions.clients.put(session);
-        client_memory::close_for_output(parts, conn, now);
+        state.sessions.clients.put(session);
+        client_memory::close_for_output(state, conn, now);
         source.halted = true;
-        parts.sessions.clients.queue_output(conn);
+        state.sessions.clients.queue_output(conn);
     }
 }
 
 /// Whether nothing has to be done between a session's request and its next, except to count it and to note its reply.
 #[inline(always)]
-fn leaves_nothing(parts: &Parts, session: &Session) -> bool {
+fn leaves_nothing(state: &ServerState, session: &Session) -> bool {
     session.runs()
         && limits::is_exempt(session)
-        && !parts.is(Conditions::SCRIPT)
-        && parts.suspended.transaction.is_none()
-        && parts.pending.requests.is_empty()
-        && parts.debug.stall_us == 0
-        && !parts.debug.reloading
-        && !timing::counts_slots(parts)
+        && !state.is(Conditions::SCRIPT)
+        && state.suspended.transaction.is_none()
+        && state.pending.requests.is_empty()
+        && state.debug.stall_us == 0
+        && !state.debug.reloading
+        && !timing::counts_slots(state)
 }
 
 /// How exact the time between two requests has to be.
@@ -217,7 +217,7 @@ fn precision_between(last: &BatchedRequest, next: &BatchedRequest) -> Precision 
 /// afterwards.
 #[inline(always)]
 fn execute_request(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (batch, item): (&Batch, &BatchedRequest),
@@ -233,11 +233,11 @@ fn execute_request(
         hash,
     } = item.kind
     else {
-        return execute_other(parts, session, now, &item.kind, bytes);
+        return execute_other(state, session, now, &item.kind, bytes);
     };
     let lends = item.len >= ADOPT_MIN_BYTES && item.len == all.len();
     if let (true, Origin::Kept(kept)) = (lends, origin) {
-        parts.keyspace.store.set_request_buffer(kept.clone());
+        state.keyspace.store.set_request_buffer(kept.clone());
     }
     let places = &batch.args[args.0 as usize..args.1 as usize];
     let unblocks = with_words(
@@ -251,44 +251,49 @@ fn execute_request(
                 command: command.map(|command| (usize::from(number), command)),
                 first_hash: (shape.key != 0).then_some(hash),
             };
-            dispatch_inlined(parts, session, now, request)
+            dispatch_inlined(state, session, now, request)
         },
     );
     if lends {
-        parts.keyspace.store.clear_request_buffer();
+        state.keyspace.store.clear_request_buffer();
     }
     unblocks
 }
 
 /// Gives a client's request to the executor, or to the feature above it whose business it is.
 #[inline(never)]
-pub(super) fn dispatch(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
-    dispatch_other(parts, session, now, request);
+pub(super) fn dispatch(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) {
+    dispatch_other(state, session, now, request);
 }
 
 #[inline(never)]
 fn dispatch_other(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     request: Request<'_>,
 ) -> bool {
-    dispatch_inlined(parts, session, now, request)
+    dispatch_inlined(state, session, now, request)
 }
 
 /// True if the session is to be unblocked afterwards.
 #[inline(always)]
 fn dispatch_inlined(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     request: Request<'_>,
 ) -> bool {
     if session.is(alert::DEBUGGING | alert::FORWARDED_MEMCACHED) {
-        return dispatch_rare(parts, session, now, request);
+        return dispatch_rare(state, session, now, request);
     }
-    if let Gated::Forward(number) = execute::process_inlined(parts, session, now, request) {
-        forwarding::process(parts, session, now, number, request.args);
+    if let Gated::Forward(number) = execute::process_inlined(state, session, now, request) {
+        forwarding::process(state, session, now, number, request.args);
     }
     false
 }
@@ -296,14 +301,19 @@ fn dispatch_inlined(
 /// The same for a session whose requests are no commands.
 #[cold]
 #[inline(never)]
-fn dispatch_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> bool {
+fn dispatch_rare(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) -> bool {
     if session.is(alert::DEBUGGING) {
-        debugging::process(parts, session, now, request);
+        debugging::process(state, session, now, request);
         return false;
     }
-    let rest = memcached::process_forwarded(parts, session, now, request.args);
+    let rest = memcached::process_forwarded(state, session, now, request.args);
     if rest == Rest::All {
-        forwarding::leader::hold_memcached(parts, session, now, request.args);
+        forwarding::leader::hold_memcached(state, session, now, request.args);
     }
     rest == Rest::Steps
 }
@@ -311,7 +321,7 @@ fn dispatch_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Re
 /// Executes a request that is no array of RESP. True if its session is to be unblocked afterwards.
 #[inline(never)]
 fn execute_other(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     kind: &RequestKind,
@@ -321,22 +331,22 @@ fn execute_other(
         RequestKind::Command { .. } => unreachable!("the caller executes it"),
         RequestKind::Inline { line } => match split_words(&bytes[..line]) {
             // A replica that is loading sends empty lines as keepalives.
-            Some(words) if words.is_empty() => parts.replication.keepalive(now, session.conn),
+            Some(words) if words.is_empty() => state.replication.keepalive(now, session.conn),
             Some(words) => {
                 let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
-                let command = parts.index.find(words[0]);
+                let command = state.index.find(words[0]);
                 let request = Request::new(&words, command);
-                return dispatch_other(parts, session, now, request);
+                return dispatch_other(state, session, now, request);
             }
-            None => refuse_invalid(parts, session, now, ProtocolError::UnbalancedQuotes),
+            None => refuse_invalid(state, session, now, ProtocolError::UnbalancedQuotes),
         },
-        RequestKind::Broken(error) => refuse_invalid(parts, session, now, error),
+        RequestKind::Broken(error) => refuse_invalid(state, session, now, error),
         RequestKind::Memcached { frame, hash } => {
-            match memcached::process(parts, session, now, (frame, bytes), hash) {
+            match memcached::process(state, session, now, (frame, bytes), hash) {
                 Rest::Nothing => {}
                 Rest::Steps => return true,
                 Rest::All => {
-                    forwarding::leader::begin_memcached(parts, session, now, (frame, bytes))
+                    forwarding::leader::begin_memcached(state, session, now, (frame, bytes))
                 }
             }
         }
@@ -345,15 +355,15 @@ fn execute_other(
 }
 
 /// Replies to a protocol error, and closes the connection.
-fn refuse_invalid(parts: &mut Parts, session: &mut Session, now: Now, error: ProtocolError) {
+fn refuse_invalid(state: &mut ServerState, session: &mut Session, now: Now, error: ProtocolError) {
     let reply = error.reply();
-    parts.stats.error(&reply);
+    state.stats.error(&reply);
     let start = session.out.position();
     if session.reply_mode == ReplyMode::On {
         session.out.error(&reply);
     }
     if session.is(alert::REPLICA) {
-        replies::cut_talking_replica(parts, session, now, start);
+        replies::cut_talking_replica(state, session, now, start);
     }
     session.set(alert::CLOSING, true);
 }

@@ -71,7 +71,7 @@ fn outcome(bytes: &[u8], piece: usize) -> Vec<String> {
     let mut replies = Vec::new();
     for piece in bytes.chunks(piece) {
         replies.push(send_raw(&mut e, client, piece));
-        while e.parts.sessions.clients.resuming() {
+        while e.state.sessions.clients.resuming() {
             replies.push(send_raw(&mut e, client, b""));
         }
     }
@@ -108,9 +108,9 @@ fn timed_outcome(
         now
     };
     let (mut all, mut unread) = (Vec::new(), &reads[..]);
-    while !unread.is_empty() || e.parts.sessions.clients.resuming() {
-        e.parts.keyspace.effects.wanted = true;
-        let from = e.parts.keyspace.journal.end();
+    while !unread.is_empty() || e.state.sessions.clients.resuming() {
+        e.state.keyspace.effects.wanted = true;
+        let from = e.state.keyspace.journal.end();
         let mut turn = e.receive(core::mem::take(&mut unread));
         match single_steps {
             true => while turn.step(clock()) {},

@@ -6,7 +6,7 @@ use super::Turn;
 use super::batch::RequestKind;
 use crate::client::Blocked;
 use crate::cluster::slot_of;
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::{ConnId, Now};
 use crate::features::long_commands::steps;
 use crate::features::monitoring::logs::Ended;
@@ -40,16 +40,16 @@ pub(super) enum LongPart {
 
 /// Adds the time of a command that has ended to its statistics, and to those of the commands that it has called.
 #[inline(always)]
-pub(super) fn add_time(parts: &mut Parts, number: u16, micros: u64) {
-    scripting::count_step_time(parts, micros);
-    let stats = &mut parts.stats.commands[usize::from(number)];
-    stats.add_time(micros, parts.config.latency_tracking);
+pub(super) fn add_time(state: &mut ServerState, number: u16, micros: u64) {
+    scripting::count_step_time(state, micros);
+    let stats = &mut state.stats.commands[usize::from(number)];
+    stats.add_time(micros, state.config.latency_tracking);
 }
 
 /// Whether commands are also counted for the slot of their keys.
 #[inline(always)]
-pub(super) fn counts_slots(parts: &Parts) -> bool {
-    parts.is(Conditions::CLUSTER) && parts.config.measures_slots()
+pub(super) fn counts_slots(state: &ServerState) -> bool {
+    state.is(Conditions::CLUSTER) && state.config.measures_slots()
 }
 
 impl Turn<'_> {
@@ -59,8 +59,8 @@ impl Turn<'_> {
         if let Some((part, since_us)) = self.long_part.take() {
             let micros = now.mono_us.saturating_sub(since_us);
             match part {
-                LongPart::Beginning => steps::count_beginning(&mut self.engine.parts.long, micros),
-                LongPart::Step => steps::count_time(&mut self.engine.parts, now, micros),
+                LongPart::Beginning => steps::count_beginning(&mut self.engine.state.long, micros),
+                LongPart::Step => steps::count_time(&mut self.engine.state, now, micros),
             }
         }
     }
@@ -68,7 +68,7 @@ impl Turn<'_> {
     /// Counts the time of the last command, which is now over.
     #[inline(always)]
     pub(super) fn count_time(&mut self, now: Now, running: Running) {
-        let parts = &mut self.engine.parts;
+        let state = &mut self.engine.state;
         let micros = now.mono_us.saturating_sub(running.since_us);
         if running.goes_on {
             if running.waits {
@@ -78,12 +78,12 @@ impl Turn<'_> {
             }
             return;
         }
-        add_time(parts, running.number, micros);
-        if counts_slots(parts) {
+        add_time(state, running.number, micros);
+        if counts_slots(state) {
             self.count_for_slot(&running, micros);
         }
-        let parts = &self.engine.parts;
-        if running.large || parts.logs.want(&parts.config, micros) {
+        let state = &self.engine.state;
+        if running.large || state.logs.want(&state.config, micros) {
             self.record(now, running, Some(micros));
         }
     }
@@ -95,7 +95,7 @@ impl Turn<'_> {
             return;
         };
         let source = &self.scratch.sources[self.scratch.batch.requests[at].source as usize];
-        let session = (self.engine.parts.sessions.clients).get_mut(source.conn);
+        let session = (self.engine.state.sessions.clients).get_mut(source.conn);
         if let Some(Blocked::Keys(waiting)) = session.and_then(|s| s.blocked.as_deref_mut()) {
             waiting.micros += micros;
         }
@@ -104,8 +104,8 @@ impl Turn<'_> {
     /// Counts what the last command has used for the slot of its keys.
     #[cold]
     fn count_for_slot(&mut self, running: &Running, micros: u64) {
-        let parts = &mut self.engine.parts;
-        let command = parts.index.all()[usize::from(running.number)];
+        let state = &mut self.engine.state;
+        let command = state.index.all()[usize::from(running.number)];
         let first_slot = |bytes: &[u8], args: &[Arg]| {
             let (mut slot, word) = (None, |i: usize| args[i].of(bytes));
             // (Contradictory arguments have no keys.)
@@ -126,7 +126,7 @@ impl Turn<'_> {
                 (item.len, first_slot(bytes, args))
             }
             None => {
-                let transaction = parts.suspended.transaction.as_ref();
+                let transaction = state.suspended.transaction.as_ref();
                 let Some(queued) = transaction.and_then(|transaction| transaction.last()) else {
                     return;
                 };
@@ -139,7 +139,7 @@ impl Turn<'_> {
         let Some(slot) = slot else {
             return;
         };
-        let used = parts.stats.of_slot(slot);
+        let used = state.stats.of_slot(slot);
         used.cpu_us += micros;
         used.bytes_in += len as u64;
         used.bytes_out += running.reply_bytes;
@@ -148,11 +148,11 @@ impl Turn<'_> {
     /// Adds the last command to the logs that have to remember it; without its time if it goes on.
     #[cold]
     fn record(&mut self, now: Now, running: Running, micros: Option<u64>) {
-        let parts = &mut self.engine.parts;
+        let state = &mut self.engine.state;
         let inline;
         let (conn, len, words): (ConnId, usize, Vec<&[u8]>) = match running.at {
             None => {
-                let Some(transaction) = &parts.suspended.transaction else {
+                let Some(transaction) = &state.suspended.transaction else {
                     return;
                 };
                 let Some(queued) = transaction.last() else {
@@ -185,15 +185,15 @@ impl Turn<'_> {
             }
         };
         let ended = Ended {
-            command: parts.index.all()[usize::from(running.number)],
+            command: state.index.all()[usize::from(running.number)],
             words: &words,
             micros,
             request_bytes: len as u64,
             reply_bytes: running.reply_bytes,
             waited: false,
         };
-        let client = parts.sessions.clients.get(conn);
-        ended.record(&mut parts.logs, now, &parts.config, client);
-        parts.logs.add_waiting(&parts.config);
+        let client = state.sessions.clients.get(conn);
+        ended.record(&mut state.logs, now, &state.config, client);
+        state.logs.add_waiting(&state.config);
     }
 }

@@ -15,18 +15,18 @@ impl Turn<'_> {
     #[inline]
     pub(super) fn exec_can_step(&self) -> bool {
         (self.exec.is_some() || self.resumes_exec)
-            && !self.engine.parts.suspended.delays_transaction()
+            && !self.engine.state.suspended.delays_transaction()
     }
 
     /// Executes the next command of the current transaction, or ends it.
     #[inline(never)]
     pub(super) fn step_exec(&mut self, now: Now) {
         let may_rest = self.is_time_to_rest(now);
-        let parts = &mut self.engine.parts;
-        let taken = (parts.suspended.transaction.take()).and_then(|mut transaction| {
+        let state = &mut self.engine.state;
+        let taken = (state.suspended.transaction.take()).and_then(|mut transaction| {
             let gone = transaction.gone.take();
             let is_gone = gone.is_some();
-            let session = gone.or_else(|| parts.sessions.clients.take(transaction.conn))?;
+            let session = gone.or_else(|| state.sessions.clients.take(transaction.conn))?;
             Some((transaction, session, is_gone))
         });
         let Some((mut transaction, mut session, is_gone)) = taken else {
@@ -34,28 +34,28 @@ impl Turn<'_> {
             return;
         };
         let reply_from = session.out.position();
-        let processed = parts.stats.processed;
+        let processed = state.stats.processed;
         // One of a leader's stream is in the journal already, even if we lead by now.
         let is_muted = is_gone
             && session.is(alert::TRUSTED)
-            && core::mem::take(&mut parts.keyspace.effects.wanted);
+            && core::mem::take(&mut state.keyspace.effects.wanted);
         let has_stepped = transaction::step(
             &mut transaction,
-            parts,
+            state,
             &mut session,
             now,
             migrate::begin_nested,
         );
         if is_muted {
-            parts.keyspace.effects.wanted = true;
+            state.keyspace.effects.wanted = true;
         }
         if has_stepped && !transaction.needs_preparation() {
             let replied = session.out.position().saturating_sub(reply_from);
             let (conn, write) = (transaction.conn, transaction.take_write());
-            if may_rest && write.is_none() && !parts.suspended.delays_transaction() {
-                rest::begin_for_transaction(parts, &mut session);
+            if may_rest && write.is_none() && !state.suspended.delays_transaction() {
+                rest::begin_for_transaction(state, &mut session);
             }
-            if write.is_some() || parts.suspended.delays_transaction() {
+            if write.is_some() || state.suspended.delays_transaction() {
                 // Its time is counted when it ends. Requests after EXEC have to wait.
                 transaction.interrupted = true;
                 session.out.suspend(transaction.start);
@@ -67,25 +67,25 @@ impl Turn<'_> {
                 }
             } else {
                 self.running = (transaction.last())
-                    .filter(|_| parts.stats.processed != processed)
+                    .filter(|_| state.stats.processed != processed)
                     .filter(|_| !transaction.last_goes_on(&session))
                     .map(|queued| Running {
                         number: queued.number,
                         since_us: now.mono_us,
                         at: None,
                         reply_bytes: replied,
-                        large: is_large(&parts.config, queued.request.len() as u64, replied),
+                        large: is_large(&state.config, queued.request.len() as u64, replied),
                         waits: false,
                         goes_on: false,
                     });
             }
             match is_gone {
                 true => transaction.gone = Some(session),
-                false => parts.sessions.clients.put(session),
+                false => state.sessions.clients.put(session),
             }
-            parts.suspended.transaction = Some(transaction);
+            state.suspended.transaction = Some(transaction);
             if let Some(write) = write {
-                long_commands::interleaving::begin(parts, now, conn, *write);
+                long_commands::interleaving::begin(state, now, conn, *write);
             }
             return;
         }
@@ -95,8 +95,8 @@ impl Turn<'_> {
         let (exec, interrupted) = (transaction.exec as u16, transaction.interrupted);
         let ran = (!transaction.needs_preparation()).then_some(exec);
         match ran {
-            Some(_) => execute::end_exec(parts, &mut session, now, *transaction),
-            None => transaction::postpone(*transaction, parts, &mut session),
+            Some(_) => execute::end_exec(state, &mut session, now, *transaction),
+            None => transaction::postpone(*transaction, state, &mut session),
         }
         match at.filter(|_| !interrupted && !is_gone) {
             Some(at) => {
@@ -106,14 +106,14 @@ impl Turn<'_> {
             None if is_gone => self.engine.release_session(session),
             None => {
                 let conn = session.conn;
-                let overrun = limits::overrun(&mut session, &parts.config, now);
+                let overrun = limits::overrun(&mut session, &state.config, now);
                 session.is_held_up = true;
-                parts.sessions.clients.put(session);
+                state.sessions.clients.put(session);
                 if overrun {
-                    client_memory::close_for_output(parts, conn, now);
+                    client_memory::close_for_output(state, conn, now);
                 }
-                parts.sessions.clients.queue_output(conn);
-                parts.sessions.clients.resume(conn);
+                state.sessions.clients.queue_output(conn);
+                state.sessions.clients.resume(conn);
             }
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! It lets a feature pass the gates, execute and answer, and reach the keyspace, the sessions and the configuration. Of
 //! the features' states it lends only the one in its type. `engine/tests/layers.rs` checks that these features do nothing
-//! with [`Parts`] but make a handle.
+//! with [`ServerState`] but make a handle.
 
 mod scripts;
 
@@ -14,7 +14,7 @@ use core::marker::PhantomData;
 use super::execute::Gated;
 use super::gates::{self, Verdict};
 use super::request::Request;
-use super::server_state::{Conditions, Parts, Process};
+use super::server_state::{Conditions, Process, ServerState};
 use super::state::sessions::Sessions;
 use super::table::{Command, Index};
 use super::{execute, http, replies};
@@ -40,25 +40,25 @@ use crate::features::scripting::state::Scripts;
 type Numbered = (usize, &'static Command);
 
 /// The executor, as the feature sees it whose state is `Own`.
-pub(crate) struct Executor<'a, Own>(&'a mut Parts, PhantomData<Own>);
+pub(crate) struct Executor<'a, Own>(&'a mut ServerState, PhantomData<Own>);
 
 /// The state of a feature.
 pub(crate) trait FeatureState {
-    fn of(parts: &Parts) -> &Self;
-    fn of_mut(parts: &mut Parts) -> &mut Self;
+    fn of(state: &ServerState) -> &Self;
+    fn of_mut(state: &mut ServerState) -> &mut Self;
 }
 
 macro_rules! feature_states {
     ($($state:ty => $($field:ident).+;)*) => {
         $(impl FeatureState for $state {
             #[inline]
-            fn of(parts: &Parts) -> &Self {
-                &parts.$($field).+
+            fn of(state: &ServerState) -> &Self {
+                &state.$($field).+
             }
 
             #[inline]
-            fn of_mut(parts: &mut Parts) -> &mut Self {
-                &mut parts.$($field).+
+            fn of_mut(state: &mut ServerState) -> &mut Self {
+                &mut state.$($field).+
             }
         })*
     };
@@ -73,8 +73,8 @@ feature_states! {
 
 /// State.
 impl<'a, Own: FeatureState> Executor<'a, Own> {
-    pub fn of(parts: &'a mut Parts) -> Self {
-        Executor(parts, PhantomData)
+    pub fn of(state: &'a mut ServerState) -> Self {
+        Executor(state, PhantomData)
     }
 
     pub fn own(&self) -> &Own {
@@ -284,7 +284,7 @@ impl Executor<'_, Vec<KeyImport>> {
         &mut self.0.calls
     }
 
-    /// See [`Parts::is_data_frozen`].
+    /// See [`ServerState::is_data_frozen`].
     pub fn is_data_frozen(&self) -> bool {
         self.0.is_data_frozen()
     }

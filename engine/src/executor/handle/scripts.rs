@@ -9,7 +9,7 @@ use crate::client::Session;
 use crate::data::error::CommandError;
 use crate::data::long::Allowed;
 use crate::executor::request::{self, Request};
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::state::suspended::Suspended;
 use crate::executor::table::Command;
 use crate::executor::{blocking, describe, execute, replies};
@@ -74,10 +74,11 @@ impl Executor<'_, Scripts> {
         args: &[&[u8]],
     ) -> Result<(), Denied> {
         let (session, start) = (&running.session, running.start);
-        let client = |parts: &Parts| match caller.or(parts.sessions.clients.get(running.caller)) {
-            Some(caller) => describe::client_line(parts, caller, start),
-            None => running.client.clone(),
-        };
+        let client =
+            |state: &ServerState| match caller.or(state.sessions.clients.get(running.caller)) {
+                Some(caller) => describe::client_line(state, caller, start),
+                None => running.client.clone(),
+            };
         let lua = acl::Context::Lua;
         permission::check(self.0, session, start, command, args, lua, Some(&client))
     }
@@ -121,22 +122,22 @@ impl Executor<'_, Scripts> {
         args: &[&[u8]],
         allowed: Allowed,
     ) -> Option<Box<Begun>> {
-        let parts = &mut *self.0;
-        let used = &mut parts.suspended.used_by_scripts;
+        let state = &mut *self.0;
+        let used = &mut state.suspended.used_by_scripts;
         let used_before = used.len();
         let request = Request {
             args,
             raw: None,
             command: Some((number, command)),
-            first_hash: used_keys::add_command(used, parts.keyspace.store.hasher(), command, args),
+            first_hash: used_keys::add_command(used, state.keyspace.store.hasher(), command, args),
         };
         let session = &mut running.session;
-        inner::before(parts, session.db, args, allowed);
-        execute::call(parts, session, running.start, number, command, &request);
-        let begun = inner::after(&mut parts.keyspace, number, args)?;
+        inner::before(state, session.db, args, allowed);
+        execute::call(state, session, running.start, number, command, &request);
+        let begun = inner::after(&mut state.keyspace, number, args)?;
         match begun.is_write() {
-            true => parts.suspended.used_by_scripts.truncate(used_before),
-            false => parts.running.nested.take_back(number),
+            true => state.suspended.used_by_scripts.truncate(used_before),
+            false => state.running.nested.take_back(number),
         }
         Some(begun)
     }
@@ -162,7 +163,7 @@ impl Executor<'_, Scripts> {
         replies::finish_reply(self.0, session, start);
     }
 
-    /// See [`Parts::unblock`].
+    /// See [`ServerState::unblock`].
     pub fn unblock(&mut self, conn: ConnId) {
         self.0.unblock(conn);
     }

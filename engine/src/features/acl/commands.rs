@@ -11,7 +11,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::executor::request;
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::executor::state::requests::DeferredRequest;
 use crate::face::LogLevel;
 use crate::registry::CATEGORIES;
@@ -27,17 +27,17 @@ pub(crate) fn all_channels(config: &Config) -> bool {
 
 /// Logs a warning for each rule that allows a command only with a certain first argument, which is deprecated.
 pub(crate) fn warn_of_first_arg_rules<'a>(
-    parts: &mut Parts,
+    state: &mut ServerState,
     rules: impl Iterator<Item = &'a [u8]>,
 ) {
     for rule in rules.filter(|rule| !rule.is_empty()) {
-        if parts.acl.catalogue().is_first_arg(rule) {
+        if state.acl.catalogue().is_first_arg(rule) {
             let text = alloc::format!(
                 "Deprecation warning: Allowing a first arg of an otherwise blocked command is a misuse of ACL and may \
                  get disabled in the future (offender: {})",
                 crate::resp::user_data(rule)
             );
-            parts.log(LogLevel::Warning, text);
+            state.log(LogLevel::Warning, text);
         }
     }
 }
@@ -50,19 +50,19 @@ pub(crate) fn setuser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR Usernames can't contain spaces or null characters",
         ));
     }
-    let acl = &mut s.parts.acl;
-    acl.all_channels = all_channels(&s.parts.config);
+    let acl = &mut s.state.acl;
+    acl.all_channels = all_channels(&s.state.config);
     let wanted_authentication = acl.wants_authentication();
     let change = (acl.set(name, rules)).map_err(|why| CommandError::showing(&[b"ERR ", &why]))?;
     let open = acl.wants_authentication() == wanted_authentication;
-    warn_of_first_arg_rules(s.parts, rules.iter().copied());
-    if let (Some(before), Some(after)) = (change.before, s.parts.acl.user(change.user)) {
+    warn_of_first_arg_rules(s.state, rules.iter().copied());
+    if let (Some(before), Some(after)) = (change.before, s.state.acl.user(change.user)) {
         let settled = before.is_all_powerful() == after.is_all_powerful()
             && before.is_enabled() == after.is_enabled();
         if !settled || !open {
-            permission::settle_all(s.parts, Some(s.session));
+            permission::settle_all(s.state, Some(s.session));
         }
-        revocation::after_change(s.parts, Some(s.session), change.user, &before);
+        revocation::after_change(s.state, Some(s.session), change.user, &before);
     }
     s.session.out.ok();
     Ok(())
@@ -77,16 +77,16 @@ pub(crate) fn deluser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ));
     }
     let gone: Vec<_> = (names.iter())
-        .filter_map(|name| s.parts.acl.remove(name))
+        .filter_map(|name| s.state.acl.remove(name))
         .collect();
-    revocation::after_removal(s.parts, Some(s.session), &gone);
+    revocation::after_removal(s.state, Some(s.session), &gone);
     s.session.out.int(gone.len() as i64);
     Ok(())
 }
 
 /// `ACL GETUSER username`. <https://redis.io/commands/acl-getuser/>
 pub(crate) fn getuser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let acl = &s.parts.acl;
+    let acl = &s.state.acl;
     let out = &mut s.session.out;
     let Some(user) = acl.find(args[2]).and_then(|id| acl.user(id)) else {
         out.null();
@@ -125,15 +125,15 @@ pub(crate) fn getuser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `ACL LIST`. <https://redis.io/commands/acl-list/>
 pub(crate) fn list(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let lines = s.parts.acl.lines();
+    let lines = s.state.acl.lines();
     s.session.out.bulks(lines);
     Ok(())
 }
 
 /// `ACL USERS`. <https://redis.io/commands/acl-users/>
 pub(crate) fn users(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    s.session.out.array(s.parts.acl.len());
-    s.parts
+    s.session.out.array(s.state.acl.len());
+    s.state
         .acl
         .iter()
         .for_each(|(name, _)| s.session.out.bulk(name));
@@ -142,14 +142,14 @@ pub(crate) fn users(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 /// `ACL WHOAMI`. <https://redis.io/commands/acl-whoami/>
 pub(crate) fn whoami(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    s.session.out.bulk(s.parts.acl.name(s.session.user));
+    s.session.out.bulk(s.state.acl.name(s.session.user));
     Ok(())
 }
 
 /// `ACL CAT [category]`. <https://redis.io/commands/acl-cat/>
 pub(crate) fn cat(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let out = &mut s.session.out;
-    let catalogue = s.parts.acl.catalogue();
+    let catalogue = s.state.acl.catalogue();
     match args {
         [_, _] => {
             out.array(CATEGORIES.len());
@@ -176,20 +176,20 @@ pub(crate) fn cat(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn dryrun(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (name, words) = (args[2], &args[3..]);
     let user =
-        s.parts.acl.find(name).ok_or_else(|| {
+        s.state.acl.find(name).ok_or_else(|| {
             CommandError::showing(&[b"ERR User '", c_string(name), b"' not found"])
         })?;
-    let (number, command) = request::find(s.parts, words).ok_or_else(|| {
+    let (number, command) = request::find(s.state, words).ok_or_else(|| {
         let name = c_string(words[0]);
         CommandError::showing(&[b"ERR Command '", name, b"' not found"])
     })?;
     if !command.arity_ok(words.len()) {
         return Err(request::wrong_arity(command));
     }
-    let verdict = permission::verdict(s.parts, (user, s.session.db), (number, command), words);
-    let (acl, db) = (&s.parts.acl, s.session.db);
+    let verdict = permission::verdict(s.state, (user, s.session.db), (number, command), words);
+    let (acl, db) = (&s.state.acl, s.session.db);
     let limited = crate::acl::LimitedUser { acl, id: user };
-    let foreign = permission::definitions_refusal(s.parts, (limited, db), command, words);
+    let foreign = permission::definitions_refusal(s.state, (limited, db), command, words);
     let out = &mut s.session.out;
     let word = |at: usize| c_string(words.get(at).copied().unwrap_or_default());
     let no = &[b"User ", c_string(name), b" has no permissions to "].concat()[..];
@@ -224,7 +224,7 @@ pub(crate) fn genpass(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096",
         ));
     }
-    let random = &mut s.parts.keyspace.random;
+    let random = &mut s.state.keyspace.random;
     let password: Vec<u8> = (0..(bits + 3) / 4)
         .map(|_| b"0123456789abcdef"[random.below(16) as usize])
         .collect();
@@ -237,14 +237,14 @@ pub(crate) fn log(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let count = match args {
         [_, _] => 10,
         [_, _, word] if word.eq_ignore_ascii_case(b"reset") => {
-            s.parts.logs.acl_log.reset();
+            s.state.logs.acl_log.reset();
             s.session.out.ok();
             return Ok(());
         }
         [_, _, count] => usize::try_from(integer(count)?.max(0)).unwrap_or(usize::MAX),
         _ => return Err(CommandError::subcommand("ACL", args[1])),
     };
-    let entries = s.parts.logs.acl_log.entries();
+    let entries = s.state.logs.acl_log.entries();
     let out = &mut s.session.out;
     out.array(count.min(entries.len()));
     for entry in entries.iter().take(count) {
@@ -288,7 +288,7 @@ pub(crate) fn save(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 fn request_acl_file(s: &mut Server<'_>, save: bool) -> Outcome {
-    if s.parts.config.aclfile.is_empty() {
+    if s.state.config.aclfile.is_empty() {
         return Err(CommandError::fixed(
             "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL \
              SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in \
@@ -296,7 +296,7 @@ fn request_acl_file(s: &mut Server<'_>, save: bool) -> Outcome {
         ));
     }
     let conn = s.session.conn;
-    s.parts
+    s.state
         .pending
         .requests
         .push_back(DeferredRequest::AclFile { conn, save });

@@ -79,39 +79,39 @@ impl Engine {
     /// Loads the users that the configuration declares, or begins to read the ACL file; until that is read no client
     /// is served. False if there is nothing to wait for.
     pub(crate) fn begin_users(&mut self) -> bool {
-        let parts = &mut self.parts;
-        let acl = &mut parts.acl;
-        let in_file = !parts.config.aclfile.is_empty();
-        if in_file && !parts.config.users.is_empty() {
-            parts.log(
+        let state = &mut self.state;
+        let acl = &mut state.acl;
+        let in_file = !state.config.aclfile.is_empty();
+        if in_file && !state.config.users.is_empty() {
+            state.log(
                 LogLevel::Warning,
                 "Configuring Redis with users defined in redis.conf and at the same setting an ACL file path is \
                  invalid. This setup is very likely to lead to configuration errors and security holes, please define \
                  either an ACL file or declare users directly in your redis.conf, but not both.",
             );
-            parts.pending.outbox.push_back(Effect::Exit { code: 1 });
+            state.pending.outbox.push_back(Effect::Exit { code: 1 });
             return true;
         }
-        let declared = acl.declare(&parts.config.users);
+        let declared = acl.declare(&state.config.users);
         // The loader of the configuration has refused a conflict.
-        let _ = acl.require_password(&parts.config.requirepass);
-        let users = parts.config.users.clone();
-        warn_of_first_arg_rules(parts, users.iter().flatten().map(Vec::as_slice));
+        let _ = acl.require_password(&state.config.requirepass);
+        let users = state.config.users.clone();
+        warn_of_first_arg_rules(state, users.iter().flatten().map(Vec::as_slice));
         match declared {
             Ok(notes) => notes
                 .into_iter()
-                .for_each(|n| parts.log(LogLevel::Notice, n)),
+                .for_each(|n| state.log(LogLevel::Notice, n)),
             Err(why) => {
-                parts.log(LogLevel::Warning, user_data(&why.0));
+                state.log(LogLevel::Warning, user_data(&why.0));
                 let last = "Critical error while loading ACLs. Exiting.";
-                parts.log(LogLevel::Warning, last);
-                parts.pending.outbox.push_back(Effect::Exit { code: 1 });
+                state.log(LogLevel::Warning, last);
+                state.pending.outbox.push_back(Effect::Exit { code: 1 });
                 return true;
             }
         }
         if in_file {
-            parts.acl.lock();
-            parts.debug.reloading = true;
+            state.acl.lock();
+            state.debug.reloading = true;
             self.queue_acl_job(Job::Boot);
         }
         in_file
@@ -138,37 +138,37 @@ impl Engine {
         fresh: &Acl,
         is_password_edited: bool,
     ) -> Result<(), Vec<u8>> {
-        let parts = &mut self.parts;
-        let mut edited = parts.acl.clone();
-        let edits = edited.apply_edits(known, fresh, &parts.config.requirepass, is_password_edited);
-        if parts.acl.wants_authentication() && !edited.wants_authentication() {
+        let state = &mut self.state;
+        let mut edited = state.acl.clone();
+        let edits = edited.apply_edits(known, fresh, &state.config.requirepass, is_password_edited);
+        if state.acl.wants_authentication() && !edited.wants_authentication() {
             return Err(WOULD_OPEN.into());
         }
-        let before = copy_users(&core::mem::replace(&mut parts.acl, edited));
+        let before = copy_users(&core::mem::replace(&mut state.acl, edited));
         for (id, before) in &before {
-            revocation::after_change(parts, None, *id, before);
+            revocation::after_change(state, None, *id, before);
         }
-        revocation::after_removal(parts, None, &edits.gone);
-        permission::settle_all(parts, None);
+        revocation::after_removal(state, None, &edits.gone);
+        permission::settle_all(state, None);
         if !edits.names.is_empty() {
             let names = user_data(Vec::from_iter(edits.names).join(&b", "[..]));
-            parts.log(LogLevel::Notice, format!("Users reloaded: {names}"));
+            state.log(LogLevel::Notice, format!("Users reloaded: {names}"));
         }
         Ok(())
     }
 
     /// The users cannot be reloaded. A new `requirepass` counts all the same.
     pub(crate) fn keep_users(&mut self, is_password_edited: bool) {
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         if is_password_edited {
-            parts.acl.set_default_password(&parts.config.requirepass);
-            permission::settle_all(parts, None);
+            state.acl.set_default_password(&state.config.requirepass);
+            permission::settle_all(state, None);
         }
     }
 
     /// Whether the ACL file gives `default` a password that `requirepass` has replaced.
     pub(crate) fn has_replaced_password_in_acl_file(&self) -> bool {
-        let (running, stored) = (self.parts.acl.default_user(), self.stored_users());
+        let (running, stored) = (self.state.acl.default_user(), self.stored_users());
         running.has_password(&self.config_files.stored().requirepass)
             && running.passwords().count() == 1
             && (stored.default_user().passwords())
@@ -177,7 +177,7 @@ impl Engine {
 
     /// Takes those passwords out of the ACL file, and then answers the client of a CONFIG REWRITE.
     pub(crate) fn revoke_in_acl_file(&mut self, conn: ConnId) {
-        if let Some(session) = self.parts.sessions.clients.get_mut(conn)
+        if let Some(session) = self.state.sessions.clients.get_mut(conn)
             && let Some(blocked) = session.blocked.as_deref_mut()
             && *blocked == Blocked::ConfigRewrite
         {
@@ -192,13 +192,13 @@ impl Engine {
         if !self.stored_users().require_password(password) {
             let text = "The server would not start with its files as they are now: 'requirepass' is not a password of \
                         the user 'default' in the ACL file. Send ACL SAVE, and then CONFIG REWRITE.";
-            self.parts.log(LogLevel::Warning, text);
+            self.state.log(LogLevel::Warning, text);
         }
     }
 
     /// The users of the ACL file as it was last read or saved.
     pub(crate) fn stored_users(&self) -> Acl {
-        let mut acl = self.parts.acl.initial();
+        let mut acl = self.state.acl.initial();
         // The text was loaded or written before, so it is valid.
         let _ = acl.load(&self.acl_file.stored, "");
         acl
@@ -212,9 +212,9 @@ impl Engine {
             let _ = stored.set(DEFAULT, &[b"resetpass".as_slice()]);
             return stored.text();
         }
-        let mut acl = self.parts.acl.clone();
+        let mut acl = self.state.acl.clone();
         let in_file = &self.config_files.stored().requirepass;
-        for password in [in_file, &self.parts.config.requirepass] {
+        for password in [in_file, &self.state.config.requirepass] {
             if !in_file.is_empty() && !stored.default_user().has_password(password) {
                 acl.omit_password(password);
             }
@@ -224,11 +224,11 @@ impl Engine {
 
     /// Applies the text of the ACL file as the first job asks. Returns the deleted users whose clients are still connected.
     fn load_acl_text(&mut self, text: &[u8]) -> Result<Vec<UserId>, Vec<u8>> {
-        let parts = &mut self.parts;
-        let path = &parts.config.aclfile;
+        let state = &mut self.state;
+        let path = &state.config.aclfile;
         let conflict = || format!("{path}: {PASSWORD_CONFLICT}").into_bytes();
-        parts.acl.all_channels = all_channels(&parts.config);
-        let mut fresh = parts.acl.clone();
+        state.acl.all_channels = all_channels(&state.config);
+        let mut fresh = state.acl.clone();
         let gone = fresh.load(text, path)?;
         let job = self.acl_file.jobs.front().copied();
         if let Some(Job::Reload { is_password_edited }) = job {
@@ -240,22 +240,22 @@ impl Engine {
             return Ok(Vec::new());
         }
         // A password that ACL SETUSER has revoked conflicts with nothing.
-        let password = &parts.config.requirepass;
-        let is_valid = job == Some(Job::Boot) || parts.acl.default_user().has_password(password);
+        let password = &state.config.requirepass;
+        let is_valid = job == Some(Job::Boot) || state.acl.default_user().has_password(password);
         if !fresh.require_password(password) && is_valid {
             return Err(conflict());
         }
-        let before = copy_users(&core::mem::replace(&mut parts.acl, fresh));
+        let before = copy_users(&core::mem::replace(&mut state.acl, fresh));
         // The client that asked for it gets its answer before its connection is closed.
         let mut asking = match job {
-            Some(Job::Load(conn)) => parts.sessions.clients.take(conn),
+            Some(Job::Load(conn)) => state.sessions.clients.take(conn),
             _ => None,
         };
         for (id, before) in &before {
-            revocation::after_change(parts, asking.as_deref_mut(), *id, before);
+            revocation::after_change(state, asking.as_deref_mut(), *id, before);
         }
         if let Some(asking) = asking {
-            parts.sessions.clients.put(asking);
+            state.sessions.clients.put(asking);
         }
         Ok(gone)
     }
@@ -268,7 +268,7 @@ impl Engine {
     }
 
     fn begin_acl_job(&mut self) {
-        let path = self.parts.config.aclfile.clone();
+        let path = self.state.config.aclfile.clone();
         let (step, path, mode) = match self.acl_file.jobs.front() {
             None => return,
             Some(Job::Save(_)) => (Step::OpenNew, temporary(&path), OpenMode::Create),
@@ -288,7 +288,7 @@ impl Engine {
         let Some(step) = self.acl_file.step.take() else {
             return;
         };
-        let path = self.parts.config.aclfile.clone();
+        let path = self.state.config.aclfile.clone();
         if result.is_err() && matches!(step, Step::Write | Step::Sync | Step::Close | Step::Rename)
         {
             let path = temporary(&path);
@@ -386,28 +386,28 @@ impl Engine {
 
     /// The file was read: its users have replaced the old ones, or the error left them unchanged.
     fn acl_file_loaded(&mut self, now: Now, loaded: Result<Vec<UserId>, Vec<u8>>) {
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         let job = self.acl_file.jobs.pop_front();
         match (job, loaded) {
             (Some(Job::Boot), Ok(_)) => {
                 self.set_up_waiting_clients();
-                self.parts.reloaded();
+                self.state.reloaded();
                 self.begin_data(now);
             }
             (Some(Job::Boot), Err(why)) => {
                 let why = user_data(why);
                 let text = format!("Aborting Redis startup because of ACL errors: {why}");
-                parts.log(LogLevel::Warning, text);
-                parts.pending.outbox.push_back(Effect::Exit { code: 1 });
+                state.log(LogLevel::Warning, text);
+                state.pending.outbox.push_back(Effect::Exit { code: 1 });
             }
             (Some(Job::Load(conn)), Ok(gone)) => {
                 // Answer the client before its connection is closed, in case its own user was removed.
-                let mut asking = parts.sessions.clients.take(conn);
-                revocation::after_removal(parts, asking.as_deref_mut(), &gone);
+                let mut asking = state.sessions.clients.take(conn);
+                revocation::after_removal(state, asking.as_deref_mut(), &gone);
                 asking
                     .into_iter()
-                    .for_each(|s| parts.sessions.clients.put(s));
-                permission::settle_all(parts, None);
+                    .for_each(|s| state.sessions.clients.put(s));
+                permission::settle_all(state, None);
                 self.answer_acl_client(conn, None);
             }
             (Some(Job::Load(conn) | Job::Revoke(conn)), Err(why)) => {
@@ -415,7 +415,7 @@ impl Engine {
             }
             (Some(Job::Reload { is_password_edited }), Err(why)) => {
                 let text = format!("The users stay as they are: {}", user_data(why));
-                parts.log(LogLevel::Warning, text);
+                state.log(LogLevel::Warning, text);
                 self.keep_users(is_password_edited);
             }
             (Some(Job::Reload { .. } | Job::Save(_) | Job::Revoke(_)) | None, _) => {}
@@ -429,7 +429,7 @@ impl Engine {
         };
         let error = error.map(|(doing, why)| {
             let text = format!("{doing} ACL file for ACL SAVE: {why}");
-            self.parts.log(LogLevel::Warning, text);
+            self.state.log(LogLevel::Warning, text);
             b"ERR There was an error trying to save the ACLs. Please check the server logs for more information"
                 .to_vec()
         });
@@ -439,18 +439,18 @@ impl Engine {
 
     /// Answers the client, if it still waits.
     fn answer_acl_client(&mut self, conn: ConnId, error: Option<Vec<u8>>) {
-        let parts = &mut self.parts;
-        let waits = (parts.sessions.clients.get_mut(conn))
+        let state = &mut self.state;
+        let waits = (state.sessions.clients.get_mut(conn))
             .filter(|session| session.blocked.as_deref() == Some(&Blocked::AclFile));
         match (waits, error) {
             (Some(session), None) => {
                 session.out.ok();
-                parts.unblock(conn);
+                state.unblock(conn);
             }
-            (Some(_), Some(error)) => parts.fail(conn, crate::resp::error_text(&[&error])),
+            (Some(_), Some(error)) => state.fail(conn, crate::resp::error_text(&[&error])),
             (None, Some(error)) => {
                 let text = user_data(error);
-                parts.log(LogLevel::Warning, format!("The ACL file: {text}"));
+                state.log(LogLevel::Warning, format!("The ACL file: {text}"));
             }
             (None, None) => {}
         }
@@ -458,21 +458,21 @@ impl Engine {
 
     /// The users are known: sets up the clients that connected before, and closes those that protected mode refuses.
     fn set_up_waiting_clients(&mut self) {
-        let parts = &mut self.parts;
-        let open = parts.acl.is_open();
-        for conn in parts.sessions.clients.conns() {
-            let Some(session) = parts.sessions.clients.get_mut(conn) else {
+        let state = &mut self.state;
+        let open = state.acl.is_open();
+        for conn in state.sessions.clients.conns() {
+            let Some(session) = state.sessions.clients.get_mut(conn) else {
                 continue;
             };
-            permission::begin(&parts.acl, session);
-            if let Some(error) = limits::exposure(&parts.config, open, &session.peer) {
+            permission::begin(&state.acl, session);
+            if let Some(error) = limits::exposure(&state.config, open, &session.peer) {
                 match session.is(alert::MEMCACHED) {
                     true => crate::features::memcached::refuse_connection(&mut session.out, error),
                     false => session.out.error(error),
                 }
                 session.set(alert::CLOSING, true);
-                parts.stats.rejected_connections += 1;
-                parts.sessions.clients.queue_output(conn);
+                state.stats.rejected_connections += 1;
+                state.sessions.clients.queue_output(conn);
             }
         }
     }

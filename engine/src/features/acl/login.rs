@@ -97,7 +97,7 @@ mod tests {
         assert_eq!(run(&mut e, "CLIENT PAUSE 1000 ALL"), "+OK");
         assert_eq!(send_raw(&mut e, conn, first.as_bytes()), "");
         send_raw(&mut e, conn, &b"x".repeat(bytes));
-        e.parts.stats.query_buffer_kills == 0
+        e.state.stats.query_buffer_kills == 0
     }
 
     #[test]

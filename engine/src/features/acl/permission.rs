@@ -14,7 +14,7 @@ use crate::client::{Session, alert};
 use crate::config::TlsAuthClientsUser;
 use crate::data::comparison::Comparison;
 use crate::data::error::CommandError;
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::executor::table::{Command, Properties, Uses, access, flag, key};
 use crate::face::{CertificateNames, ConnId, Now};
 use crate::registry;
@@ -104,27 +104,27 @@ fn channels(command: &Command, args: &[&[u8]]) -> Vec<ChannelUse> {
 /// # Errors
 /// What is denied.
 pub(crate) fn verdict(
-    parts: &Parts,
+    state: &ServerState,
     (user, db): (UserId, usize),
     named: (usize, &Command),
     args: &[&[u8]],
 ) -> Result<(), Denied> {
-    let user = parts.acl.user(user).ok_or(Denied::Command)?;
-    verdict_for(parts, (user, db), named, args)
+    let user = state.acl.user(user).ok_or(Denied::Command)?;
+    verdict_for(state, (user, db), named, args)
 }
 
 /// Like [`verdict`], for any rules, such as those that a user had before.
 pub(super) fn verdict_for(
-    parts: &Parts,
+    state: &ServerState,
     (user, db): (&User, usize),
     (number, command): (usize, &Command),
     args: &[&[u8]],
 ) -> Result<(), Denied> {
     let databases = match user.limits_databases() {
-        true => databases(command, args, db, parts.keyspace.store.databases().len()),
+        true => databases(command, args, db, state.keyspace.store.databases().len()),
         false => Vec::new(),
     };
-    let keys = match parts.index.shape(number).uses {
+    let keys = match state.index.shape(number).uses {
         _ if user.ignores_keys() => SmallVec::new(),
         Uses::AllKeys(needs) => SmallVec::from([KeyUse { at: 0, needs }]),
         _ => keys(command, args),
@@ -144,16 +144,16 @@ pub(super) fn verdict_for(
 /// has to decide.
 #[inline]
 fn is_plainly_permitted(
-    parts: &Parts,
+    state: &ServerState,
     user: UserId,
     (number, command): (usize, &Command),
     args: &[&[u8]],
 ) -> bool {
-    let root = parts.acl.user(user).map(|user| user.root());
+    let root = state.acl.user(user).map(|user| user.root());
     let Some(root) = root.filter(|root| root.permits_command(number as u16)) else {
         return false;
     };
-    let shape = parts.index.shape(number);
+    let shape = state.index.shape(number);
     match shape.uses {
         Uses::Nothing => true,
         Uses::OneKey(needs) => {
@@ -178,22 +178,22 @@ fn permits_keys(selector: &acl::Selector, command: &Command, args: &[&[u8]]) -> 
 /// What is denied.
 #[inline]
 pub(crate) fn check(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &Session,
     now: Now,
     named: (usize, &Command),
     args: &[&[u8]],
     context: Context,
-    client: Option<&dyn Fn(&Parts) -> String>,
+    client: Option<&dyn Fn(&ServerState) -> String>,
 ) -> Result<(), Denied> {
-    if is_plainly_permitted(parts, session.user, named, args) {
+    if is_plainly_permitted(state, session.user, named, args) {
         debug_assert_eq!(
-            verdict(parts, (session.user, session.db), named, args),
+            verdict(state, (session.user, session.db), named, args),
             Ok(())
         );
         return Ok(());
     }
-    check_and_log(parts, session, now, named, args, context, client)
+    check_and_log(state, session, now, named, args, context, client)
 }
 
 /// Checks a command whose work the running one does, or has another node do.
@@ -209,8 +209,8 @@ pub(crate) fn check_inner(
         return Ok(());
     }
     let context = context_of(s.session);
-    check_and_log(s.parts, s.session, s.now, named, args, context, None)
-        .map_err(|denied| refusal(&s.parts.acl, s.session.user, denied, named.1))
+    check_and_log(s.state, s.session, s.now, named, args, context, None)
+        .map_err(|denied| refusal(&s.state.acl, s.session.user, denied, named.1))
 }
 
 /// Checks a module's command against the user's rights to the definitions that it uses or makes, and logs a denial. This is no
@@ -223,22 +223,22 @@ pub(crate) fn check_definitions(
     command: &Command,
     args: &[&[u8]],
 ) -> Result<(), CommandError> {
-    let Some(user) = s.session.limited_user(&s.parts.acl) else {
+    let Some(user) = s.session.limited_user(&s.state.acl) else {
         return Ok(());
     };
-    let Some(refusal) = definitions_refusal(s.parts, (user, s.session.db), command, args) else {
+    let Some(refusal) = definitions_refusal(s.state, (user, s.session.db), command, args) else {
         return Ok(());
     };
-    let user = s.parts.acl.name(s.session.user).to_vec();
-    let client = crate::executor::describe::client_line(s.parts, s.session, s.now);
+    let user = s.state.acl.name(s.session.user).to_vec();
+    let client = crate::executor::describe::client_line(s.state, s.session, s.now);
     let (context, object) = (context_of(s.session), args[refusal.at]);
-    log_denial(s.parts, s.now, Reason::Key, context, object, &user, client);
+    log_denial(s.state, s.now, Reason::Key, context, object, &user, client);
     Err(refusal.error)
 }
 
 /// Why a user may not use or make the definitions that a command names, such as a search index.
 pub(crate) fn definitions_refusal(
-    parts: &Parts,
+    state: &ServerState,
     (user, db): (acl::LimitedUser<'_>, usize),
     command: &Command,
     args: &[&[u8]],
@@ -247,7 +247,7 @@ pub(crate) fn definitions_refusal(
     let names_any = row.is_query() || row.has(Properties::SCOPED) || row.has(Properties::DEFINES);
     let definitions = module.across_keys.definitions.filter(|_| names_any)?;
     let rights = user.key_rights(Some(db), args);
-    (definitions.check_rights)(&parts.keyspace.store, db, row, args, &rights).err()
+    (definitions.check_rights)(&state.keyspace.store, db, row, args, &rights).err()
 }
 
 /// Whether a node sends this command beside those that it forwards. Its client cannot have sent it, and needs no right to it.
@@ -265,15 +265,15 @@ fn context_of(session: &Session) -> Context {
 
 #[inline(never)]
 fn check_and_log(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &Session,
     now: Now,
     named: (usize, &Command),
     args: &[&[u8]],
     context: Context,
-    client: Option<&dyn Fn(&Parts) -> String>,
+    client: Option<&dyn Fn(&ServerState) -> String>,
 ) -> Result<(), Denied> {
-    let Err(denied) = verdict(parts, (session.user, session.db), named, args) else {
+    let Err(denied) = verdict(state, (session.user, session.db), named, args) else {
         return Ok(());
     };
     if session.acts_for_client && is_added_by_node(named.1, args) {
@@ -288,18 +288,18 @@ fn check_and_log(
         Denied::Key(at) => (Reason::Key, word(at)),
         Denied::Channel(at) => (Reason::Channel, word(at)),
     };
-    let user = parts.acl.name(session.user).to_vec();
+    let user = state.acl.name(session.user).to_vec();
     let client = match client {
-        Some(describe) => describe(parts),
-        None => crate::executor::describe::client_line(parts, session, now),
+        Some(describe) => describe(state),
+        None => crate::executor::describe::client_line(state, session, now),
     };
-    log_denial(parts, now, reason, context, object, &user, client);
+    log_denial(state, now, reason, context, object, &user, client);
     Err(denied)
 }
 
 /// Counts a denial and adds it to ACL LOG.
 fn log_denial(
-    parts: &mut Parts,
+    state: &mut ServerState,
     now: Now,
     reason: Reason,
     context: Context,
@@ -307,7 +307,7 @@ fn log_denial(
     user: &[u8],
     client: String,
 ) {
-    let stats = &mut parts.stats;
+    let stats = &mut state.stats;
     match reason {
         Reason::Command => stats.denied_commands += 1,
         Reason::Key => stats.denied_keys += 1,
@@ -327,7 +327,7 @@ fn log_denial(
         created_ms: now.unix_ms(),
         updated_ms: now.unix_ms(),
     };
-    parts.logs.acl_log.add(entry, parts.config.acllog_max_len);
+    state.logs.acl_log.add(entry, state.config.acllog_max_len);
 }
 
 /// Why a command is denied to this user, as clients and scripts are told.
@@ -375,8 +375,8 @@ pub(crate) fn late_refusal(denied: Denied) -> CommandError {
 /// Counts a wrong password for the user `name`, and adds it to ACL LOG.
 pub(crate) fn log_failed_login(s: &mut Server<'_>, word: &[u8], name: &[u8]) {
     let context = context_of(s.session);
-    let client = crate::executor::describe::client_line(s.parts, s.session, s.now);
-    log_denial(s.parts, s.now, Reason::Auth, context, word, name, client);
+    let client = crate::executor::describe::client_line(s.state, s.session, s.now);
+    log_denial(s.state, s.now, Reason::Auth, context, word, name, client);
 }
 
 /// Authenticates a session; `word` is the command's name as the client wrote it.
@@ -389,7 +389,7 @@ pub(crate) fn authenticate(
     name: &[u8],
     password: &[u8],
 ) -> Result<(), CommandError> {
-    let (acl, needs_password) = (&s.parts.acl, s.session.needs_password);
+    let (acl, needs_password) = (&s.state.acl, s.session.needs_password);
     let is_proven = |id: &UserId| {
         !needs_password || acl.user(*id).is_some_and(|user| !user.needs_no_password())
     };
@@ -407,36 +407,36 @@ pub(crate) fn authenticate(
     s.session.user = user;
     s.session.acts_for_client = false;
     s.session.authenticated = true;
-    update_session(&s.parts.acl, s.session);
+    update_session(&s.state.acl, s.session);
     Ok(())
 }
 
 /// Authenticates a new client as the first enabled user that its certificate names, if `tls-auth-clients-user` is on.
 pub(crate) fn authenticate_by_certificate(
-    parts: &mut Parts,
+    state: &mut ServerState,
     now: Now,
     conn: ConnId,
     names: &CertificateNames,
 ) {
-    let names = match parts.config.tls_auth_clients_user {
+    let names = match state.config.tls_auth_clients_user {
         TlsAuthClientsUser::CommonName => names.common_name.as_slice(),
         TlsAuthClientsUser::Uri => &names.uris,
         TlsAuthClientsUser::Off => return,
     };
-    let Some(mut session) = parts.sessions.clients.take(conn) else {
+    let Some(mut session) = state.sessions.clients.take(conn) else {
         return;
     };
-    let found = names.iter().find_map(|name| parts.acl.find_enabled(name));
+    let found = names.iter().find_map(|name| state.acl.find_enabled(name));
     if let Some(user) = found {
         session.user = user;
         session.authenticated = true;
-        update_session(&parts.acl, &mut session);
+        update_session(&state.acl, &mut session);
     } else if let Some(name) = names.last() {
-        let client = crate::executor::describe::client_line(parts, &session, now);
+        let client = crate::executor::describe::client_line(state, &session, now);
         let (reason, context) = (Reason::Certificate, Context::TopLevel);
-        log_denial(parts, now, reason, context, b"", name, client);
+        log_denial(state, now, reason, context, b"", name, client);
     }
-    parts.sessions.clients.put(session);
+    state.sessions.clients.put(session);
 }
 
 /// Sets the user of a new or reset session to `default`; authenticated, if that needs no password.
@@ -460,21 +460,21 @@ pub(crate) fn update_session(acl: &Acl, session: &mut Session) {
 }
 
 /// Updates all sessions after users have changed. `current` is the session whose command is running.
-pub(crate) fn settle_all(parts: &mut Parts, current: Option<&mut Session>) {
-    for conn in parts.sessions.clients.conns() {
-        if let Some(session) = parts.sessions.clients.get_mut(conn) {
-            update_session(&parts.acl, session);
+pub(crate) fn settle_all(state: &mut ServerState, current: Option<&mut Session>) {
+    for conn in state.sessions.clients.conns() {
+        if let Some(session) = state.sessions.clients.get_mut(conn) {
+            update_session(&state.acl, session);
         }
     }
-    let suspended = parts.suspended.script.as_deref_mut();
-    for running in suspended.into_iter().chain(parts.scripts.with_rollback()) {
-        update_session(&parts.acl, running.session());
+    let suspended = state.suspended.script.as_deref_mut();
+    for running in suspended.into_iter().chain(state.scripts.with_rollback()) {
+        update_session(&state.acl, running.session());
     }
-    let transaction = parts.suspended.transaction.as_deref_mut();
+    let transaction = state.suspended.transaction.as_deref_mut();
     if let Some(session) = transaction.and_then(|transaction| transaction.gone.as_deref_mut()) {
-        update_session(&parts.acl, session);
+        update_session(&state.acl, session);
     }
     if let Some(session) = current {
-        update_session(&parts.acl, session);
+        update_session(&state.acl, session);
     }
 }

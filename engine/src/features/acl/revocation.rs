@@ -19,7 +19,7 @@ use super::permission;
 use crate::acl::{User, UserId, channel_fits};
 use crate::client::{Scope, Session, alert};
 use crate::data::error::CommandError;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::table::Command;
 use crate::face::ConnId;
 
@@ -27,16 +27,16 @@ use crate::face::ConnId;
 /// [`alert::LIMITED`].
 #[cold]
 pub(crate) fn refuse_switched_off(
-    parts: &Parts,
+    state: &ServerState,
     session: &Session,
     command: &Command,
 ) -> Option<CommandError> {
-    let user = parts.acl.user(session.user);
+    let user = state.acl.user(session.user);
     let refused = !user.is_some_and(|user| user.is_enabled());
     refused.then(|| {
         CommandError::showing(&[
             b"NOPERM User ",
-            parts.acl.name(session.user),
+            state.acl.name(session.user),
             b" has no permissions to run the '",
             command.name.as_bytes(),
             b"' command",
@@ -54,10 +54,10 @@ struct LostPermissions {
 }
 
 impl LostPermissions {
-    fn find(parts: &Parts, user: UserId, before: &User, after: &User) -> LostPermissions {
+    fn find(state: &ServerState, user: UserId, before: &User, after: &User) -> LostPermissions {
         // (Either of PSYNC and SYNC is enough to be a replica.)
         let lost = |names: &[&[u8]]| {
-            let may = |user: &User| names.iter().any(|name| may_use(parts, user, name));
+            let may = |user: &User| names.iter().any(|name| may_use(state, user, name));
             may(before) && !may(after)
         };
         LostPermissions {
@@ -87,9 +87,9 @@ impl LostPermissions {
 }
 
 /// Whether a user may use a command at all.
-fn may_use(parts: &Parts, user: &User, name: &[u8]) -> bool {
-    let named = parts.index.find_original(name);
-    named.is_some_and(|named| permission::verdict_for(parts, (user, 0), named, &[name]).is_ok())
+fn may_use(state: &ServerState, user: &User, name: &[u8]) -> bool {
+    let named = state.index.find_original(name);
+    named.is_some_and(|named| permission::verdict_for(state, (user, 0), named, &[name]).is_ok())
 }
 
 /// Whether a session has a subscription for which `matches` is true, given its channel and the user that subscribed.
@@ -109,44 +109,52 @@ fn has_subscription(session: &Session, matches: impl Fn(Scope, &[u8], UserId) ->
 /// After a user was changed: closes the connections that have something the user may not start any more. `current` is
 /// the session whose command is running.
 pub(crate) fn after_change(
-    parts: &mut Parts,
+    state: &mut ServerState,
     current: Option<&mut Session>,
     user: UserId,
     before: &User,
 ) {
-    let after = parts.acl.user(user);
-    let loss = after.map(|after| LostPermissions::find(parts, user, before, after));
+    let after = state.acl.user(user);
+    let loss = after.map(|after| LostPermissions::find(state, user, before, after));
     if let Some(loss) = loss.filter(LostPermissions::is_any) {
-        close(parts, current, |session| loss.affects(session));
+        close(state, current, |session| loss.affects(session));
     }
 }
 
 /// After users were deleted: closes the connections that are authenticated as one of them, or have subscriptions or
 /// MONITOR from one of them.
-pub(crate) fn after_removal(parts: &mut Parts, mut current: Option<&mut Session>, gone: &[UserId]) {
+pub(crate) fn after_removal(
+    state: &mut ServerState,
+    mut current: Option<&mut Session>,
+    gone: &[UserId],
+) {
     if gone.is_empty() {
         return;
     }
     let gone = |user: UserId| gone.contains(&user);
-    close(parts, current.as_deref_mut(), |session| {
+    close(state, current.as_deref_mut(), |session| {
         gone(session.user)
             || session.is(alert::MONITORS) && gone(session.monitor_user)
             || has_subscription(session, |_, _, asker| gone(asker))
     });
     // Their running scripts and transactions continue without permissions.
-    permission::settle_all(parts, current);
+    permission::settle_all(state, current);
 }
 
 /// Closes the clients for which `matches` is true; links between servers stay.
-fn close(parts: &mut Parts, current: Option<&mut Session>, matches: impl Fn(&Session) -> bool) {
+fn close(
+    state: &mut ServerState,
+    current: Option<&mut Session>,
+    matches: impl Fn(&Session) -> bool,
+) {
     let matches = |session: &Session| !session.is(alert::TRUSTED) && matches(session);
-    let conns: Vec<ConnId> = (parts.sessions.clients.iter())
+    let conns: Vec<ConnId> = (state.sessions.clients.iter())
         .filter(|session| matches(session))
         .map(|session| session.conn)
         .collect();
     conns
         .into_iter()
-        .for_each(|conn| parts.sessions.clients.doom(conn));
+        .for_each(|conn| state.sessions.clients.doom(conn));
     // The current session still has to get its reply.
     if let Some(session) = current
         && matches(session)
@@ -156,13 +164,13 @@ fn close(parts: &mut Parts, current: Option<&mut Session>, matches: impl Fn(&Ses
 }
 
 /// Whether a session's user still has permission for all watched keys.
-pub(crate) fn may_read_watched_keys(parts: &Parts, session: &Session) -> bool {
-    let Some((number, command)) = parts.index.find_original(b"watch") else {
+pub(crate) fn may_read_watched_keys(state: &ServerState, session: &Session) -> bool {
+    let Some((number, command)) = state.index.find_original(b"watch") else {
         return true;
     };
     session.watched.iter().all(|watched| {
         let args = [&b"watch"[..], &watched.key];
         let asked = (session.user, watched.db);
-        permission::verdict(parts, asked, (number, command), &args).is_ok()
+        permission::verdict(state, asked, (number, command), &args).is_ok()
     })
 }

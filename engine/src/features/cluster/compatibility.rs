@@ -3,20 +3,25 @@
 
 use crate::client::Session;
 use crate::cluster::slot_of;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, Properties, flag, key};
 use crate::value::number::parse_i64;
 
 /// Counts a command that could not be executed in a cluster, if it belongs to the sample.
 #[cold]
-pub(crate) fn sample(parts: &mut Parts, session: &Session, command: &Command, args: &[&[u8]]) {
-    let percent = u64::from(parts.config.cluster_compatibility_sample_ratio);
-    if parts.keyspace.random.below(100) < percent && !is_possible(parts, session, command, args) {
-        parts.stats.cluster_incompatible += 1;
+pub(crate) fn sample(
+    state: &mut ServerState,
+    session: &Session,
+    command: &Command,
+    args: &[&[u8]],
+) {
+    let percent = u64::from(state.config.cluster_compatibility_sample_ratio);
+    if state.keyspace.random.below(100) < percent && !is_possible(state, session, command, args) {
+        state.stats.cluster_incompatible += 1;
     }
 }
 
-fn is_possible(parts: &Parts, session: &Session, command: &Command, args: &[&[u8]]) -> bool {
+fn is_possible(state: &ServerState, session: &Session, command: &Command, args: &[&[u8]]) -> bool {
     let mut keys = Slots::default();
     match command {
         _ if command.is(flag::SELECT) => {
@@ -45,7 +50,7 @@ fn is_possible(parts: &Parts, session: &Session, command: &Command, args: &[&[u8
         }
         _ if command.is(flag::EXEC) => {
             for queued in session.multi.iter().flat_map(|multi| &multi.queue) {
-                let command = parts.index.all()[usize::from(queued.number)];
+                let command = state.index.all()[usize::from(queued.number)];
                 keys.add(command, queued.args.len(), |i| {
                     queued.args[i].of(&queued.request)
                 });

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use crate::cluster::slot_of;
 use crate::cluster::slots::SlotSet;
 use crate::data::keyspace::DeletionCause;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::store::Store;
 
 /// Most keys that [`delete_some`] deletes.
@@ -40,13 +40,13 @@ pub(crate) fn keys_in(store: &Store, db: usize, slots: &SlotSet, most: usize) ->
 }
 
 /// Deletes all keys of these slots, as a part of the running command.
-pub(crate) fn delete_all(parts: &mut Parts, slots: &SlotSet) {
-    let keyspace = &mut parts.keyspace;
+pub(crate) fn delete_all(state: &mut ServerState, slots: &SlotSet) {
+    let keyspace = &mut state.keyspace;
     for db in 0..keyspace.store.databases().len() {
         for name in keys_in(&keyspace.store, db, slots, usize::MAX) {
             let key = keyspace.store.hasher().key(&name);
             if let Some(place) = keyspace.store.find(db, key) {
-                let counted = (&parts.config, &mut parts.stats);
+                let counted = (&state.config, &mut state.stats);
                 keyspace.remove(counted, db, key, place, DeletionCause::Moved);
                 keyspace.effects.dirty += 1;
             }
@@ -56,8 +56,8 @@ pub(crate) fn delete_all(parts: &mut Parts, slots: &SlotSet) {
 
 /// Deletes some keys of these slots ahead of a primary's command, so that clients are served in between. True if there
 /// may be many more.
-pub(crate) fn delete_some(parts: &mut Parts, db: usize, slots: &SlotSet) -> bool {
-    let keyspace = &mut parts.keyspace;
+pub(crate) fn delete_some(state: &mut ServerState, db: usize, slots: &SlotSet) -> bool {
+    let keyspace = &mut state.keyspace;
     if !keyspace.store.hasher().by_slot() {
         return false;
     }
@@ -65,7 +65,7 @@ pub(crate) fn delete_some(parts: &mut Parts, db: usize, slots: &SlotSet) -> bool
     for name in &names {
         let key = keyspace.store.hasher().key(name);
         if let Some(place) = keyspace.store.find(db, key) {
-            let counted = (&parts.config, &mut parts.stats);
+            let counted = (&state.config, &mut state.stats);
             keyspace.remove_between_commands(counted, db, key, place, DeletionCause::Moved);
         }
     }

@@ -3,7 +3,7 @@
 
 use crate::cluster::{Cluster, DataState, ledger};
 use crate::data::keyspace::Keyspace;
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::{LogLevel, Now};
 use crate::replication::Replication;
 
@@ -14,16 +14,16 @@ pub(crate) fn has_newest_data(replication: &Replication, cluster: Option<&Cluste
 }
 
 /// [`has_newest_data`] for this server.
-pub(crate) fn leads(parts: &Parts) -> bool {
-    has_newest_data(&parts.replication, parts.cluster.as_deref())
+pub(crate) fn leads(state: &ServerState) -> bool {
+    has_newest_data(&state.replication, state.cluster.as_deref())
 }
 
 /// After `CLUSTER SETSLOT`: replicas get the slot's mark before anything that follows from it.
-pub(crate) fn journal_marks(parts: &mut Parts) {
-    let may_journal = leads(parts) && !parts.is_data_frozen();
-    if let Some(cluster) = (parts.cluster.as_deref_mut()).filter(|c| may_journal && !c.is_replica())
+pub(crate) fn journal_marks(state: &mut ServerState) {
+    let may_journal = leads(state) && !state.is_data_frozen();
+    if let Some(cluster) = (state.cluster.as_deref_mut()).filter(|c| may_journal && !c.is_replica())
     {
-        journal_ledger(cluster, &mut parts.keyspace, &mut parts.replication);
+        journal_ledger(cluster, &mut state.keyspace, &mut state.replication);
     }
 }
 
@@ -43,28 +43,28 @@ pub(crate) fn journal_ledger(
 }
 
 /// What the cluster has to know about the data.
-pub(crate) fn data_state(parts: &Parts) -> DataState {
-    match parts.is(Conditions::LOADING) {
+pub(crate) fn data_state(state: &ServerState) -> DataState {
+    match state.is(Conditions::LOADING) {
         true => DataState::Loading,
-        false if leads(parts) => DataState::Current,
+        false if leads(state) => DataState::Current,
         false => DataState::Unconfirmed,
     }
 }
 
 /// Takes the ledger that our files have.
-pub(crate) fn load_ledger(parts: &mut Parts, text: &[u8]) {
-    if let Some(cluster) = &mut parts.cluster
+pub(crate) fn load_ledger(state: &mut ServerState, text: &[u8]) {
+    if let Some(cluster) = &mut state.cluster
         && !cluster.ledger_mut().load(text)
     {
         let text = "The data has an invalid list of the slots that are changing hands";
-        parts.log(LogLevel::Warning, text);
+        state.log(LogLevel::Warning, text);
     }
 }
 
 /// Takes the ledger that another node has sent. One that has been elected may still get the last data of its shard.
-pub(crate) fn receive_ledger(parts: &mut Parts, now: Now, text: &[u8]) {
-    load_ledger(parts, text);
-    if let Some(cluster) = parts
+pub(crate) fn receive_ledger(state: &mut ServerState, now: Now, text: &[u8]) {
+    load_ledger(state, text);
+    if let Some(cluster) = state
         .cluster
         .as_mut()
         .filter(|cluster| !cluster.is_replica())

@@ -3,15 +3,15 @@
 use alloc::boxed::Box;
 
 use crate::client::{Blocked, Session};
-use crate::executor::server_state::{Conditions, Parts, PendingWork};
+use crate::executor::server_state::{Conditions, PendingWork, ServerState};
 use crate::face::ConnId;
 
 /// After EXEC: holds its reply back if the runtime has not yet confirmed a CONFIG SET in the transaction.
-pub(crate) fn end_exec(parts: &mut Parts, session: &mut Session, start: u64) {
-    if waits_for_runtime(&parts.pending, session.conn) {
+pub(crate) fn end_exec(state: &mut ServerState, session: &mut Session, start: u64) {
+    if waits_for_runtime(&state.pending, session.conn) {
         session.out.suspend(start);
         session.blocked = Some(Box::new(Blocked::ConfigSet));
-        parts.sessions.blocked.push(session.conn);
+        state.sessions.blocked.push(session.conn);
     }
 }
 
@@ -22,11 +22,11 @@ pub fn waits_for_runtime(pending: &PendingWork, conn: ConnId) -> bool {
 }
 
 /// Whether `CONFIG SET appendonly yes` may not answer yet: a crash would still lose writes that are acknowledged.
-pub(crate) fn awaits_first_base(parts: &Parts) -> bool {
-    let config = &parts.config;
+pub(crate) fn awaits_first_base(state: &ServerState) -> bool {
+    let config = &state.config;
     // Redis's tests stall a snapshot or a load with these, and need the reply to look at the server in that state.
     let is_stalled = config.rdb_key_save_delay > 0 || config.key_load_delay > 0;
     config.appendonly
         && !is_stalled
-        && (parts.is(Conditions::LOADING) || parts.persistence.awaits_first_base())
+        && (state.is(Conditions::LOADING) || state.persistence.awaits_first_base())
 }

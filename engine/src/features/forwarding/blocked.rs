@@ -7,19 +7,19 @@ use crate::client::{Blocked, Waiting, alert};
 use crate::executor::blocking::refuse;
 use crate::executor::gates::Verdict;
 use crate::executor::request::Request;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, Now};
 use crate::features::cluster::redirect;
 use crate::features::forwarding;
 use crate::resp::write_command;
 
 /// Redirects clients that are blocked on keys of slots that moved to another node.
-pub(crate) fn redirect_moved(parts: &mut Parts, now: Now) {
-    if parts.cluster.is_none() {
+pub(crate) fn redirect_moved(state: &mut ServerState, now: Now) {
+    if state.cluster.is_none() {
         return;
     }
-    for conn in parts.keyspace.watches.waits.conns() {
-        let Some(session) = parts.sessions.clients.get(conn) else {
+    for conn in state.keyspace.watches.waits.conns() {
+        let Some(session) = state.sessions.clients.get(conn) else {
             continue;
         };
         let Some(Blocked::Keys(waiting)) = session.blocked.as_deref() else {
@@ -27,41 +27,41 @@ pub(crate) fn redirect_moved(parts: &mut Parts, now: Now) {
         };
         let args: Vec<&[u8]> = (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
         let number = usize::from(waiting.number);
-        let command = parts.index.all()[number];
+        let command = state.index.all()[number];
         let request = Request::new(&args, Some((number, command)));
-        match redirect::check(parts, session, now, command, &request) {
-            Some(Verdict::Redirect(error)) => refuse(parts, conn, now, &error.0),
-            Some(Verdict::Forward) => forward_blocked(parts, conn, now, &waiting.clone()),
+        match redirect::check(state, session, now, command, &request) {
+            Some(Verdict::Redirect(error)) => refuse(state, conn, now, &error.0),
+            Some(Verdict::Forward) => forward_blocked(state, conn, now, &waiting.clone()),
             _ => {}
         }
     }
 }
 
 /// Has a blocked command wait on the node that has its keys now. Its time-out begins anew.
-fn forward_blocked(parts: &mut Parts, conn: ConnId, now: Now, waiting: &Waiting) {
-    let Some(mut session) = parts.sessions.clients.take(conn) else {
+fn forward_blocked(state: &mut ServerState, conn: ConnId, now: Now, waiting: &Waiting) {
+    let Some(mut session) = state.sessions.clients.take(conn) else {
         return;
     };
     let args: Vec<&[u8]> = (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
-    let command = parts.index.all()[usize::from(waiting.number)];
-    let begun = forwarding::begin(parts, &mut session, now, command, &args);
-    parts.sessions.clients.put(session);
+    let command = state.index.all()[usize::from(waiting.number)];
+    let begun = forwarding::begin(state, &mut session, now, command, &args);
+    state.sessions.clients.put(session);
     match begun {
-        Ok(()) => parts.keyspace.watches.waits.remove(conn, waiting),
-        Err(error) => refuse(parts, conn, now, &error.0),
+        Ok(()) => state.keyspace.watches.waits.remove(conn, waiting),
+        Err(error) => refuse(state, conn, now, &error.0),
     }
 }
 
 /// This server no longer leads its group: has blocked commands pass the gates again, so that they wait at the next leader.
 /// The timeouts of those on keys begin anew.
-pub(crate) fn repeat_blocked(parts: &mut Parts, now: Now) {
+pub(crate) fn repeat_blocked(state: &mut ServerState, now: Now) {
     for conn in [
-        parts.keyspace.watches.waits.conns(),
-        parts.sessions.blocked.clone(),
+        state.keyspace.watches.waits.conns(),
+        state.sessions.blocked.clone(),
     ]
     .concat()
     {
-        let session = parts.sessions.clients.get_mut(conn);
+        let session = state.sessions.clients.get_mut(conn);
         let Some(session) = session.filter(|session| !session.is(alert::CLOSING)) else {
             continue;
         };
@@ -85,6 +85,6 @@ pub(crate) fn repeat_blocked(parts: &mut Parts, now: Now) {
             _ => continue,
         };
         forwarding::leader::put_in_front(session, request);
-        parts.unblock(conn);
+        state.unblock(conn);
     }
 }

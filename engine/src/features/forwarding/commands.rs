@@ -29,12 +29,12 @@ pub(crate) fn in_cluster(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `GROUP CALL host:port command [argument …]`.
 pub(crate) fn in_group(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     group::need_group(s)?;
-    if s.parts.cluster.is_some() {
+    if s.state.cluster.is_some() {
         return Err(CommandError::fixed(
             "ERR This server is a node of a cluster: use CLUSTER CALL",
         ));
     }
-    let (address, group) = (group::endpoint(args[2])?, s.parts.replication.group());
+    let (address, group) = (group::endpoint(args[2])?, s.state.replication.group());
     if !group.is_active() {
         return Err(group::STARTING);
     }
@@ -49,9 +49,9 @@ pub(crate) fn in_group(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 fn call(s: &mut Server<'_>, peer: Peer, id: Option<NodeId>, words: &[&[u8]]) -> Outcome {
-    let found = resolve(words, s.parts.index.find(words[0]))?;
+    let found = resolve(words, s.state.index.find(words[0]))?;
     // In a group, a read would wait for the leader.
-    let is_local = s.parts.cluster.is_some() || !needs_leader(found.1);
+    let is_local = s.state.cluster.is_some() || !needs_leader(found.1);
     if !found.1.has(Properties::CALLABLE) || !is_local {
         return Err(CommandError::fixed(
             "ERR This command cannot be sent to another node",
@@ -69,7 +69,7 @@ fn call(s: &mut Server<'_>, peer: Peer, id: Option<NodeId>, words: &[&[u8]]) -> 
     if !s.session.is(alert::MUTED) {
         s.session.has_forwarded_writes |= found.1.is(flag::WRITE);
         let blocks_at = id.filter(|_| found.1.is(flag::BLOCKING));
-        node_call::begin(s.parts, s.session, s.now, peer, blocks_at, words);
+        node_call::begin(s.state, s.session, s.now, peer, blocks_at, words);
     }
     Ok(())
 }

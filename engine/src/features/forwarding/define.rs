@@ -68,8 +68,8 @@ impl Request {
             return Some(answer);
         };
         let words = Vec::from_iter(defining.words.iter().map(Vec::as_slice));
-        let (parts, merge) = match (&defining.step, answer) {
-            (DefiningStep::Before, Answer::Parts(_)) => {
+        let (state, merge) = match (&defining.step, answer) {
+            (DefiningStep::Before, Answer::ServerState(_)) => {
                 defining.step = DefiningStep::AtKeeper;
                 let part = plan::part(Target::Keeper, &[&words[..], &[KEEP]].concat());
                 (vec![part], Merge::Same)
@@ -86,7 +86,7 @@ impl Request {
             (_, answer) => return Some(answer),
         };
         self.writes = merge == Merge::Same;
-        self.begin_again(cx.config, now, parts, merge);
+        self.begin_again(cx.config, now, state, merge);
         None
     }
 }

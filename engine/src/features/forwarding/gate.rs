@@ -6,14 +6,14 @@ use alloc::vec::Vec;
 use super::state::Merge;
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::table::{Begin, Command, Find, KeySpec, Properties, tip};
 
 /// Whether a session's commands are forwarded. Those of a client that follows an ASK are not, nor those of one with a
 /// cache, which other nodes would not invalidate.
 #[inline]
-pub(crate) fn is_on(parts: &Parts, session: &Session) -> bool {
-    session.forwards.unwrap_or(parts.config.cluster_forward)
+pub(crate) fn is_on(state: &ServerState, session: &Session) -> bool {
+    session.forwards.unwrap_or(state.config.cluster_forward)
         && !session.is(alert::ASKING | alert::REPLICA | alert::MONITORS | alert::DEBUGS)
         && session.tracking.is_none()
 }

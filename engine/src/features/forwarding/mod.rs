@@ -26,7 +26,7 @@ use bytes::Bytes;
 
 use crate::client::{Blocked, Clients, Session};
 use crate::data::error::CommandError;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, Properties, flag};
 use crate::executor::{execute, replies};
 use crate::face::{ConnId, Now};
@@ -41,18 +41,18 @@ const PERIOD_US: u64 = 10_000;
 /// Takes over a request that the gates have not let pass, since its keys are elsewhere, or it needs the leader.
 #[cold]
 pub(crate) fn process(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     number: usize,
     args: &[&[u8]],
 ) {
-    if parts.cluster.is_none() {
-        return leader::begin(parts, session, now, number, args);
+    if state.cluster.is_none() {
+        return leader::begin(state, session, now, number, args);
     }
-    let (command, start) = (parts.index.all()[number], session.out.position());
-    if let Err(error) = begin(parts, session, now, command, args) {
-        execute::reject(parts, session, start, Some((number, command)), error);
+    let (command, start) = (state.index.all()[number], session.out.position());
+    if let Err(error) = begin(state, session, now, command, args) {
+        execute::reject(state, session, start, Some((number, command)), error);
     }
 }
 
@@ -61,25 +61,25 @@ pub(crate) fn process(
 /// # Errors
 /// It cannot be forwarded.
 pub(crate) fn begin(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     command: &'static Command,
     args: &[&[u8]],
 ) -> Result<(), CommandError> {
-    let plan = plan::of(parts, session, command, args)?;
+    let plan = plan::of(state, session, command, args)?;
     let takes_watch = command.is(flag::EXEC) || command.has(Properties::WATCHES);
     let watch = takes_watch
-        .then(|| parts.forwarding.watches.remove(&session.conn))
+        .then(|| state.forwarding.watches.remove(&session.conn))
         .flatten();
     if command.is(flag::EXEC) {
-        execute::discard(parts, session);
+        execute::discard(state, session);
     }
     // (A client that knows slots gets this far, too, and its later writes must remain such that WAIT can count them.)
     session.has_forwarded_writes |= plan.writes && plan.defining.is_none();
-    let request = Request::new(parts, session, now, plan, watch);
+    let request = Request::new(state, session, now, plan, watch);
     session.blocked = Some(Box::new(Blocked::Forwarded));
-    let forwarding = &mut parts.forwarding;
+    let forwarding = &mut state.forwarding;
     forwarding.commands += 1;
     forwarding.requests.insert(session.conn, request);
     forwarding.new.push(session.conn);
@@ -101,38 +101,38 @@ pub(crate) fn forget(forwarding: &mut Forwarding, calls: &mut Calls, conn: ConnI
 }
 
 /// Sends new requests, and handles what these connections have received.
-pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
-    spread::advance(parts, now);
-    let forwarding = &mut parts.forwarding;
+pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
+    spread::advance(state, now);
+    let forwarding = &mut state.forwarding;
     let mut clients = core::mem::take(&mut forwarding.new);
     clients.extend(woken.iter().filter_map(|call| forwarding.owners.get(call)));
-    forwarding.pool.drop_ended(&mut parts.calls, woken);
+    forwarding.pool.drop_ended(&mut state.calls, woken);
     if now.mono_us >= forwarding.next_us {
-        forwarding.pool.drop_idle(&mut parts.calls, now);
+        forwarding.pool.drop_idle(&mut state.calls, now);
         forwarding.next_us = now.mono_us + PERIOD_US * 10;
         forwarding.has_retries = false;
         clients = forwarding.requests.keys().copied().collect();
     }
     for conn in clients {
-        let Some(mut request) = parts.forwarding.requests.remove(&conn) else {
+        let Some(mut request) = state.forwarding.requests.remove(&conn) else {
             continue;
         };
         let cx = &mut Context {
-            forwarding: &mut parts.forwarding,
-            calls: &mut parts.calls,
-            cluster: parts.cluster.as_deref().expect("cluster mode"),
-            config: &parts.config,
-            random: &mut parts.keyspace.random,
+            forwarding: &mut state.forwarding,
+            calls: &mut state.calls,
+            cluster: state.cluster.as_deref().expect("cluster mode"),
+            config: &state.config,
+            random: &mut state.keyspace.random,
         };
         if let Some(ended) = request.advance(cx, now, conn) {
             request.abandon(cx.forwarding, cx.calls);
             match ended {
-                Answer::Reply(reply) => answer(&mut parts.sessions.clients, conn, &reply),
-                Answer::Parts(gathering) => query::merge(parts, now, conn, *gathering),
+                Answer::Reply(reply) => answer(&mut state.sessions.clients, conn, &reply),
+                Answer::ServerState(gathering) => query::merge(state, now, conn, *gathering),
             }
             continue;
         }
-        let forwarding = &mut parts.forwarding;
+        let forwarding = &mut state.forwarding;
         if let Some(retry_us) = request.retry_us() {
             let due_us = retry_us.max(now.mono_us + PERIOD_US);
             forwarding.has_retries = true;

@@ -13,47 +13,47 @@ use super::state::pool::Identity;
 use super::{answer, plan};
 use crate::client::{Blocked, Session};
 use crate::cluster::node::NodeId;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::Now;
 use crate::features::peers::state::calls::Peer;
 
 /// Sends a command, and blocks its session until the reply is there.
 pub(crate) fn begin(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     peer: Peer,
     blocks_at: Option<NodeId>,
     words: &[&[u8]],
 ) {
-    let config = &parts.config;
-    let (identity, timeout_ms) = match parts.cluster {
+    let config = &state.config;
+    let (identity, timeout_ms) = match state.cluster {
         Some(_) => (
-            Identity::of(&parts.acl, session),
+            Identity::of(&state.acl, session),
             config.cluster_forward_timeout,
         ),
         None => (
-            Identity::in_group(&parts.acl, session),
+            Identity::in_group(&state.acl, session),
             config.group_command_timeout,
         ),
     };
-    let lease = (parts.forwarding.pool).lease(&mut parts.calls, config, peer, &identity);
-    parts.calls.send(lease.call, words);
+    let lease = (state.forwarding.pool).lease(&mut state.calls, config, peer, &identity);
+    state.calls.send(lease.call, words);
     let deadline_us = now.mono_us + u64::from(timeout_ms) * 1000;
     let call = NodeCall {
         lease,
         deadline_us,
         blocks_at,
     };
-    parts.forwarding.node_calls.insert(session.conn, call);
+    state.forwarding.node_calls.insert(session.conn, call);
     session.blocked = Some(Box::new(Blocked::Forwarded));
 }
 
 /// Answers the clients whose nodes have replied, or will not.
-pub(crate) fn advance(parts: &mut Parts, now: Now) {
-    let (forwarding, calls) = (&mut parts.forwarding, &mut parts.calls);
+pub(crate) fn advance(state: &mut ServerState, now: Now) {
+    let (forwarding, calls) = (&mut state.forwarding, &mut state.calls);
     let is_alive = |id| {
-        let node = (parts.cluster.as_deref()).and_then(|cluster| cluster.node_named(id));
+        let node = (state.cluster.as_deref()).and_then(|cluster| cluster.node_named(id));
         node.is_some_and(|node| !node.failed())
     };
     let mut ended = Vec::new();
@@ -68,12 +68,12 @@ pub(crate) fn advance(parts: &mut Parts, now: Now) {
     for (conn, result) in ended {
         let call = forwarding.node_calls.remove(&conn).expect("it was there");
         // A group keeps idle connections only to its leader, which waits for their end before it exits.
-        match result.is_ok() && parts.cluster.is_some() && !calls.has_ended(call.lease.call) {
+        match result.is_ok() && state.cluster.is_some() && !calls.has_ended(call.lease.call) {
             true => forwarding.pool.give_back(call.lease, now),
             false => calls.close(call.lease.call),
         }
         let failure = |why| plan::error(&format!("IOERR The node has not answered: {why}"));
         let reply = result.unwrap_or_else(failure);
-        answer(&mut parts.sessions.clients, conn, &reply);
+        answer(&mut state.sessions.clients, conn, &reply);
     }
 }

@@ -30,7 +30,7 @@ use super::state::{Gathering, OpenSlot, Part, State, Target};
 use crate::cluster::Cluster;
 use crate::cluster::node::NodeId;
 use crate::data::pace::Pace;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, Now};
 use crate::features::long_commands;
 use crate::features::long_commands::state::KeptRequest;
@@ -303,25 +303,25 @@ impl Gathering {
 }
 
 /// Has the module make the reply of a waiting client, in steps.
-pub(super) fn merge(parts: &mut Parts, now: Now, conn: ConnId, mut gathering: Gathering) {
+pub(super) fn merge(state: &mut ServerState, now: Now, conn: ConnId, mut gathering: Gathering) {
     let of_shards = core::mem::take(&mut gathering.parts);
     let args = &gathering.words();
-    let Some(mut session) = parts.sessions.clients.take(conn) else {
+    let Some(mut session) = state.sessions.clients.take(conn) else {
         return;
     };
-    let (number, command) = parts.index.find_original(args[0]).expect("it has run");
+    let (number, command) = state.index.find_original(args[0]).expect("it has run");
     let (module, _) = registry::find_command(command.name).expect("it is a module's");
     let merge = module.across_keys.merge.expect("the module has queries");
-    let pace = match parts.config.long_command_step {
+    let pace = match state.config.long_command_step {
         0 => Pace::endless(),
         units => Pace::new(units as usize),
     };
     let (mut scope, out) = (Scope::default(), session.out.blank());
-    scope.user_name = parts.acl.name(session.user).into();
-    parts.keyspace.scope = Some(scope);
-    let d = &mut parts.data(&mut session, now, None);
+    scope.user_name = state.acl.name(session.user).into();
+    state.keyspace.scope = Some(scope);
+    let d = &mut state.data(&mut session, now, None);
     let reply = merge(d, args, of_shards, out, pace);
-    parts.keyspace.scope = None;
-    parts.sessions.clients.put(session);
-    long_commands::reply_in_steps(parts, conn, KeptRequest::new(number, args), reply);
+    state.keyspace.scope = None;
+    state.sessions.clients.put(session);
+    long_commands::reply_in_steps(state, conn, KeptRequest::new(number, args), reply);
 }

@@ -22,7 +22,7 @@ use super::define::keeper;
 use super::state::spreading::{Partner, Subject};
 use crate::cluster::node::{Node, NodeId};
 use crate::config::Config;
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::{LogLevel, Now};
 use crate::features::peers::state::calls::{Calls, Greeting, Peer, reply_timeout_us};
 use crate::resp::RawReply;
@@ -38,37 +38,37 @@ const FLUSH_WAIT_US: u64 = 2_000_000;
 const PERIOD_US: u64 = 100_000;
 
 /// Does what is due.
-pub(crate) fn advance(parts: &mut Parts, now: Now) {
-    let versions = match parts.is(Conditions::REPLICA | Conditions::LOADING) {
+pub(crate) fn advance(state: &mut ServerState, now: Now) {
+    let versions = match state.is(Conditions::REPLICA | Conditions::LOADING) {
         true => BTreeMap::new(),
-        false => versions(&parts.keyspace.store),
+        false => versions(&state.keyspace.store),
     };
-    let state = &mut parts.forwarding.spreading;
-    if versions.is_empty() && state.partners.is_empty() {
+    let spreading = &mut state.forwarding.spreading;
+    if versions.is_empty() && spreading.partners.is_empty() {
         return;
     }
-    if versions != state.versions || now.mono_us >= state.next_us {
-        (state.versions, state.next_us) = (versions, now.mono_us + PERIOD_US);
-        choose_partners(parts);
+    if versions != spreading.versions || now.mono_us >= spreading.next_us {
+        (spreading.versions, spreading.next_us) = (versions, now.mono_us + PERIOD_US);
+        choose_partners(state);
     }
-    let Parts {
+    let ServerState {
         forwarding,
         calls,
         keyspace,
         config,
         ..
-    } = parts;
-    let state = &mut forwarding.spreading;
+    } = state;
+    let spreading = &mut forwarding.spreading;
     let mut cx = Context {
         calls,
         config,
         store: &keyspace.store,
-        versions: &state.versions,
-        is_keeper: state.is_keeper,
+        versions: &spreading.versions,
+        is_keeper: spreading.is_keeper,
         now,
     };
     let mut failures = Vec::new();
-    for (id, partner) in &mut state.partners {
+    for (id, partner) in &mut spreading.partners {
         if let Err(why) = partner.advance(&mut cx) {
             partner.hang_up(cx.calls);
             partner.ask_us = now.mono_us + ASK_US;
@@ -77,7 +77,7 @@ pub(crate) fn advance(parts: &mut Parts, now: Now) {
             }
         }
     }
-    (failures.into_iter()).for_each(|text| parts.log(LogLevel::Notice, text));
+    (failures.into_iter()).for_each(|text| state.log(LogLevel::Notice, text));
 }
 
 /// All but those that stand for none.
@@ -94,29 +94,29 @@ fn versions(store: &Store) -> BTreeMap<Subject, Version> {
     versions
 }
 
-fn choose_partners(parts: &mut Parts) {
-    let cluster = parts.cluster.as_deref().expect("cluster mode");
-    let (state, me) = (&mut parts.forwarding.spreading, cluster.nodes().me());
+fn choose_partners(state: &mut ServerState) {
+    let cluster = state.cluster.as_deref().expect("cluster mode");
+    let (spreading, me) = (&mut state.forwarding.spreading, cluster.nodes().me());
     let keeper = keeper(cluster).map(|node| node.id);
-    state.is_keeper = keeper == Some(me.id);
+    spreading.is_keeper = keeper == Some(me.id);
     // The keeper is a partner of itself, too, for the commands that are due.
-    let is_partner = |node: &&Node| match state.is_keeper {
+    let is_partner = |node: &&Node| match spreading.is_keeper {
         true => node.is_primary() && !node.failed() && !node.in_handshake(),
         false => me.votes() && keeper == Some(node.id),
     };
     let nodes = cluster.nodes().by_name();
-    let nodes = nodes.filter(|_| !state.versions.is_empty());
+    let nodes = nodes.filter(|_| !spreading.versions.is_empty());
     let nodes: BTreeMap<NodeId, &Node> = nodes.filter(is_partner).map(|it| (it.id, it)).collect();
-    state.partners.retain(|id, partner| {
+    spreading.partners.retain(|id, partner| {
         let stays = (nodes.get(id)).is_some_and(|node| Peer::of(node) == partner.peer);
         if !stays {
-            partner.hang_up(&mut parts.calls);
+            partner.hang_up(&mut state.calls);
         }
         stays
     });
     for (id, node) in nodes {
         let new = || Partner::new(Peer::of(node), id == me.id);
-        state.partners.entry(id).or_insert_with(new).has_slots = node.votes();
+        spreading.partners.entry(id).or_insert_with(new).has_slots = node.votes();
     }
 }
 

@@ -6,7 +6,7 @@ use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::executor::gates::{LOADING, READ_ONLY, Verdict, queued_commands};
 use crate::executor::request::effective_flags;
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::table::{Command, Properties, flag};
 
 /// What it takes to execute a command.
@@ -48,8 +48,8 @@ pub(crate) fn forwards(session: &Session) -> bool {
 }
 
 /// Whether the commands of a session that does not forward wait: until this server serves, or knows where to send the client.
-pub(crate) fn waits(parts: &Parts, session: &Session) -> bool {
-    let group = parts.replication.group();
+pub(crate) fn waits(state: &ServerState, session: &Session) -> bool {
+    let group = state.replication.group();
     !session.is(alert::REPLICA | alert::MONITORS)
         && (group.leads() || session.goes_elsewhere && group.leader().is_none())
 }
@@ -57,17 +57,17 @@ pub(crate) fn waits(parts: &Parts, session: &Session) -> bool {
 /// What becomes of a command; `None` if that is up to the other gates.
 #[cold]
 pub(crate) fn check(
-    parts: &Parts,
+    state: &ServerState,
     session: &Session,
     command: &'static Command,
     args: &[&[u8]],
 ) -> Option<Verdict> {
-    let is_watching = !session.watched.is_empty() || parts.forwarding.is_watching(session.conn);
-    let flags = effective_flags(parts, command, args);
+    let is_watching = !session.watched.is_empty() || state.forwarding.is_watching(session.conn);
+    let flags = effective_flags(state, command, args);
     let (need, flags) = match &session.multi {
         Some(multi) if command.is(flag::EXEC) && multi.aborted => return Some(Verdict::Pass),
         Some(multi) if command.is(flag::EXEC) => {
-            let needs = queued_commands(parts, session).map(|(queued, flags)| need(queued, flags));
+            let needs = queued_commands(state, session).map(|(queued, flags)| need(queued, flags));
             let watches = is_watching.then_some(Need::Leader);
             (needs.chain(watches).max()?, multi.flags)
         }
@@ -77,19 +77,19 @@ pub(crate) fn check(
     let is_local = match need {
         Need::Nothing => true,
         // What is read after WATCH must not be older than that.
-        Need::Data => session.is(alert::READONLY) && !is_watching && has_data(parts),
-        Need::Leader => concerns_this_server(parts, session, command),
+        Need::Data => session.is(alert::READONLY) && !is_watching && has_data(state),
+        Need::Leader => concerns_this_server(state, session, command),
     };
     if is_local {
         return None;
     }
-    if parts.is(Conditions::LOADING) {
+    if state.is(Conditions::LOADING) {
         return Some(Verdict::Refuse(CommandError::fixed(LOADING)));
     }
-    if !(forwards(session) || session.is(alert::FORWARDED) || waits(parts, session)) {
-        return Some(refusal(parts, session, flags));
+    if !(forwards(session) || session.is(alert::FORWARDED) || waits(state, session)) {
+        return Some(refusal(state, session, flags));
     }
-    let is_paused = (parts.pauses.pause).is_some_and(|pause| pause.all || changes(flags));
+    let is_paused = (state.pauses.pause).is_some_and(|pause| pause.all || changes(flags));
     Some(match session.is(alert::MULTI) && !command.is(flag::EXEC) {
         true => Verdict::Pass,
         // (Those of another member must go on to the leader.)
@@ -102,19 +102,19 @@ pub(crate) fn check(
 /// wait until it serves or has a successor.
 #[cold]
 pub(crate) fn check_shard(
-    parts: &Parts,
+    state: &ServerState,
     session: &Session,
     (command, args): (&'static Command, &[&[u8]]),
     by_map: Option<Verdict>,
 ) -> Option<Verdict> {
-    let (cluster, group) = (parts.in_cluster(), parts.replication.group());
+    let (cluster, group) = (state.in_cluster(), state.replication.group());
     // While a slot moves key by key, the verdict goes by the keys that this node has.
     let rests_on_data = by_map.is_none() || cluster.has_open_slots();
     let is_queued = session.is(alert::MULTI) && !command.is(flag::UNQUEUED);
     if !rests_on_data
         || is_queued
         || cluster.is_replica() && !group.leads()
-        || parts.is(Conditions::LOADING)
+        || state.is(Conditions::LOADING)
     {
         return by_map;
     }
@@ -126,12 +126,12 @@ pub(crate) fn check_shard(
         need => need,
     };
     let need = match command.is(flag::EXEC) {
-        true => queued_commands(parts, session).map(need).max(),
-        false => Some(need((command, effective_flags(parts, command, args)))),
+        true => queued_commands(state, session).map(need).max(),
+        false => Some(need((command, effective_flags(state, command, args)))),
     };
     match need {
         None | Some(Need::Nothing) => by_map,
-        Some(Need::Data) if session.is(alert::READONLY) && has_data(parts) => by_map,
+        Some(Need::Data) if session.is(alert::READONLY) && has_data(state) => by_map,
         _ if !group.is_overdue() => Some(Verdict::Later),
         _ => {
             let why = group.obstacle().unwrap_or("too few of its nodes answer");
@@ -141,25 +141,25 @@ pub(crate) fn check_shard(
     }
 }
 
-fn has_data(parts: &Parts) -> bool {
-    parts.replication.group().has_data()
-        && !parts.is(Conditions::AWAITS_DATA)
-        && !parts.replication.is_incomplete()
+fn has_data(state: &ServerState) -> bool {
+    state.replication.group().has_data()
+        && !state.is(Conditions::AWAITS_DATA)
+        && !state.replication.is_incomplete()
 }
 
 /// Orders to the group need no lease, and a script is killed where it runs.
-fn concerns_this_server(parts: &Parts, session: &Session, command: &Command) -> bool {
-    let has_script = parts.suspended.script.is_some() && !session.is(alert::FORWARDED);
+fn concerns_this_server(state: &ServerState, session: &Session, command: &Command) -> bool {
+    let has_script = state.suspended.script.is_some() && !session.is(alert::FORWARDED);
     command.has(Properties::NEEDS_LEADER)
-        && match parts.replication.group().leads() {
+        && match state.replication.group().leads() {
             true => command.is(flag::ADMIN | flag::ALLOW_BUSY),
             false => command.is(flag::ALLOW_BUSY) && has_script,
         }
 }
 
 /// The answer to a client that finds the leader itself.
-fn refusal(parts: &Parts, session: &Session, flags: u32) -> Verdict {
-    let group = parts.replication.group();
+fn refusal(state: &ServerState, session: &Session, flags: u32) -> Verdict {
+    let group = state.replication.group();
     match group.leader().filter(|_| session.goes_elsewhere) {
         Some((leader, _)) => {
             let text = format!("REDIRECT {}:{}", leader.host, leader.port);

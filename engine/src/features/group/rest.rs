@@ -4,31 +4,31 @@
 use alloc::boxed::Box;
 
 use crate::client::{Blocked, Session};
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::table::{Command, Properties, flag};
 
 /// So many rests fit into one heartbeat.
 const RESTS_PER_HEARTBEAT: u64 = 10;
 
 /// For how many microseconds scripts and transactions may keep a turn.
-pub(crate) fn period_us(parts: &Parts) -> u64 {
-    parts.replication.group().settings().heartbeat_us() / RESTS_PER_HEARTBEAT
+pub(crate) fn period_us(state: &ServerState) -> u64 {
+    state.replication.group().settings().heartbeat_us() / RESTS_PER_HEARTBEAT
 }
 
 /// Lets the running transaction, which is this session's, rest until the next turn.
-pub(crate) fn begin_for_transaction(parts: &mut Parts, session: &mut Session) {
-    parts.suspended.transaction_rests = true;
-    parts.set(Conditions::RESTING, true);
+pub(crate) fn begin_for_transaction(state: &mut ServerState, session: &mut Session) {
+    state.suspended.transaction_rests = true;
+    state.set(Conditions::RESTING, true);
     session.blocked = Some(Box::new(Blocked::Script));
 }
 
 /// A turn begins: a transaction that rests goes on.
 #[cold]
-pub(crate) fn end_for_transaction(parts: &mut Parts) {
-    if core::mem::take(&mut parts.suspended.transaction_rests)
-        && let Some(transaction) = &mut parts.suspended.transaction
+pub(crate) fn end_for_transaction(state: &mut ServerState) {
+    if core::mem::take(&mut state.suspended.transaction_rests)
+        && let Some(transaction) = &mut state.suspended.transaction
         && let Some(session) =
-            (transaction.gone.as_deref_mut()).or(parts.sessions.clients.get_mut(transaction.conn))
+            (transaction.gone.as_deref_mut()).or(state.sessions.clients.get_mut(transaction.conn))
     {
         session.blocked = None;
     }
@@ -36,8 +36,8 @@ pub(crate) fn end_for_transaction(parts: &mut Parts) {
 
 /// Whether a command has to wait for the end of what rests.
 #[cold]
-pub(crate) fn must_wait(parts: &Parts, command: &Command) -> bool {
-    let suspended = &parts.suspended;
+pub(crate) fn must_wait(state: &ServerState, command: &Command) -> bool {
+    let suspended = &state.suspended;
     suspended.owns_data()
         && suspended.busy().is_none()
         && suspended.interleaving.is_none()
@@ -45,11 +45,11 @@ pub(crate) fn must_wait(parts: &Parts, command: &Command) -> bool {
 }
 
 /// Lets those commands go on when it has ended, or has run for so long that they get BUSY.
-pub(crate) fn release_waiting(parts: &mut Parts) {
-    if parts.is(Conditions::RESTING)
-        && (!parts.suspended.owns_data() || parts.suspended.busy().is_some())
+pub(crate) fn release_waiting(state: &mut ServerState) {
+    if state.is(Conditions::RESTING)
+        && (!state.suspended.owns_data() || state.suspended.busy().is_some())
     {
-        parts.set(Conditions::RESTING, false);
-        parts.retry_waiting_commands();
+        state.set(Conditions::RESTING, false);
+        state.retry_waiting_commands();
     }
 }

@@ -17,7 +17,7 @@ use crate::client::{Blocked, Session};
 use crate::cluster::{Cluster, Offer, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::request::Request;
-use crate::executor::server_state::{Conditions, Parts, Server};
+use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::face::{LogLevel, Now};
 use crate::features::peers::state::caller::Caller;
 use crate::features::peers::state::calls::{Calls, Greeting, Peer, reply_timeout_us};
@@ -69,7 +69,7 @@ pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         greeting.demand(&[b"SELECT", db]);
     }
     let host = String::from_utf8_lossy(args[2]).into_owned();
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     executor.log(
         LogLevel::Notice,
         format!("Importing the keys of my slots from {host}:{port}"),
@@ -100,8 +100,8 @@ pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// Handles what the servers have sent.
-pub(crate) fn advance(parts: &mut Parts, now: Now) {
-    let executor = &mut Executor::of(parts);
+pub(crate) fn advance(state: &mut ServerState, now: Now) {
+    let executor = &mut Executor::of(state);
     if executor.is_data_frozen() {
         return;
     }

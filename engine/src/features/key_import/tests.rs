@@ -27,7 +27,7 @@ fn key() -> Vec<u8> {
 
 /// Acknowledges all that the replica, client 1, has been sent.
 fn catch_up(node: &mut Node) {
-    let end = node.engine.parts.keyspace.journal.end();
+    let end = node.engine.state.keyspace.journal.end();
     acknowledge(node, 1, &format!("{end}"));
 }
 

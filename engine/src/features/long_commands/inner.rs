@@ -17,7 +17,7 @@ use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::data::keyspace::Keyspace;
 use crate::data::long::{Allowed, Handover, Product, Views, Work};
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, flag};
 use crate::face::ConnId;
 
@@ -38,19 +38,19 @@ pub(crate) fn can_be_repeated(command: &Command) -> bool {
 
 /// Before a command: says what it may do in steps, and gives it its result if that has been prepared.
 #[inline]
-pub(crate) fn before(parts: &mut Parts, db: usize, args: &[&[u8]], mut allowed: Allowed) {
-    if parts.long.prepared.is_some() {
+pub(crate) fn before(state: &mut ServerState, db: usize, args: &[&[u8]], mut allowed: Allowed) {
+    if state.long.prepared.is_some() {
         allowed.writes = false;
-        hand_over(parts, db, args);
+        hand_over(state, db, args);
     }
-    parts.keyspace.long.allowed = allowed;
+    state.keyspace.long.allowed = allowed;
 }
 
 #[cold]
-fn hand_over(parts: &mut Parts, db: usize, args: &[&[u8]]) {
+fn hand_over(state: &mut ServerState, db: usize, args: &[&[u8]]) {
     let is_its = |p: &mut Box<Prepared>| p.views.db == db && p.request.words() == args;
-    if let Some(prepared) = parts.long.prepared.take_if(is_its) {
-        parts.keyspace.long.prepared = Some((prepared.views, prepared.result));
+    if let Some(prepared) = state.long.prepared.take_if(is_its) {
+        state.keyspace.long.prepared = Some((prepared.views, prepared.result));
     }
 }
 
@@ -83,7 +83,7 @@ pub(crate) fn pass_on(handover: &mut Handover, write: Begun) {
 
 /// Blocks a client until a write of its request is prepared, and then executes the request again.
 pub(crate) fn prepare(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     request: KeptRequest,
     write: Begun,
@@ -95,23 +95,23 @@ pub(crate) fn prepare(
         PartOf::Request(request),
     );
     block(session);
-    if parts.long.is_preparing() {
-        abandon(&mut parts.keyspace.store, write.work);
-        return enqueue(parts, call, Work::Wait);
+    if state.long.is_preparing() {
+        abandon(&mut state.keyspace.store, write.work);
+        return enqueue(state, call, Work::Wait);
     }
-    enqueue(parts, call, write.work);
+    enqueue(state, call, write.work);
 }
 
 /// Prepares a write of the primary, whose stream is held meanwhile. No other write may be under way.
-pub(crate) fn prepare_for_primary(parts: &mut Parts, link: ConnId, write: Begun) {
+pub(crate) fn prepare_for_primary(state: &mut ServerState, link: ConnId, write: Begun) {
     let call = Call::new(link, write.request, &write.work, PartOf::Stream);
-    enqueue(parts, call, write.work);
+    enqueue(state, call, write.work);
 }
 
 /// After a transaction: blocks its client until the replies of these reads are written, each at its position in the output.
 /// Those that end while it has more than `unread_bytes_max` to read fail.
 pub(crate) fn reply_later(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     reads: impl DoubleEndedIterator<Item = (u64, Box<Begun>)>,
     unread_bytes_max: u64,
@@ -128,30 +128,30 @@ pub(crate) fn reply_later(
             *later = calls;
         }
         block(session);
-        enqueue(parts, first, work);
+        enqueue(state, first, work);
     }
 }
 
 /// Keeps the result of a write until it is executed again.
 pub(super) fn keep_prepared(
-    parts: &mut Parts,
+    state: &mut ServerState,
     request: KeptRequest,
     views: Views,
     result: Result<Product, CommandError>,
 ) {
-    drop_prepared(parts);
+    drop_prepared(state);
     let prepared = Prepared {
         request,
         views,
         result,
     };
-    parts.long.prepared = Some(Box::new(prepared));
+    state.long.prepared = Some(Box::new(prepared));
 }
 
 /// Frees a result that its request has not asked for again, unless that is still running.
 #[inline]
-pub(crate) fn drop_prepared(parts: &mut Parts) {
-    if let Some(unused) = (parts.long.prepared).take_if(|_| !parts.suspended.owns_data()) {
-        release(&mut parts.keyspace.store, unused.views, unused.result);
+pub(crate) fn drop_prepared(state: &mut ServerState) {
+    if let Some(unused) = (state.long.prepared).take_if(|_| !state.suspended.owns_data()) {
+        release(&mut state.keyspace.store, unused.views, unused.result);
     }
 }

@@ -15,55 +15,55 @@ use super::state::used_keys::{USES_MAX, Use, UsedKeys};
 use super::state::{Begun, Call, Interleaving, PartOf};
 use super::used_keys::{add_command, each_use, names_all_it_uses};
 use crate::client::{Blocked, Session, alert};
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::table::{Command, Handler, Properties, flag, key};
 use crate::face::{ConnId, Now};
 use crate::features::memory::evict;
 use crate::store::Key;
 
 /// Begins the steps of a command of the suspended transaction or script. That executes a write again afterwards.
-pub(crate) fn begin(parts: &mut Parts, now: Now, caller: ConnId, begun: Begun) {
-    parts.suspended.interleaving = Some(Interleaving {
-        locked: keys_to_lock(parts, &begun),
+pub(crate) fn begin(state: &mut ServerState, now: Now, caller: ConnId, begun: Begun) {
+    state.suspended.interleaving = Some(Interleaving {
+        locked: keys_to_lock(state, &begun),
         since_us: now.mono_us,
     });
-    parts.set(Conditions::SCRIPT, true);
-    parts.keyspace.effects.suspend();
-    if let Some(session) = parts.sessions.clients.get_mut(caller) {
+    state.set(Conditions::SCRIPT, true);
+    state.keyspace.effects.suspend();
+    if let Some(session) = state.sessions.clients.get_mut(caller) {
         session.blocked = Some(Box::new(Blocked::Script));
         session.is_held_up = true;
     }
     let call = Call::new(caller, begun.request, &begun.work, PartOf::Suspended);
-    parts.long.queue.push_front((call, begun.work));
+    state.long.queue.push_front((call, begun.work));
 }
 
 /// Lets the transaction or script go on: the steps of its command are over.
-pub(super) fn end(parts: &mut Parts, now: Now, call: &Call) {
-    let Some(interleaving) = parts.suspended.interleaving.take() else {
+pub(super) fn end(state: &mut ServerState, now: Now, call: &Call) {
+    let Some(interleaving) = state.suspended.interleaving.take() else {
         return;
     };
-    parts.keyspace.effects.resume();
-    if let Some(script) = &mut parts.suspended.script {
+    state.keyspace.effects.resume();
+    if let Some(script) = &mut state.suspended.script {
         script.has_waited(
             now.mono_us.saturating_sub(interleaving.since_us),
             call.micros,
         );
-    } else if let Some(session) = parts.sessions.clients.get_mut(call.conn) {
+    } else if let Some(session) = state.sessions.clients.get_mut(call.conn) {
         session.blocked = None;
     }
-    parts.retry_waiting_commands();
+    state.retry_waiting_commands();
 }
 
-fn keys_to_lock(parts: &Parts, begun: &Begun) -> UsedKeys {
-    let (suspended, keyspace) = (&parts.suspended, &parts.keyspace);
+fn keys_to_lock(state: &ServerState, begun: &Begun) -> UsedKeys {
+    let (suspended, keyspace) = (&state.suspended, &state.keyspace);
     let (mut keys, hasher) = (suspended.used_by_scripts.clone(), keyspace.store.hasher());
     // Keys that it is yet to use are not written, since its commands see the time at which it began. They can be read,
     // unless somebody may have been told of its changes so far, and so expects the others.
-    let is_heard = !parts.config.notify_keyspace_events.is_empty()
-        && !parts.sessions.channels.nobody_listens()
+    let is_heard = !state.config.notify_keyspace_events.is_empty()
+        && !state.sessions.channels.nobody_listens()
         || keyspace.watches.tracking.is_on();
     let reserve = |keys: &mut UsedKeys, number: usize, args: &[&[u8]]| {
-        each_use(parts.index.all()[number], args, |at, how| {
+        each_use(state.index.all()[number], args, |at, how| {
             keys.add(
                 hasher.hash(args[at]),
                 if is_heard { how } else { Use::Read },
@@ -72,7 +72,7 @@ fn keys_to_lock(parts: &Parts, begun: &Begun) -> UsedKeys {
     };
     let words = begun.request.words();
     reserve(&mut keys, begun.request.number, &words);
-    if !names_all_it_uses(parts.index.all()[begun.request.number], &words) {
+    if !names_all_it_uses(state.index.all()[begun.request.number], &words) {
         keys.add_all();
     }
     if let Some(script) = &suspended.script
@@ -88,7 +88,7 @@ fn keys_to_lock(parts: &Parts, begun: &Begun) -> UsedKeys {
         }
         for (queued, has_run) in transaction.commands() {
             let words: Vec<&[u8]> = queued.args.iter().map(|a| a.of(&queued.request)).collect();
-            let command = parts.index.all()[usize::from(queued.number)];
+            let command = state.index.all()[usize::from(queued.number)];
             if has_run && !command.is(flag::SCRIPT) {
                 add_command(&mut keys, hasher, command, &words);
             } else {
@@ -98,7 +98,7 @@ fn keys_to_lock(parts: &Parts, begun: &Begun) -> UsedKeys {
         let session = transaction
             .gone
             .as_deref()
-            .or(parts.sessions.clients.get(transaction.conn));
+            .or(state.sessions.clients.get(transaction.conn));
         for watched in session.iter().flat_map(|session| &session.watched) {
             keys.add(hasher.hash(&watched.key), Use::Read);
         }
@@ -111,7 +111,7 @@ fn keys_to_lock(parts: &Parts, begun: &Begun) -> UsedKeys {
 #[cold]
 pub(crate) fn admits(
     interleaving: &Interleaving,
-    parts: &Parts,
+    state: &ServerState,
     session: &Session,
     now: Now,
     command: &Command,
@@ -121,7 +121,7 @@ pub(crate) fn admits(
         return session.is(alert::REPLICA) && command.has(Properties::FROM_REPLICA);
     }
     // (A primary that has been demoted meanwhile journals the rest of the suspended request, and nothing else.)
-    let is_open = !interleaving.locked.has_all() && !parts.is(Conditions::REPLICA);
+    let is_open = !interleaving.locked.has_all() && !state.is(Conditions::REPLICA);
     if command.is(flag::ALLOW_SUSPENDED) {
         return true;
     }
@@ -132,40 +132,40 @@ pub(crate) fn admits(
         return false;
     }
     let needs_room = command.flags & flag::DENYOOM != 0
-        && parts.is(Conditions::MAXMEMORY)
-        && evict::used(parts) > parts.config.maxmemory;
+        && state.is(Conditions::MAXMEMORY)
+        && evict::used(state) > state.config.maxmemory;
     let mut admits = is_open
         && matches!(command.handler, Handler::Data(_))
         && names_all_it_uses(command, args)
         && !needs_room;
     each_use(command, args, |at, how| {
-        let key = parts.keyspace.store.hasher().key(args[at]);
-        admits = admits && is_free(interleaving, parts, now, (session.db, key), how);
+        let key = state.keyspace.store.hasher().key(args[at]);
+        admits = admits && is_free(interleaving, state, now, (session.db, key), how);
     });
     admits
 }
 
 fn is_free(
     interleaving: &Interleaving,
-    parts: &Parts,
+    state: &ServerState,
     now: Now,
     (db, key): (usize, Key<'_>),
     how: Use,
 ) -> bool {
     // A command on it may use keys that it does not name, and so may the suspended request.
-    let store = &parts.keyspace.store;
+    let store = &state.keyspace.store;
     if (store.find_entry(db, key)).is_some_and(|(_, entry)| entry.resident_object().is_some())
-        && !linked_keys(store, &parts.config, db, key.bytes).is_empty()
+        && !linked_keys(store, &state.config, db, key.bytes).is_empty()
     {
         return false;
     }
     match (interleaving.locked.use_of(key.hash), how) {
         (None, Use::Read) => true,
         // (Blocked clients are not served now: others would take their elements.)
-        (None, Use::Write) => !parts.keyspace.watches.waits.is_awaited(db, key.bytes),
+        (None, Use::Write) => !state.keyspace.watches.waits.is_awaited(db, key.bytes),
         // A read deletes what has expired; and a key that is absent may be so because the suspended request has.
         (Some(Use::Read), Use::Read) => {
-            parts
+            state
                 .keyspace
                 .store
                 .find_entry(db, key)

@@ -28,7 +28,7 @@ use reprise_keyspace::module::query::Reply;
 use crate::client::{Blocked, Session};
 use crate::data::error::CommandError;
 use crate::data::long::{Handover, Product, Views, Work};
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::ConnId;
 use crate::store::Store;
 use state::{Call, KeptRequest, PartOf, Sources, abandon};
@@ -37,42 +37,47 @@ use state::{Call, KeptRequest, PartOf, Sources, abandon};
 /// effect.
 #[cold]
 pub(crate) fn begin(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     number: usize,
     args: &[&[u8]],
 ) -> bool {
-    let is_write = matches!(parts.keyspace.long.begun, Some(Work::Build(..)));
-    let is_repeated = matches!(parts.keyspace.long.begun, Some(Work::Wait | Work::Evict(_)));
-    if parts.keyspace.long.allowed.any() {
+    let is_write = matches!(state.keyspace.long.begun, Some(Work::Build(..)));
+    let is_repeated = matches!(state.keyspace.long.begun, Some(Work::Wait | Work::Evict(_)));
+    if state.keyspace.long.allowed.any() {
         // Whoever has allowed it takes it over.
         return !is_write;
     }
-    if is_write && parts.long.is_preparing() {
-        let handover = &mut parts.keyspace.long;
+    if is_write && state.long.is_preparing() {
+        let handover = &mut state.keyspace.long;
         (handover.begun, handover.request) = (None, None);
         session.is_held_up = true;
         session.long_write_at = session.commands;
-        parts.sessions.wait_for_pause(session);
+        state.sessions.wait_for_pause(session);
         return false;
     }
-    if let Some((request, work)) = take_begun(&mut parts.keyspace.long, number, args) {
+    if let Some((request, work)) = take_begun(&mut state.keyspace.long, number, args) {
         let call = Call::new(session.conn, request, &work, PartOf::Nothing);
         block(session);
-        enqueue(parts, call, work);
+        enqueue(state, call, work);
     }
     !is_write && !is_repeated
 }
 
 /// Has a client that waits for its command get the reply from further steps.
-pub(crate) fn reply_in_steps(parts: &mut Parts, conn: ConnId, request: KeptRequest, reply: Reply) {
-    let Some(session) = parts.sessions.clients.get_mut(conn) else {
+pub(crate) fn reply_in_steps(
+    state: &mut ServerState,
+    conn: ConnId,
+    request: KeptRequest,
+    reply: Reply,
+) {
+    let Some(session) = state.sessions.clients.get_mut(conn) else {
         return;
     };
     block(session);
     let work = Work::Reply(Views::new(session.db, &[], &[]), reply);
     let call = Call::new(conn, request, &work, PartOf::Nothing);
-    enqueue(parts, call, work);
+    enqueue(state, call, work);
 }
 
 /// What the handler of this command has left to do.
@@ -99,18 +104,18 @@ fn block(session: &mut Session) {
 }
 
 /// Gives a command its turns; a write locks its sources.
-fn enqueue(parts: &mut Parts, call: Call, work: Work) {
+fn enqueue(state: &mut ServerState, call: Call, work: Work) {
     if let Work::Build(views, _) = &work {
         let mut keys = views.keys.clone();
         keys.sort_unstable();
-        parts.long.sources = Some(Sources {
+        state.long.sources = Some(Sources {
             db: views.db,
             keys,
             others: views.lookups.clone(),
         });
-        parts.update_conditions();
+        state.update_conditions();
     }
-    parts.long.queue.push_back((call, work));
+    state.long.queue.push_back((call, work));
 }
 
 /// Frees a result that was prepared in vain.
@@ -122,47 +127,47 @@ fn release(store: &mut Store, views: Views, unused: Result<Product, CommandError
 }
 
 /// Lets the writes go on that have waited for a prepared one.
-fn unlock(parts: &mut Parts) {
-    parts.long.sources = None;
-    parts.update_conditions();
-    parts.update_pause();
+fn unlock(state: &mut ServerState) {
+    state.long.sources = None;
+    state.update_conditions();
+    state.update_pause();
 }
 
 /// Gives up the command of a connection that has ended.
-pub(crate) fn forget(parts: &mut Parts, conn: ConnId) {
-    let at = (parts.long.queue.iter()).position(|(call, _)| call.waiting() == Some(conn));
-    let Some((mut call, work)) = at.and_then(|at| parts.long.queue.remove(at)) else {
+pub(crate) fn forget(state: &mut ServerState, conn: ConnId) {
+    let at = (state.long.queue.iter()).position(|(call, _)| call.waiting() == Some(conn));
+    let Some((mut call, work)) = at.and_then(|at| state.long.queue.remove(at)) else {
         return;
     };
     if matches!(work, Work::Build(..)) {
-        unlock(parts);
+        unlock(state);
     }
-    abandon(&mut parts.keyspace.store, work);
+    abandon(&mut state.keyspace.store, work);
     if let PartOf::Reply(_, reads) = call.part_of {
-        (reads.into_iter()).for_each(|(_, work)| abandon(&mut parts.keyspace.store, work));
+        (reads.into_iter()).for_each(|(_, work)| abandon(&mut state.keyspace.store, work));
     }
     // (Those that were redirected to it tell their clients so.)
-    let tracking = &mut parts.keyspace.watches.tracking;
+    let tracking = &mut state.keyspace.watches.tracking;
     call.notices.append(&mut tracking.take_due());
     tracking.put_back(call.notices);
 }
 
 /// Checks that exactly the clients that are blocked for it have a command here.
-pub(crate) fn invariants(parts: &Parts) {
-    let long = &parts.long;
+pub(crate) fn invariants(state: &ServerState) {
+    let long = &state.long;
     let is_stepping = |s: &&Session| s.blocked.as_deref() == Some(&Blocked::Steps);
-    let stepping = parts.sessions.clients.iter().filter(is_stepping);
+    let stepping = state.sessions.clients.iter().filter(is_stepping);
     let is_first_suspended = long
         .queue
         .front()
         .is_some_and(|(call, _)| call.waiting().is_none());
-    assert_eq!(is_first_suspended, parts.suspended.interleaving.is_some());
+    assert_eq!(is_first_suspended, state.suspended.interleaving.is_some());
     let others = long.queue.iter().skip(is_first_suspended.into());
     let of_clients = others.clone().filter(|(call, _)| !call.is_of_primary());
     assert_eq!(stepping.count(), of_clients.count());
     let writes = others.filter(|(_, work)| matches!(work, Work::Build(..)));
     assert_eq!(writes.count(), usize::from(long.is_preparing()));
-    let handover = &parts.keyspace.long;
+    let handover = &state.keyspace.long;
     assert!(long.stepped.is_none() && handover.begun.is_none() && handover.prepared.is_none());
     assert!(!handover.allowed.any());
 }

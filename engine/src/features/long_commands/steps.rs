@@ -13,7 +13,7 @@ use crate::data::long::{Product, Views, Work};
 use crate::data::pace;
 use crate::executor::replies;
 use crate::executor::request::Request;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::Now;
 use crate::features::memory::client_memory;
 use crate::features::memory::evict::{self, Room};
@@ -30,7 +30,7 @@ const REQUESTS_PER_STEP: u64 = 32;
 const MOST_STEPS: u64 = 8;
 
 /// Processes a client's request, as the turn does with a new one.
-pub(crate) type Dispatch = fn(&mut Parts, &mut Session, Now, Request<'_>);
+pub(crate) type Dispatch = fn(&mut ServerState, &mut Session, Now, Request<'_>);
 
 /// How many steps a turn has that has executed so many requests.
 pub(crate) fn steps_after(requests: u64) -> u64 {
@@ -39,21 +39,21 @@ pub(crate) fn steps_after(requests: u64) -> u64 {
 
 /// Whether a step can be done now.
 #[inline]
-pub(crate) fn can_step(parts: &Parts) -> bool {
-    !parts.long.is_empty()
-        && (!parts.suspended.owns_data() || parts.suspended.interleaving.is_some())
-        && !parts.suspended.transfers.suspends_server()
-        && !parts.debug.reloading
+pub(crate) fn can_step(state: &ServerState) -> bool {
+    !state.long.is_empty()
+        && (!state.suspended.owns_data() || state.suspended.interleaving.is_some())
+        && !state.suspended.transfers.suspends_server()
+        && !state.debug.reloading
 }
 
 /// Does a step of the next command. [`count_time`] must be called before anything else happens.
 #[cold]
-pub(crate) fn step(parts: &mut Parts, now: Now, dispatch: Dispatch) {
-    let Some((mut call, work)) = parts.long.queue.pop_front() else {
+pub(crate) fn step(state: &mut ServerState, now: Now, dispatch: Dispatch) {
+    let Some((mut call, work)) = state.long.queue.pop_front() else {
         return;
     };
     // (The directive may have been changed to 0 meanwhile.)
-    let at_once = (parts.config.long_command_step.wrapping_sub(1) as usize).saturating_add(1);
+    let at_once = (state.config.long_command_step.wrapping_sub(1) as usize).saturating_add(1);
     let units = pace::step_units(at_once);
     if let Work::Reply(views, _) | Work::Build(views, _) = &work
         && (views.lookups.is_some() || views.finder.is_some())
@@ -66,19 +66,19 @@ pub(crate) fn step(parts: &mut Parts, now: Now, dispatch: Dispatch) {
                 finder.answer(&mut d);
             }
         };
-        if let Some(mut session) = parts.sessions.clients.take(call.conn) {
-            answer(parts.data(&mut session, now, None));
-            parts.sessions.clients.put(session);
+        if let Some(mut session) = state.sessions.clients.take(call.conn) {
+            answer(state.data(&mut session, now, None));
+            state.sessions.clients.put(session);
         } else {
-            answer(parts.data(&mut Session::trusted(now), now, None));
+            answer(state.data(&mut Session::trusted(now), now, None));
         }
     }
-    let store = &mut parts.keyspace.store;
+    let store = &mut state.keyspace.store;
     let left = match work {
         Work::Keys(id) => match store.listing_step(id, units) {
             None => Some(Work::Keys(id)),
             Some(reply) => {
-                end_read(parts, now, &mut call, Ok(reply));
+                end_read(state, now, &mut call, Ok(reply));
                 None
             }
         },
@@ -86,7 +86,7 @@ pub(crate) fn step(parts: &mut Parts, now: Now, dispatch: Dispatch) {
             None => Some(Work::Reply(views, task)),
             Some(reply) => {
                 abandon(store, Work::Reply(views, task));
-                end_read(parts, now, &mut call, reply);
+                end_read(state, now, &mut call, reply);
                 None
             }
         },
@@ -94,40 +94,40 @@ pub(crate) fn step(parts: &mut Parts, now: Now, dispatch: Dispatch) {
             None => Some(Work::Build(views, task)),
             Some(result) => {
                 drop(task);
-                if !end_write(parts, now, &mut call, views, result, dispatch) {
+                if !end_write(state, now, &mut call, views, result, dispatch) {
                     return;
                 }
                 None
             }
         },
-        Work::Evict(reserved) => match evict_step(parts, now) {
+        Work::Evict(reserved) => match evict_step(state, now) {
             Room::Evicting => Some(Work::Evict(reserved)),
             Room::Enough => {
                 drop(reserved);
-                return execute_again(parts, now, &mut call, dispatch);
+                return execute_again(state, now, &mut call, dispatch);
             }
             Room::Exhausted => {
-                end_read(parts, now, &mut call, Err(NO_MEMORY));
+                end_read(state, now, &mut call, Err(NO_MEMORY));
                 None
             }
         },
         Work::Wait => {
-            if let Some(session) = parts.sessions.clients.get_mut(call.conn) {
+            if let Some(session) = state.sessions.clients.get_mut(call.conn) {
                 session.long_write_at = session.commands;
             }
-            execute_again(parts, now, &mut call, dispatch);
+            execute_again(state, now, &mut call, dispatch);
             return;
         }
     };
-    parts.long.stepped = Some((call, left));
+    state.long.stepped = Some((call, left));
 }
 
 /// Evicts for a write that waits for memory, and tells clients of these keys.
-fn evict_step(parts: &mut Parts, now: Now) -> Room {
-    let room = evict::evict_for_retry(parts, now);
-    replies::after_nested(parts, now);
-    if parts.keyspace.watches.tracking.any_due() {
-        tracking::deliver(parts, None, now);
+fn evict_step(state: &mut ServerState, now: Now) -> Room {
+    let room = evict::evict_for_retry(state, now);
+    replies::after_nested(state, now);
+    if state.keyspace.watches.tracking.any_due() {
+        tracking::deliver(state, None, now);
     }
     room
 }
@@ -143,65 +143,70 @@ pub(crate) fn count_beginning(long: &mut LongCommands, micros: u64) {
 
 /// Counts the time of the last step, and a command that has ended with it.
 #[cold]
-pub(crate) fn count_time(parts: &mut Parts, now: Now, micros: u64) {
-    let Some((mut call, left)) = parts.long.stepped.take() else {
+pub(crate) fn count_time(state: &mut ServerState, now: Now, micros: u64) {
+    let Some((mut call, left)) = state.long.stepped.take() else {
         return;
     };
     call.add_time(micros);
     if let Some(work) = left {
         let place = match call.part_of {
             PartOf::Suspended => 0,
-            _ => parts.long.queue.len().min(AT_A_TIME - 1),
+            _ => state.long.queue.len().min(AT_A_TIME - 1),
         };
-        return parts.long.queue.insert(place, (call, work));
+        return state.long.queue.insert(place, (call, work));
     }
-    let stats = &mut parts.stats.commands[call.request.number];
+    let stats = &mut state.stats.commands[call.request.number];
     let longest_us = stats.longest_us.max(call.longest_us);
-    stats.add_time(call.micros, parts.config.latency_tracking);
+    stats.add_time(call.micros, state.config.latency_tracking);
     stats.longest_us = longest_us;
     let request_bytes = call.request.bytes.len() as u64;
-    let is_measured = parts.config.cluster_enabled && parts.config.measures_slots();
+    let is_measured = state.config.cluster_enabled && state.config.measures_slots();
     if let Some(slot) = call.slot.filter(|_| is_measured) {
-        let used = parts.stats.of_slot(slot);
+        let used = state.stats.of_slot(slot);
         used.cpu_us += call.micros;
         used.bytes_in += request_bytes;
         used.bytes_out += call.reply_bytes;
     }
-    if parts.logs.want(&parts.config, call.micros)
-        || is_large(&parts.config, request_bytes, call.reply_bytes)
+    if state.logs.want(&state.config, call.micros)
+        || is_large(&state.config, request_bytes, call.reply_bytes)
     {
         let ended = Ended {
-            command: parts.index.all()[call.request.number],
+            command: state.index.all()[call.request.number],
             words: &call.request.words(),
             micros: Some(call.micros),
             request_bytes,
             reply_bytes: call.reply_bytes,
             waited: true,
         };
-        let client = parts.sessions.clients.get(call.conn);
-        ended.record(&mut parts.logs, now, &parts.config, client);
-        parts.logs.add_waiting(&parts.config);
+        let client = state.sessions.clients.get(call.conn);
+        ended.record(&mut state.logs, now, &state.config, client);
+        state.logs.add_waiting(&state.config);
     }
 }
 
-fn end_read(parts: &mut Parts, now: Now, call: &mut Call, reply: Result<Output, CommandError>) {
-    let unread_bytes = (parts.sessions.clients.get(call.conn)).map_or(0, |it| it.out.pending());
+fn end_read(
+    state: &mut ServerState,
+    now: Now,
+    call: &mut Call,
+    reply: Result<Output, CommandError>,
+) {
+    let unread_bytes = (state.sessions.clients.get(call.conn)).map_or(0, |it| it.out.pending());
     let reply = match unread_bytes > call.unread_bytes_max {
         true => Err(NO_MEMORY),
         false => reply,
     };
     let reply = reply.unwrap_or_else(|error| {
-        parts.stats.commands[call.request.number].failed += 1;
-        parts.stats.error(&error.0);
+        state.stats.commands[call.request.number].failed += 1;
+        state.stats.error(&error.0);
         let mut reply = Output::default();
         reply.error(&error.0);
         reply
     });
-    if let (PartOf::Suspended, Some(script)) = (&call.part_of, &mut parts.suspended.script) {
+    if let (PartOf::Suspended, Some(script)) = (&call.part_of, &mut state.suspended.script) {
         script.add_to_reply(&reply);
-        return interleaving::end(parts, now, call);
+        return interleaving::end(state, now, call);
     }
-    let Some(mut session) = parts.sessions.clients.take(call.conn) else {
+    let Some(mut session) = state.sessions.clients.take(call.conn) else {
         return;
     };
     session.blocked = None;
@@ -216,15 +221,15 @@ fn end_read(parts: &mut Parts, now: Now, call: &mut Call, reply: Result<Output, 
             }
             next.notices = mem::take(&mut call.notices);
             block(&mut session);
-            enqueue(parts, next, work);
+            enqueue(state, next, work);
         }
     }
-    go_on(parts, now, call, session);
+    go_on(state, now, call, session);
 }
 
 /// Executes a write whose result is prepared; false if it has not passed the gates.
 fn end_write(
-    parts: &mut Parts,
+    state: &mut ServerState,
     now: Now,
     call: &mut Call,
     views: Views,
@@ -232,30 +237,30 @@ fn end_write(
     dispatch: Dispatch,
 ) -> bool {
     if matches!(call.part_of, PartOf::Suspended) {
-        inner::keep_prepared(parts, call.request.clone(), views, result);
-        interleaving::end(parts, now, call);
+        inner::keep_prepared(state, call.request.clone(), views, result);
+        interleaving::end(state, now, call);
         return true;
     }
-    unlock(parts);
+    unlock(state);
     if !matches!(call.part_of, PartOf::Nothing) {
-        inner::keep_prepared(parts, call.request.clone(), views, result);
+        inner::keep_prepared(state, call.request.clone(), views, result);
         if !call.is_of_primary() {
-            execute_again(parts, now, call, dispatch);
+            execute_again(state, now, call, dispatch);
         }
         return true;
     }
-    parts.keyspace.long.prepared = Some((views, result));
-    let processed = parts.stats.processed;
-    execute_again(parts, now, call, dispatch);
-    if let Some((views, unused)) = parts.keyspace.long.prepared.take() {
-        release(&mut parts.keyspace.store, views, unused);
+    state.keyspace.long.prepared = Some((views, result));
+    let processed = state.stats.processed;
+    execute_again(state, now, call, dispatch);
+    if let Some((views, unused)) = state.keyspace.long.prepared.take() {
+        release(&mut state.keyspace.store, views, unused);
     }
-    parts.stats.processed != processed
+    state.stats.processed != processed
 }
 
 /// Processes the client's request like a new one.
-fn execute_again(parts: &mut Parts, now: Now, call: &mut Call, dispatch: Dispatch) {
-    let Some(mut session) = parts.sessions.clients.take(call.conn) else {
+fn execute_again(state: &mut ServerState, now: Now, call: &mut Call, dispatch: Dispatch) {
+    let Some(mut session) = state.sessions.clients.take(call.conn) else {
         return;
     };
     let kept = match &call.part_of {
@@ -268,10 +273,10 @@ fn execute_again(parts: &mut Parts, now: Now, call: &mut Call, dispatch: Dispatc
         let request = Request {
             args: &kept.words(),
             raw: Some(&kept.bytes),
-            command: Some((kept.number, parts.index.all()[kept.number])),
+            command: Some((kept.number, state.index.all()[kept.number])),
             first_hash: None,
         };
-        dispatch(parts, &mut session, now, request);
+        dispatch(state, &mut session, now, request);
     }
     if session.blocked.as_deref() == Some(&Blocked::Paused) {
         // It is the next of the session's requests again.
@@ -279,26 +284,26 @@ fn execute_again(parts: &mut Parts, now: Now, call: &mut Call, dispatch: Dispatc
         session.partial = Partial::default();
         session.partial_args.clear();
     }
-    if let Some(transaction) = &mut parts.suspended.transaction {
+    if let Some(transaction) = &mut state.suspended.transaction {
         transaction.interrupted = true;
     }
     call.reply_bytes = session.out.position().saturating_sub(start);
-    go_on(parts, now, call, session);
+    go_on(state, now, call, session);
 }
 
 /// Puts back a session whose command has ended.
-fn go_on(parts: &mut Parts, now: Now, call: &mut Call, mut session: Box<Session>) {
-    let overrun = limits::overrun(&mut session, &parts.config, now);
+fn go_on(state: &mut ServerState, now: Now, call: &mut Call, mut session: Box<Session>) {
+    let overrun = limits::overrun(&mut session, &state.config, now);
     let is_over = session.is(alert::CLOSING) && session.out.pending() == 0;
-    parts.sessions.clients.put(session);
+    state.sessions.clients.put(session);
     if overrun {
-        client_memory::close_for_output(parts, call.conn, now);
+        client_memory::close_for_output(state, call.conn, now);
     } else if is_over {
-        parts.sessions.clients.doom(call.conn);
+        state.sessions.clients.doom(call.conn);
     }
-    parts.sessions.clients.queue_output(call.conn);
-    parts.sessions.clients.resume(call.conn);
-    let tracking = &mut parts.keyspace.watches.tracking;
+    state.sessions.clients.queue_output(call.conn);
+    state.sessions.clients.resume(call.conn);
+    let tracking = &mut state.keyspace.watches.tracking;
     call.notices.append(&mut tracking.take_due());
     tracking.put_back(mem::take(&mut call.notices));
 }

@@ -73,7 +73,7 @@ mod tests {
     fn no_other_write_has_only_keys_that_are_described_as_read_only() {
         let e = crate::testing::engine();
         let writes = e
-            .parts
+            .state
             .index
             .all()
             .iter()

@@ -60,9 +60,9 @@ pub(super) fn step_if_due(executor: &mut Executor<'_>, now: Now) -> bool {
     if executor.is(Conditions::PAUSED | Conditions::LOADING) {
         return false;
     }
-    let state = executor.own_mut();
-    let due = state.flush_at_ms.take_if(|at| *at <= now.unix_ms());
-    let begun = state.flush_position.take();
+    let own = executor.own_mut();
+    let due = own.flush_at_ms.take_if(|at| *at <= now.unix_ms());
+    let begun = own.flush_position.take();
     let Some(begun) = (due.map(|_| 0).or(begun)).filter(|_| !executor.is(Conditions::REPLICA))
     else {
         return false;

@@ -20,7 +20,7 @@ mod text;
 use alloc::format;
 
 use crate::client::{Session, alert};
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::Now;
 use crate::features::forwarding::state::relays::Note;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
@@ -32,16 +32,16 @@ use call::{Call, Executor, Stop, reply};
 const START_US: u64 = 1_000_000;
 
 /// Periodic work.
-pub(crate) fn housekeeping(parts: &mut Parts) {
-    let executor = &mut Executor::of(parts);
+pub(crate) fn housekeeping(state: &mut ServerState) {
+    let executor = &mut Executor::of(state);
     if core::mem::take(&mut executor.own_mut().has_waiting) {
         executor.retry_commands();
     }
 }
 
 /// Does a step of a `flush_all` whose time has come. True if the next step is due at once.
-pub(crate) fn upkeep(parts: &mut Parts, now: Now) -> bool {
-    flush::step_if_due(&mut Executor::of(parts), now)
+pub(crate) fn upkeep(state: &mut ServerState, now: Now) -> bool {
+    flush::step_if_due(&mut Executor::of(state), now)
 }
 
 /// What is left to do for a request.
@@ -56,14 +56,14 @@ pub(crate) enum Rest {
 
 /// Executes or refuses the request in `bytes`. Like [`Executor::process`], it may block the session instead.
 pub(crate) fn process(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (frame, bytes): (Frame, &[u8]),
     first_hash: Option<u64>,
 ) -> Rest {
     process_frame(
-        Executor::of(parts),
+        Executor::of(state),
         session,
         now,
         (frame, bytes),
@@ -118,12 +118,12 @@ fn process_frame(
 /// The same for a request that another member of our group has forwarded as the only word of a command.
 #[cold]
 pub(crate) fn process_forwarded(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     args: &[&[u8]],
 ) -> Rest {
-    let executor = Executor::of(parts);
+    let executor = Executor::of(state);
     let limits = memcached::Limits {
         block: executor.config().memcached_max_item_size as usize,
         unauthenticated: false,

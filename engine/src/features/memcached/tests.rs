@@ -37,7 +37,7 @@ fn ask_at(engine: &mut Engine, now: Now, text: &str) -> String {
     while engine.poll_effect().is_some() {}
     let reply: Vec<u8> = engine.output(client()).flatten().copied().collect();
     engine.sent(client(), reply.len());
-    engine.parts.keyspace.store.invariants();
+    engine.state.keyspace.store.invariants();
     String::from_utf8_lossy(&reply).replace("\r\n", "|")
 }
 

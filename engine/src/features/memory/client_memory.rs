@@ -3,7 +3,7 @@
 
 use crate::client::{Session, alert};
 use crate::config::Config;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, LogLevel, Now};
 
 /// The lowest effective limit.
@@ -25,73 +25,73 @@ fn limit(config: &Config) -> Option<u64> {
 /// Closes clients until the others fit into `maxmemory-clients`. `current` is the session whose command is about to
 /// run; it has been taken out of `clients`.
 #[inline]
-pub(crate) fn enforce(parts: &mut Parts, current: Option<&mut Session>, now: Now) {
-    if (parts.config.maxmemory_clients != 0)
-        | (parts.config.maxmemory != 0)
-        | parts.sessions.clients.weighs()
+pub(crate) fn enforce(state: &mut ServerState, current: Option<&mut Session>, now: Now) {
+    if (state.config.maxmemory_clients != 0)
+        | (state.config.maxmemory != 0)
+        | state.sessions.clients.weighs()
     {
-        enforce_limit(parts, current, now);
+        enforce_limit(state, current, now);
     }
 }
 
 #[inline(never)]
-fn enforce_limit(parts: &mut Parts, mut current: Option<&mut Session>, now: Now) {
-    let limit = limit(&parts.config);
+fn enforce_limit(state: &mut ServerState, mut current: Option<&mut Session>, now: Now) {
+    let limit = limit(&state.config);
     // (Clients' memory also counts against `maxmemory`.)
-    let weighs = limit.is_some() || parts.config.maxmemory != 0;
+    let weighs = limit.is_some() || state.config.maxmemory != 0;
     if let Some(session) = current.as_deref_mut().filter(|_| !weighs) {
-        parts.sessions.clients.unweigh(session);
+        state.sessions.clients.unweigh(session);
     }
-    parts.sessions.clients.set_weighing(weighs);
+    state.sessions.clients.set_weighing(weighs);
     let Some(limit) = limit else {
-        return parts.sessions.clients.set_total_only(true);
+        return state.sessions.clients.set_total_only(true);
     };
     if let Some(session) = current.as_deref_mut() {
-        parts.sessions.clients.weigh_session(session);
+        state.sessions.clients.weigh_session(session);
     }
     // To keep clients in order costs with every request. So that begins when the limit is exceeded, and ends far below it.
-    let weight = parts.sessions.clients.weight();
+    let weight = state.sessions.clients.weight();
     if weight > limit {
-        evict_clients(parts, current, now, limit);
+        evict_clients(state, current, now, limit);
     } else if weight < limit / 2 {
-        parts.sessions.clients.set_total_only(true);
+        state.sessions.clients.set_total_only(true);
     }
 }
 
 #[cold]
-fn evict_clients(parts: &mut Parts, mut current: Option<&mut Session>, now: Now, limit: u64) {
-    parts.sessions.clients.set_total_only(false);
+fn evict_clients(state: &mut ServerState, mut current: Option<&mut Session>, now: Now, limit: u64) {
+    state.sessions.clients.set_total_only(false);
     if let Some(session) = current.as_deref_mut() {
-        parts.sessions.clients.weigh_session(session);
+        state.sessions.clients.weigh_session(session);
     }
-    while parts.sessions.clients.weight() > limit {
-        let Some(id) = parts.sessions.clients.heaviest() else {
+    while state.sessions.clients.weight() > limit {
+        let Some(id) = state.sessions.clients.heaviest() else {
             return;
         };
         let own = current.as_deref_mut().filter(|session| session.id == id);
-        let client = match (&own, parts.sessions.clients.by_id(id)) {
-            (Some(session), _) => crate::executor::describe::describe(parts, session, now),
-            (None, Some(conn)) => match parts.sessions.clients.get(conn) {
-                Some(session) => crate::executor::describe::describe(parts, session, now),
+        let client = match (&own, state.sessions.clients.by_id(id)) {
+            (Some(session), _) => crate::executor::describe::describe(state, session, now),
+            (None, Some(conn)) => match state.sessions.clients.get(conn) {
+                Some(session) => crate::executor::describe::describe(state, session, now),
                 None => return,
             },
             (None, None) => return,
         };
-        parts.log(
+        state.log(
             LogLevel::Notice,
             alloc::format!("Evicting client: {client}"),
         );
-        parts.stats.evicted_clients += 1;
+        state.stats.evicted_clients += 1;
         match own {
             Some(session) => {
-                parts.sessions.clients.unweigh(session);
+                state.sessions.clients.unweigh(session);
                 session.set(alert::CLOSING, true);
-                parts.sessions.clients.doom(session.conn);
+                state.sessions.clients.doom(session.conn);
             }
             None => {
-                if let Some(conn) = parts.sessions.clients.by_id(id) {
-                    parts.sessions.clients.unweigh_at(conn);
-                    parts.sessions.clients.doom(conn);
+                if let Some(conn) = state.sessions.clients.by_id(id) {
+                    state.sessions.clients.unweigh_at(conn);
+                    state.sessions.clients.doom(conn);
                 }
             }
         }
@@ -100,35 +100,35 @@ fn evict_clients(parts: &mut Parts, mut current: Option<&mut Session>, now: Now,
 
 /// Closes a client that has exceeded its output buffer limit.
 #[cold]
-pub(crate) fn close_for_output(parts: &mut Parts, conn: ConnId, now: Now) {
-    if let Some(session) = parts.sessions.clients.get(conn) {
-        let client = crate::executor::describe::describe(parts, session, now);
-        parts.log(
+pub(crate) fn close_for_output(state: &mut ServerState, conn: ConnId, now: Now) {
+    if let Some(session) = state.sessions.clients.get(conn) {
+        let client = crate::executor::describe::describe(state, session, now);
+        state.log(
                 LogLevel::Warning,
                 alloc::format!(
                     "Client {client} scheduled to be closed ASAP for overcoming of output buffer limits."
                 ),
             );
-        parts.stats.output_buffer_kills += 1;
-        parts.sessions.clients.doom(conn);
+        state.stats.output_buffer_kills += 1;
+        state.sessions.clients.doom(conn);
     }
 }
 
 /// Closes a client whose request exceeds the query buffer limit.
 #[cold]
-pub(crate) fn close_for_query(parts: &mut Parts, conn: ConnId, query: &[u8], now: Now) {
-    if let Some(session) = parts.sessions.clients.get(conn) {
-        let client = crate::executor::describe::describe(parts, session, now);
+pub(crate) fn close_for_query(state: &mut ServerState, conn: ConnId, query: &[u8], now: Now) {
+    if let Some(session) = state.sessions.clients.get(conn) {
+        let client = crate::executor::describe::describe(state, session, now);
         let start = query[..query.len().min(64)].escape_ascii();
         let start = crate::resp::user_data(alloc::format!("{start}"));
-        parts.log(
+        state.log(
                 LogLevel::Warning,
                 alloc::format!(
                     "Closing client that reached max query buffer length: {client} (qbuf initial bytes: \"{start}\")"
                 ),
             );
-        parts.stats.query_buffer_kills += 1;
-        parts.sessions.clients.doom(conn);
+        state.stats.query_buffer_kills += 1;
+        state.sessions.clients.doom(conn);
     }
 }
 
@@ -143,12 +143,12 @@ mod tests {
         let heavy = join(&mut e, 1);
         send_raw(&mut e, heavy, b"*2\r\n$3\r\nGET\r\n$900000\r\n");
         send_raw(&mut e, heavy, &b"x".repeat(500_000));
-        let clients = &e.parts.sessions.clients;
+        let clients = &e.state.sessions.clients;
         assert!(clients.weight() > 500_000 && clients.heaviest().is_none());
         run(&mut e, "CONFIG SET maxmemory-clients 100mb");
-        assert!(e.parts.sessions.clients.heaviest().is_none());
+        assert!(e.state.sessions.clients.heaviest().is_none());
         run(&mut e, "CONFIG SET maxmemory-clients 300kb");
-        assert_eq!(e.parts.sessions.clients.conns(), [conn()]);
+        assert_eq!(e.state.sessions.clients.conns(), [conn()]);
         e.invariants();
     }
 }

@@ -26,7 +26,7 @@ use crate::config::{Config, MaxmemoryPolicy};
 use crate::data::access;
 use crate::data::allowance::{Allowance, margin};
 use crate::data::keyspace::{DeletionCause, Keyspace};
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::Now;
 use crate::store::{Database, Key, Place, Store};
 
@@ -36,22 +36,22 @@ pub(crate) const FIXED_BYTES: u64 = 50_912;
 
 /// Bytes that count against `maxmemory`: the data and all other tracked memory, except for replicas' buffers, the
 /// journal, and clients' backlogs: a large read must not evict what it has read.
-pub fn used(parts: &Parts) -> u64 {
-    let keyspace = &parts.keyspace;
+pub fn used(state: &ServerState) -> u64 {
+    let keyspace = &state.keyspace;
     keyspace.store.bytes() as u64
-        + keyspace.memory.counted_bytes(parts.config.maxmemory)
-        + other_bytes(parts)
-        - parts.sessions.clients.backlog_bytes()
+        + keyspace.memory.counted_bytes(state.config.maxmemory)
+        + other_bytes(state)
+        - state.sessions.clients.backlog_bytes()
 }
 
 /// Those of them that are neither data nor taken by running commands, and the backlogs.
 #[inline]
-fn other_bytes(parts: &Parts) -> u64 {
+fn other_bytes(state: &ServerState) -> u64 {
     FIXED_BYTES
-        + parts.sessions.clients.weight()
-        + (parts.scripts.cache.bytes() + parts.scripts.kept_bytes()) as u64
-        + parts.keyspace.watches.tracking.memory() as u64
-        + parts.pool.adaptive.bytes() as u64
+        + state.sessions.clients.weight()
+        + (state.scripts.cache.bytes() + state.scripts.kept_bytes()) as u64
+        + state.keyspace.watches.tracking.memory() as u64
+        + state.pool.adaptive.bytes() as u64
 }
 
 /// `maxmemory` may be exceeded by one part in so many; beyond that, each command has to evict as much as was added.
@@ -79,51 +79,51 @@ pub enum Room {
 
 /// Makes room before a command, as far as one command has to. False if nothing is left to evict: then a command that
 /// may need memory is refused.
-pub fn make_room(parts: &mut Parts, now: Now) -> bool {
-    (parts.pool.adaptive).admit_new_keys(&mut parts.keyspace.store, now);
-    let is_refused = parts.pool.refuses_next() && !may_exceed_limit(parts);
-    let fits = !is_refused && free_and_evict(parts, now);
-    parts.pool.was_exhausted = !fits;
-    note_use(parts);
+pub fn make_room(state: &mut ServerState, now: Now) -> bool {
+    (state.pool.adaptive).admit_new_keys(&mut state.keyspace.store, now);
+    let is_refused = state.pool.refuses_next() && !may_exceed_limit(state);
+    let fits = !is_refused && free_and_evict(state, now);
+    state.pool.was_exhausted = !fits;
+    note_use(state);
     fits
 }
 
 /// Tells the keyspace what [allowances](crate::data::allowance) depend on.
 #[inline]
-pub(crate) fn note_use(parts: &mut Parts) {
-    let (other_bytes, is_exempt) = (other_bytes(parts), follows_primary(parts));
-    let evicts = parts.config.maxmemory_policy != MaxmemoryPolicy::NoEviction
-        && !parts.pool.was_exhausted
-        && !parts.is(Conditions::PAUSED);
-    let memory = &mut parts.keyspace.memory;
+pub(crate) fn note_use(state: &mut ServerState) {
+    let (other_bytes, is_exempt) = (other_bytes(state), follows_primary(state));
+    let evicts = state.config.maxmemory_policy != MaxmemoryPolicy::NoEviction
+        && !state.pool.was_exhausted
+        && !state.is(Conditions::PAUSED);
+    let memory = &mut state.keyspace.memory;
     (memory.other_bytes, memory.is_exempt, memory.evicts) = (other_bytes, is_exempt, evicts);
 }
 
 /// Whether this is a replica whose data is its primary's, whatever `maxmemory` says.
 #[inline]
-pub(crate) fn follows_primary(parts: &Parts) -> bool {
-    parts.is(Conditions::REPLICA) && parts.config.replica_ignore_maxmemory
+pub(crate) fn follows_primary(state: &ServerState) -> bool {
+    state.is(Conditions::REPLICA) && state.config.replica_ignore_maxmemory
 }
 
 /// For a write that has just exceeded its [allowance](crate::data::allowance): reserves the memory that it wants, if the
 /// policy can evict so much.
 #[cold]
-pub(crate) fn reserve_for_retry(parts: &Parts) -> Option<Allowance> {
-    let (maxmemory, memory) = (parts.config.maxmemory, &parts.keyspace.memory);
+pub(crate) fn reserve_for_retry(state: &ServerState) -> Option<Allowance> {
+    let (maxmemory, memory) = (state.config.maxmemory, &state.keyspace.memory);
     let wanted = memory.take_wanted()?;
-    let lacking = (used(parts).saturating_add(wanted as u64)).saturating_sub(maxmemory);
-    (!may_exceed_limit(parts) && (1..=evictable_bytes(parts)).contains(&lacking))
+    let lacking = (used(state).saturating_add(wanted as u64)).saturating_sub(maxmemory);
+    (!may_exceed_limit(state) && (1..=evictable_bytes(state)).contains(&lacking))
         .then(|| memory.reserve(wanted, maxmemory))
 }
 
 /// About how many bytes the policy may evict. Keys that expire are taken to be as large as others.
-fn evictable_bytes(parts: &Parts) -> u64 {
+fn evictable_bytes(state: &ServerState) -> u64 {
     use MaxmemoryPolicy::{NoEviction, VolatileLfu, VolatileLru, VolatileRandom, VolatileTtl};
-    let store = &parts.keyspace.store;
+    let store = &state.keyspace.store;
     let count =
         |of: fn(&Database) -> usize| store.databases().iter().map(of).sum::<usize>() as u128;
     let keys = count(Database::len);
-    let evictable = match parts.config.maxmemory_policy.without_adaptation() {
+    let evictable = match state.config.maxmemory_policy.without_adaptation() {
         NoEviction => 0,
         VolatileLfu | VolatileLru | VolatileRandom | VolatileTtl => count(Database::expires),
         _ => keys,
@@ -132,13 +132,13 @@ fn evictable_bytes(parts: &Parts) -> u64 {
 }
 
 /// A step of evicting and freeing for memory that is [reserved](reserve_for_retry).
-pub(crate) fn evict_for_retry(parts: &mut Parts, now: Now) -> Room {
+pub(crate) fn evict_for_retry(state: &mut ServerState, now: Now) -> Room {
     const KEYS_PER_STEP: usize = 256;
-    let room = evict(parts, now, KEYS_PER_STEP, 0);
-    let store = &mut parts.keyspace.store;
+    let room = evict(state, now, KEYS_PER_STEP, 0);
+    let store = &mut state.keyspace.store;
     store.free_some(PIECES_PER_COMMAND_MAX);
     match room {
-        Room::Enough if store.garbage_bytes() as u64 > margin(parts.config.maxmemory) => {
+        Room::Enough if store.garbage_bytes() as u64 > margin(state.config.maxmemory) => {
             Room::Evicting
         }
         room => room,
@@ -146,40 +146,40 @@ pub(crate) fn evict_for_retry(parts: &mut Parts, now: Now) -> Room {
 }
 
 /// Whether [`make_room`] has failed before the running command.
-pub(crate) fn found_no_room(parts: &Parts) -> bool {
-    parts.is(Conditions::MAXMEMORY) && parts.pool.was_exhausted
+pub(crate) fn found_no_room(state: &ServerState) -> bool {
+    state.is(Conditions::MAXMEMORY) && state.pool.was_exhausted
 }
 
-fn free_and_evict(parts: &mut Parts, now: Now) -> bool {
-    let maxmemory = parts.config.maxmemory;
+fn free_and_evict(state: &mut ServerState, now: Now) -> bool {
+    let maxmemory = state.config.maxmemory;
     if maxmemory == 0 {
         return true;
     }
-    let limit = parts.waste.budget(maxmemory);
-    let (used_before, waiting) = (used(parts), parts.keyspace.store.garbage_bytes());
+    let limit = state.waste.budget(maxmemory);
+    let (used_before, waiting) = (used(state), state.keyspace.store.garbage_bytes());
     if waiting > 0 && used_before + waiting as u64 > limit {
-        let added = waiting.saturating_sub(parts.pool.garbage);
-        parts
+        let added = waiting.saturating_sub(state.pool.garbage);
+        state
             .keyspace
             .store
             .free_some(1 + (added / PIECE_BYTES).min(PIECES_PER_COMMAND_MAX));
     }
-    parts.pool.garbage = parts.keyspace.store.garbage_bytes();
+    state.pool.garbage = state.keyspace.store.garbage_bytes();
     // (Data that was there when the limit was set does not count as added.)
-    let added = match parts.pool.limit == maxmemory {
-        true => used_before.saturating_sub(parts.pool.used),
+    let added = match state.pool.limit == maxmemory {
+        true => used_before.saturating_sub(state.pool.used),
         false => 0,
     };
-    (parts.pool.limit, parts.pool.used) = (maxmemory, used_before);
+    (state.pool.limit, state.pool.used) = (maxmemory, used_before);
     if used_before <= limit {
         return true;
     }
     let slack = limit / SLACK + 1;
     let excess = (used_before - limit).min(slack);
     let owed = u128::from(added) * u128::from(excess) / u128::from(slack);
-    let most = keys_to_evict(parts.config.maxmemory_eviction_tenacity);
-    let room = evict(parts, now, most, owed as u64);
-    parts.pool.used = used(parts);
+    let most = keys_to_evict(state.config.maxmemory_eviction_tenacity);
+    let room = evict(state, now, most, owed as u64);
+    state.pool.used = used(state);
     room == Room::Enough || room == Room::Evicting
 }
 
@@ -195,20 +195,20 @@ fn keys_to_evict(tenacity: u32) -> usize {
 
 /// Evicts until the data fits into `maxmemory` less the [reserve for waste](crate::features::memory::state::waste), or until `most` keys (at
 /// least one) and `owed` bytes were evicted.
-pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room {
-    let limit = parts.waste.budget(parts.config.maxmemory);
-    let begun_at = used(parts);
-    if limit == 0 || begun_at <= limit || may_exceed_limit(parts) {
+pub(crate) fn evict(state: &mut ServerState, now: Now, most: usize, owed: u64) -> Room {
+    let limit = state.waste.budget(state.config.maxmemory);
+    let begun_at = used(state);
+    if limit == 0 || begun_at <= limit || may_exceed_limit(state) {
         return Room::Enough;
     }
-    if parts.config.value_compression && compression::make_room(parts, now, limit, most, owed) {
-        return match used(parts) <= limit {
+    if state.config.value_compression && compression::make_room(state, now, limit, most, owed) {
+        return match used(state) <= limit {
             true => Room::Enough,
             false => Room::Evicting,
         };
     }
     for evicted in 0.. {
-        let used = used(parts);
+        let used = used(state);
         if used <= limit {
             return Room::Enough;
         }
@@ -216,9 +216,9 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
         if evicted >= most.max(1) && paid {
             break;
         }
-        let Some(victim) = victim(parts, now) else {
+        let Some(victim) = victim(state, now) else {
             // No write is refused for the reserve.
-            return match used <= parts.waste.lowered(parts.config.maxmemory) {
+            return match used <= state.waste.lowered(state.config.maxmemory) {
                 true => Room::Enough,
                 false => Room::Exhausted,
             };
@@ -227,44 +227,44 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
             bytes: &victim.key,
             hash: victim.hash,
         };
-        let (counted, cause) = ((&parts.config, &mut parts.stats), DeletionCause::Evicted);
-        (parts.keyspace).remove_between_commands(counted, victim.db, key, victim.place, cause);
-        parts.pool.spare_key = victim.key;
+        let (counted, cause) = ((&state.config, &mut state.stats), DeletionCause::Evicted);
+        (state.keyspace).remove_between_commands(counted, victim.db, key, victim.place, cause);
+        state.pool.spare_key = victim.key;
     }
     Room::Evicting
 }
 
 /// A step of background work for the adaptive policies and the estimate of hit ratios.
-pub(crate) fn observe(parts: &mut Parts, now: Now, items: usize) {
-    let used = used(parts);
+pub(crate) fn observe(state: &mut ServerState, now: Now, items: usize) {
+    let used = used(state);
     let memory = Memory {
-        allowed: match parts.config.maxmemory {
+        allowed: match state.config.maxmemory {
             0 => used,
-            limit => parts.waste.budget(limit),
+            limit => state.waste.budget(limit),
         },
         used,
-        per_key: parts.pool.adaptive.bytes() as u64,
+        per_key: state.pool.adaptive.bytes() as u64,
     };
-    let (pool, store, config) = (&mut parts.pool, &mut parts.keyspace.store, &parts.config);
+    let (pool, store, config) = (&mut state.pool, &mut state.keyspace.store, &state.config);
     pool.adaptive.keep_up(store, config, now, items);
-    (pool.hit_ratios).step(store, (config, &parts.stats), memory, now);
+    (pool.hit_ratios).step(store, (config, &state.stats), memory, now);
 }
 
 /// Takes up a new `maxmemory` or policy.
-pub(crate) fn configure(parts: &mut Parts) {
-    let (pool, store, config) = (&mut parts.pool, &mut parts.keyspace.store, &parts.config);
+pub(crate) fn configure(state: &mut ServerState) {
+    let (pool, store, config) = (&mut state.pool, &mut state.keyspace.store, &state.config);
     pool.adaptive.configure(store, config);
-    pool.hit_ratios.configure(store, config, &parts.stats);
+    pool.hit_ratios.configure(store, config, &state.stats);
 }
 
 /// Whether nothing may be evicted now, and nothing is refused for that.
-fn may_exceed_limit(parts: &Parts) -> bool {
+fn may_exceed_limit(state: &ServerState) -> bool {
     // The replication offset must not change during a failover, a replica's data is its primary's, and the rest of a
     // file that is being loaded relies on its beginning.
-    let follows = follows_primary(parts);
+    let follows = follows_primary(state);
     // Other clients' requests come here while a script keeps the server busy or lets them pass. It must not see keys vanish.
-    let is_suspended = parts.suspended.busy().is_some() || parts.suspended.interleaving.is_some();
-    parts.is(Conditions::PAUSED | Conditions::LOADING) || follows || is_suspended
+    let is_suspended = state.suspended.busy().is_some() || state.suspended.interleaving.is_some();
+    state.is(Conditions::PAUSED | Conditions::LOADING) || follows || is_suspended
 }
 
 /// A key that is to be evicted.
@@ -276,11 +276,11 @@ struct Victim {
 }
 
 /// Finds a key to evict.
-fn victim(parts: &mut Parts, now: Now) -> Option<Victim> {
+fn victim(state: &mut ServerState, now: Now) -> Option<Victim> {
     use MaxmemoryPolicy::*;
-    let (pool, store) = (&mut parts.pool, &mut parts.keyspace.store);
-    if parts.config.evicts_adaptively()
-        && let Some(Choice { db, hash, place }) = pool.adaptive.choose(store, &parts.config, now)
+    let (pool, store) = (&mut state.pool, &mut state.keyspace.store);
+    if state.config.evicts_adaptively()
+        && let Some(Choice { db, hash, place }) = pool.adaptive.choose(store, &state.config, now)
     {
         let key = pool.copy_key(store.entry(db, place).key());
         return Some(Victim {
@@ -290,31 +290,31 @@ fn victim(parts: &mut Parts, now: Now) -> Option<Victim> {
             place,
         });
     }
-    let policy = parts.config.maxmemory_policy;
+    let policy = state.config.maxmemory_policy;
     match policy {
         NoEviction => None,
         AllkeysAdaptive | AllkeysLru | AllkeysLfu | VolatileAdaptive | VolatileLru
         | VolatileLfu | VolatileTtl => by_score(
-            &mut parts.pool,
-            &mut parts.keyspace,
-            &parts.config,
+            &mut state.pool,
+            &mut state.keyspace,
+            &state.config,
             now,
             policy.without_adaptation(),
         ),
         AllkeysRandom | VolatileRandom => {
-            let count = parts.keyspace.store.databases().len();
+            let count = state.keyspace.store.databases().len();
             (0..count).find_map(|_| {
-                parts.pool.next_db = (parts.pool.next_db + 1) % count;
-                let db = parts.pool.next_db;
+                state.pool.next_db = (state.pool.next_db + 1) % count;
+                let db = state.pool.next_db;
                 let place = sample(
-                    &mut parts.pool,
-                    &mut parts.keyspace,
+                    &mut state.pool,
+                    &mut state.keyspace,
                     db,
                     policy == VolatileRandom,
                     1,
                 )?;
-                let store = &parts.keyspace.store;
-                let key = parts.pool.copy_key(store.entry(db, place).key());
+                let store = &state.keyspace.store;
+                let key = state.pool.copy_key(store.entry(db, place).key());
                 let hash = store.hasher().hash(&key);
                 Some(Victim {
                     db,
@@ -465,7 +465,7 @@ mod tests {
             }
         }
         // A third of the data must be evicted.
-        let limit = super::used(&engine.parts) - engine.parts.keyspace.store.bytes() as u64 / 3;
+        let limit = super::used(&engine.state) - engine.state.keyspace.store.bytes() as u64 / 3;
         run_at(
             &mut engine,
             later,
@@ -482,7 +482,7 @@ mod tests {
         let kept = left(&mut engine, "kept", 0..300);
         let timed = left(&mut engine, "timed", 0..300);
         let hot = left(&mut engine, "kept", 0..50) + left(&mut engine, "timed", 0..50);
-        assert!(super::used(&engine.parts) <= limit, "{policy}");
+        assert!(super::used(&engine.state) <= limit, "{policy}");
         assert!(kept + timed > 200, "{policy}");
         (kept, timed, hot)
     }
@@ -535,7 +535,7 @@ mod tests {
         for i in 50..300 {
             run_at(&mut engine, after_ms(10_000), &format!("GET k{i:03}"));
         }
-        let limit = super::used(&engine.parts) - engine.parts.keyspace.store.bytes() as u64 / 3;
+        let limit = super::used(&engine.state) - engine.state.keyspace.store.bytes() as u64 / 3;
         run(&mut engine, &format!("CONFIG SET maxmemory {limit}"));
         run(&mut engine, "SET more 1");
         run(&mut engine, "SET more 1");
@@ -545,13 +545,13 @@ mod tests {
 
     /// Fills a cache with small values until eviction begins; returns how many were written.
     fn full(engine: &mut Engine, room: u64, policy: &str) -> usize {
-        let limit = super::used(&engine.parts) + room;
+        let limit = super::used(&engine.state) + room;
         run(
             engine,
             &format!("CONFIG SET maxmemory-policy {policy} maxmemory {limit}"),
         );
         let mut written = 0;
-        while engine.parts.stats.evicted == 0 {
+        while engine.state.stats.evicted == 0 {
             written += 1;
             assert_eq!(run(engine, &format!("SET k{written} v EX 1000")), "+OK");
         }
@@ -569,7 +569,7 @@ mod tests {
         ] {
             let mut engine = engine();
             full(&mut engine, 1_000_000, policy);
-            let limit = engine.parts.config.maxmemory;
+            let limit = engine.state.config.maxmemory;
             let large = "l".repeat(100_000);
             for i in 0..100 {
                 assert_eq!(
@@ -578,7 +578,7 @@ mod tests {
                 );
                 assert_eq!(run(&mut engine, &format!("SET small{i} v EX 1000")), "+OK");
                 let used =
-                    super::used(&engine.parts) + engine.parts.keyspace.store.garbage_bytes() as u64;
+                    super::used(&engine.state) + engine.state.keyspace.store.garbage_bytes() as u64;
                 assert!(used < limit + 300_000, "{policy}: {used} of {limit}");
             }
         }
@@ -611,7 +611,7 @@ mod tests {
         let mut engine = engine();
         let library = "#!lua name=l\\nredis.register_function('increment', function() return redis.call('incr', 'n') end)";
         run(&mut engine, &format!("FUNCTION LOAD \"{library}\""));
-        let limit = super::used(&engine.parts) + 100_000;
+        let limit = super::used(&engine.state) + 100_000;
         let setting = format!("CONFIG SET maxmemory-policy {policy} maxmemory {limit}");
         assert_eq!(run(&mut engine, &setting), "+OK");
         engine
@@ -650,14 +650,14 @@ mod tests {
         let evicts = |tenacity: u32| {
             let mut engine = engine();
             let keys = full(&mut engine, 200_000, "allkeys-lru") as u64;
-            let limit = engine.parts.config.maxmemory - 150_000;
-            engine.parts.config.maxmemory = limit;
-            engine.parts.config.maxmemory_eviction_tenacity = tenacity;
-            let before = engine.parts.stats.evicted;
+            let limit = engine.state.config.maxmemory - 150_000;
+            engine.state.config.maxmemory = limit;
+            engine.state.config.maxmemory_eviction_tenacity = tenacity;
+            let before = engine.state.stats.evicted;
             run(&mut engine, "GET k");
-            let evicted = engine.parts.stats.evicted - before;
+            let evicted = engine.state.stats.evicted - before;
             assert!(evicted < keys);
-            (evicted, super::used(&engine.parts) <= limit)
+            (evicted, super::used(&engine.state) <= limit)
         };
         assert_eq!(evicts(0), (1, false));
         assert_eq!(evicts(10), (10, false));

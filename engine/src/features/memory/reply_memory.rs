@@ -22,7 +22,7 @@ use crate::client::{BACKLOG_BYTES, Blocked, Multi, Session, alert};
 use crate::data::allowance::{Allowance, FRAMING_BYTES, NO_MEMORY, margin};
 use crate::data::error::Outcome;
 use crate::data::long::Work;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, flag};
 use crate::face::{ConnId, Now};
 use crate::features::long_commands::state::{WaitingReads, abandon};
@@ -73,26 +73,26 @@ pub(crate) fn needs_limit(command: &Command, args: &[&[u8]]) -> bool {
 
 /// Runs a handler, which fails if its reply exceeds the limit, also in a later step.
 pub(crate) fn run_limited(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (command, args): (&Command, &[&[u8]]),
-    handler: impl FnOnce(&mut Parts, &mut Session) -> Outcome,
+    handler: impl FnOnce(&mut ServerState, &mut Session) -> Outcome,
 ) -> Outcome {
     let mut reads = Reads::default();
     reads.add(command, args);
-    let own_bytes = reads.reply_bytes(&parts.keyspace.store, session.db);
-    let allowance = parts.data(session, now, None).allowance_to_reply();
+    let own_bytes = reads.reply_bytes(&state.keyspace.store, session.db);
+    let allowance = state.data(session, now, None).allowance_to_reply();
     let limit = Rc::new(Limit(RefCell::new((0, allowance.beyond(own_bytes)))));
     let (start, weak) = (session.out.position(), Rc::downgrade(&limit));
     session.out.set_limit(Some(weak));
-    let outcome = handler(parts, session);
+    let outcome = handler(state, session);
     session.out.set_limit(None);
     if limit.is_exceeded() {
-        give_up_steps(parts);
+        give_up_steps(state);
         return Err(NO_MEMORY);
     }
-    let handover = &mut parts.keyspace.long;
+    let handover = &mut state.keyspace.long;
     // (An error cannot take the place of a reply that has begun.)
     let is_whole = session.out.position() == start;
     let is_reply = |work: &mut Work| is_whole && matches!(work, Work::Reply(..));
@@ -108,27 +108,27 @@ pub(crate) fn run_limited(
 
 /// When the reply of this transaction has so many bytes, its further reads fail.
 #[cold]
-pub(crate) fn transaction_bytes_max(parts: &Parts, multi: &Multi, db: usize) -> u64 {
+pub(crate) fn transaction_bytes_max(state: &ServerState, multi: &Multi, db: usize) -> u64 {
     let mut reads = Reads::default();
     for queued in &multi.queue {
         let args = Vec::from_iter(queued.args.iter().map(|arg| arg.of(&queued.request)));
-        reads.add(parts.index.all()[usize::from(queued.number)], &args);
+        reads.add(state.index.all()[usize::from(queued.number)], &args);
     }
-    let allowed = parts.keyspace.left_to_work(parts.config.maxmemory);
-    allowed.saturating_add(reads.reply_bytes(&parts.keyspace.store, db)) as u64
+    let allowed = state.keyspace.left_to_work(state.config.maxmemory);
+    allowed.saturating_add(reads.reply_bytes(&state.keyspace.store, db)) as u64
 }
 
 /// For a client with more than [`UNCHECKED_BYTES`] of unread output: whether its next request has to wait until it has read that.
 /// Its connection is still read, since many clients send a whole pipeline before they read.
 #[cold]
-pub(crate) fn must_read_first(parts: &Parts, session: &Session) -> bool {
-    let maxmemory = parts.config.maxmemory;
-    let clients = &parts.sessions.clients;
+pub(crate) fn must_read_first(state: &ServerState, session: &Session) -> bool {
+    let maxmemory = state.config.maxmemory;
+    let clients = &state.sessions.clients;
     let is_short_of_memory = maxmemory > 0
         && clients.weight() > margin(maxmemory)
-        && evict::used(parts) + clients.backlog_bytes() + margin(maxmemory) > maxmemory;
+        && evict::used(state) + clients.backlog_bytes() + margin(maxmemory) > maxmemory;
     // (A blocked command is executed again here, and a prepared write would lose its result.)
-    let is_new = session.blocked.is_none() && parts.keyspace.long.prepared.is_none();
+    let is_new = session.blocked.is_none() && state.keyspace.long.prepared.is_none();
     is_short_of_memory
         && is_new
         && !session.is(alert::REPLICA | alert::MULTI)
@@ -137,13 +137,13 @@ pub(crate) fn must_read_first(parts: &Parts, session: &Session) -> bool {
 
 /// Lets a client that [had to read first](must_read_first) go on, if it has read enough.
 #[cold]
-pub(crate) fn resume_if_read(parts: &mut Parts, conn: ConnId) {
-    if let Some(session) = parts.sessions.clients.get_mut(conn)
+pub(crate) fn resume_if_read(state: &mut ServerState, conn: ConnId) {
+    if let Some(session) = state.sessions.clients.get_mut(conn)
         && session.out.pending() <= RESUME_BYTES
     {
         session.must_read_first = false;
         if session.blocked.as_deref() == Some(&Blocked::Paused) {
-            parts.unblock(conn);
+            state.unblock(conn);
         }
     }
 }
@@ -157,83 +157,83 @@ fn large_reply_bytes(work: &Work) -> u64 {
 }
 
 /// The large replies that are being written, and those that are not read yet.
-fn all_large_reply_bytes(parts: &Parts) -> u64 {
-    let written = (parts.long.queue.iter()).map(|(_, work)| large_reply_bytes(work));
-    written.sum::<u64>() + parts.sessions.clients.backlog_bytes()
+fn all_large_reply_bytes(state: &ServerState) -> u64 {
+    let written = (state.long.queue.iter()).map(|(_, work)| large_reply_bytes(work));
+    written.sum::<u64>() + state.sessions.clients.backlog_bytes()
 }
 
 /// For a client's command that has just begun its steps, with a reply from `start` on. If it reads a large value, and there is no
 /// room for that beside other large replies, it is given up: its session waits to try again, or gets an error. False if so.
 #[cold]
 pub(crate) fn admit_long_read(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (number, start): (usize, u64),
 ) -> bool {
-    let (maxmemory, handover) = (parts.config.maxmemory, &parts.keyspace.long);
+    let (maxmemory, handover) = (state.config.maxmemory, &state.keyspace.long);
     let own = handover.begun.as_ref().map_or(0, large_reply_bytes);
     // (A pop has taken effect, and so may have the transaction or script of a read.)
-    let is_repeatable = !parts.index.all()[number].may_write()
+    let is_repeatable = !state.index.all()[number].may_write()
         && !handover.allowed.any()
         && !session.is(alert::MULTI);
     if maxmemory == 0 || own == 0 || !is_repeatable {
         return true;
     }
-    let bytes = all_large_reply_bytes(parts);
-    let fits = evict::used(parts) + bytes + own <= maxmemory.saturating_add(margin(maxmemory));
+    let bytes = all_large_reply_bytes(state);
+    let fits = evict::used(state) + bytes + own <= maxmemory.saturating_add(margin(maxmemory));
     // (Those that wait come first.)
-    if bytes == 0 || fits && parts.long.waiting_reads.is_none_or(|it| it.is_stalled) {
+    if bytes == 0 || fits && state.long.waiting_reads.is_none_or(|it| it.is_stalled) {
         return true;
     }
-    give_up_steps(parts);
+    give_up_steps(state);
     session.out.truncate(start);
-    let waiting = parts.long.waiting_reads.get_or_insert(WaitingReads {
+    let waiting = state.long.waiting_reads.get_or_insert(WaitingReads {
         bytes,
         changed_ms: now.mono_ms(),
         is_stalled: false,
     });
     if waiting.is_stalled {
-        parts.stats.commands[number].rejected += 1;
-        parts.stats.error(&NO_MEMORY.0);
+        state.stats.commands[number].rejected += 1;
+        state.stats.error(&NO_MEMORY.0);
         session.out.error(&NO_MEMORY.0);
     } else {
         session.is_held_up = true;
-        parts.sessions.wait_for_pause(session);
+        state.sessions.wait_for_pause(session);
     }
     false
 }
 
 /// Has the reads that [were not admitted](admit_long_read) try again when the other large replies are gone, or are stalled.
 #[inline]
-pub(crate) fn retry_long_reads(parts: &mut Parts, now: Now) {
-    let Some(before) = parts.long.waiting_reads else {
+pub(crate) fn retry_long_reads(state: &mut ServerState, now: Now) {
+    let Some(before) = state.long.waiting_reads else {
         return;
     };
-    let bytes = all_large_reply_bytes(parts);
+    let bytes = all_large_reply_bytes(state);
     // (A reply that is being written always gets on.)
-    let has_changed = bytes != before.bytes || bytes > parts.sessions.clients.backlog_bytes();
+    let has_changed = bytes != before.bytes || bytes > state.sessions.clients.backlog_bytes();
     let changed_ms = match has_changed {
         true => now.mono_ms(),
         false => before.changed_ms,
     };
     let is_stalled = now.mono_ms() >= changed_ms + STALL_MS;
-    parts.long.waiting_reads = (bytes > 0).then_some(WaitingReads {
+    state.long.waiting_reads = (bytes > 0).then_some(WaitingReads {
         bytes,
         changed_ms,
         is_stalled,
     });
     if bytes == 0 || is_stalled && !before.is_stalled {
-        parts.retry_waiting_commands();
+        state.retry_waiting_commands();
     }
 }
 
 /// Drops what the last handler has left to do.
-fn give_up_steps(parts: &mut Parts) {
-    let handover = &mut parts.keyspace.long;
+fn give_up_steps(state: &mut ServerState) {
+    let handover = &mut state.keyspace.long;
     handover.request = None;
     if let Some(work) = handover.begun.take() {
-        abandon(&mut parts.keyspace.store, work);
+        abandon(&mut state.keyspace.store, work);
     }
 }
 

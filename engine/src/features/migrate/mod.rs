@@ -27,7 +27,7 @@ use crate::config::{Config, NotifyEvents};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::keys::{ParsedKeys, option_positions};
 use crate::data::string::integer;
-use crate::executor::server_state::{Conditions, Parts, Server};
+use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::executor::table::{Command, key};
 use crate::face::Now;
 use crate::resp::write_command;
@@ -45,7 +45,7 @@ const DEFAULT_TIMEOUT_MS: i64 = 1000;
 /// [KEYS key [key …]]`. <https://redis.io/commands/migrate/>
 pub(crate) fn migrate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (mut options, keys) = parse(args)?;
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     let mut data = executor.data(s.session, s.now);
     for &name in &args[keys.clone()] {
         let key = data.key(name);
@@ -117,13 +117,13 @@ pub(crate) fn next_database_of_moving_slot(
 /// false if the command can be executed now.
 #[inline]
 pub(crate) fn begin_nested(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &Session,
     now: Now,
     command: &'static Command,
     args: &[&[u8]],
 ) -> bool {
-    command.has_key(key::SENT) && begin_transfer(&mut Executor::of(parts), session, now, args)
+    command.has_key(key::SENT) && begin_transfer(&mut Executor::of(state), session, now, args)
 }
 
 /// Like [`begin_nested`], for a command that is known to be MIGRATE.
@@ -306,8 +306,8 @@ pub(crate) fn build_commands(
 
 /// Completes transfers that have ended, if it may: deletes the moved keys, answers the clients, and lets commands continue that
 /// waited for the keys.
-pub(crate) fn complete(parts: &mut Parts) {
-    let executor = &mut Executor::of(parts);
+pub(crate) fn complete(state: &mut ServerState) {
+    let executor = &mut Executor::of(state);
     if !can_complete(executor) {
         return;
     }

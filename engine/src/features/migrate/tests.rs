@@ -178,9 +178,9 @@ fn one_del_is_journalled_for_all_moved_keys() {
     while turn.step(NOW) {}
     drop(turn);
     // The journal is only written if somebody reads it, such as a replica.
-    engine.parts.keyspace.effects.wanted = true;
-    let from = engine.parts.keyspace.journal.end();
-    super::complete(&mut engine.parts);
+    engine.state.keyspace.effects.wanted = true;
+    let from = engine.state.keyspace.journal.end();
+    super::complete(&mut engine.state);
     assert_eq!(journalled(&mut engine, from), ["DEL a c"]);
     let told = read(&mut engine, conn());
     assert_eq!(
@@ -189,7 +189,7 @@ fn one_del_is_journalled_for_all_moved_keys() {
     );
     assert_eq!(run(&mut engine, "EXISTS a c b"), ":1");
     // The connection is reused; its selected database is unknown after an error.
-    assert_eq!(engine.parts.suspended.transfers.connections(), 1);
+    assert_eq!(engine.state.suspended.transfers.connections(), 1);
     assert_eq!(
         send(&mut engine, conn(), "MIGRATE 10.0.0.1 7000 b 0 100").len(),
         0
@@ -239,11 +239,11 @@ fn nested(lines: &[&str]) -> (Engine, Vec<Effect>) {
     accept(&mut engine, other());
     run(&mut engine, "MSET a 1 b 2 c 3");
     // The journal is only written if somebody reads it, such as a replica.
-    engine.parts.keyspace.effects.wanted = true;
+    engine.state.keyspace.effects.wanted = true;
     let mut effects = Vec::new();
     for line in lines {
         effects = send(&mut engine, conn(), line);
-        engine.parts.keyspace.effects.wanted = true;
+        engine.state.keyspace.effects.wanted = true;
     }
     (engine, effects)
 }
@@ -273,7 +273,7 @@ fn migrate_in_a_transaction_or_script_blocks_all_clients() {
         (&BOTH[..], "+OK +QUEUED ", "*1 *2 +OK :4 "),
     ] {
         let (mut engine, effects) = nested(lines);
-        let from = engine.parts.keyspace.journal.end();
+        let from = engine.state.keyspace.journal.end();
         let link = connect(&mut engine, &effects);
         for line in ["PING", "INCR b"] {
             let _ = send(&mut engine, other(), line);
@@ -287,7 +287,7 @@ fn migrate_in_a_transaction_or_script_blocks_all_clients() {
         assert_eq!(read(&mut engine, other()), "");
         let _ = receive(&mut engine, link, b"\n+OK\r\n");
         assert_eq!(engine.deadline(), Some(0));
-        engine.parts.keyspace.effects.wanted = true;
+        engine.state.keyspace.effects.wanted = true;
         let reads = [(other(), &b""[..])];
         let mut turn = engine.receive(&reads);
         while turn.step(NOW) {}
@@ -402,5 +402,5 @@ fn transaction_with_migrate_completes_without_its_client() {
     }
     let nil = "*3 $-1 $-1 $1 4 ";
     assert_eq!(read(&mut engine, other()), [nil, nil].concat());
-    assert!(engine.parts.suspended.transfers.is_empty() && !engine.parts.suspended.owns_data());
+    assert!(engine.state.suspended.transfers.is_empty() && !engine.state.suspended.owns_data());
 }

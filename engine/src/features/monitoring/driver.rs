@@ -36,7 +36,7 @@ impl Engine {
         self.record_event(now, event, micros);
         // (As Redis does, also record which kind of write it was.)
         if event == "aof-write" {
-            let persistence = &self.parts.persistence;
+            let persistence = &self.state.persistence;
             let kind = match persistence.snapshotting() || persistence.rewriting() {
                 true => "aof-write-active-child",
                 false => "aof-write-alone",
@@ -47,9 +47,9 @@ impl Engine {
 
     /// Records an event if it reaches `latency-monitor-threshold`.
     fn record_event(&mut self, now: Now, event: &'static str, micros: u64) {
-        let (threshold, ms) = (self.parts.config.latency_monitor_threshold, micros / 1000);
+        let (threshold, ms) = (self.state.config.latency_monitor_threshold, micros / 1000);
         if threshold > 0 && ms >= threshold {
-            self.parts.logs.latency.add(now, event, ms);
+            self.state.logs.latency.add(now, event, ms);
         }
     }
 
@@ -59,7 +59,7 @@ impl Engine {
         owner: DiskOwner,
         request: &DiskRequest,
     ) -> Option<&'static str> {
-        let always = self.parts.config.appendfsync == AppendFsync::Always;
+        let always = self.state.config.appendfsync == AppendFsync::Always;
         match request {
             _ if owner != DiskOwner::Persistence => None,
             _ if request.is_append() => Some("aof-write"),

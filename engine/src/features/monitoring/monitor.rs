@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use crate::client::{Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::executor::state::sessions::Sessions;
 use crate::executor::table::{Command, flag};
 use crate::face::{ConnId, Now};
@@ -17,8 +17,8 @@ pub(crate) fn monitor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
             "ERR MONITOR isn't allowed for DENY BLOCKING client",
         ));
     }
-    if !s.parts.sessions.monitors.contains(&s.session.conn) {
-        s.parts.sessions.monitors.push(s.session.conn);
+    if !s.state.sessions.monitors.contains(&s.session.conn) {
+        s.state.sessions.monitors.push(s.session.conn);
         s.session.set(alert::MONITORS, true);
     }
     s.session.monitor_user = s.session.user;
@@ -29,7 +29,7 @@ pub(crate) fn monitor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// Sends a command to all monitors, unless it is hidden from them.
 #[cold]
 pub(crate) fn show(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     command: &Command,
@@ -39,7 +39,7 @@ pub(crate) fn show(
         return;
     }
     show_words(
-        parts,
+        state,
         session,
         now,
         &crate::executor::redact::redacted(command, words),
@@ -49,28 +49,28 @@ pub(crate) fn show(
 /// Sends a command that runs a script to all monitors: before the script's own commands, and even if the script is
 /// unknown.
 pub(crate) fn show_script(s: &mut Server<'_>, args: &[&[u8]]) {
-    if !s.parts.sessions.monitors.is_empty() && !s.session.is(alert::TRUSTED) {
-        show_words(s.parts, s.session, s.now, args);
+    if !s.state.sessions.monitors.is_empty() && !s.session.is(alert::TRUSTED) {
+        show_words(s.state, s.session, s.now, args);
     }
 }
 
 /// Sends a request to all monitors.
-fn show_words(parts: &mut Parts, session: &mut Session, now: Now, words: &[&[u8]]) {
+fn show_words(state: &mut ServerState, session: &mut Session, now: Now, words: &[&[u8]]) {
     let line = line(session, now, words);
-    let watching: Vec<ConnId> = parts.sessions.monitors.clone();
+    let watching: Vec<ConnId> = state.sessions.monitors.clone();
     for conn in watching {
         if conn == session.conn {
             session.out.raw(&line);
             continue;
         }
-        let Some(watcher) = parts.sessions.clients.get_mut(conn) else {
+        let Some(watcher) = state.sessions.clients.get_mut(conn) else {
             continue;
         };
         watcher.out.raw(&line);
-        if limits::overrun(watcher, &parts.config, now) {
-            client_memory::close_for_output(parts, conn, now);
+        if limits::overrun(watcher, &state.config, now) {
+            client_memory::close_for_output(state, conn, now);
         } else {
-            parts.sessions.clients.queue_output(conn);
+            state.sessions.clients.queue_output(conn);
         }
     }
 }

@@ -155,7 +155,7 @@ fn servers_with_one_hash_seed_order_keys_alike() {
             ..Config::default()
         };
         let engine = Engine::new(config, seed, NOW);
-        engine.parts.keyspace.store.hasher().hash(b"key")
+        engine.state.keyspace.store.hasher().hash(b"key")
     };
     assert_eq!(hash([1; 32], "shared"), hash([2; 32], "shared"));
     assert_ne!(hash([1; 32], "shared"), hash([1; 32], "other"));

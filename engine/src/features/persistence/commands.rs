@@ -6,7 +6,7 @@ use crate::client::{Blocked, alert};
 use crate::config::ShutdownFlags;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::generic::flush;
-use crate::executor::server_state::{Conditions, Parts, Server};
+use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::executor::state::requests::DeferredRequest;
 use crate::face::LogLevel;
 use crate::features::slot_moves::retirement;
@@ -14,29 +14,29 @@ use crate::features::slot_moves::retirement;
 const SAVING: CommandError = CommandError::fixed("ERR Background save already in progress");
 
 /// Whether a snapshot is being made, or is about to be.
-fn saving(parts: &Parts) -> bool {
-    parts.persistence.snapshotting()
-        || parts.persistence.has_promised_save()
-        || (parts.pending.requests.iter())
+fn saving(state: &ServerState) -> bool {
+    state.persistence.snapshotting()
+        || state.persistence.has_promised_save()
+        || (state.pending.requests.iter())
             .any(|request| matches!(request, DeferredRequest::Bgsave | DeferredRequest::Save))
 }
 
 /// Whether Redis would be suspended by a snapshot now: that of SAVE or FLUSHALL. If so, the client is blocked, and its
 /// request is executed after the snapshot.
 fn block_during_save(s: &mut Server<'_>) -> bool {
-    let waits = s.parts.is_in_foreground_save() && !s.session.is(alert::MULTI | alert::TRUSTED);
+    let waits = s.state.is_in_foreground_save() && !s.session.is(alert::MULTI | alert::TRUSTED);
     if waits {
         s.session.blocked = Some(Box::new(Blocked::Paused));
-        s.parts.sessions.blocked.push(s.session.conn);
+        s.state.sessions.blocked.push(s.session.conn);
     }
     waits
 }
 
 /// Whether the append-only file is being rewritten, or is about to be.
-fn rewriting(parts: &Parts) -> bool {
-    parts.persistence.rewriting()
-        || parts.persistence.rewrite_is_imminent()
-        || parts.pending.requests.contains(&DeferredRequest::Rewrite)
+fn rewriting(state: &ServerState) -> bool {
+    state.persistence.rewriting()
+        || state.persistence.rewrite_is_imminent()
+        || state.pending.requests.contains(&DeferredRequest::Rewrite)
 }
 
 /// `SAVE`. Replies when the file is in place; other clients are served meanwhile.
@@ -45,15 +45,15 @@ pub(crate) fn save(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if block_during_save(s) {
         return Ok(());
     }
-    if saving(s.parts) {
+    if saving(s.state) {
         return Err(SAVING);
     }
-    s.parts.pending.requests.push_back(DeferredRequest::Save);
+    s.state.pending.requests.push_back(DeferredRequest::Save);
     if s.session.is(alert::MULTI) || s.session.is(alert::TRUSTED) {
         s.session.out.ok();
     } else {
         s.session.blocked = Some(Box::new(Blocked::Save));
-        s.parts.sessions.blocked.push(s.session.conn);
+        s.state.sessions.blocked.push(s.session.conn);
     }
     Ok(())
 }
@@ -70,44 +70,44 @@ pub(crate) fn bgsave(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if block_during_save(s) {
         return Ok(());
     }
-    let parts = &mut *s.parts;
-    if saving(parts) {
+    let state = &mut *s.state;
+    if saving(state) {
         return Err(SAVING);
     }
     let in_transaction = s.session.is(alert::MULTI);
-    if rewriting(parts) || in_transaction {
+    if rewriting(state) || in_transaction {
         if !schedule && !in_transaction {
             return Err(CommandError::fixed(
                 "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule a BGSAVE whenever possible.",
             ));
         }
-        parts.persistence.schedule_save();
+        state.persistence.schedule_save();
         s.session.out.simple("Background saving scheduled");
         return Ok(());
     }
-    parts.pending.requests.push_back(DeferredRequest::Bgsave);
+    state.pending.requests.push_back(DeferredRequest::Bgsave);
     s.session.out.simple("Background saving started");
     Ok(())
 }
 
 /// `BGSAVE CANCEL`
 fn cancel(s: &mut Server<'_>) -> Outcome {
-    let parts = &mut *s.parts;
-    let requested = parts.pending.requests.contains(&DeferredRequest::Bgsave);
-    parts
+    let state = &mut *s.state;
+    let requested = state.pending.requests.contains(&DeferredRequest::Bgsave);
+    state
         .pending
         .requests
         .retain(|request| *request != DeferredRequest::Bgsave);
-    if parts.persistence.cancel_promised_save() {
+    if state.persistence.cancel_promised_save() {
         s.session.out.simple("Background saving cancelled");
-    } else if requested || parts.persistence.saving_in_background() {
-        parts.persistence.abort_save();
+    } else if requested || state.persistence.saving_in_background() {
+        state.persistence.abort_save();
         let text = "Background saving will be aborted due to user request";
-        parts.log(LogLevel::Notice, text);
+        state.log(LogLevel::Notice, text);
         s.session.out.simple("Background saving cancelled");
-    } else if parts.persistence.unschedule_save() {
+    } else if state.persistence.unschedule_save() {
         let text = "Scheduled background saving will be cancelled due to user request";
-        parts.log(LogLevel::Notice, text);
+        state.log(LogLevel::Notice, text);
         s.session
             .out
             .simple("Scheduled background saving cancelled");
@@ -124,20 +124,20 @@ pub(crate) fn bgrewriteaof(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if block_during_save(s) {
         return Ok(());
     }
-    let parts = &mut *s.parts;
-    if rewriting(parts) {
+    let state = &mut *s.state;
+    if rewriting(state) {
         return Err(CommandError::fixed(
             "ERR Background append only file rewriting already in progress",
         ));
     }
-    if saving(parts) || s.session.is(alert::MULTI) {
-        parts.persistence.schedule_rewrite();
+    if saving(state) || s.session.is(alert::MULTI) {
+        state.persistence.schedule_rewrite();
         s.session
             .out
             .simple("Background append only file rewriting scheduled");
         return Ok(());
     }
-    parts.pending.requests.push_back(DeferredRequest::Rewrite);
+    state.pending.requests.push_back(DeferredRequest::Rewrite);
     s.session
         .out
         .simple("Background append only file rewriting started");
@@ -146,7 +146,7 @@ pub(crate) fn bgrewriteaof(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 /// `LASTSAVE`. <https://redis.io/commands/lastsave/>
 pub(crate) fn lastsave(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let info = s.parts.persistence.info(s.now, s.parts.keyspace.changes);
+    let info = s.state.persistence.info(s.now, s.state.keyspace.changes);
     s.session.out.int(info.rdb_last_save_time as i64);
     Ok(())
 }
@@ -172,18 +172,18 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::SYNTAX);
     }
     if abort {
-        let is_due = s.parts.pauses.held_signal.is_some() || retirement::is_waiting(&s.parts.moves);
-        if !s.parts.pauses.shutting_down && !is_due {
+        let is_due = s.state.pauses.held_signal.is_some() || retirement::is_waiting(&s.state.moves);
+        if !s.state.pauses.shutting_down && !is_due {
             return Err(CommandError::fixed("ERR No shutdown in progress."));
         }
-        s.parts
+        s.state
             .pending
             .requests
             .push_back(DeferredRequest::AbortShutdown);
         s.session.out.ok();
         return Ok(());
     }
-    if options.failover && s.parts.cluster.is_none() {
+    if options.failover && s.state.cluster.is_none() {
         return Err(CommandError::fixed(
             "ERR SHUTDOWN FAILOVER is only supported in cluster mode.",
         ));
@@ -194,25 +194,25 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ));
     }
     if !options.nosave
-        && let Some(busy) = s.parts.suspended.busy()
+        && let Some(busy) = s.state.suspended.busy()
     {
         return Err(busy);
     }
-    if s.parts.is(Conditions::LOADING) {
+    if s.state.is(Conditions::LOADING) {
         options.nosave = true;
     }
-    if !retirement::begin(s.parts, s.now, options, false) {
-        (s.parts.pending.requests).push_back(DeferredRequest::Shutdown(options));
+    if !retirement::begin(s.state, s.now, options, false) {
+        (s.state.pending.requests).push_back(DeferredRequest::Shutdown(options));
     }
     s.session.blocked = Some(Box::new(Blocked::Shutdown));
-    s.parts.sessions.blocked.push(s.session.conn);
+    s.state.sessions.blocked.push(s.session.conn);
     Ok(())
 }
 
 /// `FLUSHALL [ASYNC|SYNC]`. <https://redis.io/commands/flushall/>
 pub(crate) fn flushall(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let databases = 0..s.parts.keyspace.store.databases().len();
-    flush(&mut s.parts.data(s.session, s.now, None), args, databases)?;
-    s.parts.pending.requests.push_back(DeferredRequest::Emptied);
+    let databases = 0..s.state.keyspace.store.databases().len();
+    flush(&mut s.state.data(s.session, s.now, None), args, databases)?;
+    s.state.pending.requests.push_back(DeferredRequest::Emptied);
     Ok(())
 }

@@ -14,7 +14,7 @@ use crate::client::{
 use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::executor::state::sessions::Sessions;
 use crate::face::{ConnId, Now};
 use crate::features::memory::client_memory;
@@ -38,11 +38,11 @@ fn subscribe_to(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, what: &str) -
     let start = session.out.position();
     let mut mine = session.subscriptions.take().unwrap_or_default();
     for name in names {
-        (s.parts.sessions.channels).subscribe(session.conn, &mut mine, scope, name);
+        (s.state.sessions.channels).subscribe(session.conn, &mut mine, scope, name);
         announce(&mut session.out, what, Some(name), mine.count(scope));
     }
     keep(session, mine);
-    if s.parts.config.group_witness && s.parts.replication.group().is_active() {
+    if s.state.config.group_witness && s.state.replication.group().is_active() {
         subscribe_at_leader(s, names, scope, start);
     }
     Ok(())
@@ -51,7 +51,7 @@ fn subscribe_to(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, what: &str) -
 /// At a witness: holds back the confirmations from `start` on, until the leader has the subscriptions.
 #[cold]
 fn subscribe_at_leader(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, start: u64) {
-    let feed = &mut s.parts.forwarding.relays.feed;
+    let feed = &mut s.state.forwarding.relays.feed;
     (feed.new_names).extend(names.iter().map(|name| (scope, Box::from(*name))));
     if !s.session.is(alert::MULTI | alert::MUTED | alert::TRUSTED) {
         s.session.out.suspend(start);
@@ -73,7 +73,7 @@ fn unsubscribe_from(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, what: &st
         }
     }
     for name in which {
-        (s.parts.sessions.channels).unsubscribe(session.conn, &mut mine, scope, name);
+        (s.state.sessions.channels).unsubscribe(session.conn, &mut mine, scope, name);
         announce(&mut session.out, what, Some(name), mine.count(scope));
     }
     keep(session, mine);
@@ -143,18 +143,18 @@ pub(crate) fn spublish(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// Sends the message to all subscribers, after the invalidations that earlier commands of the same transaction or
 /// script have caused. A subscriber that is the caller itself gets it after the reply.
 fn publish_to(s: &mut Server<'_>, scope: Scope, args: &[&[u8]]) -> usize {
-    if s.parts.keyspace.watches.tracking.any_due() {
-        tracking::deliver(s.parts, None, s.now);
+    if s.state.keyspace.watches.tracking.any_due() {
+        tracking::deliver(s.state, None, s.now);
     }
-    deliver(s.parts, None, s.now, scope, args[1], args[2])
+    deliver(s.state, None, s.now, scope, args[1], args[2])
 }
 
 fn propagate_publish(s: &mut Server<'_>, args: &[&[u8]], sharded: bool) {
-    match &mut s.parts.cluster {
+    match &mut s.state.cluster {
         Some(cluster) => cluster.publish(args[1], args[2], sharded),
         // The append-only file gets PUBLISH as well; it is skipped when that is loaded.
-        None if s.parts.replication.wants_journal() => {
-            s.parts.keyspace.effects.also(s.session.db, args)
+        None if s.state.replication.wants_journal() => {
+            s.state.keyspace.effects.also(s.session.db, args)
         }
         None => {}
     }
@@ -163,27 +163,27 @@ fn propagate_publish(s: &mut Server<'_>, args: &[&[u8]], sharded: bool) {
 /// Sends a message to all subscribers; returns their number. `current` is a session that is taken out and whose reply
 /// is complete; others whose commands are running get the message after their replies.
 pub(crate) fn deliver(
-    parts: &mut Parts,
+    state: &mut ServerState,
     current: Option<&mut Session>,
     now: Now,
     scope: Scope,
     channel: &[u8],
     message: &[u8],
 ) -> usize {
-    deliver_by_prefix(parts, current, now, scope, (channel, message), b"")
+    deliver_by_prefix(state, current, now, scope, (channel, message), b"")
 }
 
 /// Like [`deliver`], but a pattern counts only if it begins with `prefix`.
 #[inline]
 pub(crate) fn deliver_by_prefix(
-    parts: &mut Parts,
+    state: &mut ServerState,
     mut current: Option<&mut Session>,
     now: Now,
     scope: Scope,
     (channel, message): (&[u8], &[u8]),
     prefix: &[u8],
 ) -> usize {
-    let conns: Vec<ConnId> = parts.sessions.channels.listeners(scope, channel).collect();
+    let conns: Vec<ConnId> = state.sessions.channels.listeners(scope, channel).collect();
     let mut receivers = conns.len();
     let kind: &[u8] = match scope {
         Scope::Shard => b"smessage",
@@ -194,7 +194,7 @@ pub(crate) fn deliver_by_prefix(
         let message = Push::new(&[kind, channel, message]);
         for conn in conns {
             send(
-                parts,
+                state,
                 current.as_deref_mut(),
                 conn,
                 now,
@@ -207,7 +207,7 @@ pub(crate) fn deliver_by_prefix(
         return receivers;
     }
     let mut matches: Vec<(Box<[u8]>, Vec<ConnId>)> = Vec::new();
-    for (pattern, listeners) in parts.sessions.channels.all(Scope::Pattern) {
+    for (pattern, listeners) in state.sessions.channels.all(Scope::Pattern) {
         if pattern.starts_with(prefix) && glob_match(pattern, channel, false) {
             matches.push((pattern.clone(), listeners.iter().copied().collect()));
         }
@@ -218,7 +218,7 @@ pub(crate) fn deliver_by_prefix(
         let message = Push::new(&[b"pmessage", &pattern, channel, message]);
         for conn in conns {
             send(
-                parts,
+                state,
                 current.as_deref_mut(),
                 conn,
                 now,
@@ -231,26 +231,26 @@ pub(crate) fn deliver_by_prefix(
 }
 
 /// Sends the words of another server's message to the subscribers of the channel or pattern that it is for.
-pub(crate) fn deliver_as_it_is(parts: &mut Parts, now: Now, scope: Scope, words: &[&[u8]]) {
-    let conns: Vec<ConnId> = parts.sessions.channels.listeners(scope, words[1]).collect();
+pub(crate) fn deliver_as_it_is(state: &mut ServerState, now: Now, scope: Scope, words: &[&[u8]]) {
+    let conns: Vec<ConnId> = state.sessions.channels.listeners(scope, words[1]).collect();
     let about =
         (words.last_chunk()).and_then(|[channel, message]| notified_key::of(channel, message));
     let message = Push::new(words);
     for conn in conns {
-        send(parts, None, conn, now, &message, about.as_ref());
+        send(state, None, conn, now, &message, about.as_ref());
     }
 }
 
 /// `about`: the key of a keyspace notification, of which not every user may hear.
 fn send(
-    parts: &mut Parts,
+    state: &mut ServerState,
     current: Option<&mut Session>,
     conn: ConnId,
     now: Now,
     message: &Push,
     about: Option<&NotifiedKey>,
 ) {
-    let acl = &parts.acl;
+    let acl = &state.acl;
     let write = |session: &mut Session| {
         let limits = about.zip(session.limited_user(acl));
         if limits.is_none_or(|(about, user)| user.may_hear_of(about.db, &about.key)) {
@@ -261,35 +261,35 @@ fn send(
     if let Some(session) = current.filter(|session| session.conn == conn) {
         return write(session);
     }
-    if parts.is_replying(conn) {
-        return parts
+    if state.is_replying(conn) {
+        return state
             .keyspace
             .events
             .hold(conn, message.clone(), about.cloned());
     }
-    let overrun = match parts.sessions.clients.get_mut(conn) {
+    let overrun = match state.sessions.clients.get_mut(conn) {
         Some(session) => {
             write(session);
-            crate::client::limits::overrun(session, &parts.config, now)
+            crate::client::limits::overrun(session, &state.config, now)
         }
         None => return,
     };
     if overrun {
-        return client_memory::close_for_output(parts, conn, now);
+        return client_memory::close_for_output(state, conn, now);
     }
-    parts.sessions.clients.queue_output(conn);
+    state.sessions.clients.queue_output(conn);
 }
 
 /// Publishes the queued keyspace notifications, and sends the messages that had to wait for the end of a reply. For
 /// `current` see [`deliver`].
 #[cold]
-pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session>, now: Now) {
-    if parts.keyspace.watches.tracking.any_due() {
+pub(crate) fn publish_events(state: &mut ServerState, mut current: Option<&mut Session>, now: Now) {
+    if state.keyspace.watches.tracking.any_due() {
         // Others learn first that a key is invalid, then what happened to it.
-        tracking::deliver(parts, None, now);
+        tracking::deliver(state, None, now);
     }
-    let chosen = parts.config.notify_keyspace_events;
-    for publication in parts.keyspace.events.take() {
+    let chosen = state.config.notify_keyspace_events;
+    for publication in state.keyspace.events.take() {
         let event = match publication {
             Publication::Event(event) => event,
             Publication::Message {
@@ -298,7 +298,7 @@ pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session
                 about,
             } => {
                 send(
-                    parts,
+                    state,
                     current.as_deref_mut(),
                     conn,
                     now,
@@ -308,14 +308,14 @@ pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session
                 continue;
             }
         };
-        if parts.sessions.channels.nobody_listens() {
+        if state.sessions.channels.nobody_listens() {
             continue;
         }
         let mut tell = |space: &str, of: &[u8], message: &[u8]| {
             let mut channel = alloc::format!("__{space}@{}__:", event.db).into_bytes();
             channel.extend_from_slice(of);
             let current = current.as_deref_mut();
-            deliver(parts, current, now, Scope::Channel, &channel, message);
+            deliver(state, current, now, Scope::Channel, &channel, message);
         };
         if chosen.contains(NotifyEvents::KEYSPACE) {
             tell("keyspace", &event.key, event.name.as_bytes());
@@ -364,7 +364,7 @@ fn names(s: &mut Server<'_>, scope: Scope, args: &[&[u8]]) -> Outcome {
     if args.len() > 3 {
         return Err(CommandError::subcommand("PUBSUB", args[1]));
     }
-    let matching: Vec<&Box<[u8]>> = (s.parts.sessions.channels.all(scope).keys())
+    let matching: Vec<&Box<[u8]>> = (s.state.sessions.channels.all(scope).keys())
         .filter(|name| {
             args.get(2)
                 .is_none_or(|pattern| glob_match(pattern, name, false))
@@ -380,7 +380,7 @@ fn counts(s: &mut Server<'_>, scope: Scope, names: &[&[u8]]) -> Outcome {
         s.session.out.bulk(name);
         s.session
             .out
-            .int(s.parts.sessions.channels.count(scope, name) as i64);
+            .int(s.state.sessions.channels.count(scope, name) as i64);
     }
     Ok(())
 }
@@ -407,7 +407,7 @@ pub(crate) fn shardnumsub(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `PUBSUB NUMPAT`. <https://redis.io/commands/pubsub-numpat/>
 pub(crate) fn numpat(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let patterns = s.parts.sessions.channels.all(Scope::Pattern).len();
+    let patterns = s.state.sessions.channels.all(Scope::Pattern).len();
     s.session.out.int(patterns as i64);
     Ok(())
 }
@@ -419,10 +419,10 @@ pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 /// Removes all subscriptions of a session that ends or is reset.
-pub(crate) fn forget(parts: &mut Parts, session: &mut Session) {
+pub(crate) fn forget(state: &mut ServerState, session: &mut Session) {
     if let Some(mut mine) = session.subscriptions.take() {
-        parts.sessions.channels.forget(session.conn, &mut mine);
-        parts.keyspace.events.forget(session.conn);
+        state.sessions.channels.forget(session.conn, &mut mine);
+        state.keyspace.events.forget(session.conn);
     }
     session.set(alert::SUBSCRIBED, false);
 }

@@ -5,7 +5,7 @@ use crate::changes::{Author, Protocol};
 use crate::client::{Session, alert};
 use crate::data::effects::Effects;
 use crate::executor::describe;
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::table::{Command, Handler};
 use crate::face::Now;
 
@@ -14,45 +14,50 @@ const NAME_BYTES: usize = 256;
 
 /// Before the effects of a command are journalled, if there are bylines. `write`: whether the command itself may be.
 #[inline(never)]
-pub(crate) fn before_end(parts: &mut Parts, session: &Session, command: &str, write: bool) {
-    let keyspace = &mut parts.keyspace;
+pub(crate) fn before_end(state: &mut ServerState, session: &Session, command: &str, write: bool) {
+    let keyspace = &mut state.keyspace;
     if let Some(bylines) = keyspace.effects.bylines_before_end(write) {
-        bylines.set_author(session.id, || author(&parts.acl, session));
+        bylines.set_author(session.id, || author(&state.acl, session));
         (keyspace.effects).write_byline(&mut keyspace.journal, command, write);
     }
 }
 
 /// Journals and signs the effects of the transaction or script that the session has begun with this command.
-pub(crate) fn close(parts: &mut Parts, session: &Session, command: &str) {
-    let keyspace = &mut parts.keyspace;
+pub(crate) fn close(state: &mut ServerState, session: &Session, command: &str) {
+    let keyspace = &mut state.keyspace;
     if let Some(bylines) = keyspace.effects.bylines_before_close() {
-        bylines.set_author(session.id, || author(&parts.acl, session));
+        bylines.set_author(session.id, || author(&state.acl, session));
         (keyspace.effects).write_byline(&mut keyspace.journal, command, false);
     }
     keyspace.effects.close(&mut keyspace.journal);
-    sign(parts, session, command);
+    sign(state, session, command);
 }
 
 /// Journals and signs effects that a command has after its end.
-pub(crate) fn end_late(parts: &mut Parts, session: &Session, command: &str, db: usize) {
-    before_end(parts, session, command, false);
-    let keyspace = &mut parts.keyspace;
+pub(crate) fn end_late(state: &mut ServerState, session: &Session, command: &str, db: usize) {
+    before_end(state, session, command, false);
+    let keyspace = &mut state.keyspace;
     (keyspace.effects).end(&mut keyspace.journal, db, false, &[], None);
-    sign(parts, session, command);
+    sign(state, session, command);
 }
 
 /// The primary has sent a byline with this text.
-pub(crate) fn hear_byline(parts: &mut Parts, text: &[u8]) {
-    if let Some(log) = &mut parts.keyspace.effects.log {
+pub(crate) fn hear_byline(state: &mut ServerState, text: &[u8]) {
+    if let Some(log) = &mut state.keyspace.effects.log {
         log.set_byline(text);
     }
 }
 
 /// After a command, if there is a log.
 #[inline(never)]
-pub(crate) fn after_command(parts: &mut Parts, session: &Session, now: Now, command: &Command) {
+pub(crate) fn after_command(
+    state: &mut ServerState,
+    session: &Session,
+    now: Now,
+    command: &Command,
+) {
     if !session.is_script() && matches!(command.handler, Handler::Server(_)) {
-        let effects = &mut parts.keyspace.effects;
+        let effects = &mut state.keyspace.effects;
         if let ("auth" | "hello" | "reset" | "client|setname", Some(log)) =
             (command.name, &mut effects.log)
         {
@@ -61,19 +66,19 @@ pub(crate) fn after_command(parts: &mut Parts, session: &Session, now: Now, comm
         }
         // (The client of a suspended script may be gone when it ends.)
         if effects.is_nested() {
-            introduce(&mut parts.keyspace.effects, &parts.acl, session);
+            introduce(&mut state.keyspace.effects, &state.acl, session);
         }
     }
-    if let Some(log) = &mut parts.keyspace.effects.log {
+    if let Some(log) = &mut state.keyspace.effects.log {
         log.now_us = now.unix_us;
     }
-    sign(parts, session, command.name);
+    sign(state, session, command.name);
 }
 
 /// Signs what the session's command has changed, unless that is a part of a transaction or script.
-fn sign(parts: &mut Parts, session: &Session, command: &str) {
-    let is_loading = parts.is(Conditions::LOADING);
-    let effects = &mut parts.keyspace.effects;
+fn sign(state: &mut ServerState, session: &Session, command: &str) {
+    let is_loading = state.is(Conditions::LOADING);
+    let effects = &mut state.keyspace.effects;
     let is_nested = effects.is_nested();
     let Some(log) = &mut effects.log else {
         return;
@@ -85,14 +90,14 @@ fn sign(parts: &mut Parts, session: &Session, command: &str) {
         return log.discard();
     }
     // (The primary's command gets into the journal after it was executed.)
-    let offset = parts.keyspace.journal.end() + u64::from(is_from_primary(session));
+    let offset = state.keyspace.journal.end() + u64::from(is_from_primary(session));
     if session.is_primary() && log.sign_as_told(offset) {
         return;
     }
     if !session.is_script() {
-        introduce(&mut parts.keyspace.effects, &parts.acl, session);
+        introduce(&mut state.keyspace.effects, &state.acl, session);
     }
-    if let Some(log) = &mut parts.keyspace.effects.log {
+    if let Some(log) = &mut state.keyspace.effects.log {
         log.sign(offset, session.id, command);
     }
 }

@@ -25,33 +25,33 @@ use crate::value::number::parse_i64;
 
 /// `REPLICAOF host port | NO ONE`. <https://redis.io/commands/replicaof/>
 pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    if s.parts.config.cluster_enabled {
+    if s.state.config.cluster_enabled {
         return Err(CommandError::fixed(
             "ERR REPLICAOF not allowed in cluster mode.",
         ));
     }
-    if s.parts.replication.group().is_active() {
+    if s.state.replication.group().is_active() {
         return Err(CommandError::fixed(
             "ERR REPLICAOF not allowed in a group: its members elect their leader.",
         ));
     }
-    if s.parts.replication.failing_over() {
+    if s.state.replication.failing_over() {
         return Err(CommandError::fixed(
             "ERR REPLICAOF not allowed while failing over.",
         ));
     }
-    let parts = &mut *s.parts;
+    let state = &mut *s.state;
     if args[1].eq_ignore_ascii_case(b"no") && args[2].eq_ignore_ascii_case(b"one") {
-        parts.suspended.next_primary = None;
-        if parts.replication.following() {
-            parts
+        state.suspended.next_primary = None;
+        if state.replication.following() {
+            state
                 .replication
-                .unset_primary(s.now, &mut parts.keyspace.journal);
-            own_keys::adopt(parts);
+                .unset_primary(s.now, &mut state.keyspace.journal);
+            own_keys::adopt(state);
             // Later commands of this turn are executed by a primary.
-            parts.update_conditions();
-            let client = crate::executor::describe::describe(s.parts, s.session, s.now);
-            s.parts.log(
+            state.update_conditions();
+            let client = crate::executor::describe::describe(s.state, s.session, s.now);
+            s.state.log(
                 LogLevel::Notice,
                 format!("MASTER MODE enabled (user request from '{client}')"),
             );
@@ -70,7 +70,7 @@ pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::fixed("ERR Invalid master host"));
     }
     let host = String::from_utf8_lossy(args[1]).into_owned();
-    if parts
+    if state
         .replication
         .primary()
         .is_some_and(|(h, p)| p == port && h.eq_ignore_ascii_case(&host))
@@ -80,7 +80,7 @@ pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             .simple("OK Already connected to specified master");
         return Ok(());
     }
-    demotion::order(parts, s.session, s.now, (host, port))?;
+    demotion::order(state, s.session, s.now, (host, port))?;
     s.session.out.ok();
     Ok(())
 }
@@ -92,13 +92,13 @@ pub(crate) fn slaveof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]`. <https://redis.io/commands/failover/>
 pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let parts = &mut *s.parts;
-    if parts.config.cluster_enabled {
+    let state = &mut *s.state;
+    if state.config.cluster_enabled {
         return Err(CommandError::fixed(
             "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
         ));
     }
-    if parts.replication.group().is_active() {
+    if state.replication.group().is_active() {
         return Err(CommandError::fixed(
             "ERR FAILOVER not allowed in a group. Use GROUP HANDOVER instead.",
         ));
@@ -106,12 +106,12 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if let [_, word] = args
         && word.eq_ignore_ascii_case(b"abort")
     {
-        if !parts.replication.failing_over() {
+        if !state.replication.failing_over() {
             return Err(CommandError::fixed("ERR No failover in progress."));
         }
-        (parts.replication).abort_failover(
+        (state.replication).abort_failover(
             s.now,
-            &mut parts.keyspace.journal,
+            &mut state.keyspace.journal,
             "Failover manually aborted",
         );
         s.session.out.ok();
@@ -146,59 +146,59 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             _ => return Err(CommandError::SYNTAX),
         }
     }
-    if parts.suspended.next_primary.is_some() {
+    if state.suspended.next_primary.is_some() {
         return Err(CommandError::fixed(
             "ERR FAILOVER is not valid when server is a replica.",
         ));
     }
-    (parts.replication)
+    (state.replication)
         .begin_failover(s.now, request)
         .map_err(CommandError::fixed)?;
-    parts.update_pause();
+    state.update_pause();
     s.session.out.ok();
     Ok(())
 }
 
 /// `REPLCONF option value [option value …]`, sent by replicas and primaries. <https://redis.io/commands/replconf/>
 pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let (parts, conn) = (&mut *s.parts, s.session.conn);
+    let (state, conn) = (&mut *s.state, s.session.conn);
     if let Some(text) = byline_text(args).filter(|_| s.session.is(alert::TRUSTED)) {
         // (In a file it says nothing about the changes to come.)
         if s.session.id != 0 {
-            authors::hear_byline(parts, text);
+            authors::hear_byline(state, text);
         }
         return Ok(());
     }
     if let Some(text) = mark_text(args).filter(|_| s.session.is(alert::TRUSTED)) {
         // (An incomplete replica does not have the data that the mark stands for.)
-        if !parts.replication.has_unapplied() {
-            parts.replication.apply_mark(text);
+        if !state.replication.has_unapplied() {
+            state.replication.apply_mark(text);
         }
         return Ok(());
     }
     if let Some(text) = ledger::text_of(args).filter(|_| s.session.is(alert::TRUSTED)) {
-        slot_ledger::receive_ledger(parts, s.now, text);
+        slot_ledger::receive_ledger(state, s.now, text);
         return Ok(());
     }
     if let Some((key, item)) = ItemMeta::of_command(args).filter(|_| s.session.is(alert::TRUSTED)) {
-        parts.keyspace.write(Signal::None, |store| {
+        state.keyspace.write(Signal::None, |store| {
             store.set_item_by_name(s.session.db, key, item);
         });
-        parts.keyspace.effects.log_only(s.session.db, args);
-        parts.keyspace.changes += 1;
+        state.keyspace.effects.log_only(s.session.db, args);
+        state.keyspace.changes += 1;
         return Ok(());
     }
     let is_me = |name: &[u8]| {
-        (parts.cluster.as_ref()).is_some_and(|cluster| cluster.nodes().me().id.as_bytes() == name)
+        (state.cluster.as_ref()).is_some_and(|cluster| cluster.nodes().me().id.as_bytes() == name)
     };
     if meant_node(args).is_some_and(|name| !is_me(name)) {
         return Err(CommandError::fixed(OTHER_NODE));
     }
-    if let Some(status) = parts.replication.group_report(conn, args) {
+    if let Some(status) = state.replication.group_report(conn, args) {
         s.session.out.simple(&status.map_err(CommandError::fixed)?);
         return Ok(());
     }
-    match (parts.replication).replconf(s.now, &mut parts.keyspace.journal, conn, args) {
+    match (state.replication).replconf(s.now, &mut state.keyspace.journal, conn, args) {
         ReplconfReply::Ok => s.session.out.ok(),
         ReplconfReply::Silent => {}
         ReplconfReply::Error(error) => return Err(CommandError::text(error)),
@@ -211,14 +211,14 @@ pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     // A new node may have got the address of a primary that is down. That one's replicas must keep their data.
     let is_new =
         |cluster: &Cluster| cluster.nodes().len() == 1 && cluster.nodes().ranges().is_empty();
-    if s.parts.cluster.as_deref().is_some_and(is_new)
-        && s.parts.replication.is_server(s.session.conn)
+    if s.state.cluster.as_deref().is_some_and(is_new)
+        && s.state.replication.is_server(s.session.conn)
     {
         return Err(CommandError::fixed(
             "NOMASTERLINK Can't SYNC while I know no other node and have no slots",
         ));
     }
-    let client = crate::executor::describe::describe(s.parts, s.session, s.now);
+    let client = crate::executor::describe::describe(s.state, s.session, s.now);
     let request = SyncRequest {
         conn: s.session.conn,
         client: s.session.id,
@@ -227,33 +227,33 @@ pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         output_pending: s.session.out.pending() > 0,
         client_info: &client,
     };
-    let parts = &mut *s.parts;
-    if parts.config.cluster_enabled && request.wants_failover() {
+    let state = &mut *s.state;
+    if state.config.cluster_enabled && request.wants_failover() {
         return Err(CommandError::fixed(
             "ERR PSYNC FAILOVER not allowed in cluster mode.",
         ));
     }
-    if parts.replication.group().is_active() && request.wants_failover() {
+    if state.replication.group().is_active() && request.wants_failover() {
         return Err(CommandError::fixed(
             "ERR PSYNC FAILOVER not allowed in a group.",
         ));
     }
-    (parts.replication)
-        .obey_failover(s.now, &mut parts.keyspace.journal, &request)
+    (state.replication)
+        .obey_failover(s.now, &mut state.keyspace.journal, &request)
         .map_err(CommandError::text)?;
-    if !parts.replication.following() {
+    if !state.replication.following() {
         // Before the old primary is told whether it can continue.
-        own_keys::adopt(parts);
+        own_keys::adopt(state);
     }
-    match (parts.replication).answer_sync(s.now, &mut parts.keyspace.journal, &request) {
+    match (state.replication).answer_sync(s.now, &mut state.keyspace.journal, &request) {
         SyncReply::Error(error) => return Err(CommandError::text(error)),
         SyncReply::Ignored => {}
         SyncReply::Status(text) => s.session.out.simple(text),
         SyncReply::Taken => {
             s.session.set(alert::REPLICA, true);
-            if parts.config.repl_disable_tcp_nodelay {
+            if state.config.repl_disable_tcp_nodelay {
                 let conn = s.session.conn;
-                parts.pending.outbox.push_back(Effect::Delay { conn });
+                state.pending.outbox.push_back(Effect::Delay { conn });
             }
         }
     }
@@ -267,7 +267,7 @@ pub(crate) fn sync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `ROLE`. <https://redis.io/commands/role/>
 pub(crate) fn role(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let (config, out) = (&s.parts.config, &mut s.session.out);
+    let (config, out) = (&s.state.config, &mut s.session.out);
     // Some clients ask a sentinel for its role as they ask the primary, so only the port can tell what they expect.
     if config.group_sentinel_port != 0
         && config.declares_group()
@@ -279,7 +279,7 @@ pub(crate) fn role(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         out.bulk(config.group_name.as_bytes());
         return Ok(());
     }
-    match s.parts.replication.role(&s.parts.keyspace.journal) {
+    match s.state.replication.role(&s.state.keyspace.journal) {
         Role::Primary { offset, replicas } => {
             out.array(3);
             out.bulk(b"master");
@@ -323,7 +323,7 @@ pub(crate) fn dirty_reads(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `WAIT numreplicas timeout`. <https://redis.io/commands/wait/>
 pub(crate) fn wait(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    if s.parts.replication.following() {
+    if s.state.replication.following() {
         return Err(CommandError::fixed(
             "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica \
              is configured to be writable (which is not the default) writes to replicas are just local and are \
@@ -355,7 +355,7 @@ pub(crate) fn waitaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         "ERR value is out of range, must be positive",
     ))?;
     let until_us = crate::data::waiting::timeout_milliseconds(args[3], s.now)?;
-    if s.parts.replication.following() {
+    if s.state.replication.following() {
         return Err(CommandError::fixed(
             "ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just \
              local and are not propagated.",
@@ -366,7 +366,7 @@ pub(crate) fn waitaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         replicas,
         on_disk: Some(local),
     };
-    if let Some(error) = condition.error(&s.parts.config) {
+    if let Some(error) = condition.error(&s.state.config) {
         return Err(CommandError::fixed(error));
     }
     wait_for(s, condition, until_us)
@@ -374,8 +374,8 @@ pub(crate) fn waitaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// Up to where the journal has the client's writes. In a group they may have come on other connections, or to other leaders.
 fn awaited_offset(s: &Server<'_>) -> u64 {
-    match s.parts.replication.group().is_active() {
-        true => s.parts.keyspace.journal.data_end(),
+    match s.state.replication.group().is_active() {
+        true => s.state.keyspace.journal.data_end(),
         false => s.session.last_offset,
     }
 }
@@ -386,14 +386,14 @@ fn wait_for(s: &mut Server<'_>, condition: WaitCondition, until_us: Option<u64>)
             "ERR This node cannot wait for writes that it has forwarded: use min-replicas-to-ack",
         ));
     }
-    let state = wait_state(&condition, &s.parts.replication, &s.parts.persistence);
+    let progress = wait_state(&condition, &s.state.replication, &s.state.persistence);
     // Blocking in a transaction or script would block all other clients.
     let may_wait = s.session.alerts & (alert::MULTI | alert::TRUSTED) == 0;
-    if condition.is_met(state) || !may_wait {
-        condition.answer(state, &mut s.session.out);
+    if condition.is_met(progress) || !may_wait {
+        condition.answer(progress, &mut s.session.out);
         return Ok(());
     }
-    s.parts.replication.request_acks();
+    s.state.replication.request_acks();
     if s.session.is(alert::FORWARDED) {
         crate::features::forwarding::state::relays::Note::Blocked(b"").write(&mut s.session.out);
     }
@@ -401,7 +401,7 @@ fn wait_for(s: &mut Server<'_>, condition: WaitCondition, until_us: Option<u64>)
         wish: condition,
         until_us,
     }));
-    s.parts.sessions.blocked.push(s.session.conn);
+    s.state.sessions.blocked.push(s.session.conn);
     Ok(())
 }
 

@@ -4,7 +4,7 @@ use smallvec::SmallVec;
 
 use super::state::unacknowledged::UnacknowledgedKeys;
 use crate::client::{ReplyWait, Session};
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::table::{Command, flag};
 use crate::features::long_commands::used_keys::{each_use, names_all_it_uses};
 use crate::replication::to_acknowledge;
@@ -12,7 +12,7 @@ use crate::replication::to_acknowledge;
 /// Notes what the reply to a command waits for that has passed the other gates. `flags`: its effective ones, or its
 /// transaction's.
 pub(crate) fn set_reply_wait(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     (command, flags): (&'static Command, u32),
     args: &[&[u8]],
@@ -21,8 +21,8 @@ pub(crate) fn set_reply_wait(
         flags & (flag::SCRIPT | flag::MAY_REPLICATE) == flag::SCRIPT | flag::MAY_REPLICATE;
     let may_write = flags & flag::WRITE != 0 || may_run_writes;
     let only_reads = flags & (flag::READONLY | flag::SCRIPT) != 0 && !may_write;
-    let wait = if only_reads && shows_only_acknowledged(parts, session, command, args) {
-        ReplyWait::ChangesAfter(parts.keyspace.journal.data_end())
+    let wait = if only_reads && shows_only_acknowledged(state, session, command, args) {
+        ReplyWait::ChangesAfter(state.keyspace.journal.data_end())
     } else {
         ReplyWait::Journal
     };
@@ -31,7 +31,7 @@ pub(crate) fn set_reply_wait(
 }
 
 fn shows_only_acknowledged(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &Session,
     command: &Command,
     args: &[&[u8]],
@@ -40,19 +40,19 @@ fn shows_only_acknowledged(
         Some(multi) if command.is(flag::EXEC) => {
             session.watched.is_empty()
                 && multi.queue.iter().all(|queued| {
-                    let command = parts.index.all()[usize::from(queued.number)];
+                    let command = state.index.all()[usize::from(queued.number)];
                     let args = queued.args.iter().map(|arg| arg.of(&queued.request));
-                    reads_acknowledged_keys(parts, command, &SmallVec::<_, 8>::from_iter(args))
+                    reads_acknowledged_keys(state, command, &SmallVec::<_, 8>::from_iter(args))
                 })
         }
-        _ => reads_acknowledged_keys(parts, command, args),
+        _ => reads_acknowledged_keys(state, command, args),
     }
 }
 
-fn reads_acknowledged_keys(parts: &mut Parts, command: &Command, args: &[&[u8]]) -> bool {
-    let acknowledged = parts.replication.allowed_replies();
-    let hasher = *parts.keyspace.store.hasher();
-    let Some(keys) = parts.keyspace.reader_mut::<UnacknowledgedKeys>() else {
+fn reads_acknowledged_keys(state: &mut ServerState, command: &Command, args: &[&[u8]]) -> bool {
+    let acknowledged = state.replication.allowed_replies();
+    let hasher = *state.keyspace.store.hasher();
+    let Some(keys) = state.keyspace.reader_mut::<UnacknowledgedKeys>() else {
         return false;
     };
     let mut are_acknowledged = !command.is(flag::WRITE) && names_all_it_uses(command, args);
@@ -63,13 +63,13 @@ fn reads_acknowledged_keys(parts: &mut Parts, command: &Command, args: &[&[u8]])
 }
 
 /// After a turn: replies may show the journal up to this offset.
-pub(crate) fn after_turn(parts: &mut Parts, acknowledged: u64) {
-    let is_needed = parts.is(Conditions::ACKNOWLEDGED) && !parts.replication.group().is_active();
-    let keyspace = &mut parts.keyspace;
+pub(crate) fn after_turn(state: &mut ServerState, acknowledged: u64) {
+    let is_needed = state.is(Conditions::ACKNOWLEDGED) && !state.replication.group().is_active();
+    let keyspace = &mut state.keyspace;
     if is_needed && keyspace.reader::<UnacknowledgedKeys>().is_none() {
         keyspace.add_reader(alloc::boxed::Box::new(UnacknowledgedKeys::default()));
     }
-    let is_journalled = !parts.suspended.is_half_done() && !keyspace.effects.has_collected();
+    let is_journalled = !state.suspended.is_half_done() && !keyspace.effects.has_collected();
     let offset = to_acknowledge(&keyspace.journal);
     let Some(keys) = keyspace.reader_mut::<UnacknowledgedKeys>() else {
         return;

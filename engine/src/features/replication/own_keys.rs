@@ -7,7 +7,7 @@ use crate::changes::Cause;
 use crate::client::{Session, alert};
 use crate::config::NotifyEvents;
 use crate::executor::request::Request;
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::table::Command;
 use crate::face::{LogLevel, Now};
 use crate::store::Signal;
@@ -15,7 +15,7 @@ use crate::store::Signal;
 /// After a write on a replica: records which of the command's keys have a deadline.
 #[cold]
 pub(crate) fn note(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &Session,
     command: &'static Command,
     request: &Request<'_>,
@@ -23,7 +23,7 @@ pub(crate) fn note(
     if session.is(alert::TRUSTED) {
         return;
     }
-    let (store, own_keys) = (&parts.keyspace.store, &mut parts.own_keys);
+    let (store, own_keys) = (&state.keyspace.store, &mut state.own_keys);
     own_keys.has_writes = true;
     let word = |i: usize| request.args[i];
     // If the arguments are contradictory there are no keys: the command has failed.
@@ -37,47 +37,47 @@ pub(crate) fn note(
 
 /// After a promotion the replica's own writes are a part of the data: the append-only file needs a new base with them, and
 /// other servers a full synchronisation.
-pub(crate) fn adopt(parts: &mut Parts) {
-    if core::mem::take(&mut parts.own_keys.has_writes) {
+pub(crate) fn adopt(state: &mut ServerState) {
+    if core::mem::take(&mut state.own_keys.has_writes) {
         let text =
             "Clients have written to this server while it was a replica: its history begins anew";
-        parts.log(LogLevel::Notice, text);
-        parts.replication.change_id();
-        parts.persistence.rebase(parts.keyspace.journal.end());
+        state.log(LogLevel::Notice, text);
+        state.replication.change_id();
+        state.persistence.rebase(state.keyspace.journal.end());
     }
 }
 
 /// Deletes up to `most` of the tracked keys that have expired; true if there are more.
-pub(crate) fn expire(parts: &mut Parts, now: Now, most: usize) -> bool {
-    if parts.own_keys.is_empty() || !parts.is(Conditions::REPLICA) {
-        parts.own_keys.deadlines.clear();
-        parts.own_keys.by_time.clear();
+pub(crate) fn expire(state: &mut ServerState, now: Now, most: usize) -> bool {
+    if state.own_keys.is_empty() || !state.is(Conditions::REPLICA) {
+        state.own_keys.deadlines.clear();
+        state.own_keys.by_time.clear();
         return false;
     }
     for _ in 0..most {
-        let Some((db, name)) = parts.own_keys.due(now.unix_ms()) else {
+        let Some((db, name)) = state.own_keys.due(now.unix_ms()) else {
             return false;
         };
-        let key = parts.keyspace.store.hasher().key(&name);
-        let place = parts.keyspace.store.find(db, key);
-        let deadline = place.and_then(|place| parts.keyspace.store.entry(db, place).deadline());
+        let key = state.keyspace.store.hasher().key(&name);
+        let place = state.keyspace.store.find(db, key);
+        let deadline = place.and_then(|place| state.keyspace.store.entry(db, place).deadline());
         // The replication stream may have changed the key since.
         let later = deadline.filter(|at| *at >= now.unix_ms());
-        parts.own_keys.set(db, &name, later);
+        state.own_keys.set(db, &name, later);
         if let Some(place) = place.filter(|_| deadline.is_some() && later.is_none()) {
-            (parts.keyspace).write(Signal::All, |store| store.delete(db, key, place));
-            parts.notify(NotifyEvents::EXPIRED, db, "expired", &name);
-            parts.stats.expired += 1;
-            if let Some(log) = &mut parts.keyspace.effects.log {
+            (state.keyspace).write(Signal::All, |store| store.delete(db, key, place));
+            state.notify(NotifyEvents::EXPIRED, db, "expired", &name);
+            state.stats.expired += 1;
+            if let Some(log) = &mut state.keyspace.effects.log {
                 log.add(db, Cause::Expiry, &[b"DEL", &name], None);
             }
-            parts
+            state
                 .keyspace
                 .effects
-                .sign_by_server(&parts.keyspace.journal);
+                .sign_by_server(&state.keyspace.journal);
         }
     }
-    parts.own_keys.due(now.unix_ms()).is_some()
+    state.own_keys.due(now.unix_ms()).is_some()
 }
 
 #[cfg(test)]
@@ -98,12 +98,12 @@ mod tests {
         for ms in [0, 200] {
             e.handle(after_ms(ms), Input::Tick);
         }
-        assert_eq!(e.parts.stats.expired, 1);
-        assert_eq!(e.parts.own_keys.len(), 1);
+        assert_eq!(e.state.stats.expired, 1);
+        assert_eq!(e.state.own_keys.len(), 1);
         assert_eq!(run_at(&mut e, after_ms(200), "DBSIZE"), ":3");
         run_at(&mut e, after_ms(300), "REPLICAOF NO ONE");
         e.handle(after_ms(500), Input::Tick);
-        assert!(e.parts.own_keys.is_empty());
+        assert!(e.state.own_keys.is_empty());
     }
 
     #[test]
@@ -118,14 +118,14 @@ mod tests {
         assert!(reply.starts_with("-READONLY"), "{reply}");
         run(&mut e, "CONFIG SET replica-read-only no");
         run(&mut e, "SET theirs v NX");
-        assert!(e.parts.own_keys.is_empty());
+        assert!(e.state.own_keys.is_empty());
         e.handle(after_ms(200), Input::Tick);
-        assert_eq!(e.parts.stats.expired, 0);
+        assert_eq!(e.state.stats.expired, 0);
         // Keys that a script has written are tracked, too.
         run(&mut e, &alloc::format!("EVAL {script} 1 ours"));
         let expire = "\"redis.call('pexpire', KEYS[1], 5)\"";
         run(&mut e, &alloc::format!("EVAL {expire} 1 ours"));
-        assert_eq!(e.parts.own_keys.len(), 1);
+        assert_eq!(e.state.own_keys.len(), 1);
     }
 
     #[test]
@@ -136,6 +136,6 @@ mod tests {
             &mut e,
             "CONFIG SET maxmemory-policy allkeys-lru maxmemory 1",
         );
-        assert_eq!(e.parts.stats.evicted, 1);
+        assert_eq!(e.state.stats.evicted, 1);
     }
 }

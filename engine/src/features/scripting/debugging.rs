@@ -16,7 +16,7 @@ use super::state::{Debug, Running};
 use crate::client::{Blocked, Session, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::request::Request;
-use crate::executor::server_state::{Conditions, Parts, Server};
+use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::face::{LogLevel, Now};
 use crate::resp::Output;
 use crate::script::{self, Debugger, Event, Job, Kind, Vm};
@@ -40,7 +40,7 @@ pub fn begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
     // (As in Redis, the end of the session is announced before the error.)
     s.session.out.array(1);
     s.session.out.simple(END);
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     executor.stats_mut().error(&error.0);
     if let Some((number, _)) = executor.commands().find_original(args[0]) {
         executor.stats_mut().commands[number].failed += 1;
@@ -56,7 +56,7 @@ const END: &str = "<endsession>";
 fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), CommandError> {
     let error = |text: &[u8]| CommandError::text([b"ERR ", text].concat());
     let sync = s.session.is(alert::DEBUGS_SYNC);
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     if !sync && executor.own().with_rollback.len() >= ROLLBACK_SESSIONS_MAX {
         return Err(error(b"Too many scripts are being debugged"));
     }
@@ -109,8 +109,8 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
 
 /// Takes the place of [`crate::executor::execute::process`] for a client whose script is being debugged.
 #[cold]
-pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
-    let executor = &mut Executor::of(parts);
+pub fn process(state: &mut ServerState, session: &mut Session, now: Now, request: Request<'_>) {
+    let executor = &mut Executor::of(state);
     if executor.suspended().interleaving.is_some() {
         executor.sessions_mut().wait_for_pause(session);
     } else {
@@ -289,8 +289,8 @@ pub(super) fn check_busy_threshold(executor: &Executor<'_>, running: &Running, e
 }
 
 /// Runs one slice of each script with rollback. Those whose client is gone are ended.
-pub fn advance(parts: &mut Parts, now: Now) {
-    let executor = &mut Executor::of(parts);
+pub fn advance(state: &mut ServerState, now: Now) {
+    let executor = &mut Executor::of(state);
     if executor.own().with_rollback.is_empty() {
         return;
     }

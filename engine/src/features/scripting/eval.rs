@@ -10,7 +10,7 @@ use super::{call, debugging};
 use crate::client::alert;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
-use crate::executor::server_state::{Conditions, Parts, Server};
+use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::features::monitoring::monitor;
 use crate::features::scripting;
 use crate::script::{self, Event, Job, Kind, Sha};
@@ -44,7 +44,7 @@ fn eval_source(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
         return debugging::begin(s, args, read_only);
     }
     let keys = call::number_of_keys(args[2], args.len() - 3)?;
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     let last = executor.own().last.as_ref();
     let (sha, script) = match last.filter(|(_, script)| *script.body == *args[1]) {
         Some((sha, script)) => (*sha, Rc::clone(script)),
@@ -70,7 +70,7 @@ fn eval_sha(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
         ));
     }
     let keys = call::number_of_keys(args[2], args.len() - 3)?;
-    let executor = Executor::of(s.parts);
+    let executor = Executor::of(s.state);
     let script = Rc::clone(executor.own().cache.get(&sha).ok_or(NO_SCRIPT)?);
     run(s, args, (&sha, &script), keys, read_only)
 }
@@ -82,7 +82,7 @@ fn run(
     keys: usize,
     read_only: bool,
 ) -> Outcome {
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     executor.own_mut().cache.record_use(sha, script);
     let call = Call {
         kind: Kind::Eval,
@@ -132,7 +132,7 @@ fn compile(scripts: &mut Scripts, sha: &Sha, body: &[u8]) -> Result<Rc<Script>, 
 /// `SCRIPT LOAD script`. <https://redis.io/commands/script-load/>
 pub(crate) fn load(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let sha = script::sha1hex(args[2]);
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     match executor.own().cache.get(&sha) {
         Some(_) => executor.own_mut().cache.keep(&sha),
         None => drop(compile(executor.own_mut(), &sha, args[2])?),
@@ -151,8 +151,8 @@ fn share_with_group(executor: &mut Executor<'_>, db: usize, args: &[&[u8]]) {
 }
 
 /// Adds a script to the cache as EVAL would, if it can be compiled now.
-pub(crate) fn keep(parts: &mut Parts, body: &[u8]) {
-    let (executor, sha) = (&mut Executor::of(parts), script::sha1hex(body));
+pub(crate) fn keep(state: &mut ServerState, body: &[u8]) {
+    let (executor, sha) = (&mut Executor::of(state), script::sha1hex(body));
     if executor.own().cache.get(&sha).is_none() && executor.suspended().script.is_none() {
         drop(compile_for_eval(executor, &sha, body));
     }
@@ -161,7 +161,7 @@ pub(crate) fn keep(parts: &mut Parts, body: &[u8]) {
 /// `SCRIPT EXISTS sha1 [sha1 …]`. <https://redis.io/commands/script-exists/>
 pub(crate) fn exists(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     s.session.out.array(args.len() - 2);
-    let executor = Executor::of(s.parts);
+    let executor = Executor::of(s.state);
     for name in &args[2..] {
         let known =
             script::sha_of(name).is_some_and(|sha| executor.own().cache.get(&sha).is_some());
@@ -172,7 +172,7 @@ pub(crate) fn exists(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SCRIPT SHOW sha1`, as Valkey has it. <https://valkey.io/commands/script-show/>
 pub(crate) fn show(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let executor = Executor::of(s.parts);
+    let executor = Executor::of(s.state);
     let script = script::sha_of(args[2]).and_then(|sha| executor.own().cache.get(&sha));
     let script = script.ok_or(CommandError::fixed("NOSCRIPT No matching script."))?;
     s.session.out.bulk(&script.body);
@@ -192,7 +192,7 @@ pub(crate) fn flush(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             ));
         }
     }
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     executor.own_mut().flush();
     share_with_group(executor, s.session.db, args);
     s.session.out.ok();
@@ -201,7 +201,7 @@ pub(crate) fn flush(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SCRIPT KILL`. <https://redis.io/commands/script-kill/>
 pub(crate) fn kill(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    scripting::kill(&mut Executor::of(s.parts), Kind::Eval)?;
+    scripting::kill(&mut Executor::of(s.state), Kind::Eval)?;
     s.session.out.ok();
     Ok(())
 }

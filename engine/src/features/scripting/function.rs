@@ -29,7 +29,7 @@ pub(crate) fn fcall_ro(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 fn call(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
     monitor::show_script(s, args);
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     let function = (executor.own().libraries.function(args[1]))
         .ok_or(CommandError::fixed("ERR Function not found"))?;
     let function = Rc::clone(function);
@@ -63,7 +63,7 @@ pub(crate) fn load(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             ]));
         }
     }
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     let limit = call::MemoryLimit::of(executor, s.session);
     let name = libraries::load(executor, code, !options.is_empty(), limit)?;
     executor.keyspace_mut().effects.dirty += 1;
@@ -73,7 +73,7 @@ pub(crate) fn load(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `FUNCTION DELETE library`. <https://redis.io/commands/function-delete/>
 pub(crate) fn delete(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     libraries::delete(executor, args[2])?;
     executor.keyspace_mut().effects.dirty += 1;
     s.session.out.ok();
@@ -92,7 +92,7 @@ pub(crate) fn flush(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR FUNCTION FLUSH only supports SYNC|ASYNC option",
         ));
     }
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     libraries::flush(executor);
     executor.keyspace_mut().effects.dirty += 1;
     s.session.out.ok();
@@ -120,7 +120,7 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     let out = &mut s.session.out;
     let matches = |name: &[u8]| pattern.is_none_or(|pattern| glob_match(pattern, name, true));
-    let executor = Executor::of(s.parts);
+    let executor = Executor::of(s.state);
     let all = executor.own().libraries.all();
     out.array(all.keys().filter(|name| matches(name)).count());
     for (name, library) in all.iter().filter(|(name, _)| matches(name)) {
@@ -154,7 +154,7 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `FUNCTION STATS`. <https://redis.io/commands/function-stats/>
 pub(crate) fn stats(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let executor = Executor::of(s.parts);
+    let executor = Executor::of(s.state);
     // After FCALL and the function's name come another client's keys and values.
     let user = s.session.limited_user(executor.acl());
     let shown_words = match user.is_none_or(|user| user.key_rights(None, args).reads_all()) {
@@ -199,14 +199,14 @@ fn engines(out: &mut Output, libraries: usize, functions: usize) {
 
 /// `FUNCTION KILL`. <https://redis.io/commands/function-kill/>
 pub(crate) fn kill(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    scripting::kill(&mut Executor::of(s.parts), Kind::Functions)?;
+    scripting::kill(&mut Executor::of(s.state), Kind::Functions)?;
     s.session.out.ok();
     Ok(())
 }
 
 /// `FUNCTION DUMP`. <https://redis.io/commands/function-dump/>
 pub(crate) fn dump(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let payload = dump::dump_functions(Executor::of(s.parts).keyspace().store.functions());
+    let payload = dump::dump_functions(Executor::of(s.state).keyspace().store.functions());
     s.session.out.bulk(&payload);
     Ok(())
 }
@@ -233,7 +233,7 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
         dump::DumpError::Format => CommandError::fixed("ERR given type is not a function"),
     })?;
-    let executor = &mut Executor::of(s.parts);
+    let executor = &mut Executor::of(s.state);
     let limit = call::MemoryLimit::of(executor, s.session);
     libraries::restore(executor, &codes, policy, limit)?;
     executor.keyspace_mut().effects.dirty += 1;

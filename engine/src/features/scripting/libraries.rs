@@ -6,7 +6,7 @@ use super::call::MemoryLimit;
 use super::handle::Executor;
 use super::state::libraries::{Libraries, Library, forget};
 use crate::data::error::CommandError;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::LogLevel;
 use crate::script::{Kind, Vm};
 
@@ -33,8 +33,8 @@ fn note_version(executor: &mut Executor<'_>) {
 }
 
 /// Compiles the store's libraries if they have changed: after loading files or a primary's snapshot.
-pub fn refresh(parts: &mut Parts) {
-    compile_changes(&mut Executor::of(parts));
+pub fn refresh(state: &mut ServerState) {
+    compile_changes(&mut Executor::of(state));
 }
 
 fn compile_changes(executor: &mut Executor<'_>) {

@@ -16,7 +16,7 @@ use crate::config::Access;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::face::Now;
 use crate::features::config::commands::apply_changes;
 use crate::resp::{Output, one_line};
@@ -27,17 +27,17 @@ const NOT_A_SENTINEL: CommandError = CommandError::fixed("ERR This instance is n
 const NOT_SAVED: &[u8] = b"-ERR Failed to save config file. Check server logs.\r\n";
 
 fn sentinel<'a>(s: &'a mut Server<'_>) -> Result<&'a mut Sentinel, CommandError> {
-    s.parts.sentinel.as_deref_mut().ok_or(NOT_A_SENTINEL)
+    s.state.sentinel.as_deref_mut().ok_or(NOT_A_SENTINEL)
 }
 
 /// Sends `reply` once the configuration file contains this version, or `if_failed` if it cannot be written.
 fn reply_when_saved(s: &mut Server<'_>, version: u64, reply: &[u8], if_failed: &[u8]) {
-    match s.parts.sentinel.as_deref() {
+    match s.state.sentinel.as_deref() {
         Some(sentinel) if !sentinel.is_tried(version) => {}
         Some(sentinel) if !sentinel.is_durable(version) => return s.session.out.raw(if_failed),
         _ => return s.session.out.raw(reply),
     }
-    let waits = &mut s.parts.sessions.config_waits;
+    let waits = &mut s.state.sessions.config_waits;
     waits.push((s.session.conn, version));
     let (reply, if_failed) = (reply.into(), if_failed.into());
     block(s, Blocked::Sentinel { reply, if_failed });
@@ -106,7 +106,7 @@ pub(crate) fn myid(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 /// `SENTINEL GET-MASTER-ADDR-BY-NAME name`, `SENTINEL GET-PRIMARY-ADDR-BY-NAME name`.
 pub(crate) fn get_master_addr_by_name(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let sentinel = s.parts.sentinel.as_deref().ok_or(NOT_A_SENTINEL)?;
+    let sentinel = s.state.sentinel.as_deref().ok_or(NOT_A_SENTINEL)?;
     let out = &mut s.session.out;
     match sentinel.primary_address(args[2]) {
         None => out.null_array(),
@@ -225,7 +225,7 @@ pub(crate) fn config(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let is = |name: &[u8]| args[2].eq_ignore_ascii_case(name);
     if is(b"get") {
         let level = crate::features::monitoring::commands::info::directive_value(
-            &s.parts.config,
+            &s.state.config,
             b"loglevel",
         );
         let found = sentinel(s)?.config_get(&args[3..], &level);
@@ -247,16 +247,16 @@ pub(crate) fn config(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let log_level = sentinel(s)?.config_set(now, &args[3..])?;
     if let Some(level) = log_level {
         let pairs: [(&[u8], &[u8]); 1] = [(b"loglevel", level.as_bytes())];
-        let changed = s.parts.config.set_many(&pairs, Access::default());
+        let changed = s.state.config.set_many(&pairs, Access::default());
         let changed = changed.map_err(|error| CommandError::text(error.reply()))?;
-        apply_changes(s.parts, Some(&mut *s.session), changed, None);
+        apply_changes(s.state, Some(&mut *s.session), changed, None);
     }
     ok_when_saved(s)
 }
 
 /// `SENTINEL INFO-CACHE name [name …]`.
 pub(crate) fn info_cache(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let sentinel = s.parts.sentinel.as_deref().ok_or(NOT_A_SENTINEL)?;
+    let sentinel = s.state.sentinel.as_deref().ok_or(NOT_A_SENTINEL)?;
     let groups = sentinel.cached_info(s.now, &args[2..]);
     let out = &mut s.session.out;
     out.array(groups.len() * 2);
@@ -277,7 +277,7 @@ pub(crate) fn info_cache(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SENTINEL PENDING-SCRIPTS`.
 pub(crate) fn pending_scripts(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let sentinel = s.parts.sentinel.as_deref().ok_or(NOT_A_SENTINEL)?;
+    let sentinel = s.state.sentinel.as_deref().ok_or(NOT_A_SENTINEL)?;
     let (now_ms, out) = (s.now.mono_ms(), &mut s.session.out);
     let programs = sentinel.pending_programs();
     out.array(programs.len());
@@ -359,7 +359,7 @@ pub(crate) fn debug(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// messages also come through the servers.
 pub(crate) fn publish(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let now = s.now;
-    if !sentinel_gate::is_stranger(s.parts, s.session) {
+    if !sentinel_gate::is_stranger(s.state, s.session) {
         sentinel(s)?.publish(now, args[1], args[2])?;
     }
     s.session.out.int(1);
@@ -368,7 +368,7 @@ pub(crate) fn publish(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `ROLE` in Sentinel mode: the names of the groups.
 pub(crate) fn role(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let sentinel = s.parts.sentinel.as_deref().ok_or(NOT_A_SENTINEL)?;
+    let sentinel = s.state.sentinel.as_deref().ok_or(NOT_A_SENTINEL)?;
     let (names, out) = (sentinel.names(), &mut s.session.out);
     out.array(2);
     out.bulk(b"sentinel");
@@ -378,8 +378,8 @@ pub(crate) fn role(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 /// The section of INFO.
-pub(crate) fn info(parts: &Parts, now: Now, out: &mut String) -> core::fmt::Result {
-    let Some(sentinel) = &parts.sentinel else {
+pub(crate) fn info(state: &ServerState, now: Now, out: &mut String) -> core::fmt::Result {
+    let Some(sentinel) = &state.sentinel else {
         return Ok(());
     };
     let summary = sentinel.summary(now);

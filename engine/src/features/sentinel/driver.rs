@@ -39,7 +39,7 @@ pub(crate) fn new(config: &Config, seed: [u8; 32], now: Now) -> Option<Box<Senti
 impl Engine {
     /// Passes an event to Sentinel, if this is one.
     pub(crate) fn with_sentinel(&mut self, now: Now, event: impl FnOnce(&mut Sentinel)) {
-        if let Some(sentinel) = &mut self.parts.sentinel {
+        if let Some(sentinel) = &mut self.state.sentinel {
             event(sentinel);
             self.run_sentinel_actions(now);
         }
@@ -47,26 +47,26 @@ impl Engine {
 
     /// Starts to watch, with the `sentinel` lines of the configuration. There is no data to load.
     pub(crate) fn start_sentinel(&mut self, now: Now) {
-        let lines = core::mem::take(&mut self.parts.config.sentinel);
-        let started = (self.parts.sentinel.as_mut()).map_or(Ok(()), |s| s.start(now, &lines));
-        self.parts.config.sentinel = lines;
-        let parts = &mut self.parts;
-        parts.set(Conditions::LOADING, false);
-        parts.set(Conditions::SENTINEL, true);
+        let lines = core::mem::take(&mut self.state.config.sentinel);
+        let started = (self.state.sentinel.as_mut()).map_or(Ok(()), |s| s.start(now, &lines));
+        self.state.config.sentinel = lines;
+        let state = &mut self.state;
+        state.set(Conditions::LOADING, false);
+        state.set(Conditions::SENTINEL, true);
         let effect = match started {
             Ok(()) => Effect::Status(Status::Ready { replica: false }),
             Err(error) => {
-                parts.log(LogLevel::Warning, error.to_string());
+                state.log(LogLevel::Warning, error.to_string());
                 Effect::Exit { code: 1 }
             }
         };
-        parts.pending.outbox.push_back(effect);
+        state.pending.outbox.push_back(effect);
         self.run_sentinel_actions(now);
     }
 
     /// Runs Sentinel's timer if it is due.
     pub(crate) fn sentinel_tick(&mut self, now: Now) {
-        let sentinel = self.parts.sentinel.as_ref();
+        let sentinel = self.state.sentinel.as_ref();
         if self.boot.is_none() && sentinel.is_some_and(|s| s.deadline() <= now.mono_us) {
             self.with_sentinel(now, |sentinel| sentinel.tick(now));
         }
@@ -88,7 +88,7 @@ impl Engine {
     /// Performs Sentinel's actions until there are none left. True if there were any.
     pub(crate) fn run_sentinel_actions(&mut self, now: Now) -> bool {
         let mut any = false;
-        while let Some(action) = (self.parts.sentinel.as_mut()).and_then(|s| s.poll_action()) {
+        while let Some(action) = (self.state.sentinel.as_mut()).and_then(|s| s.poll_action()) {
             any = true;
             match action {
                 Action::Connect { conn, host, port } => {
@@ -96,22 +96,22 @@ impl Engine {
                 }
                 Action::Close { conn } => self.close(conn),
                 Action::Send { conn, bytes } => self.links.send(conn, bytes),
-                Action::Log { level, text } => self.parts.log(level, text),
+                Action::Log { level, text } => self.state.log(level, text),
                 Action::Publish { channel, message } => {
                     let (channel, message) = (channel.as_bytes(), message.as_bytes());
-                    let parts = &mut self.parts;
-                    pubsub::deliver(parts, None, now, Scope::Channel, channel, message);
+                    let state = &mut self.state;
+                    pubsub::deliver(state, None, now, Scope::Channel, channel, message);
                 }
                 Action::Save => self.save_sentinel(),
                 Action::Saved { version } => self.answer_sentinel_waits(version, true),
                 Action::SaveFailed => self.answer_sentinel_waits(u64::MAX, false),
                 Action::Program(request) => self
-                    .parts
+                    .state
                     .pending
                     .outbox
                     .push_back(Effect::Program(request)),
                 Action::Exit { code } => {
-                    self.parts.pending.outbox.push_back(Effect::Exit { code });
+                    self.state.pending.outbox.push_back(Effect::Exit { code });
                 }
             }
         }
@@ -120,26 +120,26 @@ impl Engine {
 
     /// Answers the clients that wait until the configuration file contains `version`.
     fn answer_sentinel_waits(&mut self, version: u64, saved: bool) {
-        let waits = &mut self.parts.sessions.config_waits;
+        let waits = &mut self.state.sessions.config_waits;
         let due: Vec<_> = waits.extract_if(.., |wait| wait.1 <= version).collect();
         for (conn, _) in due {
-            let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
+            let Some(session) = self.state.sessions.clients.get_mut(conn) else {
                 continue;
             };
             if let Some(Blocked::Sentinel { reply, if_failed }) = session.blocked.as_deref() {
                 let reply = if saved { reply } else { if_failed };
                 session.out.raw(reply);
-                self.parts.unblock(conn);
+                self.state.unblock(conn);
             }
         }
     }
 
     /// SHUTDOWN of a sentinel: as soon as its configuration file is not being written.
     pub(crate) fn shut_down_sentinel(&mut self) {
-        self.parts
+        self.state
             .log(LogLevel::Warning, "User requested shutdown...");
         let stopping = Effect::Status(Status::Stopping);
-        self.parts.pending.outbox.push_back(stopping);
+        self.state.pending.outbox.push_back(stopping);
         self.sentinel_stops = true;
         self.stop_sentinel();
     }
@@ -148,10 +148,10 @@ impl Engine {
     pub(crate) fn stop_sentinel(&mut self) {
         if self.sentinel_stops && !self.rewrites.in_progress() {
             self.sentinel_stops = false;
-            let parts = &mut self.parts;
+            let state = &mut self.state;
             let text = "Sentinel is now ready to exit, bye bye...";
-            parts.log(LogLevel::Warning, text);
-            parts.pending.outbox.push_back(Effect::Exit { code: 0 });
+            state.log(LogLevel::Warning, text);
+            state.pending.outbox.push_back(Effect::Exit { code: 0 });
         }
     }
 }

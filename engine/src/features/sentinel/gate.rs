@@ -5,7 +5,7 @@
 use crate::acl::UserId;
 use crate::client::{Session, limits};
 use crate::config::TlsAuthClients;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, flag};
 use crate::face::Address;
 
@@ -33,20 +33,20 @@ const OPEN: &[&str] = &[
 
 /// Whether a sentinel refuses this command from this client.
 #[cold]
-pub(crate) fn refuses(parts: &Parts, session: &Session, command: &Command) -> bool {
-    command.is(flag::ADMIN) && !OPEN.contains(&command.name) && is_stranger(parts, session)
+pub(crate) fn refuses(state: &ServerState, session: &Session, command: &Command) -> bool {
+    command.is(flag::ADMIN) && !OPEN.contains(&command.name) && is_stranger(state, session)
 }
 
 /// Whether a client has proved nothing, and is on a machine that the sentinel does not know.
-pub(crate) fn is_stranger(parts: &Parts, session: &Session) -> bool {
+pub(crate) fn is_stranger(state: &ServerState, session: &Session) -> bool {
     let (Some(sentinel), Address::Ip(peer), Address::Ip(local)) =
-        (&parts.sentinel, &session.peer, &session.local)
+        (&state.sentinel, &session.peer, &session.local)
     else {
         return false;
     };
-    let has_certificate = local.port() == parts.config.tls_port
-        && parts.config.tls_auth_clients == TlsAuthClients::Yes;
-    let has_logged_in = session.user != UserId::DEFAULT || !parts.acl.is_open();
+    let has_certificate = local.port() == state.config.tls_port
+        && state.config.tls_auth_clients == TlsAuthClients::Yes;
+    let has_logged_in = session.user != UserId::DEFAULT || !state.acl.is_open();
     let is_local = limits::is_local(&session.peer) || peer.ip() == local.ip();
     !(has_certificate || has_logged_in || is_local) && sentinel.is_stranger(peer.ip())
 }

@@ -13,7 +13,7 @@ use crate::cluster::slots::SlotSet;
 use crate::config::Config;
 use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
-use crate::executor::server_state::{Conditions, Parts, PendingWork};
+use crate::executor::server_state::{Conditions, PendingWork, ServerState};
 use crate::executor::state::sessions::Sessions;
 use crate::executor::table::Index;
 use crate::face::{ConnId, LogLevel, Now};
@@ -51,20 +51,20 @@ pub(crate) struct Context<'a> {
 
 impl Context<'_> {
     /// Only in cluster mode.
-    pub(crate) fn of(parts: &mut Parts) -> Context<'_> {
+    pub(crate) fn of(state: &mut ServerState) -> Context<'_> {
         Context {
-            is_loading: parts.is(Conditions::LOADING),
-            moves: &mut parts.moves,
-            cluster: parts.cluster.as_deref_mut().expect("cluster mode"),
-            calls: &mut parts.calls,
-            config: &parts.config,
-            index: &parts.index,
-            keyspace: &mut parts.keyspace,
-            replication: &mut parts.replication,
-            persistence: &mut parts.persistence,
-            sessions: &mut parts.sessions,
-            stats: &mut parts.stats,
-            pending: &mut parts.pending,
+            is_loading: state.is(Conditions::LOADING),
+            moves: &mut state.moves,
+            cluster: state.cluster.as_deref_mut().expect("cluster mode"),
+            calls: &mut state.calls,
+            config: &state.config,
+            index: &state.index,
+            keyspace: &mut state.keyspace,
+            replication: &mut state.replication,
+            persistence: &mut state.persistence,
+            sessions: &mut state.sessions,
+            stats: &mut state.stats,
+            pending: &mut state.pending,
         }
     }
 

@@ -35,7 +35,7 @@ pub(crate) mod transfer;
 mod trim;
 
 use crate::client::Scope;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::Now;
 use crate::features::{forwarding, pubsub};
 pub(crate) use context::Context;
@@ -48,25 +48,25 @@ pub(crate) use trim::{has_old_keys, report_left_over_keys, trim, trim_step};
 const PERIOD_US: u64 = 100_000;
 
 /// Whether there is work that can be done at once. (For all other work the cluster's timer is enough.)
-pub(crate) fn can_continue(parts: &Parts) -> bool {
-    let moves = &parts.moves;
+pub(crate) fn can_continue(state: &ServerState) -> bool {
+    let moves = &state.moves;
     let is_due = moves.orders.can_continue();
     (is_due || !moves.jobs.is_empty())
-        && !parts.is_data_frozen()
+        && !state.is_data_frozen()
         && (is_due
             || moves
                 .exports()
-                .any(|export| export.can_continue(&parts.keyspace.store)))
+                .any(|export| export.can_continue(&state.keyspace.store)))
 }
 
 /// Does all that can be done now. `may_copy`: also one step of each copy.
-pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
-    takeover::advance(&mut Context::of(parts), now);
-    epoch_bumps::advance(&mut Context::of(parts), now);
-    slot_orders::advance(parts, now);
-    if !parts.is_data_frozen() {
-        advance_migrations(&mut Context::of(parts), now, may_copy);
-        tell_clients(parts, now);
+pub(crate) fn advance(state: &mut ServerState, now: Now, may_copy: bool) {
+    takeover::advance(&mut Context::of(state), now);
+    epoch_bumps::advance(&mut Context::of(state), now);
+    slot_orders::advance(state, now);
+    if !state.is_data_frozen() {
+        advance_migrations(&mut Context::of(state), now, may_copy);
+        tell_clients(state, now);
     }
 }
 
@@ -94,13 +94,13 @@ fn advance_migrations(cx: &mut Context<'_>, now: Now, may_copy: bool) {
 }
 
 /// Does what migrations have left for the executor.
-fn tell_clients(parts: &mut Parts, now: Now) {
-    for text in core::mem::take(&mut parts.moves.announcements) {
+fn tell_clients(state: &mut ServerState, now: Now) {
+    for text in core::mem::take(&mut state.moves.announcements) {
         let (channel, text) = (rebalance::CHANNEL, text.as_bytes());
-        pubsub::deliver(parts, None, now, Scope::Channel, channel, text);
+        pubsub::deliver(state, None, now, Scope::Channel, channel, text);
     }
-    if core::mem::take(&mut parts.moves.has_changed_offers) {
-        forwarding::redirect_moved(parts, now);
-        parts.keyspace.watches.waits.touch_database(None);
+    if core::mem::take(&mut state.moves.has_changed_offers) {
+        forwarding::redirect_moved(state, now);
+        state.keyspace.watches.waits.touch_database(None);
     }
 }

@@ -20,7 +20,7 @@ use crate::cluster::ledger::Stage;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{Cluster, SLOTS, State};
 use crate::config::ClusterRebalance as Mode;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::features::peers::state::calls::Peer;
 use crate::resp::RawReply;
@@ -59,12 +59,12 @@ fn is_failing(node: &Node) -> bool {
 }
 
 /// The reply to `CLUSTER PEER WEIGHTS`: each of our slots that has any, and its memory or its CPU time so far.
-pub(crate) fn weights(parts: &Parts, of_load: bool) -> String {
+pub(crate) fn weights(state: &ServerState, of_load: bool) -> String {
     let mut text = String::new();
-    for slot in parts.in_cluster().shard_slots().iter() {
+    for slot in state.in_cluster().shard_slots().iter() {
         let weight = match of_load {
-            true => (parts.stats.slots.get(usize::from(slot))).map_or(0, |used| used.cpu_us),
-            false => parts.keyspace.store.slot_usage(slot).bytes as u64,
+            true => (state.stats.slots.get(usize::from(slot))).map_or(0, |used| used.cpu_us),
+            false => state.keyspace.store.slot_usage(slot).bytes as u64,
         };
         if weight > 0 {
             let _ = write!(text, "{slot}:{weight} ");

@@ -6,7 +6,7 @@ use alloc::boxed::Box;
 use super::state::SlotOrder;
 use crate::client::Blocked;
 use crate::executor::replies::finish_reply;
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::face::Now;
 use crate::features::cluster::slot_ledger::journal_marks;
 use crate::features::peers::state::caller::Caller;
@@ -15,7 +15,7 @@ pub(crate) const NO_REPLICAS: &str = "NOREPLICAS Not enough good replicas to wri
 
 /// Blocks the client, at most until `until_us` for the replicas.
 pub(crate) fn await_replicas(s: &mut Server<'_>, version: u64, until_us: u64) {
-    s.parts.moves.slot_orders.push(SlotOrder {
+    s.state.moves.slot_orders.push(SlotOrder {
         caller: Caller::of(s.session),
         offset: None,
         version,
@@ -25,51 +25,51 @@ pub(crate) fn await_replicas(s: &mut Server<'_>, version: u64, until_us: u64) {
 }
 
 /// Answers those that have waited enough.
-pub(super) fn advance(parts: &mut Parts, now: Now) {
-    for mut order in core::mem::take(&mut parts.moves.slot_orders) {
-        let session = parts.sessions.clients.get(order.caller.conn);
+pub(super) fn advance(state: &mut ServerState, now: Now) {
+    for mut order in core::mem::take(&mut state.moves.slot_orders) {
+        let session = state.sessions.clients.get(order.caller.conn);
         if !session.is_some_and(|session| order.caller.waits_in(session)) {
             continue;
         }
-        if order.has_reached_replicas(parts) {
-            order.confirm(parts);
+        if order.has_reached_replicas(state) {
+            order.confirm(state);
         } else if now.mono_us >= order.until_us {
-            parts.fail(order.caller.conn, NO_REPLICAS);
+            state.fail(order.caller.conn, NO_REPLICAS);
         } else {
-            parts.moves.slot_orders.push(order);
+            state.moves.slot_orders.push(order);
         }
     }
 }
 
 impl SlotOrder {
-    fn has_reached_replicas(&mut self, parts: &mut Parts) -> bool {
-        if self.offset.is_none() && !parts.is_data_frozen() {
-            journal_marks(parts);
-            parts.replication.request_acks();
-            self.offset = Some(parts.keyspace.journal.data_end());
+    fn has_reached_replicas(&mut self, state: &mut ServerState) -> bool {
+        if self.offset.is_none() && !state.is_data_frozen() {
+            journal_marks(state);
+            state.replication.request_acks();
+            self.offset = Some(state.keyspace.journal.data_end());
         }
-        let online = parts.replication.acked_replicas(0);
-        let has_all = |offset| parts.replication.acked_replicas(offset) >= online;
+        let online = state.replication.acked_replicas(0);
+        let has_all = |offset| state.replication.acked_replicas(offset) >= online;
         online == 0 || self.offset.is_some_and(has_all)
     }
 
     /// From here on the reply waits for the same as that to an order without a time limit.
-    fn confirm(&self, parts: &mut Parts) {
+    fn confirm(&self, state: &mut ServerState) {
         let conn = self.caller.conn;
-        let Some(mut session) = parts.sessions.clients.take(conn) else {
+        let Some(mut session) = state.sessions.clients.take(conn) else {
             return;
         };
-        if parts.in_cluster().durable() < self.version {
+        if state.in_cluster().durable() < self.version {
             let (reply, saving) = ("OK".into(), true);
             session.blocked = Some(Box::new(Blocked::Config { reply, saving }));
-            parts.sessions.clients.put(session);
-            parts.sessions.config_waits.push((conn, self.version));
-            return parts.sessions.blocked.push(conn);
+            state.sessions.clients.put(session);
+            state.sessions.config_waits.push((conn, self.version));
+            return state.sessions.blocked.push(conn);
         }
         let start = session.out.position();
         session.out.ok();
-        finish_reply(parts, &mut session, start);
-        parts.sessions.clients.put(session);
-        parts.unblock(conn);
+        finish_reply(state, &mut session, start);
+        state.sessions.clients.put(session);
+        state.unblock(conn);
     }
 }

@@ -19,7 +19,7 @@ use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::execute;
 use crate::executor::request::{self, Request};
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::executor::table::{Handler, flag};
 use crate::face::{LogLevel, Now};
 use crate::features::memory::evict;
@@ -32,7 +32,7 @@ fn refusal(why: &str) -> CommandError {
 
 /// `BEGIN id source slots`.
 pub(crate) fn begin(s: &mut Server<'_>, order: Order) -> Outcome {
-    let (cx, source) = (&mut Context::of(s.parts), Caller::of(s.session));
+    let (cx, source) = (&mut Context::of(s.state), Caller::of(s.session));
     let cluster = &*cx.cluster;
     let owner = cluster.node_named(order.source);
     let is_busy = |import: &Import| import.source == source || import.slots.overlaps(&order.slots);
@@ -91,53 +91,53 @@ pub(crate) fn begin(s: &mut Server<'_>, order: Order) -> Outcome {
 fn with_import(
     s: &mut Server<'_>,
     progress: Progress,
-    work: impl FnOnce(&mut Parts, &mut Import, Now) -> Result<(), String>,
+    work: impl FnOnce(&mut ServerState, &mut Import, Now) -> Result<(), String>,
 ) -> Outcome {
-    let imports = &mut s.parts.moves.imports;
+    let imports = &mut s.state.moves.imports;
     let at = (imports.iter()).position(|import| import.source == Caller::of(s.session));
     let at = at.ok_or_else(|| refusal("The target has given the migration up: see its log"))?;
     let mut import = imports.swap_remove(at);
     import.heard_us = s.now.mono_us;
     let result =
-        (import.check(&Context::of(s.parts))).and_then(|()| work(s.parts, &mut import, s.now));
+        (import.check(&Context::of(s.state))).and_then(|()| work(s.state, &mut import, s.now));
     match &result {
         Err(why) => import.error = Some(why.clone()),
         Ok(()) if import.awaits.is_some() => s.session.blocked = Some(Box::new(Blocked::Cluster)),
         Ok(()) => s.session.out.ok(),
     }
-    Context::of(s.parts).note(s.now, import.id, progress);
-    s.parts.moves.imports.push(import);
+    Context::of(s.state).note(s.now, import.id, progress);
+    s.state.moves.imports.push(import);
     result.map_err(|why| refusal(&why))
 }
 
 /// `DATA commands`.
 pub(crate) fn data(s: &mut Server<'_>, commands: &[u8]) -> Outcome {
-    with_import(s, Progress::Copying, |parts, import, now| {
-        if !evict::make_room(parts, now) {
+    with_import(s, Progress::Copying, |state, import, now| {
+        if !evict::make_room(state, now) {
             return Err("the target has reached its maxmemory".into());
         }
         // Subscribers hear nothing of keys that are hidden.
-        let events = core::mem::take(&mut parts.keyspace.events);
-        let result = import.execute_all(parts, now, commands);
-        parts.keyspace.events = events;
-        parts.keyspace.effects.begin();
+        let events = core::mem::take(&mut state.keyspace.events);
+        let result = import.execute_all(state, now, commands);
+        state.keyspace.events = events;
+        state.keyspace.effects.begin();
         result
     })
 }
 
 /// `PREPARE`.
 pub(crate) fn prepare(s: &mut Server<'_>) -> Outcome {
-    with_import(s, Progress::Preparing, |parts, import, _| {
-        parts.replication.request_acks();
-        import.awaits = Some(Awaited::Safety(parts.keyspace.journal.data_end()));
+    with_import(s, Progress::Preparing, |state, import, _| {
+        state.replication.request_acks();
+        import.awaits = Some(Awaited::Safety(state.keyspace.journal.data_end()));
         Ok(())
     })
 }
 
 /// `TAKE`.
 pub(crate) fn take(s: &mut Server<'_>) -> Outcome {
-    with_import(s, Progress::HandingOver, |parts, import, now| {
-        let cx = &mut Context::of(parts);
+    with_import(s, Progress::HandingOver, |state, import, now| {
+        let cx = &mut Context::of(state);
         if !cx.cluster.is_settled(now) {
             return Err("the target reaches no majority of the primaries".into());
         }
@@ -150,7 +150,7 @@ pub(crate) fn take(s: &mut Server<'_>) -> Outcome {
 
 /// `OUTCOME id slots`: `TAKEN`, `DROPPED`, or `UNDECIDED`. After `DROPPED` the slots can no longer be taken.
 pub(crate) fn outcome(s: &mut Server<'_>, id: NodeId, slots: &SlotSet) -> Outcome {
-    let cx = &mut Context::of(s.parts);
+    let cx = &mut Context::of(s.state);
     let cluster = &*cx.cluster;
     let taken: Vec<Record> = cluster.ledger().taken_for(id, slots).cloned().collect();
     let mut ours = cluster.nodes().me().slots.clone();
@@ -184,8 +184,13 @@ pub(crate) fn outcome(s: &mut Server<'_>, id: NodeId, slots: &SlotSet) -> Outcom
 }
 
 impl Import {
-    fn execute_all(&mut self, parts: &mut Parts, now: Now, mut rest: &[u8]) -> Result<(), String> {
-        self.flushes = Some(parts.keyspace.store.flushes());
+    fn execute_all(
+        &mut self,
+        state: &mut ServerState,
+        now: Now,
+        mut rest: &[u8],
+    ) -> Result<(), String> {
+        self.flushes = Some(state.keyspace.store.flushes());
         let limits = Limits {
             bulk: u64::from(u32::MAX),
             unauthenticated: false,
@@ -198,7 +203,7 @@ impl Import {
                 return Err("the source has sent something that is no command".into());
             };
             let words: SmallVec<&[u8], 8> = args.drain(..).map(|arg| arg.of(rest)).collect();
-            self.execute(parts, now, &words, canonical.then_some(&rest[..len]))?;
+            self.execute(state, now, &words, canonical.then_some(&rest[..len]))?;
             rest = &rest[len..];
         }
         Ok(())
@@ -206,7 +211,7 @@ impl Import {
 
     fn execute(
         &mut self,
-        parts: &mut Parts,
+        state: &mut ServerState,
         now: Now,
         args: &[&[u8]],
         raw: Option<&[u8]>,
@@ -217,7 +222,7 @@ impl Import {
                 String::from_utf8_lossy(error)
             )
         };
-        let found = parts.index.find_original(args[0]);
+        let found = state.index.find_original(args[0]);
         let (number, command) = request::resolve(args, found).map_err(|error| shown(&error.0))?;
         let (mut keys, mut foreign) = (0, 0);
         // (With contradictory arguments it has no keys.)
@@ -239,7 +244,7 @@ impl Import {
             command: Some((number, command)),
             first_hash: None,
         };
-        execute::execute(parts, &mut self.session, now, number, command, &request);
+        execute::execute(state, &mut self.session, now, number, command, &request);
         let out = &mut self.session.out;
         let error = out
             .whole()

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::context::Context;
 use crate::cluster::slots::SlotSet;
 use crate::data::keyspace::DeletionCause;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::{LogLevel, Now};
 
 /// Most keys in one step. Clients add none of this work, so a step need not grow with their load.
@@ -24,12 +24,12 @@ pub(crate) fn trim(cx: &mut Context<'_>, slots: impl Iterator<Item = u16>) {
 }
 
 /// Whether a slot of another shard has keys here that are arriving by a migration, or are to be deleted.
-pub(crate) fn has_old_keys(parts: &Parts, slot: u16) -> bool {
-    let cluster = parts.in_cluster();
-    (parts.moves.trimming.contains(slot) || cluster.ledger().of_slot(slot).is_some())
+pub(crate) fn has_old_keys(state: &ServerState, slot: u16) -> bool {
+    let cluster = state.in_cluster();
+    (state.moves.trimming.contains(slot) || cluster.ledger().of_slot(slot).is_some())
         && !cluster.shard_slots().contains(slot)
         && !cluster.is_open(slot)
-        && parts.keyspace.store.slot_size(slot) > 0
+        && state.keyspace.store.slot_size(slot) > 0
 }
 
 /// Has our copy of the keys deleted that another primary of our shard serves. In a group they stay: that one
@@ -99,11 +99,11 @@ pub(super) fn hide(cx: &mut Context<'_>) {
 }
 
 /// Deletes some keys; true if there are more that can be deleted now.
-pub(crate) fn trim_step(parts: &mut Parts) -> bool {
-    if parts.moves.trimming.is_empty() || parts.is_data_frozen() {
+pub(crate) fn trim_step(state: &mut ServerState) -> bool {
+    if state.moves.trimming.is_empty() || state.is_data_frozen() {
         return false;
     }
-    let cx = &mut Context::of(parts);
+    let cx = &mut Context::of(state);
     if !cx.is_primary() || !cx.leads() {
         return false;
     }

@@ -14,7 +14,7 @@ use crate::client::{Blocked, Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::executor::describe::redirection;
-use crate::executor::server_state::{Conditions, Parts, Server};
+use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::executor::table::{Command, Properties, flag};
 use crate::face::{ConnId, Now};
 use crate::features::memory::client_memory;
@@ -41,7 +41,7 @@ pub(crate) fn tracking(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                 mode.redirect = u64::try_from(integer(id)?)
                     .ok()
                     .filter(|id| {
-                        *id == s.session.id || s.parts.sessions.clients.by_id(*id).is_some()
+                        *id == s.session.id || s.state.sessions.clients.by_id(*id).is_some()
                     })
                     .ok_or(CommandError::fixed(
                         "ERR The client ID you want redirect to does not exist",
@@ -81,12 +81,12 @@ pub(crate) fn tracking(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                     mode.prefix_bytes += prefix.len();
                 }
             }
-            let tracking = &mut s.parts.keyspace.watches.tracking;
+            let tracking = &mut s.state.keyspace.watches.tracking;
             tracking.add_client(s.session.id, prefixes);
-            s.parts.keyspace.update_listeners();
+            s.state.keyspace.update_listeners();
             s.session.tracking = Some(Box::new(mode));
         }
-        b"off" => forget(&mut s.parts.keyspace.watches.tracking, s.session),
+        b"off" => forget(&mut s.state.keyspace.watches.tracking, s.session),
         _ => return Err(CommandError::SYNTAX),
     }
     s.session.out.ok();
@@ -243,7 +243,12 @@ pub(crate) fn forget(tracking: &mut Tracking, session: &mut Session) {
 
 /// Adds the keys that a command has read to the tracking table.
 #[cold]
-pub(crate) fn remember(parts: &mut Parts, session: &Session, command: &Command, args: &[&[u8]]) {
+pub(crate) fn remember(
+    state: &mut ServerState,
+    session: &Session,
+    command: &Command,
+    args: &[&[u8]],
+) {
     if !(session.tracking.as_deref()).is_some_and(Mode::remembers) {
         return;
     }
@@ -251,12 +256,12 @@ pub(crate) fn remember(parts: &mut Parts, session: &Session, command: &Command, 
     if !command.is(flag::READONLY) || command.is(flag::PUBSUB | flag::SCRIPT) {
         return;
     }
-    let tracking = &mut parts.keyspace.watches.tracking;
+    let tracking = &mut state.keyspace.watches.tracking;
     let remember = |i: usize, _| tracking.remember(session.id, args[i]);
     // If the arguments are contradictory, the command has failed, and read no more keys than were found.
     let _ = command.each_key(args.len(), |i| args[i], remember);
-    if tracking.exceeds(parts.config.tracking_table_max_keys) {
-        parts.update_conditions();
+    if tracking.exceeds(state.config.tracking_table_max_keys) {
+        state.update_conditions();
     }
 }
 
@@ -284,34 +289,34 @@ pub(crate) fn end_caching(session: &mut Session, command: Option<&Command>) {
 
 /// Removes keys from the tracking table if it is too large, and invalidates them.
 #[cold]
-pub(crate) fn limit(parts: &mut Parts, current: Option<&mut Session>, now: Now) {
-    let most = parts.config.tracking_table_max_keys;
-    parts.keyspace.watches.tracking.drop_excess(most);
-    parts.update_conditions();
-    deliver(parts, current, now);
+pub(crate) fn limit(state: &mut ServerState, current: Option<&mut Session>, now: Now) {
+    let most = state.config.tracking_table_max_keys;
+    state.keyspace.watches.tracking.drop_excess(most);
+    state.update_conditions();
+    deliver(state, current, now);
 }
 
 /// Removes keys if the table is too large, and frees up to `most` entries that were dropped all at once. True if
 /// there are more.
-pub(crate) fn upkeep(parts: &mut Parts, now: Now, most: usize) -> bool {
-    if (parts.keyspace.watches.tracking).exceeds(parts.config.tracking_table_max_keys) {
-        limit(parts, None, now);
+pub(crate) fn upkeep(state: &mut ServerState, now: Now, most: usize) -> bool {
+    if (state.keyspace.watches.tracking).exceeds(state.config.tracking_table_max_keys) {
+        limit(state, None, now);
     }
-    !parts.keyspace.watches.tracking.free_some(most) || parts.is(Conditions::TRACKING_FULL)
+    !state.keyspace.watches.tracking.free_some(most) || state.is(Conditions::TRACKING_FULL)
 }
 
 /// Sends the changes that were collected for clients in BCAST mode, before the event loop waits.
-pub(crate) fn broadcast(parts: &mut Parts, now: Now) {
-    let (clients, acl) = (&parts.sessions.clients, &parts.acl);
-    parts.keyspace.watches.tracking.broadcast(|id| {
+pub(crate) fn broadcast(state: &mut ServerState, now: Now) {
+    let (clients, acl) = (&state.sessions.clients, &state.acl);
+    state.keyspace.watches.tracking.broadcast(|id| {
         let session = clients.get(clients.by_id(id)?)?;
         Some(Listener {
             skips_own: session.tracking.as_deref()?.no_loop,
             limits: session.limited_user(acl),
         })
     });
-    if parts.keyspace.watches.tracking.any_due() {
-        deliver(parts, None, now);
+    if state.keyspace.watches.tracking.any_due() {
+        deliver(state, None, now);
     }
 }
 
@@ -324,20 +329,20 @@ enum Recipient {
     Gone,
 }
 
-fn find_recipient(parts: &Parts, current: Option<&Session>, id: u64) -> Recipient {
+fn find_recipient(state: &ServerState, current: Option<&Session>, id: u64) -> Recipient {
     if let Some(session) = current.filter(|session| session.id == id) {
         // An EXEC that has just begun has written the length of its reply.
         let in_exec =
-            (parts.suspended.transaction.as_ref()).is_some_and(|t| t.conn == session.conn);
+            (state.suspended.transaction.as_ref()).is_some_and(|t| t.conn == session.conn);
         return match in_exec || session.blocked.as_deref() == Some(&Blocked::Steps) {
             true => Recipient::Busy(session.conn),
             false => Recipient::Current,
         };
     }
-    let Some(conn) = parts.sessions.clients.by_id(id) else {
+    let Some(conn) = state.sessions.clients.by_id(id) else {
         return Recipient::Gone;
     };
-    match parts.is_replying(conn) || parts.forwarding.relays.holds_invalidations(conn) {
+    match state.is_replying(conn) || state.forwarding.relays.holds_invalidations(conn) {
         true => Recipient::Busy(conn),
         false => Recipient::Other(conn),
     }
@@ -346,18 +351,18 @@ fn find_recipient(parts: &Parts, current: Option<&Session>, id: u64) -> Recipien
 /// Sends pending messages. `current` is the session whose command has ended or is about to begin; it has been taken
 /// out of `clients`. Messages for other clients whose commands are running stay pending.
 #[cold]
-pub(crate) fn deliver(parts: &mut Parts, mut current: Option<&mut Session>, now: Now) {
+pub(crate) fn deliver(state: &mut ServerState, mut current: Option<&mut Session>, now: Now) {
     let mut later = VecDeque::new();
-    for notice in parts.keyspace.watches.tracking.take_due() {
-        let recipient = find_recipient(parts, current.as_deref(), notice.client);
+    for notice in state.keyspace.watches.tracking.take_due() {
+        let recipient = find_recipient(state, current.as_deref(), notice.client);
         let session = match recipient {
             Recipient::Gone => continue,
             Recipient::Busy(conn) => {
-                later.extend(parts.long.postpone(conn, notice));
+                later.extend(state.long.postpone(conn, notice));
                 continue;
             }
             Recipient::Current => current.as_deref(),
-            Recipient::Other(conn) => parts.sessions.clients.get(conn),
+            Recipient::Other(conn) => state.sessions.clients.get(conn),
         };
         // The client may have turned tracking off, or changed its mode.
         let Some(mode) = session.and_then(|session| session.tracking.as_deref()) else {
@@ -375,15 +380,15 @@ pub(crate) fn deliver(parts: &mut Parts, mut current: Option<&mut Session>, now:
                     write_invalidation(out, &notice);
                 }
             };
-            write_to(parts, current.as_deref_mut(), &recipient, now, write);
+            write_to(state, current.as_deref_mut(), &recipient, now, write);
             continue;
         }
-        let receiver = find_recipient(parts, current.as_deref(), to);
+        let receiver = find_recipient(state, current.as_deref(), to);
         match receiver {
-            Recipient::Busy(conn) => later.extend(parts.long.postpone(conn, notice)),
+            Recipient::Busy(conn) => later.extend(state.long.postpone(conn, notice)),
             Recipient::Gone => {
                 let session = match recipient {
-                    Recipient::Other(conn) => parts.sessions.clients.get_mut(conn),
+                    Recipient::Other(conn) => state.sessions.clients.get_mut(conn),
                     _ => current.as_deref_mut(),
                 };
                 if let Some(mode) = session.and_then(|session| session.tracking.as_mut()) {
@@ -396,7 +401,7 @@ pub(crate) fn deliver(parts: &mut Parts, mut current: Option<&mut Session>, now:
                         out.int(to as i64);
                     }
                 };
-                write_to(parts, current.as_deref_mut(), &recipient, now, write);
+                write_to(state, current.as_deref_mut(), &recipient, now, write);
             }
             Recipient::Current | Recipient::Other(_) => {
                 let write = |out: &mut Output, subscribed| {
@@ -409,11 +414,11 @@ pub(crate) fn deliver(parts: &mut Parts, mut current: Option<&mut Session>, now:
                         write_keys(out, &notice);
                     }
                 };
-                write_to(parts, current.as_deref_mut(), &receiver, now, write);
+                write_to(state, current.as_deref_mut(), &receiver, now, write);
             }
         }
     }
-    parts.keyspace.watches.tracking.put_back(later);
+    state.keyspace.watches.tracking.put_back(later);
 }
 
 fn write_invalidation(out: &mut Output, notice: &Notice) {
@@ -433,14 +438,14 @@ fn write_keys(out: &mut Output, notice: &Notice) {
 /// Writes to a client's output, even if it has turned replies off. `write` also gets whether the client is subscribed
 /// to a channel.
 fn write_to(
-    parts: &mut Parts,
+    state: &mut ServerState,
     current: Option<&mut Session>,
     recipient: &Recipient,
     now: Now,
     write: impl FnOnce(&mut Output, bool),
 ) {
     let session = match recipient {
-        Recipient::Other(conn) => parts.sessions.clients.get_mut(*conn),
+        Recipient::Other(conn) => state.sessions.clients.get_mut(*conn),
         _ => current,
     };
     // A replica's connection only carries the replication stream.
@@ -453,9 +458,9 @@ fn write_to(
         session.muted_from = session.out.position();
     }
     if let Recipient::Other(conn) = *recipient {
-        if limits::overrun(session, &parts.config, now) {
-            return client_memory::close_for_output(parts, conn, now);
+        if limits::overrun(session, &state.config, now) {
+            return client_memory::close_for_output(state, conn, now);
         }
-        parts.sessions.clients.queue_output(conn);
+        state.sessions.clients.queue_output(conn);
     }
 }

@@ -215,7 +215,7 @@ fn an_invalidation_that_is_due_at_exec_waits_for_the_whole_reply() {
         send(&mut engine, reader, NOW, line);
     }
     engine
-        .parts
+        .state
         .keyspace
         .watches
         .tracking

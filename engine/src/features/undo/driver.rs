@@ -13,11 +13,11 @@ const AVAILABLE_PERCENT: u64 = 90;
 impl Engine {
     /// The resident size of the process up to which questions may take memory.
     pub fn history_memory_limit(&self) -> u64 {
-        let available = (self.parts.waste.report()).map_or(0, |report| report.available_bytes);
+        let available = (self.state.waste.report()).map_or(0, |report| report.available_bytes);
         let by_machine = (available > 0).then_some(available / 100 * AVAILABLE_PERCENT);
         let by_maxmemory = self.headroom_bytes().map(|headroom| {
             let exempt = self.data_bytes().saturating_sub(self.held_bytes(0));
-            (self.parts.config.maxmemory).saturating_add(headroom / 100 * HEADROOM_PERCENT + exempt)
+            (self.state.config.maxmemory).saturating_add(headroom / 100 * HEADROOM_PERCENT + exempt)
         });
         let limits = by_machine.into_iter().chain(by_maxmemory);
         limits.min().unwrap_or(u64::MAX)
@@ -26,23 +26,23 @@ impl Engine {
     /// Answers the question of a client with a whole reply, which may be an error.
     pub(crate) fn on_answer(&mut self, now: Now, client: u64, reply: bytes::Bytes) {
         self.begin(now);
-        let parts = &mut self.parts;
-        let Some((caller, plan)) = parts.undo.waiting.remove(&client) else {
+        let state = &mut self.state;
+        let Some((caller, plan)) = state.undo.waiting.remove(&client) else {
             return;
         };
         if let Some(error) = RawReply(&reply).error() {
-            parts.stats.error(error);
-            let keyspace = &mut parts.keyspace;
-            (parts.undo).end_guards(keyspace, |guard| Some(&guard.id) == plan.as_ref());
-        } else if let Some(guards) = parts.keyspace.reader_mut::<Guards>()
-            && let (Some(plan), Some(session)) = (plan, parts.sessions.clients.get(caller.conn))
+            state.stats.error(error);
+            let keyspace = &mut state.keyspace;
+            (state.undo).end_guards(keyspace, |guard| Some(&guard.id) == plan.as_ref());
+        } else if let Some(guards) = state.keyspace.reader_mut::<Guards>()
+            && let (Some(plan), Some(session)) = (plan, state.sessions.clients.get(caller.conn))
         {
             guards.touch(plan.as_bytes(), session.user, now);
         }
-        let session = parts.sessions.clients.get_mut(caller.conn);
+        let session = state.sessions.clients.get_mut(caller.conn);
         if let Some(session) = session.filter(|session| caller.waits_in(session)) {
             session.out.shared(reply);
-            parts.unblock(caller.conn);
+            state.unblock(caller.conn);
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::testing::{
 
 /// A key's fingerprint, and its payload as a quoted word.
 fn state(engine: &Engine, key: &str) -> (String, String) {
-    let store = &engine.parts.keyspace.store;
+    let store = &engine.state.keyspace.store;
     let place = store.find(0, store.hasher().key(key.as_bytes()));
     let entry = place.map(|place| store.entry(0, place));
     let payload = entry.map_or(Vec::new(), |entry| dump::payload(entry, engine.config()));
@@ -110,7 +110,7 @@ fn only_the_client_that_has_asked_waits() {
 #[test]
 fn plans_end_with_an_error_their_client_or_time() {
     let engine = &mut engine();
-    let is_noting = |engine: &Engine| engine.parts.keyspace.reader::<Guards>().is_some();
+    let is_noting = |engine: &Engine| engine.state.keyspace.reader::<Guards>().is_some();
     let failing = question(engine, "UNDO PLAN x");
     answer(engine, failing.client, "-ERR no\r\n");
     assert!(collect(engine, conn()).contains("-ERR no") && !is_noting(engine));
@@ -310,7 +310,7 @@ fn damaged_steps_are_refused() {
 #[test]
 fn a_step_restores_some_fields_of_a_hash_unless_they_have_changed() {
     let of_fields = |engine: &Engine| {
-        let store = &engine.parts.keyspace.store;
+        let store = &engine.state.keyspace.store;
         let found = store.find_entry(0, store.hasher().key(b"k"));
         let names = [b"a", b"b", b"c"].into_iter().map(|name| &name[..]);
         Fingerprint::of_fields(found.map(|it| it.1), names).text()

@@ -73,7 +73,7 @@ fn an_index_follows_hashes_from_its_definition_on() {
     let e = &mut engine();
     run(e, "HSET old a 1");
     let define = |index: &mut HashLengths, table: &Table| index.0 = Some(lengths_in(table));
-    e.parts.keyspace.store.edit_index(0, define).unwrap();
+    e.state.keyspace.store.edit_index(0, define).unwrap();
     for command in [
         "HSET h a 1 b 2 c 3",
         "HDEL h a",
@@ -98,6 +98,6 @@ fn an_index_follows_hashes_from_its_definition_on() {
         run_at(e, after_ms(20), command);
         e.invariants();
     }
-    let index: &HashLengths = e.parts.keyspace.store.index(0).unwrap();
+    let index: &HashLengths = e.state.keyspace.store.index(0).unwrap();
     assert_eq!(index.0, Some([(b"renamed".to_vec(), 1)].into()));
 }

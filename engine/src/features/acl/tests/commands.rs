@@ -524,7 +524,7 @@ fn unrestricted_users_skip_permission_checks() {
     let mut engine = engine();
     run(&mut engine, "ACL SETUSER u on nopass +@all ~* &*");
     run(&mut engine, "AUTH u x");
-    let alerts = |engine: &Engine| engine.parts.sessions.clients.get(conn()).map(|s| s.alerts);
+    let alerts = |engine: &Engine| engine.state.sessions.clients.get(conn()).map(|s| s.alerts);
     assert_eq!(alerts(&engine), Some(0));
     run(&mut engine, "ACL SETUSER u -debug");
     assert_eq!(alerts(&engine), Some(client::alert::LIMITED));

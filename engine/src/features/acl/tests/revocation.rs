@@ -21,7 +21,7 @@ fn users() -> (Engine, ConnId, ConnId) {
 
 fn is_served(engine: &mut Engine, conn: ConnId) -> bool {
     while engine.poll_effect().is_some() {}
-    let session = engine.parts.sessions.clients.get(conn);
+    let session = engine.state.sessions.clients.get(conn);
     session.is_some_and(|session| !session.is(alert::CLOSING))
 }
 

@@ -46,7 +46,7 @@ fn is_answered(cluster: &Cluster, store: &Store, now: Now, slot: u16) -> bool {
 pub(crate) fn answer(s: &mut Server<'_>, slots: &[u8], importable: &[u8]) -> Outcome {
     let parse = |text| SlotSet::parse(text).ok_or(CommandError::SYNTAX);
     let (asked, importable) = (parse(slots)?, parse(importable)?);
-    let (cluster, store) = (s.parts.in_cluster(), &s.parts.keyspace.store);
+    let (cluster, store) = (s.state.in_cluster(), &s.state.keyspace.store);
     let (nodes, db) = (cluster.nodes(), s.session.db);
     let keys = |slot| store.slot_size_in(db, slot) as u64;
     let (mut settled, moving) = own_slots(cluster, store, s.now);

@@ -41,8 +41,8 @@ const INVALID_SLOT: CommandError = CommandError::fixed("ERR Invalid or out of ra
 
 /// The cluster, after updating it with the server's present state.
 pub(crate) fn cluster<'a>(s: &'a mut Server<'_>) -> Result<&'a mut Cluster, CommandError> {
-    let view = s.parts.view(s.now);
-    let cluster = s.parts.cluster.as_deref_mut().ok_or(DISABLED)?;
+    let view = s.state.view(s.now);
+    let cluster = s.state.cluster.as_deref_mut().ok_or(DISABLED)?;
     // Actions that the cluster requested in an earlier command are only taken after the turn; until then, the server's
     // state does not show them.
     if cluster.is_quiet() {
@@ -54,7 +54,7 @@ pub(crate) fn cluster<'a>(s: &'a mut Server<'_>) -> Result<&'a mut Cluster, Comm
 /// Refuses a client outside of cluster mode. What a node has written for its replicas or into its append-only file is
 /// obeyed in any mode: data is moved out of a cluster that way.
 pub(crate) fn must_be_node(s: &Server<'_>) -> Outcome {
-    match s.parts.cluster.is_some() || s.session.is(alert::TRUSTED) {
+    match s.state.cluster.is_some() || s.session.is(alert::TRUSTED) {
         true => Ok(()),
         false => Err(DISABLED),
     }
@@ -64,7 +64,7 @@ pub(crate) fn must_be_node(s: &Server<'_>) -> Outcome {
 pub(crate) fn cluster_and_session<'a>(
     s: &'a mut Server<'_>,
 ) -> Result<(&'a Cluster, &'a mut Session), CommandError> {
-    let cluster = s.parts.cluster.as_deref().ok_or(DISABLED)?;
+    let cluster = s.state.cluster.as_deref().ok_or(DISABLED)?;
     Ok((cluster, s.session))
 }
 
@@ -75,16 +75,16 @@ fn may_wait(s: &Server<'_>) -> bool {
 
 /// Replies once nodes.conf has been saved with the change.
 fn reply_when_durable(s: &mut Server<'_>, reply: &str, saving: bool) {
-    let version = s.parts.cluster.as_ref().map_or(0, |c| c.version());
+    let version = s.state.cluster.as_ref().map_or(0, |c| c.version());
     reply_when_saved(s, version, reply, saving);
 }
 
 fn reply_when_saved(s: &mut Server<'_>, version: u64, reply: &str, saving: bool) {
-    let durable = s.parts.cluster.as_ref().map_or(0, |c| c.durable());
+    let durable = s.state.cluster.as_ref().map_or(0, |c| c.durable());
     if !may_wait(s) || durable >= version {
         return s.session.out.simple(reply);
     }
-    s.parts
+    s.state
         .sessions
         .config_waits
         .push((s.session.conn, version));
@@ -100,7 +100,7 @@ fn ok_when_durable(s: &mut Server<'_>) -> Outcome {
 
 /// Replies OK to a command that moves slots: at once, unless the node took a new epoch or has a slot to claim first.
 fn ok_when_epoch_durable(s: &mut Server<'_>) -> Outcome {
-    let version = s.parts.cluster.as_ref().map_or(0, |c| c.epoch_version());
+    let version = s.state.cluster.as_ref().map_or(0, |c| c.epoch_version());
     reply_when_saved(s, version, "OK", false);
     Ok(())
 }
@@ -122,7 +122,7 @@ pub(crate) fn slots_of_shard(s: &mut Server<'_>) -> Result<Vec<u16>, CommandErro
 
 /// The number of keys in all databases.
 fn key_count(s: &Server<'_>) -> usize {
-    let databases = s.parts.keyspace.store.databases().iter();
+    let databases = s.state.keyspace.store.databases().iter();
     databases.map(|database| database.len()).sum()
 }
 
@@ -193,7 +193,7 @@ pub(crate) fn flushslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         [_, _, _, _] => return Err(CommandError::SYNTAX),
         _ => return Err(CommandError::subcommand("CLUSTER", args[1])),
     }
-    s.parts.keyspace.effects.nothing();
+    s.state.keyspace.effects.nothing();
     if let Ok(ledger) = cluster(s).map(Cluster::ledger_mut)
         && (ledger.of_slot(slot)).is_some_and(|record| record.stage == Stage::Importing)
     {
@@ -201,12 +201,12 @@ pub(crate) fn flushslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ledger.forget_slot(slot);
     }
     let slots = [slot].into_iter().collect();
-    for db in 0..s.parts.keyspace.store.databases().len() {
-        let keys = slot_keys::keys_in(&s.parts.keyspace.store, db, &slots, usize::MAX);
-        migrate::delete_moved(&mut Executor::of(s.parts), db, &keys);
-        s.parts.keyspace.effects.dirty += keys.len() as u64;
+    for db in 0..s.state.keyspace.store.databases().len() {
+        let keys = slot_keys::keys_in(&s.state.keyspace.store, db, &slots, usize::MAX);
+        migrate::delete_moved(&mut Executor::of(s.state), db, &keys);
+        s.state.keyspace.effects.dirty += keys.len() as u64;
         for keys in keys.chunks(KEYS_PER_DEL) {
-            s.parts.keyspace.effects.also(db, &migrate::del(keys));
+            s.state.keyspace.effects.also(db, &migrate::del(keys));
         }
     }
     s.session.out.ok();
@@ -245,21 +245,21 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         Some([]) => return Err(CommandError::fixed("ERR Missing timeout value")),
         Some(_) => return Err(CommandError::SYNTAX),
     };
-    if !slot_ledger::leads(s.parts) {
+    if !slot_ledger::leads(s.state) {
         // This node may have been replaced, and would take an epoch above that of its successor.
         return Err(CommandError::fixed(slot_orders::NO_REPLICAS));
     }
-    let owns = |s: &Server<'_>| s.parts.in_cluster().nodes().me().slots.contains(slot);
+    let owns = |s: &Server<'_>| s.state.in_cluster().nodes().me().slots.contains(slot);
     let was_owner = owns(s);
     match args.get(4) {
         Some(id) if args.len() == 5 && is(b"migrating") => {
             cluster(s)?.set_slot_migrating(now, slot, id)?;
-            if s.parts.keyspace.store.slot_size(slot) > 0 {
+            if s.state.keyspace.store.slot_size(slot) > 0 {
                 cluster(s)?.flush(now);
             }
         }
         Some(id) if args.len() == 5 && is(b"importing") => {
-            if slot_moves::has_old_keys(s.parts, slot) {
+            if slot_moves::has_old_keys(s.state, slot) {
                 // A key that was deleted on the source meanwhile would be back.
                 return Err(CommandError::text(format!(
                     "ERR I still have a copy of hash slot {slot} from a migration. Try again when that has ended"
@@ -268,7 +268,7 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             cluster(s)?.set_slot_importing(now, slot, id)?;
         }
         Some(id) if args.len() == 5 && is(b"node") => {
-            let keys = s.parts.keyspace.store.slot_size(slot);
+            let keys = s.state.keyspace.store.slot_size(slot);
             cluster(s)?.set_slot_node(now, slot, id, keys)?;
         }
         None if is(b"stable") => cluster(s)?.set_slot_stable(now, slot)?,
@@ -280,17 +280,17 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     // Where no write may be lost, an owner must know after a crash whether missing keys are on another node: it must
     // neither forget a move nor find one again that was cancelled.
-    let must_be_durable = s.parts.is(Conditions::STRICT) && was_owner && owns(s);
+    let must_be_durable = s.state.is(Conditions::STRICT) && was_owner && owns(s);
     if must_be_durable {
         cluster(s)?.flush(now);
     }
     match s.session.is(alert::MULTI) {
         true => transaction::depends_on_data(s.session),
-        false => slot_ledger::journal_marks(s.parts),
+        false => slot_ledger::journal_marks(s.state),
     }
     let version = match must_be_durable {
-        true => s.parts.in_cluster().version(),
-        false => s.parts.in_cluster().epoch_version(),
+        true => s.state.in_cluster().version(),
+        false => s.state.in_cluster().epoch_version(),
     };
     match deadline.filter(|_| may_wait(s)) {
         Some(until_us) => slot_orders::await_replicas(s, version, until_us),
@@ -304,11 +304,11 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn bumpepoch(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let (now, caller) = (s.now, Caller::of(s.session));
     cluster(s)?;
-    if may_wait(s) && slot_moves::epoch_bumps::postpone(&mut Context::of(s.parts), now, caller) {
+    if may_wait(s) && slot_moves::epoch_bumps::postpone(&mut Context::of(s.state), now, caller) {
         s.session.blocked = Some(Box::new(Blocked::Cluster));
         return Ok(());
     }
-    match s.parts.in_cluster_mut().bump_config_epoch(now) {
+    match s.state.in_cluster_mut().bump_config_epoch(now) {
         (true, epoch) => reply_when_durable(s, &format!("BUMPED {epoch}"), false),
         (false, epoch) => s.session.out.simple(&format!("STILL {epoch}")),
     }
@@ -392,12 +392,12 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     };
     if takeover
         && may_wait(s)
-        && slot_moves::takeover::postpone(&mut Context::of(s.parts), now, caller)
+        && slot_moves::takeover::postpone(&mut Context::of(s.state), now, caller)
     {
         s.session.blocked = Some(Box::new(Blocked::Cluster));
         return Ok(());
     }
-    s.parts.in_cluster_mut().failover(now, force, takeover)?;
+    s.state.in_cluster_mut().failover(now, force, takeover)?;
     s.session.out.ok();
     Ok(())
 }
@@ -417,7 +417,7 @@ pub(crate) fn reset(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     cluster.reset(now, hard, keys)?;
     // (A replica leaves its group when its data is deleted.)
     if was_primary {
-        (s.parts.replication).reset_group(now, &mut s.parts.keyspace.journal);
+        (s.state.replication).reset_group(now, &mut s.state.keyspace.journal);
     }
     ok_when_durable(s)
 }
@@ -445,7 +445,7 @@ pub(crate) fn countkeysinslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::fixed("ERR Invalid slot"));
     }
     transaction::depends_on_data(s.session);
-    let count = (s.parts.keyspace.store).slot_size_in(s.session.db, slot as u16);
+    let count = (s.state.keyspace.store).slot_size_in(s.session.db, slot as u16);
     s.session.out.int(count as i64);
     Ok(())
 }
@@ -461,9 +461,9 @@ pub(crate) fn getkeysinslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::fixed("ERR Invalid slot or number of keys"));
     };
     transaction::depends_on_data(s.session);
-    let next = migrate::next_database_of_moving_slot(&Executor::of(s.parts), s.session, slot);
+    let next = migrate::next_database_of_moving_slot(&Executor::of(s.state), s.session, slot);
     let db = next.unwrap_or(s.session.db);
-    let keys = s.parts.keyspace.store.some_slot_keys(db, slot, limit);
+    let keys = s.state.keyspace.store.some_slot_keys(db, slot, limit);
     s.session.out.bulks(keys);
     Ok(())
 }
@@ -487,7 +487,7 @@ pub(crate) fn info(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let now = s.now;
     let (cluster, _) = cluster_and_session(s)?;
     let (mut text, decider) = (cluster.info(now), rebalance::decider(cluster));
-    let (reports, forwarding) = (s.parts.moves.reports.iter(), &s.parts.forwarding);
+    let (reports, forwarding) = (s.state.moves.reports.iter(), &s.state.forwarding);
     let running = reports.filter(|report| report.is_running()).count();
     if running > 0 {
         text += &format!("cluster_slot_migration_active_tasks:{running}\r\n");
@@ -513,7 +513,7 @@ pub(crate) fn import_from(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `CLIENT FORWARD ON | OFF`, of Reprise: whether a cluster node or a member of a group forwards for this connection.
 pub(crate) fn client_forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    if !s.parts.config.declares_group() {
+    if !s.state.config.declares_group() {
         cluster_and_session(s)?;
     }
     let session = &mut *s.session;

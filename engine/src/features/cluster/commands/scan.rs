@@ -44,7 +44,7 @@ pub(crate) fn clusterscan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
     }
     let options = Options::parse(&options, true)?;
-    let hasher = *s.parts.keyspace.store.hasher();
+    let hasher = *s.state.keyspace.store.hasher();
     if args[1] == b"0" {
         reply(s, &start_of(only.unwrap_or(0)), &[]);
         return Ok(());
@@ -86,7 +86,7 @@ fn scan(
     options: &Options<'_>,
 ) -> (Option<u64>, Vec<Vec<u8>>) {
     let first = (start >> SLOT_SHIFT) as u16;
-    let mut d = s.parts.data(s.session, s.now, None);
+    let mut d = s.state.data(s.session, s.now, None);
     let rights = d.key_rights(args);
     let (mut found, mut due): (Vec<Vec<u8>>, Vec<Vec<u8>>) = (Vec::new(), Vec::new());
     let (mut met, mut steps) = (0, options.count.saturating_mul(STEPS_PER_ELEMENT));

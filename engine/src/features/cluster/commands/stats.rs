@@ -34,7 +34,7 @@ const METRICS: [Metric; 5] = [
 /// `CLUSTER SLOT-STATS SLOTSRANGE start end | ORDERBY metric [LIMIT limit] [ASC | DESC]`.
 pub(crate) fn slot_stats(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let mine = crate::features::cluster::commands::slots_of_shard(s)?;
-    let enabled = s.parts.config.cluster_slot_stats_enabled;
+    let enabled = s.state.config.cluster_slot_stats_enabled;
     let is = |name: &[u8]| args[2].eq_ignore_ascii_case(name);
     let slots = match args {
         [_, _, _, first, last] if is(b"slotsrange") => {
@@ -113,8 +113,8 @@ fn parse_options(mut options: &[&[u8]]) -> Result<(usize, bool), CommandError> {
 /// The statistics of those of these slots that lie between two others.
 fn figures(s: &Server<'_>, slots: Vec<u16>, first: u16, last: u16) -> Vec<(u16, Figures)> {
     let figures = |slot: u16| {
-        let size = s.parts.keyspace.store.slot_usage(slot);
-        let used = s.parts.stats.slots.get(usize::from(slot));
+        let size = s.state.keyspace.store.slot_usage(slot);
+        let used = s.state.stats.slots.get(usize::from(slot));
         let used = used.copied().unwrap_or_default();
         let (keys, bytes) = (size.keys as u64, size.bytes as u64);
         (

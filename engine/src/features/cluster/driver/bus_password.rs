@@ -10,8 +10,8 @@ use crate::features::peers::peer_keys;
 impl Engine {
     /// Tells the cluster the current passwords. Called when the configuration changes, and before each new link of the bus.
     pub(crate) fn update_bus_keys(&mut self, now: Now) {
-        if self.parts.cluster.is_some() {
-            let (config, acl, meet) = (&self.parts.config, &self.parts.acl, b"cluster|meet");
+        if self.state.cluster.is_some() {
+            let (config, acl, meet) = (&self.state.config, &self.state.acl, b"cluster|meet");
             let keys = (!peer_keys::needs_none(config, acl, meet))
                 .then(|| peer_keys::accepted(config, acl, meet));
             self.with_cluster(now, |cluster| cluster.set_keys(now, keys));
@@ -24,10 +24,10 @@ impl Engine {
             kind,
             LinkKind::Primary | LinkKind::PrimarySnapshot | LinkKind::Call
         );
-        let parts = &self.parts;
+        let state = &self.state;
         if logs_in
-            && !parts.config.password_for_peers().is_empty()
-            && (parts.cluster.as_ref()).is_some_and(|cluster| cluster.must_confirm(host, port))
+            && !state.config.password_for_peers().is_empty()
+            && (state.cluster.as_ref()).is_some_and(|cluster| cluster.must_confirm(host, port))
         {
             let link = Unconfirmed {
                 host: host.into(),
@@ -56,7 +56,7 @@ impl Engine {
 
     /// Hands the links that the bus has confirmed to their users.
     pub(crate) fn release_confirmed(&mut self, now: Now) {
-        let Some(cluster) = &self.parts.cluster else {
+        let Some(cluster) = &self.state.cluster else {
             return;
         };
         let is_confirmed = |_: &ConnId, link: &mut Unconfirmed| {

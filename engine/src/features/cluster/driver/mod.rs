@@ -111,11 +111,11 @@ impl Engine {
         if self.boot.is_some() {
             return;
         }
-        scripting::remember_slots(&mut self.parts);
+        scripting::remember_slots(&mut self.state);
         // Perform first what earlier commands of this turn asked for.
         self.run_cluster_actions(now);
-        let (view, data) = (self.parts.view(now), slot_ledger::data_state(&self.parts));
-        if let Some(cluster) = &mut self.parts.cluster {
+        let (view, data) = (self.state.view(now), slot_ledger::data_state(&self.state));
+        if let Some(cluster) = &mut self.state.cluster {
             cluster.set_data_state(data);
             event(cluster, view);
             self.run_cluster_actions(now);
@@ -125,12 +125,12 @@ impl Engine {
     /// A node connected to our cluster bus port.
     pub(crate) fn bus_accepted(&mut self, now: Now, conn: ConnId, peer: &Address, local: &Address) {
         if self.boot.is_some() {
-            self.parts.pending.outbox.push_back(Effect::Close { conn });
+            self.state.pending.outbox.push_back(Effect::Close { conn });
             return;
         }
         self.update_bus_keys(now);
-        let parts = &self.parts;
-        let is_exposed = limits::exposure(&parts.config, parts.acl.is_open(), peer).is_some();
+        let state = &self.state;
+        let is_exposed = limits::exposure(&state.config, state.acl.is_open(), peer).is_some();
         let mut is_refused = false;
         self.links.add(conn, LinkKind::Bus);
         self.with_cluster(now, |cluster| {
@@ -161,7 +161,7 @@ impl Engine {
     /// Runs the cluster's timers if they are due.
     pub(crate) fn cluster_tick(&mut self, now: Now) {
         if self
-            .parts
+            .state
             .cluster
             .as_ref()
             .is_some_and(|c| c.deadline() <= now.mono_us)
@@ -175,24 +175,24 @@ impl Engine {
             self.release_confirmed(now);
             // Housekeeping falls into step, so that an idle node wakes up only ten times a second.
             if self.next_round_us > now.mono_us && self.boot.is_none() {
-                self.next_round_us = self.parts.in_cluster().next_cron_us();
+                self.next_round_us = self.state.in_cluster().next_cron_us();
             }
         }
     }
 
     /// Only to those who ask for these channels by name: a subscriber to `*` does not expect them.
     fn publish_cluster_events(&mut self, now: Now) {
-        let parts = &mut self.parts;
-        for (channel, message) in parts.in_cluster_mut().take_events() {
+        let state = &mut self.state;
+        for (channel, message) in state.in_cluster_mut().take_events() {
             let event = (channel.as_bytes(), message.as_bytes());
-            pubsub::deliver_by_prefix(parts, None, now, Scope::Channel, event, EVENTS);
+            pubsub::deliver_by_prefix(state, None, now, Scope::Channel, event, EVENTS);
         }
     }
 
     /// Performs the cluster's actions until there are none left. True if there were any.
     pub(crate) fn run_cluster_actions(&mut self, now: Now) -> bool {
         let (mut any, mut paused) = (false, false);
-        while let Some(action) = self.parts.cluster.as_mut().and_then(|c| c.poll_action()) {
+        while let Some(action) = self.state.cluster.as_mut().and_then(|c| c.poll_action()) {
             any = true;
             match action {
                 Action::Connect { conn, host, port } => {
@@ -201,7 +201,7 @@ impl Engine {
                 Action::Close { conn } => self.close(conn),
                 Action::Send { conn, bytes } => self.links.send(conn, bytes),
                 Action::Disk(request) => self.disk(DiskOwner::Cluster, request),
-                Action::Log { level, text } => self.parts.log(level, text),
+                Action::Log { level, text } => self.state.log(level, text),
                 Action::Decision(decision) => {
                     paused |= matches!(decision, Decision::PauseWrites { .. });
                     self.apply_decision(now, decision);
@@ -217,63 +217,63 @@ impl Engine {
 
     fn apply_decision(&mut self, now: Now, decision: Decision) {
         let sets_role = matches!(decision, Decision::Promote | Decision::Replicate { .. });
-        if sets_role && self.parts.replication.group().is_active() {
+        if sets_role && self.state.replication.group().is_active() {
             return;
         }
         if matches!(decision, Decision::Promote) {
             self.catch_up_with_stream(now);
         }
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         match decision {
             Decision::Replicate { host, port } => {
-                parts
+                state
                     .replication
-                    .set_primary(now, &mut parts.keyspace.journal, &host, port);
-                if let Some(name) = parts.in_cluster().followed_node() {
-                    let me = parts.in_cluster().my_id();
-                    parts.replication.name_nodes(name.as_str(), me.as_str());
+                    .set_primary(now, &mut state.keyspace.journal, &host, port);
+                if let Some(name) = state.in_cluster().followed_node() {
+                    let me = state.in_cluster().my_id();
+                    state.replication.name_nodes(name.as_str(), me.as_str());
                 }
                 // The next command of this turn must already see the new role.
-                parts.update_conditions();
+                state.update_conditions();
             }
             Decision::Promote => {
-                (parts.replication).unset_primary(now, &mut parts.keyspace.journal);
-                slot_moves::report_left_over_keys(&mut Context::of(parts));
+                (state.replication).unset_primary(now, &mut state.keyspace.journal);
+                slot_moves::report_left_over_keys(&mut Context::of(state));
             }
             Decision::PauseWrites { until_ms } => {
-                parts.pauses.failover_pause_until_ms = Some(until_ms);
-                parts.replication.hold_stream(true);
+                state.pauses.failover_pause_until_ms = Some(until_ms);
+                state.replication.hold_stream(true);
                 self.update_pause();
             }
             Decision::Unpause => self.end_failover_pause(),
             Decision::FlushAll => {
                 // First, so that no file has the group's stamp without its data.
-                (parts.replication).reset_group(now, &mut parts.keyspace.journal);
-                parts.keyspace.write(Signal::All, |store| {
+                (state.replication).reset_group(now, &mut state.keyspace.journal);
+                state.keyspace.write(Signal::All, |store| {
                     (0..store.databases().len()).for_each(|db| store.flush(db));
                 });
                 // This node was a replica, which journals nothing of its own, until now.
-                parts.keyspace.effects.wanted = true;
+                state.keyspace.effects.wanted = true;
                 // Nor may a file have the ledger without the data: it would claim slots whose keys are gone.
-                if let Some(cluster) = &mut parts.cluster {
+                if let Some(cluster) = &mut state.cluster {
                     slot_ledger::journal_ledger(
                         cluster,
-                        &mut parts.keyspace,
-                        &mut parts.replication,
+                        &mut state.keyspace,
+                        &mut state.replication,
                     );
                 }
-                let journal = &mut parts.keyspace.journal;
-                (parts.keyspace.effects).by_server(journal, Cause::Request, 0, &[b"FLUSHALL"]);
+                let journal = &mut state.keyspace.journal;
+                (state.keyspace.effects).by_server(journal, Cause::Request, 0, &[b"FLUSHALL"]);
             }
             Decision::DeleteSlotKeys { slots } => {
-                slot_moves::trim(&mut Context::of(parts), slots.into_iter())
+                slot_moves::trim(&mut Context::of(state), slots.into_iter())
             }
             // The command has taken effect even if a crash would undo it: a broken disk must not block clients.
             Decision::SaveFailed { message } => self.answer_config_waits(|_| true, Some(&message)),
             Decision::Saved { version } => self.release_config_waits(version),
-            Decision::StateChanged { .. } => forwarding::redirect_moved(parts, now),
+            Decision::StateChanged { .. } => forwarding::redirect_moved(state, now),
             Decision::DropShardChannels { slots } => {
-                pubsub::drop_shard_channels(&mut parts.sessions, |name| {
+                pubsub::drop_shard_channels(&mut state.sessions, |name| {
                     slots.contains(&slot_of(name))
                 });
             }
@@ -287,15 +287,15 @@ impl Engine {
                 } else {
                     Scope::Channel
                 };
-                pubsub::deliver(parts, None, now, scope, &channel, &message);
+                pubsub::deliver(state, None, now, scope, &channel, &message);
             }
         }
     }
 
     /// Ends the pause of a manual failover.
     pub(crate) fn end_failover_pause(&mut self) {
-        if self.parts.pauses.failover_pause_until_ms.take().is_some() {
-            self.parts.replication.hold_stream(false);
+        if self.state.pauses.failover_pause_until_ms.take().is_some() {
+            self.state.replication.hold_stream(false);
             self.update_pause();
         }
     }
@@ -307,10 +307,10 @@ impl Engine {
 
     /// Answers clients that wait for nodes.conf; with an error, those that rely on a save that has failed.
     fn answer_config_waits(&mut self, due: impl Fn(u64) -> bool, failed: Option<&str>) {
-        let waits = &mut self.parts.sessions.config_waits;
+        let waits = &mut self.state.sessions.config_waits;
         let conns: Vec<_> = waits.extract_if(.., |w| due(w.1)).map(|w| w.0).collect();
         for conn in conns {
-            let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
+            let Some(session) = self.state.sessions.clients.get_mut(conn) else {
                 continue;
             };
             let Some(Blocked::Config { reply, saving }) = session.blocked.as_deref() else {
@@ -318,30 +318,30 @@ impl Engine {
             };
             if let Some(why) = failed.filter(|_| *saving) {
                 let error = alloc::format!("ERR error saving the cluster node config: {why}");
-                self.parts.fail(conn, error);
+                self.state.fail(conn, error);
             } else {
                 session.out.simple(reply);
-                self.parts.unblock(conn);
+                self.state.unblock(conn);
             }
         }
     }
 
     /// Starts the cluster with the text of nodes.conf, if there is one.
     pub(crate) fn start_cluster(&mut self, now: Now, text: Option<&str>) {
-        let Some(mut cluster) = self.parts.cluster.take() else {
+        let Some(mut cluster) = self.state.cluster.take() else {
             return;
         };
         let started = cluster.start(now, text);
-        self.parts.cluster = Some(cluster);
+        self.state.cluster = Some(cluster);
         if let Err(error) = started {
-            let file = self.parts.config.cluster_config_file.clone();
-            self.parts.log(
+            let file = self.state.config.cluster_config_file.clone();
+            self.state.log(
                 LogLevel::Warning,
                 alloc::format!(
                     "Unrecoverable error: corrupted cluster config file {file}: {error}"
                 ),
             );
-            self.parts
+            self.state
                 .pending
                 .outbox
                 .push_back(Effect::Exit { code: 1 });
@@ -351,13 +351,13 @@ impl Engine {
 
     /// After loading: tells the cluster which slots have keys.
     pub(crate) fn reconcile_cluster(&mut self, now: Now) {
-        if self.parts.cluster.is_none() {
+        if self.state.cluster.is_none() {
             return;
         }
-        let store = &self.parts.keyspace.store;
+        let store = &self.state.keyspace.store;
         let (mut slots, mut foreign) = (store.slots_with_keys(), Vec::new());
-        if self.parts.config.cluster_drop_foreign_keys {
-            let cluster = self.parts.in_cluster();
+        if self.state.config.cluster_drop_foreign_keys {
+            let cluster = self.state.in_cluster();
             let is_foreign = |slot: &mut u16| {
                 // The ledger is as new as the keys; nodes.conf may be older.
                 let is_moving = cluster.ledger().mentions(*slot);
@@ -372,14 +372,14 @@ impl Engine {
                 let text = alloc::format!(
                     "Deleting {keys} keys that are in the slots of other nodes (cluster-drop-foreign-keys)"
                 );
-                self.parts.log(LogLevel::Notice, text);
+                self.state.log(LogLevel::Notice, text);
             }
-            slot_moves::trim(&mut Context::of(&mut self.parts), foreign.iter().copied());
+            slot_moves::trim(&mut Context::of(&mut self.state), foreign.iter().copied());
         }
         // In a group the files may have news that came from another member, and that nodes.conf lacks.
-        let has_group = self.parts.replication.group().is_active();
+        let has_group = self.state.replication.group().is_active();
         // With `appendfsync always`, ASK has waited for the slot's mark in the file, but not for nodes.conf.
-        let has_all_marks = self.parts.is(Conditions::STRICT);
+        let has_all_marks = self.state.is(Conditions::STRICT);
         self.with_cluster(now, |cluster| {
             if has_group && !cluster.is_replica() {
                 cluster.reopen_slots(now);

@@ -115,7 +115,7 @@ fn failed_saves_of_nodes_conf_are_retried_and_reported() {
 fn asking_applies_to_one_command() {
     let mut server = Server::cluster();
     let asking = |server: &Server| {
-        let session = server.engine.parts.sessions.clients.get(conn()).unwrap();
+        let session = server.engine.state.sessions.clients.get(conn()).unwrap();
         session.is(crate::client::alert::ASKING)
     };
     for (command, holds) in [
@@ -284,6 +284,6 @@ fn redirections_count_as_errors() {
     let mut server = Server::cluster();
     server.run("GET a");
     server.run("MGET a b");
-    let errors = &server.engine.parts.stats.errors;
+    let errors = &server.engine.state.stats.errors;
     assert_eq!(errors.get(&b"CLUSTERDOWN"[..]), Some(&2));
 }

@@ -34,7 +34,7 @@ fn a_replica_has_no_slots_of_its_own() {
             let reply = node.run(&format!("CLUSTER {order}"));
             assert_eq!(reply, "-ERR Please use ADDSLOTS only with masters.");
         }
-        assert!(node.engine.parts.in_cluster().nodes().me().slots.is_empty());
+        assert!(node.engine.state.in_cluster().nodes().me().slots.is_empty());
         let reply = node.run("SSUBSCRIBE {b}");
         assert_eq!(reply, "-CLUSTERDOWN Hash slot not served");
     }
@@ -75,7 +75,7 @@ fn no_file_of_a_replica_that_was_reset_has_the_ledger_without_the_data() {
     node.receive(link, format!("+FULLRESYNC {OTHER} 7\r\n").as_bytes());
     node.receive(link, &payloads(&snapshot(&["SET {a}key 1"]))[0]);
     node.advance(500);
-    let ledger = node.engine.parts.in_cluster_mut().ledger_mut();
+    let ledger = node.engine.state.in_cluster_mut().ledger_mut();
     assert!(ledger.load(format!("taken {REPLICA} {REPLICA} 15495").as_bytes()));
     assert_eq!(node.run("CLUSTER RESET"), "+OK");
     node.advance(2000);
@@ -120,7 +120,7 @@ fn setslot_waits_for_replicas_as_long_as_it_is_told_to() {
 
     assert_eq!(node.run("CLUSTER SETSLOT 5 STABLE TIMEOUT 0"), "");
     node.advance(5000);
-    let end = node.engine.parts.keyspace.journal.data_end();
+    let end = node.engine.state.keyspace.journal.data_end();
     acknowledge(&mut node, 1, &format!("{}", end - 1));
     assert_eq!(node.heard(0), "");
     acknowledge(&mut node, 1, &format!("{end}"));
@@ -225,7 +225,7 @@ fn a_shutdown_with_a_failover_waits_until_the_replica_has_won_or_cannot() {
     for outcome in ["wins", "refuses", "is slow", "abort"] {
         let settings = "save \"\"\ncluster-node-timeout 60000\nshutdown-on-sigterm failover";
         let mut pair = Pair::with_replica_of(ME, settings);
-        let shard = format!("{}", pair.node.engine.parts.in_cluster().my_shard());
+        let shard = format!("{}", pair.node.engine.state.in_cluster().my_shard());
         let signal = Input::Shutdown { signal: "SIGTERM" };
         pair.node.engine.handle(pair.node.now, signal);
         let call = pair.node.called_with("FAILOVER");
@@ -263,11 +263,11 @@ fn bumped_after_a_restart() -> Pair {
 #[test]
 fn a_replaced_primary_takes_no_epoch_for_its_old_slots() {
     let mut pair = bumped_after_a_restart();
-    let shard = format!("{}", pair.node.engine.parts.in_cluster().my_shard());
+    let shard = format!("{}", pair.node.engine.state.in_cluster().my_shard());
     pair.hear(&claim(REPLICA, "0-7999", 4, &shard));
     let refusal = "-ERR This node has been replaced, and is a replica now";
     assert_eq!(pair.node.heard(0), refusal);
-    assert!(pair.node.engine.parts.in_cluster().is_replica());
+    assert!(pair.node.engine.state.in_cluster().is_replica());
 }
 
 #[test]

@@ -43,7 +43,7 @@ fn replies_match_redis() {
             ("@", Some(("protocol", n))) => {
                 server
                     .engine
-                    .parts
+                    .state
                     .sessions
                     .clients
                     .get_mut(conn())
@@ -54,7 +54,7 @@ fn replies_match_redis() {
             _ => assert!(line.starts_with('#') || line.is_empty(), "{line}"),
         }
     }
-    let cluster = server.engine.parts.cluster.as_ref().unwrap();
+    let cluster = server.engine.state.cluster.as_ref().unwrap();
     cluster.invariants();
 }
 

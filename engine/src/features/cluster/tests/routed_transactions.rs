@@ -83,7 +83,7 @@ fn leader() -> Node {
 }
 
 fn acknowledge_all(node: &mut Node) {
-    let offset = node.engine.parts.keyspace.journal.end();
+    let offset = node.engine.state.keyspace.journal.end();
     acknowledge(node, 1, &format!("{offset}"));
 }
 
@@ -123,7 +123,7 @@ fn setslot_waits_for_a_pause_that_begins_before_exec() {
     );
     assert_eq!(node.send(2, "CLIENT PAUSE 500 WRITE"), "+OK");
     node.run("EXEC");
-    assert!(!node.engine.parts.in_cluster().is_open(7));
+    assert!(!node.engine.state.in_cluster().is_open(7));
     node.advance(700);
-    assert!(node.engine.parts.in_cluster().is_open(7));
+    assert!(node.engine.state.in_cluster().is_open(7));
 }

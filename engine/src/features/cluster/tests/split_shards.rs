@@ -64,7 +64,7 @@ fn the_claim_of_a_replaced_primary_is_not_that_of_a_later_owner() {
     for is_of_our_shard in [true, false] {
         let mut pair = Pair::with_replica_of(ME, "");
         let shard = match is_of_our_shard {
-            true => format!("{}", pair.node.engine.parts.in_cluster().my_shard()),
+            true => format!("{}", pair.node.engine.state.in_cluster().my_shard()),
             false => REPLICA.into(),
         };
         pair.hear(&claim(REPLICA, "", 5, &shard));
@@ -74,7 +74,7 @@ fn the_claim_of_a_replaced_primary_is_not_that_of_a_later_owner() {
         pair.node.receive(call, b"+TAKEN\r\n");
         pair.node
             .receive(client(5), &claim(REPLICA, "3300", 5, &shard));
-        let slots = pair.node.engine.parts.in_cluster().shard_slots();
+        let slots = pair.node.engine.state.in_cluster().shard_slots();
         assert_eq!(slots.contains(3300), is_of_our_shard);
     }
 }
@@ -87,7 +87,7 @@ fn a_late_packet_does_not_claim_slots_again_that_a_newer_epoch_has_given_up() {
         pair.answer_for(100, &claim(OTHER, "8000-14999", 7, OTHER));
         pair.answer_for(100, &claim(OTHER, "8000-16383", epoch, OTHER));
         pair.hear(&claim(REPLICA, "15000-16383", 6, REPLICA));
-        let mut nodes = pair.node.engine.parts.in_cluster().nodes().by_name();
+        let mut nodes = pair.node.engine.state.in_cluster().nodes().by_name();
         let found = nodes.find(|node| node.slots.contains(15000)).unwrap();
         assert_eq!(format!("{}", found.id), owner);
     }
@@ -232,7 +232,7 @@ fn a_group_remembers_a_move_until_an_absent_member_is_forgotten() {
     ] {
         let mut pair = leader_with_ledger(&entry, ME);
         let pong = claim(OTHER, "8000-16383", 1, OTHER);
-        let ledger = |pair: &Pair| pair.node.engine.parts.in_cluster().ledger().text();
+        let ledger = |pair: &Pair| pair.node.engine.state.in_cluster().ledger().text();
         pair.answer_for(20_000, &pong);
         assert_eq!(ledger(&pair), entry);
         assert_eq!(pair.node.run(&format!("CLUSTER FORGET {REPLICA}")), "+OK");
@@ -246,7 +246,7 @@ fn a_leader_that_has_only_found_taken_slots_in_its_data_defends_them() {
     let mut pair = leader_with_ledger(&format!("taken {MIGRATION} {OTHER} 3300"), OTHER);
     pair.answer_for(300, &claim(OTHER, "8000-16383", 1, OTHER));
     pair.answer_for(200, &claim(OTHER, "3300 8000-16383", 9, OTHER));
-    let me = pair.node.engine.parts.in_cluster().nodes().me();
+    let me = pair.node.engine.state.in_cluster().nodes().me();
     assert_eq!((me.slots.text(), me.config_epoch), ("0-7999".into(), 10));
 }
 
@@ -258,7 +258,7 @@ fn a_primary_that_does_not_lead_its_group_opens_no_slot() {
         let mut pair = Pair::with_replica_of(primary, GROUP_SHARDS);
         assert_eq!(pair.node.info("group_state") == "leader", leads);
         let reply = (pair.node).run(&format!("CLUSTER SETSLOT 3300 MIGRATING {OTHER}"));
-        let is_open = pair.node.engine.parts.in_cluster().is_open(3300);
+        let is_open = pair.node.engine.state.in_cluster().is_open(3300);
         assert_eq!(is_open, leads, "{reply}");
     }
 }
@@ -269,9 +269,9 @@ fn a_leader_keeps_the_keys_of_a_lost_slot_until_its_owner_has_named_another_shar
     let mut pair = Pair::new(GROUP_SHARDS);
     assert_eq!(pair.node.run("SET {b}old 1"), "+OK");
     assert_eq!(pair.node.run("CLUSTER DELSLOTS 3300"), "+OK");
-    let parts = &mut pair.node.engine.parts;
-    parts.in_cluster_mut().keep_loaded_keys(&[3300]);
-    slot_moves::trim(&mut slot_moves::Context::of(parts), [3300].into_iter());
+    let state = &mut pair.node.engine.state;
+    state.in_cluster_mut().keep_loaded_keys(&[3300]);
+    slot_moves::trim(&mut slot_moves::Context::of(state), [3300].into_iter());
     pair.answer_for(500, &claim(OTHER, "8000-16383", 1, OTHER));
     assert!(pair.has_keys_in(3300));
     pair.answer_for(500, &claim(OTHER, "3300 8000-16383", 3, OTHER));
@@ -300,7 +300,7 @@ fn a_takeover_with_waiting_replies_waits_until_the_owners_of_slots_have_answered
     assert_eq!(pair.node.logged("Taking over the master"), 0);
     pair.answer_for(100, &claim(OTHER, "5000-16383", 1, OTHER));
     assert_eq!(pair.node.heard(0), "+OK");
-    let slots = pair.node.engine.parts.in_cluster().shard_slots();
+    let slots = pair.node.engine.state.in_cluster().shard_slots();
     assert_eq!(slots.text(), "5000-16383");
     assert_eq!(pair.node.logged("may be old"), 0);
 
@@ -325,7 +325,7 @@ fn a_takeover_goes_ahead_after_two_seconds_without_an_answer_or_a_new_owner() {
         let refusal = "-ERR You should send CLUSTER FAILOVER to a replica";
         assert_eq!(pair.node.heard(1), refusal);
         assert_eq!(pair.node.logged("may be old"), 1);
-        let claimed = pair.node.engine.parts.in_cluster().shard_slots();
+        let claimed = pair.node.engine.state.in_cluster().shard_slots();
         assert_eq!(claimed.text(), slots, "none that its primary has given up");
     }
 }
@@ -344,7 +344,7 @@ fn a_replica_that_replaces_its_primary_claims_only_what_that_has_claimed_last() 
             header.current_epoch = 4;
             let body = Body::AuthAck;
             pair.answer_for(100, &bus::encode(&Packet { header, body }));
-            let me = pair.node.engine.parts.in_cluster().nodes().me();
+            let me = pair.node.engine.state.in_cluster().nodes().me();
             assert_eq!(me.slots.text(), slots, "{order}");
         }
     }
@@ -364,7 +364,7 @@ fn a_node_that_recalls_its_promotion_takes_the_slots_that_were_given_up_to_it() 
         packet.header.primary = NodeId::parse(ME.as_bytes());
         pair.answer_for(100, &bus::encode(&packet));
         assert_eq!(pair.node.logged("nodes.conf is outdated"), 1);
-        let me = pair.node.engine.parts.in_cluster().nodes().me();
+        let me = pair.node.engine.state.in_cluster().nodes().me();
         assert_eq!((me.slots.text(), me.config_epoch), ("8000-16383".into(), 5));
     }
 }
@@ -407,7 +407,7 @@ fn a_replaced_primary_stays_in_its_shard_although_another_takes_its_last_slots()
 }
 
 fn my_shard(pair: &Pair) -> String {
-    format!("{}", pair.node.engine.parts.in_cluster().my_shard())
+    format!("{}", pair.node.engine.state.in_cluster().my_shard())
 }
 
 /// A primary that has lost all slots to another shard, and then hears that its replica was elected before that.
@@ -483,6 +483,6 @@ fn a_slot_is_offered_on_only_when_its_source_has_stopped_claiming_it() {
 fn two_primaries_can_swap_their_slots() {
     let mut pair = Pair::new("cluster-allow-replica-migration no");
     pair.answer_for(200, &claim(OTHER, "0-7999", 9, OTHER));
-    assert!(pair.node.engine.parts.in_cluster().shard_slots().is_empty());
+    assert!(pair.node.engine.state.in_cluster().shard_slots().is_empty());
     assert_eq!(pair.node.info("role"), "master");
 }

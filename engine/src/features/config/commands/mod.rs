@@ -15,7 +15,7 @@ use crate::commands::client;
 use crate::config::{Access, Config, ConfigError, Directive, ReplicaOf};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
-use crate::executor::server_state::{Conditions, Parts, Server};
+use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::executor::state::requests::{DeferredRequest, PendingConfigChange};
 use crate::face::{ConnId, Effect, LogLevel, Refusal};
 use crate::features::acl::permission;
@@ -23,11 +23,11 @@ use crate::features::memory::evict;
 
 /// `CONFIG GET pattern [pattern …]`. <https://redis.io/commands/config-get/>
 pub(crate) fn get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let parts = &mut *s.parts;
+    let state = &mut *s.state;
     // The primary can change without CONFIG SET, so take its address from the replication state.
-    let primary = parts.replication.primary();
-    parts.config.replicaof = ReplicaOf(primary.map(|(host, port)| (host.into(), port)));
-    let found = parts.config.get(&args[2..]);
+    let primary = state.replication.primary();
+    state.config.replicaof = ReplicaOf(primary.map(|(host, port)| (host.into(), port)));
+    let found = state.config.get(&args[2..]);
     let out = &mut s.session.out;
     out.map(found.len());
     for (name, value) in &found {
@@ -46,39 +46,39 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         };
         pairs.push((name, value));
     }
-    let parts = &mut *s.parts;
+    let state = &mut *s.state;
     let outside =
         (pairs.iter()).any(|(name, _)| Directive::find(name).is_some_and(|d| d.is_outside()));
-    let before = outside.then(|| Box::new(parts.config.clone()));
+    let before = outside.then(|| Box::new(state.config.clone()));
     let access = Access {
-        protected: parts
+        protected: state
             .config
             .protected_configs_allowed(is_local(&s.session.peer)),
-        loading: parts.is(Conditions::LOADING),
+        loading: state.is(Conditions::LOADING),
     };
-    let mut changed = parts
+    let mut changed = state
         .config
         .set_many(&pairs, access)
         .map_err(|error| CommandError::text(error.reply()))?;
     // ACL SETUSER may have replaced a password that is now set again.
-    let password = &parts.config.requirepass;
+    let password = &state.config.requirepass;
     let names = |wanted: &[u8]| (pairs.iter()).any(|(name, _)| name.eq_ignore_ascii_case(wanted));
     let is_restored = names(b"requirepass")
         && !password.is_empty()
-        && !parts.acl.default_user().has_password(password);
+        && !state.acl.default_user().has_password(password);
     if is_restored && !changed.contains(&"requirepass") {
         changed.push("requirepass");
     }
     // A client that asks again after a timeout gets no earlier answer than the first.
-    if names(b"appendonly") && awaits_first_base(parts) && !changed.contains(&"appendonly") {
+    if names(b"appendonly") && awaits_first_base(state) && !changed.contains(&"appendonly") {
         changed.push("appendonly");
     }
     let waits = before.is_some() && !changed.is_empty();
     // The old passwords could not be restored after a refusal, so with `before` the new one waits for the runtime.
     if before.is_none() && changed.contains(&"requirepass") {
-        set_password(parts, Some(&mut *s.session));
+        set_password(state, Some(&mut *s.session));
     }
-    apply_changes(parts, Some(&mut *s.session), changed, before);
+    apply_changes(state, Some(&mut *s.session), changed, before);
     if !waits || s.session.is(alert::TRUSTED) {
         s.session.out.ok();
     } else if s.session.is(alert::MULTI) {
@@ -86,7 +86,7 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         // this reply is, to replace it if the runtime refuses the change.
         let at = s.session.out.position();
         s.session.out.ok();
-        if let Some(told) = parts.pending.config_changes.back_mut() {
+        if let Some(told) = state.pending.config_changes.back_mut() {
             told.answered = Some(at..s.session.out.position());
         }
     } else {
@@ -96,20 +96,20 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// Makes `requirepass` the only password of the user `default`.
-fn set_password(parts: &mut Parts, current: Option<&mut Session>) {
-    parts.acl.set_default_password(&parts.config.requirepass);
-    permission::settle_all(parts, current);
+fn set_password(state: &mut ServerState, current: Option<&mut Session>) {
+    state.acl.set_default_password(&state.config.requirepass);
+    permission::settle_all(state, current);
 }
 
 /// The runtime has answered a CONFIG SET of a transaction. If it refused the change, the error replaces the reply in
 /// the output.
-fn replace_reply(parts: &mut Parts, conn: ConnId, at: Range<u64>, error: Option<&[u8]>) {
+fn replace_reply(state: &mut ServerState, conn: ConnId, at: Range<u64>, error: Option<&[u8]>) {
     if let Some(error) = error {
-        parts.stats.error(error);
+        state.stats.error(error);
     }
-    let last = !waits_for_runtime(&parts.pending, conn);
-    let Some(session) = parts.sessions.clients.get_mut(conn) else {
-        return parts.sessions.blocked.retain(|waiting| *waiting != conn);
+    let last = !waits_for_runtime(&state.pending, conn);
+    let Some(session) = state.sessions.clients.get_mut(conn) else {
+        return state.sessions.blocked.retain(|waiting| *waiting != conn);
     };
     if let Some(error) = error {
         let rest = session.out.take_back(at.start);
@@ -118,7 +118,7 @@ fn replace_reply(parts: &mut Parts, conn: ConnId, at: Range<u64>, error: Option<
         session
             .out
             .raw(rest.get((at.end - at.start) as usize..).unwrap_or_default());
-        let later = parts
+        let later = state
             .pending
             .config_changes
             .iter_mut()
@@ -131,66 +131,66 @@ fn replace_reply(parts: &mut Parts, conn: ConnId, at: Range<u64>, error: Option<
     // (While a script of the transaction is still running, the client is blocked for that instead.)
     if last && session.blocked.as_deref() == Some(&Blocked::ConfigSet) {
         session.out.go_on();
-        parts.unblock(conn);
+        state.unblock(conn);
     }
 }
 
 /// The client of a change, if it is blocked for a reply of its own.
-fn waiting_client(parts: &Parts, told: &PendingConfigChange) -> Option<ConnId> {
+fn waiting_client(state: &ServerState, told: &PendingConfigChange) -> Option<ConnId> {
     told.conn.filter(|&conn| {
-        let session = parts.sessions.clients.get(conn);
+        let session = state.sessions.clients.get(conn);
         told.answered.is_none()
             && session.is_some_and(|s| s.blocked.as_deref() == Some(&Blocked::ConfigSet))
     })
 }
 
 /// Tells the client of a change that it is in effect.
-fn confirm(parts: &mut Parts, told: PendingConfigChange) {
-    let waiting = waiting_client(parts, &told);
+fn confirm(state: &mut ServerState, told: PendingConfigChange) {
+    let waiting = waiting_client(state, &told);
     if let Some((conn, at)) = told.conn.zip(told.answered) {
-        replace_reply(parts, conn, at, None);
+        replace_reply(state, conn, at, None);
     }
-    if let Some(session) = waiting.and_then(|conn| parts.sessions.clients.get_mut(conn)) {
+    if let Some(session) = waiting.and_then(|conn| state.sessions.clients.get_mut(conn)) {
         session.out.ok();
         let conn = session.conn;
-        parts.unblock(conn);
+        state.unblock(conn);
     }
 }
 
 /// Answers `CONFIG SET appendonly yes` once the first base is durable, or has failed, so that writes are refused.
-pub(crate) fn confirm_append_only(parts: &mut Parts) {
-    while !parts.pending.awaiting_first_base.is_empty()
-        && !awaits_first_base(parts)
-        && let Some(told) = parts.pending.awaiting_first_base.pop_front()
+pub(crate) fn confirm_append_only(state: &mut ServerState) {
+    while !state.pending.awaiting_first_base.is_empty()
+        && !awaits_first_base(state)
+        && let Some(told) = state.pending.awaiting_first_base.pop_front()
     {
-        confirm(parts, told);
+        confirm(state, told);
     }
 }
 
 /// Handles the runtime's answer to the oldest configuration change that it was sent.
-pub(crate) fn reconfigured(parts: &mut Parts, refused: Option<Refusal>) {
-    let Some(told) = parts.pending.config_changes.pop_front() else {
+pub(crate) fn reconfigured(state: &mut ServerState, refused: Option<Refusal>) {
+    let Some(told) = state.pending.config_changes.pop_front() else {
         return;
     };
     let Some(Refusal { name, reason }) = refused else {
         if told.conn.is_some() && told.before.is_some() && told.names.contains(&"requirepass") {
-            set_password(parts, None);
+            set_password(state, None);
         }
         let turns_on = told.conn.is_some() && told.names.contains(&"appendonly");
-        return match turns_on && awaits_first_base(parts) {
-            true => parts.pending.awaiting_first_base.push_back(told),
-            false => confirm(parts, told),
+        return match turns_on && awaits_first_base(state) {
+            true => state.pending.awaiting_first_base.push_back(told),
+            false => confirm(state, told),
         };
     };
-    let waiting = waiting_client(parts, &told);
+    let waiting = waiting_client(state, &told);
     let amended = told.conn.zip(told.answered);
     let Some(before) = told.before else {
         let text = format!("Failed applying restored failed CONFIG SET command: {reason}");
-        return parts.log(LogLevel::Warning, text);
+        return state.log(LogLevel::Warning, text);
     };
     // (Redis checks a directory while parsing the values, before it applies any.)
     if name != "dir" {
-        parts.log(
+        state.log(
             LogLevel::Warning,
             format!(
                 "Failed applying new configuration. Possibly related to new {name} setting. Restoring previous settings."
@@ -200,38 +200,38 @@ pub(crate) fn reconfigured(parts: &mut Parts, refused: Option<Refusal>) {
     // A directive that was set again meanwhile will get an answer of its own. If that is a refusal as well, it returns
     // to the value restored here.
     let mut names = told.names;
-    for later in parts.pending.config_changes.iter_mut() {
+    for later in state.pending.config_changes.iter_mut() {
         if let Some(later) = &mut later.before {
             later.restore(&before, &names);
         }
     }
     names.retain(|name| {
-        !parts
+        !state
             .pending
             .config_changes
             .iter()
             .any(|later| later.names.contains(name))
     });
-    parts.config.restore(&before, &names);
-    apply_changes(parts, None, names, None);
+    state.config.restore(&before, &names);
+    apply_changes(state, None, names, None);
     let error = ConfigError::Refused {
         name: name.into(),
         reason: reason.into(),
     };
     if let Some((conn, at)) = amended {
-        replace_reply(parts, conn, at, Some(error.reply().as_ref()));
+        replace_reply(state, conn, at, Some(error.reply().as_ref()));
     } else if let Some(conn) = waiting {
-        parts.fail(conn, error.reply());
+        state.fail(conn, error.reply());
     } else if told.conn.is_none() {
         // Nobody waits for a reply: the change came from reloading the configuration file.
         let text = String::from_utf8_lossy(&error.reply()).replace("ERR CONFIG SET", "Reloading");
-        parts.log(LogLevel::Warning, text);
+        state.log(LogLevel::Warning, text);
     }
 }
 
 /// Applies changed directives, here and in the runtime. The caller applies `requirepass` to the users.
 pub(crate) fn apply_changes(
-    parts: &mut Parts,
+    state: &mut ServerState,
     current: Option<&mut Session>,
     changed: Vec<&'static str>,
     before: Option<Box<Config>>,
@@ -241,27 +241,27 @@ pub(crate) fn apply_changes(
     }
     let conn = current.as_ref().map(|session| session.conn);
     let in_transaction = current.as_ref().is_some_and(|s| s.is(alert::MULTI));
-    if in_transaction && parts.config.appendonly && changed.contains(&"appendonly") {
+    if in_transaction && state.config.appendonly && changed.contains(&"appendonly") {
         // (Test suites wait for its second half.)
         let text = "The append-only file was turned on in a transaction: AOF background was scheduled to start after it";
-        parts.log(LogLevel::Notice, text);
+        state.log(LogLevel::Notice, text);
     }
     let names = changed.clone();
-    parts
+    state
         .pending
         .outbox
         .push_back(Effect::Reconfigured { names });
     // Conditions that the next commands of this turn depend on; the rest is updated after the turn.
-    parts.update_conditions();
-    evict::configure(parts);
-    parts
+    state.update_conditions();
+    evict::configure(state);
+    state
         .pending
         .requests
         .push_back(DeferredRequest::Reconfigure);
     if changed.contains(&"maxmemory") {
-        let (limit, used) = (parts.config.maxmemory, evict::used(parts));
+        let (limit, used) = (state.config.maxmemory, evict::used(state));
         if limit > 0 && limit < used {
-            parts.log(
+            state.log(
                 LogLevel::Warning,
                 format!(
                     "WARNING: the new maxmemory value set via CONFIG SET ({limit}) is smaller than the current memory \
@@ -271,7 +271,7 @@ pub(crate) fn apply_changes(
             );
         }
     }
-    parts.pending.config_changes.push_back(PendingConfigChange {
+    state.pending.config_changes.push_back(PendingConfigChange {
         conn,
         names: changed,
         before,
@@ -281,12 +281,12 @@ pub(crate) fn apply_changes(
 
 /// `CONFIG RESETSTAT`. <https://redis.io/commands/config-resetstat/>
 pub(crate) fn resetstat(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    s.parts.stats.reset();
-    s.parts.logs.slow_log.reset_totals();
-    s.parts.keyspace.store.reset_freed();
-    (s.parts.pool.hit_ratios).reset_counts(&mut s.parts.keyspace.store, &s.parts.stats);
-    s.parts.keyspace.store.reset_compression_counts();
-    s.parts.replication.reset_stats();
+    s.state.stats.reset();
+    s.state.logs.slow_log.reset_totals();
+    s.state.keyspace.store.reset_freed();
+    (s.state.pool.hit_ratios).reset_counts(&mut s.state.keyspace.store, &s.state.stats);
+    s.state.keyspace.store.reset_compression_counts();
+    s.state.replication.reset_stats();
     s.session.out.ok();
     Ok(())
 }
@@ -298,13 +298,13 @@ pub(crate) fn rewrite(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 /// CONFIG REWRITE, or with `all` DEBUG CONFIG-REWRITE-FORCE-ALL.
 pub(crate) fn begin_rewrite(s: &mut Server<'_>, all: bool) -> Outcome {
-    if s.parts.config.config_file.is_empty() {
+    if s.state.config.config_file.is_empty() {
         return Err(CommandError::fixed(
             "ERR The server is running without a config file",
         ));
     }
     let conn = s.session.conn;
-    s.parts
+    s.state
         .pending
         .requests
         .push_back(DeferredRequest::RewriteConfig { conn, all });

@@ -8,75 +8,75 @@ use alloc::vec::Vec;
 
 use super::apply_changes;
 use crate::config::{Config, Directive, ReplicaOf};
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::state::requests::PendingConfigChange;
 use crate::face::{Effect, LogLevel};
 
 /// Gives the `edited` directives their values in `fresh`, and reads certificates again. Returns the directives that
 /// cannot be changed now.
 pub(crate) fn reload(
-    parts: &mut Parts,
+    state: &mut ServerState,
     fresh: &Config,
     edited: &[&Directive],
 ) -> Vec<&'static str> {
     // The primary can change without CONFIG SET, so take its address from the replication state.
-    let primary = parts.replication.primary();
-    parts.config.replicaof = ReplicaOf(primary.map(|(host, port)| (host.into(), port)));
+    let primary = state.replication.primary();
+    state.config.replicaof = ReplicaOf(primary.map(|(host, port)| (host.into(), port)));
     let mut groups: BTreeMap<&str, Vec<&'static str>> = BTreeMap::new();
     let mut refused = Vec::new();
     for directive in edited {
         let name = directive.name;
         let fixed = match name {
-            _ if directive.is_same(&parts.config, fresh) => continue,
-            "replicaof" if parts.config.declares_group() || parts.config.cluster_enabled => {
+            _ if directive.is_same(&state.config, fresh) => continue,
+            "replicaof" if state.config.declares_group() || state.config.cluster_enabled => {
                 continue;
             }
             // The file may be half written. This is not tried again: the password may have moved to the users.
             "requirepass" if fresh.requirepass.is_empty() => {
                 let text = "Directive requirepass stays: only CONFIG SET or a restart removes it.";
-                parts.log(LogLevel::Warning, text);
+                state.log(LogLevel::Warning, text);
                 continue;
             }
             "replicaof" => Some("REPLICAOF changes it"),
             _ if directive.is_immutable() => Some("the new value counts from the next start"),
-            _ if directive.is_fixed_while_loading() && parts.is(Conditions::LOADING) => {
+            _ if directive.is_fixed_while_loading() && state.is(Conditions::LOADING) => {
                 Some("data is being loaded: try again")
             }
-            _ => refusal_by_group(name, &parts.config, fresh),
+            _ => refusal_by_group(name, &state.config, fresh),
         };
         match fixed {
             Some(why) => {
                 let text = format!("Directive {name} cannot be reloaded: {why}.");
-                parts.log(LogLevel::Warning, text);
+                state.log(LogLevel::Warning, text);
                 refused.push(name);
             }
             None => groups.entry(group(directive)).or_default().push(name),
         }
     }
-    if fresh.renamed_commands != parts.config.renamed_commands {
+    if fresh.renamed_commands != state.config.renamed_commands {
         let text = "Lines with rename-command cannot be reloaded: they count from the next start.";
-        parts.log(LogLevel::Warning, text);
+        state.log(LogLevel::Warning, text);
     }
-    parts.config.is_everysec_chosen |= fresh.is_everysec_chosen;
-    parts.config.included.clone_from(&fresh.included);
+    state.config.is_everysec_chosen |= fresh.is_everysec_chosen;
+    state.config.included.clone_from(&fresh.included);
     let changed: Vec<&str> = groups.values().flatten().copied().collect();
     let text = match changed[..] {
         [] => "Configuration reloaded: nothing to change".into(),
         _ => format!("Configuration reloaded: {}", changed.join(", ")),
     };
-    parts.log(LogLevel::Notice, text);
+    state.log(LogLevel::Notice, text);
     // Certificate files may have new contents under the same names.
-    if !parts.config.tls_cert_file.is_empty() && !groups.contains_key("tls") {
-        let before = Box::new(parts.config.clone());
-        apply_changes(parts, None, Vec::from(["tls-cert-file"]), Some(before));
+    if !state.config.tls_cert_file.is_empty() && !groups.contains_key("tls") {
+        let before = Box::new(state.config.clone());
+        apply_changes(state, None, Vec::from(["tls-cert-file"]), Some(before));
     } else if groups.is_empty() {
         // The runtime expects an answer even if nothing changes.
         let names = Vec::new();
-        parts
+        state
             .pending
             .outbox
             .push_back(Effect::Reconfigured { names });
-        parts.pending.config_changes.push_back(PendingConfigChange {
+        state.pending.config_changes.push_back(PendingConfigChange {
             conn: None,
             names: Vec::new(),
             before: None,
@@ -84,9 +84,9 @@ pub(crate) fn reload(
         });
     }
     for names in groups.into_values() {
-        let before = Box::new(parts.config.clone());
-        parts.config.restore(fresh, &names);
-        apply_changes(parts, None, names, Some(before));
+        let before = Box::new(state.config.clone());
+        state.config.restore(fresh, &names);
+        apply_changes(state, None, names, Some(before));
     }
     refused
 }

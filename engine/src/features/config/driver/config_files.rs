@@ -86,9 +86,9 @@ impl Engine {
         }
         let is_edited = |it: &&Directive| files.versions().all(|known| !it.is_same(known, &fresh));
         let edited: Vec<&Directive> = Directive::all().iter().filter(is_edited).collect();
-        let password = self.parts.config.requirepass.clone();
-        let refused = reload(&mut self.parts, &fresh, &edited);
-        if !self.reload_users(&fresh, password != self.parts.config.requirepass) {
+        let password = self.state.config.requirepass.clone();
+        let refused = reload(&mut self.state, &fresh, &edited);
+        if !self.reload_users(&fresh, password != self.state.config.requirepass) {
             fresh.users.clone_from(&self.config_files.read.users);
         }
         fresh.restore(&self.config_files.read, &refused);
@@ -97,7 +97,7 @@ impl Engine {
 
     /// Applies the edits of `user` lines, or begins to read the ACL file. False if the users cannot be reloaded.
     fn reload_users(&mut self, fresh: &Config, is_password_edited: bool) -> bool {
-        if fresh.aclfile != self.parts.config.aclfile {
+        if fresh.aclfile != self.state.config.aclfile {
             // The users are moving into an ACL file or out of it, so their absence here does not delete them.
             self.keep_users(is_password_edited);
             return false;
@@ -107,7 +107,7 @@ impl Engine {
             return true;
         }
         let declared = |config: &Config| {
-            let mut acl = self.parts.acl.initial();
+            let mut acl = self.state.acl.initial();
             acl.declare(&config.users).map(|_| acl)
         };
         let known = Vec::from_iter(self.config_files.versions().flat_map(declared));
@@ -118,7 +118,7 @@ impl Engine {
         if let Err(why) = &outcome {
             let why = crate::resp::user_data(why);
             let text = alloc::format!("The users stay as they are: {why}");
-            self.parts.log(LogLevel::Warning, text);
+            self.state.log(LogLevel::Warning, text);
             self.keep_users(is_password_edited);
         }
         outcome.is_ok()

@@ -85,7 +85,7 @@ impl Engine {
         if self.rewrites.waiting.is_empty() {
             return;
         }
-        let path = self.parts.config.config_file.clone();
+        let path = self.state.config.config_file.clone();
         self.config_step(
             Step::OpenOld,
             DiskRequest::Open {
@@ -106,7 +106,7 @@ impl Engine {
         let Some(step) = self.rewrites.step.take() else {
             return;
         };
-        let path = self.parts.config.config_file.clone();
+        let path = self.state.config.config_file.clone();
         let new_path = format!("{path}.rewrite.tmp");
         if result.is_err() && matches!(step, Step::Write | Step::Sync | Step::Close | Step::Rename)
         {
@@ -167,24 +167,24 @@ impl Engine {
     fn open_new_config(&mut self, path: String, old: Vec<u8>) {
         let requester = self.rewrites.waiting.front();
         let all = matches!(requester, Some(Requester::Client { all: true, .. }));
-        let sentinel = self.parts.sentinel.as_mut().map(|s| s.begin_save());
-        let parts = &self.parts;
+        let sentinel = self.state.sentinel.as_mut().map(|s| s.begin_save());
+        let state = &self.state;
         let mut config = Config {
-            replicaof: ReplicaOf(parts.replication.primary().map(|(h, p)| (h.into(), p))),
-            ..parts.config.clone()
+            replicaof: ReplicaOf(state.replication.primary().map(|(h, p)| (h.into(), p))),
+            ..state.config.clone()
         };
         // ACL SETUSER has revoked this password, and the next start must not bring it back. (With an ACL file, the
         // lack of the line could leave `default` without a password.)
-        let (default, has_users) = (parts.acl.default_user(), config.aclfile.is_empty());
+        let (default, has_users) = (state.acl.default_user(), config.aclfile.is_empty());
         let is_revoked = default.is_enabled() && !default.has_password(&config.requirepass);
         if is_revoked && (has_users || !self.stored_users().require_password(&config.requirepass)) {
             config.requirepass.clear();
         }
         let stored = self.config_files.stored();
-        let mut users = has_users.then(|| user_lines(&parts.acl, &config));
+        let mut users = has_users.then(|| user_lines(&state.acl, &config));
         config.users = declarations(&config, users.as_deref().unwrap_or_default());
         if let Some(lines) = users.as_mut().filter(|_| config.sentinel_mode) {
-            omit_unchanged_users(lines, &mut config, &parts.acl, stored);
+            omit_unchanged_users(lines, &mut config, &state.acl, stored);
         }
         let included = config.included.as_ref().map(|i| &i.config.sentinel[..]);
         let sentinel = beside_included(sentinel.unwrap_or_default(), included.unwrap_or_default());
@@ -215,26 +215,26 @@ impl Engine {
                 return self.stop_sentinel();
             }
         };
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         match &error {
-            None => parts.log(LogLevel::Notice, "CONFIG REWRITE executed with success."),
-            Some(error) => parts.log(LogLevel::Warning, format!("CONFIG REWRITE failed: {error}")),
+            None => state.log(LogLevel::Notice, "CONFIG REWRITE executed with success."),
+            Some(error) => state.log(LogLevel::Warning, format!("CONFIG REWRITE failed: {error}")),
         }
         if error.is_none() && self.has_replaced_password_in_acl_file() {
             self.revoke_in_acl_file(conn);
             return self.begin_config_rewrite();
         }
         self.warn_of_password_conflict();
-        let parts = &mut self.parts;
-        if let Some(session) = parts.sessions.clients.get_mut(conn)
+        let state = &mut self.state;
+        if let Some(session) = state.sessions.clients.get_mut(conn)
             && session.blocked.as_deref() == Some(&Blocked::ConfigRewrite)
         {
             match error {
                 None => {
                     session.out.ok();
-                    parts.unblock(conn);
+                    state.unblock(conn);
                 }
-                Some(error) => parts.fail(conn, format!("ERR Rewriting config file: {error}")),
+                Some(error) => state.fail(conn, format!("ERR Rewriting config file: {error}")),
             }
         }
         self.begin_config_rewrite();

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::client::{Session, alert};
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, Properties, flag};
 use crate::features::acl::permission;
 use crate::features::forwarding::plan;
@@ -19,25 +19,25 @@ use crate::script::{self, Sha};
 const SENT_SCRIPTS_MAX: usize = 4096;
 
 /// Tells all clients to empty their caches if this server has ceased to hear of changes.
-pub(super) fn flush_if_cut_off(parts: &mut Parts) {
-    let hears = parts.replication.group().leads() || parts.replication.link_up();
-    if core::mem::replace(&mut parts.forwarding.relays.hears_changes, hears) && !hears {
-        parts.keyspace.watches.tracking.touch_all();
+pub(super) fn flush_if_cut_off(state: &mut ServerState) {
+    let hears = state.replication.group().leads() || state.replication.link_up();
+    if core::mem::replace(&mut state.forwarding.relays.hears_changes, hears) && !hears {
+        state.keyspace.watches.tracking.touch_all();
     }
 }
 
 /// A command of a client with a cache is being sent.
-pub(super) fn track(parts: &mut Parts, session: &Session, command: &Command, args: &[&[u8]]) {
+pub(super) fn track(state: &mut ServerState, session: &Session, command: &Command, args: &[&[u8]]) {
     let Some(mode) = session.tracking.as_deref() else {
         return;
     };
     let reads = command.is(flag::READONLY | flag::SCRIPT);
     // The client may look into its cache before its own write has come back in the stream.
     let is_stale = match reads {
-        true => !parts.forwarding.relays.hears_changes,
+        true => !state.forwarding.relays.hears_changes,
         false => command.is(flag::WRITE) && !mode.no_loop,
     };
-    let tracking = &mut parts.keyspace.watches.tracking;
+    let tracking = &mut state.keyspace.watches.tracking;
     // (With contradictory arguments it fails.)
     let _ = command.each_key(
         args.len(),
@@ -55,16 +55,16 @@ pub(super) fn track(parts: &mut Parts, session: &Session, command: &Command, arg
 
 /// A command is being sent: the script that it gives to the leader, and what to send in its place.
 pub(super) fn prepare_script(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &Session,
     command: &Command,
     args: &[&[u8]],
 ) -> (Option<Sha>, Option<Vec<u8>>) {
     if command.is(flag::SCRIPT) && command.has(Properties::SCRIPT_BY_DIGEST) {
-        let sent = &parts.forwarding.relays.sent_scripts;
+        let sent = &state.forwarding.relays.sent_scripts;
         let sha = script::sha_of(args[1]).filter(|sha| !sent.contains(sha));
-        let instead = (sha.filter(|_| may_send_source(parts, session, command, args)))
-            .and_then(|_| plan::with_script(parts, command, args));
+        let instead = (sha.filter(|_| may_send_source(state, session, command, args)))
+            .and_then(|_| plan::with_script(state, command, args));
         return (sha.filter(|_| instead.is_some()), instead);
     }
     let body = match command.is(flag::SCRIPT) {
@@ -73,24 +73,29 @@ pub(super) fn prepare_script(
         _ => return (None, None),
     };
     let sha = script::sha1hex(body);
-    if parts.scripts.cache.get(&sha).is_none() {
-        (parts.forwarding.relays.scripts_to_keep).push(Bytes::copy_from_slice(body));
+    if state.scripts.cache.get(&sha).is_none() {
+        (state.forwarding.relays.scripts_to_keep).push(Bytes::copy_from_slice(body));
     }
     (Some(sha), None)
 }
 
 /// Whether the client could have sent the EVAL for this EVALSHA itself.
-fn may_send_source(parts: &Parts, session: &Session, command: &Command, args: &[&[u8]]) -> bool {
+fn may_send_source(
+    state: &ServerState,
+    session: &Session,
+    command: &Command,
+    args: &[&[u8]],
+) -> bool {
     let name = plan::name_with_script(command);
-    let is_allowed = |named| permission::verdict(parts, (session.user, session.db), named, args);
-    parts.index.keeps_name(name)
-        && (parts.index.find(name))
+    let is_allowed = |named| permission::verdict(state, (session.user, session.db), named, args);
+    state.index.keeps_name(name)
+        && (state.index.find(name))
             .is_some_and(|named| !session.is(alert::LIMITED) || is_allowed(named).is_ok())
 }
 
 /// The leader has answered a command with this script.
-pub(super) fn note_sent(parts: &mut Parts, sha: Sha) {
-    let sent = &mut parts.forwarding.relays.sent_scripts;
+pub(super) fn note_sent(state: &mut ServerState, sha: Sha) {
+    let sent = &mut state.forwarding.relays.sent_scripts;
     if sent.len() == SENT_SCRIPTS_MAX {
         sent.clear();
     }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use crate::client::{Session, alert};
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::features::forwarding::state::relays::{Entry, Relayed};
 use crate::memcached::{self, Frame, MetaCommand, Operation, Packet, Request, Status, Words};
 use crate::resp::{Output, Partial};
@@ -48,12 +48,16 @@ pub(super) fn entry(frame: Frame, bytes: &[u8]) -> Entry {
 }
 
 /// The request at the start of `bytes` with its length, if it can be forwarded without a look at the gates.
-pub(super) fn next_entry(parts: &Parts, session: &Session, bytes: &[u8]) -> Option<(usize, Entry)> {
-    if session.is(alert::LIMITED) || parts.pauses.pause.is_some() {
+pub(super) fn next_entry(
+    state: &ServerState,
+    session: &Session,
+    bytes: &[u8],
+) -> Option<(usize, Entry)> {
+    if session.is(alert::LIMITED) || state.pauses.pause.is_some() {
         return None;
     }
     let limits = memcached::Limits {
-        block: parts.config.memcached_max_item_size as usize,
+        block: state.config.memcached_max_item_size as usize,
         unauthenticated: false,
     };
     let dialect = session.memcached.dialect?;

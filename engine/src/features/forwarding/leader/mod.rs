@@ -19,7 +19,7 @@ use alloc::vec::Vec;
 
 use super::state::relays::{Entry, Note, Relay, Route};
 use crate::client::{Blocked, Session, alert};
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::{ConnId, Now};
 use crate::features::group::gate as leader_gate;
 use crate::features::peers::state::calls::Peer;
@@ -33,40 +33,45 @@ const PERIOD_US: u64 = 100_000;
 
 /// Takes over a command, and blocks its session.
 pub(super) fn begin(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     number: usize,
     args: &[&[u8]],
 ) {
-    let entry = pipeline::command_entry(parts, session, number, args);
-    open(parts, session, now, entry);
+    let entry = pipeline::command_entry(state, session, number, args);
+    open(state, session, now, entry);
 }
 
 /// The same for a request in memcached's protocol.
 #[cold]
 pub(crate) fn begin_memcached(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     (frame, bytes): (Frame, &[u8]),
 ) {
-    open(parts, session, now, memcached::entry(frame, bytes));
+    open(state, session, now, memcached::entry(frame, bytes));
 }
 
 /// The same for one that another member has forwarded with these words. It is only kept, never sent.
 #[cold]
-pub(crate) fn hold_memcached(parts: &mut Parts, session: &mut Session, now: Now, args: &[&[u8]]) {
+pub(crate) fn hold_memcached(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    args: &[&[u8]],
+) {
     let mut bytes = Vec::new();
     write_command(&mut bytes, args);
-    begin_memcached(parts, session, now, (Frame::Foreign, &bytes));
+    begin_memcached(state, session, now, (Frame::Foreign, &bytes));
 }
 
-fn open(parts: &mut Parts, session: &mut Session, now: Now, entry: Entry) {
+fn open(state: &mut ServerState, session: &mut Session, now: Now, entry: Entry) {
     let wait_us = match session.is(alert::FORWARDED) {
         // Its sender knows how long it has waited before.
-        true => parts.replication.group().settings().heartbeat_us(),
-        false => command_timeout_us(parts),
+        true => state.replication.group().settings().heartbeat_us(),
+        false => command_timeout_us(state),
     };
     let relay = Relay {
         entries: VecDeque::from([entry]),
@@ -82,27 +87,27 @@ fn open(parts: &mut Parts, session: &mut Session, now: Now, entry: Entry) {
         obstacle: None,
     };
     session.blocked = Some(Box::new(Blocked::Forwarded));
-    (parts.forwarding.relays.by_client).insert(session.conn, relay);
-    parts.forwarding.new.push(session.conn);
+    (state.forwarding.relays.by_client).insert(session.conn, relay);
+    state.forwarding.new.push(session.conn);
 }
 
-fn command_timeout_us(parts: &Parts) -> u64 {
-    u64::from(parts.config.group_command_timeout) * 1000
+fn command_timeout_us(state: &ServerState) -> u64 {
+    u64::from(state.config.group_command_timeout) * 1000
 }
 
 /// Sends new requests, handles what these connections have received, and follows the leader.
-pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
-    let has_moved = update_route(parts);
-    caches::flush_if_cut_off(parts);
-    if parts.config.group_witness {
-        witness::advance(parts, now, has_moved);
+pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
+    let has_moved = update_route(state);
+    caches::flush_if_cut_off(state);
+    if state.config.group_witness {
+        witness::advance(state, now, has_moved);
     }
-    let forwarding = &mut parts.forwarding;
+    let forwarding = &mut state.forwarding;
     let mut clients = core::mem::take(&mut forwarding.new);
     clients.extend(woken.iter().filter_map(|call| forwarding.owners.get(call)));
-    forwarding.pool.drop_ended(&mut parts.calls, woken);
+    forwarding.pool.drop_ended(&mut state.calls, woken);
     if has_moved || now.mono_us >= forwarding.next_us {
-        forwarding.pool.drop_idle(&mut parts.calls, now);
+        forwarding.pool.drop_idle(&mut state.calls, now);
         (forwarding.next_us, forwarding.has_retries) = (now.mono_us + PERIOD_US, false);
         // The oldest first, as they would have been served.
         let relays = forwarding.relays.by_client.iter();
@@ -111,18 +116,18 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
         clients = all.into_iter().map(|(_, conn)| conn).collect();
     }
     for conn in clients {
-        advance_client(parts, now, conn);
+        advance_client(state, now, conn);
     }
-    if parts.keyspace.watches.tracking.any_due() {
-        tracking::deliver(parts, None, now);
+    if state.keyspace.watches.tracking.any_due() {
+        tracking::deliver(state, None, now);
     }
 }
 
 /// True if commands go elsewhere than before.
-fn update_route(parts: &mut Parts) -> bool {
-    let (group, relays) = (parts.replication.group(), &mut parts.forwarding.relays);
+fn update_route(state: &mut ServerState) -> bool {
+    let (group, relays) = (state.replication.group(), &mut state.forwarding.relays);
     let route = match group.leads() {
-        true if parts.conditions.contains(Conditions::NOT_SERVING) => Route::HereLater,
+        true if state.conditions.contains(Conditions::NOT_SERVING) => Route::HereLater,
         true => Route::Here,
         false => match (group.reachable_leader(), &relays.route) {
             (Some((at, term)), Route::There(peer, known))
@@ -144,22 +149,22 @@ fn update_route(parts: &mut Parts) -> bool {
     relays.sent_scripts.clear();
     (relays.by_client.values_mut()).for_each(|relay| relay.retry_us = 0);
     // An old leader that is to exit waits for the end of these connections.
-    parts.forwarding.pool.drop_all(&mut parts.calls);
-    let watches = parts.forwarding.watches.values_mut();
+    state.forwarding.pool.drop_all(&mut state.calls);
+    let watches = state.forwarding.watches.values_mut();
     for lease in watches.filter_map(|watch| watch.lease.take()) {
-        parts.calls.close(lease.call);
+        state.calls.close(lease.call);
     }
     true
 }
 
-fn advance_client(parts: &mut Parts, now: Now, conn: ConnId) {
-    let Some(mut relay) = parts.forwarding.relays.by_client.remove(&conn) else {
+fn advance_client(state: &mut ServerState, now: Now, conn: ConnId) {
+    let Some(mut relay) = state.forwarding.relays.by_client.remove(&conn) else {
         return;
     };
-    let session = parts.sessions.clients.take(conn);
+    let session = state.sessions.clients.take(conn);
     let mut session = session.expect("a relay ends with its session");
     let mut exchange = Exchange {
-        parts,
+        state,
         session: &mut session,
         relay: &mut relay,
         now,
@@ -167,7 +172,7 @@ fn advance_client(parts: &mut Parts, now: Now, conn: ConnId) {
     exchange.receive();
     let is_refused = exchange.relay.lease.is_none() && dispatch(&mut exchange);
     if !relay.entries.is_empty() {
-        let forwarding = &mut parts.forwarding;
+        let forwarding = &mut state.forwarding;
         if let Some(due_us) = due_us(&relay, now) {
             forwarding.has_retries = true;
             forwarding.next_us = forwarding.next_us.min(due_us);
@@ -177,17 +182,17 @@ fn advance_client(parts: &mut Parts, now: Now, conn: ConnId) {
         (session.blocked, session.active_ms) = (None, now.mono_ms());
         if !session.query.is_empty() {
             session.is_held_up = true;
-            parts.sessions.clients.resume(conn);
+            state.sessions.clients.resume(conn);
         }
     }
-    parts.sessions.clients.put_with_output(session);
+    state.sessions.clients.put_with_output(session);
 }
 
 /// Decides about requests that are not under way. True if they are another member's and were refused: that session stays
 /// blocked until the member closes it.
 fn dispatch(exchange: &mut Exchange<'_>) -> bool {
     let Exchange {
-        parts,
+        state,
         session,
         relay,
         now,
@@ -197,7 +202,7 @@ fn dispatch(exchange: &mut Exchange<'_>) -> bool {
     }
     let is_late = now.mono_us >= relay.deadline_us;
     let forwards = leader_gate::forwards(session);
-    match &parts.forwarding.relays.route {
+    match &state.forwarding.relays.route {
         Route::Here => take_back(session, relay),
         Route::HereLater if session.is(alert::FORWARDED) && !is_late => {}
         _ if session.is(alert::FORWARDED) => {
@@ -205,16 +210,16 @@ fn dispatch(exchange: &mut Exchange<'_>) -> bool {
             Note::Refused.write(&mut session.out);
             return true;
         }
-        _ if !forwards && !leader_gate::waits(parts, session) => take_back(session, relay),
+        _ if !forwards && !leader_gate::waits(state, session) => take_back(session, relay),
         _ if is_late => {
             // Or each command of a pipeline would wait in turn.
-            pipeline::extend(parts, session, relay);
-            let text = format!("MASTERDOWN {}", obstacle(parts, relay));
+            pipeline::extend(state, session, relay);
+            let text = format!("MASTERDOWN {}", obstacle(state, relay));
             exchange.fail(usize::MAX, &text);
         }
         Route::There(peer, _) if forwards && now.mono_us >= relay.retry_us => {
             let peer = peer.clone();
-            pipeline::extend(parts, session, relay);
+            pipeline::extend(state, session, relay);
             exchange.send(peer);
         }
         _ => {}
@@ -223,8 +228,8 @@ fn dispatch(exchange: &mut Exchange<'_>) -> bool {
 }
 
 /// Why a relay has found no leader.
-fn obstacle(parts: &Parts, relay: &Relay) -> alloc::string::String {
-    let group = parts.replication.group();
+fn obstacle(state: &ServerState, relay: &Relay) -> alloc::string::String {
+    let group = state.replication.group();
     match (group.leader(), group.obstacle()) {
         _ if group.leads() => "This server leads the group, but no majority confirms that".into(),
         (Some((leader, _)), _) => {

@@ -9,7 +9,7 @@ use super::memcached;
 use crate::client::{Session, alert};
 use crate::executor::gates::Verdict;
 use crate::executor::request::resolve;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, Properties, flag};
 use crate::features::acl::permission;
 use crate::features::forwarding::state::relays::{BATCH_BYTES, Entry, Relay, Relayed};
@@ -21,14 +21,14 @@ use crate::resp::{Decoded, Limits, Partial, decode};
 const BATCH_REQUESTS: usize = 4096;
 
 pub(super) fn command_entry(
-    parts: &Parts,
+    state: &ServerState,
     session: &Session,
     number: usize,
     args: &[&[u8]],
 ) -> Entry {
     // (Not by what a script declares: the leader may have another function of that name.)
     let writes = |number: usize| {
-        let command = parts.index.all()[number];
+        let command = state.index.all()[number];
         leader_gate::changes(command.flags) || command.is(flag::ADMIN)
     };
     let mut queued = session.multi.iter().flat_map(|multi| &multi.queue);
@@ -40,9 +40,9 @@ pub(super) fn command_entry(
 }
 
 /// The command of an entry, unless that is in memcached's protocol.
-pub(super) fn command_of(parts: &Parts, entry: &Entry) -> Option<&'static Command> {
+pub(super) fn command_of(state: &ServerState, entry: &Entry) -> Option<&'static Command> {
     match &entry.request {
-        Relayed::Command(request) => Some(parts.index.all()[request.number]),
+        Relayed::Command(request) => Some(state.index.all()[request.number]),
         Relayed::Memcached(..) => None,
     }
 }
@@ -53,10 +53,10 @@ fn goes_alone(command: &Command) -> bool {
 }
 
 /// Whether no request may follow this one.
-fn is_last(parts: &Parts, entry: &Entry) -> bool {
+fn is_last(state: &ServerState, entry: &Entry) -> bool {
     match &entry.request {
         Relayed::Command(request) => {
-            let command = parts.index.all()[request.number];
+            let command = state.index.all()[request.number];
             goes_alone(command) || command.is(flag::BLOCKING)
         }
         Relayed::Memcached(frame, _) => frame.skip() > 0,
@@ -64,7 +64,7 @@ fn is_last(parts: &Parts, entry: &Entry) -> bool {
 }
 
 /// Moves requests from the session's buffer to its relay, which is not under way.
-pub(super) fn extend(parts: &Parts, session: &mut Session, relay: &mut Relay) {
+pub(super) fn extend(state: &ServerState, session: &mut Session, relay: &mut Relay) {
     let room = BATCH_BYTES.saturating_sub(
         (relay.entries.iter())
             .map(|entry| entry.request.bytes().len())
@@ -73,11 +73,11 @@ pub(super) fn extend(parts: &Parts, session: &mut Session, relay: &mut Relay) {
     let mut taken = 0;
     while taken < session.query.len().min(room)
         && relay.entries.len() < BATCH_REQUESTS
-        && (relay.entries.back()).is_some_and(|last| !is_last(parts, last))
+        && (relay.entries.back()).is_some_and(|last| !is_last(state, last))
     {
         let next = match session.is(alert::MEMCACHED) {
-            true => memcached::next_entry(parts, session, &session.query[taken..]),
-            false => next_command(parts, session, &session.query[taken..]),
+            true => memcached::next_entry(state, session, &session.query[taken..]),
+            false => next_command(state, session, &session.query[taken..]),
         };
         let Some((len, entry)) = next else {
             break;
@@ -92,9 +92,9 @@ pub(super) fn extend(parts: &Parts, session: &mut Session, relay: &mut Relay) {
 }
 
 /// The request at the start of `bytes` with its length, if the gates would forward it.
-fn next_command(parts: &Parts, session: &Session, bytes: &[u8]) -> Option<(usize, Entry)> {
+fn next_command(state: &ServerState, session: &Session, bytes: &[u8]) -> Option<(usize, Entry)> {
     let limits = Limits {
-        bulk: parts.config.proto_max_bulk_len,
+        bulk: state.config.proto_max_bulk_len,
         unauthenticated: false,
     };
     let mut places = Vec::new();
@@ -103,13 +103,13 @@ fn next_command(parts: &Parts, session: &Session, bytes: &[u8]) -> Option<(usize
         return None;
     };
     let args: Vec<&[u8]> = places.iter().map(|place| place.of(bytes)).collect();
-    let named @ (number, command) = resolve(&args, parts.index.find(args[0])).ok()?;
+    let named @ (number, command) = resolve(&args, state.index.find(args[0])).ok()?;
     let is_allowed = !session.is(alert::LIMITED)
-        || permission::verdict(parts, (session.user, session.db), named, &args).is_ok();
+        || permission::verdict(state, (session.user, session.db), named, &args).is_ok();
     let follows = is_allowed
         && !goes_alone(command)
-        && leader_gate::check(parts, session, command, &args) == Some(Verdict::Forward);
-    follows.then(|| (len, command_entry(parts, session, number, &args)))
+        && leader_gate::check(state, session, command, &args) == Some(Verdict::Forward);
+    follows.then(|| (len, command_entry(state, session, number, &args)))
 }
 
 /// The session's buffer begins with another request than before.

@@ -9,7 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::client::Scope;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::features::forwarding::state::relays::Route;
 use crate::features::forwarding::state::witness_feed::Name;
@@ -22,32 +22,32 @@ use crate::resp::RawReply;
 const PERIOD_US: u64 = 500_000;
 
 /// Passes on messages, and brings the subscriptions at the leader up to date. `has_moved`: the leader has changed.
-pub(super) fn advance(parts: &mut Parts, now: Now, has_moved: bool) {
-    let has_ended = receive(parts, now);
+pub(super) fn advance(state: &mut ServerState, now: Now, has_moved: bool) {
+    let has_ended = receive(state, now);
     if has_ended || has_moved {
-        disconnect(parts);
+        disconnect(state);
     }
-    let feed = &mut parts.forwarding.relays.feed;
+    let feed = &mut state.forwarding.relays.feed;
     let mut names = core::mem::take(&mut feed.new_names);
     let reconnects = feed.call.is_none() && !names.is_empty();
     if has_moved || reconnects || now.mono_us >= feed.next_us {
         feed.next_us = now.mono_us + PERIOD_US;
-        end_unused(parts);
+        end_unused(state);
         let of =
-            |scope| (parts.sessions.channels.all(scope).keys()).map(move |n| (scope, n.clone()));
+            |scope| (state.sessions.channels.all(scope).keys()).map(move |n| (scope, n.clone()));
         names = Scope::ALL.into_iter().flat_map(of).collect();
     }
-    names.into_iter().for_each(|name| subscribe(parts, name));
-    confirm(parts);
+    names.into_iter().for_each(|name| subscribe(state, name));
+    confirm(state);
 }
 
 /// True if the connection has ended.
-fn receive(parts: &mut Parts, now: Now) -> bool {
-    let Some(call) = parts.forwarding.relays.feed.call else {
+fn receive(state: &mut ServerState, now: Now) -> bool {
+    let Some(call) = state.forwarding.relays.feed.call else {
         return false;
     };
     loop {
-        let reply = match parts.calls.reply(call) {
+        let reply = match state.calls.reply(call) {
             Ok(Some(reply)) => reply,
             Ok(None) => return false,
             Err(_) => return true,
@@ -61,45 +61,45 @@ fn receive(parts: &mut Parts, now: Now) -> bool {
             [b"pmessage", _, channel, _] => (Scope::Pattern, channel),
             [b"smessage", channel, _] => (Scope::Shard, channel),
             _ => {
-                parts.forwarding.relays.feed.answers += 1;
+                state.forwarding.relays.feed.answers += 1;
                 if let Some(error) = reply.error().map(String::from_utf8_lossy) {
                     let text = format!("The leader refuses this witness a subscription: {error}");
-                    parts.log(LogLevel::Warning, text);
+                    state.log(LogLevel::Warning, text);
                 }
                 continue;
             }
         };
         if !announced::is_own_channel(scope, channel) {
-            pubsub::deliver_as_it_is(parts, now, scope, &words);
+            pubsub::deliver_as_it_is(state, now, scope, &words);
         }
     }
 }
 
-fn disconnect(parts: &mut Parts) {
-    let feed = &mut parts.forwarding.relays.feed;
+fn disconnect(state: &mut ServerState) {
+    let feed = &mut state.forwarding.relays.feed;
     if let Some(call) = feed.call.take() {
-        parts.calls.close(call);
+        state.calls.close(call);
     }
     feed.names.clear();
     feed.answers = feed.requests;
 }
 
 /// The connection to the leader, if there is one; it is opened if need be.
-fn call(parts: &mut Parts) -> Option<ConnId> {
-    let relays = &mut parts.forwarding.relays;
+fn call(state: &mut ServerState) -> Option<ConnId> {
+    let relays = &mut state.forwarding.relays;
     let Route::There(peer, _) = &relays.route else {
         return None;
     };
-    let open = || (parts.calls).open(peer.clone(), Greeting::of_node(&parts.config));
+    let open = || (state.calls).open(peer.clone(), Greeting::of_node(&state.config));
     Some(*relays.feed.call.get_or_insert_with(open))
 }
 
-fn subscribe(parts: &mut Parts, name: Name) {
+fn subscribe(state: &mut ServerState, name: Name) {
     let is_needless = name.0 == Scope::Channel && announced::is_own_channel(name.0, &name.1);
-    if is_needless || parts.forwarding.relays.feed.names.contains(&name) {
+    if is_needless || state.forwarding.relays.feed.names.contains(&name) {
         return;
     }
-    let Some(call) = call(parts) else {
+    let Some(call) = call(state) else {
         return;
     };
     let command: &[u8] = match name.0 {
@@ -107,14 +107,14 @@ fn subscribe(parts: &mut Parts, name: Name) {
         Scope::Pattern => b"PSUBSCRIBE",
         Scope::Shard => b"SSUBSCRIBE",
     };
-    parts.calls.send(call, &[command, &name.1]);
-    let feed = &mut parts.forwarding.relays.feed;
+    state.calls.send(call, &[command, &name.1]);
+    let feed = &mut state.forwarding.relays.feed;
     feed.requests += 1;
     feed.names.insert(name);
 }
 
-fn end_unused(parts: &mut Parts) {
-    let (feed, channels) = (&mut parts.forwarding.relays.feed, &parts.sessions.channels);
+fn end_unused(state: &mut ServerState) {
+    let (feed, channels) = (&mut state.forwarding.relays.feed, &state.sessions.channels);
     let Some(call) = feed.call else {
         return;
     };
@@ -126,27 +126,27 @@ fn end_unused(parts: &mut Parts) {
                 Scope::Pattern => b"PUNSUBSCRIBE",
                 Scope::Shard => b"SUNSUBSCRIBE",
             };
-            parts.calls.send(call, &[command, name]);
+            state.calls.send(call, &[command, name]);
             feed.requests += 1;
         }
         is_used
     });
     if feed.names.is_empty() {
-        disconnect(parts);
+        disconnect(state);
     }
 }
 
 /// Sends the confirmations that the leader has given, or cannot give.
-fn confirm(parts: &mut Parts) {
-    let feed = &mut parts.forwarding.relays.feed;
+fn confirm(state: &mut ServerState) {
+    let feed = &mut state.forwarding.relays.feed;
     let requests = feed.requests;
     (feed.clients).extend(feed.new_clients.drain(..).map(|caller| (caller, requests)));
     let due = (feed.clients).partition_point(|(_, requests)| *requests <= feed.answers);
     for (caller, _) in feed.clients.drain(..due) {
-        let session = parts.sessions.clients.get_mut(caller.conn);
+        let session = state.sessions.clients.get_mut(caller.conn);
         if let Some(session) = session.filter(|session| caller.waits_in(session)) {
             session.out.go_on();
-            (parts.sessions).unblock(&mut parts.keyspace.watches.waits, caller.conn);
+            (state.sessions).unblock(&mut state.keyspace.watches.waits, caller.conn);
         }
     }
 }

@@ -23,7 +23,7 @@ pub(super) const NO_GROUP: CommandError =
     CommandError::fixed("ERR This server is in no group: the directive group is not set");
 
 pub(crate) fn need_group(s: &Server<'_>) -> Outcome {
-    match s.parts.config.is_group_member() {
+    match s.state.config.is_group_member() {
         true => Ok(()),
         false => Err(NO_GROUP),
     }
@@ -37,13 +37,13 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         [address] => Some(endpoint(address)?),
         _ => return Err(CommandError::SYNTAX),
     };
-    let me = s.parts.cluster.as_ref().map(|cluster| cluster.my_id());
+    let me = s.state.cluster.as_ref().map(|cluster| cluster.my_id());
     if meant.as_ref().and_then(Endpoint::node) != me.as_ref().map(|id| id.as_str()) {
         return Err(CommandError::fixed(
             "ERR This is not the server that you mean",
         ));
     }
-    let group = s.parts.replication.group_mut();
+    let group = s.state.replication.group_mut();
     let status = match meant.filter(Endpoint::is_witness) {
         Some(address) => group.answer_as_witness(s.now, &address, args[2]),
         None => (group.hear(s.now, None, args[2])).map(|()| group.next_status(s.now)),
@@ -57,7 +57,7 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// such clients.
 pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     need_group(s)?;
-    if s.parts.cluster.is_some() {
+    if s.state.cluster.is_some() {
         return Err(CommandError::fixed(
             "ERR This server is a node of a cluster",
         ));
@@ -70,12 +70,12 @@ pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if !is_known || args.len() > 5 && !no_touch {
         return Err(CommandError::SYNTAX);
     }
-    let databases = s.parts.keyspace.store.databases().len();
+    let databases = s.state.keyspace.store.databases().len();
     let db = usize::try_from(integer(args[3])?)
         .ok()
         .filter(|db| *db < databases);
     let db = db.ok_or(CommandError::fixed("ERR DB index is out of range"))?;
-    if !s.parts.replication.group().is_active() || s.session.is(alert::TRUSTED) {
+    if !s.state.replication.group().is_active() || s.session.is(alert::TRUSTED) {
         return Err(STARTING);
     }
     crate::features::slot_moves::commands::act_for(s, args[4], "leader")?;
@@ -91,7 +91,7 @@ pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `GROUP STATUS`.
 pub(crate) fn status(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     need_group(s)?;
-    let view = s.parts.replication.group().view(s.now);
+    let view = s.state.replication.group().view(s.now);
     let out = &mut s.session.out;
     out.map(9);
     text_field(out, "state", Some(view.state));
@@ -193,7 +193,7 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let file = (core::str::from_utf8(args[2]).ok().filter(is_name)).ok_or(CommandError::fixed(
         "ERR The backup has to be named without a path: it is a file in the leader's dir",
     ))?;
-    s.parts.restores.push_back((s.session.conn, file.into()));
+    s.state.restores.push_back((s.session.conn, file.into()));
     s.session.blocked = Some(Box::new(Blocked::Cluster));
     Ok(())
 }
@@ -206,7 +206,7 @@ pub(crate) fn endpoint(word: &[u8]) -> Result<Endpoint, CommandError> {
 /// Blocks the client until the order has an outcome.
 pub(crate) fn order(s: &mut Server<'_>, order: GroupOrder) -> Outcome {
     need_group(s)?;
-    let replication = &mut s.parts.replication;
+    let replication = &mut s.state.replication;
     if !replication.group().has_started() || s.session.is(alert::TRUSTED) {
         return Err(STARTING);
     }

@@ -14,12 +14,12 @@ use crate::features::peers::peer_keys;
 /// `GROUP PROVE challenge proof proof`, sent by members. Their proofs name the address in `group`, and the one that it has
 /// led to. Only a right one is answered, so that no stranger gets a proof from which to guess the password.
 pub(crate) fn prove(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    if !s.parts.config.declares_group() {
+    if !s.state.config.declares_group() {
         return Err(crate::features::group::commands::NO_GROUP);
     }
     let token = |word: &[u8]| Token::try_from(word).map_err(|_| CommandError::SYNTAX);
     let (challenge, proofs) = (token(args[2])?, [token(args[3])?, token(args[4])?]);
-    let keys = peer_keys::accepted(&s.parts.config, &s.parts.acl, b"group|hello");
+    let keys = peer_keys::accepted(&s.state.config, &s.state.acl, b"group|hello");
     for address in &own_addresses(s) {
         let proof = |by_connector| AddressProof {
             challenge,
@@ -39,10 +39,10 @@ pub(crate) fn prove(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// The addresses that lead to this server. A proof for any other was passed on by whoever holds that one.
 fn own_addresses(s: &Server<'_>) -> Vec<String> {
-    let seat = s.parts.replication.group().own_seat();
+    let seat = s.state.replication.group().own_seat();
     let mut addresses = Vec::from_iter(seat.map(|seat| address_name(&seat.host, seat.port)));
     if let Address::Ip(local) = &s.session.local {
-        let config = &s.parts.config;
+        let config = &s.state.config;
         let ip = alloc::format!("{}", local.ip());
         let announced_host = match &*config.replica_announce_ip {
             "" => ip.clone(),

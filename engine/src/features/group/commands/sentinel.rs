@@ -74,7 +74,7 @@ pub(crate) fn sentinels(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `SENTINEL CKQUORUM name`.
 pub(crate) fn ckquorum(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     check_name(s, args)?;
-    let view = s.parts.replication.group().view(s.now);
+    let view = s.state.replication.group().view(s.now);
     let is_usable = |m: &&MemberView| m.is_present && m.votes && m.is_intact;
     let usable = view.members.iter().filter(is_usable).count();
     // (Before a group is founded, it has no quorum.)
@@ -90,7 +90,7 @@ pub(crate) fn ckquorum(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SENTINEL MYID`.
 pub(crate) fn myid(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let name = s.parts.replication.group().view(s.now).name;
+    let name = s.state.replication.group().view(s.now).name;
     if name.is_empty() {
         return Err(group::STARTING);
     }
@@ -112,7 +112,7 @@ pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 fn check_name(s: &Server<'_>, args: &[&[u8]]) -> Outcome {
-    match args[2] == s.parts.config.group_name.as_bytes() {
+    match args[2] == s.state.config.group_name.as_bytes() {
         true => Ok(()),
         false => Err(CommandError::fixed("ERR No such master with that name")),
     }
@@ -120,10 +120,10 @@ fn check_name(s: &Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// The leader that clients are told of.
 fn named_leader(s: &Server<'_>) -> Option<Leader> {
-    let group = s.parts.replication.group();
-    let timeout_us = u64::from(s.parts.config.group_command_timeout) * 1000;
+    let group = s.state.replication.group();
+    let timeout_us = u64::from(s.state.config.group_command_timeout) * 1000;
     let is_recent = |down_us: u64| s.now.mono_us < down_us + timeout_us;
-    (s.parts.announced.current_leader(s.now, group)).filter(|l| l.down_us.is_none_or(is_recent))
+    (s.state.announced.current_leader(s.now, group)).filter(|l| l.down_us.is_none_or(is_recent))
 }
 
 /// Describes the members in the fields of Sentinel.
@@ -138,8 +138,8 @@ impl<'a> Report<'a> {
     fn of(s: &'a Server<'_>) -> Report<'a> {
         Report {
             now: s.now,
-            config: &s.parts.config,
-            view: s.parts.replication.group().view(s.now),
+            config: &s.state.config,
+            view: s.state.replication.group().view(s.now),
             leader: named_leader(s),
         }
     }

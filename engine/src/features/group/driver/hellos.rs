@@ -7,7 +7,7 @@ use core::net::IpAddr;
 
 use crate::cluster::node::NodeId;
 use crate::config::Endpoint;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::{Address, ConnId, LogLevel, Now};
 use crate::features::peers::state::calls::{Ended, Greeting, Peer};
 use crate::resp::RawReply;
@@ -56,12 +56,12 @@ impl Hellos {
     }
 
     /// Passes on the answers on these connections, and sends what is due. True if the group has something to act on.
-    pub fn advance(&mut self, parts: &mut Parts, now: Now, woken: &[ConnId]) -> bool {
+    pub fn advance(&mut self, state: &mut ServerState, now: Now, woken: &[ConnId]) -> bool {
         let mut has_heard = false;
         for (address, line) in &mut self.lines {
             if line.call.is_some_and(|call| woken.contains(&call)) {
-                line.read(parts, now, address);
-                let group = parts.replication.group();
+                line.read(state, now, address);
+                let group = state.replication.group();
                 if line.unanswered.is_empty() && group.expects_news_from(address) {
                     let soon_us =
                         now.mono_us + group.settings().heartbeat_us() / ASKS_PER_HEARTBEAT;
@@ -71,13 +71,13 @@ impl Hellos {
                 has_heard = true;
             }
         }
-        let group = parts.replication.group();
+        let group = state.replication.group();
         let has_news = core::mem::replace(&mut self.news, group.news()) != group.news();
         let has_moved = !group.addresses().iter().eq(self.lines.keys());
         if has_moved {
             self.lines.retain(|address, line| {
                 let stays = group.addresses().contains(address);
-                (line.call.filter(|_| !stays)).inspect(|call| parts.calls.close(*call));
+                (line.call.filter(|_| !stays)).inspect(|call| state.calls.close(*call));
                 stays
             });
             for address in group.addresses() {
@@ -87,7 +87,7 @@ impl Hellos {
         if has_news || has_moved || now.mono_us >= self.next_us {
             for (address, line) in &mut self.lines {
                 if now.mono_us >= line.next_us || has_news && line.call.is_some() {
-                    line.send(parts, now, address);
+                    line.send(state, now, address);
                 }
             }
             self.next_us = self.lines.values().map(|l| l.next_us).min().unwrap_or(0);
@@ -97,32 +97,32 @@ impl Hellos {
 }
 
 /// `None` for a node whose address the cluster does not know.
-fn peer_at(parts: &Parts, address: &Endpoint) -> Option<Peer> {
+fn peer_at(state: &ServerState, address: &Endpoint) -> Option<Peer> {
     let Some(name) = address.node() else {
         let (host, port) = (address.host.clone(), address.port);
         return Some(Peer { host, port });
     };
-    let node = (parts.cluster.as_ref()?).node_named(NodeId::parse(name.as_bytes())?)?;
+    let node = (state.cluster.as_ref()?).node_named(NodeId::parse(name.as_bytes())?)?;
     node.has_address().then(|| Peer::of(node))
 }
 
 impl Line {
-    fn send(&mut self, parts: &mut Parts, now: Now, address: &Endpoint) {
-        let settings = parts.replication.group().settings();
+    fn send(&mut self, state: &mut ServerState, now: Now, address: &Endpoint) {
+        let settings = state.replication.group().settings();
         self.next_us = now.mono_us + settings.heartbeat_us();
         // After a partition, a new connection is quicker than TCP's next attempt on the old one.
         let patience_us = 3 * settings.timeout_us();
         if (self.unanswered.front()).is_some_and(|sent_us| now.mono_us >= sent_us + patience_us) {
-            self.hang_up(parts, address);
+            self.hang_up(state, address);
         }
-        let is_connecting = self.call.is_some_and(|call| !parts.calls.has_sent(call));
-        let group = parts.replication.group_mut();
+        let is_connecting = self.call.is_some_and(|call| !state.calls.has_sent(call));
+        let group = state.replication.group_mut();
         let Some(status) = group.next_status(now).filter(|_| !is_connecting) else {
             return;
         };
         if self.call.is_none() {
-            let greeting = Greeting::of_node(&parts.config);
-            self.call = peer_at(parts, address).map(|peer| parts.calls.open(peer, greeting));
+            let greeting = Greeting::of_node(&state.config);
+            self.call = peer_at(state, address).map(|peer| state.calls.open(peer, greeting));
         }
         let Some(call) = self.call else { return };
         // Another node may have taken over the address of the one that we mean.
@@ -132,32 +132,32 @@ impl Line {
             status.as_bytes(),
             address.host.as_bytes(),
         ];
-        (parts.calls).send(call, &words[..3 + usize::from(address.node().is_some())]);
+        (state.calls).send(call, &words[..3 + usize::from(address.node().is_some())]);
         self.unanswered.push_back(now.mono_us);
     }
 
-    fn read(&mut self, parts: &mut Parts, now: Now, address: &Endpoint) {
+    fn read(&mut self, state: &mut ServerState, now: Now, address: &Endpoint) {
         while let Some(call) = self.call {
-            let reply = match parts.calls.reply(call) {
+            let reply = match state.calls.reply(call) {
                 Ok(Some(reply)) => reply,
                 Ok(None) => return,
-                Err(Ended::Refused(why)) => return self.refused(parts, address, why),
-                Err(_) => return self.hang_up(parts, address),
+                Err(Ended::Refused(why)) => return self.refused(state, address, why),
+                Err(_) => return self.hang_up(state, address),
             };
             self.unanswered.pop_front();
-            let (reply, group) = (RawReply(&reply), parts.replication.group_mut());
+            let (reply, group) = (RawReply(&reply), state.replication.group_mut());
             match reply.error() {
                 Some(error) if error.starts_with(b"LOADING") => group.on_unreachable(address),
-                Some(error) => self.refused(parts, address, String::from_utf8_lossy(error).into()),
+                Some(error) => self.refused(state, address, String::from_utf8_lossy(error).into()),
                 None => match group.hear(now, Some(address), reply.bulk().unwrap_or_default()) {
                     Ok(()) => self.refusal = None,
-                    Err(why) => self.refused(parts, address, why.into()),
+                    Err(why) => self.refused(state, address, why.into()),
                 },
             }
         }
     }
 
-    fn refused(&mut self, parts: &mut Parts, address: &Endpoint, why: String) {
+    fn refused(&mut self, state: &mut ServerState, address: &Endpoint, why: String) {
         // (Others quote our status, which is another each time.)
         let why: String = why
             .split(", with args")
@@ -167,17 +167,17 @@ impl Line {
             .collect();
         if self.refusal.as_ref() != Some(&why) {
             let text = format!("{address} does not answer as a member of the group: {why}");
-            parts.log(LogLevel::Warning, text);
+            state.log(LogLevel::Warning, text);
             self.refusal = Some(why);
         }
-        self.hang_up(parts, address);
+        self.hang_up(state, address);
     }
 
-    fn hang_up(&mut self, parts: &mut Parts, address: &Endpoint) {
+    fn hang_up(&mut self, state: &mut ServerState, address: &Endpoint) {
         if let Some(call) = self.call.take() {
-            parts.calls.close(call);
+            state.calls.close(call);
         }
         self.unanswered.clear();
-        (parts.replication.group_mut()).on_unreachable(address);
+        (state.replication.group_mut()).on_unreachable(address);
     }
 }

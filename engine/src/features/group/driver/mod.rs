@@ -44,7 +44,7 @@ pub(crate) struct Retirement {
 
 impl Engine {
     pub(crate) fn update_membership(&mut self, now: Now) {
-        if !self.parts.config.group_shards {
+        if !self.state.config.group_shards {
             return self.update_member(now);
         }
         let mut has_changed = self.exchange_shard_news(now);
@@ -54,41 +54,41 @@ impl Engine {
             self.update_member(now);
             self.exchange_shard_news(now);
         }
-        if has_changed && self.parts.is(Conditions::NOT_SERVING) {
+        if has_changed && self.state.is(Conditions::NOT_SERVING) {
             // Commands that wait for this node may be another's now.
-            self.parts.update_pause();
+            self.state.update_pause();
         }
     }
 
     fn update_member(&mut self, now: Now) {
-        let parts = &mut self.parts;
-        rest::release_waiting(parts);
-        let databases = parts.keyspace.store.databases();
+        let state = &mut self.state;
+        rest::release_waiting(state);
+        let databases = state.keyspace.store.databases();
         // Statuses still leave in the turn in which a shutdown ends.
         let is_stopping = self.shutdown.is_some()
-            || (parts.pending.outbox.iter()).any(|effect| matches!(effect, Effect::Exit { .. }));
+            || (state.pending.outbox.iter()).any(|effect| matches!(effect, Effect::Exit { .. }));
         let facts = Facts {
-            is_blank: parts.scripts.libraries.all().is_empty()
+            is_blank: state.scripts.libraries.all().is_empty()
                 && databases.iter().all(|database| database.is_empty()),
-            disk_works: !parts.conditions.contains(Conditions::DISK_ERROR),
-            is_quiet: !parts.suspended.owns_data() && !parts.long.is_preparing(),
+            disk_works: !state.conditions.contains(Conditions::DISK_ERROR),
+            is_quiet: !state.suspended.owns_data() && !state.long.is_preparing(),
             is_retiring: self.retirement.is_some() || is_stopping,
             is_stopping,
         };
-        let (replication, journal) = (&mut parts.replication, &mut parts.keyspace.journal);
+        let (replication, journal) = (&mut state.replication, &mut state.keyspace.journal);
         // (Commands that wait have to be looked at when this changes.)
         let waiting = |group: &Group| (group.is_handing_over(), group.is_overdue());
         let before = replication.group();
         let (waited, has_led, has_hurried) =
             (waiting(before), before.leads(), before.syncs_first());
-        replication.set_synced(parts.persistence.synced_offset());
+        replication.set_synced(state.persistence.synced_offset());
         replication.update_group(now, journal, facts);
         let group = replication.group();
         if group.is_active() {
             // Migrations of slots may be in a hurry, too.
             match group.syncs_first() {
-                true => parts.persistence.hurry_to(journal.data_end()),
-                false if has_hurried => parts.persistence.hurry_to(0),
+                true => state.persistence.hurry_to(journal.data_end()),
+                false if has_hurried => state.persistence.hurry_to(0),
                 false => {}
             }
             let (serves_for_us, waits) = (group.serves_for_us(now), waiting(group));
@@ -96,27 +96,27 @@ impl Engine {
                 mono_us: now.mono_us.saturating_add(serves_for_us),
                 unix_us: now.unix_us.saturating_add(serves_for_us),
             };
-            let serves_again = parts.is(Conditions::NOT_SERVING) && serves_for_us > 0;
-            parts.set(Conditions::NOT_SERVING, serves_for_us == 0);
+            let serves_again = state.is(Conditions::NOT_SERVING) && serves_for_us > 0;
+            state.set(Conditions::NOT_SERVING, serves_for_us == 0);
             if waits != waited || serves_again {
-                parts.update_pause();
+                state.update_pause();
             }
-        } else if parts.is(Conditions::NOT_SERVING) {
+        } else if state.is(Conditions::NOT_SERVING) {
             self.serves_until = NEVER;
-            parts.set(Conditions::NOT_SERVING, false);
-            parts.update_pause();
+            state.set(Conditions::NOT_SERVING, false);
+            state.update_pause();
         }
-        while let Some(event) = self.parts.replication.group_mut().poll_event() {
+        while let Some(event) = self.state.replication.group_mut().poll_event() {
             match event {
                 GroupEvent::Unconfirmed { committed } => self.fail_unconfirmed(committed),
                 GroupEvent::Outcome(client, outcome) => self.answer_order(client, outcome),
             }
         }
-        let is_deposed = has_led && !self.parts.replication.group().leads();
-        if is_deposed && self.parts.cluster.is_none() {
-            forwarding::repeat_blocked(&mut self.parts, now);
+        let is_deposed = has_led && !self.state.replication.group().leads();
+        if is_deposed && self.state.cluster.is_none() {
+            forwarding::repeat_blocked(&mut self.state, now);
         }
-        if let Some(request) = self.parts.replication.poll_group_disk() {
+        if let Some(request) = self.state.replication.poll_group_disk() {
             self.disk(DiskOwner::Group, request);
         }
     }
@@ -125,15 +125,15 @@ impl Engine {
     #[inline]
     pub(crate) fn check_lease(&mut self, now: Now) {
         if now.mono_us >= self.serves_until.mono_us || now.unix_us >= self.serves_until.unix_us {
-            let is_member = self.parts.replication.group().is_active();
-            self.parts.set(Conditions::NOT_SERVING, is_member);
+            let is_member = self.state.replication.group().is_active();
+            self.state.set(Conditions::NOT_SERVING, is_member);
         }
     }
 
     /// Sends the replies that a majority has confirmed. Clients with others get an error, and are closed: what they have
     /// sent since is lost with those replies.
     fn fail_unconfirmed(&mut self, committed: u64) {
-        let clients = &mut self.parts.sessions.clients;
+        let clients = &mut self.state.sessions.clients;
         clients.release(committed);
         // A long command may show what it has found before.
         let in_steps = clients
@@ -156,7 +156,7 @@ impl Engine {
                 clients.doom(conn);
                 continue;
             }
-            forwarding::forget(&mut self.parts.forwarding, &mut self.parts.calls, conn);
+            forwarding::forget(&mut self.state.forwarding, &mut self.state.calls, conn);
             session.blocked = None;
             session.out.drop_held();
             if session.is(alert::FORWARDED) {
@@ -172,24 +172,24 @@ impl Engine {
                 false => session.out.error(UNCONFIRMED),
             }
             session.set(alert::CLOSING, true);
-            self.parts.stats.error(UNCONFIRMED.as_bytes());
+            self.state.stats.error(UNCONFIRMED.as_bytes());
             clients.queue_output(conn);
         }
     }
 
     fn answer_order(&mut self, id: u64, outcome: Result<(), alloc::string::String>) {
-        let parts = &mut self.parts;
-        let Some(conn) = parts.sessions.clients.by_id(id) else {
+        let state = &mut self.state;
+        let Some(conn) = state.sessions.clients.by_id(id) else {
             return;
         };
-        let session = parts.sessions.clients.get_mut(conn);
+        let session = state.sessions.clients.get_mut(conn);
         match (session.filter(|s| Caller { conn, id }.waits_in(s)), outcome) {
             (None, _) => {}
             (Some(session), Ok(())) => {
                 session.out.ok();
-                parts.unblock(conn);
+                state.unblock(conn);
             }
-            (Some(_), Err(error)) => parts.fail(conn, error),
+            (Some(_), Err(error)) => state.fail(conn, error),
         }
     }
 
@@ -200,7 +200,7 @@ impl Engine {
         options: ShutdownFlags,
         asker: Asker,
     ) -> bool {
-        let group = self.parts.replication.group();
+        let group = self.state.replication.group();
         let has_heir =
             || (group.view(now).members.iter()).any(|m| m.role == "follower" && m.is_present);
         if self.retirement.take().is_some() || options.now || !group.leads() || !has_heir() {
@@ -213,27 +213,27 @@ impl Engine {
             replaced_us: None,
         });
         let text = "The shutdown waits until another member leads the group.";
-        self.parts.log(LogLevel::Notice, text);
+        self.state.log(LogLevel::Notice, text);
         true
     }
 
     /// Goes on with that shutdown when another member leads, has answered the commands that have waited for it, and the
     /// others no longer forward to this server.
     pub(crate) fn advance_retirement(&mut self, now: Now) {
-        let (Some(retirement), parts) = (&mut self.retirement, &self.parts) else {
+        let (Some(retirement), state) = (&mut self.retirement, &self.state) else {
             return;
         };
-        let group = parts.replication.group();
+        let group = state.replication.group();
         // In a cluster the successor may need our vote for the slots.
-        let has_slots = (parts.cluster.as_ref()).is_some_and(|c| c.nodes().me().votes());
+        let has_slots = (state.cluster.as_ref()).is_some_and(|c| c.nodes().me().votes());
         if !group.leads() && group.leader().is_some() && !has_slots {
             retirement.replaced_us.get_or_insert(now.mono_us);
         }
         let is_done = retirement.replaced_us.is_some_and(|replaced_us| {
-            let mut relays = parts.forwarding.relays.by_client.values();
+            let mut relays = state.forwarding.relays.by_client.values();
             !relays.any(|relay| relay.since_us <= replaced_us && !relay.is_blocked)
-                && (parts.cluster.is_some()
-                    || !(parts.sessions.clients.iter()).any(|session| session.is(alert::FORWARDED)))
+                && (state.cluster.is_some()
+                    || !(state.sessions.clients.iter()).any(|session| session.is(alert::FORWARDED)))
         });
         let retirement = *retirement;
         if is_done || now.mono_us >= retirement.until_us {

@@ -78,12 +78,12 @@ impl Check {
 impl Engine {
     /// Notes a new link on which this server will log in at a member of its group.
     pub(crate) fn require_proof(&mut self, conn: ConnId, host: &str, port: u16, kind: LinkKind) {
-        let config = &self.parts.config;
+        let config = &self.state.config;
         let leads_to_member = match kind {
             LinkKind::Call => true,
             // Until the group has taken a replica in, its primary is the one that `replicaof` names.
             LinkKind::Primary | LinkKind::PrimarySnapshot => {
-                self.parts.replication.group().is_active()
+                self.state.replication.group().is_active()
             }
             LinkKind::Bus | LinkKind::Sentinel | LinkKind::Target => false,
         };
@@ -132,7 +132,7 @@ impl Engine {
             Ok(None) | Err(_) => None,
         };
         let is_admitted = reply.is_some_and(|reply| check.is_answered(reply))
-            || reply.is_some() && self.parts.replication.group().hears_old_release();
+            || reply.is_some() && self.state.replication.group().hears_old_release();
         match check.ends.take() {
             Some((peer, local)) if is_admitted => {
                 self.proofs.forget(conn);
@@ -142,9 +142,9 @@ impl Engine {
                 let error = reply.and_then(RawReply::error).unwrap_or(b"no valid proof");
                 let error = String::from_utf8_lossy(error);
                 let why = format!("it has not proven that it knows the password ({error})");
-                self.parts.calls.on_refused(conn, &why);
+                self.state.calls.on_refused(conn, &why);
                 self.closed(now, conn, &why);
-                self.parts.pending.outbox.push_back(Effect::Close { conn });
+                self.state.pending.outbox.push_back(Effect::Close { conn });
             }
         }
         self.run_replication_actions(now);

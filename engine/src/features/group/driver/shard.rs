@@ -18,14 +18,14 @@ pub(crate) struct ShardNews {
 impl Engine {
     /// True if the group has something new to act on.
     pub(super) fn exchange_shard_news(&mut self, now: Now) -> bool {
-        let role = self.parts.replication.group().shard_role();
+        let role = self.state.replication.group().shard_role();
         let is_new = role != self.shard_news.role.as_ref();
         if is_new {
             self.shard_news.role = role.cloned();
             let role = role.map(for_cluster);
             self.with_cluster(now, |cluster| cluster.set_group_role(now, role));
         }
-        let cluster = self.parts.in_cluster_mut();
+        let cluster = self.state.in_cluster_mut();
         cluster.announce_group_shards(now);
         let map = (
             cluster.version(),
@@ -36,7 +36,7 @@ impl Engine {
             return false;
         }
         let shard = for_group(cluster);
-        (self.parts.replication.group_mut()).set_shard(shard)
+        (self.state.replication.group_mut()).set_shard(shard)
     }
 }
 

@@ -14,7 +14,7 @@ const DELIVERY: &str = "XREADGROUP GROUP readers you STREAMS x >";
 
 /// All that the stream has, and the counters that commands leave.
 fn state(e: &mut Engine) -> (String, u64, u64) {
-    let counters = (e.parts.stats.hits, e.parts.keyspace.changes);
+    let counters = (e.state.stats.hits, e.state.keyspace.changes);
     (
         run(e, "XINFO STREAM x FULL COUNT 0"),
         counters.0,
@@ -48,7 +48,7 @@ fn a_reader_of_the_journal_that_comes_during_a_draft_gets_its_effects() {
     let (mut e, mut plain) = (filled(10, 200), filled(0, 200));
     let client = join(&mut e, 1);
     assert_eq!(send(&mut e, client, NOW, DELIVERY), "");
-    assert!(!e.parts.keyspace.effects.are_read());
+    assert!(!e.state.keyspace.effects.are_read());
     assert_eq!(effects_of(&mut e, "PING"), effects_of(&mut plain, DELIVERY));
 }
 
@@ -110,7 +110,7 @@ fn spop_replies_and_journals_the_members_that_it_removes() {
         let [mut e, mut replica, mut plain] = [10, 0, 0].map(|step| filled(step, 1500));
         let (all, pop) = (format!("SMEMBERS {key}"), format!("SPOP {key} {count}"));
         let (client, before) = (join(&mut e, 1), members(&run(&mut e, &all)));
-        e.parts.keyspace.effects.wanted = true;
+        e.state.keyspace.effects.wanted = true;
         assert_eq!(send(&mut e, client, NOW, &pop), "");
         let (len, effects) = run_and_journal(&mut e, NOW, &format!("SCARD {key}"));
         assert_eq!(len, ":1500");

@@ -108,7 +108,7 @@ fn a_prepared_result_is_taken_by_its_own_command_only() {
     assert_eq!(ask(&mut e, client, &request), "");
     send(&mut e, conn(), NOW, "SET flag 1");
     assert_eq!(finish(&mut e, client), ":100");
-    assert!(e.parts.long.prepared.is_none());
+    assert!(e.state.long.prepared.is_none());
 }
 
 #[test]
@@ -245,7 +245,7 @@ fn all_work_ends_with_the_connection() {
         assert!(e.has_long_command());
         let reason = String::new();
         e.handle(NOW, Input::Closed { conn, reason });
-        assert!(!e.has_long_command() && !e.parts.keyspace.store.is_listing());
+        assert!(!e.has_long_command() && !e.state.keyspace.store.is_listing());
         assert_eq!(run(&mut e, "EXISTS d"), ":0");
         e.invariants();
     }

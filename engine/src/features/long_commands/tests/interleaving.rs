@@ -27,7 +27,7 @@ fn suspended(setup: &str, request: &str) -> (Engine, ConnId) {
     ask(&mut e, conn(), setup);
     let client = join(&mut e, 1);
     ask(&mut e, client, request);
-    assert!(e.parts.suspended.interleaving.is_some(), "{request}");
+    assert!(e.state.suspended.interleaving.is_some(), "{request}");
     (e, client)
 }
 
@@ -50,15 +50,15 @@ proptest! {
         let is_open = !before.iter().chain([&long]).chain(&after).any(uses_any);
         let others = ["INCR free"].into_iter().chain(others);
         for (n, command) in (1..).zip(others) {
-            if !e.parts.suspended.owns_data() {
+            if !e.state.suspended.owns_data() {
                 break;
             }
             let (client, twin) = (join(&mut e, n), join(&mut plain, n));
             // One step of a turn, and no long commands: it is executed now, or not at all.
-            e.parts.config.long_command_step = 0;
+            e.state.config.long_command_step = 0;
             let line = format!("{command}\r\n");
             e.receive(&[(client, line.as_bytes())]).step(NOW);
-            e.parts.config.long_command_step = 10;
+            e.state.config.long_command_step = 10;
             let reply = collect(&mut e, client);
             prop_assert!(!reply.is_empty() || !is_open || command != "INCR free");
             if !reply.is_empty() {
@@ -205,7 +205,7 @@ fn a_write_keeps_its_permissions_when_a_user_with_fewer_passes() {
             assert_eq!(ask(&mut e, conn, &format!("AUTH {user} x")), "+OK");
         }
         ask(&mut e, client, &form(&["INCR k1", "SORT n GET # STORE d"]));
-        assert!(e.parts.suspended.interleaving.is_some());
+        assert!(e.state.suspended.interleaving.is_some());
         assert_eq!(ask(&mut e, other, "GET k9"), "$1 9");
         assert!(finish(&mut e, client).ends_with(":200"));
     }
@@ -215,9 +215,9 @@ fn a_write_keeps_its_permissions_when_a_user_with_fewer_passes() {
 fn nothing_is_evicted_and_writes_that_need_room_wait() {
     let setup = "CONFIG SET maxmemory 1gb maxmemory-policy allkeys-random";
     let (mut e, _) = suspended(setup, &transaction(&["INCR k1", STORE]));
-    e.parts.config.maxmemory = 1;
+    e.state.config.maxmemory = 1;
     assert_eq!(ask(&mut e, conn(), "GET k9\r\nINCR k9"), "$1 9");
-    assert_eq!(e.parts.stats.evicted, 0);
+    assert_eq!(e.state.stats.evicted, 0);
 }
 
 #[test]
@@ -225,7 +225,7 @@ fn what_has_passed_is_journalled_before_the_request() {
     for form in FORMS {
         let mut e = filled(10, 200);
         let (client, request) = (join(&mut e, 1), form(&["INCR k1", STORE]) + "\r\n");
-        e.parts.keyspace.effects.wanted = true;
+        e.state.keyspace.effects.wanted = true;
         let reads = [(client, request.as_bytes())];
         let mut turn = e.receive(&reads);
         while turn.step(NOW) {}
@@ -272,10 +272,10 @@ fn a_transaction_whose_client_has_left_keeps_its_watches_until_it_ends() {
     let (mut e, conn) = suspended("PING", &request);
     let reason = String::new();
     e.handle(NOW, Input::Closed { conn, reason });
-    assert_eq!(e.parts.keyspace.watches.watchers(), 1);
+    assert_eq!(e.state.keyspace.watches.watchers(), 1);
     e.quick_invariants();
     finish(&mut e, conn);
-    assert_eq!(e.parts.keyspace.watches.watchers(), 0);
+    assert_eq!(e.state.keyspace.watches.watchers(), 0);
     e.invariants();
 }
 
@@ -283,20 +283,20 @@ fn a_transaction_whose_client_has_left_keeps_its_watches_until_it_ends() {
 fn a_signal_to_shut_down_waits_for_the_request() {
     let (mut e, client) = suspended("PING", &transaction(&["INCR k1", STORE]));
     e.handle(NOW, Input::Shutdown { signal: "SIGTERM" });
-    while e.parts.suspended.owns_data() {
-        assert!(!e.parts.pauses.shutting_down);
+    while e.state.suspended.owns_data() {
+        assert!(!e.state.pauses.shutting_down);
         wait(&mut e, client, NOW);
     }
-    assert!(e.parts.pauses.shutting_down);
+    assert!(e.state.pauses.shutting_down);
 }
 
 #[test]
 fn the_time_of_others_does_not_make_a_script_busy() {
     let (mut e, client) = suspended("PING", &script(&["INCR k1", STORE, STORE, "HKEYS h"]));
     assert_eq!(ask(&mut e, conn(), "GET k1"), "");
-    while e.parts.suspended.owns_data() {
+    while e.state.suspended.owns_data() {
         wait(&mut e, client, after_ms(60_000));
-        assert!(e.parts.suspended.busy().is_none());
+        assert!(e.state.suspended.busy().is_none());
     }
     assert_eq!(wait(&mut e, conn(), after_ms(60_000)), "$1 2");
 }

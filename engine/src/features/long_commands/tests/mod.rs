@@ -69,8 +69,8 @@ fn apply(replica: &mut Engine, effects: &[String]) {
     for effect in effects {
         let args: Vec<&[u8]> = effect.split(' ').map(str::as_bytes).collect();
         let request =
-            crate::executor::request::Request::new(&args, replica.parts.index.find(args[0]));
-        crate::executor::execute::process(&mut replica.parts, &mut session, NOW, request);
+            crate::executor::request::Request::new(&args, replica.state.index.find(args[0]));
+        crate::executor::execute::process(&mut replica.state, &mut session, NOW, request);
     }
 }
 
@@ -241,9 +241,9 @@ fn comparable(command: &str, reply: &str) -> Vec<String> {
 }
 
 fn payload_of(e: &Engine, key: &str) -> Vec<u8> {
-    let store = &e.parts.keyspace.store;
+    let store = &e.state.keyspace.store;
     let place = store.find(0, store.hasher().key(key.as_bytes())).unwrap();
-    crate::snapshot::dump::payload(store.entry(0, place), &e.parts.config)
+    crate::snapshot::dump::payload(store.entry(0, place), &e.state.config)
 }
 
 fn restore_request(payload: &[u8]) -> Vec<u8> {
@@ -292,7 +292,7 @@ proptest! {
                 *sum = rdb::checksum(checked).to_le_bytes();
             }
         }
-        let limits = Limits::new(&e.parts.config, &e.parts.keyspace.store);
+        let limits = Limits::new(&e.state.config, &e.state.keyspace.store);
         let whole = rdb::dump::restore(&payload, crate::registry::TYPES)
             .and_then(|value| decode_value(value, &limits).map_err(|_| DumpError::Format));
         let expected = whole.map_or_else(|error| format!("-ERR {error}"), |_| "+OK".into());
@@ -377,7 +377,7 @@ fn later_commands_of_the_client_wait_and_each_is_counted_once() {
 fn the_longest_wait_is_that_of_a_step_and_the_time_that_of_all() {
     let mut e = filled(100, 200);
     let (mut reads, mut now, mut turns) = (&[(conn(), &b"KEYS *\r\n"[..])][..], NOW, 0);
-    while turns == 0 || !e.parts.long.is_empty() {
+    while turns == 0 || !e.state.long.is_empty() {
         let mut turn = e.receive(core::mem::take(&mut reads));
         while turn.step(now) {
             now.mono_us += 7;
@@ -458,7 +458,7 @@ fn a_write_that_is_paused_at_its_end_keeps_its_place_before_requests_that_have_j
     send(&mut e, client, NOW, "SUNIONSTORE d s t");
     send(&mut e, conn(), NOW, "CLIENT PAUSE 1000 WRITE");
     let mut asked = 0;
-    while !e.parts.long.is_empty() {
+    while !e.state.long.is_empty() {
         send(&mut e, client, NOW, "SCARD d");
         asked += 1;
     }
@@ -476,7 +476,7 @@ fn an_invalidation_follows_the_reply_that_it_makes_stale() {
     send(&mut e, conn(), NOW, "DEL s");
     assert_eq!(collect(&mut e, client), "");
     assert!(
-        !e.parts.keyspace.watches.tracking.any_due(),
+        !e.state.keyspace.watches.tracking.any_due(),
         "it is not looked at after each command"
     );
     assert_eq!(finish(&mut e, client), ":100 >2 $10 invalidate *1 $1 s");
@@ -511,11 +511,11 @@ fn a_deleted_value_that_only_a_view_holds_is_freed_in_steps() {
     for (change, freed) in [("PING", 0), ("DEL h", 1)] {
         send(&mut e, client, NOW, "HKEYS h");
         send(&mut e, conn(), NOW, change);
-        e.parts.keyspace.store.free_all();
-        while !e.parts.long.is_empty() {
+        e.state.keyspace.store.free_all();
+        while !e.state.long.is_empty() {
             send_raw(&mut e, conn(), b"");
         }
-        assert_eq!(e.parts.keyspace.store.garbage(), freed);
+        assert_eq!(e.state.keyspace.store.garbage(), freed);
     }
 }
 

@@ -16,7 +16,7 @@ use crate::testing::*;
 /// The whole reply of a command that must take steps, after the first of which another client sends `change`.
 fn interrupted(e: &mut Engine, client: ConnId, command: &str, change: &str) -> String {
     let begun = send(e, client, NOW, command);
-    assert!(!e.parts.long.is_empty(), "{command}");
+    assert!(!e.state.long.is_empty(), "{command}");
     send(e, conn(), NOW, change);
     let reply = format!("{begun} {}", finish(e, client));
     e.invariants();
@@ -273,7 +273,7 @@ proptest! {
             false => format!("{command} {}", start / 8),
         };
         let address = |e: &Engine| {
-            let store = &e.parts.keyspace.store;
+            let store = &e.state.keyspace.store;
             match store.object(0, store.hasher().key(b"w")) {
                 Some(crate::store::Object::Str(text)) => text.as_ptr(),
                 _ => panic!("no string"),
@@ -317,9 +317,9 @@ fn sort_finds_other_keys_and_fields_as_they_were_and_counts_its_lookups() {
             }
         }
         assert_eq!(finish(&mut e, client), expected, "{change}");
-        let lookups = |e: &mut Engine| (e.parts.stats.hits, e.parts.stats.misses);
+        let lookups = |e: &mut Engine| (e.state.stats.hits, e.state.stats.misses);
         assert_eq!(lookups(&mut e), lookups(&mut plain));
         run(&mut e, "SET k1 later");
-        assert!(!e.parts.keyspace.store.is_listing());
+        assert!(!e.state.keyspace.store.is_listing());
     }
 }

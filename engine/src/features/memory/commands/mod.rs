@@ -19,7 +19,7 @@ use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::face::{Effect, Now};
 use crate::resp::Output;
 use crate::script::Kind;
@@ -66,35 +66,35 @@ pub(crate) struct Overview {
 impl Overview {
     /// The present figures. `asking`: the session that runs the command, which is not in the table of clients
     /// meanwhile.
-    pub fn new(parts: &Parts, asking: Option<&Session>, now: Now) -> Overview {
-        let census = crate::features::monitoring::commands::info::census(parts, asking, now);
+    pub fn new(state: &ServerState, asking: Option<&Session>, now: Now) -> Overview {
+        let census = crate::features::monitoring::commands::info::census(state, asking, now);
         let clients = census.bytes;
-        let counted = evict::used(parts);
-        let journal = parts.keyspace.journal.bytes_held() as u64;
-        let scripts = &parts.scripts;
+        let counted = evict::used(state);
+        let journal = state.keyspace.journal.bytes_held() as u64;
+        let scripts = &state.scripts;
         let cached = (scripts.cache.bytes() + scripts.cache.len() * 64) as u64;
         let functions =
             (scripts.libraries.code_bytes() + scripts.libraries.functions() * 96) as u64;
-        let tracking = parts.keyspace.watches.tracking.memory() as u64;
-        let links = (parts.cluster.as_ref()).map_or(0, |cluster| cluster.link_bytes()) as u64;
-        let backlog = journal.min(parts.config.repl_backlog_size);
+        let tracking = state.keyspace.watches.tracking.memory() as u64;
+        let links = (state.cluster.as_ref()).map_or(0, |cluster| cluster.link_bytes()) as u64;
+        let backlog = journal.min(state.config.repl_backlog_size);
         let others =
             clients + census.replica_bytes + journal + cached + functions + tracking + links;
-        let others = others + parts.pool.adaptive.bytes() as u64;
-        let used = FIXED_BYTES + parts.keyspace.store.bytes() as u64 + others;
-        let databases = parts.keyspace.store.databases();
+        let others = others + state.pool.adaptive.bytes() as u64;
+        let used = FIXED_BYTES + state.keyspace.store.bytes() as u64 + others;
+        let databases = state.keyspace.store.databases();
         let tables = databases
             .iter()
             .map(|d| (d.table().bytes() + d.deadline_bytes()) as u64);
         let tables: u64 = tables.sum();
-        let startup = parts.process.startup_bytes;
-        let report = &parts.process.memory_report;
+        let startup = state.process.startup_bytes;
+        let report = &state.process.memory_report;
         Overview {
             used,
-            peak: parts.stats.peak_bytes.max(used),
-            peak_s: match used > parts.stats.peak_bytes {
+            peak: state.stats.peak_bytes.max(used),
+            peak_s: match used > state.stats.peak_bytes {
                 true => now.unix_us / 1_000_000,
-                false => parts.stats.peak_s,
+                false => state.stats.peak_s,
             },
             startup,
             counted,
@@ -106,9 +106,9 @@ impl Overview {
             backlog,
             journal,
             aof_buffer: {
-                let info = parts
+                let info = state
                     .persistence
-                    .info(parts.process.started, parts.keyspace.changes);
+                    .info(state.process.started, state.keyspace.changes);
                 info.aof.map_or(0, |aof| aof.buffer_length)
             },
             scripts: cached,
@@ -203,14 +203,14 @@ impl Figure {
 /// `MEMORY STATS`. <https://redis.io/commands/memory-stats/>
 pub(crate) fn stats(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     use Figure::{Bytes, Ratio, Signed};
-    let o = Overview::new(s.parts, Some(&*s.session), s.now);
+    let o = Overview::new(s.state, Some(&*s.session), s.now);
     let databases: Vec<(usize, usize, usize)> =
-        (s.parts.keyspace.store.databases().iter().enumerate())
+        (s.state.keyspace.store.databases().iter().enumerate())
             .filter(|(_, database)| !database.is_empty())
             .map(|(n, d)| (n, d.table().bytes(), d.deadline_bytes()))
             .collect();
     let tables: usize = databases.iter().map(|(_, main, due)| main + due).sum();
-    let scripts = &s.parts.scripts;
+    let scripts = &s.state.scripts;
     let machines = scripts.vm_memory(Kind::Eval) + scripts.vm_memory(Kind::Functions);
     let before = [
         ("peak.allocated", Bytes(o.peak)),
@@ -284,9 +284,9 @@ const MIN_DIAGNOSED: u64 = 5 << 20;
 
 /// `MEMORY DOCTOR`. <https://redis.io/commands/memory-doctor/>
 pub(crate) fn doctor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let o = Overview::new(s.parts, Some(&*s.session), s.now);
-    let replicas = s.parts.replication.replica_count() as u64;
-    let clients = (s.parts.sessions.clients.len() as u64 + 1).saturating_sub(replicas);
+    let o = Overview::new(s.state, Some(&*s.session), s.now);
+    let replicas = s.state.replication.replica_count() as u64;
+    let clients = (s.state.sessions.clients.len() as u64 + 1).saturating_sub(replicas);
     let mut text = String::new();
     if o.used < MIN_DIAGNOSED {
         text += "There is too little data here to say anything about its memory.";
@@ -325,7 +325,7 @@ pub(crate) fn doctor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
                 ),
             ),
             (
-                s.parts.scripts.cache.len() > 1000,
+                s.state.scripts.cache.len() > 1000,
                 String::from(
                     "Scripts: more than a thousand are cached. Scripts that are made up for each call, with their \
                      arguments in the text, are never used again; pass arguments in KEYS and ARGV.",
@@ -356,7 +356,7 @@ pub(crate) fn doctor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// `MEMORY PURGE`: asks the runtime to return the allocator's unused memory to the system.
 /// <https://redis.io/commands/memory-purge/>
 pub(crate) fn purge(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    s.parts.pending.outbox.push_back(Effect::Purge);
+    s.state.pending.outbox.push_back(Effect::Purge);
     s.session.out.ok();
     Ok(())
 }
@@ -388,13 +388,13 @@ fn human_bytes(bytes: u64) -> String {
 
 /// The section `memory` of INFO.
 pub(crate) fn info(
-    parts: &Parts,
+    state: &ServerState,
     asking: Option<&Session>,
     now: Now,
     out: &mut String,
 ) -> core::fmt::Result {
-    let o = Overview::new(parts, asking, now);
-    let report = &parts.process.memory_report;
+    let o = Overview::new(state, asking, now);
+    let report = &state.process.memory_report;
     let mut bytes_and_human = |name: &str, bytes: u64| {
         info_lines!(out;
             "{name}:{bytes}";
@@ -418,7 +418,7 @@ pub(crate) fn info(
         "total_system_memory:{}", report.system_bytes;
         "total_system_memory_human:{}", human_bytes(report.system_bytes);
     )?;
-    let scripts = &parts.scripts;
+    let scripts = &state.scripts;
     let eval = scripts.vm_memory(Kind::Eval) as u64;
     let functions = scripts.vm_memory(Kind::Functions) as u64;
     info_lines!(out;
@@ -435,13 +435,13 @@ pub(crate) fn info(
         "used_memory_functions:{}", o.functions;
         "used_memory_scripts:{}", o.scripts + o.functions;
         "used_memory_scripts_human:{}", human_bytes(o.scripts + o.functions);
-        "maxmemory:{}", parts.config.maxmemory;
-        "maxmemory_human:{}", human_bytes(parts.config.maxmemory);
-        "maxmemory_policy:{}", crate::features::monitoring::commands::info::directive_value(&parts.config, b"maxmemory-policy");
-        "maxmemory_percent:{}", parts.config.maxmemory_percent.unwrap_or(0);
-        "maxmemory_reserve:{}", parts.waste.reserve(parts.config.maxmemory);
-        "total_available_memory:{}", parts.config.available_memory;
-        "mem_waste:{}", parts.waste.report().map_or(0, |report| report.waste_bytes);
+        "maxmemory:{}", state.config.maxmemory;
+        "maxmemory_human:{}", human_bytes(state.config.maxmemory);
+        "maxmemory_policy:{}", crate::features::monitoring::commands::info::directive_value(&state.config, b"maxmemory-policy");
+        "maxmemory_percent:{}", state.config.maxmemory_percent.unwrap_or(0);
+        "maxmemory_reserve:{}", state.waste.reserve(state.config.maxmemory);
+        "total_available_memory:{}", state.config.available_memory;
+        "mem_waste:{}", state.waste.report().map_or(0, |report| report.waste_bytes);
     )?;
     info_lines!(out;
         "allocator_frag_ratio:{:.2}", o.fragmentation();
@@ -456,19 +456,19 @@ pub(crate) fn info(
         "mem_not_counted_for_evict:{}", o.used.saturating_sub(o.counted);
         "mem_replication_backlog:{}", o.backlog;
         "mem_total_replication_buffers:{}", o.journal;
-        "mem_replica_full_sync_buffer:{}", parts.replication.stream_buffer().0;
+        "mem_replica_full_sync_buffer:{}", state.replication.stream_buffer().0;
         "mem_clients_slaves:{}", o.replicas;
         "mem_clients_normal:{}", o.clients;
         "mem_clients_normal_shared:0";
         "mem_clients_normal_unshared:{}", o.clients;
         "mem_cluster_links:{}", o.links;
         "mem_aof_buffer:{}", o.aof_buffer;
-        "mem_eviction:{}", parts.pool.adaptive.bytes();
+        "mem_eviction:{}", state.pool.adaptive.bytes();
         "mem_allocator:{}", if report.allocator.is_empty() { "libc" } else { report.allocator };
         "mem_overhead_db_hashtable_rehashing:0";
-        "active_defrag_running:{}", parts.stats.defrag.running_percent;
-        "lazyfree_pending_objects:{}", parts.keyspace.store.garbage();
-        "lazyfreed_objects:{}", parts.keyspace.store.freed();
+        "active_defrag_running:{}", state.stats.defrag.running_percent;
+        "lazyfree_pending_objects:{}", state.keyspace.store.garbage();
+        "lazyfreed_objects:{}", state.keyspace.store.freed();
     )
 }
 

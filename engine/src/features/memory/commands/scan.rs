@@ -39,14 +39,14 @@ pub(crate) fn scan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let cursor = scan::cursor(args[2])?;
     let options = Options::parse(&args[3..])?;
     // A user who is kept from listing keys must not find another way.
-    let listing = s.parts.index.find_original(b"scan").expect("it exists");
+    let listing = s.state.index.find_original(b"scan").expect("it exists");
     permission::check_inner(s, listing, SCAN)?;
-    let d = s.parts.data(s.session, s.now, None);
+    let d = s.state.data(s.session, s.now, None);
     let (due_before, rights) = (
         d.due_before(),
         [args, SCAN].map(|words| d.key_rights(words)),
     );
-    let store = &s.parts.keyspace.store;
+    let store = &s.state.keyspace.store;
     let table = store.database(s.session.db).table();
     let (mut found, mut scanned, mut name_bytes) = (Vec::new(), 0, 0);
     let mut position = Some(cursor << POSITION_ZEROS);

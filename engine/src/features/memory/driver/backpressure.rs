@@ -25,54 +25,54 @@ impl Engine {
     /// Decides whether writes wait in the next turn.
     #[inline]
     pub(crate) fn update_backpressure(&mut self) {
-        if let Some((report, level)) = self.parts.waste.unseen.take() {
+        if let Some((report, level)) = self.state.waste.unseen.take() {
             self.bound_waste(report, level);
         }
-        reply_memory::retry_long_reads(&mut self.parts, self.now);
-        let is_limited = self.parts.config.maxmemory > 0;
+        reply_memory::retry_long_reads(&mut self.state, self.now);
+        let is_limited = self.state.config.maxmemory > 0;
         let keeps_too_much = is_limited && self.keeps_too_much_old_content();
         match keeps_too_much && self.snapshot_reader() == Some(Reader::Replicas) {
             true => self.limit_wait_for_replicas(),
-            false => self.parts.waste.waits_for_replicas_since_us = None,
+            false => self.state.waste.waits_for_replicas_since_us = None,
         }
         // (No rewrite can begin before a suspended script or transaction has ended.)
-        let lacks_room = self.parts.persistence.lacks_room() && !self.parts.suspended.owns_data();
+        let lacks_room = self.state.persistence.lacks_room() && !self.state.suspended.owns_data();
         let must_wait = keeps_too_much || lacks_room || is_limited && self.disk_is_behind();
-        if must_wait != self.parts.is(Conditions::BACKPRESSURE) {
-            self.parts.set(Conditions::BACKPRESSURE, must_wait);
+        if must_wait != self.state.is(Conditions::BACKPRESSURE) {
+            self.state.set(Conditions::BACKPRESSURE, must_wait);
             if !must_wait {
-                self.parts.update_pause();
+                self.state.update_pause();
             }
         }
     }
 
     /// Gives up a full synchronisation for which writes have waited too long: its pace is that of another host.
     fn limit_wait_for_replicas(&mut self) {
-        let (now, parts) = (self.now, &mut self.parts);
-        let since_us = *(parts.waste.waits_for_replicas_since_us).get_or_insert(now.mono_us);
+        let (now, state) = (self.now, &mut self.state);
+        let since_us = *(state.waste.waits_for_replicas_since_us).get_or_insert(now.mono_us);
         if now.mono_us.saturating_sub(since_us) < WAIT_FOR_REPLICAS_US {
             return;
         }
         let text = "Giving up a full synchronisation: its replica reads so slowly that the old values kept for it exceed \
                     'maxmemory', and writes had to wait. Check that replica and its network, or raise maxmemory";
-        parts.log(LogLevel::Warning, text);
-        (parts.replication).snapshot_ended(now, &mut parts.keyspace.journal, false);
+        state.log(LogLevel::Warning, text);
+        (state.replication).snapshot_ended(now, &mut state.keyspace.journal, false);
         self.cancel_snapshot(Reader::Replicas);
     }
 
     /// What follows from a report if eviction does not keep the process within its headroom.
     fn bound_waste(&mut self, report: WasteReport, level: Level) {
         let keeps_old = self.snapshot_under_way() || self.has_long_command();
-        let parts = &mut self.parts;
-        let limit = if evict::follows_primary(parts) {
+        let state = &mut self.state;
+        let limit = if evict::follows_primary(state) {
             0
         } else {
-            parts.config.maxmemory
+            state.config.maxmemory
         };
-        let was_lowered = parts.waste.lowered(limit) < limit;
-        (parts.waste).note_old_content(report, (limit, margin(limit)), level, keeps_old);
-        parts.waste.lower_if_exceeded(report, limit, level);
-        let lowered = parts.waste.lowered(limit);
+        let was_lowered = state.waste.lowered(limit) < limit;
+        (state.waste).note_old_content(report, (limit, margin(limit)), level, keeps_old);
+        state.waste.lower_if_exceeded(report, limit, level);
+        let lowered = state.waste.lowered(limit);
         if lowered < limit && !was_lowered {
             let text = format!(
                 "The process holds {} bytes, more than 'maxmemory' and its headroom, and defragmentation has not returned \
@@ -80,32 +80,32 @@ impl Engine {
                  maxmemory, or restart the server",
                 level.held
             );
-            parts.log(LogLevel::Warning, text);
+            state.log(LogLevel::Warning, text);
         }
     }
 
     /// (If the disk fails, writes are refused instead.)
     fn disk_is_behind(&self) -> bool {
-        let parts = &self.parts;
-        let unwritten = |from| parts.keyspace.journal.end().saturating_sub(from);
-        parts.persistence.needed_from().map_or(0, unwritten) > margin(parts.config.maxmemory)
-            && !parts.is(Conditions::DISK_ERROR)
+        let state = &self.state;
+        let unwritten = |from| state.keyspace.journal.end().saturating_sub(from);
+        state.persistence.needed_from().map_or(0, unwritten) > margin(state.config.maxmemory)
+            && !state.is(Conditions::DISK_ERROR)
     }
 
     /// The store counts what a snapshot keeps of small values. Which pieces of large ones were copied shows only in the
     /// runtime's reports.
     fn keeps_too_much_old_content(&mut self) -> bool {
-        let (has_snapshot, parts) = (self.snapshot_under_way(), &mut self.parts);
-        let long_commands = parts.long.queue.len();
-        let before = core::mem::replace(&mut parts.waste.long_commands, long_commands);
+        let (has_snapshot, state) = (self.snapshot_under_way(), &mut self.state);
+        let long_commands = state.long.queue.len();
+        let before = core::mem::replace(&mut state.waste.long_commands, long_commands);
         // Writers get a turn after each long command, or a series of those could keep them out.
-        parts.waste.is_crowded &= has_snapshot || long_commands >= before.max(1);
+        state.waste.is_crowded &= has_snapshot || long_commands >= before.max(1);
         let (limit, kept) = (
-            parts.config.maxmemory,
-            parts.keyspace.store.kept_for_walk_bytes() as u64,
+            state.config.maxmemory,
+            state.keyspace.store.kept_for_walk_bytes() as u64,
         );
-        parts.waste.is_crowded
+        state.waste.is_crowded
             || kept > margin(limit)
-                && evict::used(parts) + kept > limit.saturating_add(margin(limit))
+                && evict::used(state) + kept > limit.saturating_add(margin(limit))
     }
 }

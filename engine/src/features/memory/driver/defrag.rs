@@ -18,10 +18,10 @@ impl Engine {
         is_sparse: &dyn Fn(*const u8) -> bool,
         report: &mut DefragReport,
     ) -> bool {
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         let (mut mover, mut steps) = (Mover::new(is_sparse), 0);
         let is_over = loop {
-            let is_over = (parts.keyspace.store).defrag_step(&mut self.defrag, &mut mover);
+            let is_over = (state.keyspace.store).defrag_step(&mut self.defrag, &mut mover);
             steps += 1;
             let done = steps + (mover.hits + mover.misses) as usize + mover.bytes / BLOCK_BYTES;
             if is_over || done >= blocks {
@@ -37,7 +37,7 @@ impl Engine {
 
     /// Adds a report on defragmentation to the statistics.
     pub(crate) fn count_defrag(&mut self, report: DefragReport) {
-        let stats = &mut self.parts.stats.defrag;
+        let stats = &mut self.state.stats.defrag;
         stats.hits += report.blocks.0;
         stats.misses += report.blocks.1;
         stats.key_hits += report.keys.0;
@@ -90,7 +90,7 @@ mod tests {
         ];
         let before = (
             views.map(|view| run(&mut e, view)),
-            e.parts.keyspace.store.bytes(),
+            e.state.keyspace.store.bytes(),
         );
         let (mut steps, mut report) = (0, Default::default());
         while !e.defragment(1, &|_| true, &mut report) {
@@ -99,11 +99,11 @@ mod tests {
         e.invariants();
         let after = (
             views.map(|view| run(&mut e, view)),
-            e.parts.keyspace.store.bytes(),
+            e.state.keyspace.store.bytes(),
         );
         assert_eq!(before, after);
         e.count_defrag(report);
-        let stats = e.parts.stats.defrag;
+        let stats = e.state.stats.defrag;
         assert!(
             steps > 100 && stats.key_hits == 600 + 250 + 5,
             "{steps} {stats:?}"
@@ -137,7 +137,7 @@ mod tests {
             "{before:?}"
         );
         for _ in 0..2 {
-            let (store, mut pass) = (&mut e.parts.keyspace.store, Default::default());
+            let (store, mut pass) = (&mut e.state.keyspace.store, Default::default());
             let (bytes, mut mover) = (store.bytes(), super::Mover::new(&|_| true));
             while !store.defrag_step(&mut pass, &mut mover) {}
             assert_eq!((mover.bytes / VECTOR_BYTES / 70, store.bytes()), (1, bytes));

@@ -15,36 +15,36 @@ impl Engine {
     pub(crate) fn report_waste(&mut self, mut report: WasteReport) {
         self.set_available_memory(report.available_bytes);
         // What a question to the recording holds is returned with its answer.
-        report.is_lasting &= self.parts.undo.waiting.is_empty();
+        report.is_lasting &= self.state.undo.waiting.is_empty();
         // What a snapshot or a long command holds goes by itself, and eviction would only add to it.
         report.is_lasting &=
             !(self.snapshot_under_way() || self.has_long_command() || self.is_loading());
         let level = Level {
-            used: evict::used(&self.parts),
+            used: evict::used(&self.state),
             held: self.held_bytes(report.waste_bytes),
         };
-        let config = &self.parts.config;
+        let config = &self.state.config;
         let evicts_nothing = config.maxmemory_policy == MaxmemoryPolicy::NoEviction
-            || self.parts.is(Conditions::REPLICA) && config.replica_ignore_maxmemory;
+            || self.state.is(Conditions::REPLICA) && config.replica_ignore_maxmemory;
         let limit = if evicts_nothing { 0 } else { config.maxmemory };
-        self.parts.waste.update(report, limit, level);
+        self.state.waste.update(report, limit, level);
     }
 
     /// By how many bytes the process may exceed `maxmemory`; `None` without a limit.
     pub fn headroom_bytes(&self) -> Option<u64> {
-        let limit = self.parts.config.maxmemory;
-        (limit > 0).then(|| self.parts.waste.headroom(limit))
+        let limit = self.state.config.maxmemory;
+        (limit > 0).then(|| self.state.waste.headroom(limit))
     }
 
     /// The bytes of `maxmemory` that are kept free of data because of waste.
     pub fn reserve_bytes(&self) -> u64 {
-        self.parts.waste.reserve(self.parts.config.maxmemory)
+        self.state.waste.reserve(self.state.config.maxmemory)
     }
 
     /// What the process holds with so much waste, without what is meant to exceed `maxmemory`: the buffers of replication,
     /// and data that may not be evicted.
     pub fn held_bytes(&self, waste_bytes: u64) -> u64 {
-        let limit = self.parts.config.maxmemory;
+        let limit = self.state.config.maxmemory;
         (self.counted_bytes())
             .min(limit.saturating_add(limit / evict::SLACK))
             .saturating_add(waste_bytes)
@@ -52,27 +52,27 @@ impl Engine {
 
     /// About how much memory the data and the clients take, with what waits to be freed or replicated.
     pub fn data_bytes(&self) -> u64 {
-        let journal = self.parts.keyspace.journal.bytes_held() as u64;
-        let backlogs = self.parts.sessions.clients.backlog_bytes();
-        self.counted_bytes() + journal + backlogs + self.parts.replication.stream_buffer().0
+        let journal = self.state.keyspace.journal.bytes_held() as u64;
+        let backlogs = self.state.sessions.clients.backlog_bytes();
+        self.counted_bytes() + journal + backlogs + self.state.replication.stream_buffer().0
     }
 
     /// What counts against `maxmemory`, did so lately, or will soon.
     fn counted_bytes(&self) -> u64 {
-        let garbage = self.parts.keyspace.store.garbage_bytes() as u64;
-        evict::used(&self.parts) + garbage + self.incoming_bytes()
+        let garbage = self.state.keyspace.store.garbage_bytes() as u64;
+        evict::used(&self.state) + garbage + self.incoming_bytes()
     }
 
     fn set_available_memory(&mut self, bytes: u64) {
-        let config = &mut self.parts.config;
+        let config = &mut self.state.config;
         let before = config.maxmemory;
         config.set_available_memory(bytes);
         let limit = config.maxmemory;
         if let Some(percent) = config.maxmemory_percent.filter(|_| limit != before) {
             let text = format!("maxmemory is {limit} bytes: {percent}% of the {bytes} available");
-            self.parts.log(LogLevel::Notice, text);
-            evict::configure(&mut self.parts);
-            self.parts.update_conditions();
+            self.state.log(LogLevel::Notice, text);
+            evict::configure(&mut self.state);
+            self.state.update_conditions();
         }
     }
 }

@@ -102,8 +102,8 @@ fn its_memory_is_a_few_bytes_a_key_and_is_given_back() {
     cache.read(popular_keys(50_000, 10_000));
     let bytes = cache.info("mem_eviction").unwrap();
     assert!((2.0 * 2000.0..6.0 * 2000.0).contains(&bytes), "{bytes}");
-    let parts = &cache.engine.parts;
-    assert!(used(parts) >= FIXED_BYTES + parts.keyspace.store.bytes() as u64 + bytes as u64);
+    let state = &cache.engine.state;
+    assert!(used(state) >= FIXED_BYTES + state.keyspace.store.bytes() as u64 + bytes as u64);
     cache.run("FLUSHALL");
     cache.wait(100);
     assert_eq!(cache.info("mem_eviction"), Some(0.0));
@@ -115,7 +115,7 @@ fn its_memory_is_a_few_bytes_a_key_and_is_given_back() {
 #[test]
 fn idle_times_are_kept_also_under_the_next_policy() {
     let mut cache = Cache::new("allkeys-adaptive", 1000);
-    cache.engine.parts.config.enable_debug_command = ProtectedAction::Yes;
+    cache.engine.state.config.enable_debug_command = ProtectedAction::Yes;
     cache.batch_ms = 0;
     // One that is used often, and one on probation.
     cache.read((0..5).flat_map(|_| 100..200).chain(0..40));
@@ -137,7 +137,7 @@ fn after_a_change_of_policy_the_keys_that_were_used_last_stay() {
         cache.read(0..900);
         cache.wait(600_000);
         cache.read((0..3).flat_map(|_| 0..200));
-        let limit = cache.engine.parts.config.maxmemory - 400 * KEY_BYTES;
+        let limit = cache.engine.state.config.maxmemory - 400 * KEY_BYTES;
         cache.run(&format!(
             "CONFIG SET maxmemory-policy allkeys-{to} maxmemory {limit}"
         ));

@@ -29,7 +29,7 @@ pub struct Cache {
 impl Cache {
     /// A cache for about so many keys.
     pub fn new(policy: &str, keys: u64) -> Cache {
-        let limit = used(&engine().parts) + keys * KEY_BYTES;
+        let limit = used(&engine().state) + keys * KEY_BYTES;
         Cache::with_limit(policy, limit)
     }
 

@@ -22,7 +22,7 @@ fn start(settings: &str) -> Node {
 
 fn report(node: &Node) -> CompressionReport {
     node.engine.invariants();
-    node.engine.parts.keyspace.store.compression_report()
+    node.engine.state.keyspace.store.compression_report()
 }
 
 fn scatter(n: u64) -> u64 {
@@ -61,7 +61,7 @@ fn holds(node: &mut Node, kind: u64, n: u64) -> bool {
 fn idle_values_are_compressed_with_a_trained_dictionary() {
     let mut node = start(ON);
     fill(&mut node, 0, 0..1000);
-    let (before, digest) = (used(&node.engine.parts), node.run("DEBUG DIGEST"));
+    let (before, digest) = (used(&node.engine.state), node.run("DEBUG DIGEST"));
     node.advance(9000);
     assert_eq!(report(&node).totals.values, 0);
     node.advance(2000);
@@ -71,10 +71,10 @@ fn idle_values_are_compressed_with_a_trained_dictionary() {
         totals.original_bytes > 5 * totals.compressed_bytes,
         "{totals:?}"
     );
-    assert!(used(&node.engine.parts) < before / 2);
+    assert!(used(&node.engine.state) < before / 2);
     assert_eq!(node.info("compressed_values"), "1000");
     let saved: u64 = node.info("compression_saved_bytes").parse().unwrap();
-    assert!(saved.abs_diff(before - used(&node.engine.parts)) < saved / 10);
+    assert!(saved.abs_diff(before - used(&node.engine.state)) < saved / 10);
     assert_eq!(node.run("DEBUG DIGEST"), digest);
     // One pass through all keys expands none.
     assert!((0..1000).all(|n| holds(&mut node, 0, n)));
@@ -242,7 +242,7 @@ fn a_cache_compresses_before_it_evicts_or_refuses() {
         let mut node = start(&format!("{ON}maxmemory 1mb\nmaxmemory-policy {policy}"));
         fill(&mut node, 0, 0..3000);
         assert_eq!(node.info("evicted_keys"), "0");
-        assert!(used(&node.engine.parts) < (1 << 20) + 50_000 && holds(&mut node, 0, 0));
+        assert!(used(&node.engine.state) < (1 << 20) + 50_000 && holds(&mut node, 0, 0));
         let write = |node: &mut Node, n| node.run(&format!("SET k{n} '{}'", record(0, n)));
         let refused = (3000..7000)
             .filter(|n| write(&mut node, *n) != "+OK")
@@ -253,7 +253,7 @@ fn a_cache_compresses_before_it_evicts_or_refuses() {
             (policy != "noeviction", policy == "noeviction")
         );
         assert!(report(&node).totals.values > 3000);
-        assert!(used(&node.engine.parts) < (1 << 20) + 50_000);
+        assert!(used(&node.engine.state) < (1 << 20) + 50_000);
     }
 }
 
@@ -264,7 +264,7 @@ fn a_tiny_cache_spends_no_memory_on_dictionaries() {
             "{on}maxmemory 130kb\nmaxmemory-policy allkeys-lru"
         ));
         fill(&mut node, 0, 0..300);
-        node.engine.parts.keyspace.store.database(0).len()
+        node.engine.state.keyspace.store.database(0).len()
     });
     assert!(compressed + 5 >= plain, "{compressed} keys, not {plain}");
 }
@@ -276,12 +276,12 @@ fn a_lower_limit_is_reached_by_compression() {
     node.run("CONFIG SET value-compression yes maxmemory 1mb");
     node.advance(1000);
     assert_eq!(node.run("DBSIZE"), ":2500");
-    assert!(used(&node.engine.parts) <= 1 << 20);
+    assert!(used(&node.engine.state) <= 1 << 20);
 
     // Values are expanded only as far as there is room.
     node.run("CONFIG SET value-compression no");
     node.advance(1000);
-    assert!(used(&node.engine.parts) <= 1 << 20 && report(&node).totals.values > 1000);
+    assert!(used(&node.engine.state) <= 1 << 20 && report(&node).totals.values > 1000);
     assert!(node.run("INFO").contains("compression_enabled:0"));
 }
 
@@ -296,7 +296,7 @@ fn data_that_fits_only_compressed_is_loaded_within_the_limit() {
         node.disk.content("dump.rdb").unwrap().to_vec(),
     );
     let mut restarted = node.restart(Loss::Nothing, 0);
-    assert!(used(&restarted.engine.parts) <= 1 << 20);
+    assert!(used(&restarted.engine.state) <= 1 << 20);
     assert_eq!(restarted.run("DEBUG DIGEST"), digest);
 
     let mut replica = start(&format!("{settings}\nreplicaof 10.0.0.9 7000"));
@@ -308,7 +308,7 @@ fn data_that_fits_only_compressed_is_loaded_within_the_limit() {
     replica.receive(conn, &payloads(&file)[0]);
     replica.advance(100);
     assert_eq!(replica.run("DEBUG DIGEST"), digest);
-    assert!(used(&replica.engine.parts) <= 1 << 20);
+    assert!(used(&replica.engine.state) <= 1 << 20);
 }
 
 /// 200 compressed strings `k…`, short and long, and as many documents `j…` with an index.
@@ -331,7 +331,7 @@ fn with_cold_values() -> Node {
 
 /// Without the check of the invariants, which reads all values.
 fn figures(node: &Node) -> CompressionReport {
-    node.engine.parts.keyspace.store.compression_report()
+    node.engine.state.keyspace.store.compression_report()
 }
 
 #[test]
@@ -387,7 +387,7 @@ fn old_values_stay_compressed_until_they_are_needed() {
     let before = figures(&node).decompressions;
     let keys = String::from_iter((0..200).map(|n| format!(" k{n} j{n}")));
     node.feed(0, format!("DEL{keys}\r\n").as_bytes(), 0);
-    assert!(node.engine.parts.keyspace.store.saved_ahead() > 300);
+    assert!(node.engine.state.keyspace.store.saved_ahead() > 300);
     assert!(figures(&node).decompressions < before + 20);
     node.advance(1000);
     assert!(readers.map(|(n, _)| node.heard(n)) == replies);

@@ -75,7 +75,7 @@ pub(crate) fn info(out: &mut String) -> fmt::Result {
 
 /// Checks whether `enable-module-command` allows the command.
 fn allowed(s: &Server<'_>) -> Outcome {
-    if s.parts
+    if s.state
         .config
         .enable_module_command
         .allows(is_local(&s.session.peer))
@@ -133,19 +133,19 @@ fn configure<'a>(
             settings.push((name.as_bytes(), value));
         }
     }
-    let changed = s.parts.config.set_many(&settings, Access::default());
+    let changed = s.state.config.set_many(&settings, Access::default());
     let changed = changed.map_err(|why| failed(s, path, &String::from_utf8_lossy(&why.reply())))?;
-    config::apply_changes(s.parts, Some(&mut *s.session), changed, None);
+    config::apply_changes(s.state, Some(&mut *s.session), changed, None);
     s.session.out.ok();
     Ok(())
 }
 
 /// The handler of a module's own command for its directives, such as FT.CONFIG.
 pub(crate) fn configure_by_command(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
+    let (_, command) = s.state.index.find_original(args[0]).expect("it is running");
     let (module, own) = registry::find_command(command.name).expect("it is a module's");
     if !args[1].eq_ignore_ascii_case(b"set") {
-        return (own.handler)(&mut s.parts.data(s.session, s.now, None), args);
+        return (own.handler)(&mut s.state.data(s.session, s.now, None), args);
     }
     let module = BuiltInModule::at(module.name.as_bytes()).expect("it has directives");
     let directives = module.directives(&args[2..]);
@@ -156,9 +156,9 @@ pub(crate) fn configure_by_command(s: &mut Server<'_>, args: &[&[u8]]) -> Outcom
             .iter()
             .map(|(name, value)| (name.as_bytes(), *value)),
     );
-    let changed = s.parts.config.set_many(&settings, Access::default());
+    let changed = s.state.config.set_many(&settings, Access::default());
     let changed = changed.map_err(|why| CommandError::text(why.reply()))?;
-    config::apply_changes(s.parts, Some(&mut *s.session), changed, None);
+    config::apply_changes(s.state, Some(&mut *s.session), changed, None);
     s.session.out.ok();
     Ok(())
 }
@@ -166,7 +166,7 @@ pub(crate) fn configure_by_command(s: &mut Server<'_>, args: &[&[u8]]) -> Outcom
 fn failed(s: &mut Server<'_>, path: &[u8], why: &str) -> CommandError {
     let path = String::from_utf8_lossy(path);
     let text = format!("Module {path} failed to load: {why}");
-    s.parts.log(LogLevel::Warning, text);
+    s.state.log(LogLevel::Warning, text);
     CommandError::fixed("ERR Error loading the extension. Please check the server logs.")
 }
 
@@ -227,7 +227,7 @@ mod tests {
             run(e, &alloc::format!("MODULE LOADEX redisbloom.so {both}")),
             "+OK"
         );
-        let loaded = e.parts.config.clone();
+        let loaded = e.state.config.clone();
         assert_eq!((loaded.bf_initial_size, loaded.cf_max_expansions), (7, 9));
         for refused in [
             "MODULE LOAD other.so",
@@ -241,7 +241,7 @@ mod tests {
                 "{refused}"
             );
         }
-        assert_eq!(e.parts.config, loaded);
+        assert_eq!(e.state.config, loaded);
         assert!(run(e, "MODULE UNLOAD vectorset").contains("module-side data types"));
     }
 }

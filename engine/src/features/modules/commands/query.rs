@@ -29,11 +29,11 @@ const CANNOT_WAIT: CommandError = CommandError::fixed(
 
 /// The handler of every query.
 pub(crate) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
-    let Some(cluster) = s.parts.cluster.as_deref() else {
+    let (_, command) = s.state.index.find_original(args[0]).expect("it is running");
+    let Some(cluster) = s.state.cluster.as_deref() else {
         return run_here(s, args, Scope::default());
     };
-    let slots = answered_slots(cluster, &s.parts.keyspace.store, s.now);
+    let slots = answered_slots(cluster, &s.state.keyspace.store, s.now);
     if let Some((words, assignment)) = Assignment::split(args)
         && (command.arity_ok(words.len()) || is_check(command, words))
     {
@@ -45,7 +45,7 @@ pub(crate) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         let mut coverage = coverage(cluster, s.now, slots, &assignment);
         let (module, _) = registry::find_command(command.name).expect("it is a module's");
         if let Some(definitions) = module.across_keys.definitions {
-            coverage.version = (definitions.version)(&s.parts.keyspace.store, s.session.db);
+            coverage.version = (definitions.version)(&s.state.keyspace.store, s.session.db);
         }
         reply_part(s, words, &coverage, &assignment);
         return Ok(());
@@ -68,7 +68,7 @@ pub(crate) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CANNOT_WAIT);
     }
     permission::check_definitions(s, command, args)?;
-    forwarding::begin(s.parts, s.session, s.now, command, args)
+    forwarding::begin(s.state, s.session, s.now, command, args)
 }
 
 /// The handler of every command that reads definitions, and needs no other node.
@@ -78,8 +78,8 @@ pub(crate) fn run_scoped(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// The handler of every command that changes definitions.
 pub(crate) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
-    let Some(cluster) = (s.parts.cluster.as_deref()).filter(|_| !s.session.is(alert::TRUSTED))
+    let (_, command) = s.state.index.find_original(args[0]).expect("it is running");
+    let Some(cluster) = (s.state.cluster.as_deref()).filter(|_| !s.session.is(alert::TRUSTED))
     else {
         return run_scoped(s, args);
     };
@@ -100,7 +100,7 @@ pub(crate) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// Whether a node that asks for a client with all rights has fewer itself. That client would get only some of the keys.
 fn hides_keys_from_node(s: &Server<'_>, args: &[&[u8]]) -> bool {
-    let user = s.session.limited_user(&s.parts.acl);
+    let user = s.session.limited_user(&s.state.acl);
     !s.session.acts_for_client
         && user.is_some_and(|user| !user.key_rights(Some(s.session.db), args).reads_all())
 }
@@ -112,22 +112,22 @@ fn is_check(command: &Command, words: &[&[u8]]) -> bool {
 
 /// Calls the module's handler.
 fn run_here(s: &mut Server<'_>, args: &[&[u8]], mut scope: Scope) -> Outcome {
-    let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
+    let (_, command) = s.state.index.find_original(args[0]).expect("it is running");
     if !command.arity_ok(args.len()) {
         return Err(wrong_arity(command));
     }
     permission::check_definitions(s, command, args)?;
-    scope.user_name = s.parts.acl.name(s.session.user).into();
-    s.parts.keyspace.scope = Some(scope);
+    scope.user_name = s.state.acl.name(s.session.user).into();
+    s.state.keyspace.scope = Some(scope);
     let (_, own) = registry::find_command(command.name).expect("it is a module's");
-    let outcome = (own.handler)(&mut s.parts.data(s.session, s.now, None), args);
-    s.parts.keyspace.scope = None;
+    let outcome = (own.handler)(&mut s.state.data(s.session, s.now, None), args);
+    s.state.keyspace.scope = None;
     outcome
 }
 
 /// Answers another node. An error of the module takes the place of its part.
 fn reply_part(s: &mut Server<'_>, args: &[&[u8]], coverage: &Coverage, asked: &Assignment<'_>) {
-    let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
+    let (_, command) = s.state.index.find_original(args[0]).expect("it is running");
     let start = s.session.out.position();
     coverage.begin_reply(&mut s.session.out);
     let share = Share::new(coverage.settled.clone(), coverage.open(), asked.counted);
@@ -137,15 +137,15 @@ fn reply_part(s: &mut Server<'_>, args: &[&[u8]], coverage: &Coverage, asked: &A
     } else if let Err(error) = run_here(s, args, Scope::of(Rc::clone(&share), true)) {
         s.session.out.error(&error.0);
     }
-    if matches!(s.parts.keyspace.long.begun, Some(Work::Wait)) {
+    if matches!(s.state.keyspace.long.begun, Some(Work::Wait)) {
         return s.session.out.truncate(start);
     }
-    let (begun, mut out) = (s.parts.keyspace.long.begun.take(), s.session.out.blank());
+    let (begun, mut out) = (s.state.keyspace.long.begun.take(), s.session.out.blank());
     let Some(Work::Reply(views, task)) = begun else {
-        s.parts.keyspace.long.begun = begun;
+        s.state.keyspace.long.begun = begun;
         return at_once(end_part(&mut s.session.out, &share, Pace::endless()));
     };
-    let pace = Pace::new(s.parts.config.long_command_step.max(1) as usize);
+    let pace = Pace::new(s.state.config.long_command_step.max(1) as usize);
     let whole = Box::pin(async move {
         match task.await {
             Ok(part) => out = part,
@@ -154,7 +154,7 @@ fn reply_part(s: &mut Server<'_>, args: &[&[u8]], coverage: &Coverage, asked: &A
         end_part(&mut out, &share, pace).await;
         Ok(out)
     });
-    s.parts.keyspace.long.begun = Some(Work::Reply(views, whole));
+    s.state.keyspace.long.begun = Some(Work::Reply(views, whole));
 }
 
 async fn end_part(out: &mut Output, share: &Share, mut pace: Pace) {

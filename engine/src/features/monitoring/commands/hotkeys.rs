@@ -6,13 +6,13 @@ use alloc::vec::Vec;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::features::monitoring::state::hotkeys::{Counters, Hotkeys, Options, Usage};
 use crate::resp::Output;
 use crate::value::slot::SLOTS;
 
-fn cpu(parts: &Parts) -> (f64, f64) {
-    let report = &parts.process.memory_report;
+fn cpu(state: &ServerState) -> (f64, f64) {
+    let report = &state.process.memory_report;
     (report.cpu_user, report.cpu_sys)
 }
 
@@ -20,17 +20,17 @@ fn cpu(parts: &Parts) -> (f64, f64) {
 /// <https://redis.io/commands/hotkeys-start/>
 pub(crate) fn start(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let now = s.now;
-    if (s.parts.logs.hotkeys.as_ref()).is_some_and(|session| session.is_active(now)) {
+    if (s.state.logs.hotkeys.as_ref()).is_some_and(|session| session.is_active(now)) {
         return Err(CommandError::fixed(
             "ERR hotkey tracking session already in progress",
         ));
     }
-    let options = parse(s.parts, &args[2..])?;
-    s.parts.logs.hotkeys = Some(Box::new(Hotkeys {
+    let options = parse(s.state, &args[2..])?;
+    s.state.logs.hotkeys = Some(Box::new(Hotkeys {
         options,
         started: now,
         stopped: None,
-        cpu_from: cpu(s.parts),
+        cpu_from: cpu(s.state),
         cpu_to: None,
         commands: 0,
         all: Usage::default(),
@@ -39,7 +39,7 @@ pub(crate) fn start(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         by_time: Counters::default(),
         by_bytes: Counters::default(),
     }));
-    s.parts.logs.counts_keys = true;
+    s.state.logs.counts_keys = true;
     s.session.out.ok();
     Ok(())
 }
@@ -54,7 +54,7 @@ fn number(word: &[u8], min: i64, max: i64, error: &'static str) -> Result<u64, C
     Ok(found.ok_or(CommandError::fixed(error))? as u64)
 }
 
-fn parse(parts: &Parts, args: &[&[u8]]) -> Result<Options, CommandError> {
+fn parse(state: &ServerState, args: &[&[u8]]) -> Result<Options, CommandError> {
     const MISSING: CommandError = CommandError::fixed("ERR METRICS parameter is required");
     let [word, metrics, rest @ ..] = args else {
         return Err(MISSING);
@@ -103,7 +103,7 @@ fn parse(parts: &Parts, args: &[&[u8]]) -> Result<Options, CommandError> {
             let error = "ERR SAMPLE ratio must be positive";
             options.sample = number(value, 1, i64::MAX, error)?;
         } else if is(word, "slots") {
-            rest = parse_slots(parts, value, after, &mut options.slots)?;
+            rest = parse_slots(state, value, after, &mut options.slots)?;
         } else {
             return Err(CommandError::SYNTAX);
         }
@@ -116,12 +116,12 @@ fn parse(parts: &Parts, args: &[&[u8]]) -> Result<Options, CommandError> {
 
 /// Parses the slots after SLOTS; returns the words after them.
 fn parse_slots<'a>(
-    parts: &Parts,
+    state: &ServerState,
     count: &[u8],
     rest: &'a [&'a [u8]],
     slots: &mut Vec<u16>,
 ) -> Result<&'a [&'a [u8]], CommandError> {
-    let cluster = parts.cluster.as_ref().ok_or(CommandError::fixed(
+    let cluster = state.cluster.as_ref().ok_or(CommandError::fixed(
         "ERR SLOTS parameter cannot be used in non-cluster mode",
     ))?;
     let error = "ERR SLOTS count must be between 1 and 16384";
@@ -147,12 +147,12 @@ fn parse_slots<'a>(
 
 /// `HOTKEYS STOP`: null if no session is running. <https://redis.io/commands/hotkeys-stop/>
 pub(crate) fn stop(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let (now, cpu) = (s.now, cpu(s.parts));
-    match &mut s.parts.logs.hotkeys {
+    let (now, cpu) = (s.now, cpu(s.state));
+    match &mut s.state.logs.hotkeys {
         Some(session) if session.is_active(now) => {
             session.stopped = Some(now);
             session.cpu_to = Some(cpu);
-            s.parts.logs.counts_keys = false;
+            s.state.logs.counts_keys = false;
             s.session.out.ok();
         }
         _ => s.session.out.null(),
@@ -163,26 +163,26 @@ pub(crate) fn stop(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// `HOTKEYS RESET`. <https://redis.io/commands/hotkeys-reset/>
 pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let now = s.now;
-    if (s.parts.logs.hotkeys.as_ref()).is_some_and(|session| session.is_active(now)) {
+    if (s.state.logs.hotkeys.as_ref()).is_some_and(|session| session.is_active(now)) {
         return Err(CommandError::fixed(
             "ERR hotkey tracking session in progress, stop tracking first",
         ));
     }
-    s.parts.logs.hotkeys = None;
+    s.state.logs.hotkeys = None;
     s.session.out.ok();
     Ok(())
 }
 
 /// `HOTKEYS GET`. <https://redis.io/commands/hotkeys-get/>
 pub(crate) fn get(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let (now, cpu) = (s.now, cpu(s.parts));
-    if let Some(session) = &mut s.parts.logs.hotkeys
+    let (now, cpu) = (s.now, cpu(s.state));
+    if let Some(session) = &mut s.state.logs.hotkeys
         && !session.is_active(now)
     {
         session.cpu_to.get_or_insert(cpu);
     }
     let out = &mut s.session.out;
-    let Some(session) = &s.parts.logs.hotkeys else {
+    let Some(session) = &s.state.logs.hotkeys else {
         out.null();
         return Ok(());
     };
@@ -252,7 +252,7 @@ pub(crate) fn get(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     out.map(before.len() + 1 + shown + lists().count());
     write_fields(out, &before);
     out.bulk(b"selected-slots");
-    write_slots(out, &selected_slots(s.parts, &options.slots));
+    write_slots(out, &selected_slots(s.state, &options.slots));
     write_fields(out, &after);
     for (name, _, counters) in lists() {
         out.bulk(name.as_bytes());
@@ -274,9 +274,9 @@ fn write_fields(out: &mut Output, fields: &[(&str, bool, u64)]) {
 }
 
 /// The slots whose keys are counted, as ranges: those chosen, or all of this server.
-fn selected_slots(parts: &Parts, chosen: &[u16]) -> Vec<(u16, u16)> {
+fn selected_slots(state: &ServerState, chosen: &[u16]) -> Vec<(u16, u16)> {
     if chosen.is_empty() {
-        return match &parts.cluster {
+        return match &state.cluster {
             Some(cluster) => cluster.nodes().me().slots.ranges(),
             None => Vec::from([(0, SLOTS - 1)]),
         };

@@ -13,7 +13,7 @@ use reprise_base::info_lines;
 use crate::client::{Census, Scope, Session};
 use crate::config::{Config, Supervised};
 use crate::data::error::Outcome;
-use crate::executor::server_state::{Conditions, Parts, Server};
+use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::face::Now;
 use crate::features::memory::commands as memory;
 use crate::features::memory::commands::compression;
@@ -25,8 +25,8 @@ use crate::resp::{list_value, one_line, unmarked, user_data};
 /// What the sections report from.
 struct Report<'a> {
     now: Now,
-    parts: &'a Parts,
-    /// The client that runs INFO; it is not in `parts.sessions.clients` while its command runs.
+    state: &'a ServerState,
+    /// The client that runs INFO; it is not in `state.sessions.clients` while its command runs.
     asking: Option<&'a Session>,
 }
 
@@ -46,25 +46,25 @@ enum Shown {
 const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("server", "Server", Shown::Always, server),
     ("tls", "TLS", Shown::Always, |s, out| {
-        s.parts.logs.certificates.info(s.now, out)
+        s.state.logs.certificates.info(s.now, out)
     }),
     ("clients", "Clients", Shown::Always, clients),
     ("memory", "Memory", Shown::Always, |s, out| {
-        memory::info(s.parts, s.asking, s.now, out)?;
-        let buffered = s.parts.replication.stream_buffer().0;
+        memory::info(s.state, s.asking, s.now, out)?;
+        let buffered = s.state.replication.stream_buffer().0;
         write!(out, "mem_replicas_repl_buffer:{buffered}\r\n")
     }),
     (
         "compression",
         "Compression",
         Shown::IfCompressing,
-        |s, out| compression::info(s.parts, out),
+        |s, out| compression::info(s.state, out),
     ),
     ("persistence", "Persistence", Shown::Always, persistence),
     ("threads", "Threads", Shown::Always, threads),
     ("stats", "Stats", Shown::Always, stats),
     ("hitratios", "Hitratios", Shown::Always, |s, out| {
-        s.parts.pool.hit_ratios.info(out)
+        s.state.pool.hit_ratios.info(out)
     }),
     ("replication", "Replication", Shown::Always, replication),
     ("cpu", "CPU", Shown::Always, cpu),
@@ -78,7 +78,7 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("waitstats", "Waitstats", Shown::Never, waitstats),
     ("recording", "Recording", Shown::Never, recording),
     ("search", "Search", Shown::Never, |s, out| {
-        reprise_search::info(&s.parts.keyspace.store, out)
+        reprise_search::info(&s.state.keyspace.store, out)
     }),
     ("cluster", "Cluster", Shown::Always, cluster),
     ("keyspace", "Keyspace", Shown::Always, keyspace),
@@ -86,7 +86,7 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("keytypes", "Keytypes", Shown::Never, keytypes),
     ("debug", "Debug", Shown::Never, debug),
     ("sentinel", "Sentinel", Shown::Always, |s, out| {
-        sentinel::info(s.parts, s.now, out)
+        sentinel::info(s.state, s.now, out)
     }),
 ];
 
@@ -112,7 +112,7 @@ pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let default = args.len() == 1 || asked("default");
     let report = Report {
         now: s.now,
-        parts: s.parts,
+        state: s.state,
         asking: Some(s.session),
     };
     let text = sections(&report, |name, shown| {
@@ -120,12 +120,12 @@ pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             || match shown {
                 Shown::Always => everything || default,
                 Shown::WithAll => everything,
-                Shown::IfCompressing => (everything || default) && is_in_use(report.parts),
+                Shown::IfCompressing => (everything || default) && is_in_use(report.state),
                 Shown::Never => false,
             }
     });
     let text = unmarked(text, false);
-    match s.parts.sentinel {
+    match s.state.sentinel {
         None => s.session.out.verbatim(text.as_bytes()),
         // (As Redis's do.)
         Some(_) => s.session.out.bulk(text.as_bytes()),
@@ -134,15 +134,15 @@ pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// All sections, for callers other than a client.
-pub(crate) fn report(parts: &Parts, now: Now) -> String {
-    unmarked(marked_report(parts, now), false)
+pub(crate) fn report(state: &ServerState, now: Now) -> String {
+    unmarked(marked_report(state, now), false)
 }
 
 /// All sections, with users' data marked for the log.
-pub(crate) fn marked_report(parts: &Parts, now: Now) -> String {
+pub(crate) fn marked_report(state: &ServerState, now: Now) -> String {
     let report = Report {
         now,
-        parts,
+        state,
         asking: None,
     };
     sections(&report, |_, _| true)
@@ -150,8 +150,8 @@ pub(crate) fn marked_report(parts: &Parts, now: Now) -> String {
 
 fn sections(report: &Report<'_>, wanted: impl Fn(&str, Shown) -> bool) -> String {
     let mut text = String::new();
-    let exists = |name: &str| match report.parts.sentinel {
-        _ if name == "tls" && report.parts.logs.certificates.server.is_none() => false,
+    let exists = |name: &str| match report.state.sentinel {
+        _ if name == "tls" && report.state.logs.certificates.server.is_none() => false,
         Some(_) => OF_SENTINELS.contains(&name),
         None => name != "sentinel",
     };
@@ -179,11 +179,11 @@ pub(crate) fn time(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 fn server(s: &Report<'_>, out: &mut String) -> Result {
-    let config = &s.parts.config;
+    let config = &s.state.config;
     let up_s = s
         .now
         .mono_us
-        .saturating_sub(s.parts.process.started.mono_us)
+        .saturating_sub(s.state.process.started.mono_us)
         / 1_000_000;
     let mode = match (config.sentinel_mode, config.cluster_enabled) {
         (true, _) => "sentinel",
@@ -207,13 +207,13 @@ fn server(s: &Report<'_>, out: &mut String) -> Result {
         "multiplexing_api:epoll";
         "atomicvar_api:c11-builtin";
         "gcc_version:0.0.0";
-        "process_id:{}", s.parts.process.memory_report.process_id;
+        "process_id:{}", s.state.process.memory_report.process_id;
         "process_supervised:{}", match config.supervised {
             Supervised::Upstart => "upstart",
             Supervised::Systemd => "systemd",
             _ => "no",
         };
-        "run_id:{}", core::str::from_utf8(&s.parts.process.run_id).unwrap_or_default();
+        "run_id:{}", core::str::from_utf8(&s.state.process.run_id).unwrap_or_default();
         "tcp_port:{}", if config.port > 0 { config.port } else { config.tls_port };
         "server_time_usec:{}", s.now.unix_us;
         "uptime_in_seconds:{up_s}";
@@ -223,7 +223,7 @@ fn server(s: &Report<'_>, out: &mut String) -> Result {
         "lru_clock:{}", (s.now.unix_us / 1_000_000) & 0xFF_FFFF;
         "executable:{}", one_line(&config.executable);
         "config_file:{}", one_line(&config.config_file);
-        "io_threads_active:{}", u8::from(s.parts.process.threads_report.active);
+        "io_threads_active:{}", u8::from(s.state.process.threads_report.active);
         "reprise_version:{}", env!("CARGO_PKG_VERSION");
         "server_mode:{mode}";
         "availability_zone:{}", config.availability_zone;
@@ -245,7 +245,7 @@ fn server(s: &Report<'_>, out: &mut String) -> Result {
         let path = list_value(&config.unixsocket);
         write!(out, "listener{n}:name=unix,bind={path}\r\n")?;
     }
-    match s.parts.pauses.shutdown_deadline_us {
+    match s.state.pauses.shutdown_deadline_us {
         Some(due_us) => {
             let left_ms = due_us.saturating_sub(s.now.mono_us) / 1000;
             write!(out, "shutdown_in_milliseconds:{left_ms}\r\n")
@@ -255,9 +255,9 @@ fn server(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 /// Totals over all sessions: those in the table, the one that runs the command, and the link to our primary.
-pub(crate) fn census(parts: &Parts, asking: Option<&Session>, now: Now) -> Census {
-    let mut census = parts.sessions.clients.census(now);
-    let others = [asking, parts.sessions.primary.as_deref()];
+pub(crate) fn census(state: &ServerState, asking: Option<&Session>, now: Now) -> Census {
+    let mut census = state.sessions.clients.census(now);
+    let others = [asking, state.sessions.primary.as_deref()];
     others
         .into_iter()
         .flatten()
@@ -266,9 +266,9 @@ pub(crate) fn census(parts: &Parts, asking: Option<&Session>, now: Now) -> Censu
 }
 
 fn clients(s: &Report<'_>, out: &mut String) -> Result {
-    let census = census(s.parts, s.asking, s.now);
-    let watches = &s.parts.keyspace.watches;
-    let (reason, actions, paused_ms) = match s.parts.pauses.pause {
+    let census = census(s.state, s.asking, s.now);
+    let watches = &s.state.keyspace.watches;
+    let (reason, actions, paused_ms) = match s.state.pauses.pause {
         None => ("none", "none", 0),
         Some(pause) => {
             let actions = if pause.all { "all" } else { "write" };
@@ -277,14 +277,14 @@ fn clients(s: &Report<'_>, out: &mut String) -> Result {
         }
     };
     info_lines!(out;
-        "connected_clients:{}", s.parts.sessions.clients.len() + usize::from(s.parts.sessions.primary.is_some())
+        "connected_clients:{}", s.state.sessions.clients.len() + usize::from(s.state.sessions.primary.is_some())
             - census.replicas;
-        "cluster_connections:{}", s.parts.cluster.as_ref().map_or(0, |c| c.connections());
-        "maxclients:{}", s.parts.config.maxclients;
+        "cluster_connections:{}", s.state.cluster.as_ref().map_or(0, |c| c.connections());
+        "maxclients:{}", s.state.config.maxclients;
         "client_recent_max_input_buffer:{}", census.largest_query;
         "client_recent_max_output_buffer:{}", census.largest_output;
         "blocked_clients:{}", census.blocked;
-        "tracking_clients:{}", s.parts.keyspace.watches.tracking.clients();
+        "tracking_clients:{}", s.state.keyspace.watches.tracking.clients();
         "pubsub_clients:{}", census.subscribed;
         "watching_clients:{}", watches.watchers();
         "clients_in_timeout_table:{}", census.timed;
@@ -307,17 +307,17 @@ pub(crate) fn directive_value(config: &Config, name: &[u8]) -> String {
 }
 
 fn persistence(s: &Report<'_>, out: &mut String) -> Result {
-    let info = s.parts.persistence.info(s.now, s.parts.keyspace.changes);
+    let info = s.state.persistence.info(s.now, s.state.keyspace.changes);
     let status = |ok| if ok { "ok" } else { "err" };
-    let other_history = s.parts.replication.loads_other_history();
-    let copied = s.parts.keyspace.store.copied_bytes();
+    let other_history = s.state.replication.loads_other_history();
+    let copied = s.state.keyspace.store.copied_bytes();
     let (rdb_copied, aof_copied) = (
-        s.parts.stats.rdb_copied_bytes,
-        s.parts.stats.aof_copied_bytes,
+        s.state.stats.rdb_copied_bytes,
+        s.state.stats.aof_copied_bytes,
     );
     info_lines!(out;
-        "loading:{}", u8::from(info.loading || s.parts.is(Conditions::LOADING) || other_history);
-        "async_loading:{}", u8::from(s.parts.replication.synchronises() && !other_history);
+        "loading:{}", u8::from(info.loading || s.state.is(Conditions::LOADING) || other_history);
+        "async_loading:{}", u8::from(s.state.replication.synchronises() && !other_history);
         "current_cow_peak:{copied}";
         "current_cow_size:{copied}";
         "current_cow_size_age:0";
@@ -336,7 +336,7 @@ fn persistence(s: &Report<'_>, out: &mut String) -> Result {
         "rdb_last_load_keys_expired:{}", info.rdb_last_load_keys_expired;
         "rdb_last_load_keys_loaded:{}", info.rdb_last_load_keys_loaded;
     )?;
-    let (set_aside_files, last_file) = s.parts.persistence.set_aside_files();
+    let (set_aside_files, last_file) = s.state.persistence.set_aside_files();
     info_lines!(out; "set_aside_files:{set_aside_files}";)?;
     if let Some(name) = last_file {
         info_lines!(out; "set_aside_last_file:{name}";)?;
@@ -380,7 +380,7 @@ fn persistence(s: &Report<'_>, out: &mut String) -> Result {
 
 /// Redis 8's section on I/O threads, with the recent CPU use of each.
 fn threads(s: &Report<'_>, out: &mut String) -> Result {
-    for (n, thread) in s.parts.process.threads_report.threads.iter().enumerate() {
+    for (n, thread) in s.state.process.threads_report.threads.iter().enumerate() {
         write!(
             out,
             "io_thread_{n}:clients={},reads={},writes={},load={:.3}\r\n",
@@ -394,8 +394,8 @@ fn threads(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 fn stats(s: &Report<'_>, out: &mut String) -> Result {
-    let stats = &s.parts.stats;
-    let sync = s.parts.replication.stats();
+    let stats = &s.state.stats;
+    let sync = s.state.replication.stats();
     let kilobytes = |rate: usize| stats.rates[rate].mean() as f64 / 1024.0;
     info_lines!(out;
         "total_connections_received:{}", stats.connections;
@@ -414,7 +414,7 @@ fn stats(s: &Report<'_>, out: &mut String) -> Result {
         "sync_partial_ok:{}", sync.sync_partial_ok;
         "sync_partial_err:{}", sync.sync_partial_err;
     )?;
-    let subscribed = |scope| s.parts.sessions.channels.all(scope).len();
+    let subscribed = |scope| s.state.sessions.channels.all(scope).len();
     info_lines!(out;
         "expired_subkeys:{}", stats.expired_fields;
         "expired_subkeys_active:{}", stats.fields_expired_in_background;
@@ -436,20 +436,20 @@ fn stats(s: &Report<'_>, out: &mut String) -> Result {
         "latest_fork_usec:0";
         // (Snapshots are what Redis forks for.)
         "total_forks:{}", stats.snapshots;
-        "migrate_cached_sockets:{}", s.parts.suspended.transfers.connections();
-        "slave_expires_tracked_keys:{}", s.parts.own_keys.len();
+        "migrate_cached_sockets:{}", s.state.suspended.transfers.connections();
+        "slave_expires_tracked_keys:{}", s.state.own_keys.len();
         "active_defrag_hits:{}", stats.defrag.hits;
         "active_defrag_misses:{}", stats.defrag.misses;
         "active_defrag_key_hits:{}", stats.defrag.key_hits;
         "active_defrag_key_misses:{}", stats.defrag.key_misses;
         "total_active_defrag_time:{}", stats.defrag.total_us / 1000;
         "current_active_defrag_time:{}", stats.defrag.current_us / 1000;
-        "tracking_total_keys:{}", s.parts.keyspace.watches.tracking.keys();
-        "tracking_total_items:{}", s.parts.keyspace.watches.tracking.items();
-        "tracking_total_prefixes:{}", s.parts.keyspace.watches.tracking.prefixes();
+        "tracking_total_keys:{}", s.state.keyspace.watches.tracking.keys();
+        "tracking_total_items:{}", s.state.keyspace.watches.tracking.items();
+        "tracking_total_prefixes:{}", s.state.keyspace.watches.tracking.prefixes();
     )?;
-    let slow = s.parts.logs.slow_log.totals();
-    let threaded = || s.parts.process.threads_report.threads.iter().skip(1);
+    let slow = s.state.logs.slow_log.totals();
+    let threaded = || s.state.process.threads_report.threads.iter().skip(1);
     info_lines!(out;
         "unexpected_error_replies:{}", stats.unexpected_errors;
         "total_error_replies:{}", stats.error_replies;
@@ -486,7 +486,7 @@ fn stats(s: &Report<'_>, out: &mut String) -> Result {
         "longest_turn_cpu_us:{}", stats.longest_turn_cpu_us;
         "expired_fields:{}", stats.expired_fields;
     )?;
-    if s.parts.config.cluster_compatibility_sample_ratio > 0 {
+    if s.state.config.cluster_compatibility_sample_ratio > 0 {
         write!(
             out,
             "cluster_incompatible_ops:{}\r\n",
@@ -498,7 +498,7 @@ fn stats(s: &Report<'_>, out: &mut String) -> Result {
 
 /// (The append-only file is not written by the event loop.)
 fn debug(s: &Report<'_>, out: &mut String) -> Result {
-    let stats = &s.parts.stats;
+    let stats = &s.state.stats;
     info_lines!(out;
         "eventloop_duration_aof_sum:0";
         "eventloop_duration_cron_sum:{}", stats.turns.ticks_us;
@@ -508,15 +508,15 @@ fn debug(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 fn replication(s: &Report<'_>, out: &mut String) -> Result {
-    s.parts
+    s.state
         .replication
-        .write_info(s.now, &s.parts.keyspace.journal, out);
+        .write_info(s.now, &s.state.keyspace.journal, out);
     Ok(())
 }
 
 fn cpu(s: &Report<'_>, out: &mut String) -> Result {
-    let report = &s.parts.process.memory_report;
-    let (engine_user, engine_sys) = s.parts.process.threads_report.engine_cpu;
+    let report = &s.state.process.memory_report;
+    let (engine_user, engine_sys) = s.state.process.threads_report.engine_cpu;
     info_lines!(out;
         "used_cpu_sys:{:.6}", report.cpu_sys;
         "used_cpu_user:{:.6}", report.cpu_user;
@@ -524,13 +524,13 @@ fn cpu(s: &Report<'_>, out: &mut String) -> Result {
         "used_cpu_user_children:0.000000";
         "used_cpu_sys_main_thread:{:.6}", engine_sys;
         "used_cpu_user_main_thread:{:.6}", engine_user;
-        "used_active_time_main_thread:{:.6}", s.parts.stats.turns.total_us as f64 / 1e6;
+        "used_active_time_main_thread:{:.6}", s.state.stats.turns.total_us as f64 / 1e6;
     )
 }
 
 /// (The time of the counting itself is part of the commands' time.)
 fn hotkeys(s: &Report<'_>, out: &mut String) -> Result {
-    let Some(session) = &s.parts.logs.hotkeys else {
+    let Some(session) = &s.state.logs.hotkeys else {
         return Ok(());
     };
     info_lines!(out;
@@ -541,7 +541,7 @@ fn hotkeys(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 fn commandstats(s: &Report<'_>, out: &mut String) -> Result {
-    let all = s.parts.index.all().iter().zip(&s.parts.stats.commands);
+    let all = s.state.index.all().iter().zip(&s.state.stats.commands);
     for (command, stats) in all {
         if stats.calls + stats.rejected + stats.failed > 0 {
             write!(
@@ -560,8 +560,8 @@ fn commandstats(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 fn latencystats(s: &Report<'_>, out: &mut String) -> Result {
-    let percentiles = &s.parts.config.latency_tracking_info_percentiles.0;
-    let all = s.parts.index.all().iter().zip(&s.parts.stats.commands);
+    let percentiles = &s.state.config.latency_tracking_info_percentiles.0;
+    let all = s.state.index.all().iter().zip(&s.state.stats.commands);
     for (command, stats) in all {
         let Some(times) = stats.times.as_ref().filter(|_| !percentiles.is_empty()) else {
             continue;
@@ -579,7 +579,7 @@ fn latencystats(s: &Report<'_>, out: &mut String) -> Result {
 
 /// For how long each command has made other clients wait, at most.
 fn waitstats(s: &Report<'_>, out: &mut String) -> Result {
-    let all = s.parts.index.all().iter().zip(&s.parts.stats.commands);
+    let all = s.state.index.all().iter().zip(&s.state.stats.commands);
     for (command, stats) in all.filter(|(_, stats)| stats.calls > 0) {
         let (name, micros) = (command.name, stats.longest_us);
         write!(out, "longest_wait_usec_{name}:{micros}\r\n")?;
@@ -588,7 +588,7 @@ fn waitstats(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 fn recording(s: &Report<'_>, out: &mut String) -> Result {
-    let (report, extent) = (&s.parts.logs.recording, s.parts.logs.recording_extent);
+    let (report, extent) = (&s.state.logs.recording, s.state.logs.recording_extent);
     let reach_us = match extent.since_us {
         0 => 0,
         since_us => s.now.unix_us.saturating_sub(since_us),
@@ -603,7 +603,7 @@ fn recording(s: &Report<'_>, out: &mut String) -> Result {
         },
     };
     info_lines!(out;
-        "record_enabled:{}", u8::from(s.parts.config.record);
+        "record_enabled:{}", u8::from(s.state.config.record);
         "record_running:{}", u8::from(!report.file.is_empty());
         "record_status:{status}";
         "record_file:{}", one_line(&report.file);
@@ -616,7 +616,7 @@ fn recording(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 fn errorstats(s: &Report<'_>, out: &mut String) -> Result {
-    for (code, count) in &s.parts.stats.errors {
+    for (code, count) in &s.state.stats.errors {
         let code = user_data(code);
         write!(out, "errorstat_{code}:count={count}\r\n")?;
     }
@@ -624,9 +624,9 @@ fn errorstats(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 fn cluster(s: &Report<'_>, out: &mut String) -> Result {
-    let enabled = u8::from(s.parts.config.cluster_enabled);
+    let enabled = u8::from(s.state.config.cluster_enabled);
     write!(out, "cluster_enabled:{enabled}\r\n")?;
-    let Some(cluster) = &s.parts.cluster else {
+    let Some(cluster) = &s.state.cluster else {
         return Ok(());
     };
     let status = if cluster.has_save_failed() {
@@ -638,7 +638,7 @@ fn cluster(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 fn keyspace(s: &Report<'_>, out: &mut String) -> Result {
-    for (db, database) in s.parts.keyspace.store.databases().iter().enumerate() {
+    for (db, database) in s.state.keyspace.store.databases().iter().enumerate() {
         if !database.is_empty() {
             write!(
                 out,
@@ -654,7 +654,7 @@ fn keyspace(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 fn keysizes(s: &Report<'_>, out: &mut String) -> Result {
-    for (db, database) in s.parts.keyspace.store.databases().iter().enumerate() {
+    for (db, database) in s.state.keyspace.store.databases().iter().enumerate() {
         for (name, bins) in database.sizes().by_type() {
             write!(out, "db{db}_distrib_{name}:")?;
             for (i, (least, keys)) in bins.enumerate() {
@@ -669,7 +669,7 @@ fn keysizes(s: &Report<'_>, out: &mut String) -> Result {
 
 /// The keys of each type, and the sum of their MEMORY USAGE.
 fn keytypes(s: &Report<'_>, out: &mut String) -> Result {
-    for (db, database) in s.parts.keyspace.store.databases().iter().enumerate() {
+    for (db, database) in s.state.keyspace.store.databases().iter().enumerate() {
         for (name, sum) in database.footprints_by_type() {
             let (keys, bytes) = (sum.keys, sum.bytes);
             write!(out, "db{db}_type_{name}:keys={keys},bytes={bytes}\r\n")?;

@@ -18,8 +18,8 @@ use crate::features::monitoring::state::latency::Series;
 /// `LATENCY LATEST`. <https://redis.io/commands/latency-latest/>
 pub(crate) fn latest(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let out = &mut s.session.out;
-    out.array(s.parts.logs.latency.events.len());
-    for (name, series) in &s.parts.logs.latency.events {
+    out.array(s.state.logs.latency.events.len());
+    for (name, series) in &s.state.logs.latency.events {
         let (second, ms) = series.samples.back().copied().unwrap_or_default();
         out.array(4);
         out.bulk(name.as_bytes());
@@ -32,7 +32,7 @@ pub(crate) fn latest(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 fn series<'a>(s: &'a Server<'_>, name: &[u8]) -> Option<&'a Series> {
     let name = core::str::from_utf8(name).ok()?;
-    s.parts.logs.latency.events.get(name)
+    s.state.logs.latency.events.get(name)
 }
 
 /// `LATENCY HISTORY event`. <https://redis.io/commands/latency-history/>
@@ -50,7 +50,7 @@ pub(crate) fn history(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `LATENCY RESET [event …]`. <https://redis.io/commands/latency-reset/>
 pub(crate) fn reset(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let events = &mut s.parts.logs.latency.events;
+    let events = &mut s.state.logs.latency.events;
     let before = events.len();
     match &args[2..] {
         [] => events.clear(),
@@ -133,8 +133,8 @@ fn age(seconds: u64) -> String {
 
 /// `LATENCY DOCTOR`. <https://redis.io/commands/latency-doctor/>
 pub(crate) fn doctor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let events = &s.parts.logs.latency.events;
-    let threshold = s.parts.config.latency_monitor_threshold;
+    let events = &s.state.logs.latency.events;
+    let threshold = s.state.config.latency_monitor_threshold;
     let text = if threshold == 0 && events.is_empty() {
         String::from(
             "I'm sorry, Dave, I can't do that. Latency monitoring is disabled in this Redis instance. You may use \
@@ -213,10 +213,10 @@ fn report(events: &BTreeMap<&'static str, Series>) -> String {
 
 /// `LATENCY HISTOGRAM [command …]`. <https://redis.io/commands/latency-histogram/>
 pub(crate) fn histogram(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let all = s.parts.index.all();
+    let all = s.state.index.all();
     let chosen: Vec<(&str, &CommandStats)> = all
         .iter()
-        .zip(&s.parts.stats.commands)
+        .zip(&s.state.stats.commands)
         .filter(|(command, stats)| {
             let container = command.name.split('|').next().unwrap_or(command.name);
             stats.times.is_some()

@@ -3,7 +3,7 @@
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::features::monitoring::state::slowlog::SlowLog;
 use crate::resp::Output;
 
@@ -19,7 +19,7 @@ pub(crate) fn get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             ))?,
         _ => return Err(CommandError::subcommand("SLOWLOG", args[1])),
     };
-    write(&mut s.session.out, &s.parts.logs.slow_log, count);
+    write(&mut s.session.out, &s.state.logs.slow_log, count);
     Ok(())
 }
 
@@ -45,23 +45,26 @@ fn write(out: &mut Output, log: &SlowLog, count: i64) {
 pub(crate) fn len(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     s.session
         .out
-        .int(s.parts.logs.slow_log.entries.len() as i64);
+        .int(s.state.logs.slow_log.entries.len() as i64);
     Ok(())
 }
 
 /// `SLOWLOG RESET`. <https://redis.io/commands/slowlog-reset/>
 pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    s.parts.logs.slow_log.entries.clear();
+    s.state.logs.slow_log.entries.clear();
     s.session.out.ok();
     Ok(())
 }
 
 /// The log with this name, COMMANDLOG's last argument.
-fn log_by_name<'a>(parts: &'a mut Parts, kind: &[u8]) -> Result<&'a mut SlowLog, CommandError> {
+fn log_by_name<'a>(
+    state: &'a mut ServerState,
+    kind: &[u8],
+) -> Result<&'a mut SlowLog, CommandError> {
     match kind.to_ascii_lowercase().as_slice() {
-        b"slow" => Ok(&mut parts.logs.slow_log),
-        b"large-request" => Ok(&mut parts.logs.large_requests),
-        b"large-reply" => Ok(&mut parts.logs.large_replies),
+        b"slow" => Ok(&mut state.logs.slow_log),
+        b"large-request" => Ok(&mut state.logs.large_requests),
+        b"large-reply" => Ok(&mut state.logs.large_replies),
         _ => Err(CommandError::fixed(
             "ERR type should be one of the following: slow, large-request, large-reply",
         )),
@@ -80,20 +83,20 @@ pub(crate) fn command_get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         .ok_or(CommandError::fixed(
             "ERR count should be greater than or equal to -1",
         ))?;
-    write(&mut s.session.out, log_by_name(s.parts, kind)?, count);
+    write(&mut s.session.out, log_by_name(s.state, kind)?, count);
     Ok(())
 }
 
 /// `COMMANDLOG LEN SLOW | LARGE-REQUEST | LARGE-REPLY`. <https://valkey.io/commands/commandlog-len/>
 pub(crate) fn command_len(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let len = log_by_name(s.parts, args[2])?.entries.len();
+    let len = log_by_name(s.state, args[2])?.entries.len();
     s.session.out.int(len as i64);
     Ok(())
 }
 
 /// `COMMANDLOG RESET SLOW | LARGE-REQUEST | LARGE-REPLY`. <https://valkey.io/commands/commandlog-reset/>
 pub(crate) fn command_reset(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    log_by_name(s.parts, args[2])?.entries.clear();
+    log_by_name(s.state, args[2])?.entries.clear();
     s.session.out.ok();
     Ok(())
 }

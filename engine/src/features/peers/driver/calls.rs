@@ -10,29 +10,29 @@ impl Engine {
     /// Lets them do all that they can now; with `may_copy`, also one step of each copy of slots. True if that has
     /// changed the journal, or left work for others.
     pub(crate) fn run_calls(&mut self, now: Now, may_copy: bool) -> bool {
-        let is_node = self.parts.cluster.is_some();
-        if !is_node && !self.parts.config.declares_group() || self.boot.is_some() {
+        let is_node = self.state.cluster.is_some();
+        if !is_node && !self.state.config.declares_group() || self.boot.is_some() {
             return false;
         }
-        let parts = &mut self.parts;
-        let before = parts.keyspace.journal.end();
-        let woken = parts.calls.take_woken();
-        let has_heard = parts.config.is_group_member() && self.hellos.advance(parts, now, &woken);
-        if !is_node && parts.replication.group().is_active() {
-            forwarding::leader::advance(parts, now, &woken);
-            for body in core::mem::take(&mut parts.forwarding.relays.scripts_to_keep) {
-                scripting::eval::keep(parts, &body);
+        let state = &mut self.state;
+        let before = state.keyspace.journal.end();
+        let woken = state.calls.take_woken();
+        let has_heard = state.config.is_group_member() && self.hellos.advance(state, now, &woken);
+        if !is_node && state.replication.group().is_active() {
+            forwarding::leader::advance(state, now, &woken);
+            for body in core::mem::take(&mut state.forwarding.relays.scripts_to_keep) {
+                scripting::eval::keep(state, &body);
             }
         }
         if is_node {
-            slot_moves::advance(parts, now, may_copy);
-            key_import::advance(parts, now);
-            forwarding::advance(parts, now, &woken);
+            slot_moves::advance(state, now, may_copy);
+            key_import::advance(state, now);
+            forwarding::advance(state, now, &woken);
         }
-        if !parts.forwarding.node_calls.is_empty() {
-            forwarding::node_call::advance(parts, now);
+        if !state.forwarding.node_calls.is_empty() {
+            forwarding::node_call::advance(state, now);
         }
-        while let Some(want) = self.parts.calls.next_want() {
+        while let Some(want) = self.state.calls.next_want() {
             match want {
                 Want::Connect(conn, peer) => {
                     self.connect(conn, peer.host, peer.port, LinkKind::Call)
@@ -43,7 +43,7 @@ impl Engine {
             }
         }
         has_heard
-            || self.parts.keyspace.journal.end() != before
-            || is_node && !self.parts.in_cluster().is_quiet()
+            || self.state.keyspace.journal.end() != before
+            || is_node && !self.state.in_cluster().is_quiet()
     }
 }

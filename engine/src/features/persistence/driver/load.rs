@@ -47,30 +47,30 @@ impl Engine {
     /// Whether the server starts, and has loaded less than `loading-process-events-interval-bytes`. A client that comes
     /// now is better left waiting than told LOADING: Redis says so only when it has much to load.
     pub fn is_about_to_serve(&self) -> bool {
-        let parts = &self.parts;
+        let state = &self.state;
         self.starting()
             && self.reload.is_none()
-            && parts.persistence.loaded_bytes() < parts.config.loading_process_events_interval_bytes
+            && state.persistence.loaded_bytes() < state.config.loading_process_events_interval_bytes
     }
 
     /// Whether the server loads its files.
     pub fn is_loading(&self) -> bool {
-        self.parts.persistence.loading()
+        self.state.persistence.loading()
     }
 
     /// May be called right before an [`Input::Disk`](crate::Input::Disk) with data of the file that is being loaded, with
     /// [`Decompressed::of`] that data. This saves the engine time, and changes nothing that it does.
     pub fn offer_decompressed(&mut self, decompressed: Decompressed) {
-        self.parts.persistence.offer_decompressed(decompressed);
+        self.state.persistence.offer_decompressed(decompressed);
     }
 
     /// Loads the next part of the files; true if there is more.
     pub(crate) fn load_step(&mut self, now: Now) -> bool {
-        if !self.parts.persistence.loading() {
+        if !self.state.persistence.loading() {
             self.loader_db = Default::default();
             return false;
         }
-        let delay = self.parts.config.key_load_delay;
+        let delay = self.state.config.key_load_delay;
         if self.load_delay.must_wait(now, delay) {
             return true;
         }
@@ -83,7 +83,7 @@ impl Engine {
             let mut spent = (delay == 0).then(|| self.load_batch(now)).flatten();
             spent = spent.or_else(|| self.load_item(now));
             let Some(spent) = spent else { return false };
-            (self.parts.keyspace.store).compress_loaded(&self.parts.config, now);
+            (self.state.keyspace.store).compress_loaded(&self.state.config, now);
             left = left.saturating_sub(spent);
         }
         true
@@ -92,7 +92,7 @@ impl Engine {
     /// Whether expired keys are loaded, too. On a replica the primary deletes them. After a reload they expire
     /// as usual, so that our replicas and the append-only file hear of it.
     fn keeps_expired(&self) -> bool {
-        self.parts.is(Conditions::REPLICA)
+        self.state.is(Conditions::REPLICA)
             || self.reload.as_ref().is_some_and(Reload::keeps_expired)
     }
 
@@ -100,11 +100,11 @@ impl Engine {
     fn load_batch(&mut self, now: Now) -> Option<usize> {
         let replace_existing = self.reload.as_ref().is_some_and(Reload::replaces_existing);
         let keeps_expired = self.keeps_expired();
-        let parts = &mut self.parts;
-        let (base, batch) = parts.persistence.next_batch()?;
-        let rules = rules(&parts.config, now, base || keeps_expired, replace_existing);
+        let state = &mut self.state;
+        let (base, batch) = state.persistence.next_batch()?;
+        let rules = rules(&state.config, now, base || keeps_expired, replace_existing);
         let (cost, before) = (batch_cost(&batch), self.applier.expired.len());
-        let outcome = parts.keyspace.write(Signal::None, |store| {
+        let outcome = state.keyspace.write(Signal::None, |store| {
             self.applier.apply_batch(store, batch, &rules)
         });
         self.handle_outcome(outcome, before);
@@ -113,7 +113,7 @@ impl Engine {
 
     /// Applies the next item, if there is one; returns its cost.
     fn load_item(&mut self, now: Now) -> Option<usize> {
-        let item = self.parts.persistence.poll_load(now)?;
+        let item = self.state.persistence.poll_load(now)?;
         let cost = cost(&item);
         self.apply_item(now, item);
         Some(cost)
@@ -138,15 +138,15 @@ impl Engine {
         }
         let replace_existing = self.reload.as_ref().is_some_and(Reload::replaces_existing);
         let keeps_expired = self.keeps_expired();
-        let parts = &mut self.parts;
-        let rules = rules(&parts.config, now, base || keeps_expired, replace_existing);
+        let state = &mut self.state;
+        let rules = rules(&state.config, now, base || keeps_expired, replace_existing);
         let before = self.applier.expired.len();
         let is_fatal = matches!(event, Event::SelectDb(_));
-        let mut outcome = parts.keyspace.write(Signal::None, |store| {
+        let mut outcome = state.keyspace.write(Signal::None, |store| {
             self.applier.apply(store, event, &rules)
         });
         for warning in self.applier.warnings.drain(..) {
-            parts.log(LogLevel::Warning, warning);
+            state.log(LogLevel::Warning, warning);
         }
         if is_fatal {
             outcome = outcome.map_err(|why| format!("FATAL: {why}. Exiting"));
@@ -156,7 +156,7 @@ impl Engine {
 
     /// Handles the outcome of an event; `expired` is how many expired keys had been dropped before it.
     fn handle_outcome(&mut self, outcome: Result<(), String>, expired: usize) {
-        let persistence = &mut self.parts.persistence;
+        let persistence = &mut self.state.persistence;
         persistence.count_expired((self.applier.expired.len() - expired) as u64);
         if let Err(why) = outcome {
             persistence.reject_load(why);
@@ -165,45 +165,45 @@ impl Engine {
 
     /// One of two files that are compared at the start is loaded: reports its digest, and makes room for the second.
     pub(super) fn compare_loaded_data(&mut self, now: Now) {
-        let parts = &mut self.parts;
-        let digest = digest::as_saved(&parts.keyspace.store);
-        if parts.persistence.loads_on_trial() {
-            core::mem::take(&mut self.applier).discard(&mut parts.keyspace.store);
-            parts.keyspace.write(Signal::None, |store| {
+        let state = &mut self.state;
+        let digest = digest::as_saved(&state.keyspace.store);
+        if state.persistence.loads_on_trial() {
+            core::mem::take(&mut self.applier).discard(&mut state.keyspace.store);
+            state.keyspace.write(Signal::None, |store| {
                 store.replace(store.blank());
                 store.free_all();
             });
-            crate::features::scripting::libraries::refresh(parts);
+            crate::features::scripting::libraries::refresh(state);
             self.loader = Some(Session::trusted(now));
             self.loader_db = Default::default();
         }
-        parts.persistence.on_digest(digest);
+        state.persistence.on_digest(digest);
     }
 
     /// Whether what a file says about the server, beside its data, counts: not in a reload, nor in a file that is only
     /// compared with another.
     fn loads_server_state(&self) -> bool {
-        self.reload.is_none() && !self.parts.persistence.loads_on_trial()
+        self.reload.is_none() && !self.state.persistence.loads_on_trial()
     }
 
     /// Handles the stamp or a mark of a group. A reload changes nothing of the server's place in it.
     fn load_mark(&mut self, text: &[u8]) {
-        if self.loads_server_state() && !self.parts.replication.has_unapplied() {
-            self.parts.replication.apply_mark(text);
+        if self.loads_server_state() && !self.state.replication.has_unapplied() {
+            self.state.replication.apply_mark(text);
         }
     }
 
     /// Handles the note of an incomplete replica, which still knows it after a reload.
     fn load_unapplied(&mut self, note: &[u8]) {
         if self.loads_server_state() {
-            self.parts.replication.set_unapplied_note(Some(note));
+            self.state.replication.set_unapplied_note(Some(note));
         }
     }
 
     /// Handles the ledger of a cluster's shard, which a reload does not change, either.
     fn load_ledger(&mut self, text: &[u8]) {
         if self.loads_server_state() {
-            slot_ledger::load_ledger(&mut self.parts, text);
+            slot_ledger::load_ledger(&mut self.state, text);
         }
     }
 
@@ -221,24 +221,24 @@ impl Engine {
         let Some(mut session) = self.loader.take() else {
             return;
         };
-        match self.parts.index.find_original(words[0]) {
+        match self.state.index.find_original(words[0]) {
             // (A replica's file has its primary's stream, and so the commands that it has skipped there.)
-            None if !is_from_primary(&self.parts) => {
-                self.parts.persistence.reject_command(words[0]);
+            None if !is_from_primary(&self.state) => {
+                self.state.persistence.reject_command(words[0]);
             }
             // These were meant for replicas. A client that subscribes while we load must not get them again.
             Some((_, command)) if command.publishes() => {}
             command => {
                 let request = Request::new(&words, command);
-                let errors = self.parts.stats.unexpected_errors;
-                if !(self.loader_db).refuses(&mut self.parts, &mut session, request) {
-                    execute::process(&mut self.parts, &mut session, now, request);
+                let errors = self.state.stats.unexpected_errors;
+                if !(self.loader_db).refuses(&mut self.state, &mut session, request) {
+                    execute::process(&mut self.state, &mut session, now, request);
                 }
                 keep_transaction(&mut session);
                 let pending = session.out.pending() as usize;
                 session.out.advance(pending);
-                if let Some(why) = fatal_error(&self.parts, Origin::File, errors) {
-                    self.parts.persistence.reject_load(why);
+                if let Some(why) = fatal_error(&self.state, Origin::File, errors) {
+                    self.state.persistence.reject_load(why);
                 }
             }
         }

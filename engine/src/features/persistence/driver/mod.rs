@@ -15,7 +15,7 @@ use crate::client::Blocked;
 use crate::config::{AppendFsync, Config, VersionCheck};
 use crate::engine::Engine;
 use crate::engine::disk::DiskOwner;
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::state::requests::DeferredRequest;
 use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
 use crate::features::replication::gate as replica_gate;
@@ -68,12 +68,12 @@ pub(crate) fn settings(config: &Config, run_id: &[u8; 40]) -> Settings {
 
 /// The refusal of the oldest unanswered configuration change, if another server has locked the append-only directory
 /// that it names.
-pub(crate) fn refused(parts: &mut Parts) -> Option<Refusal> {
-    let names = &parts.pending.config_changes.front()?.names;
+pub(crate) fn refused(state: &mut ServerState) -> Option<Refusal> {
+    let names = &state.pending.config_changes.front()?.names;
     let name = ["appendonly", "dir"]
         .into_iter()
         .find(|name| names.contains(name))?;
-    let why = parts.persistence.take_lock_refusal()?;
+    let why = state.persistence.take_lock_refusal()?;
     let reason = match name {
         "appendonly" => "Unable to turn on AOF. Check server logs.".into(),
         _ => why,
@@ -86,7 +86,7 @@ impl Engine {
     pub(crate) fn run_persistence_actions(&mut self, now: Now) -> bool {
         self.end_useless_files();
         let mut any = false;
-        while let Some(action) = self.parts.persistence.poll_action() {
+        while let Some(action) = self.state.persistence.poll_action() {
             any = true;
             self.persistence_action(now, action);
         }
@@ -94,17 +94,17 @@ impl Engine {
     }
 
     fn persistence_action(&mut self, now: Now, action: Action) {
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         match action {
             Action::Disk(request) => self.disk(DiskOwner::Persistence, request),
-            Action::Log { level, text } => parts.log(level, text),
+            Action::Log { level, text } => state.log(level, text),
             Action::Loaded if self.reload.is_some() => self.reloaded(),
             Action::Loaded => self.loaded(now),
             Action::WantDigest => self.compare_loaded_data(now),
             Action::Ready => self.ready(now),
             Action::LoadFailed if self.reload.is_some() => self.reload_failed(),
             Action::LoadFailed | Action::Exit => {
-                parts.pending.outbox.push_back(Effect::Exit { code: 1 })
+                state.pending.outbox.push_back(Effect::Exit { code: 1 })
             }
             // If a rewrite cannot begin now, it stays scheduled.
             Action::WantRewrite
@@ -137,23 +137,23 @@ impl Engine {
     pub(crate) fn begin_save_for(&mut self, now: Now, background: bool, origin: Origin) -> bool {
         // Process the end of an earlier save first, so that it is not mistaken for the end of this one.
         self.run_persistence_actions(now);
-        let changes = self.parts.keyspace.changes;
+        let changes = self.state.keyspace.changes;
         if !self.may_begin_snapshot(Reader::File)
-            || !self.parts.persistence.begin_save(now, background, changes)
+            || !self.state.persistence.begin_save(now, background, changes)
         {
             return false;
         }
         if !background {
-            let parts = &self.parts;
+            let state = &self.state;
             let waits = |conn: &ConnId| {
-                let blocked = parts
+                let blocked = state
                     .sessions
                     .clients
                     .get(*conn)
                     .and_then(|s| s.blocked.as_deref());
                 matches!(blocked, Some(Blocked::Save))
             };
-            self.save_waiters = parts
+            self.save_waiters = state
                 .sessions
                 .blocked
                 .iter()
@@ -167,16 +167,16 @@ impl Engine {
     /// After FLUSHALL: aborts a snapshot in progress, and replaces the file with an empty one if there are save
     /// points.
     pub(crate) fn emptied(&mut self, now: Now) {
-        if self.parts.is(Conditions::LOADING) {
+        if self.state.is(Conditions::LOADING) {
             return;
         }
-        self.parts.persistence.cancel_promised_save();
-        if self.parts.persistence.saving_in_background() {
-            self.parts.persistence.abort_save();
+        self.state.persistence.cancel_promised_save();
+        if self.state.persistence.saving_in_background() {
+            self.state.persistence.abort_save();
             // Process the end of the aborted save, so that it is not mistaken for the end of the new one.
             self.run_persistence_actions(now);
         }
-        if !self.parts.config.save.0.is_empty() {
+        if !self.state.config.save.0.is_empty() {
             self.perform(now, DeferredRequest::Save);
         }
     }
@@ -186,12 +186,12 @@ impl Engine {
         // As in `begin_save`: the end of an earlier rewrite would end this one's snapshot.
         self.run_persistence_actions(now);
         if !self.may_begin_snapshot(Reader::Base) {
-            return self.parts.persistence.schedule_rewrite();
+            return self.state.persistence.schedule_rewrite();
         }
-        let parts = &mut self.parts;
-        parts.keyspace.journal.seal();
-        let (at, db) = (parts.keyspace.journal.sealed(), parts.keyspace.journal.db());
-        if parts.persistence.begin_rewrite(now, at, db) {
+        let state = &mut self.state;
+        state.keyspace.journal.seal();
+        let (at, db) = (state.keyspace.journal.sealed(), state.keyspace.journal.db());
+        if state.persistence.begin_rewrite(now, at, db) {
             self.begin_snapshot(now, Reader::Base, Filter::ALL, self.file_origin());
         }
     }
@@ -199,19 +199,19 @@ impl Engine {
     /// A snapshot file was completed, or has failed: answers SAVE and goes on with what waited for it.
     fn save_ended(&mut self, now: Now, ok: bool) {
         for conn in core::mem::take(&mut self.save_waiters) {
-            let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
+            let Some(session) = self.state.sessions.clients.get_mut(conn) else {
                 continue;
             };
             if matches!(session.blocked.as_deref(), Some(Blocked::Save)) {
                 if ok {
                     session.out.ok();
-                    self.parts.unblock(conn);
+                    self.state.unblock(conn);
                 } else {
-                    self.parts.fail(conn, "ERR");
+                    self.state.fail(conn, "ERR");
                 }
             }
         }
-        self.parts.unblock_all(&Blocked::Paused, |_| {});
+        self.state.unblock_all(&Blocked::Paused, |_| {});
         self.sync_file_saved(now, ok);
         self.reload_saved(now, ok);
         self.shutdown_saved(ok);
@@ -219,58 +219,58 @@ impl Engine {
 
     /// The data was loaded; opens the append-only file next.
     fn loaded(&mut self, now: Now) {
-        let parts = &mut self.parts;
-        crate::features::scripting::libraries::refresh(parts);
-        let found = parts.persistence.loaded_replication().clone();
-        if parts.persistence.loaded_history()
+        let state = &mut self.state;
+        crate::features::scripting::libraries::refresh(state);
+        let found = state.persistence.loaded_replication().clone();
+        if state.persistence.loaded_history()
             && let (Some(id), Some(offset), Some(db)) = (found.id, found.offset, found.selected_db)
             && let (Some(replid), Ok(stream_db)) = (ReplId::parse(id.as_bytes()), u32::try_from(db))
         {
-            parts.replication.restored(
+            state.replication.restored(
                 now,
-                &mut parts.keyspace.journal,
+                &mut state.keyspace.journal,
                 RdbInfo {
                     stream_db,
                     replid,
                     offset,
                 },
             );
-            if (stream_db as usize) < parts.keyspace.store.databases().len() {
-                parts.persistence.inherit_db(stream_db);
+            if (stream_db as usize) < state.keyspace.store.databases().len() {
+                state.persistence.inherit_db(stream_db);
             }
         }
-        if parts
+        if state
             .keyspace
             .store
             .databases()
             .iter()
             .any(|db| !db.is_empty())
         {
-            parts.keyspace.effects.data_replaced();
+            state.keyspace.effects.data_replaced();
         }
         let expired = core::mem::take(&mut self.applier).expired;
-        parts.keyspace.effects.wanted =
-            parts.replication.wants_journal() && !parts.replication.following();
+        state.keyspace.effects.wanted =
+            state.replication.wants_journal() && !state.replication.following();
         for (db, key) in expired {
-            let journal = &mut parts.keyspace.journal;
-            (parts.keyspace.effects).by_server(journal, Cause::Expiry, db, &[b"DEL", &key]);
+            let journal = &mut state.keyspace.journal;
+            (state.keyspace.effects).by_server(journal, Cause::Expiry, db, &[b"DEL", &key]);
         }
-        let at = parts.keyspace.journal.end();
-        parts.persistence.open(now, at, parts.keyspace.changes);
+        let at = state.keyspace.journal.end();
+        state.persistence.open(now, at, state.keyspace.changes);
     }
 
     /// Start-up is complete.
     fn ready(&mut self, now: Now) {
         self.loader = None;
-        self.parts.set(Conditions::LOADING, false);
+        self.state.set(Conditions::LOADING, false);
         self.apply_append_only();
-        if !self.parts.replication.following() {
+        if !self.state.replication.following() {
             // The AOF may end with any database selected by an earlier process: the next write begins with a SELECT.
-            self.parts.keyspace.journal.forget_db();
+            self.state.keyspace.journal.forget_db();
         }
         self.reconcile_cluster(now);
-        self.parts.replication.forget_order();
-        let config = &self.parts.config;
+        self.state.replication.forget_order();
+        let config = &self.state.config;
         let listeners = [
             ("tcp", config.port > 0),
             ("tls", config.tls_port > 0),
@@ -278,11 +278,11 @@ impl Engine {
         ];
         for (kind, _) in listeners.into_iter().filter(|(_, open)| *open) {
             let text = format!("Ready to accept connections {kind}");
-            self.parts.log(LogLevel::Notice, text);
+            self.state.log(LogLevel::Notice, text);
         }
         // A member's role changes, and its supervisor is not told.
-        let replica = self.parts.replication.following() && !self.parts.config.is_group_member();
-        self.parts
+        let replica = self.state.replication.following() && !self.state.config.is_group_member();
+        self.state
             .pending
             .outbox
             .push_back(Effect::Status(Status::Ready { replica }));
@@ -291,24 +291,24 @@ impl Engine {
     /// Begins to load the data files.
     pub(crate) fn begin_load(&mut self, now: Now) {
         self.loader = Some(crate::client::Session::trusted(now));
-        self.parts.set(Conditions::LOADING, true);
-        self.parts.persistence.begin_load(now, Source::Configured);
+        self.state.set(Conditions::LOADING, true);
+        self.state.persistence.begin_load(now, Source::Configured);
     }
 
     /// Releases replies that waited for the append-only file or for replicas (`min-replicas-to-ack`).
     pub(crate) fn release_replies(&mut self) {
-        let durable = self.parts.persistence.durable_offset();
-        let is_logged = self.parts.is(Conditions::APPEND_ONLY);
-        let durable = match is_logged && durable < self.parts.keyspace.journal.data_end() {
+        let durable = self.state.persistence.durable_offset();
+        let is_logged = self.state.is(Conditions::APPEND_ONLY);
+        let durable = match is_logged && durable < self.state.keyspace.journal.data_end() {
             true => durable,
             false => u64::MAX,
         };
-        if unwritten::before_release(&mut self.parts, durable) {
+        if unwritten::before_release(&mut self.state, durable) {
             self.close_marked_clients(self.now);
         }
-        let acknowledged = self.parts.replication.allowed_replies();
-        replica_gate::after_turn(&mut self.parts, durable.min(acknowledged));
+        let acknowledged = self.state.replication.allowed_replies();
+        replica_gate::after_turn(&mut self.state, durable.min(acknowledged));
         // Also if nothing new became durable: a read may wait for an offset that was reached before.
-        (self.parts.sessions.clients).release(durable.min(acknowledged));
+        (self.state.sessions.clients).release(durable.min(acknowledged));
     }
 }

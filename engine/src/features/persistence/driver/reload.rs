@@ -69,13 +69,13 @@ impl Reload {
 impl Engine {
     /// Begins a reload for a blocked client.
     pub(crate) fn begin_reload(&mut self, conn: ConnId, source: ReloadSource) {
-        let is_replica = self.parts.is(Conditions::REPLICA);
+        let is_replica = self.state.is(Conditions::REPLICA);
         self.reload = Some(Reload {
             conn: Some(conn),
             source,
             stage: Stage::Wait,
             old: None,
-            keeps_expired: self.parts.keyspace.effects.wanted || is_replica,
+            keeps_expired: self.state.keyspace.effects.wanted || is_replica,
             backup: None,
         });
     }
@@ -86,31 +86,31 @@ impl Engine {
         let is_idle = self.may_begin_snapshot(Reader::File)
             && self.shutdown.is_none()
             && self.reload.is_none();
-        let parts = &mut self.parts;
-        let session = parts.sessions.clients.get(conn);
+        let state = &mut self.state;
+        let session = state.sessions.clients.get(conn);
         let Some(client) = session
             .filter(|s| s.blocked.as_deref() == Some(&Blocked::Cluster))
             .map(|s| s.id)
         else {
             return;
         };
-        if !parts.replication.group().leads() {
-            return parts.fail(
+        if !state.replication.group().leads() {
+            return state.fail(
                 conn,
                 "ERR Only the leader restores a backup, from its own directory",
             );
         }
         if !is_idle
-            || parts.persistence.saving()
-            || parts.persistence.rewriting()
-            || !parts.replication.may_restore(now)
+            || state.persistence.saving()
+            || state.persistence.rewriting()
+            || !state.replication.may_restore(now)
         {
-            return parts.fail(
+            return state.fail(
                 conn,
                 "TRYAGAIN A snapshot, a script or a change of the group is under way",
             );
         }
-        parts.debug.reloading = true;
+        state.debug.reloading = true;
         let (save, flush, merge) = (false, true, false);
         self.begin_reload(conn, ReloadSource::Snapshot { save, flush, merge });
         if let Some(reload) = &mut self.reload {
@@ -122,8 +122,8 @@ impl Engine {
     /// Begins to load the primary's snapshot from the file in which it was received. The store is empty.
     pub(crate) fn load_received(&mut self, now: Now) {
         // Replication has dropped our own replicas, but its actions wait until the file is loaded.
-        for conn in self.parts.sessions.clients.conns() {
-            let session = self.parts.sessions.clients.get(conn);
+        for conn in self.state.sessions.clients.conns() {
+            let session = self.state.sessions.clients.get(conn);
             if session.is_some_and(|session| session.is(alert::REPLICA)) {
                 self.close(conn);
             }
@@ -138,7 +138,7 @@ impl Engine {
             backup: None,
         });
         self.loader = Some(crate::client::Session::trusted(now));
-        self.parts.set(Conditions::LOADING, true);
+        self.state.set(Conditions::LOADING, true);
     }
 
     /// Whether that is in progress.
@@ -162,7 +162,7 @@ impl Engine {
             return;
         };
         if self.loads_received()
-            && let Some(link) = self.parts.replication.keep_link_alive(now)
+            && let Some(link) = self.state.replication.keep_link_alive(now)
         {
             self.links.send(link, Bytes::from_static(b"\n"));
         }
@@ -171,20 +171,20 @@ impl Engine {
             self.run_persistence_actions(now);
         }
         let busy = !self.may_begin_snapshot(Reader::File) || self.shutdown.is_some();
-        let persistence = &mut self.parts.persistence;
+        let persistence = &mut self.state.persistence;
         match stage {
             Stage::Wait if busy || persistence.saving() || persistence.rewriting() => {}
             Stage::Wait => {
                 self.loader = Some(crate::client::Session::trusted(now));
-                self.parts.set(Conditions::LOADING, true);
+                self.state.set(Conditions::LOADING, true);
                 match source {
                     ReloadSource::Snapshot { save: true, .. } => {
                         self.set_reload_stage(Stage::Save);
                         self.begin_save(now, false);
                     }
-                    ReloadSource::AppendOnly if self.parts.config.appendonly => {
-                        self.parts.keyspace.journal.seal();
-                        self.parts.persistence.flush(&self.parts.keyspace.journal);
+                    ReloadSource::AppendOnly if self.state.config.appendonly => {
+                        self.state.keyspace.journal.seal();
+                        self.state.persistence.flush(&self.state.keyspace.journal);
                         self.set_reload_stage(Stage::Flush);
                     }
                     _ => self.load_file(now),
@@ -201,8 +201,8 @@ impl Engine {
                     self.end_reload(Some("ERR Writing to the append only file failed"));
                 }
             },
-            Stage::Free if self.parts.keyspace.store.garbage() > 0 => {
-                self.parts.keyspace.store.free_some(FREED_IN_STEP);
+            Stage::Free if self.state.keyspace.store.garbage() > 0 => {
+                self.state.keyspace.store.free_some(FREED_IN_STEP);
             }
             Stage::Free => self.load_file(now),
             Stage::Save | Stage::Load => {}
@@ -238,12 +238,12 @@ impl Engine {
         };
         if flush {
             reload.old = Some(
-                self.parts
+                self.state
                     .keyspace
                     .write(Signal::None, |store| store.exchange(store.blank())),
             );
         }
-        let persistence = &mut self.parts.persistence;
+        let persistence = &mut self.state.persistence;
         persistence.begin_load(now, from);
         if let Some((_, file)) = &reload.backup {
             persistence.load_from(file);
@@ -256,16 +256,16 @@ impl Engine {
 
     /// The data was loaded.
     pub(crate) fn reloaded(&mut self) {
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         if let Some(old) = self.reload.as_mut().and_then(|reload| reload.old.take()) {
-            parts.keyspace.write(Signal::None, |store| {
+            state.keyspace.write(Signal::None, |store| {
                 // Put the old store back and replace it: `replace` frees the old data in steps.
                 let new = store.exchange(old);
                 store.replace(new);
             });
         }
-        libraries::refresh(parts);
-        parts.keyspace.write(Signal::All, Store::announce_all);
+        libraries::refresh(state);
+        state.keyspace.write(Signal::All, Store::announce_all);
         self.end_reload(None);
     }
 
@@ -273,8 +273,8 @@ impl Engine {
     pub(super) fn reload_failed(&mut self) {
         if self.loads_received() {
             let text = "The master's snapshot could not be loaded from its temporary file. Exiting: the data files are unchanged";
-            self.parts.log(LogLevel::Warning, text);
-            return (self.parts.pending.outbox).push_back(Effect::Exit { code: 1 });
+            self.state.log(LogLevel::Warning, text);
+            return (self.state.pending.outbox).push_back(Effect::Exit { code: 1 });
         }
         let Some(reload) = &mut self.reload else {
             return;
@@ -284,12 +284,12 @@ impl Engine {
             ReloadSource::Snapshot { .. } => "ERR Error trying to load the RDB dump",
         };
         if let Some(old) = reload.old.take() {
-            self.parts.keyspace.write(Signal::None, |store| {
+            self.state.keyspace.write(Signal::None, |store| {
                 let partial = store.exchange(old);
                 store.discard_all(partial);
             });
         }
-        libraries::refresh(&mut self.parts);
+        libraries::refresh(&mut self.state);
         self.end_reload(Some(why));
     }
 
@@ -299,38 +299,38 @@ impl Engine {
             return;
         };
         self.loader = None;
-        let parts = &mut self.parts;
-        mem::take(&mut self.applier).discard(&mut parts.keyspace.store);
-        parts.set(Conditions::LOADING, false);
+        let state = &mut self.state;
+        mem::take(&mut self.applier).discard(&mut state.keyspace.store);
+        state.set(Conditions::LOADING, false);
         if reload.stage == Stage::Load {
-            parts.keyspace.effects.data_replaced();
-            parts.persistence.end_load(parts.keyspace.changes);
+            state.keyspace.effects.data_replaced();
+            state.persistence.end_load(state.keyspace.changes);
         }
         self.apply_append_only();
         let Some(conn) = reload.conn else {
-            self.parts.persistence.remove_received();
+            self.state.persistence.remove_received();
             return self.save_synchronised(self.now);
         };
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         match (error, reload.backup) {
             (None, Some((client, file))) => {
-                parts.log(
+                state.log(
                     LogLevel::Warning,
                     format!("GROUP RESTORE: {file} has replaced the data"),
                 );
-                let journal = &mut parts.keyspace.journal;
-                parts
+                let journal = &mut state.keyspace.journal;
+                state
                     .replication
                     .on_restored(self.now, journal, client, file);
-                parts.persistence.rebase(journal.end());
+                state.persistence.rebase(journal.end());
             }
             (Some(_), Some((_, file))) => {
                 let error = format!(
                     "ERR {file} could not be loaded, and the data is unchanged. The log says why"
                 );
-                parts.fail(conn, error);
+                state.fail(conn, error);
             }
-            (None, None) => parts.log(
+            (None, None) => state.log(
                 LogLevel::Warning,
                 match reload.source {
                     ReloadSource::AppendOnly => "Append Only File loaded by DEBUG LOADAOF",
@@ -338,13 +338,13 @@ impl Engine {
                 },
             ),
             (Some(error), None) => {
-                parts.stats.error(error);
-                if let Some(session) = parts.sessions.clients.get_mut(conn) {
+                state.stats.error(error);
+                if let Some(session) = state.sessions.clients.get_mut(conn) {
                     session.out.error(error);
-                    parts.unblock(conn);
+                    state.unblock(conn);
                 }
             }
         }
-        parts.reloaded();
+        state.reloaded();
     }
 }

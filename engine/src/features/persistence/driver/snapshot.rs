@@ -157,13 +157,13 @@ impl SnapshotWriter {
 impl Engine {
     /// Whether a snapshot is in progress, for a file or for replicas, or an aborted one is not cleaned up yet.
     pub fn snapshot_under_way(&self) -> bool {
-        self.snapshot_job.is_some() || self.parts.keyspace.store.walking()
+        self.snapshot_job.is_some() || self.state.keyspace.store.walking()
     }
 
     /// Whether a snapshot for `reader` may begin: no other is in progress, and it would not have a part of a script or
     /// transaction.
     pub(crate) fn may_begin_snapshot(&self, reader: Reader) -> bool {
-        let suspended = &self.parts.suspended;
+        let suspended = &self.state.suspended;
         let would_be_torn = match reader {
             Reader::File | Reader::SetAside => suspended.is_half_done(),
             // These readers go on with a log, which may have something even of a script that only reads.
@@ -174,7 +174,7 @@ impl Engine {
 
     /// The format of snapshot files and DUMP payloads (`rdb-compatibility`).
     pub(crate) fn file_origin(&self) -> Origin {
-        match self.parts.config.rdb_compatibility {
+        match self.state.config.rdb_compatibility {
             RdbCompatibility::Redis => Origin::Redis,
             RdbCompatibility::Valkey => Origin::Valkey,
         }
@@ -191,32 +191,32 @@ impl Engine {
         if self.snapshot_under_way() {
             return false;
         }
-        let parts = &mut self.parts;
-        parts.stats.snapshots += 1;
+        let state = &mut self.state;
+        state.stats.snapshots += 1;
         // The journal may have its first reader from here on, and this turn more changes.
-        let is_continued = parts.replication.wants_journal() || parts.config.appendonly;
-        if is_continued && !parts.replication.following() && !parts.is(Conditions::LOADING) {
-            parts.keyspace.effects.want(true);
+        let is_continued = state.replication.wants_journal() || state.config.appendonly;
+        if is_continued && !state.replication.following() && !state.is(Conditions::LOADING) {
+            state.keyspace.effects.want(true);
         }
-        let step_size = StepSize::new(parts.stats.processed);
+        let step_size = StepSize::new(state.stats.processed);
         let sizes = filter
             .data
-            .then(|| parts.keyspace.store.begin_walk())
+            .then(|| state.keyspace.store.begin_walk())
             .flatten();
         let total = sizes.iter().flatten().map(|size| size.keys as u64).sum();
-        parts.persistence.set_walked(Walked { keys: 0, total });
+        state.persistence.set_walked(Walked { keys: 0, total });
         // A recording's snapshot is only data: whoever loads it must not take it for a place in our history.
         let has_history = reader != Reader::Checkpoint;
-        let stamp = parts
+        let stamp = state
             .replication
             .stamp()
             .filter(|_| filter.data && has_history);
-        let ledger = parts.cluster.as_ref().map(|cluster| cluster.ledger());
+        let ledger = state.cluster.as_ref().map(|cluster| cluster.ledger());
         let ledger =
             (ledger.filter(|l| filter.data && has_history && !l.is_empty())).map(Ledger::text);
-        let unapplied = (parts.replication.unapplied_note()).filter(|_| filter.data && has_history);
-        if reader == Reader::Base && parts.persistence.base_is_commands() {
-            let mut writer = CommandWriter::new(&parts.keyspace.store, sizes.is_some());
+        let unapplied = (state.replication.unapplied_note()).filter(|_| filter.data && has_history);
+        if reader == Reader::Base && state.persistence.base_is_commands() {
+            let mut writer = CommandWriter::new(&state.keyspace.store, sizes.is_some());
             if let Some(stamp) = &stamp {
                 writer.add(&mark_command(stamp));
             }
@@ -236,7 +236,7 @@ impl Engine {
             });
             return true;
         }
-        let timed = parts
+        let timed = state
             .keyspace
             .store
             .databases()
@@ -244,15 +244,15 @@ impl Engine {
             .any(|d| d.timed_hashes() > 0);
         if timed && (reader, origin) == (Reader::Replicas, Origin::Redis) {
             let text = "Fields of hashes expire: this snapshot can be loaded by Redis from 7.4 on, and by no Valkey";
-            parts.log(LogLevel::Notice, text);
+            state.log(LogLevel::Notice, text);
         }
-        let config = &parts.config;
+        let config = &state.config;
         let mut encoder = Encoder::new(Options {
             // (A recorder compresses on its own thread, and several times as fast.)
             compress: config.rdbcompression && reader != Reader::Checkpoint,
             checksum: config.rdbchecksum,
         });
-        let info = parts.replication.rdb_info(&parts.keyspace.journal);
+        let info = state.replication.rdb_info(&state.keyspace.journal);
         let info = info.filter(|_| has_history);
         let id = info.as_ref().map(|i| alloc::format!("{}", i.replid));
         let replication = info
@@ -272,7 +272,7 @@ impl Engine {
         encoder.begin(&Header {
             redis_version: crate::REDIS_VERSION,
             ctime_s: now.unix_us / 1_000_000,
-            used_memory: parts.keyspace.store.bytes() as u64,
+            used_memory: state.keyspace.store.bytes() as u64,
             replication,
             aof_base: reader == Reader::Base,
         });
@@ -286,7 +286,7 @@ impl Engine {
             encoder.aux(UNAPPLIED_AUX, note);
         }
         if filter.functions {
-            parts
+            state
                 .keyspace
                 .store
                 .functions()
@@ -303,11 +303,11 @@ impl Engine {
         };
         let records = filter
             .data
-            .then(|| definitions::save(&parts.keyspace.store));
+            .then(|| definitions::save(&state.keyspace.store));
         let writer = Writer::new(encoder, sizes, access)
             .with_records(records)
             .with_starts(reader == Reader::Checkpoint)
-            .with_idle_mask(idle_mask(&parts.keyspace.store));
+            .with_idle_mask(idle_mask(&state.keyspace.store));
         self.snapshot_job = Some(SnapshotJob {
             reader,
             total,
@@ -321,55 +321,55 @@ impl Engine {
 
     /// Whether the snapshot can go on: there is one, and its reader keeps up.
     pub(crate) fn snapshot_can_continue(&self) -> bool {
-        let parts = &self.parts;
+        let state = &self.state;
         match self.snapshot_reader() {
-            None => parts.keyspace.store.walking(),
-            Some(Reader::Base) => parts.persistence.wants_base(),
+            None => state.keyspace.store.walking(),
+            Some(Reader::Base) => state.persistence.wants_base(),
             Some(Reader::Checkpoint) => false,
-            Some(Reader::File) => parts.persistence.wants_save(),
-            Some(Reader::Replicas) => parts.replication.snapshot_pending() <= REPLICA_PENDING_MAX,
-            Some(Reader::SetAside) => parts.persistence.wants_set_aside(),
+            Some(Reader::File) => state.persistence.wants_save(),
+            Some(Reader::Replicas) => state.replication.snapshot_pending() <= REPLICA_PENDING_MAX,
+            Some(Reader::SetAside) => state.persistence.wants_set_aside(),
         }
     }
 
     /// Writes the next part of the snapshot, if its reader keeps up.
     pub(crate) fn snapshot_step(&mut self, now: Now) {
-        let delay = self.parts.config.rdb_key_save_delay;
+        let delay = self.state.config.rdb_key_save_delay;
         if !self.snapshot_can_continue() || self.save_delay.must_wait(now, delay) {
             return;
         }
         let Some(reader) = self.snapshot_reader() else {
             // Clean up after an aborted snapshot.
-            let store = &mut self.parts.keyspace.store;
+            let store = &mut self.state.keyspace.store;
             let _over = (0..ABANDONED_STEPS).any(|_| store.walk_step(|_| ()));
             return;
         };
         let Some((bytes, done)) = self.encode_snapshot_step(now, delay, &mut Vec::new()) else {
             return;
         };
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         match reader {
             Reader::Base => {
-                parts.persistence.base_chunk(bytes);
+                state.persistence.base_chunk(bytes);
                 if done {
-                    parts.persistence.base_end();
+                    state.persistence.base_end();
                 }
             }
             Reader::Checkpoint => unreachable!("its recorder asks for the steps"),
             Reader::File => {
-                parts.persistence.save_chunk(bytes);
+                state.persistence.save_chunk(bytes);
                 if done {
-                    parts.persistence.save_end();
+                    state.persistence.save_end();
                 }
             }
             Reader::Replicas => {
-                let journal = &mut parts.keyspace.journal;
-                parts.replication.snapshot_chunk(now, journal, &bytes);
+                let journal = &mut state.keyspace.journal;
+                state.replication.snapshot_chunk(now, journal, &bytes);
                 if done {
-                    parts.replication.snapshot_ended(now, journal, true);
+                    state.replication.snapshot_ended(now, journal, true);
                 }
             }
-            Reader::SetAside => parts.persistence.set_aside_chunk(bytes, done),
+            Reader::SetAside => state.persistence.set_aside_chunk(bytes, done),
         }
     }
 
@@ -381,21 +381,21 @@ impl Engine {
         delay: i32,
         starts: &mut Vec<usize>,
     ) -> Option<(Bytes, bool)> {
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         let job = self.snapshot_job.as_mut()?;
         let before = job.writer.keys();
-        job.copied_bytes = job.copied_bytes.max(parts.keyspace.store.copied_bytes());
+        job.copied_bytes = job.copied_bytes.max(state.keyspace.store.copied_bytes());
         let pieces = match delay {
-            0 => job.step_size.next(now, parts.stats.processed),
+            0 => job.step_size.next(now, state.stats.processed),
             _ => 1,
         };
-        job.written = job.written || job.writer.step(&mut parts.keyspace.store, pieces);
+        job.written = job.written || job.writer.step(&mut state.keyspace.store, pieces);
         let keys = job.writer.keys();
         // (The last keys have their delay, too.)
         let done = job.written && (delay == 0 || keys == before);
         self.save_delay.charge(now, delay, keys - before);
         let total = job.total;
-        parts.persistence.set_walked(Walked { keys, total });
+        state.persistence.set_walked(Walked { keys, total });
         if !done && delay == 0 && job.writer.pending() < CHUNK_BYTES {
             return None;
         }
@@ -405,9 +405,9 @@ impl Engine {
         }
         if done {
             match job.reader {
-                Reader::Base => parts.stats.aof_copied_bytes = job.copied_bytes,
+                Reader::Base => state.stats.aof_copied_bytes = job.copied_bytes,
                 Reader::Checkpoint | Reader::SetAside => {}
-                Reader::File | Reader::Replicas => parts.stats.rdb_copied_bytes = job.copied_bytes,
+                Reader::File | Reader::Replicas => state.stats.rdb_copied_bytes = job.copied_bytes,
             }
             self.snapshot_job = None;
         }
@@ -422,8 +422,8 @@ impl Engine {
     /// Aborts the snapshot of this reader.
     pub(crate) fn cancel_snapshot(&mut self, reader: Reader) {
         if let Some(job) = self.snapshot_job.take_if(|job| job.reader == reader) {
-            self.parts.keyspace.store.abandon_walk();
-            job.writer.abandon(&mut self.parts.keyspace.store);
+            self.state.keyspace.store.abandon_walk();
+            job.writer.abandon(&mut self.state.keyspace.store);
         }
     }
 

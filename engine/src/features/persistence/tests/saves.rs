@@ -140,7 +140,7 @@ fn the_engine_works_for_a_client_behind_a_save_that_has_to_wait() {
     node.feed(1, b"SAVE\r\n", 0);
     assert!(node.engine.works_for(client(1)));
     node.settle();
-    assert!(!node.engine.parts.persistence.saving());
+    assert!(!node.engine.state.persistence.saving());
     assert!(node.engine.works_for(client(1)));
     node.hold = false;
     node.advance(10_000);
@@ -203,7 +203,7 @@ fn with_promised_save() -> Node {
     node.run("BGSAVE CANCEL");
     node.run("SET a new");
     assert_eq!(node.run("BGSAVE"), "+Background saving started");
-    assert!(!node.engine.parts.persistence.saving());
+    assert!(!node.engine.state.persistence.saving());
     node
 }
 
@@ -336,7 +336,7 @@ fn begin_slow_script(settings: &str, before: &str, first: &str, rounds: &str) ->
         node.advance(1);
         node.turn();
     }
-    assert!(node.engine.parts.suspended.busy().is_some());
+    assert!(node.engine.state.suspended.busy().is_some());
     node
 }
 

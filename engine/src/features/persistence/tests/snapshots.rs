@@ -29,7 +29,7 @@ fn loaded(lines: &str, items: &[&[u8]]) -> Node {
 fn synchronised(items: &[&[u8]]) -> Node {
     let mut node = Node::start(config(""), Disk::default());
     node.run("SET old v");
-    let store = &node.engine.parts.keyspace.store;
+    let store = &node.engine.state.keyspace.store;
     let empty = Store::new(store.databases().len(), *store.hasher());
     let mut incoming = IncomingSnapshot::new(None, &Config::default(), empty);
     incoming.feed(Bytes::from(snapshot(items)));
@@ -61,7 +61,7 @@ fn replicas_keep_expired_keys() {
     ] {
         assert_eq!(node.exited, None, "{:?}", node.log);
         node.advance(200);
-        let keys = node.engine.parts.keyspace.store.database(0).len();
+        let keys = node.engine.state.keyspace.store.database(0).len();
         assert_eq!(keys, left, "{:?}", node.log);
         let told = format!("keys loaded: {kept}, keys expired: {}.", 4 - kept);
         assert_eq!(node.logged(&told), 1, "{:?}", node.log);

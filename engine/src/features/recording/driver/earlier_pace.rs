@@ -24,21 +24,21 @@ impl Engine {
     /// Makes a new engine keep the pace of releases up to `0.1.0+3`.
     pub fn keep_earlier_pace(&mut self) {
         self.has_earlier_pace = true;
-        self.parts.keyspace.has_old_vector_costs = true;
-        self.parts.persistence.limit_read_ahead(READ_AHEAD);
-        if let Some(cluster) = &mut self.parts.cluster {
+        self.state.keyspace.has_old_vector_costs = true;
+        self.state.persistence.limit_read_ahead(READ_AHEAD);
+        if let Some(cluster) = &mut self.state.cluster {
             cluster.keep_pings_dense();
         }
     }
 
     /// Makes a new engine account for strings as releases up to `0.1.0+6` did.
     pub fn keep_earlier_sizes(&mut self) {
-        self.parts.keyspace.store.keep_earlier_sizes();
+        self.state.keyspace.store.keep_earlier_sizes();
     }
 
     /// Makes a new engine ask the disk what releases up to `0.1.0+8` did when they loaded and saved.
     pub fn keep_earlier_files(&mut self) {
-        self.parts.persistence.keep_earlier_files();
+        self.state.persistence.keep_earlier_files();
     }
 
     /// A step of loading that ends after the same item as it did then; true if there is more.
@@ -46,7 +46,7 @@ impl Engine {
         let takes_many = left > 1;
         while left > 0 {
             if takes_many {
-                let (base, keys) = self.parts.persistence.plain_keys();
+                let (base, keys) = self.state.persistence.plain_keys();
                 let (events, spent) = plain_events(&keys);
                 drop(keys);
                 (events.into_iter()).for_each(|event| self.load_event(now, event, base));
@@ -57,7 +57,7 @@ impl Engine {
             }
             let (mut group, mut has_more) = (Vec::new(), true);
             while has_more && group.len() < GROUP.min(left) && group.last().is_none_or(is_small) {
-                let item = self.parts.persistence.poll_load(now);
+                let item = self.state.persistence.poll_load(now);
                 has_more = item.is_some();
                 group.extend(item);
             }

@@ -19,7 +19,7 @@ impl Engine {
     /// Begins or ends the change log. Apart from [bylines](crate::Report::AllowsBylines), the engine does the same with and without it.
     /// If it begins within a transaction or script, its first change is incomplete.
     pub fn log_changes(&mut self, on: bool) {
-        let log = &mut self.parts.keyspace.effects.log;
+        let log = &mut self.state.keyspace.effects.log;
         if on != log.is_some() {
             *log = on.then(|| Box::new(ChangeLog::new(self.now.unix_us)));
             self.update_bylines();
@@ -27,45 +27,45 @@ impl Engine {
     }
 
     pub(crate) fn allow_bylines(&mut self) {
-        self.parts.logs.allows_bylines = true;
+        self.state.logs.allows_bylines = true;
         self.update_bylines();
     }
 
     pub(crate) fn update_bylines(&mut self) {
-        let parts = &mut self.parts;
-        let is_wanted = parts.logs.allows_bylines && parts.replication.wants_journal();
-        parts.keyspace.effects.want_bylines(is_wanted);
+        let state = &mut self.state;
+        let is_wanted = state.logs.allows_bylines && state.replication.wants_journal();
+        state.keyspace.effects.want_bylines(is_wanted);
     }
 
     /// Moves the whole changes in the log to `out`. True if the data was replaced meanwhile, so that only a new checkpoint
     /// says what it is.
     pub fn drain_changes(&mut self, out: &mut Vec<u8>) -> bool {
-        let log = self.parts.keyspace.effects.log.as_mut();
+        let log = self.state.keyspace.effects.log.as_mut();
         log.is_some_and(|log| log.drain(out))
     }
 
     /// Lets a new reader begin with what is drained next, if everything was drained and [`Engine::is_between_changes`].
     pub fn restart_changes(&mut self) {
-        if let Some(log) = &mut self.parts.keyspace.effects.log {
+        if let Some(log) = &mut self.state.keyspace.effects.log {
             log.restart();
         }
     }
 
     /// Whether no transaction or script has begun and not ended.
     pub fn is_between_changes(&self) -> bool {
-        !self.parts.keyspace.effects.is_open()
+        !self.state.keyspace.effects.is_open()
     }
 
     /// Whether a checkpoint can begin: it comes after all other snapshots.
     pub fn can_begin_checkpoint(&self) -> bool {
-        let parts = &self.parts;
+        let state = &self.state;
         let is_wanted = self.save_wanted || self.snapshot_wanted.is_some();
         self.is_between_changes()
             && self.may_begin_snapshot(Reader::Checkpoint)
             && !is_wanted
-            && parts.pending.requests.is_empty()
-            && !(parts.is(Conditions::LOADING) || parts.debug.reloading || self.shutdown.is_some())
-            && !(parts.persistence.saving() || parts.persistence.rewriting())
+            && state.pending.requests.is_empty()
+            && !(state.is(Conditions::LOADING) || state.debug.reloading || self.shutdown.is_some())
+            && !(state.persistence.saving() || state.persistence.rewriting())
     }
 
     pub(crate) fn begin_checkpoint(&mut self, now: Now) {
@@ -103,6 +103,6 @@ impl Engine {
     /// Gives commands a new source of random numbers, so that the engine's seed, which a recording has, does not tell what
     /// ACL GENPASS replies from now on.
     pub fn reseed_commands(&mut self, seed: [u8; 32]) {
-        self.parts.keyspace.random = Random::new(seed, "commands");
+        self.state.keyspace.random = Random::new(seed, "commands");
     }
 }

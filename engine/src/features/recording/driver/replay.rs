@@ -40,7 +40,7 @@ impl Engine {
     ) -> Result<Engine, String> {
         let mut engine = Engine::new(config.for_data_only(), [0; 32], now);
         (engine.boot, engine.loader) = (None, None);
-        let state = &mut engine.parts;
+        let state = &mut engine.state;
         let store = &mut state.keyspace.store;
         let empty = store.blank();
         store.replace(IncomingSnapshot::load(&state.config, now, empty, parts)?);
@@ -55,22 +55,22 @@ impl Engine {
     /// The command has failed: the data is not what it was when it was logged.
     pub fn apply(&mut self, now: Now, effect: &changes::Effect<'_>) -> Result<(), String> {
         let words = effect.words().map_err(|error| format!("{error}"))?;
-        let found = self.parts.index.find_original(words[0]);
+        let found = self.state.index.find_original(words[0]);
         let (number, command) = request::resolve(&words, found).map_err(|error| text(&error.0))?;
-        if effect.db >= self.parts.keyspace.store.databases().len() {
+        if effect.db >= self.state.keyspace.store.databases().len() {
             return Err(format!("there is no database {}", effect.db));
         }
         let mut session = (self.loader.take()).unwrap_or_else(|| Session::trusted(now));
         session.db = effect.db;
         let request = Request::new(&words, found);
-        let parts = &mut self.parts;
-        execute::execute(parts, &mut session, now, number, command, &request);
+        let state = &mut self.state;
+        execute::execute(state, &mut session, now, number, command, &request);
         let reply = session.out.take_back(session.out.sent());
         self.loader = Some(session);
         self.now = now;
-        parts.pending.requests.clear();
-        parts.pending.outbox.clear();
-        parts.keyspace.store.free_some(usize::MAX);
+        state.pending.requests.clear();
+        state.pending.outbox.clear();
+        state.keyspace.store.free_some(usize::MAX);
         match &reply[..] {
             [b'-', error @ ..] => Err(text(error.trim_ascii_end())),
             _ => Ok(()),
@@ -85,16 +85,16 @@ impl Engine {
         // As in a transaction, commands do not block.
         session.set(alert::MULTI, true);
         (session.db, session.no_touch, session.authenticated) = (db, true, true);
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         let found = words
             .first()
-            .and_then(|name| parts.index.find_original(name));
+            .and_then(|name| state.index.find_original(name));
         let is_showing = |command: &Command| match (command.name, words.get(1)) {
             ("debug", Some(sub)) => SHOWING_DEBUG.iter().any(|s| s.eq_ignore_ascii_case(sub)),
             _ => command.is(flag::READONLY) || command.has(Properties::SHOWS),
         };
         match found.map(|_| request::resolve(words, found)) {
-            _ if db >= parts.keyspace.store.databases().len() => {
+            _ if db >= state.keyspace.store.databases().len() => {
                 session.out.error("ERR DB index is out of range");
             }
             None => session.out.error("ERR unknown command"),
@@ -102,14 +102,14 @@ impl Engine {
             Some(Ok((number, command))) if is_showing(command) => {
                 let request = Request::new(words, found);
                 // Expired keys are hidden, not deleted.
-                parts.set(Conditions::REHEARSAL, true);
-                let debug = parts.config.enable_debug_command;
+                state.set(Conditions::REHEARSAL, true);
+                let debug = state.config.enable_debug_command;
                 if command.name == "debug" {
-                    parts.config.enable_debug_command = ProtectedAction::Yes;
+                    state.config.enable_debug_command = ProtectedAction::Yes;
                 }
-                execute::execute(parts, &mut session, now, number, command, &request);
-                parts.config.enable_debug_command = debug;
-                parts.set(Conditions::REHEARSAL, false);
+                execute::execute(state, &mut session, now, number, command, &request);
+                state.config.enable_debug_command = debug;
+                state.set(Conditions::REHEARSAL, false);
             }
             Some(Ok(_)) => (session.out).error("ERR a recording answers only commands that read"),
         }
@@ -134,8 +134,8 @@ impl Engine {
         if let Some(reader) = self.snapshot_reader() {
             self.cancel_snapshot(reader);
         }
-        while self.parts.keyspace.store.walking() {
-            self.parts.keyspace.store.walk_step(|_| ());
+        while self.state.keyspace.store.walking() {
+            self.state.keyspace.store.walk_step(|_| ());
         }
         self.begin_snapshot(now, Reader::Checkpoint, Filter::ALL, Origin::Redis);
         loop {
@@ -150,17 +150,17 @@ impl Engine {
 
     /// The replication offset at the end of the stream.
     pub fn replication_offset(&self) -> u64 {
-        self.parts.keyspace.journal.end()
+        self.state.keyspace.journal.end()
     }
 
     /// What DEBUG DIGEST replies. Changes nothing.
     pub fn digest(&self) -> [u8; 20] {
-        digest::digest(&self.parts.keyspace.store)
+        digest::digest(&self.state.keyspace.store)
     }
 
     /// The same for a comparison with data that has gone through a snapshot, in which a score of -0 may have become 0.
     pub fn digest_as_saved(&self) -> [u8; 20] {
-        digest::as_saved(&self.parts.keyspace.store)
+        digest::as_saved(&self.state.keyspace.store)
     }
 
     /// The beginning of a key's value, also if it has expired. Changes nothing.
@@ -170,7 +170,7 @@ impl Engine {
 
     /// A key's entry, also if it has expired.
     pub fn entry(&self, db: usize, key: &[u8]) -> Option<EntryRef<'_>> {
-        let store = &self.parts.keyspace.store;
+        let store = &self.state.keyspace.store;
         store.databases().get(db)?;
         let place = store.find(db, store.hasher().key(key))?;
         Some(store.entry(db, place))
@@ -178,13 +178,13 @@ impl Engine {
 
     /// A key's value as MIGRATE sends it.
     pub fn payload(&self, db: usize, key: &[u8]) -> Option<Vec<u8>> {
-        Some(dump::payload(self.entry(db, key)?, &self.parts.config))
+        Some(dump::payload(self.entry(db, key)?, &self.state.config))
     }
 
     /// All keys with their databases, also those that have expired.
     pub fn all_keys(&self) -> Vec<(usize, Vec<u8>)> {
         let mut keys = Vec::new();
-        for (db, database) in self.parts.keyspace.store.databases().iter().enumerate() {
+        for (db, database) in self.state.keyspace.store.databases().iter().enumerate() {
             let mut position = (!database.is_empty()).then_some(0);
             while let Some(from) = position {
                 position = (database.table()).walk(from, |_, it| keys.push((db, it.key().into())));
@@ -196,7 +196,7 @@ impl Engine {
     /// The keys that a write on this one may change without naming them, and those whose writes may change it.
     pub fn linked_keys(&self, db: usize, key: &[u8]) -> Vec<Vec<u8>> {
         match self.entry(db, key) {
-            Some(_) => links::linked_keys(&self.parts.keyspace.store, &self.parts.config, db, key),
+            Some(_) => links::linked_keys(&self.state.keyspace.store, &self.state.config, db, key),
             None => Vec::new(),
         }
     }
@@ -204,14 +204,14 @@ impl Engine {
     /// The code of the function libraries, by their names.
     pub fn libraries_by_name(&self) -> BTreeMap<Vec<u8>, Vec<u8>> {
         let named = |code: &[u8]| Some((libraries::name(code).ok()?, code.to_vec()));
-        (self.parts.keyspace.store.functions())
+        (self.state.keyspace.store.functions())
             .filter_map(named)
             .collect()
     }
 
     /// The commands that make the definitions of indexes, with their databases.
     pub fn index_commands(&self) -> Vec<(usize, Vec<Vec<u8>>)> {
-        let (store, mut all) = (&self.parts.keyspace.store, Vec::new());
+        let (store, mut all) = (&self.state.keyspace.store, Vec::new());
         for db in 0..store.databases().len() {
             for (_, module) in definitions::all(store) {
                 all.extend((module.commands)(store, db).into_iter().map(|it| (db, it)));

@@ -51,13 +51,13 @@ impl Engine {
 
     fn wants_flush(&self) -> bool {
         self.flushes_first()
-            && !self.parts.replication.loads_without_data()
+            && !self.state.replication.loads_without_data()
             && self.incoming.as_ref().is_some_and(|it| !it.is_loaded())
     }
 
     fn flushes_first(&self) -> bool {
-        self.parts.config.repl_diskless_load == ReplDisklessLoad::FlushBeforeLoad
-            && !self.parts.replication.holds_acknowledged_writes()
+        self.state.config.repl_diskless_load == ReplDisklessLoad::FlushBeforeLoad
+            && !self.state.replication.holds_acknowledged_writes()
     }
 
     /// Keeps the snapshot that is arriving within the memory limit. True if it must not go on in this turn.
@@ -68,16 +68,16 @@ impl Engine {
         self.set_data_aside(now);
         self.flush_before_load(now);
         if is_only_checked || self.lacks_room() {
-            let parts = &mut self.parts;
-            if parts.persistence.received().is_absent() {
-                (parts.replication).retry_with_file(now, &mut parts.keyspace.journal);
+            let state = &mut self.state;
+            if state.persistence.received().is_absent() {
+                (state.replication).retry_with_file(now, &mut state.keyspace.journal);
                 return true;
             }
             self.rely_on_file();
         }
-        let store = &mut self.parts.keyspace.store;
+        let store = &mut self.state.keyspace.store;
         let frees =
-            (is_only_checked || self.parts.replication.loads_without_data()) && store.garbage() > 0;
+            (is_only_checked || self.state.replication.loads_without_data()) && store.garbage() > 0;
         if frees {
             store.free_some(FREED_IN_STEP);
         }
@@ -86,28 +86,28 @@ impl Engine {
 
     /// The snapshot does not fit beside our data: from now on it goes to its file only.
     fn rely_on_file(&mut self) {
-        let (Some(incoming), parts) = (&mut self.incoming, &mut self.parts) else {
+        let (Some(incoming), state) = (&mut self.incoming, &mut self.state) else {
             return;
         };
-        if let Some(why) = parts.persistence.received().error() {
+        if let Some(why) = state.persistence.received().error() {
             incoming.fail(format!(
                 "no memory for it beside the old data, and it can't be written to {}: {why}. Make room on that disk or in \
                  memory, or allow the old data to go first by `repl-diskless-load flush-before-load`",
-                parts.config.dir.0
+                state.config.dir.0
             ));
         } else if !incoming.is_only_checked() {
-            incoming.stop_loading(&mut parts.keyspace.store);
+            incoming.stop_loading(&mut state.keyspace.store);
             let text = "MASTER <-> REPLICA sync: No room for both the old and the new data: receiving all of it into a file first";
-            parts.log(LogLevel::Notice, text);
+            state.log(LogLevel::Notice, text);
         }
     }
 
     /// Whether as much of our primary's stream waits here as the limits allow. The rest then waits at the primary.
     pub(super) fn stream_buffer_is_full(&self) -> bool {
-        let (config, replication) = (&self.parts.config, &self.parts.replication);
+        let (config, replication) = (&self.state.config, &self.state.replication);
         let exceeds = |headroom| {
             let expected = self.incoming.as_ref().map_or(0, |it| it.expected_bytes());
-            let data = expected.max(evict::used(&self.parts) + self.incoming_bytes());
+            let data = expected.max(evict::used(&self.state) + self.incoming_bytes());
             let room = config.maxmemory.saturating_sub(data);
             replication.stream_buffer().0 > room.saturating_add(headroom / STREAM_PARTS)
         };
@@ -128,8 +128,8 @@ impl Engine {
 
     /// Whether the snapshot that begins may turn out not to fit beside our data.
     pub(super) fn may_lack_room(&self) -> bool {
-        let expected = self.parts.keyspace.store.bytes() as u64 * EXPECTED_GROWTH;
-        self.parts.replication.needs_file() || self.exceeds_room(expected)
+        let expected = self.state.keyspace.store.bytes() as u64 * EXPECTED_GROWTH;
+        self.state.replication.needs_file() || self.exceeds_room(expected)
     }
 
     /// Whether a snapshot is being loaded that does not fit beside our data.
@@ -139,9 +139,9 @@ impl Engine {
 
     /// Whether our data has to go before so many bytes of new data may be loaded.
     fn exceeds_room(&self, new_bytes: u64) -> bool {
-        let (parts, config) = (&self.parts, &self.parts.config);
+        let (state, config) = (&self.state, &self.state.config);
         // (Earlier releases kept the data, and their recordings have no reports.)
-        let Some(report) = parts.waste.report() else {
+        let Some(report) = state.waste.report() else {
             return false;
         };
         let room = match (config.maxmemory, report.available_bytes) {
@@ -151,36 +151,36 @@ impl Engine {
         };
         config.repl_diskless_load != ReplDisklessLoad::SwapDb
             && !self.flushes_first()
-            && evict::used(parts) + new_bytes > room
-            && parts.keyspace.store.bytes() as u64 > room / NEGLIGIBLE_PARTS
+            && evict::used(state) + new_bytes > room
+            && state.keyspace.store.bytes() as u64 > room / NEGLIGIBLE_PARTS
             && self.has_keys()
     }
 
     pub(crate) fn has_keys(&self) -> bool {
-        let databases = self.parts.keyspace.store.databases();
+        let databases = self.state.keyspace.store.databases();
         databases.iter().any(|database| !database.is_empty())
     }
 
     fn drop_data(&mut self, now: Now) {
         self.snapshot_job = None;
-        self.parts.persistence.abort_set_aside();
+        self.state.persistence.abort_set_aside();
         self.full_syncs += 1;
-        let parts = &mut self.parts;
-        parts.log(
+        let state = &mut self.state;
+        state.log(
             LogLevel::Notice,
             "MASTER <-> REPLICA sync: Flushing old data",
         );
-        parts.keyspace.write(Signal::All, |store| {
+        state.keyspace.write(Signal::All, |store| {
             store.replace(store.blank());
         });
-        parts.keyspace.effects.data_replaced();
-        parts.own_keys.clear();
-        libraries::refresh(parts);
-        (parts.replication).data_dropped(now, &mut parts.keyspace.journal);
+        state.keyspace.effects.data_replaced();
+        state.own_keys.clear();
+        libraries::refresh(state);
+        (state.replication).data_dropped(now, &mut state.keyspace.journal);
         // If the transfer fails, what is written from then on must not follow the old data in the files.
-        parts.persistence.abort_save();
-        parts.persistence.rebase(parts.keyspace.journal.end());
-        parts.sessions.clients.release(u64::MAX);
-        parts.update_conditions();
+        state.persistence.abort_save();
+        state.persistence.rebase(state.keyspace.journal.end());
+        state.sessions.clients.release(u64::MAX);
+        state.update_conditions();
     }
 }

@@ -66,7 +66,7 @@ pub(crate) fn settings(config: &Config) -> Settings {
 impl Engine {
     /// Does the work of this server's group, if it has one.
     pub(crate) fn update_group(&mut self, now: Now) {
-        if !self.starting() && self.parts.replication.group().has_work() {
+        if !self.starting() && self.state.replication.group().has_work() {
             self.update_membership(now);
         }
     }
@@ -79,32 +79,32 @@ impl Engine {
         self.update_unapplied_note();
         self.note_saved_data();
         let mut any = false;
-        let synced = self.parts.persistence.synced_offset();
-        self.parts.replication.set_synced(synced);
-        (self.parts.replication).update_acknowledgements(now, &self.parts.keyspace.journal);
+        let synced = self.state.persistence.synced_offset();
+        self.state.replication.set_synced(synced);
+        (self.state.replication).update_acknowledgements(now, &self.state.keyspace.journal);
         while let Some(action) = self
-            .parts
+            .state
             .replication
-            .poll_action(now, &mut self.parts.keyspace.journal)
+            .poll_action(now, &mut self.state.keyspace.journal)
         {
             any = true;
             self.replication_action(now, action);
         }
         // A transfer can end in many ways.
-        if any && self.parts.is(Conditions::AWAITS_DATA) {
-            self.parts.update_conditions();
+        if any && self.state.is(Conditions::AWAITS_DATA) {
+            self.state.update_conditions();
         }
         any
     }
 
     /// Has the append-only file say whether this server is an incomplete replica. One that has started as a primary is none.
     fn update_unapplied_note(&mut self) {
-        let parts = &mut self.parts;
-        if parts.replication.has_unapplied() && !parts.is_or_starts_as_replica() {
-            parts.replication.accept_unapplied();
+        let state = &mut self.state;
+        if state.replication.has_unapplied() && !state.is_or_starts_as_replica() {
+            state.replication.accept_unapplied();
         }
-        if parts.replication.take_note_change() && parts.config.appendonly {
-            parts.persistence.schedule_rewrite();
+        if state.replication.take_note_change() && state.config.appendonly {
+            state.persistence.schedule_rewrite();
         }
     }
 
@@ -117,9 +117,9 @@ impl Engine {
             }
             Action::Close { conn } => self.close(conn),
             Action::Overrun { conn } => {
-                if let Some(session) = self.parts.sessions.clients.get(conn) {
-                    let client = crate::executor::describe::describe(&self.parts, session, now);
-                    self.parts.log(
+                if let Some(session) = self.state.sessions.clients.get(conn) {
+                    let client = crate::executor::describe::describe(&self.state, session, now);
+                    self.state.log(
                         crate::LogLevel::Warning,
                         alloc::format!("Client {client} scheduled to be closed ASAP for overcoming of output buffer limits."),
                     );
@@ -128,24 +128,24 @@ impl Engine {
             }
             Action::Connect { host, port } => {
                 let conn = self.open_link(host, port, LinkKind::Primary);
-                self.parts.replication.connecting(conn);
+                self.state.replication.connecting(conn);
             }
             Action::ConnectForSnapshot { host, port } => {
                 let conn = self.open_link(host, port, LinkKind::PrimarySnapshot);
-                self.parts.replication.connecting(conn);
+                self.state.replication.connecting(conn);
             }
             Action::Demoted => self.demoted(),
             Action::FailoverOver => self.update_pause(),
             Action::Promoted => {
                 self.end_stream();
-                crate::features::replication::own_keys::adopt(&mut self.parts);
-                self.parts.update_conditions();
-                self.parts.pending.outbox.push_back(Effect::Role('M'));
+                crate::features::replication::own_keys::adopt(&mut self.state);
+                self.state.update_conditions();
+                self.state.pending.outbox.push_back(Effect::Role('M'));
             }
-            Action::Log { level, text } => self.parts.log(level, text),
+            Action::Log { level, text } => self.state.log(level, text),
             Action::Payload(bytes) => {
                 if let Some(incoming) = &mut self.incoming {
-                    self.parts.persistence.received_chunk(&bytes);
+                    self.state.persistence.received_chunk(&bytes);
                     incoming.feed(bytes);
                 }
             }
@@ -157,9 +157,9 @@ impl Engine {
                 }
             }
             Action::Rewound => self
-                .parts
+                .state
                 .persistence
-                .rebase(self.parts.keyspace.journal.end()),
+                .rebase(self.state.keyspace.journal.end()),
             Action::Send { conn, bytes } => self.send(now, conn, bytes),
             Action::Stream(bytes) => self.apply_stream(now, &bytes),
             Action::StreamBegin { conn, db } => self.begin_stream(conn, db, now),
@@ -172,7 +172,7 @@ impl Engine {
 
     /// Begins a snapshot for replicas; later, if another is in progress or a script is suspended.
     pub(crate) fn snapshot_for_replicas(&mut self, now: Now, filter: Filter, diskless: bool) {
-        let origin = match self.parts.replication.snapshot_is_for_valkey() {
+        let origin = match self.state.replication.snapshot_is_for_valkey() {
             true => Origin::Valkey,
             false => Origin::Redis,
         };
@@ -184,9 +184,9 @@ impl Engine {
             self.begin_sync_file(now, origin)
         };
         if begun {
-            self.parts
+            self.state
                 .replication
-                .snapshot_began(now, &mut self.parts.keyspace.journal);
+                .snapshot_began(now, &mut self.state.keyspace.journal);
         } else {
             self.snapshot_wanted = Some((filter, diskless));
         }
@@ -195,46 +195,46 @@ impl Engine {
     /// This server has become a replica.
     fn demoted(&mut self) {
         let now = self.time();
-        let parts = &mut self.parts;
-        if parts.suspended.is_half_done() || parts.keyspace.effects.has_collected() {
+        let state = &mut self.state;
+        if state.suspended.is_half_done() || state.keyspace.effects.has_collected() {
             // A slow script goes on to its end, and into the journal: our data continues nobody's history.
-            parts.keyspace.effects.keep_until_close();
-            parts.replication.change_id();
+            state.keyspace.effects.keep_until_close();
+            state.replication.change_id();
         }
-        if parts.replies_need_replicas() {
+        if state.replies_need_replicas() {
             // Their writes may be lost now, and must not be acknowledged by the journal of another primary.
-            parts.sessions.clients.doom_waiting();
-            if let Some(caller) = parts.suspended.caller() {
-                parts.sessions.clients.doom(caller);
+            state.sessions.clients.doom_waiting();
+            if let Some(caller) = state.suspended.caller() {
+                state.sessions.clients.doom(caller);
             }
         }
-        self.parts.update_conditions();
-        self.parts.pending.outbox.push_back(Effect::Role('S'));
+        self.state.update_conditions();
+        self.state.pending.outbox.push_back(Effect::Role('S'));
         const UNBLOCKED: &str = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
-        for conn in self.parts.sessions.blocked.clone() {
-            let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
+        for conn in self.state.sessions.blocked.clone() {
+            let Some(session) = self.state.sessions.clients.get_mut(conn) else {
                 continue;
             };
             if matches!(session.blocked.as_deref(), Some(Blocked::Wait { .. })) {
-                self.parts.fail(conn, UNBLOCKED);
-                if let Some(session) = self.parts.sessions.clients.get_mut(conn) {
+                self.state.fail(conn, UNBLOCKED);
+                if let Some(session) = self.state.sessions.clients.get_mut(conn) {
                     session.set(alert::CLOSING, true);
                 }
             }
         }
-        self.parts.suspended.transfers.abort(UNBLOCKED.as_bytes());
-        crate::executor::blocking::unblock_all_after_demotion(&mut self.parts, now);
+        self.state.suspended.transfers.abort(UNBLOCKED.as_bytes());
+        crate::executor::blocking::unblock_all_after_demotion(&mut self.state, now);
     }
 
     /// Sends bytes to a replica or to our primary.
     fn send(&mut self, now: Now, conn: ConnId, bytes: Bytes) {
-        self.parts.stats.replication_out += bytes.len() as u64;
-        if let Some(session) = self.parts.sessions.clients.get_mut(conn) {
+        self.state.stats.replication_out += bytes.len() as u64;
+        if let Some(session) = self.state.sessions.clients.get_mut(conn) {
             session.set(alert::REPLICA, true);
             session.out.shared(bytes);
             let pending = session.out.pending();
-            self.parts.replication.output_pending(now, conn, pending);
-            self.parts.sessions.clients.queue_output(conn);
+            self.state.replication.output_pending(now, conn, pending);
+            self.state.sessions.clients.queue_output(conn);
         } else {
             self.links.send(conn, bytes);
         }
@@ -242,10 +242,10 @@ impl Engine {
 
     /// Answers WAIT and WAITAOF when enough replicas have acknowledged or the timeout is reached.
     pub(crate) fn answer_waits(&mut self, now: Now) {
-        for conn in self.parts.sessions.blocked.clone() {
-            let parts = &mut self.parts;
-            let Some(session) = parts.sessions.clients.get_mut(conn) else {
-                parts.sessions.blocked.retain(|c| *c != conn);
+        for conn in self.state.sessions.blocked.clone() {
+            let state = &mut self.state;
+            let Some(session) = state.sessions.clients.get_mut(conn) else {
+                state.sessions.blocked.retain(|c| *c != conn);
                 continue;
             };
             let Some(Blocked::Wait {
@@ -255,19 +255,19 @@ impl Engine {
             else {
                 continue;
             };
-            if let Some(error) = condition.error(&parts.config) {
+            if let Some(error) = condition.error(&state.config) {
                 // WAITAOF needs the append-only file, which has been turned off.
-                parts.fail(conn, error);
+                state.fail(conn, error);
                 continue;
             }
-            let state = crate::features::replication::commands::wait_state(
+            let progress = crate::features::replication::commands::wait_state(
                 condition,
-                &parts.replication,
-                &parts.persistence,
+                &state.replication,
+                &state.persistence,
             );
-            if condition.is_met(state) || until_us.is_some_and(|until| now.mono_us >= until) {
-                condition.answer(state, &mut session.out);
-                parts.unblock(conn);
+            if condition.is_met(progress) || until_us.is_some_and(|until| now.mono_us >= until) {
+                condition.answer(progress, &mut session.out);
+                state.unblock(conn);
             }
         }
     }

@@ -11,7 +11,7 @@ use crate::engine::Engine;
 use crate::executor::propagated::{Origin, fatal_disk_error, fatal_error, keep_transaction};
 use crate::executor::request::Request;
 use crate::executor::selection::MissingDb;
-use crate::executor::server_state::{Conditions, Parts};
+use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::table::{Handler, Properties, flag};
 use crate::executor::{execute, replies, transaction};
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
@@ -75,24 +75,24 @@ impl Engine {
             .links
             .ends(conn)
             .unwrap_or_else(|| (nowhere(), nowhere()));
-        let id = self.parts.sessions.clients.take_id();
+        let id = self.state.sessions.clients.take_id();
         let mut session = Session::new(id, conn, Listener::Tcp, peer, local, now);
         session.set(alert::TRUSTED, true);
-        let missing_db = MissingDb::of(&self.parts, db);
+        let missing_db = MissingDb::of(&self.state, db);
         if missing_db.number().is_none() {
             session.db = db as usize;
         }
-        self.parts.sessions.primary = Some(Box::new(session));
+        self.state.sessions.primary = Some(Box::new(session));
         self.primary_stream = Some(PrimaryStream::new(missing_db));
     }
 
     /// The replication stream has ended.
     pub(crate) fn end_stream(&mut self) {
-        if let Some(session) = self.parts.sessions.primary.take() {
-            long_commands::forget(&mut self.parts, session.conn);
+        if let Some(session) = self.state.sessions.primary.take() {
+            long_commands::forget(&mut self.state, session.conn);
         }
         self.primary_stream = None;
-        authors::hear_byline(&mut self.parts, b"");
+        authors::hear_byline(&mut self.state, b"");
     }
 
     /// Whether commands were held back that may be applied now.
@@ -103,39 +103,39 @@ impl Engine {
     /// Whether a part of the stream has waited for the snapshot or for its next step, and can be applied now.
     pub(crate) fn stream_can_continue(&self) -> bool {
         let trims = self.primary_stream.as_ref().is_some_and(|link| link.trims);
-        (trims || self.parts.replication.stream_waits()) && !self.stream_is_held()
+        (trims || self.state.replication.stream_waits()) && !self.stream_is_held()
     }
 
     fn stream_is_held(&self) -> bool {
-        self.flushing() || self.parts.pauses.pause.is_some() || self.stream_must_wait()
+        self.flushing() || self.state.pauses.pause.is_some() || self.stream_must_wait()
     }
 
     fn stream_must_wait(&self) -> bool {
-        self.data_is_frozen() || self.parts.long.holds_stream()
+        self.data_is_frozen() || self.state.long.holds_stream()
     }
 
     /// Whether no more of the stream should be read until a long write is prepared, or while writes wait for memory.
     pub(super) fn stream_has_piled_up(&self) -> bool {
         let is_full = |link: &PrimaryStream| link.bytes.len() - link.applied >= HELD_BYTES;
-        self.parts.long.holds_stream() && self.primary_stream.as_ref().is_some_and(is_full)
-            || self.parts.is(Conditions::BACKPRESSURE)
+        self.state.long.holds_stream() && self.primary_stream.as_ref().is_some_and(is_full)
+            || self.state.is(Conditions::BACKPRESSURE)
     }
 
     /// Applies at once what waits for a long write: the stream is about to end, and the primary may be gone.
     pub(crate) fn catch_up_with_stream(&mut self, now: Now) {
         let is_behind = |link: &PrimaryStream| link.behind_since_us.is_some();
-        if let Some(session) = &self.parts.sessions.primary
+        if let Some(session) = &self.state.sessions.primary
             && self.primary_stream.as_ref().is_some_and(is_behind)
         {
             let conn = session.conn;
-            long_commands::forget(&mut self.parts, conn);
+            long_commands::forget(&mut self.state, conn);
             self.apply_commands(now, &[], false);
         }
     }
 
     /// Whether the data must not change now: it is loaded from a file, or a script or transaction is suspended.
     pub(super) fn data_is_frozen(&self) -> bool {
-        self.parts.debug.reloading || self.loads_received() || self.parts.suspended.owns_data()
+        self.state.debug.reloading || self.loads_received() || self.state.suspended.owns_data()
     }
 
     /// Applies all complete commands of the replication stream. They are held back while CLIENT PAUSE blocks writes
@@ -144,13 +144,13 @@ impl Engine {
     pub(crate) fn apply_stream(&mut self, now: Now, bytes: &[u8]) {
         let since_us = (self.primary_stream.as_ref()).and_then(|link| link.behind_since_us);
         let is_in_time = since_us.is_none_or(|us| now.mono_us.saturating_sub(us) < BEHIND_US);
-        self.apply_commands(now, bytes, is_in_time && !self.parts.long.is_preparing());
+        self.apply_commands(now, bytes, is_in_time && !self.state.long.is_preparing());
     }
 
     /// Stops at a long write if it `may_prepare` that in steps.
     fn apply_commands(&mut self, now: Now, bytes: &[u8], may_prepare: bool) {
         // A link that was closed in this turn still exists here. Skip its bytes: they will be requested again.
-        let link_up = self.parts.replication.link_up();
+        let link_up = self.state.replication.link_up();
         let Some(mut link) = self.primary_stream.take_if(|_| link_up) else {
             return;
         };
@@ -161,7 +161,7 @@ impl Engine {
             self.primary_stream = Some(link);
             return;
         }
-        let Some(mut session) = self.parts.sessions.primary.take() else {
+        let Some(mut session) = self.state.sessions.primary.take() else {
             return;
         };
         let mut done = link.applied;
@@ -175,7 +175,7 @@ impl Engine {
                 Ok(Decoded::Command { len, canonical }) => {
                     let words: smallvec::SmallVec<&[u8], 8> =
                         link.args.drain(..).map(|a| a.of(rest)).collect();
-                    let command = self.parts.index.find_original(words[0]);
+                    let command = self.state.index.find_original(words[0]);
                     let raw = canonical.then_some(&rest[..len]);
                     let request = Request {
                         args: &words,
@@ -183,23 +183,23 @@ impl Engine {
                         command,
                         first_hash: None,
                     };
-                    let errors = self.parts.stats.unexpected_errors;
-                    link.trims = may_prepare && trim_ahead(&mut self.parts, &session, now, request);
+                    let errors = self.state.stats.unexpected_errors;
+                    link.trims = may_prepare && trim_ahead(&mut self.state, &session, now, request);
                     link.held = link.trims
                         || !(link
                             .missing_db
-                            .refuses(&mut self.parts, &mut session, request)
-                            || process(&mut self.parts, &mut session, now, request, may_prepare));
+                            .refuses(&mut self.state, &mut session, request)
+                            || process(&mut self.state, &mut session, now, request, may_prepare));
                     keep_transaction(&mut session);
                     if link.held {
                         break false;
                     }
-                    let fatal = fatal_error(&self.parts, Origin::Primary, errors);
-                    if let Some(why) = fatal.or_else(|| fatal_disk_error(&self.parts, &request)) {
+                    let fatal = fatal_error(&self.state, Origin::Primary, errors);
+                    if let Some(why) = fatal.or_else(|| fatal_disk_error(&self.state, &request)) {
                         // (Do not report the failed command as applied: the primary must send it again.)
-                        self.parts.log(LogLevel::Warning, why);
+                        self.state.log(LogLevel::Warning, why);
                         return self
-                            .parts
+                            .state
                             .pending
                             .outbox
                             .push_back(Effect::Exit { code: 1 });
@@ -220,14 +220,14 @@ impl Engine {
             session.out.advance(pending);
             if session.multi.is_none() {
                 let db = link.missing_db.number().unwrap_or(session.db as u32);
-                self.parts.replication.applied(
+                self.state.replication.applied(
                     now,
-                    &mut self.parts.keyspace.journal,
+                    &mut self.state.keyspace.journal,
                     link.unreported,
                     db,
                 );
                 link.unreported = 0;
-                link.held = self.parts.suspended.transaction_rests;
+                link.held = self.state.suspended.transaction_rests;
                 if link.held {
                     break false;
                 }
@@ -242,11 +242,11 @@ impl Engine {
             .held
             .then(|| link.behind_since_us.unwrap_or(now.mono_us));
         if corrupt {
-            self.parts
+            self.state
                 .replication
-                .stream_corrupt(now, &mut self.parts.keyspace.journal);
+                .stream_corrupt(now, &mut self.state.keyspace.journal);
         } else {
-            self.parts.sessions.primary = Some(session);
+            self.state.sessions.primary = Some(session);
             self.primary_stream = Some(link);
         }
     }
@@ -254,22 +254,22 @@ impl Engine {
 
 /// If the command is a TRIMSLOTS, deletes some of its keys. True if it has to come again, because there are more.
 #[inline]
-fn trim_ahead(parts: &mut Parts, session: &Session, now: Now, request: Request<'_>) -> bool {
+fn trim_ahead(state: &mut ServerState, session: &Session, now: Now, request: Request<'_>) -> bool {
     let is_trim =
         (request.command).is_some_and(|(_, command)| command.has(Properties::TRIMS_SLOTS));
     if !is_trim || session.multi.is_some() {
         return false;
     }
     let slots = slots_to_trim(request.args);
-    let more = slots.is_ok_and(|slots| slot_keys::delete_some(parts, session.db, &slots));
-    replies::after_nested(parts, now);
+    let more = slots.is_ok_and(|slots| slot_keys::delete_some(state, session.db, &slots));
+    replies::after_nested(state, now);
     more
 }
 
 /// Executes a command of the primary. False if it has to come again, when a long write is prepared.
 #[inline]
 fn process(
-    parts: &mut Parts,
+    state: &mut ServerState,
     session: &mut Session,
     now: Now,
     request: Request<'_>,
@@ -279,7 +279,7 @@ fn process(
         && let Some((exec, _)) = request
             .command
             .filter(|(_, command)| command.is(flag::EXEC))
-        && apply_with_rests(parts, session, now, exec)
+        && apply_with_rests(state, session, now, exec)
     {
         return true;
     }
@@ -294,22 +294,22 @@ fn process(
         reads: false,
         writes,
     };
-    inner::before(parts, session.db, request.args, allowed);
-    execute::process(parts, session, now, request);
-    let Some(write) = inner::after(&mut parts.keyspace, number, request.args) else {
+    inner::before(state, session.db, request.args, allowed);
+    execute::process(state, session, now, request);
+    let Some(write) = inner::after(&mut state.keyspace, number, request.args) else {
         return true;
     };
-    inner::prepare_for_primary(parts, session.conn, *write);
+    inner::prepare_for_primary(state, session.conn, *write);
     false
 }
 
 /// In a group: an EXEC has come. If its transaction is long, takes that over and returns true: the stream may
 /// count it as applied, since it is completed whatever becomes of the link or of this server's role.
 #[cold]
-fn apply_with_rests(parts: &mut Parts, stream: &mut Session, now: Now, exec: usize) -> bool {
+fn apply_with_rests(state: &mut ServerState, stream: &mut Session, now: Now, exec: usize) -> bool {
     // (Otherwise a command that fails must end the process before it is in the journal.)
-    let may = parts.config.propagation_error_behavior == PropagationErrorBehavior::Ignore
-        && parts.replication.group().is_active();
+    let may = state.config.propagation_error_behavior == PropagationErrorBehavior::Ignore
+        && state.replication.group().is_active();
     let Some(multi) = (stream.multi).take_if(|multi| may && multi.queue.len() > LONG_TRANSACTION)
     else {
         return false;
@@ -317,16 +317,16 @@ fn apply_with_rests(parts: &mut Parts, stream: &mut Session, now: Now, exec: usi
     let mut session = Session::trusted(now);
     session.db = stream.db;
     let selects =
-        (multi.queue.iter()).filter(|q| parts.index.all()[usize::from(q.number)].is(flag::SELECT));
+        (multi.queue.iter()).filter(|q| state.index.all()[usize::from(q.number)].is(flag::SELECT));
     let dbs = selects.filter_map(|q| usize::try_from(parse_i64(q.args[1].of(&q.request))?).ok());
-    let databases = parts.keyspace.store.databases().len();
+    let databases = state.keyspace.store.databases().len();
     stream.db = dbs.rev().find(|db| *db < databases).unwrap_or(stream.db);
     stream.set(alert::MULTI, false);
     session.multi = Some(multi);
     session.set(alert::MULTI, true);
-    transaction::begin(parts, &mut session, now, (exec, b"EXEC"), 0);
-    rest::begin_for_transaction(parts, &mut session);
-    let transaction = parts.suspended.transaction.as_mut();
+    transaction::begin(state, &mut session, now, (exec, b"EXEC"), 0);
+    rest::begin_for_transaction(state, &mut session);
+    let transaction = state.suspended.transaction.as_mut();
     transaction.expect("it watches no keys").gone = Some(session);
     true
 }

@@ -53,7 +53,7 @@ impl Engine {
             return false;
         }
         self.sync_file = Some(SyncFile {
-            path: self.parts.config.dbfilename.clone(),
+            path: self.state.config.dbfilename.clone(),
             stage: Stage::Saving,
             unwanted: false,
         });
@@ -104,13 +104,13 @@ impl Engine {
             // Invariant: every request for the file is answered before `sync_file` is cleared.
             return;
         };
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         match (&mut sync.stage, result) {
             (_, Err(error)) => {
                 let (opening, unwanted) = (matches!(sync.stage, Stage::Opening), sync.unwanted);
                 let what = if opening { "Opening" } else { "Reading" };
                 let text = format!("{what} the DB file for synchronization: {}", error.message);
-                parts.log(LogLevel::Warning, text);
+                state.log(LogLevel::Warning, text);
                 if !opening {
                     self.close_sync_file();
                 }
@@ -126,17 +126,17 @@ impl Engine {
                     len,
                     reading: false,
                 };
-                (parts.replication).snapshot_size(now, &mut parts.keyspace.journal, len);
+                (state.replication).snapshot_size(now, &mut state.keyspace.journal, len);
             }
             (Stage::Sending { at, len, reading }, Ok(DiskReply::Data(piece))) => {
                 *reading = false;
                 *at += piece.len() as u64;
                 let (short, done) = (piece.is_empty(), *at >= *len);
-                (parts.replication).snapshot_chunk(now, &mut parts.keyspace.journal, &piece.into());
+                (state.replication).snapshot_chunk(now, &mut state.keyspace.journal, &piece.into());
                 if done || short {
                     self.close_sync_file();
-                    let parts = &mut self.parts;
-                    (parts.replication).snapshot_ended(now, &mut parts.keyspace.journal, done);
+                    let state = &mut self.state;
+                    (state.replication).snapshot_ended(now, &mut state.keyspace.journal, done);
                 }
             }
             (_, Ok(_)) => {}
@@ -145,7 +145,7 @@ impl Engine {
 
     /// Reads the next piece, if the replicas keep up.
     pub(crate) fn sync_file_step(&mut self) {
-        let behind = || self.parts.replication.snapshot_pending() > REPLICA_PENDING_MAX;
+        let behind = || self.state.replication.snapshot_pending() > REPLICA_PENDING_MAX;
         let Some(SyncFile {
             stage: Stage::Sending { at, len, reading },
             ..
@@ -167,8 +167,8 @@ impl Engine {
 
     fn sync_file_failed(&mut self, now: Now) {
         self.sync_file = None;
-        let parts = &mut self.parts;
-        (parts.replication).snapshot_ended(now, &mut parts.keyspace.journal, false);
+        let state = &mut self.state;
+        (state.replication).snapshot_ended(now, &mut state.keyspace.journal, false);
     }
 
     fn close_sync_file(&mut self) {
@@ -176,7 +176,7 @@ impl Engine {
             return;
         };
         self.disk(DiskOwner::Nobody, DiskRequest::Close { file: FILE });
-        let config = &self.parts.config;
+        let config = &self.state.config;
         if config.rdb_del_sync_files && !config.appendonly && config.save.0.is_empty() {
             self.disk(DiskOwner::Nobody, DiskRequest::Remove { path });
         }

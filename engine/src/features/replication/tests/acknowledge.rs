@@ -45,13 +45,13 @@ fn nothing_is_shown_before_replicas_have_acknowledged_what_was_found() {
 
 /// The offset that replicas have to acknowledge: the end of the data, or 1 in an empty journal.
 fn written(node: &Node) -> u64 {
-    crate::replication::to_acknowledge(&node.engine.parts.keyspace.journal)
+    crate::replication::to_acknowledge(&node.engine.state.keyspace.journal)
 }
 
 #[test]
 fn replies_wait_until_enough_replicas_have_acknowledged() {
     let mut node = primary(2);
-    let before = node.engine.parts.keyspace.journal.end();
+    let before = node.engine.state.keyspace.journal.end();
     assert_eq!(node.run("SET k 1"), "");
     let end = written(&node);
     for n in [1, 2] {
@@ -125,10 +125,10 @@ fn a_node_of_a_cluster_counts_once_at_any_address() {
 fn a_replica_that_continues_has_acknowledged_nothing_yet() {
     let mut node = primary(1);
     assert_eq!(node.run("SET k 1"), "");
-    let parts = &node.engine.parts;
+    let state = &node.engine.state;
     let (id, end) = (
-        parts.replication.ids().current(),
-        parts.keyspace.journal.end(),
+        state.replication.ids().current(),
+        state.keyspace.journal.end(),
     );
     node.lose(client(1));
     node.join(5);
@@ -339,7 +339,7 @@ fn primary_after(line: &str) -> Node {
 
 /// The reply that a new client gets at once to the last of these lines.
 fn ask(node: &mut Node, lines: &[&str]) -> String {
-    let n = 100 + node.engine.parts.sessions.clients.iter().count() as u32;
+    let n = 100 + node.engine.state.sessions.clients.iter().count() as u32;
     node.join(n);
     lines
         .iter()

@@ -27,7 +27,7 @@ fn halfway(settings: &str) -> (Node, ConnId, Vec<u8>) {
 }
 
 fn keys(node: &Node) -> usize {
-    node.engine.parts.keyspace.store.databases()[0].len()
+    node.engine.state.keyspace.store.databases()[0].len()
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn short_of_room(settings: &str, available_bytes: Option<u64>) -> (Node, ConnId,
 
 /// The memory of the old and the new data.
 fn data_bytes(node: &Node) -> u64 {
-    crate::features::memory::evict::used(&node.engine.parts) + node.engine.incoming_bytes()
+    crate::features::memory::evict::used(&node.engine.state) + node.engine.incoming_bytes()
 }
 
 fn has_temporary_file(node: &Node) -> bool {
@@ -198,8 +198,8 @@ fn the_data_is_whole_whatever_interrupts_the_loading_of_the_file() {
         if crashes {
             node = node.restart(Loss::All, 0);
         } else {
-            let parts = &mut node.engine.parts;
-            (parts.replication).unset_primary(node.now, &mut parts.keyspace.journal);
+            let state = &mut node.engine.state;
+            (state.replication).unset_primary(node.now, &mut state.keyspace.journal);
             node.hold = false;
             node.advance(500);
         }

@@ -100,7 +100,7 @@ fn an_incomplete_replica_keeps_its_position_in_a_group() {
         let mut bytes = Vec::new();
         write_command(&mut bytes, &crate::replication::mark_command(&text));
         node.receive(link, &bytes);
-        node.engine.parts.replication.stamp()
+        node.engine.state.replication.stamp()
     };
     let (mut node, link) = replica("");
     let before = mark(&mut node, link, 1);
@@ -306,7 +306,7 @@ fn the_keys_of_trimmed_slots_are_deleted_in_steps() {
     node.advance(100);
     let sets: Vec<String> = (0..5000).map(|n| format!("SET {{b}}{n} v")).collect();
     node.receive(link, &stream(&sets.join("; ")));
-    let keys = |node: &Node| node.engine.parts.keyspace.store.slot_size(3300);
+    let keys = |node: &Node| node.engine.state.keyspace.store.slot_size(3300);
     assert_eq!(keys(&node), 5000, "{:?}", node.log);
 
     node.hold = true;

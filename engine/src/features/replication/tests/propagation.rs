@@ -194,17 +194,17 @@ pub fn told(node: &Node) -> Vec<u8> {
 fn replica(told: &[u8], now: Now) -> Node {
     let late = crate::engine::tests::node::later(now, HOUR_MS);
     let mut node = Node::start_at(config(""), Disk::default(), late);
-    node.engine.parts.set(Conditions::REPLICA, true);
+    node.engine.state.set(Conditions::REPLICA, true);
     let session = node
         .engine
-        .parts
+        .state
         .sessions
         .clients
         .get_mut(client(0))
         .unwrap();
     session.set(alert::TRUSTED, true);
     node.feed(0, told, 0);
-    node.engine.parts.set(Conditions::REPLICA, true);
+    node.engine.state.set(Conditions::REPLICA, true);
     node
 }
 

@@ -357,10 +357,10 @@ fn data_age_counts_from_client_kill() {
     let mut node = Node::start(config(""), Disk::default());
     node.run("REPLICAOF 10.0.0.9 7000");
     let conn = synchronised(&mut node, 7, payload);
-    node.engine.parts.replication.condemn(node.now, conn);
+    node.engine.state.replication.condemn(node.now, conn);
     node.now.mono_us += 5_000_000;
     node.lose(conn);
-    let age = node.engine.parts.view(node.now).data_age_ms;
+    let age = node.engine.state.view(node.now).data_age_ms;
     assert!(age.is_some_and(|ms| ms >= 5000), "{age:?}");
 }
 
@@ -372,7 +372,7 @@ fn data_age_counts_from_client_kill() {
 fn data_age_counts_from_the_lost_link() {
     let payload = &payloads(&snapshot(&["SET a 1"]))[0];
     let mut node = Node::start(config(""), Disk::default());
-    let age = |node: &Node| node.engine.parts.view(node.now).data_age_ms;
+    let age = |node: &Node| node.engine.state.view(node.now).data_age_ms;
     node.run("REPLICAOF 10.0.0.9 7000");
     assert_eq!(age(&node), None, "there never was a link");
     let mut conn = synchronised(&mut node, 7, payload);
@@ -619,7 +619,7 @@ fn a_replica_that_waits_for_its_snapshot_is_not_closed_as_idle() {
     node.send(1, "REPLCONF listening-port 7001 capa eof capa dual-channel");
     assert_eq!(node.send(1, "PSYNC ? -1"), "+DUALCHANNELSYNC");
     node.advance(4000);
-    let is_open = |n| node.engine.parts.sessions.clients.get(client(n)).is_some();
+    let is_open = |n| node.engine.state.sessions.clients.get(client(n)).is_some();
     assert_eq!([1, 2].map(is_open), [true, false]);
 }
 

@@ -29,8 +29,8 @@ fn debugger_sessions_match_redis() {
                     let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
                     let mut request = Vec::new();
                     write_command(&mut request, &words);
-                    engine.parts.keyspace.effects.wanted = true;
-                    let from = engine.parts.keyspace.journal.end();
+                    engine.state.keyspace.effects.wanted = true;
+                    let from = engine.state.keyspace.journal.end();
                     let reads = [(conn, &request[..])];
                     let mut turn = engine.receive(&reads);
                     while turn.step(NOW) {}
@@ -87,16 +87,16 @@ fn rolled_back_changes_are_hidden_from_other_clients() {
         send(&mut engine, b, NOW, command);
     }
     let (bytes, changes) = (
-        engine.parts.keyspace.store.bytes(),
-        engine.parts.keyspace.changes,
+        engine.state.keyspace.store.bytes(),
+        engine.state.keyspace.changes,
     );
     let digest =
-        |engine: &mut Engine| crate::snapshot::digest::digest(&engine.parts.keyspace.store);
+        |engine: &mut Engine| crate::snapshot::digest::digest(&engine.state.keyspace.store);
     let before = digest(&mut engine);
-    let from = engine.parts.keyspace.journal.end();
+    let from = engine.state.keyspace.journal.end();
     send(&mut engine, b, NOW, "WATCH a b c d e");
     for _ in 0..5 {
-        engine.parts.keyspace.effects.wanted = true;
+        engine.state.keyspace.effects.wanted = true;
         let stopped = send(&mut engine, a, NOW, "step");
         assert!(stopped.contains("+<reply>"), "{stopped}");
         assert_eq!(digest(&mut engine), before);
@@ -117,8 +117,8 @@ fn rolled_back_changes_are_hidden_from_other_clients() {
         let shown = send(&mut engine, a, NOW, &format!("redis {command}"));
         assert!(shown.ends_with(&format!("+<reply> {reply}")), "{shown}");
     }
-    assert_eq!(engine.parts.keyspace.store.bytes(), bytes);
-    assert_eq!(engine.parts.keyspace.changes, changes);
+    assert_eq!(engine.state.keyspace.store.bytes(), bytes);
+    assert_eq!(engine.state.keyspace.changes, changes);
     assert_eq!(journalled(&mut engine, from), Vec::<String>::new());
     // WATCH sees no change, and another client can write the same keys.
     send(&mut engine, b, NOW, "MULTI");
@@ -187,14 +187,14 @@ fn rollback_session_unblocks_no_client_and_expires_no_key() {
     send(&mut engine, c, NOW, "DEBUG SET-ACTIVE-EXPIRE 0");
     send(&mut engine, c, NOW, "SET old v PX 10");
     assert_eq!(send(&mut engine, b, NOW, "BLPOP q 0"), "");
-    let from = engine.parts.keyspace.journal.end();
-    let expired = engine.parts.stats.expired;
-    engine.parts.keyspace.effects.wanted = true;
+    let from = engine.state.keyspace.journal.end();
+    let expired = engine.state.stats.expired;
+    engine.state.keyspace.effects.wanted = true;
     send(&mut engine, a, after_ms(20), "step");
-    engine.parts.keyspace.effects.wanted = true;
+    engine.state.keyspace.effects.wanted = true;
     let ended = send(&mut engine, a, after_ms(20), "step");
     assert!(ended.ends_with("+<endsession> $-1"), "{ended}");
-    assert_eq!(engine.parts.stats.expired, expired);
+    assert_eq!(engine.state.stats.expired, expired);
     assert_eq!(journalled(&mut engine, from), Vec::<String>::new());
     assert_eq!(collect(&mut engine, b), "");
     send(&mut engine, c, after_ms(21), "RPUSH q real");
@@ -206,17 +206,17 @@ fn sync_session_causes_busy() {
     let (mut engine, a, b) = debugged("sync", WRITES);
     let busy =
         "-BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
-    let from = engine.parts.keyspace.journal.end();
-    engine.parts.keyspace.effects.wanted = true;
+    let from = engine.state.keyspace.journal.end();
+    engine.state.keyspace.effects.wanted = true;
     send(&mut engine, a, NOW, "step");
     assert_eq!(send(&mut engine, b, NOW, "GET a"), busy);
     // A stopped script needs no CPU time.
     assert!(engine.deadline().unwrap() > NOW.mono_us);
-    engine.parts.keyspace.effects.wanted = true;
+    engine.state.keyspace.effects.wanted = true;
     send(&mut engine, a, NOW, "step");
     assert_eq!(journalled(&mut engine, from), Vec::<String>::new());
     // The script can be killed although it has written.
-    engine.parts.keyspace.effects.wanted = true;
+    engine.state.keyspace.effects.wanted = true;
     assert_eq!(send(&mut engine, b, NOW, "SCRIPT KILL"), "+OK");
     engine.handle(after_ms(1), Input::Tick);
     let ended = collect(&mut engine, a);
@@ -243,7 +243,7 @@ fn debugged_script_ends_after_its_client_disconnects() {
     let (mut engine, a, b) = debugged("yes", WRITES);
     send(&mut engine, a, NOW, "step");
     leave(&mut engine, a, after_ms(1));
-    assert!(engine.parts.scripts.with_rollback.is_empty());
+    assert!(engine.state.scripts.with_rollback.is_empty());
     assert_eq!(send(&mut engine, b, after_ms(1), "GET a"), "$-1");
     engine.invariants();
 }
@@ -278,7 +278,7 @@ fn endless_loop_stops_in_the_debugger() {
             "$-1",
             "{mode}"
         );
-        assert!(!engine.parts.scripts.can_continue() && engine.parts.suspended.script.is_none());
+        assert!(!engine.state.scripts.can_continue() && engine.state.suspended.script.is_none());
     }
 }
 

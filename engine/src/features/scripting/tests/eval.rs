@@ -336,7 +336,7 @@ fn long_script_in_a_transaction_causes_busy() {
 #[test]
 fn transaction_completes_after_its_client_disconnects() {
     let (mut engine, a, b) = busy_engine();
-    engine.parts.keyspace.effects.wanted = true;
+    engine.state.keyspace.effects.wanted = true;
     let script = "EVAL \"for i = 1, 1000000 do end return redis.call('incr', 'k')\" 0";
     for command in ["MULTI", "SET k 1", script, "SUBSCRIBE c", "INCR k"] {
         send(&mut engine, a, NOW, command);
@@ -658,7 +658,7 @@ fn least_recently_used_eval_scripts_are_evicted() {
             format!(":{n}")
         );
     }
-    let bytes = e.parts.scripts.cache.bytes();
+    let bytes = e.state.scripts.cache.bytes();
     // It is used again, and SCRIPT LOAD keeps another one.
     run(&mut e, "EVAL \"return 0\" 0");
     run(&mut e, "SCRIPT LOAD \"return 1\"");
@@ -667,8 +667,8 @@ fn least_recently_used_eval_scripts_are_evicted() {
     }
     let forgotten = (0..600).filter(|&n| !exists(&mut e, n));
     assert_eq!(forgotten.collect::<Vec<_>>(), (2..101).collect::<Vec<_>>());
-    assert_eq!(e.parts.scripts.cache.len(), 502);
-    assert!(e.parts.scripts.cache.bytes() < bytes + 1000);
+    assert_eq!(e.state.scripts.cache.len(), 502);
+    assert!(e.state.scripts.cache.bytes() < bytes + 1000);
     assert!(run(&mut e, "INFO stats").contains("evicted_scripts:99"));
     assert_eq!(run(&mut e, &format!("EVALSHA {loaded} 0")), "$6 loaded");
     // An evicted script can be sent again.

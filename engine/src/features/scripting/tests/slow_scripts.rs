@@ -26,12 +26,12 @@ fn begin(node: &mut Node, first: &str, second: &str) {
         node.advance(1);
         node.turn();
     }
-    assert!(node.engine.parts.suspended.busy().is_some());
+    assert!(node.engine.state.suspended.busy().is_some());
 }
 
 /// Lets the script end, and returns its reply.
 fn finish(node: &mut Node) -> String {
-    assert!(node.engine.parts.suspended.owns_data());
+    assert!(node.engine.state.suspended.owns_data());
     node.hold = false;
     node.settle();
     node.heard(1)
@@ -58,7 +58,7 @@ fn a_script_that_has_written_is_whole_in_memory_and_on_disk_after_a_failover() {
     lose(&mut node, "0-16383");
     assert_eq!(finish(&mut node), "*2 :1 :1");
     assert_eq!(node.info("role"), "slave");
-    assert!(!node.engine.parts.keyspace.effects.wanted);
+    assert!(!node.engine.state.keyspace.effects.wanted);
     assert_eq!(node.run("DBSIZE"), ":2");
     node.advance(2000);
     assert_eq!(node.restart(Loss::All, 0).run("DBSIZE"), ":2");
@@ -84,7 +84,7 @@ fn a_script_goes_on_only_if_it_has_written_and_only_in_the_slots_that_it_had() {
 fn a_demoted_synchronous_primary_does_not_acknowledge_the_script() {
     let mut node = node(true, SETTINGS);
     begin(&mut node, "'incr', '{a}1'", "'incr', '{a}2'");
-    node.engine.parts.config.min_replicas_to_ack = 1;
+    node.engine.state.config.min_replicas_to_ack = 1;
     lose(&mut node, "0-16383");
     assert_eq!(finish(&mut node), "");
     assert!(node.closed.contains(&client(1)));
@@ -162,7 +162,7 @@ fn begin_transaction(node: &mut Node, first: &str, slow_script: &str, last: &str
     let is_busy = (0..20).any(|_| {
         node.advance(1);
         node.turn();
-        node.engine.parts.suspended.busy().is_some()
+        node.engine.state.suspended.busy().is_some()
     });
     assert!(is_busy);
 }
@@ -190,7 +190,7 @@ fn a_transaction_that_writes_is_whole_after_a_failover() {
         let keys = node
             .restart(Loss::All, 0)
             .engine
-            .parts
+            .state
             .keyspace
             .store
             .database(0)

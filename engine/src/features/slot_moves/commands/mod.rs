@@ -20,7 +20,7 @@ use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::request;
-use crate::executor::server_state::{Parts, Server};
+use crate::executor::server_state::{Server, ServerState};
 use crate::face::Now;
 use crate::features::acl::permission;
 use crate::features::cluster::commands::{cluster, slot, slot_ranges};
@@ -47,15 +47,15 @@ pub(crate) fn must_be_alone(s: &Server<'_>) -> Outcome {
 
 /// Refuses a command that writes any key, unless the user may do that and may assign slots: `+@write` is not enough.
 pub(crate) fn must_be_operator(s: &Server<'_>) -> Outcome {
-    let (parts, session) = (&*s.parts, &*s.session);
+    let (state, session) = (&*s.state, &*s.session);
     let words: [&[u8]; 4] = [b"CLUSTER", b"SETSLOT", b"0", b"STABLE"];
-    let setslot = request::resolve(&words, parts.index.find_original(words[0]))?;
-    let has_all_keys = parts
+    let setslot = request::resolve(&words, state.index.find_original(words[0]))?;
+    let has_all_keys = state
         .acl
         .user(session.user)
         .is_some_and(|user| user.ignores_keys());
     match has_all_keys
-        && permission::verdict(parts, (session.user, session.db), setslot, &words).is_ok()
+        && permission::verdict(state, (session.user, session.db), setslot, &words).is_ok()
     {
         true => Ok(()),
         false => Err(CommandError::fixed(
@@ -80,8 +80,8 @@ fn owner<'a>(
 }
 
 /// Checks that this node can send these slots to the node with this name.
-fn check_export(parts: &Parts, slots: &SlotSet, name: &[u8]) -> Result<NodeId, CommandError> {
-    let cluster = parts.in_cluster();
+fn check_export(state: &ServerState, slots: &SlotSet, name: &[u8]) -> Result<NodeId, CommandError> {
+    let cluster = state.in_cluster();
     let me = cluster.nodes().me().id;
     if cluster.is_replica() {
         return Err(CommandError::fixed(
@@ -99,7 +99,7 @@ fn check_export(parts: &Parts, slots: &SlotSet, name: &[u8]) -> Result<NodeId, C
             .of_slot(*slot)
             .is_some_and(|r| r.stage == Stage::Offered)
     };
-    let moving = parts.moves.reports.first_moving(slots);
+    let moving = state.moves.reports.first_moving(slots);
     if let Some(slot) =
         moving.or_else(|| slots.iter().find(|s| is_offered(s) || cluster.is_open(*s)))
     {
@@ -134,7 +134,7 @@ pub(crate) fn migrateslots(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             [word, name, more @ ..] if is(word, "node") && !slots.is_empty() => (name, more),
             _ => return Err(CommandError::SYNTAX),
         };
-        let target = check_export(s.parts, &slots, name)?;
+        let target = check_export(s.state, &slots, name)?;
         if all.overlaps(&slots) {
             return Err(CommandError::fixed("ERR Slot ranges in migrations overlap"));
         }
@@ -142,7 +142,7 @@ pub(crate) fn migrateslots(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         wanted.push((slots, target));
     }
     for (slots, target) in wanted {
-        slot_moves::order(&mut Context::of(s.parts), s.now, slots, source, target);
+        slot_moves::order(&mut Context::of(s.state), s.now, slots, source, target);
     }
     s.session.out.ok();
     Ok(())
@@ -178,7 +178,7 @@ fn leading_ranges<'a, 'w>(
 /// `CLUSTER GETSLOTMIGRATIONS`. <https://valkey.io/commands/cluster-getslotmigrations/>
 pub(crate) fn getslotmigrations(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let me = cluster(s)?.nodes().me().id;
-    let (reports, out) = (&s.parts.moves.reports, &mut s.session.out);
+    let (reports, out) = (&s.state.moves.reports, &mut s.session.out);
     out.array(reports.iter().count());
     for report in reports.iter() {
         let order = &report.order;
@@ -257,22 +257,22 @@ fn numbers(out: &mut Output, fields: &[(&str, u64)]) {
 }
 
 /// Cancels the running migrations that `is_meant` selects; returns their number.
-fn cancel(parts: &mut Parts, now: Now, is_meant: impl Fn(&Report) -> bool) -> usize {
-    let meant = parts
+fn cancel(state: &mut ServerState, now: Now, is_meant: impl Fn(&Report) -> bool) -> usize {
+    let meant = state
         .moves
         .reports
         .iter()
         .filter(|report| report.is_running() && is_meant(report));
     let ids: Vec<NodeId> = meant.map(|report| report.order.id).collect();
     ids.into_iter()
-        .filter(|id| slot_moves::cancel(&mut Context::of(parts), now, *id))
+        .filter(|id| slot_moves::cancel(&mut Context::of(state), now, *id))
         .count()
 }
 
 /// `CLUSTER CANCELSLOTMIGRATIONS`. <https://valkey.io/commands/cluster-cancelslotmigrations/>
 pub(crate) fn cancelslotmigrations(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let me = cluster(s)?.nodes().me().id;
-    if cancel(s.parts, s.now, |report| report.order.target != me) == 0 {
+    if cancel(s.state, s.now, |report| report.order.target != me) == 0 {
         return Err(CommandError::fixed("ERR No migrations ongoing"));
     }
     s.session.out.ok();
@@ -294,13 +294,13 @@ pub(crate) fn migration(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     };
     let is_meant = |report: &Report| id.is_none_or(|id| id == report.order.id.as_bytes());
     if is(args[2], "cancel") {
-        s.session.out.int(cancel(s.parts, s.now, is_meant) as i64);
+        s.session.out.int(cancel(s.state, s.now, is_meant) as i64);
         return Ok(());
     }
     if !is(args[2], "status") {
         return Err(UNKNOWN);
     }
-    let (reports, out) = (s.parts.moves.reports.iter(), &mut s.session.out);
+    let (reports, out) = (s.state.moves.reports.iter(), &mut s.session.out);
     let reports: Vec<&Report> = reports.filter(|report| is_meant(report)).collect();
     out.array(reports.len());
     for report in reports {
@@ -361,7 +361,7 @@ fn begin_import(s: &mut Server<'_>, target: NodeId, words: &[&[u8]]) -> Outcome 
             return Err(error(format!("Slot {slot} specified multiple times")));
         }
     }
-    let cluster = s.parts.in_cluster();
+    let cluster = s.state.in_cluster();
     if cluster.is_replica() {
         return Err(CommandError::fixed(
             "ERR slot migration not allowed on replica.",
@@ -378,10 +378,10 @@ fn begin_import(s: &mut Server<'_>, target: NodeId, words: &[&[u8]]) -> Outcome 
             "ERR this node is already the owner of the slot range",
         ));
     }
-    if let Some(slot) = s.parts.moves.reports.first_moving(&slots) {
+    if let Some(slot) = s.state.moves.reports.first_moving(&slots) {
         return Err(error(format!("overlapping import exists for slot {slot}")));
     }
-    let id = slot_moves::order(&mut Context::of(s.parts), s.now, slots, source, target);
+    let id = slot_moves::order(&mut Context::of(s.state), s.now, slots, source, target);
     s.session.out.bulk(id.as_bytes());
     Ok(())
 }
@@ -474,13 +474,13 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     match args[2..] {
         [word, id, target, ranges] if is(word, "push") => {
             let (id, slots) = (name(id)?, slots(ranges)?);
-            let target = check_export(s.parts, &slots, target)?;
-            if s.parts.moves.reports.get(id).is_some() {
+            let target = check_export(s.state, &slots, target)?;
+            if s.state.moves.reports.get(id).is_some() {
                 return Err(error(format!("There is a migration {id} already")));
             }
             let caller = Some(Caller::of(s.session));
             slot_moves::start(
-                &mut Context::of(s.parts),
+                &mut Context::of(s.state),
                 s.now,
                 Order {
                     id,
@@ -495,7 +495,7 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         [word, measure]
             if is(word, "weights") && (is(measure, "memory") || is(measure, "load")) =>
         {
-            let weights = rebalance::weights(s.parts, is(measure, "load"));
+            let weights = rebalance::weights(s.state, is(measure, "load"));
             s.session.out.bulk(weights.as_bytes());
         }
         [word, slots, importable] if is(word, "holdings") => {
@@ -525,8 +525,8 @@ pub(crate) fn act_for(s: &mut Server<'_>, user: &[u8], role: &str) -> Outcome {
             role.as_bytes(),
         ])
     };
-    s.session.user = s.parts.acl.find_enabled(user).ok_or_else(unknown)?;
+    s.session.user = s.state.acl.find_enabled(user).ok_or_else(unknown)?;
     s.session.acts_for_client = true;
-    permission::update_session(&s.parts.acl, s.session);
+    permission::update_session(&s.state.acl, s.session);
     Ok(())
 }

@@ -17,7 +17,7 @@ pub(crate) fn trimslots(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let slots = slots_to_trim(args)?;
     // (When a primary or a file says so, the slots may be ours again, or still.)
     if !s.session.is(alert::TRUSTED) {
-        let cluster = s.parts.in_cluster();
+        let cluster = s.state.in_cluster();
         let is_served = |slot: &u16| {
             cluster.shard_slots().contains(*slot)
                 || cluster.is_open(*slot)
@@ -29,8 +29,8 @@ pub(crate) fn trimslots(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
     }
     // The keys are journalled by their names, which every replica understands.
-    s.parts.keyspace.effects.nothing();
-    slot_keys::delete_all(s.parts, &slots);
+    s.state.keyspace.effects.nothing();
+    slot_keys::delete_all(s.state, &slots);
     s.session.out.ok();
     Ok(())
 }

@@ -300,7 +300,7 @@ fn keys_that_have_just_arrived_are_not_dropped_as_foreign() {
         node.disk.put("nodes.conf", &conf);
         let mut node = node.restart(Loss::All, 0);
         node.advance(500);
-        let keys = node.engine.parts.keyspace.store.slot_size(15495);
+        let keys = node.engine.state.keyspace.store.slot_size(15495);
         assert_eq!((keys, node.logged("Deleting")), (1, 0), "{commands:?}");
     }
 }

@@ -80,7 +80,7 @@ fn a_slot_is_not_imported_over_keys_that_are_being_deleted() {
     assert_eq!(pair.node.run("SET {b} 1"), "+OK");
     assert_eq!(pair.node.run("CLUSTER DELSLOTS 3300"), "+OK");
     slot_moves::trim(
-        &mut Context::of(&mut pair.node.engine.parts),
+        &mut Context::of(&mut pair.node.engine.state),
         [3300].into_iter(),
     );
     let order = format!("CLUSTER SETSLOT 3300 IMPORTING {OTHER}");

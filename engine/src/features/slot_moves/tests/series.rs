@@ -11,7 +11,7 @@ fn name(number: u16) -> String {
 }
 
 fn ledger(pair: &Pair) -> String {
-    pair.node.engine.parts.in_cluster().ledger().text()
+    pair.node.engine.state.in_cluster().ledger().text()
 }
 
 /// Has taken the slots from 8000 to 8002 in a series.
@@ -50,13 +50,13 @@ fn a_joined_record_answers_for_slots_that_were_passed_on_but_not_for_a_later_mig
 fn a_target_that_has_lost_the_end_of_a_series_claims_the_rest_when_it_is_asked() {
     let mut pair = Pair::new("");
     let record = format!("taken {} {OTHER} 8000-8001", name(2));
-    let cluster = pair.node.engine.parts.in_cluster_mut();
+    let cluster = pair.node.engine.state.in_cluster_mut();
     assert!(cluster.ledger_mut().load(record.as_bytes()));
     let pong = claim(OTHER, "8000-16383", 1, OTHER);
     pair.answer_for(200, &pong);
     assert_eq!(outcome(&mut pair, 3, "8000-8002"), "+TAKEN");
     pair.answer_for(200, &pong);
-    let slots = pair.node.engine.parts.in_cluster().shard_slots();
+    let slots = pair.node.engine.state.in_cluster().shard_slots();
     assert_eq!(slots.text(), "0-8001");
     assert_eq!(outcome(&mut pair, 3, "8002"), "+DROPPED");
 }
@@ -66,7 +66,7 @@ fn a_source_joins_the_offers_of_slots_that_it_has_lost_and_asks_only_about_the_o
     let mut pair = Pair::new("");
     let offer = |number, slots| format!("offered {} {OTHER} {slots}", name(number));
     let records = [offer(1, "8001"), offer(2, "8002"), offer(3, "7999-8000")];
-    let cluster = pair.node.engine.parts.in_cluster_mut();
+    let cluster = pair.node.engine.state.in_cluster_mut();
     assert!(cluster.ledger_mut().load(records.join(";").as_bytes()));
     pair.answer_for(200, &claim(OTHER, "8000-16383", 1, OTHER));
     let joined = [offer(2, "8001-8002"), offer(3, "7999-8000")];

@@ -36,7 +36,7 @@ pub(crate) fn plan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `UNDO NEXT plan cursor [option …]`.
 pub(crate) fn next(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     check_can_wait(s)?;
-    let guards = s.parts.keyspace.reader_mut::<Guards>();
+    let guards = s.state.keyspace.reader_mut::<Guards>();
     if !guards.is_some_and(|guards| guards.touch(args[2], s.session.user, s.now)) {
         return Err(CommandError::fixed(
             "ERR There is no such plan, or it has ended: make a new one",
@@ -57,7 +57,7 @@ pub(crate) fn watch(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// `UNDO END plan`.
 pub(crate) fn end(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let user = s.session.user;
-    s.parts.undo.end_guards(&mut s.parts.keyspace, |guard| {
+    s.state.undo.end_guards(&mut s.state.keyspace, |guard| {
         guard.id.as_bytes() == args[2] && guard.user == user
     });
     s.session.out.ok();
@@ -70,7 +70,7 @@ fn check_can_wait(s: &Server<'_>) -> Outcome {
             "ERR HISTORY and UNDO cannot wait for the recording in a transaction, or while replies are off",
         ));
     }
-    match s.parts.undo.is_offered {
+    match s.state.undo.is_offered {
         true => Ok(()),
         false => Err(CommandError::fixed(
             "NOHISTORY The program that runs this engine does not read recordings",
@@ -80,40 +80,40 @@ fn check_can_wait(s: &Server<'_>) -> Outcome {
 
 /// Returns whether the connection had one.
 fn end_own_guard(s: &mut Server<'_>) -> bool {
-    let (undo, client) = (&mut s.parts.undo, Some(s.session.id));
+    let (undo, client) = (&mut s.state.undo, Some(s.session.id));
     let tasks = undo.tasks.len();
-    undo.end_guards(&mut s.parts.keyspace, |guard| guard.client == client);
+    undo.end_guards(&mut s.state.keyspace, |guard| guard.client == client);
     undo.tasks.len() > tasks
 }
 
 /// Returns its id, which no other server or run gives.
 fn begin_guard(s: &mut Server<'_>, ends_with_connection: bool) -> String {
-    let (undo, keyspace) = (&mut s.parts.undo, &mut s.parts.keyspace);
+    let (undo, keyspace) = (&mut s.state.undo, &mut s.state.keyspace);
     let oldest = (keyspace.reader::<Guards>()).and_then(|guards| guards.in_the_way().cloned());
     undo.end_guards(keyspace, |guard| Some(&guard.id) == oldest.as_ref());
     if keyspace.reader::<Guards>().is_none() {
         keyspace.add_reader(Box::<Guards>::default());
     }
     undo.plans += 1;
-    let run = String::from_utf8_lossy(&s.parts.process.run_id[..12]);
+    let run = String::from_utf8_lossy(&s.state.process.run_id[..12]);
     let id = format!("{run}-{}", undo.plans);
     let client = ends_with_connection.then_some(s.session.id);
     // What a suspended transaction or script has written so far is not in the recording yet.
     let is_within_change = keyspace.effects.is_open();
     let guards = keyspace.reader_mut::<Guards>().expect("it was added");
-    let maxmemory = s.parts.config.maxmemory;
-    let has_headroom = maxmemory > 0 && s.parts.waste.report().is_some();
-    guards.limit_memory(has_headroom.then(|| s.parts.waste.headroom(maxmemory)));
+    let maxmemory = s.state.config.maxmemory;
+    let has_headroom = maxmemory > 0 && s.state.waste.report().is_some();
+    guards.limit_memory(has_headroom.then(|| s.state.waste.headroom(maxmemory)));
     let guard = guards.begin(id.clone(), s.session.user, client, s.now);
     guard.has_missed = is_within_change;
     id
 }
 
 fn put_question(s: &mut Server<'_>, args: &[&[u8]], plan: String, makes_plan: bool) {
-    let found = s.parts.index.find_original(args[0]);
+    let found = s.state.index.find_original(args[0]);
     let (_, command) = request::resolve(args, found).expect("it is running");
     let waiting = (Caller::of(s.session), makes_plan.then(|| plan.clone()));
-    let report = &s.parts.logs.recording;
+    let report = &s.state.logs.recording;
     let question = Question {
         client: s.session.id,
         command: command.name,
@@ -123,20 +123,20 @@ fn put_question(s: &mut Server<'_>, args: &[&[u8]], plan: String, makes_plan: bo
         resp3: s.session.out.resp3,
         rights: rights(s, command),
         now: s.now,
-        in_cluster: s.parts.cluster.is_some(),
+        in_cluster: s.state.cluster.is_some(),
         is_recorded: !report.file.is_empty() || report.is_starting && report.error.is_empty(),
     };
-    s.parts.undo.waiting.insert(s.session.id, waiting);
-    s.parts.undo.tasks.push_back(Task::Ask(Box::new(question)));
+    s.state.undo.waiting.insert(s.session.id, waiting);
+    s.state.undo.tasks.push_back(Task::Ask(Box::new(question)));
     s.session.blocked = Some(Box::new(Blocked::Cluster));
 }
 
 fn rights(s: &Server<'_>, asked: &Command) -> Rights {
     let user = s.session.is(alert::LIMITED).then(|| {
-        let user = s.parts.acl.user(s.session.user).cloned();
+        let user = s.state.acl.user(s.session.user).cloned();
         user.unwrap_or_else(|| crate::acl::User::new(false))
     });
-    let all = s.parts.index.all().iter().zip(0..);
+    let all = s.state.index.all().iter().zip(0..);
     let numbers = all.map(|(command, number)| (command.name, number));
     let is_needed = |name| name == asked.name || Rights::COMMANDS.contains(&name);
     Rights {

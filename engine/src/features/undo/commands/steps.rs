@@ -133,7 +133,7 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     let start = s.session.out.position();
-    let d = &mut s.parts.data(s.session, s.now, None);
+    let d = &mut s.state.data(s.session, s.now, None);
     let is_whole = words.len() == 2 || step.fields.is_empty();
     match words.len() {
         2 => generic::del(d, words)?,
@@ -148,7 +148,7 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let has_written = d.keyspace.effects.dirty > 0;
     if has_written {
         if is_whole {
-            s.parts.keyspace.effects.instead(s.session.db, words);
+            s.state.keyspace.effects.instead(s.session.db, words);
         }
         note_write(s, &step, words);
     }
@@ -208,7 +208,7 @@ pub(crate) fn delete(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// The reply, if the key has to be left alone.
 fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>, CommandError> {
     let (client, now) = (s.session.id, s.now);
-    let d = &mut s.parts.data(s.session, now, None);
+    let d = &mut s.state.data(s.session, now, None);
     let (db, key) = (d.db, d.key(step.key));
     let hash = d.keyspace.store.hasher().hash(step.key);
     let sighting = (d.keyspace.reader_mut::<Guards>()).map_or(Sighting::Unguarded, |guards| {
@@ -255,7 +255,7 @@ fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>,
 
 /// Journals the rest of a step, and keeps it from the guards.
 fn note_write(s: &mut Server<'_>, step: &Step<'_>, words: &[&[u8]]) {
-    let (keyspace, db) = (&mut s.parts.keyspace, s.session.db);
+    let (keyspace, db) = (&mut s.state.keyspace, s.session.db);
     if let Some(guards) = keyspace.reader_mut::<Guards>() {
         guards.note_step(step.plan);
         guards.is_undoing = true;
@@ -289,7 +289,7 @@ pub(crate) fn function(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     };
     check_permission(s, &[b"FUNCTION", b"LIST"])?;
     check_permission(s, words)?;
-    let library = s.parts.scripts.libraries.all().get(name);
+    let library = s.state.scripts.libraries.all().get(name);
     let code = library.map(|library| &library.code[..]);
     let digest = digest_of_words(code.as_ref().map(core::slice::from_ref));
     let start = s.session.out.position();
@@ -302,7 +302,7 @@ pub(crate) fn function(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             3 => function::delete(s, words)?,
             _ => function::load(s, words)?,
         }
-        s.parts.keyspace.effects.instead(s.session.db, words);
+        s.state.keyspace.effects.instead(s.session.db, words);
         add_label(s, label);
         reply
     };
@@ -316,8 +316,8 @@ pub(crate) fn function(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (label, head, expected, words) =
         (checked_label(args[2])?, &args[3..5], args[5], &args[6..]);
-    let (_, command) = request::resolve(words, s.parts.index.find_original(words[0]))?;
-    let (store, db) = (&s.parts.keyspace.store, s.session.db);
+    let (_, command) = request::resolve(words, s.state.index.find_original(words[0]))?;
+    let (store, db) = (&s.state.keyspace.store, s.session.db);
     if !command.has(Properties::DEFINES)
         || definitions::all(store).any(|(_, module)| (module.deletes_keys)(store, db, words))
     {
@@ -326,13 +326,13 @@ pub(crate) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     check_permission(s, words)?;
     if expected != b"*" {
         // The reply tells whether a guess of any definition is right.
-        let (_, step) = request::resolve(args, s.parts.index.find_original(args[0]))?;
+        let (_, step) = request::resolve(args, s.state.index.find_original(args[0]))?;
         if !super::rights(s, step).may_read_all(Some(db)) {
             return Err(CommandError::fixed(
                 "NOPERM Undoing the definition of an index needs the right to read all keys",
             ));
         }
-        let store = &s.parts.keyspace.store;
+        let store = &s.state.keyspace.store;
         let mut all = definitions::all(store).flat_map(|(_, module)| (module.commands)(store, db));
         let found = all.find(|made| made.iter().take(2).eq(head));
         if digest_of_words(found.as_deref()).as_bytes() != expected {
@@ -344,14 +344,14 @@ pub(crate) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     add_label(s, label);
     if s.session.blocked.is_some() {
         let words = Vec::from_iter(words.iter().map(|word| word.to_vec()));
-        s.parts.undo.defining = Some((label.into(), words));
+        s.state.undo.defining = Some((label.into(), words));
     }
     Ok(())
 }
 
 /// The keeper of a cluster's definitions has executed a command, which may be a step that it has sent itself.
 pub(crate) fn note_definition(s: &mut Server<'_>, words: &[&[u8]]) {
-    if let Some((label, _)) = (s.parts.undo.defining).take_if(|(_, sent)| *sent == words) {
+    if let Some((label, _)) = (s.state.undo.defining).take_if(|(_, sent)| *sent == words) {
         add_label(s, &label);
     }
 }
@@ -361,7 +361,7 @@ fn checked_label(label: &[u8]) -> Result<&[u8], CommandError> {
 }
 
 fn add_label(s: &mut Server<'_>, label: &[u8]) {
-    if let Some(log) = &mut s.parts.keyspace.effects.log {
+    if let Some(log) = &mut s.state.keyspace.effects.log {
         log.add_script(label);
     }
 }
@@ -371,8 +371,8 @@ fn check_permission(s: &mut Server<'_>, words: &[&[u8]]) -> Outcome {
     if !s.session.is(alert::LIMITED) {
         return Ok(());
     }
-    let named = request::resolve(words, s.parts.index.find_original(words[0]))?;
+    let named = request::resolve(words, s.state.index.find_original(words[0]))?;
     let context = Context::TopLevel;
-    permission::check(s.parts, s.session, s.now, named, words, context, None)
-        .map_err(|denied| permission::refusal(&s.parts.acl, s.session.user, denied, named.1))
+    permission::check(s.state, s.session, s.now, named, words, context, None)
+        .map_err(|denied| permission::refusal(&s.state.acl, s.session.user, denied, named.1))
 }

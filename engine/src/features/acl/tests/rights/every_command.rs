@@ -139,7 +139,7 @@ fn start(is_cluster: bool, variant: usize, more_rules: &str) -> Node {
 
 /// Gives the user the same data on both servers, whatever it has done.
 fn renew_own_data(node: &mut Node, variant: usize) {
-    node.engine.parts.keyspace.random = Random::of_text("own", "data");
+    node.engine.state.keyspace.random = Random::of_text("own", "data");
     let keys = super::plain(&node.run("KEYS app:*"));
     for line in [
         format!("DEL {OWN}none {keys}"),
@@ -175,7 +175,7 @@ fn foreign_data(node: &mut Node) -> Vec<String> {
         let keys = super::plain(&node.run(&format!("KEYS {pattern}")));
         let keys = Vec::from_iter(BTreeSet::from_iter(keys.split(' '))).join(" ");
         all.extend([node.run(&format!("DEBUG DIGEST-VALUE {keys}")), keys]);
-        let store = &node.engine.parts.keyspace.store;
+        let store = &node.engine.state.keyspace.store;
         let commands = definitions::all(store).flat_map(|(_, it)| (it.commands)(store, db));
         let lines = commands.map(|words| String::from_utf8_lossy(&words.join(&b' ')).into_owned());
         all.extend(lines.filter(|line| db == 1 || line.contains(FOREIGN)));
@@ -215,7 +215,7 @@ fn ask(node: &mut Node, way: Way, call: &[String]) -> String {
     node.join(1);
     let version = if matches!(way, Way::Resp3) { 3 } else { 2 };
     node.send(1, &format!("HELLO {version} AUTH app x"));
-    node.engine.parts.keyspace.random = Random::of_text("call", "data");
+    node.engine.state.keyspace.random = Random::of_text("call", "data");
     node.receive(client(1), &request);
     let reply = node.heard(1);
     // MIGRATE holds its keys until it fails.
@@ -309,7 +309,7 @@ impl Trial {
 
     /// Calls a command until it gets past its parser, and then more boldly. If it never does, returns the last refusal.
     fn exercise(&mut self, command: &'static Command, calls: &mut Calls) -> Result<(), String> {
-        let (types, index) = (key_types(), &self.nodes[0].engine.parts.index);
+        let (types, index) = (key_types(), &self.nodes[0].engine.state.index);
         let uses = index.shape(index.number(command)).uses;
         let is_withheld = is_for_operators(command) || matches!(uses, Uses::AllKeys(_));
         let mut outcome = Err(String::new());

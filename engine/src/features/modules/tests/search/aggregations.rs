@@ -112,7 +112,7 @@ fn a_long_aggregation_takes_steps_and_sees_one_moment() {
         (0..100).for_each(|n| drop(run(e, &format!("HSET k{n} n {} text t{n}", n % 7))));
         let query = format!("FT.AGGREGATE i * {steps}");
         let expected = run(e, &query);
-        e.parts.config.long_command_step = 30;
+        e.state.config.long_command_step = 30;
         let (reader, writer) = (join(e, 1), join(e, 2));
         assert_eq!(send(e, reader, NOW, &query), "");
         for change in [
@@ -121,7 +121,7 @@ fn a_long_aggregation_takes_steps_and_sees_one_moment() {
             "HSET new n 1",
             "FT.DROPINDEX i",
         ] {
-            assert!(!send(e, writer, NOW, change).is_empty() && can_step(&e.parts));
+            assert!(!send(e, writer, NOW, change).is_empty() && can_step(&e.state));
         }
         run(e, "PING");
         assert_eq!(collect(e, reader), expected);

@@ -15,7 +15,7 @@ fn filled(settings: &str, keys: u32) -> Node {
 }
 
 fn used_bytes(node: &Node) -> usize {
-    node.engine.parts.keyspace.store.bytes()
+    node.engine.state.keyspace.store.bytes()
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn keys_are_deleted_in_steps_and_only_by_who_may() {
     node.send(1, "AUTH owner any");
     node.hold = true;
     node.feed(1, b"FT.DROPINDEX i DD\r\nFT._LIST\r\n", 0);
-    let left = node.engine.parts.keyspace.store.database(0).len();
+    let left = node.engine.state.keyspace.store.database(0).len();
     assert!(left > 400 && node.sent(client(1)).is_empty(), "{left}");
     node.hold = false;
     node.settle();

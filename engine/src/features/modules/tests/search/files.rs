@@ -13,7 +13,7 @@ use crate::resp::write_command;
 fn definitions(node: &Node) -> [Vec<String>; 3] {
     let module = reprise_search::MODULE.across_keys.definitions.unwrap();
     let line = |words: Vec<Vec<u8>>| String::from_utf8(words.join(&b' ')).unwrap();
-    let commands = |db| (module.commands)(&node.engine.parts.keyspace.store, db);
+    let commands = |db| (module.commands)(&node.engine.state.keyspace.store, db);
     [0, 1, 2].map(|db| commands(db).into_iter().map(line).collect())
 }
 

@@ -134,7 +134,7 @@ fn a_long_search_shows_the_data_as_it_was_when_it_began() {
         run(e, "FT.CREATE i SCHEMA t TEXT n NUMERIC");
         (0..60).for_each(|n| _ = run(e, &format!("HSET k{n} t 'word w{n}' n {n}")));
         let expected = run(e, query);
-        e.parts.config.long_command_step = 10;
+        e.state.config.long_command_step = 10;
         let (reader, writer) = (join(e, 1), join(e, 2));
         assert_eq!(send(e, reader, NOW, query), "");
         for change in [
@@ -143,7 +143,7 @@ fn a_long_search_shows_the_data_as_it_was_when_it_began() {
             "HSET new t 'word wz' n 5",
             "RENAME k8 z",
         ] {
-            assert!(!send(e, writer, NOW, change).is_empty() && can_step(&e.parts));
+            assert!(!send(e, writer, NOW, change).is_empty() && can_step(&e.state));
         }
         send(e, writer, NOW, last_change);
         run(e, "PING");

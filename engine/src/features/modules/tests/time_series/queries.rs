@@ -142,7 +142,7 @@ fn a_long_query_shows_the_data_as_it_was_when_it_began() {
     ] {
         let e = &mut many(30);
         let expected = run(e, query);
-        e.parts.config.long_command_step = 30;
+        e.state.config.long_command_step = 30;
         let (reader, writer) = (join(e, 1), join(e, 2));
         assert_eq!(send(e, reader, NOW, query), "");
         for change in [
@@ -154,7 +154,7 @@ fn a_long_query_shows_the_data_as_it_was_when_it_began() {
             last_change,
         ] {
             assert!(
-                !send(e, writer, NOW, change).is_empty() && can_step(&e.parts),
+                !send(e, writer, NOW, change).is_empty() && can_step(&e.state),
                 "{query}: {change}"
             );
         }
@@ -175,7 +175,7 @@ fn long_ranges_and_deletions_take_steps() {
             String::from_iter((0..600).map(|n| format!(" k {n} 1")))
         ),
     );
-    e.parts.config.long_command_step = 30;
+    e.state.config.long_command_step = 30;
     let client = join(e, 1);
     for (command, reply) in [
         ("TS.RANGE k - + AGGREGATION sum 1000", "0 600"),

@@ -106,7 +106,7 @@ proptest! {
         (from, to) in (0..150i64, 100..400i64),
     ) {
         let (e, mut model) = (&mut engine(), BTreeMap::new());
-        e.parts.config.long_command_step = 20;
+        e.state.config.long_command_step = 20;
         run(e, "TS.CREATE k CHUNK_SIZE 48 UNCOMPRESSED DUPLICATE_POLICY SUM");
         run(e, "TS.CREATE sums");
         run(e, &format!("TS.CREATERULE k sums AGGREGATION sum {duration} {alignment}"));

@@ -173,11 +173,11 @@ fn nobody_sees_a_destination_in_the_middle_of_a_script() {
             String::from_iter((0..500).map(|n| format!(" {n}")))
         ),
     );
-    e.parts.config.long_command_step = 10;
+    e.state.config.long_command_step = 10;
     let (first, second) = (join(e, 1), join(e, 2));
     let script = "redis.call('TS.ADD', 'raw', 10, 1) redis.call('LRANGE', 'list', 0, -1) redis.call('TS.ADD', 'raw', 20, 1)";
     send(e, first, NOW, &format!("EVAL \"{script}\" 0"));
-    assert!(e.parts.suspended.interleaving.is_some());
+    assert!(e.state.suspended.interleaving.is_some());
     assert_eq!(send(e, second, NOW, "TS.GET sums"), "");
     run(e, "PING");
     run(e, "PING");

@@ -150,7 +150,7 @@ fn a_series_with_retention_stays_small() {
 #[test]
 fn a_small_series_with_labels_takes_less_than_500_bytes() {
     let e = &mut engine();
-    let before = e.parts.keyspace.store.bytes();
+    let before = e.state.keyspace.store.bytes();
     for n in 0..200 {
         run(
             e,
@@ -166,7 +166,7 @@ fn a_small_series_with_labels_takes_less_than_500_bytes() {
         });
         run(e, &format!("TS.MADD{}", String::from_iter(samples)));
     }
-    let each = (e.parts.keyspace.store.bytes() - before) / 200;
+    let each = (e.state.keyspace.store.bytes() - before) / 200;
     assert!(each < 500, "{each}");
 }
 

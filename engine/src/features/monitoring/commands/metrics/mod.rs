@@ -20,7 +20,7 @@ use alloc::vec::Vec;
 use core::fmt::Write;
 
 use super::info;
-use crate::executor::server_state::Parts;
+use crate::executor::server_state::ServerState;
 use crate::face::Now;
 use table::{INSTANCE_LABELS, LINK_LABELS, Source};
 pub use table::{METRICS, Metric, MetricKind};
@@ -39,21 +39,21 @@ struct Samples {
 struct Metrics(BTreeMap<&'static str, Samples>);
 
 /// All metrics of the engine.
-pub(crate) fn render(parts: &Parts, now: Now) -> String {
-    let mut lines = info::report(parts, now);
-    if let Some(cluster) = &parts.cluster {
+pub(crate) fn render(state: &ServerState, now: Now) -> String {
+    let mut lines = info::report(state, now);
+    if let Some(cluster) = &state.cluster {
         lines += &cluster.info(now);
     }
     // (Exporters read these from SLOWLOG and CONFIG, not from INFO.)
-    let (length, last, micros) = parts.logs.slow_log.latest();
+    let (length, last, micros) = state.logs.slow_log.latest();
     let slowest = scaled(&micros.to_string(), 1e6);
     let _ = write!(
         lines,
         "slowlog_length:{length}\r\nslowlog_last_id:{last}\r\nslowlog_last_seconds:{slowest}\r\n\
          config_maxmemory:{}\r\nconfig_io_threads:{}\r\nlatest_fork_seconds:0\r\n",
-        parts.config.maxmemory, parts.config.io_threads,
+        state.config.maxmemory, state.config.io_threads,
     );
-    from_info(&lines, parts.process.started.unix_ms() / 1000)
+    from_info(&lines, state.process.started.unix_ms() / 1000)
 }
 
 /// `started_s` is the Unix time at which the server started.

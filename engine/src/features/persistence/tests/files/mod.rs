@@ -189,7 +189,7 @@ fn replication_does_not_begin_while_loading() {
             loading.settle();
             if loading
                 .engine
-                .parts
+                .state
                 .is(crate::executor::server_state::Conditions::LOADING)
             {
                 break;

@@ -29,14 +29,14 @@ pub(crate) fn without_base(settings: &str) -> Node {
     let mut node = Node::start(config(&settings), Disk::default());
     node.join(1);
     synchronise(&mut node);
-    assert!(node.engine.parts.persistence.writes_first_base());
+    assert!(node.engine.state.persistence.writes_first_base());
     node
 }
 
 /// Promotes the replica as its group would, which does not wait for its files.
 fn elect(node: &mut Node) {
-    let parts = &mut node.engine.parts;
-    (parts.replication).unset_primary(node.now, &mut parts.keyspace.journal);
+    let state = &mut node.engine.state;
+    (state.replication).unset_primary(node.now, &mut state.keyspace.journal);
     node.turn();
     node.settle();
 }
@@ -133,7 +133,7 @@ fn the_first_base_follows_an_earlier_rewrite_that_fails_late() {
         let next = node.disk.operations;
         node.disk.faults = [(next + failing, Fault::Full)].into_iter().collect();
         work(&mut node, 200);
-        let persistence = &node.engine.parts.persistence;
+        let persistence = &node.engine.state.persistence;
         assert!(persistence.synced_offset().is_some(), "{failing}");
     }
 }

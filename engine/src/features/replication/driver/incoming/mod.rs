@@ -292,12 +292,12 @@ impl IncomingSnapshot {
 impl Engine {
     /// The primary's snapshot begins; `size` is its length in bytes, if known.
     pub(super) fn begin_incoming(&mut self, now: Now, size: Option<u64>) {
-        let store = self.parts.keyspace.store.blank();
-        let mut incoming = IncomingSnapshot::new(size, &self.parts.config, store);
+        let store = self.state.keyspace.store.blank();
+        let mut incoming = IncomingSnapshot::new(size, &self.state.config, store);
         incoming.set_aside_changes = self.changes_to_set_aside();
         self.incoming = Some(incoming);
         if self.may_lack_room() {
-            self.parts.persistence.begin_received();
+            self.state.persistence.begin_received();
         }
         self.set_data_aside(now);
         self.flush_before_load(now);
@@ -306,8 +306,8 @@ impl Engine {
     /// Drops the snapshot, if there is one, with its file.
     pub(super) fn discard_incoming(&mut self) {
         if let Some(incoming) = self.incoming.take() {
-            incoming.discard(&mut self.parts.keyspace.store);
-            self.parts.persistence.remove_received();
+            incoming.discard(&mut self.state.keyspace.store);
+            self.state.persistence.remove_received();
         }
     }
 
@@ -322,7 +322,7 @@ impl Engine {
 
     /// Whether the snapshot is over, and nothing keeps it from replacing our data or being reported as failed.
     fn may_finish_incoming(&self) -> bool {
-        let is_closing = self.parts.persistence.received().is_closing();
+        let is_closing = self.state.persistence.received().is_closing();
         self.incoming.as_ref().is_some_and(|incoming| {
             let waits = incoming.is_whole() && (is_closing || self.awaits_set_aside());
             incoming.is_over() && !waits && self.may_replace_data()
@@ -334,19 +334,19 @@ impl Engine {
         let Some(incoming) = &mut self.incoming else {
             return;
         };
-        let delay = self.parts.config.key_load_delay;
+        let delay = self.state.config.key_load_delay;
         if incoming.has_work() && !self.load_delay.must_wait(now, delay) {
             incoming.has_earlier_pace = self.has_earlier_pace;
-            incoming.step(&self.parts.config, now, delay != 0);
+            incoming.step(&self.state.config, now, delay != 0);
             self.load_delay.charge(now, delay, 1);
-            self.parts.persistence.count_synchronised(incoming.keys);
+            self.state.persistence.count_synchronised(incoming.keys);
             for (level, text) in incoming.log.drain(..) {
-                self.parts.log(level, text);
+                self.state.log(level, text);
             }
         }
         let is_whole = incoming.is_whole();
         if is_whole && incoming.is_over() && incoming.is_only_checked {
-            self.parts.persistence.received_end();
+            self.state.persistence.received_end();
         }
         if self.may_finish_incoming() {
             self.finish_incoming(now);
@@ -363,7 +363,7 @@ impl Engine {
     /// primary slows down to the speed at which its data is applied, and a client is not read while its requests
     /// wait for a long command or the next turn. If this returns 0, ask again in the next turn.
     pub fn room(&self, conn: ConnId, room: usize) -> usize {
-        let replication = &self.parts.replication;
+        let replication = &self.state.replication;
         let full = match self.links.kind(conn) {
             Some(LinkKind::Primary) if self.loads_received() => true,
             Some(LinkKind::PrimarySnapshot) => self.snapshot_buffer_is_full(),
@@ -386,50 +386,50 @@ impl Engine {
     fn snapshot_buffer_is_full(&self) -> bool {
         let incoming = self.incoming.as_ref();
         incoming.is_some_and(|incoming| incoming.pending_bytes > PENDING_BYTES_MAX)
-            || self.parts.persistence.received().is_behind()
+            || self.state.persistence.received().is_behind()
     }
 
     /// The snapshot has been received: replaces our data with it, or reports the failure.
     fn finish_incoming(&mut self, now: Now) {
-        let parts = &mut self.parts;
+        let state = &mut self.state;
         let Some(mut incoming) = self.incoming.take() else {
             return;
         };
         if !incoming.is_whole() || !incoming.is_only_checked {
-            parts.persistence.remove_received();
+            state.persistence.remove_received();
         }
         if !incoming.is_whole() {
             let reason = (incoming.failed.take())
                 .unwrap_or_else(|| format!("{}", incoming.decoder.cut_short()));
-            incoming.discard(&mut parts.keyspace.store);
-            return parts
+            incoming.discard(&mut state.keyspace.store);
+            return state
                 .replication
-                .load_failed(now, &mut parts.keyspace.journal, &reason);
+                .load_failed(now, &mut state.keyspace.journal, &reason);
         }
         // Abort our own snapshot: its data is being replaced.
         self.snapshot_job = None;
-        self.parts.persistence.abort_set_aside();
+        self.state.persistence.abort_set_aside();
         self.full_syncs += 1;
-        let parts = &mut self.parts;
-        (parts.keyspace).write(Signal::All, |store| store.replace(incoming.store));
-        parts.keyspace.effects.data_replaced();
-        parts.own_keys.clear();
-        crate::features::scripting::libraries::refresh(parts);
-        parts.replication.replace_stamp(incoming.stamp.as_deref());
-        (parts.replication).set_unapplied_note(incoming.unapplied.as_deref());
-        crate::features::cluster::slot_ledger::receive_ledger(parts, now, &incoming.ledger);
+        let state = &mut self.state;
+        (state.keyspace).write(Signal::All, |store| store.replace(incoming.store));
+        state.keyspace.effects.data_replaced();
+        state.own_keys.clear();
+        crate::features::scripting::libraries::refresh(state);
+        state.replication.replace_stamp(incoming.stamp.as_deref());
+        (state.replication).set_unapplied_note(incoming.unapplied.as_deref());
+        crate::features::cluster::slot_ledger::receive_ledger(state, now, &incoming.ledger);
         let stream_db = incoming.facts.replication.selected_db;
         let stream_db = stream_db.and_then(|db| u32::try_from(db).ok());
-        let is_unsaved = incoming.is_only_checked || parts.persistence.keeps_files();
-        parts.replication.set_unsaved(is_unsaved);
-        parts
+        let is_unsaved = incoming.is_only_checked || state.persistence.keeps_files();
+        state.replication.set_unsaved(is_unsaved);
+        state
             .replication
-            .loaded(now, &mut parts.keyspace.journal, stream_db);
+            .loaded(now, &mut state.keyspace.journal, stream_db);
         // The AOF and later saves continue from the new data and its offset.
-        parts.persistence.abort_save();
-        parts.persistence.rebase(parts.keyspace.journal.end());
+        state.persistence.abort_save();
+        state.persistence.rebase(state.keyspace.journal.end());
         // Replies that wait for an offset of the old history would wait until the new one is as long.
-        parts.sessions.clients.release(u64::MAX);
+        state.sessions.clients.release(u64::MAX);
         match incoming.is_only_checked {
             true => self.load_received(now),
             false => self.save_synchronised(now),
