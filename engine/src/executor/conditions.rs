@@ -52,8 +52,8 @@ bitflags::bitflags! {
         const APPEND_ONLY = 1 << 19;
         /// We are in a group, and not its leader with a lease.
         const NOT_SERVING = 1 << 20;
-        /// In a group: a script or transaction has let a turn end before it has, so commands may have to wait.
-        const RESTING = 1 << 21;
+        /// In a group: a script or transaction has ended a turn early so that heartbeats go out. Commands may have to wait.
+        const YIELDED_FOR_HEARTBEAT = 1 << 21;
         /// We are a replica that is writing the data of a full synchronisation to its files: a promotion waits.
         const UNSAVED = 1 << 22;
         /// Writes wait until the disk, a snapshot or a long command has let go of memory: see `features/memory/driver/backpressure.rs`.

@@ -91,7 +91,10 @@ pub fn check(
             session.must_read_first = true;
             return Later;
         }
-        if state.is(Conditions::COMPATIBILITY | Conditions::NOT_SERVING | Conditions::RESTING) {
+        if state.is(Conditions::COMPATIBILITY
+            | Conditions::NOT_SERVING
+            | Conditions::YIELDED_FOR_HEARTBEAT)
+        {
             if let Some(verdict) = check_group(state, session, command, request) {
                 return verdict;
             }
@@ -178,7 +181,8 @@ fn check_group(
         .then(|| leader_gate::check(state, session, command, request.args))
         .flatten()
         .or_else(|| {
-            (state.is(Conditions::RESTING) && rest::must_wait(state, command)).then_some(Later)
+            (state.is(Conditions::YIELDED_FOR_HEARTBEAT) && rest::must_wait(state, command))
+                .then_some(Later)
         })
 }
 

@@ -171,7 +171,9 @@ impl<'a> Turn<'a> {
     fn script_rests(&mut self, now: Now) -> bool {
         let rests = self.is_time_to_rest(now) && self.engine.state.suspended.script.is_some();
         if rests {
-            self.engine.state.set(Conditions::RESTING, true);
+            self.engine
+                .state
+                .set(Conditions::YIELDED_FOR_HEARTBEAT, true);
         }
         rests
     }

@@ -49,7 +49,7 @@ enum Job {
 
 /// The operation that the next disk reply belongs to.
 #[derive(Debug)]
-enum Step {
+enum AclFileStage {
     OpenOld,
     /// The text that was read so far.
     Read(Vec<u8>),
@@ -68,7 +68,7 @@ enum Step {
 #[derive(Debug, Default)]
 pub(crate) struct AclFile {
     jobs: VecDeque<Job>,
-    step: Option<Step>,
+    step: Option<AclFileStage>,
     /// The file as it was last read or saved.
     stored: Vec<u8>,
     /// The text that ACL SAVE is writing.
@@ -271,14 +271,14 @@ impl Engine {
         let path = self.state.config.aclfile.clone();
         let (step, path, mode) = match self.acl_file.jobs.front() {
             None => return,
-            Some(Job::Save(_)) => (Step::OpenNew, temporary(&path), OpenMode::Create),
-            Some(_) => (Step::OpenOld, path, OpenMode::Read),
+            Some(Job::Save(_)) => (AclFileStage::OpenNew, temporary(&path), OpenMode::Create),
+            Some(_) => (AclFileStage::OpenOld, path, OpenMode::Read),
         };
         let file = FILE;
         self.acl_step(step, DiskRequest::Open { file, path, mode });
     }
 
-    fn acl_step(&mut self, step: Step, request: DiskRequest) {
+    fn acl_step(&mut self, step: AclFileStage, request: DiskRequest) {
         self.acl_file.step = Some(step);
         self.disk(DiskOwner::AclFile, request);
     }
@@ -289,33 +289,46 @@ impl Engine {
             return;
         };
         let path = self.state.config.aclfile.clone();
-        if result.is_err() && matches!(step, Step::Write | Step::Sync | Step::Close | Step::Rename)
+        if result.is_err()
+            && matches!(
+                step,
+                AclFileStage::Write
+                    | AclFileStage::Sync
+                    | AclFileStage::Close
+                    | AclFileStage::Rename
+            )
         {
             let path = temporary(&path);
             self.disk(DiskOwner::Nobody, DiskRequest::Remove { path });
         }
         match (step, result) {
-            (Step::OpenOld, Ok(_)) => self.read_acl(Vec::new()),
-            (Step::OpenOld, Err(error)) => {
+            (AclFileStage::OpenOld, Ok(_)) => self.read_acl(Vec::new()),
+            (AclFileStage::OpenOld, Err(error)) => {
                 let why = format!(
                     "Error loading ACLs, opening file '{path}': {}",
                     error.message
                 );
                 self.acl_file_loaded(now, Err(why.into_bytes()));
             }
-            (Step::Read(text), Ok(DiskReply::Data(piece))) if piece.is_empty() => {
-                self.acl_step(Step::CloseOld(text), DiskRequest::Close { file: FILE });
+            (AclFileStage::Read(text), Ok(DiskReply::Data(piece))) if piece.is_empty() => {
+                self.acl_step(
+                    AclFileStage::CloseOld(text),
+                    DiskRequest::Close { file: FILE },
+                );
             }
-            (Step::Read(mut text), Ok(DiskReply::Data(piece))) => {
+            (AclFileStage::Read(mut text), Ok(DiskReply::Data(piece))) => {
                 text.extend(piece);
                 self.read_acl(text);
             }
-            (Step::CloseOld(text), _)
+            (AclFileStage::CloseOld(text), _)
                 if matches!(self.acl_file.jobs.front(), Some(Job::Revoke(_))) =>
             {
                 if text == self.acl_file.stored {
                     let (file, path, mode) = (FILE, temporary(&path), OpenMode::Create);
-                    self.acl_step(Step::OpenNew, DiskRequest::Open { file, path, mode });
+                    self.acl_step(
+                        AclFileStage::OpenNew,
+                        DiskRequest::Open { file, path, mode },
+                    );
                 } else {
                     let why = format!(
                         "{path} has a former password of the user 'default', and edits that are not loaded: \
@@ -324,53 +337,60 @@ impl Engine {
                     self.acl_file_loaded(now, Err(why.into_bytes()));
                 }
             }
-            (Step::CloseOld(text), _) => {
+            (AclFileStage::CloseOld(text), _) => {
                 let loaded = self.load_acl_text(&text);
                 if loaded.is_ok() {
                     self.acl_file.stored = text;
                 }
                 self.acl_file_loaded(now, loaded);
             }
-            (Step::OpenNew, Ok(_)) => {
+            (AclFileStage::OpenNew, Ok(_)) => {
                 self.acl_file.saving = self.acl_file_text();
                 let data = Vec::from([Bytes::from(self.acl_file.saving.clone())]);
-                self.acl_step(Step::Write, DiskRequest::Write { file: FILE, data });
+                self.acl_step(AclFileStage::Write, DiskRequest::Write { file: FILE, data });
             }
-            (Step::Write, Ok(_)) => self.acl_step(Step::Sync, DiskRequest::Sync { file: FILE }),
-            (Step::Sync, Ok(_)) => self.acl_step(Step::Close, DiskRequest::Close { file: FILE }),
-            (Step::Close, Ok(_)) => {
+            (AclFileStage::Write, Ok(_)) => {
+                self.acl_step(AclFileStage::Sync, DiskRequest::Sync { file: FILE })
+            }
+            (AclFileStage::Sync, Ok(_)) => {
+                self.acl_step(AclFileStage::Close, DiskRequest::Close { file: FILE })
+            }
+            (AclFileStage::Close, Ok(_)) => {
                 let from = temporary(&path);
-                self.acl_step(Step::Rename, DiskRequest::Rename { from, to: path });
+                self.acl_step(AclFileStage::Rename, DiskRequest::Rename { from, to: path });
             }
-            (Step::Rename, Ok(_)) => {
+            (AclFileStage::Rename, Ok(_)) => {
                 self.acl_file.stored = core::mem::take(&mut self.acl_file.saving);
                 self.warn_of_password_conflict();
-                self.acl_step(Step::SyncDir, sync_name(&path));
+                self.acl_step(AclFileStage::SyncDir, sync_name(&path));
             }
-            (Step::SyncDir, Ok(_)) => self.acl_file_saved(None),
-            (Step::GiveUp(doing, why), _) => match self.acl_file.jobs.front() {
+            (AclFileStage::SyncDir, Ok(_)) => self.acl_file_saved(None),
+            (AclFileStage::GiveUp(doing, why), _) => match self.acl_file.jobs.front() {
                 Some(Job::Save(_) | Job::Revoke(_)) => self.acl_file_saved(Some((doing, why))),
                 _ => {
                     let why = format!("Error loading ACLs, {doing} '{path}': {why}");
                     self.acl_file_loaded(now, Err(why.into_bytes()));
                 }
             },
-            (Step::OpenNew, Err(error)) => {
+            (AclFileStage::OpenNew, Err(error)) => {
                 self.acl_file_saved(Some(("Opening temp", error.message)))
             }
-            (Step::Rename | Step::SyncDir | Step::Close, Err(error)) => {
+            (AclFileStage::Rename | AclFileStage::SyncDir | AclFileStage::Close, Err(error)) => {
                 self.acl_file_saved(Some(("Renaming", error.message)));
             }
             // Close the file first.
             (step, result) => {
                 let doing = match step {
-                    Step::Read(_) => "reading file",
+                    AclFileStage::Read(_) => "reading file",
                     _ => "Writing",
                 };
                 let why = result
                     .err()
                     .map_or("unexpected answer".into(), |e| e.message);
-                self.acl_step(Step::GiveUp(doing, why), DiskRequest::Close { file: FILE });
+                self.acl_step(
+                    AclFileStage::GiveUp(doing, why),
+                    DiskRequest::Close { file: FILE },
+                );
             }
         }
     }
@@ -381,7 +401,7 @@ impl Engine {
             offset: text.len() as u64,
             len: PIECE,
         };
-        self.acl_step(Step::Read(text), read);
+        self.acl_step(AclFileStage::Read(text), read);
     }
 
     /// The file was read: its users have replaced the old ones, or the error left them unchanged.

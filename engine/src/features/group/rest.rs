@@ -18,7 +18,7 @@ pub(crate) fn period_us(state: &ServerState) -> u64 {
 /// Lets the running transaction, which is this session's, rest until the next turn.
 pub(crate) fn begin_for_transaction(state: &mut ServerState, session: &mut Session) {
     state.suspended.transaction_rests = true;
-    state.set(Conditions::RESTING, true);
+    state.set(Conditions::YIELDED_FOR_HEARTBEAT, true);
     session.blocked = Some(Box::new(Blocked::Script));
 }
 
@@ -46,10 +46,10 @@ pub(crate) fn must_wait(state: &ServerState, command: &Command) -> bool {
 
 /// Lets those commands go on when it has ended, or has run for so long that they get BUSY.
 pub(crate) fn release_waiting(state: &mut ServerState) {
-    if state.is(Conditions::RESTING)
+    if state.is(Conditions::YIELDED_FOR_HEARTBEAT)
         && (!state.suspended.owns_data() || state.suspended.busy().is_some())
     {
-        state.set(Conditions::RESTING, false);
+        state.set(Conditions::YIELDED_FOR_HEARTBEAT, false);
         state.retry_waiting_commands();
     }
 }

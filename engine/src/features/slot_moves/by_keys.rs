@@ -8,7 +8,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use super::context::{Context, Step};
+use super::context::{Context, JobOutcome};
 use super::reports::CANCELLED;
 use super::state::move_orders::Order;
 use super::state::move_reports::Progress;
@@ -61,7 +61,7 @@ impl ByKeys {
         now: Now,
         order: &Order,
         is_unwanted: bool,
-    ) -> Result<Step, String> {
+    ) -> Result<JobOutcome, String> {
         let open: Vec<u16> = self.open.clone();
         self.try_advance(cx, now, order, is_unwanted).map_err(|why| match (open.first(), open.last()) {
             (Some(first), Some(last)) if why != CANCELLED => {
@@ -77,13 +77,13 @@ impl ByKeys {
         now: Now,
         order: &Order,
         is_unwanted: bool,
-    ) -> Result<Step, String> {
+    ) -> Result<JobOutcome, String> {
         while self.replies.len() < self.expected {
             let Some(reply) = cx.calls.reply(self.call())? else {
                 // (MIGRATE itself waits for so long.)
                 return match now.mono_us - self.heard_us > cx.timeout_us().saturating_mul(2) {
                     true => Err("a node does not answer".into()),
-                    false => Ok(Step::Running),
+                    false => Ok(JobOutcome::Running),
                 };
             };
             // A source that has heard that it has lost its last slot is a replica by now.
@@ -111,11 +111,11 @@ impl ByKeys {
                 }
             }
             Round::TellingTarget => self.set_slots(cx, Round::TellingSource, b"NODE", target),
-            Round::TellingSource if self.left.is_empty() => return Ok(Step::Done),
+            Round::TellingSource if self.left.is_empty() => return Ok(JobOutcome::Done),
             Round::TellingSource if is_unwanted => return Err(CANCELLED.into()),
             Round::TellingSource => self.open_next(cx, order),
         }
-        Ok(Step::Running)
+        Ok(JobOutcome::Running)
     }
 
     fn open_next(&mut self, cx: &mut Context<'_>, order: &Order) {

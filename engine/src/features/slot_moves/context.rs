@@ -26,7 +26,7 @@ use crate::replication::Replication;
 pub(super) const OK: Result<&[u8], &str> = Ok(b"+OK\r\n");
 
 /// What has become of a job.
-pub(super) enum Step {
+pub(super) enum JobOutcome {
     Running,
     Done,
     /// The target has been told to take the slots: the ledger has the rest.

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use smallvec::SmallVec;
 
-use super::context::{Context, Step};
+use super::context::{Context, JobOutcome};
 use super::records;
 use super::reports::CANCELLED;
 use super::state::move_orders::Order;
@@ -83,15 +83,15 @@ impl Export {
         now: Now,
         order: &Order,
         (is_unwanted, may_copy): (bool, bool),
-    ) -> Result<Step, String> {
+    ) -> Result<JobOutcome, String> {
         let heard = self.read_replies(cx, now, order);
         if let Phase::HandingOver(since_us) = self.phase {
             if heard.is_ok() && !self.unanswered.is_empty() {
-                return Ok(Step::Running);
+                return Ok(JobOutcome::Running);
             }
             let taker = heard.ok().map(|()| order.target);
             records::hand_over(cx, now, order.id, since_us, taker);
-            return Ok(Step::HandedOver);
+            return Ok(JobOutcome::HandedOver);
         }
         heard?;
         if is_unwanted {
@@ -99,7 +99,7 @@ impl Export {
         }
         check_slots(cx, order)?;
         match self.phase {
-            Phase::Beginning => return Ok(Step::Running),
+            Phase::Beginning => return Ok(JobOutcome::Running),
             // A slot that the record lacks would be served here while the target takes it.
             Phase::Preparing(_) if !is_offered_whole(cx, order) => {
                 return Err("an operator has ended it".into());
@@ -116,7 +116,7 @@ impl Export {
         if self.copy.is_complete(&cx.keyspace.store) {
             self.on_complete(cx, now, order);
         }
-        Ok(Step::Running)
+        Ok(JobOutcome::Running)
     }
 
     fn read_replies(

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 
-use super::context::{Context, Step};
+use super::context::{Context, JobOutcome};
 use super::reports;
 use super::state::move_orders::Order;
 use super::state::move_reports::Report;
@@ -59,7 +59,7 @@ pub(crate) fn cancel(cx: &mut Context<'_>, now: Now, id: NodeId) -> bool {
 pub(super) fn advance(cx: &mut Context<'_>, now: Now, may_copy: bool) {
     for mut job in core::mem::take(&mut cx.moves.jobs) {
         match advance_job(cx, now, &mut job, may_copy) {
-            Ok(Step::Running) => cx.moves.jobs.push(job),
+            Ok(JobOutcome::Running) => cx.moves.jobs.push(job),
             ended => end_job(cx, now, job, ended),
         }
     }
@@ -72,7 +72,7 @@ fn advance_job(
     now: Now,
     job: &mut Job,
     may_copy: bool,
-) -> Result<Step, String> {
+) -> Result<JobOutcome, String> {
     let order = &job.order;
     let report = cx.moves.reports.get(order.id);
     let is_unwanted = report.is_none_or(|report| {
@@ -86,12 +86,12 @@ fn advance_job(
         Work::ByKeys(by_keys) => by_keys.advance(cx, now, order, is_unwanted),
         _ if is_unwanted => Err(reports::CANCELLED.into()),
         Work::Request(call) => match cx.calls.success(*call)? {
-            Some(_) => Ok(Step::Done),
-            None => cx.working(order.source).map(|_| Step::Running),
+            Some(_) => Ok(JobOutcome::Done),
+            None => cx.working(order.source).map(|_| JobOutcome::Running),
         },
         Work::Waiting => {
             job.work = choose_work(cx, now, order)?;
-            Ok(Step::Running)
+            Ok(JobOutcome::Running)
         }
     }
 }
@@ -121,7 +121,7 @@ fn choose_work(cx: &mut Context<'_>, now: Now, order: &Order) -> Result<Work, St
     })
 }
 
-fn end_job(cx: &mut Context<'_>, now: Now, job: Job, result: Result<Step, String>) {
+fn end_job(cx: &mut Context<'_>, now: Now, job: Job, result: Result<JobOutcome, String>) {
     let id = job.order.id;
     match job.work {
         Work::Waiting => {}
@@ -130,8 +130,8 @@ fn end_job(cx: &mut Context<'_>, now: Now, job: Job, result: Result<Step, String
         Work::ByKeys(by_keys) => by_keys.end(cx),
     }
     match result {
-        Ok(Step::Running | Step::HandedOver) => {}
-        Ok(Step::Done) => reports::finish(cx, now, id, Ok(())),
+        Ok(JobOutcome::Running | JobOutcome::HandedOver) => {}
+        Ok(JobOutcome::Done) => reports::finish(cx, now, id, Ok(())),
         Err(why) => reports::finish(cx, now, id, Err(why)),
     }
 }

@@ -26,7 +26,7 @@ const MAX_BYTES: u32 = 16 << 20;
 
 /// The operation that the next disk reply belongs to.
 #[derive(Debug)]
-enum Step {
+enum RewriteStage {
     OpenOld,
     ReadOld,
     CloseOld(Vec<u8>),
@@ -53,7 +53,7 @@ enum Requester {
 #[derive(Debug, Default)]
 pub(crate) struct Rewrites {
     waiting: VecDeque<Requester>,
-    step: Option<Step>,
+    step: Option<RewriteStage>,
 }
 
 impl Rewrites {
@@ -87,7 +87,7 @@ impl Engine {
         }
         let path = self.state.config.config_file.clone();
         self.config_step(
-            Step::OpenOld,
+            RewriteStage::OpenOld,
             DiskRequest::Open {
                 file: FILE,
                 path,
@@ -96,7 +96,7 @@ impl Engine {
         );
     }
 
-    fn config_step(&mut self, step: Step, request: DiskRequest) {
+    fn config_step(&mut self, step: RewriteStage, request: DiskRequest) {
         self.rewrites.step = Some(step);
         self.disk(DiskOwner::ConfigFile, request);
     }
@@ -108,54 +108,68 @@ impl Engine {
         };
         let path = self.state.config.config_file.clone();
         let new_path = format!("{path}.rewrite.tmp");
-        if result.is_err() && matches!(step, Step::Write | Step::Sync | Step::Close | Step::Rename)
+        if result.is_err()
+            && matches!(
+                step,
+                RewriteStage::Write
+                    | RewriteStage::Sync
+                    | RewriteStage::Close
+                    | RewriteStage::Rename
+            )
         {
             let path = new_path.clone();
             self.disk(DiskOwner::Nobody, DiskRequest::Remove { path });
         }
         match (step, result) {
-            (Step::OpenOld, Ok(DiskReply::Opened { len })) => {
+            (RewriteStage::OpenOld, Ok(DiskReply::Opened { len })) => {
                 let len = len.min(u64::from(MAX_BYTES)) as u32;
                 let read = DiskRequest::Read {
                     file: FILE,
                     offset: 0,
                     len,
                 };
-                self.config_step(Step::ReadOld, read);
+                self.config_step(RewriteStage::ReadOld, read);
             }
-            (Step::OpenOld, Err(error)) if error.kind == DiskErrorKind::NotFound => {
+            (RewriteStage::OpenOld, Err(error)) if error.kind == DiskErrorKind::NotFound => {
                 self.open_new_config(new_path, Vec::new());
             }
-            (Step::ReadOld, Ok(DiskReply::Data(old))) => {
-                self.config_step(Step::CloseOld(old), DiskRequest::Close { file: FILE });
+            (RewriteStage::ReadOld, Ok(DiskReply::Data(old))) => {
+                self.config_step(
+                    RewriteStage::CloseOld(old),
+                    DiskRequest::Close { file: FILE },
+                );
             }
-            (Step::CloseOld(old), Ok(_)) => match file::check_encoding(&old) {
+            (RewriteStage::CloseOld(old), Ok(_)) => match file::check_encoding(&old) {
                 Ok(()) => self.open_new_config(new_path, old),
                 Err(error) => self.config_rewritten(Some(error.reason.into_owned())),
             },
-            (Step::OpenNew(text), Ok(_)) => {
+            (RewriteStage::OpenNew(text), Ok(_)) => {
                 let data = Vec::from([Bytes::from(text)]);
-                self.config_step(Step::Write, DiskRequest::Write { file: FILE, data });
+                self.config_step(RewriteStage::Write, DiskRequest::Write { file: FILE, data });
             }
-            (Step::Write, Ok(_)) => self.config_step(Step::Sync, DiskRequest::Sync { file: FILE }),
-            (Step::Sync, Ok(_)) => self.config_step(Step::Close, DiskRequest::Close { file: FILE }),
-            (Step::Close, Ok(_)) => {
+            (RewriteStage::Write, Ok(_)) => {
+                self.config_step(RewriteStage::Sync, DiskRequest::Sync { file: FILE })
+            }
+            (RewriteStage::Sync, Ok(_)) => {
+                self.config_step(RewriteStage::Close, DiskRequest::Close { file: FILE })
+            }
+            (RewriteStage::Close, Ok(_)) => {
                 let rename = DiskRequest::Rename {
                     from: new_path,
                     to: path,
                 };
-                self.config_step(Step::Rename, rename);
+                self.config_step(RewriteStage::Rename, rename);
             }
-            (Step::Rename, Ok(_)) => {
+            (RewriteStage::Rename, Ok(_)) => {
                 self.config_files.end_rewrite(true);
-                self.config_step(Step::SyncDir, sync_name(&path));
+                self.config_step(RewriteStage::SyncDir, sync_name(&path));
             }
-            (Step::SyncDir, Ok(_)) => self.config_rewritten(None),
-            (Step::GiveUp(reason), _) => self.config_rewritten(Some(reason)),
+            (RewriteStage::SyncDir, Ok(_)) => self.config_rewritten(None),
+            (RewriteStage::GiveUp(reason), _) => self.config_rewritten(Some(reason)),
             // Close the file first.
-            (Step::ReadOld | Step::Write | Step::Sync, Err(error)) => {
+            (RewriteStage::ReadOld | RewriteStage::Write | RewriteStage::Sync, Err(error)) => {
                 self.config_step(
-                    Step::GiveUp(error.message),
+                    RewriteStage::GiveUp(error.message),
                     DiskRequest::Close { file: FILE },
                 );
             }
@@ -196,7 +210,7 @@ impl Engine {
             path,
             mode: OpenMode::Create,
         };
-        self.config_step(Step::OpenNew(text), open);
+        self.config_step(RewriteStage::OpenNew(text), open);
     }
 
     /// A rewrite has ended: answers its client and begins the next.
