@@ -1,6 +1,5 @@
 //! CLIENT: inspect and control connections.
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::client_filter::Filter;
@@ -14,6 +13,7 @@ use crate::executor::blocking;
 use crate::executor::describe::{LINE, write_line};
 use crate::executor::server_state::Server;
 use crate::executor::state::requests::Pause;
+use crate::executor::state::sessions::Answer;
 use crate::face::ConnId;
 use crate::resp::{c_string, is_plain_name};
 
@@ -259,22 +259,19 @@ pub(crate) fn unblock(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
         done = true;
     } else if let Some(conn) = conn
-        && let Some(session) = state.sessions.clients.get_mut(conn)
-        && let Some(Blocked::Wait {
-            wish: condition, ..
-        }) = session.blocked.as_deref()
+        && let Some(session) = state.sessions.clients.get(conn)
+        && let Some(&Blocked::Wait { wish, .. }) = session.blocked.as_deref()
     {
-        if with_error {
-            state.fail(conn, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
-        } else {
-            let progress = crate::features::replication::commands::wait_state(
-                condition,
-                &state.replication,
-                &state.persistence,
-            );
-            condition.answer(progress, &mut session.out);
-            state.unblock(conn);
-        }
+        let reached = crate::features::replication::commands::wait_state(
+            &wish,
+            &state.replication,
+            &state.persistence,
+        );
+        let answer = match with_error {
+            true => Answer::Error(b"UNBLOCKED client unblocked via CLIENT UNBLOCK"),
+            false => Answer::With(&|out| wish.answer(reached, out)),
+        };
+        state.sessions.answer(&mut state.stats, conn, answer);
         done = true;
     }
     s.session.out.int(i64::from(done));
@@ -324,12 +321,6 @@ pub(crate) fn unpause(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     write_help(&mut s.session.out, "CLIENT", HELP);
     Ok(())
-}
-
-/// Blocks the client that runs the command.
-pub(crate) fn block(s: &mut Server<'_>, what: Blocked) {
-    s.session.blocked = Some(Box::new(what));
-    s.state.sessions.blocked.push(s.session.conn);
 }
 
 const HELP: &[&str] = &[

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 
 use super::Engine;
-use crate::client::{Blocked, Session, alert, limits};
+use crate::client::{Blocked, Pending, Session, alert, limits};
 use crate::face::{Address, ConnId, Effect, Listener, Now};
 use crate::features::forwarding::state::relays::BATCH_BYTES;
 use crate::features::memcached;
@@ -126,27 +126,27 @@ impl Engine {
             || state.suspended.runs_for(conn)
             || match session.blocked.as_deref() {
                 None => is_patient && session.out.waits_for().is_some(),
-                Some(Blocked::Migrate | Blocked::Reload | Blocked::Save | Blocked::Steps) => true,
-                Some(Blocked::Paused) => {
+                Some(Blocked::Keys(_) | Blocked::Script | Blocked::Wait { .. }) => false,
+                Some(Blocked::Pending(reason)) => match reason {
+                    Pending::Migrate | Pending::Reload | Pending::Save => true,
+                    Pending::AclFile
+                    | Pending::ConfigRewrite
+                    | Pending::ConfigSet
+                    | Pending::History
+                    | Pending::StateFile => is_patient,
+                    Pending::Forwarded => is_patient && state.forwarding.relays.works_for(conn),
+                    Pending::Cluster
+                    | Pending::Group
+                    | Pending::Shutdown
+                    | Pending::Subscription => false,
+                },
+                Some(Blocked::Postponed(..)) => {
                     state.is_in_foreground_save()
                         || self.save_wanted
                         || session.memcached.cursor.is_some()
-                        || is_patient && session.must_read_first
+                        || is_patient && session.must_read_first()
                 }
-                Some(
-                    Blocked::AclFile
-                    | Blocked::Config { .. }
-                    | Blocked::ConfigRewrite
-                    | Blocked::ConfigSet
-                    | Blocked::Sentinel { .. },
-                ) => is_patient,
-                Some(Blocked::Forwarded) => is_patient && state.forwarding.relays.works_for(conn),
-                Some(Blocked::Cluster) => {
-                    is_patient && state.undo.waiting.contains_key(&session.id)
-                }
-                Some(
-                    Blocked::Keys(_) | Blocked::Script | Blocked::Shutdown | Blocked::Wait { .. },
-                ) => false,
+                Some(Blocked::Steps) => true,
             }
     }
 
@@ -273,7 +273,7 @@ impl Engine {
     /// Releases what a closed session holds: its transaction, blocked command, subscriptions, MONITOR and tracking.
     pub(crate) fn release_session(&mut self, mut session: Box<Session>) {
         crate::executor::execute::discard(&mut self.state, &mut session);
-        crate::executor::blocking::forget(&mut self.state.keyspace.watches.waits, &mut session);
+        (self.state.sessions).cancel_wait(&mut self.state.keyspace.watches.waits, &mut session);
         crate::features::long_commands::forget(&mut self.state, session.conn);
         crate::features::forwarding::forget(
             &mut self.state.forwarding,

@@ -489,7 +489,7 @@ impl Engine {
         if self.state.config.declares_group() {
             self.announce_group(now);
         }
-        if !self.state.sessions.blocked.is_empty() {
+        if !self.state.sessions.replica_waits().is_empty() {
             self.answer_waits(now);
         }
         crate::features::config::commands::confirm_append_only(&mut self.state);
@@ -659,7 +659,7 @@ impl Engine {
         };
         session.out.advance(n);
         if session.is(alert::REPLICA | alert::CLOSING)
-            || session.must_read_first
+            || session.must_read_first()
             || self.state.sessions.clients.weighs()
         {
             self.output_has_shrunk(conn);
@@ -682,8 +682,8 @@ impl Engine {
         if session.is(alert::CLOSING) && session.out.pending() == 0 {
             self.remove_client(conn);
             self.state.pending.outbox.push_back(Effect::Close { conn });
-        } else if session.must_read_first {
-            crate::features::memory::reply_memory::resume_if_read(&mut self.state, conn);
+        } else if crate::features::memory::unread_replies::has_read_enough(session) {
+            self.state.sessions.unblock(conn);
         }
     }
 

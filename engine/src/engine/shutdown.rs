@@ -4,9 +4,10 @@
 use alloc::format;
 
 use super::Engine;
-use crate::client::Blocked;
+use crate::client::Pending;
 use crate::config::ShutdownFlags;
 use crate::executor::server_state::Conditions;
+use crate::executor::state::sessions::Answer;
 use crate::face::{Effect, LogLevel, Now, Status};
 use crate::features::slot_moves::retirement;
 use crate::persistence::FlushState;
@@ -442,14 +443,9 @@ impl Engine {
     }
 
     fn fail_waiting_clients(&mut self) {
-        for conn in self.state.sessions.blocked.clone() {
-            let Some(session) = self.state.sessions.clients.get_mut(conn) else {
-                continue;
-            };
-            if matches!(session.blocked.as_deref(), Some(Blocked::Shutdown)) {
-                self.state
-                    .fail(conn, "ERR Errors trying to SHUTDOWN. Check logs.");
-            }
+        let error = Answer::Error(b"ERR Errors trying to SHUTDOWN. Check logs.");
+        for conn in self.state.sessions.pending(Pending::Shutdown) {
+            self.state.complete(conn, Pending::Shutdown, error);
         }
     }
 }

@@ -48,7 +48,7 @@ impl Engine {
         let state = &self.state;
         let config = &state.config;
         let sessions = &state.sessions;
-        let blocked = (sessions.blocked.iter())
+        let blocked = (sessions.replica_waits().iter())
             .filter_map(|&conn| sessions.clients.get(conn)?.blocked_until_us())
             .min();
         let relays = (state.forwarding.deadline()).filter(|_| state.cluster.is_none());

@@ -14,7 +14,7 @@ use super::request::Request;
 use super::server_state::{Conditions, ServerState};
 use super::table::Command;
 use super::{execute, gates, locks, replies};
-use crate::client::{Blocked, Session, WaitKind, Waiting, Waits, alert};
+use crate::client::{Blocked, Session, WaitKind, Waiting, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
 use crate::features::acl::revocation;
@@ -129,7 +129,7 @@ fn retry(state: &mut ServerState, now: Now, conn: ConnId) {
     let start = session.out.position();
     match check_again(state, &mut session, now, (number, command), &request) {
         Verdict::Pass => {}
-        Verdict::Later => {
+        Verdict::Later(_) => {
             state.pauses.skipped_client = true;
             return state.sessions.clients.put(session);
         }
@@ -279,12 +279,5 @@ pub(crate) fn unblock_all_after_demotion(state: &mut ServerState, now: Now) {
         if let Some(session) = state.sessions.clients.get_mut(conn) {
             session.set(alert::CLOSING, true);
         }
-    }
-}
-
-/// Removes the blocked command of a session that ends.
-pub(crate) fn forget(waits: &mut Waits, session: &mut Session) {
-    if let Some(Blocked::Keys(waiting)) = session.blocked.take().as_deref() {
-        waits.remove(session.conn, waiting);
     }
 }

@@ -11,7 +11,7 @@ use super::server_state::{Conditions, Server, ServerState};
 use super::state::transaction::Transaction;
 use super::table::{Command, Handler, Properties, flag};
 use super::{blocking, gates, propagated, request, transaction};
-use crate::client::{Blocked, Multi, Queued, Session, alert};
+use crate::client::{Multi, Queued, Session, alert};
 use crate::data::allowance::NO_MEMORY;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
@@ -19,7 +19,7 @@ use crate::data::long::Work;
 use crate::data::stats::Stats;
 use crate::data::waiting::keep;
 use crate::face::Now;
-use crate::features::memory::{evict, reply_memory};
+use crate::features::memory::{evict, reply_limit, unread_replies};
 use crate::features::monitoring::monitor;
 use crate::features::recording::authors;
 use crate::features::replication::own_keys;
@@ -38,8 +38,8 @@ pub enum Gated {
     Forward(usize),
 }
 
-/// Executes, queues or refuses a client's request. If the server is paused, blocks the session ([`Blocked::Paused`])
-/// instead: then keep the request and process it again later.
+/// Executes, queues or refuses a client's request. If the gates [postpone](Session::is_postponed) it instead, the caller keeps
+/// the request, and processes it again when the session is woken.
 #[inline(never)]
 pub fn process(
     state: &mut ServerState,
@@ -99,8 +99,7 @@ fn process_rare(
     let again = request
         .command
         .is_some_and(|(_, c)| c.has(Properties::ASKS));
-    let kept = session.blocked.as_deref() == Some(&Blocked::Paused);
-    if !session.is(alert::MULTI) && !again && !kept {
+    if !session.is(alert::MULTI) && !again && !session.is_postponed() {
         session.set(alert::ASKING, false);
     }
     gated
@@ -156,7 +155,7 @@ fn stop(
 ) -> Gated {
     match verdict {
         Verdict::Pass => return Gated::Passed,
-        Verdict::Later => state.sessions.wait_for_pause(session),
+        Verdict::Later(until) => state.sessions.postpone(session, until),
         Verdict::Forward => return Gated::Forward(number),
         Verdict::Redirect(error) if command.is(flag::EXEC) => {
             state.stats.commands[number].rejected += 1;
@@ -324,7 +323,7 @@ pub fn call(
     let start = session.out.position();
     execute(state, session, now, number, command, request);
     if state.keyspace.long.begun.is_some()
-        && !(reply_memory::admit_long_read(state, session, now, (number, start))
+        && !(unread_replies::admit_long_read(state, session, now, (number, start))
             && long_commands::begin(state, session, number, request.args))
     {
         return;
@@ -411,7 +410,7 @@ pub(crate) fn execute(
         request,
         #[inline(always)]
         |state, session| {
-            if reply_memory::needs_limit(command, request.args) && state.is(Conditions::MAXMEMORY) {
+            if reply_limit::needs_limit(command, request.args) && state.is(Conditions::MAXMEMORY) {
                 // (A copy, so that the request itself can stay in registers.)
                 return run_handler_limited(state, session, now, command, &{ *request });
             }
@@ -453,10 +452,9 @@ fn run_handler_limited(
     command: &'static Command,
     request: &Request<'_>,
 ) -> Outcome {
-    let run = |state: &mut ServerState, session: &mut Session| {
-        run_handler(state, session, now, command, request)
-    };
-    reply_memory::run_limited(state, session, now, (command, request.args), run)
+    let reply = reply_limit::begin(&mut state.data(session, now, None), command, request.args);
+    let outcome = run_handler(state, session, now, command, request);
+    reply_limit::end(&mut state.keyspace, &mut session.out, reply, outcome)
 }
 
 /// Runs a command's handler; replies with its error, and journals and tracks what it did.

@@ -10,14 +10,14 @@ use super::server_state::{Conditions, ServerState};
 use super::table::{Command, Properties, flag};
 use super::{locks, request};
 use crate::acl::Context;
-use crate::client::{Session, alert};
+use crate::client::{Session, Until, alert};
 use crate::data::error::CommandError;
 use crate::face::Now;
 use crate::features::acl::permission;
 use crate::features::cluster::{compatibility, redirect};
 use crate::features::group::{gate as leader_gate, rest};
 use crate::features::long_commands::interleaving;
-use crate::features::memory::{evict, reply_memory};
+use crate::features::memory::{evict, unread_replies};
 use crate::features::replication::gate as replica_gate;
 use crate::features::sentinel::gate as sentinel_gate;
 use crate::features::tracking;
@@ -27,8 +27,8 @@ use crate::features::tracking;
 pub enum Verdict {
     /// The command may be executed.
     Pass,
-    /// The command has to wait for the end of a pause, for its keys, or for memory.
-    Later,
+    /// The request is postponed until this event.
+    Later(Until),
     /// Another cluster node serves the keys, or none does; EXEC discards its transaction.
     Redirect(CommandError),
     /// Other cluster nodes or the leader of a group have to execute it, and this one passes it on.
@@ -85,11 +85,8 @@ pub fn check(
     }
     if !session.is(alert::TRUSTED) {
         // (Also before a request is forwarded: its reply will wait here.)
-        if session.out.pending() > reply_memory::UNCHECKED_BYTES
-            && reply_memory::must_read_first(state, session)
-        {
-            session.must_read_first = true;
-            return Later;
+        if state.is(Conditions::MAXMEMORY) && unread_replies::must_read_first(state, session) {
+            return Later(Until::OwnRepliesRead);
         }
         if state.is(Conditions::COMPATIBILITY
             | Conditions::NOT_SERVING
@@ -137,7 +134,7 @@ fn check_session(
         && !interleaving::admits(interleaving, state, session, now, command, request.args)
     {
         session.is_held_up = true;
-        return Some(Later);
+        return Some(Later(Until::StateChanges));
     }
     if session.is(alert::SUBSCRIBED) && !session.out.resp3 && !command.is(flag::ALLOW_SUBSCRIBED) {
         return Some(Refuse(CommandError::showing(&[
@@ -182,7 +179,7 @@ fn check_group(
         .flatten()
         .or_else(|| {
             (state.is(Conditions::YIELDED_FOR_HEARTBEAT) && rest::must_wait(state, command))
-                .then_some(Later)
+                .then_some(Later(Until::StateChanges))
         })
 }
 
@@ -285,7 +282,7 @@ fn check_server(
             || waits((command, own))
             || exec && queued_commands(state, session).any(waits)
         {
-            return Later;
+            return Later(Until::StateChanges);
         }
     }
     // (Messages go on: a sentinel sends them on the connection on which it waits for PING.)
@@ -295,13 +292,13 @@ fn check_server(
         && (any(CHANGES)
             || exec && queued_commands(state, session).any(|(_, flags)| flags & CHANGES != 0))
     {
-        return Later;
+        return Later(Until::StateChanges);
     }
     if state.is(Conditions::UNSAVED)
         && !trusted
         && (promotes(command, request.args) || exec && queues_promotion(state, session))
     {
-        return Later;
+        return Later(Until::StateChanges);
     }
     // (A long write that is prepared would lose its result.)
     if state.is(Conditions::BACKPRESSURE)
@@ -311,14 +308,14 @@ fn check_server(
         && state.keyspace.long.prepared.is_none()
     {
         session.is_held_up = true;
-        return Later;
+        return Later(Until::StateChanges);
     }
     if state.is(Conditions::LOCKS)
         && !trusted
         && locks::must_wait(state, session, command, own, request)
     {
         session.is_held_up |= state.long.is_preparing();
-        return Later;
+        return Later(Until::StateChanges);
     }
     if state
         .conditions

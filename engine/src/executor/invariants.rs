@@ -1,7 +1,7 @@
 //! What holds between two events, for all parts of the engine. For tests and the simulator.
 
 use super::server_state::ServerState;
-use crate::client::{Blocked, alert, check_indexes};
+use crate::client::{alert, check_indexes};
 
 /// Checks everything that takes little time: not the data, and not the cluster's slots.
 ///
@@ -21,7 +21,8 @@ pub(crate) fn check(state: &ServerState) {
     state.persistence.invariants(&keyspace.journal);
     state.forwarding.invariants();
     state.pool.hit_ratios.invariants();
-    check_blocked(state);
+    sessions.check_queues();
+    check_roles(state);
     crate::features::long_commands::invariants(state);
     for (condition, holds) in state.derived_conditions() {
         assert_eq!(state.is(condition), holds, "condition {condition:?}");
@@ -30,28 +31,9 @@ pub(crate) fn check(state: &ServerState) {
     assert!(!keyspace.effects.is_open() || state.suspended.owns_data());
 }
 
-/// Checks the lists of sessions in a special state.
-fn check_blocked(state: &ServerState) {
+/// Checks the lists of monitors and replicas.
+fn check_roles(state: &ServerState) {
     for session in state.sessions.clients.iter() {
-        let listed = state
-            .sessions
-            .blocked
-            .iter()
-            .filter(|c| **c == session.conn);
-        let blocked = session.blocked.as_deref();
-        // (These are known to what they wait for.)
-        let is_elsewhere = |why: &Blocked| {
-            matches!(
-                why,
-                Blocked::Keys(_)
-                    | Blocked::Script
-                    | Blocked::Cluster
-                    | Blocked::Forwarded
-                    | Blocked::Steps
-            )
-        };
-        let expected = blocked.is_some_and(|why| !is_elsewhere(why));
-        assert_eq!(listed.count(), usize::from(expected), "{blocked:?}");
         let monitors = state.sessions.monitors.contains(&session.conn);
         assert_eq!(monitors, session.is(alert::MONITORS));
         // (During DEBUG RELOAD replication stands still, and does not close what it has dropped.)

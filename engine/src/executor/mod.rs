@@ -30,3 +30,5 @@ pub(crate) mod server_state;
 pub(crate) mod state;
 pub mod table;
 pub(crate) mod transaction;
+#[cfg(test)]
+mod waiting_tests;

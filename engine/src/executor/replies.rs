@@ -1,10 +1,11 @@
 //! What follows a reply: it is dropped or held back, and the messages that have waited for it are sent.
 
+use alloc::boxed::Box;
 use alloc::format;
 
 use super::server_state::{Conditions, ServerState};
 use super::table::{Properties, flag};
-use crate::client::{Blocked, ReplyMode, ReplyWait, Session, alert};
+use crate::client::{Blocked, ReplyWait, Session, alert};
 use crate::face::{LogLevel, Now};
 use crate::features::forwarding::gate as forwardable;
 use crate::features::persistence::unwritten;
@@ -37,7 +38,7 @@ pub(crate) fn after_nested(state: &mut ServerState, now: Now) {
 pub(crate) fn finish_refusal(state: &mut ServerState, session: &mut Session, start: u64) {
     session.reply_wait = ReplyWait::Unknown;
     match state.is(Conditions::ACKNOWLEDGED | Conditions::NOT_SERVING) {
-        true => finish_at_once(session, start),
+        true => session.end_reply(start),
         false => {
             finish_reply(state, session, start);
             unwritten::forget(state, session, start);
@@ -45,11 +46,14 @@ pub(crate) fn finish_refusal(state: &mut ServerState, session: &mut Session, sta
     }
 }
 
-/// After a reply that does not depend on this server's data, and so waits for nothing.
-pub(crate) fn finish_at_once(session: &mut Session, start: u64) {
-    if session.is(alert::MUTED) {
-        mute(session, start);
-    }
+/// Unblocks a session that is taken out, and whose write or script has ended late, with the reply from `start` on. That reply
+/// may wait for the disk and for replicas, like any other.
+pub(crate) fn complete_write(state: &mut ServerState, mut session: Box<Session>, start: u64) {
+    let conn = session.conn;
+    finish_reply(state, &mut session, start);
+    session.end_reply(start);
+    state.sessions.clients.put(session);
+    state.sessions.unblock(conn);
 }
 
 /// After every reply: drops it under CLIENT REPLY OFF or SKIP, and holds it back until the journal is in the append-only
@@ -139,23 +143,13 @@ fn shows_unacknowledged(state: &ServerState, session: &Session) -> bool {
     }
 }
 
+/// Applies CLIENT REPLY OFF or SKIP. A command that waits keeps its mode for the reply with which it will end.
 #[cold]
 fn mute(session: &mut Session, start: u64) {
-    if session.reply_mode != ReplyMode::On {
-        session.out.truncate(start.max(session.muted_from));
+    match session.blocked.as_deref() {
+        None | Some(Blocked::Steps) => session.end_reply(start),
+        Some(_) => session.drop_muted_output(start),
     }
-    if matches!(session.blocked.as_deref(), Some(Blocked::Keys(_))) {
-        // The command is still blocked.
-        return;
-    }
-    if session.reply_mode == ReplyMode::Skip {
-        session.reply_mode = ReplyMode::On;
-    }
-    if core::mem::take(&mut session.skip_next) && session.reply_mode == ReplyMode::On {
-        session.reply_mode = ReplyMode::Skip;
-        session.muted_from = session.out.position();
-    }
-    session.set(alert::MUTED, session.reply_mode != ReplyMode::On);
 }
 
 /// Disconnects a replica whose command produced a reply: its connection may only carry the replication stream.

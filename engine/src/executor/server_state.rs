@@ -3,6 +3,7 @@
 pub use super::conditions::Conditions;
 pub use super::state::suspended::Suspended;
 use crate::data::keyspace::Keyspace;
+use crate::executor::state::sessions::Answer;
 pub use crate::features::monitoring::state::logs::Logs;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -13,7 +14,7 @@ use super::state::requests::{DeferredRequest, Pause, PendingConfigChange};
 pub use super::state::sessions::Sessions;
 use super::table::{Index, flag};
 use crate::acl::Acl;
-use crate::client::{Blocked, Session, Waiting, alert};
+use crate::client::{Blocked, Pending, Session, Until, Waiting, alert};
 use crate::cluster::{Cluster, View};
 use crate::config::{Config, NotifyEvents};
 use crate::data::context::{Data, Overdue};
@@ -30,7 +31,6 @@ use crate::features::scripting::state::Scripts;
 use crate::features::slot_moves::state::Moves;
 use crate::persistence::Persistence;
 use crate::replication::Replication;
-use crate::resp::Output;
 use crate::sentinel::Sentinel;
 
 /// The whole state of the engine, divided by subject.
@@ -238,19 +238,9 @@ impl ServerState {
         self.keyspace.events.note(chosen, class, db, name, key);
     }
 
-    /// Unblocks a session after its reply was written; it continues with its buffered requests.
-    pub fn unblock(&mut self, conn: ConnId) {
-        (self.sessions).unblock(&mut self.keyspace.watches.waits, conn);
-    }
-
-    /// Unblocks a session with an error.
-    pub fn fail(&mut self, conn: ConnId, error: impl AsRef<[u8]>) {
-        (self.sessions).fail(
-            &mut self.keyspace.watches.waits,
-            &mut self.stats,
-            conn,
-            error,
-        );
+    /// Answers and unblocks a client, if its command still awaits this reason. Returns whether it did.
+    pub(crate) fn complete(&mut self, conn: ConnId, reason: Pending, answer: Answer<'_>) -> bool {
+        (self.sessions).complete(&mut self.stats, conn, reason, answer)
     }
 
     /// Ends CLIENT PAUSE if its time is over.
@@ -278,12 +268,12 @@ impl ServerState {
         self.retry_waiting_commands();
     }
 
-    /// Lets all waiting commands try again; those that still have to wait are blocked again.
+    /// Wakes the requests that wait for [a change of the server's state](Until::StateChanges).
     pub(crate) fn retry_waiting_commands(&mut self) {
         if core::mem::take(&mut self.pauses.skipped_client) {
             self.keyspace.watches.waits.touch_database(None);
         }
-        self.unblock_all(&Blocked::Paused, |_| {});
+        self.sessions.wake(Until::StateChanges);
     }
 
     /// When CLIENT PAUSE ends, in monotonic microseconds.
@@ -291,15 +281,12 @@ impl ServerState {
         self.pauses.pause.map(|p| p.until_ms.saturating_mul(1000))
     }
 
-    /// Unblocks all sessions that wait for `what`, after `answer` has written their reply.
-    pub fn unblock_all(&mut self, what: &Blocked, answer: impl Fn(&mut Output)) {
-        (self.sessions).unblock_all(&mut self.keyspace.watches.waits, what, answer);
-    }
-
     /// Lets commands run again after DEBUG RELOAD, or after the ACL file was read.
     pub fn reloaded(&mut self) {
         self.debug.reloading = false;
-        self.unblock_all(&Blocked::Reload, Output::ok);
+        for conn in self.sessions.pending(Pending::Reload) {
+            self.complete(conn, Pending::Reload, Answer::Ok);
+        }
         self.resume_all();
     }
 

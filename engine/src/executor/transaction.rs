@@ -18,7 +18,7 @@ use crate::face::Now;
 use crate::features::acl::{permission, revocation};
 use crate::features::long_commands::inner;
 use crate::features::long_commands::state::{Begun, KeptRequest};
-use crate::features::memory::{evict, reply_memory};
+use crate::features::memory::{evict, reply_limit, unread_replies};
 
 /// `MULTI`. <https://redis.io/commands/multi/>
 pub(crate) fn multi(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
@@ -50,7 +50,7 @@ pub(crate) fn step(
     now: Now,
     must_wait: impl FnOnce(&mut ServerState, &Session, Now, &'static Command, &[&[u8]]) -> bool,
 ) -> bool {
-    if session.out.pending() > reply_memory::UNCHECKED_BYTES
+    if session.out.pending() > unread_replies::UNCHECKED_BYTES
         && refuses_next_read(transaction, state, session)
     {
         return true;
@@ -116,8 +116,15 @@ fn refuses_next_read(
 
 fn output_bytes_max(transaction: &mut Transaction, state: &ServerState) -> u64 {
     let (multi, db) = (&transaction.multi, transaction.db);
-    *(transaction.output_bytes_max)
-        .get_or_insert_with(|| reply_memory::transaction_bytes_max(state, multi, db))
+    *(transaction.output_bytes_max).get_or_insert_with(|| {
+        reply_limit::transaction_bytes_max(
+            &state.keyspace,
+            &state.index,
+            state.config.maxmemory,
+            multi,
+            db,
+        )
+    })
 }
 
 /// The hash of the first key of the command at this index. `last` is the last key that was hashed: most transactions work on one.

@@ -1,5 +1,6 @@
 //! Clients: the state of each connection, and its output.
 
+mod blocked;
 mod census;
 mod events;
 mod invariants;
@@ -18,11 +19,12 @@ use alloc::vec::Vec;
 
 use crate::face::ConnId;
 
+pub use blocked::{Blocked, Holder, Pending, Until};
 pub use census::Census;
 pub use events::{KeyEvent, KeyEvents, NotifiedKey, Publication};
 pub use invariants::check_indexes;
 pub use reply_wait::ReplyWait;
-pub use session::{Blocked, Multi, Queued, ReplyMode, Session, WaitCondition, alert};
+pub use session::{Multi, Queued, ReplyMode, Session, WaitCondition, alert};
 pub use subscriptions::{Channels, Scope, Subscriptions};
 pub use waits::{Null, WaitKind, Waiting, Waits};
 pub use watch::{Watched, Watches};
@@ -199,7 +201,8 @@ impl Clients {
             return self.unweigh(session);
         }
         let (bytes, evictable) = (session.memory(), !session.no_evict);
-        let is_behind = || session.must_read_first || session.out.pending() > BACKLOG_BYTES as u64;
+        let must_read_first = session.must_read_first();
+        let is_behind = || must_read_first || session.out.pending() > BACKLOG_BYTES as u64;
         (self.weights).update(
             (session.id, &mut session.weight),
             (bytes, evictable),

@@ -4,9 +4,9 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::ReplyWait;
+use super::blocked::Blocked;
 use super::subscriptions::Subscriptions;
 use super::tracking;
-use super::waits::Waiting;
 use super::watch::Watched;
 use super::weights::Weight;
 use crate::acl::{Acl, LimitedUser, UserId};
@@ -130,59 +130,6 @@ impl WaitCondition {
     }
 }
 
-/// What a blocked session waits for.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Blocked {
-    /// A blocking command waits for keys.
-    Keys(Waiting),
-    /// WAIT or WAITAOF.
-    Wait {
-        /// The condition.
-        wish: WaitCondition,
-        /// When it times out and returns the current count, in monotonic microseconds.
-        until_us: Option<u64>,
-    },
-    /// A CLUSTER subcommand waits until nodes.conf contains its changes.
-    Config {
-        /// The reply, a simple string.
-        reply: alloc::string::String,
-        /// A failed save is an error, as it is for CLUSTER SAVECONFIG and SETSLOT.
-        saving: bool,
-    },
-    /// ACL LOAD waits until the ACL file is read, ACL SAVE until it is in place.
-    AclFile,
-    /// A migration of slots, an import of keys, or a takeover has to get further.
-    Cluster,
-    /// Its command was forwarded to other nodes.
-    Forwarded,
-    /// CONFIG REWRITE waits until the new configuration file is in place.
-    ConfigRewrite,
-    /// CONFIG SET waits until the runtime has accepted the new values.
-    ConfigSet,
-    /// MIGRATE waits for the target's replies.
-    Migrate,
-    /// Its next request waits for the end of a pause (CLIENT PAUSE, a failover, SHUTDOWN), of a SAVE, or of a
-    /// MIGRATE or a long write that needs its keys.
-    Paused,
-    /// DEBUG RELOAD waits until the data is loaded.
-    Reload,
-    /// SAVE waits for the snapshot.
-    Save,
-    /// Waits for the end of its script.
-    Script,
-    /// A command in Sentinel mode waits until the configuration file contains its changes.
-    Sentinel {
-        /// The reply, encoded.
-        reply: Box<[u8]>,
-        /// The reply if the file cannot be written.
-        if_failed: Box<[u8]>,
-    },
-    /// SHUTDOWN waits for the end of the process, or for an error.
-    Shutdown,
-    /// Its command is long, and goes on in steps.
-    Steps,
-}
-
 /// A client connection. Replicas of this server have sessions, too.
 ///
 /// What every request touches comes first, in as few cache lines as possible.
@@ -295,8 +242,6 @@ pub struct Session {
     pub memcached: crate::memcached::Connection,
     /// It waits for a long command, its own or another's, or for the next turn, in which it goes on.
     pub is_held_up: bool,
-    /// Memory is short, so its next request waits until it has read its replies.
-    pub must_read_first: bool,
     /// While [`Session::commands`] has this value, the next request is known to be a long write.
     pub long_write_at: u64,
     /// CLIENT IMPORT-SOURCE.
@@ -377,7 +322,6 @@ impl Session {
             has_forwarded_writes: false,
             transaction_flags: 0,
             is_held_up: false,
-            must_read_first: false,
             long_write_at: u64::MAX,
             imports: false,
             goes_elsewhere: false,
@@ -450,18 +394,34 @@ impl Session {
         self.awaited_bytes = 0;
     }
 
-    /// Whether it counts as blocked in INFO and CLIENT LIST: not while its own command is being executed.
-    pub fn shows_as_blocked(&self) -> bool {
-        (self.blocked.as_deref()).is_some_and(|why| *why != Blocked::Steps)
+    /// Under CLIENT REPLY OFF or SKIP: discards the output from `start` on.
+    #[cold]
+    pub fn drop_muted_output(&mut self, start: u64) {
+        if self.reply_mode != ReplyMode::On {
+            self.out.truncate(start.max(self.muted_from));
+        }
     }
 
-    /// When its blocking command times out, in monotonic microseconds.
-    pub fn blocked_until_us(&self) -> Option<u64> {
-        match self.blocked.as_deref() {
-            Some(Blocked::Wait { until_us, .. }) => *until_us,
-            Some(Blocked::Keys(waiting)) => waiting.until_us,
-            _ => None,
+    /// A command has ended with the reply from `start` on. Under CLIENT REPLY OFF or SKIP: discards that reply, and finds the
+    /// mode of the next one.
+    #[inline]
+    pub fn end_reply(&mut self, start: u64) {
+        if self.is(alert::MUTED) {
+            self.end_muted_reply(start);
         }
+    }
+
+    #[cold]
+    fn end_muted_reply(&mut self, start: u64) {
+        self.drop_muted_output(start);
+        if self.reply_mode == ReplyMode::Skip {
+            self.reply_mode = ReplyMode::On;
+        }
+        if core::mem::take(&mut self.skip_next) && self.reply_mode == ReplyMode::On {
+            self.reply_mode = ReplyMode::Skip;
+            self.muted_from = self.out.position();
+        }
+        self.set(alert::MUTED, self.reply_mode != ReplyMode::On);
     }
 
     /// Whether the socket has not accepted all offered output yet.

@@ -7,10 +7,9 @@ use alloc::format;
 use alloc::string::String;
 use core::fmt::Write as _;
 
-use super::client;
 use crate::changes::Cause;
 use crate::client::limits::is_local;
-use crate::client::{Blocked, alert};
+use crate::client::{Pending, alert};
 use crate::cluster::node::NodeId;
 use crate::cluster::{Cluster, Direction};
 use crate::config::parse_memory;
@@ -417,7 +416,7 @@ fn reload_dataset(s: &mut Server<'_>, source: ReloadSource) -> Outcome {
         .requests
         .push_back(DeferredRequest::Reload { conn, source });
     s.state.debug.reloading = true;
-    client::block(s, Blocked::Reload);
+    s.session.begin_pending(Pending::Reload);
     Ok(())
 }
 

@@ -84,7 +84,7 @@ impl Turn<'_> {
         self.at = at + 1;
         self.end_request(now, at, session, before);
         if unblocks {
-            self.engine.state.unblock(conn);
+            self.engine.state.sessions.unblock(conn);
         }
         next_step
     }
@@ -106,8 +106,8 @@ impl Turn<'_> {
             self.exec = Some(at);
             return state.sessions.clients.put(session);
         }
-        // Keep a request that waits for the end of a pause.
-        if !matches!(session.blocked.as_deref(), Some(Blocked::Paused)) {
+        // A postponed request is kept.
+        if !session.is_postponed() {
             source.done = item.start + item.len;
         }
         if matches!(session.blocked.as_deref(), Some(Blocked::Steps)) {

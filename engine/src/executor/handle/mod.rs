@@ -19,7 +19,7 @@ use super::state::sessions::Sessions;
 use super::table::{Command, Index};
 use super::{execute, http, replies};
 use crate::acl::{self, Acl, Denied};
-use crate::client::{Blocked, Session};
+use crate::client::Session;
 use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::data::context::Data;
@@ -216,17 +216,10 @@ impl<Own> Executor<'_, Own> {
     /// Answers and unblocks a session that was taken out. As after any write, the reply may wait for the disk and for
     /// replicas, and so does a `WAIT` that follows.
     pub fn answer_write(&mut self, mut session: Box<Session>, reply: impl FnOnce(&mut Session)) {
-        let (conn, start) = (session.conn, session.out.position());
+        let start = session.out.position();
         reply(&mut session);
         session.last_offset = self.0.keyspace.journal.end();
-        replies::finish_reply(self.0, &mut session, start);
-        self.0.sessions.clients.put(session);
-        self.0.unblock(conn);
-    }
-
-    /// Lets all waiting commands try again; those that still have to wait are blocked again.
-    pub fn retry_commands(&mut self) {
-        self.0.unblock_all(&Blocked::Paused, |_| {});
+        replies::complete_write(self.0, session, start);
     }
 }
 
@@ -291,7 +284,6 @@ impl Executor<'_, Vec<KeyImport>> {
 
     /// Answers with an error.
     pub fn fail(&mut self, caller: Caller, why: &str) {
-        let waits = &mut self.0.keyspace.watches.waits;
-        caller.answer(&mut self.0.sessions, waits, &mut self.0.stats, Err(why));
+        caller.answer(&mut self.0.sessions, &mut self.0.stats, Err(why));
     }
 }

@@ -158,14 +158,9 @@ impl Executor<'_, Scripts> {
         inner::prepare(self.0, session, request, write);
     }
 
-    /// See [`replies::finish_reply`].
-    pub fn finish_reply(&mut self, session: &mut Session, start: u64) {
-        replies::finish_reply(self.0, session, start);
-    }
-
-    /// See [`ServerState::unblock`].
-    pub fn unblock(&mut self, conn: ConnId) {
-        self.0.unblock(conn);
+    /// See [`replies::complete_write`].
+    pub fn complete_write(&mut self, session: Box<Session>, start: u64) {
+        replies::complete_write(self.0, session, start);
     }
 
     /// After a script that was suspended: tells subscribers, caches and blocked clients what it has changed.

@@ -1,11 +1,19 @@
-//! All client sessions, and how those that wait go on.
+//! All client sessions, and how those that are [blocked](crate::client::Blocked) go on.
+//!
+//! | wait | begins with | ends with |
+//! |---|---|---|
+//! | a command awaits an answer from outside | [`Session::begin_pending`] | [`Sessions::complete`] |
+//! | a request cannot begin yet | [`Sessions::postpone`] | [`Sessions::wake`] |
+//! | WAIT and WAITAOF | [`Sessions::await_replicas`] | [`Sessions::answer`] |
+//!
+//! [`Sessions::cancel_wait`] ends each of them when the client leaves.
 
 use alloc::boxed::Box;
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::client::{Blocked, Channels, Clients, Session, Waits};
+use crate::client::{Blocked, Channels, Clients, Pending, Session, Until, WaitCondition, Waits};
 use crate::data::stats::Stats;
 use crate::face::ConnId;
 use crate::resp::Output;
@@ -17,83 +25,231 @@ pub struct Sessions {
     pub clients: Clients,
     /// The session that executes our primary's replication stream, while there is one.
     pub primary: Option<Box<Session>>,
-    /// Connections whose sessions are blocked on something other than keys.
-    pub blocked: Vec<ConnId>,
-    /// Clients that wait until nodes.conf is saved, with the version that it must contain.
-    pub config_waits: Vec<(ConnId, u64)>,
     /// Connections in MONITOR mode.
     pub monitors: Vec<ConnId>,
     /// Subscriptions to channels and patterns.
     pub channels: Channels,
     /// The replies of writes that wait for the append-only file, in the journal's order.
     pub(crate) unwritten: VecDeque<UnwrittenReply>,
+    /// The clients that are blocked in WAIT or WAITAOF, in the order of arrival.
+    replica_waits: Vec<ConnId>,
+    /// The clients whose requests are postponed, by queue and ticket.
+    postponed: BTreeMap<(Until, u64), ConnId>,
+    next_ticket: u64,
+    state_file_waits: Vec<StateFileWait>,
 }
 
 /// The reply of a write that waits for the append-only file.
 pub(crate) struct UnwrittenReply {
     pub conn: ConnId,
-    /// Where it is in the connection's output.
+    /// The reply's place in the connection's output.
     pub place: Range<u64>,
     /// The reply was not final when `place` was noted, so its end is unknown.
     pub will_change: bool,
-    /// The journal offset that it waits for.
+    /// The journal offset that the reply waits for.
     pub offset: u64,
 }
 
+/// The reply with which a blocked command ends.
+#[derive(Clone, Copy)]
+pub(crate) enum Answer<'a> {
+    Ok,
+    /// An error, which is counted in INFO.
+    Error(&'a [u8]),
+    /// The reply that this function writes.
+    With(&'a dyn Fn(&mut Output)),
+    /// The reply is in the output already, where it was [suspended](Output::suspend).
+    Suspended,
+}
+
+impl<'a> Answer<'a> {
+    /// This error, or OK if there is none.
+    pub(crate) fn ok_unless(error: Option<&'a (impl AsRef<[u8]> + ?Sized)>) -> Answer<'a> {
+        error.map_or(Answer::Ok, |error| Answer::Error(error.as_ref()))
+    }
+}
+
+/// A command that is [pending](Pending::StateFile) until the file has this version. The replies are in RESP.
+struct StateFileWait {
+    conn: ConnId,
+    version: u64,
+    reply: Box<[u8]>,
+    /// The reply if the file cannot be written; `None` for the error of the save.
+    if_failed: Option<Box<[u8]>>,
+}
+
+/// Commands that have begun.
 impl Sessions {
-    /// Blocks a session until the server is no longer paused.
-    pub(crate) fn wait_for_pause(&mut self, session: &mut Session) {
-        session.blocked = Some(Box::new(Blocked::Paused));
-        self.blocked.push(session.conn);
-    }
-
-    /// Unblocks a session after its reply was written; it continues with its buffered requests.
-    pub(crate) fn unblock(&mut self, waits: &mut Waits, conn: ConnId) {
-        if let Some(session) = self.clients.get_mut(conn) {
-            match session.blocked.take().as_deref() {
-                Some(Blocked::Keys(waiting)) => waits.remove(conn, waiting),
-                _ => {
-                    session.is_held_up = true;
-                    self.blocked.retain(|c| *c != conn);
-                }
-            }
-            self.clients.queue_output(conn);
-            self.clients.resume(conn);
-        }
-    }
-
-    /// Unblocks a session with an error.
-    pub(crate) fn fail(
+    /// Answers and unblocks a client, if its command still awaits this reason. Returns whether it did.
+    pub(crate) fn complete(
         &mut self,
-        waits: &mut Waits,
         stats: &mut Stats,
         conn: ConnId,
-        error: impl AsRef<[u8]>,
-    ) {
-        stats.error(&error);
-        if let Some(session) = self.clients.get_mut(conn) {
-            session.out.error(&error);
+        reason: Pending,
+        answer: Answer<'_>,
+    ) -> bool {
+        let awaits = (self.clients.get(conn)).is_some_and(|session| session.awaits(reason));
+        if awaits {
+            self.answer(stats, conn, answer);
         }
-        self.unblock(waits, conn);
+        awaits
     }
 
-    /// Unblocks all sessions that wait for `what`, after `answer` has written their reply.
-    pub(crate) fn unblock_all(
+    /// The clients whose commands await this reason. Looks at all sessions, so it is for rare events.
+    pub(crate) fn pending(&self, reason: Pending) -> Vec<ConnId> {
+        let awaiting = self.clients.iter().filter(|session| session.awaits(reason));
+        awaiting.map(|session| session.conn).collect()
+    }
+
+    /// Blocks a session in WAIT or WAITAOF.
+    pub(crate) fn await_replicas(
         &mut self,
-        waits: &mut Waits,
-        what: &Blocked,
-        answer: impl Fn(&mut Output),
+        session: &mut Session,
+        wish: WaitCondition,
+        until_us: Option<u64>,
     ) {
-        // (Taken out, or each of many would be searched for among all.)
-        let mut others = core::mem::take(&mut self.blocked);
-        others.retain(|&conn| match self.clients.get_mut(conn) {
-            Some(session) if session.blocked.as_deref() == Some(what) => {
-                answer(&mut session.out);
-                self.unblock(waits, conn);
-                false
+        session.blocked = Some(Box::new(Blocked::Wait { wish, until_us }));
+        self.replica_waits.push(session.conn);
+    }
+
+    /// The clients that are blocked in WAIT or WAITAOF, in the order of arrival.
+    #[inline]
+    pub(crate) fn replica_waits(&self) -> &[ConnId] {
+        &self.replica_waits
+    }
+
+    /// Answers and unblocks a client that is known to wait for this answer.
+    pub(crate) fn answer(&mut self, stats: &mut Stats, conn: ConnId, answer: Answer<'_>) {
+        let Some(session) = self.clients.get_mut(conn) else {
+            return;
+        };
+        let start = session.out.position();
+        match answer {
+            Answer::Ok => session.out.ok(),
+            Answer::Error(error) => {
+                stats.error(error);
+                session.out.error(error);
             }
-            _ => true,
+            Answer::With(write) => write(&mut session.out),
+            Answer::Suspended => {
+                session.out.go_on();
+                return self.unblock(conn);
+            }
+        }
+        session.end_reply(start);
+        self.unblock(conn);
+    }
+
+    /// Blocks a session until `nodes.conf`, or a sentinel's configuration file, has this version. The replies are in RESP.
+    /// Without `if_failed`, the client gets the error of a save that fails.
+    pub(crate) fn await_state_file(
+        &mut self,
+        session: &mut Session,
+        version: u64,
+        reply: &[u8],
+        if_failed: Option<&[u8]>,
+    ) {
+        session.begin_pending(Pending::StateFile);
+        self.state_file_waits.push(StateFileWait {
+            conn: session.conn,
+            version,
+            reply: reply.into(),
+            if_failed: if_failed.map(Box::from),
         });
-        self.blocked = others;
+    }
+
+    /// Answers the clients that [await the state file](Sessions::await_state_file): those up to the version that was saved, or
+    /// all after an error.
+    pub(crate) fn on_state_file_saved(&mut self, stats: &mut Stats, saved: Result<u64, &str>) {
+        let is_due = |wait: &mut StateFileWait| saved.ok().is_none_or(|it| wait.version <= it);
+        for wait in Vec::from_iter(self.state_file_waits.extract_if(.., is_due)) {
+            let answer = match (saved, &wait.if_failed) {
+                (Ok(_), _) => Answer::With(&|out| out.raw(&wait.reply)),
+                (Err(_), Some(reply)) => Answer::With(&move |out| out.raw(reply)),
+                (Err(error), None) => Answer::Error(error.as_bytes()),
+            };
+            self.complete(stats, wait.conn, Pending::StateFile, answer);
+        }
+    }
+}
+
+/// Requests that have not begun.
+impl Sessions {
+    /// Blocks a session at the end of a queue. The caller keeps its request.
+    pub(crate) fn postpone(&mut self, session: &mut Session, until: Until) {
+        let ticket = self.next_ticket;
+        self.next_ticket += 1;
+        session.blocked = Some(Box::new(Blocked::Postponed(until, ticket)));
+        self.postponed.insert((until, ticket), session.conn);
+    }
+
+    /// Lets the requests of one queue pass the gates again in the next turn, in the order of arrival.
+    pub(crate) fn wake(&mut self, until: Until) {
+        for (_, conn) in Vec::from_iter(self.queue(until)) {
+            self.unblock(conn);
+        }
+    }
+
+    /// The tickets and clients of one queue, in order.
+    pub(crate) fn queue(&self, until: Until) -> impl Iterator<Item = (u64, ConnId)> {
+        let queue = self.postponed.range((until, 0)..=(until, u64::MAX));
+        queue.map(|(&(_, ticket), &conn)| (ticket, conn))
+    }
+}
+
+/// The end of any wait.
+impl Sessions {
+    /// Unblocks a session, which goes on with its buffered requests. If it is blocked on keys, the caller has taken it out of
+    /// [`Waits`].
+    pub(crate) fn unblock(&mut self, conn: ConnId) {
+        let Some(session) = self.clients.get_mut(conn) else {
+            return;
+        };
+        session.is_held_up = true;
+        if let Some(blocked) = session.blocked.take() {
+            self.leave_queue(conn, &blocked);
+        }
+        self.clients.queue_output(conn);
+        self.clients.resume(conn);
+    }
+
+    /// Ends the wait of a session that was closed. An answer that comes later finds no client.
+    pub(crate) fn cancel_wait(&mut self, waits: &mut Waits, session: &mut Session) {
+        match session.blocked.take().as_deref() {
+            Some(Blocked::Keys(waiting)) => waits.remove(session.conn, waiting),
+            Some(blocked) => self.leave_queue(session.conn, blocked),
+            None => {}
+        }
+    }
+
+    fn leave_queue(&mut self, conn: ConnId, blocked: &Blocked) {
+        match *blocked {
+            Blocked::Postponed(until, ticket) => _ = self.postponed.remove(&(until, ticket)),
+            Blocked::Wait { .. } => self.replica_waits.retain(|other| *other != conn),
+            Blocked::Keys(_) | Blocked::Pending(_) | Blocked::Script | Blocked::Steps => {}
+        }
+    }
+
+    /// Checks that the queues have exactly the sessions that wait in them.
+    ///
+    /// # Panics
+    /// They do not.
+    pub(crate) fn check_queues(&self) {
+        let (mut postponed, mut replica_waits) = (0, 0);
+        for session in self.clients.iter() {
+            match session.blocked.as_deref() {
+                Some(&Blocked::Postponed(until, ticket)) => {
+                    assert_eq!(self.postponed.get(&(until, ticket)), Some(&session.conn));
+                    postponed += 1;
+                }
+                Some(Blocked::Wait { .. }) => {
+                    assert!(self.replica_waits.contains(&session.conn));
+                    replica_waits += 1;
+                }
+                _ => {}
+            }
+        }
+        assert_eq!(self.postponed.len(), postponed, "postponed requests");
+        assert_eq!(self.replica_waits.len(), replica_waits, "clients in WAIT");
     }
 }

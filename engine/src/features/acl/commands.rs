@@ -4,8 +4,7 @@ use alloc::vec::Vec;
 
 use super::{permission, revocation};
 use crate::acl::{DEFAULT, Denied, Selector, has_spaces};
-use crate::client::{Blocked, alert};
-use crate::commands::client;
+use crate::client::{Pending, alert};
 use crate::config::{AclPubsubDefault, Config};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
@@ -304,7 +303,7 @@ fn request_acl_file(s: &mut Server<'_>, save: bool) -> Outcome {
         // A transaction cannot wait for the file; failures appear in the log.
         s.session.out.ok();
     } else {
-        client::block(s, Blocked::AclFile);
+        s.session.begin_pending(Pending::AclFile);
     }
     Ok(())
 }

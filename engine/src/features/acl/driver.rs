@@ -11,9 +11,10 @@ use bytes::Bytes;
 use super::commands::{all_channels, warn_of_first_arg_rules};
 use super::{permission, revocation};
 use crate::acl::{Acl, DEFAULT, PASSWORD_CONFLICT, User, UserId};
-use crate::client::{Blocked, alert, limits};
+use crate::client::{Pending, alert, limits};
 use crate::engine::Engine;
 use crate::engine::disk::DiskOwner;
+use crate::executor::state::sessions::Answer;
 use crate::face::{
     ConnId, DiskError, DiskReply, DiskRequest, Effect, FileId, LogLevel, Now, OpenMode,
 };
@@ -178,10 +179,9 @@ impl Engine {
     /// Takes those passwords out of the ACL file, and then answers the client of a CONFIG REWRITE.
     pub(crate) fn revoke_in_acl_file(&mut self, conn: ConnId) {
         if let Some(session) = self.state.sessions.clients.get_mut(conn)
-            && let Some(blocked) = session.blocked.as_deref_mut()
-            && *blocked == Blocked::ConfigRewrite
+            && session.awaits(Pending::ConfigRewrite)
         {
-            *blocked = Blocked::AclFile;
+            session.begin_pending(Pending::AclFile);
         }
         self.queue_acl_job(Job::Revoke(conn));
     }
@@ -460,19 +460,14 @@ impl Engine {
     /// Answers the client, if it still waits.
     fn answer_acl_client(&mut self, conn: ConnId, error: Option<Vec<u8>>) {
         let state = &mut self.state;
-        let waits = (state.sessions.clients.get_mut(conn))
-            .filter(|session| session.blocked.as_deref() == Some(&Blocked::AclFile));
-        match (waits, error) {
-            (Some(session), None) => {
-                session.out.ok();
-                state.unblock(conn);
-            }
-            (Some(_), Some(error)) => state.fail(conn, crate::resp::error_text(&[&error])),
-            (None, Some(error)) => {
-                let text = user_data(error);
-                state.log(LogLevel::Warning, format!("The ACL file: {text}"));
-            }
-            (None, None) => {}
+        let reply = error
+            .as_ref()
+            .map(|error| crate::resp::error_text(&[error]));
+        if !state.complete(conn, Pending::AclFile, Answer::ok_unless(reply.as_ref()))
+            && let Some(error) = error
+        {
+            let text = user_data(error);
+            state.log(LogLevel::Warning, format!("The ACL file: {text}"));
         }
     }
 

@@ -5,7 +5,7 @@
 
 use alloc::vec::Vec;
 
-use crate::client::{Session, alert};
+use crate::client::{Session, Until, alert};
 use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
 use crate::data::error::CommandError;
 use crate::executor::gates::{LOADING, Verdict};
@@ -71,7 +71,7 @@ fn check_keys(
             false => Verdict::Redirect(error),
             // Only EXEC has to know where a transaction's keys are; or the command fails wherever they are.
             true if is_queued || is_doomed || is_misplaced => Verdict::Pass,
-            true if waits => Verdict::Later,
+            true if waits => Verdict::Later(Until::StateChanges),
             true => Verdict::Forward,
         },
     )

@@ -1,8 +1,6 @@
 //! Delays the reply to CONFIG SET, or to its transaction, until the change is in effect.
 
-use alloc::boxed::Box;
-
-use crate::client::{Blocked, Session};
+use crate::client::{Pending, Session};
 use crate::executor::server_state::{Conditions, PendingWork, ServerState};
 use crate::face::ConnId;
 
@@ -10,8 +8,7 @@ use crate::face::ConnId;
 pub(crate) fn end_exec(state: &mut ServerState, session: &mut Session, start: u64) {
     if waits_for_runtime(&state.pending, session.conn) {
         session.out.suspend(start);
-        session.blocked = Some(Box::new(Blocked::ConfigSet));
-        state.sessions.blocked.push(session.conn);
+        session.begin_pending(Pending::ConfigSet);
     }
 }
 

@@ -57,7 +57,7 @@ fn forward_blocked(state: &mut ServerState, conn: ConnId, now: Now, waiting: &Wa
 pub(crate) fn repeat_blocked(state: &mut ServerState, now: Now) {
     for conn in [
         state.keyspace.watches.waits.conns(),
-        state.sessions.blocked.clone(),
+        state.sessions.replica_waits().to_vec(),
     ]
     .concat()
     {
@@ -66,7 +66,10 @@ pub(crate) fn repeat_blocked(state: &mut ServerState, now: Now) {
             continue;
         };
         let request = match session.blocked.as_deref() {
-            Some(Blocked::Keys(waiting)) => waiting.request.to_vec(),
+            Some(Blocked::Keys(waiting)) => {
+                state.keyspace.watches.waits.remove(conn, waiting);
+                waiting.request.to_vec()
+            }
             Some(Blocked::Wait { wish, until_us }) => {
                 let left_ms = until_us.map_or(0, |us| us.saturating_sub(now.mono_us) / 1000 + 1);
                 let line = match wish.on_disk {
@@ -85,6 +88,6 @@ pub(crate) fn repeat_blocked(state: &mut ServerState, now: Now) {
             _ => continue,
         };
         forwarding::leader::put_in_front(session, request);
-        state.unblock(conn);
+        state.sessions.unblock(conn);
     }
 }

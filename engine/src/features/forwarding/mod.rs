@@ -21,14 +21,13 @@ pub(crate) mod sweep;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use alloc::boxed::Box;
 use bytes::Bytes;
 
-use crate::client::{Blocked, Clients, Session};
+use crate::client::{Clients, Pending, Session};
 use crate::data::error::CommandError;
+use crate::executor::execute;
 use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, Properties, flag};
-use crate::executor::{execute, replies};
 use crate::face::{ConnId, Now};
 use crate::features::peers::state::calls::Calls;
 pub(crate) use blocked::{redirect_moved, repeat_blocked};
@@ -78,7 +77,7 @@ pub(crate) fn begin(
     // (A client that knows slots gets this far, too, and its later writes must remain such that WAIT can count them.)
     session.has_forwarded_writes |= plan.writes && plan.defining.is_none();
     let request = Request::new(state, session, now, plan, watch);
-    session.blocked = Some(Box::new(Blocked::Forwarded));
+    session.begin_pending(Pending::Forwarded);
     let forwarding = &mut state.forwarding;
     forwarding.commands += 1;
     forwarding.requests.insert(session.conn, request);
@@ -160,5 +159,5 @@ fn write_reply(session: &mut Session, reply: &Bytes) {
         ..4096 => session.out.raw(reply),
         _ => session.out.shared(reply.clone()),
     }
-    replies::finish_at_once(session, start);
+    session.end_reply(start);
 }

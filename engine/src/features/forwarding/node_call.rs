@@ -3,7 +3,6 @@
 //! Unlike a forwarded command, such a command is sent once and to one node, and its answer is passed on as it is. The node
 //! checks it as the client's user.
 
-use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -11,7 +10,7 @@ use alloc::vec::Vec;
 use super::state::NodeCall;
 use super::state::pool::Identity;
 use super::{answer, plan};
-use crate::client::{Blocked, Session};
+use crate::client::{Pending, Session};
 use crate::cluster::node::NodeId;
 use crate::executor::server_state::ServerState;
 use crate::face::Now;
@@ -46,7 +45,7 @@ pub(crate) fn begin(
         blocks_at,
     };
     state.forwarding.node_calls.insert(session.conn, call);
-    session.blocked = Some(Box::new(Blocked::Forwarded));
+    session.begin_pending(Pending::Forwarded);
 }
 
 /// Answers the clients whose nodes have replied, or will not.

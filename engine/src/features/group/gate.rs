@@ -2,7 +2,7 @@
 
 use alloc::format;
 
-use crate::client::{Session, alert};
+use crate::client::{Session, Until, alert};
 use crate::data::error::CommandError;
 use crate::executor::gates::{LOADING, READ_ONLY, Verdict, queued_commands};
 use crate::executor::request::effective_flags;
@@ -93,7 +93,7 @@ pub(crate) fn check(
     Some(match session.is(alert::MULTI) && !command.is(flag::EXEC) {
         true => Verdict::Pass,
         // (Those of another member must go on to the leader.)
-        false if is_paused && !session.is(alert::FORWARDED) => Verdict::Later,
+        false if is_paused && !session.is(alert::FORWARDED) => Verdict::Later(Until::StateChanges),
         false => Verdict::Forward,
     })
 }
@@ -132,7 +132,7 @@ pub(crate) fn check_shard(
     match need {
         None | Some(Need::Nothing) => by_map,
         Some(Need::Data) if session.is(alert::READONLY) && has_data(state) => by_map,
-        _ if !group.is_overdue() => Some(Verdict::Later),
+        _ if !group.is_overdue() => Some(Verdict::Later(Until::StateChanges)),
         _ => {
             let why = group.obstacle().unwrap_or("too few of its nodes answer");
             let text = format!("CLUSTERDOWN The shard has no leader: {why}");

@@ -7,13 +7,12 @@ pub(crate) mod state;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use crate::client::{Blocked, Session};
+use crate::client::{Pending, Session};
 use crate::cluster::{Cluster, Offer, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::request::Request;
@@ -95,7 +94,7 @@ pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         first_conflict: String::new(),
         heard_us: s.now.mono_us,
     });
-    s.session.blocked = Some(Box::new(Blocked::Cluster));
+    s.session.begin_pending(Pending::Cluster);
     Ok(())
 }
 

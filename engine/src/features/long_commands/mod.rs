@@ -25,7 +25,7 @@ pub(crate) mod used_keys;
 use alloc::boxed::Box;
 use reprise_keyspace::module::query::Reply;
 
-use crate::client::{Blocked, Session};
+use crate::client::{Blocked, Session, Until};
 use crate::data::error::CommandError;
 use crate::data::long::{Handover, Product, Views, Work};
 use crate::executor::server_state::ServerState;
@@ -53,7 +53,7 @@ pub(crate) fn begin(
         (handover.begun, handover.request) = (None, None);
         session.is_held_up = true;
         session.long_write_at = session.commands;
-        state.sessions.wait_for_pause(session);
+        state.sessions.postpone(session, Until::StateChanges);
         return false;
     }
     if let Some((request, work)) = take_begun(&mut state.keyspace.long, number, args) {

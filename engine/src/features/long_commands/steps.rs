@@ -5,7 +5,7 @@ use core::mem;
 
 use super::state::{Call, LongCommands, PartOf, abandon};
 use super::{block, enqueue, inner, interleaving, release, unlock};
-use crate::client::{Blocked, Session, alert, limits};
+use crate::client::{Session, alert, limits};
 use crate::data::allowance::NO_MEMORY;
 use crate::data::context::Data;
 use crate::data::error::CommandError;
@@ -278,7 +278,7 @@ fn execute_again(state: &mut ServerState, now: Now, call: &mut Call, dispatch: D
         };
         dispatch(state, &mut session, now, request);
     }
-    if session.blocked.as_deref() == Some(&Blocked::Paused) {
+    if session.is_postponed() {
         // It is the next of the session's requests again.
         session.query.splice(..0, kept.bytes.iter().copied());
         session.partial = Partial::default();

@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use crate::client::{Session, alert};
+use crate::client::{Session, Until, alert};
 use crate::data::context::Data;
 use crate::data::item::Unchanged;
 use crate::executor::gates::Verdict;
@@ -68,8 +68,8 @@ impl Call<'_> {
             .check_gates(self.session, self.now, found, &command)
         {
             Verdict::Pass => return Ok(command),
-            Verdict::Later => {
-                self.executor.sessions_mut().wait_for_pause(self.session);
+            Verdict::Later(until) => {
+                self.executor.sessions_mut().postpone(self.session, until);
                 return Err(Stop::Later);
             }
             Verdict::Refuse(error) | Verdict::Redirect(error) => error,
@@ -95,7 +95,7 @@ impl Call<'_> {
     /// Leaves the request to be executed again after the next round of periodic work.
     pub(super) fn wait(&mut self) -> Result<(), Stop> {
         self.executor.own_mut().has_waiting = true;
-        self.executor.sessions_mut().wait_for_pause(self.session);
+        (self.executor.sessions_mut()).postpone(self.session, Until::StateChanges);
         Err(Stop::Later)
     }
 

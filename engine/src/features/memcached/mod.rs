@@ -19,7 +19,7 @@ mod text;
 
 use alloc::format;
 
-use crate::client::{Session, alert};
+use crate::client::{Session, Until, alert};
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::Now;
 use crate::features::forwarding::state::relays::Note;
@@ -35,7 +35,7 @@ const START_US: u64 = 1_000_000;
 pub(crate) fn housekeeping(state: &mut ServerState) {
     let executor = &mut Executor::of(state);
     if core::mem::take(&mut executor.own_mut().has_waiting) {
-        executor.retry_commands();
+        executor.sessions_mut().wake(Until::StateChanges);
     }
 }
 
@@ -111,7 +111,9 @@ fn process_frame(
     if !goes_on {
         return Rest::Nothing;
     }
-    executor.sessions_mut().wait_for_pause(session);
+    executor
+        .sessions_mut()
+        .postpone(session, Until::StateChanges);
     Rest::Steps
 }
 

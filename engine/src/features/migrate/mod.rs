@@ -1,6 +1,6 @@
 //! MIGRATE: sends keys to another server, and deletes them here when that has acknowledged them.
 //!
-//! The command itself only checks its arguments; then its client is blocked ([`Blocked::Migrate`]) while [`crate::features::migrate::state`]
+//! The command itself only checks its arguments; then its client is blocked ([`Pending::Migrate`]) while [`crate::features::migrate::state`]
 //! talks to the target like a client: AUTH, SELECT, and RESTORE for each key. Redis blocks the whole server meanwhile;
 //! here this takes many turns, so writes to the keys have to wait ([`crate::executor::locks`]). At the end all keys are deleted, and
 //! their DEL journalled, at once.
@@ -15,13 +15,12 @@ pub(crate) mod state;
 #[cfg(test)]
 mod tests;
 
-use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::client::{Blocked, Session, alert};
+use crate::client::{Pending, Session, Until, alert};
 use crate::cluster::{Cluster, slot_of};
 use crate::config::{Config, NotifyEvents};
 use crate::data::error::{CommandError, Outcome};
@@ -73,8 +72,7 @@ pub(crate) fn migrate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     executor.own_mut().begin(s.session.conn, options);
     executor.update_conditions();
-    s.session.blocked = Some(Box::new(Blocked::Migrate));
-    executor.sessions_mut().blocked.push(s.session.conn);
+    s.session.begin_pending(Pending::Migrate);
     Ok(())
 }
 
@@ -316,7 +314,7 @@ pub(crate) fn complete(state: &mut ServerState) {
             continue;
         };
         let session = executor.sessions_mut().clients.take(client);
-        let session = session.filter(|s| s.blocked.as_deref() == Some(&Blocked::Migrate));
+        let session = session.filter(|session| session.awaits(Pending::Migrate));
         if !over.moved.is_empty() {
             delete_and_journal(executor, &over, session.as_deref());
         }
@@ -335,7 +333,7 @@ pub(crate) fn complete(state: &mut ServerState) {
         });
     }
     executor.update_conditions();
-    executor.retry_commands();
+    executor.sessions_mut().wake(Until::StateChanges);
     if executor.own_mut().take_skipped_client() {
         executor.keyspace_mut().watches.waits.touch_database(None);
     }

@@ -1,8 +1,6 @@
 //! Commands on persistence, and SHUTDOWN. The engine does the work after the command.
 
-use alloc::boxed::Box;
-
-use crate::client::{Blocked, alert};
+use crate::client::{Pending, Until, alert};
 use crate::config::ShutdownFlags;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::generic::flush;
@@ -26,8 +24,7 @@ fn saving(state: &ServerState) -> bool {
 fn block_during_save(s: &mut Server<'_>) -> bool {
     let waits = s.state.is_in_foreground_save() && !s.session.is(alert::MULTI | alert::TRUSTED);
     if waits {
-        s.session.blocked = Some(Box::new(Blocked::Paused));
-        s.state.sessions.blocked.push(s.session.conn);
+        s.state.sessions.postpone(s.session, Until::StateChanges);
     }
     waits
 }
@@ -52,8 +49,7 @@ pub(crate) fn save(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if s.session.is(alert::MULTI) || s.session.is(alert::TRUSTED) {
         s.session.out.ok();
     } else {
-        s.session.blocked = Some(Box::new(Blocked::Save));
-        s.state.sessions.blocked.push(s.session.conn);
+        s.session.begin_pending(Pending::Save);
     }
     Ok(())
 }
@@ -204,8 +200,7 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if !retirement::begin(s.state, s.now, options, false) {
         (s.state.pending.requests).push_back(DeferredRequest::Shutdown(options));
     }
-    s.session.blocked = Some(Box::new(Blocked::Shutdown));
-    s.state.sessions.blocked.push(s.session.conn);
+    s.session.begin_pending(Pending::Shutdown);
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use super::tracking;
 use crate::client::{
-    Blocked, KeyEvent, NotifiedKey, Publication, ReplyMode, Scope, Session, alert,
+    KeyEvent, NotifiedKey, Pending, Publication, ReplyMode, Scope, Session, alert,
 };
 use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
@@ -18,7 +18,6 @@ use crate::executor::server_state::{Server, ServerState};
 use crate::executor::state::sessions::Sessions;
 use crate::face::{ConnId, Now};
 use crate::features::memory::client_memory;
-use crate::features::peers::state::caller::Caller;
 use crate::resp::{Output, Push};
 use crate::value::glob::glob_match;
 
@@ -55,8 +54,8 @@ fn subscribe_at_leader(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, start:
     (feed.new_names).extend(names.iter().map(|name| (scope, Box::from(*name))));
     if !s.session.is(alert::MULTI | alert::MUTED | alert::TRUSTED) {
         s.session.out.suspend(start);
-        s.session.blocked = Some(Box::new(Blocked::Cluster));
-        feed.new_clients.push(Caller::of(s.session));
+        s.session.begin_pending(Pending::Subscription);
+        feed.new_clients.push(s.session.conn);
     }
 }
 

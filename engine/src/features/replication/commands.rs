@@ -1,12 +1,11 @@
 //! Replication commands, for primaries and replicas.
 
-use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 
 use super::{demotion, own_keys};
 use crate::changes::byline_text;
-use crate::client::{Blocked, WaitCondition, alert};
+use crate::client::{WaitCondition, alert};
 use crate::cluster::{Cluster, ledger};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
@@ -397,11 +396,7 @@ fn wait_for(s: &mut Server<'_>, condition: WaitCondition, until_us: Option<u64>)
     if s.session.is(alert::FORWARDED) {
         crate::features::forwarding::state::relays::Note::Blocked(b"").write(&mut s.session.out);
     }
-    s.session.blocked = Some(Box::new(Blocked::Wait {
-        wish: condition,
-        until_us,
-    }));
-    s.state.sessions.blocked.push(s.session.conn);
+    (s.state.sessions).await_replicas(s.session, condition, until_us);
     Ok(())
 }
 

@@ -190,9 +190,7 @@ pub(super) fn finish_parked(
                 caller.blocked = None;
                 executor.sessions_mut().clients.put(caller);
             } else {
-                executor.finish_reply(&mut caller, start);
-                executor.sessions_mut().clients.put(caller);
-                executor.unblock(conn);
+                executor.complete_write(caller, start);
             }
         }
         // The client is gone.

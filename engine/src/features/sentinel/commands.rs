@@ -10,8 +10,6 @@ use core::fmt::Write;
 use reprise_base::info_lines;
 
 use super::gate as sentinel_gate;
-use crate::client::Blocked;
-use crate::commands::client::block;
 use crate::config::Access;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
@@ -37,10 +35,7 @@ fn reply_when_saved(s: &mut Server<'_>, version: u64, reply: &[u8], if_failed: &
         Some(sentinel) if !sentinel.is_durable(version) => return s.session.out.raw(if_failed),
         _ => return s.session.out.raw(reply),
     }
-    let waits = &mut s.state.sessions.config_waits;
-    waits.push((s.session.conn, version));
-    let (reply, if_failed) = (reply.into(), if_failed.into());
-    block(s, Blocked::Sentinel { reply, if_failed });
+    (s.state.sessions).await_state_file(s.session, version, reply, Some(if_failed));
 }
 
 /// Replies OK once the configuration file contains the change.

@@ -2,9 +2,8 @@
 
 use alloc::boxed::Box;
 use alloc::string::ToString;
-use alloc::vec::Vec;
 
-use crate::client::{Blocked, Scope};
+use crate::client::Scope;
 use crate::config::Config;
 use crate::engine::Engine;
 use crate::executor::server_state::Conditions;
@@ -103,8 +102,13 @@ impl Engine {
                     pubsub::deliver(state, None, now, Scope::Channel, channel, message);
                 }
                 Action::Save => self.save_sentinel(),
-                Action::Saved { version } => self.answer_sentinel_waits(version, true),
-                Action::SaveFailed => self.answer_sentinel_waits(u64::MAX, false),
+                Action::Saved { version } => {
+                    (self.state.sessions).on_state_file_saved(&mut self.state.stats, Ok(version));
+                }
+                Action::SaveFailed => {
+                    let error = Err("ERR Failed to save config file. Check server logs.");
+                    (self.state.sessions).on_state_file_saved(&mut self.state.stats, error);
+                }
                 Action::Program(request) => self
                     .state
                     .pending
@@ -116,22 +120,6 @@ impl Engine {
             }
         }
         any
-    }
-
-    /// Answers the clients that wait until the configuration file contains `version`.
-    fn answer_sentinel_waits(&mut self, version: u64, saved: bool) {
-        let waits = &mut self.state.sessions.config_waits;
-        let due: Vec<_> = waits.extract_if(.., |wait| wait.1 <= version).collect();
-        for (conn, _) in due {
-            let Some(session) = self.state.sessions.clients.get_mut(conn) else {
-                continue;
-            };
-            if let Some(Blocked::Sentinel { reply, if_failed }) = session.blocked.as_deref() {
-                let reply = if saved { reply } else { if_failed };
-                session.out.raw(reply);
-                self.state.unblock(conn);
-            }
-        }
     }
 
     /// SHUTDOWN of a sentinel: as soon as its configuration file is not being written.

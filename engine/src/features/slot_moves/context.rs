@@ -6,7 +6,6 @@ use alloc::string::String;
 use super::state::Moves;
 use super::state::move_orders::Order;
 use super::state::move_reports::Progress;
-use crate::client::Blocked;
 use crate::cluster::Cluster;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
@@ -84,17 +83,7 @@ impl Context<'_> {
 
     /// See [`Caller::answer`].
     pub(super) fn answer(&mut self, caller: Caller, reply: Result<&[u8], &str>) {
-        caller.answer(
-            self.sessions,
-            &mut self.keyspace.watches.waits,
-            self.stats,
-            reply,
-        );
-    }
-
-    /// Lets the commands try again that wait for slots.
-    pub(super) fn retry_commands(&mut self) {
-        (self.sessions).unblock_all(&mut self.keyspace.watches.waits, &Blocked::Paused, |_| {});
+        caller.answer(self.sessions, self.stats, reply);
     }
 
     /// See [`has_newest_data`].

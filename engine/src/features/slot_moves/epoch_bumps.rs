@@ -3,12 +3,10 @@
 //! Under a new epoch its old claim would beat those of its successor and of all who have got slots from that one, and they would
 //! delete their keys. So the order waits until the node would know of a successor.
 
-use alloc::boxed::Box;
 use alloc::format;
 
 use super::context::Context;
 use super::state::EpochBump;
-use crate::client::Blocked;
 use crate::face::Now;
 use crate::features::peers::state::caller::Caller;
 
@@ -56,11 +54,16 @@ fn bump(cx: &mut Context<'_>, now: Now, caller: Caller) {
     if !is_new {
         return cx.answer(caller, Ok(format!("+STILL {epoch}\r\n").as_bytes()));
     }
-    let session = cx.sessions.clients.get_mut(caller.conn);
-    if let Some(session) = session.filter(|session| caller.waits_in(session)) {
-        let (reply, saving) = (format!("BUMPED {epoch}"), false);
-        session.blocked = Some(Box::new(Blocked::Config { reply, saving }));
-        cx.sessions.blocked.push(caller.conn);
-        (cx.sessions.config_waits).push((caller.conn, cx.cluster.version()));
+    if let Some(mut session) = cx.sessions.clients.take(caller.conn) {
+        if caller.waits_in(&session) {
+            let reply = format!("+BUMPED {epoch}\r\n").into_bytes();
+            (cx.sessions).await_state_file(
+                &mut session,
+                cx.cluster.version(),
+                &reply,
+                Some(&reply),
+            );
+        }
+        cx.sessions.clients.put(session);
     }
 }

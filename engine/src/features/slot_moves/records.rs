@@ -16,6 +16,7 @@ use alloc::vec::Vec;
 use super::context::Context;
 use super::state::Watch;
 use super::{import, reports, trim};
+use crate::client::Until;
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
 use crate::cluster::slots::SlotSet;
@@ -255,7 +256,7 @@ impl Watch {
 
 /// Lets commands try again that wait for slots, and has those looked at that are blocked on keys.
 fn release_clients(cx: &mut Context<'_>) {
-    cx.retry_commands();
+    cx.sessions.wake(Until::StateChanges);
     cx.moves.has_changed_offers = true;
 }
 
@@ -269,7 +270,7 @@ pub(super) fn notice_ended_offers(cx: &mut Context<'_>) {
     let mut offered = cluster.ledger().slots_in(Stage::Offered);
     offered.intersect(&cluster.nodes().me().slots);
     if !cx.moves.offered.is_subset(&offered) {
-        cx.retry_commands();
+        cx.sessions.wake(Until::StateChanges);
     }
     cx.moves.offered = offered;
 }

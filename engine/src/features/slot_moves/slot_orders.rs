@@ -1,12 +1,11 @@
 //! `CLUSTER SETSLOT … TIMEOUT`: the order takes effect at once, and its reply waits until all replicas that are online
 //! have the journal with the slot's mark.
 
-use alloc::boxed::Box;
-
 use super::state::SlotOrder;
-use crate::client::Blocked;
-use crate::executor::replies::finish_reply;
+use crate::client::Pending;
+use crate::executor::replies::complete_write;
 use crate::executor::server_state::{Server, ServerState};
+use crate::executor::state::sessions::Answer;
 use crate::face::Now;
 use crate::features::cluster::slot_ledger::journal_marks;
 use crate::features::peers::state::caller::Caller;
@@ -21,7 +20,7 @@ pub(crate) fn await_replicas(s: &mut Server<'_>, version: u64, until_us: u64) {
         version,
         until_us,
     });
-    s.session.blocked = Some(Box::new(Blocked::Cluster));
+    s.session.begin_pending(Pending::Cluster);
 }
 
 /// Answers those that have waited enough.
@@ -34,7 +33,8 @@ pub(super) fn advance(state: &mut ServerState, now: Now) {
         if order.has_reached_replicas(state) {
             order.confirm(state);
         } else if now.mono_us >= order.until_us {
-            state.fail(order.caller.conn, NO_REPLICAS);
+            let error = Answer::Error(NO_REPLICAS.as_bytes());
+            state.complete(order.caller.conn, Pending::Cluster, error);
         } else {
             state.moves.slot_orders.push(order);
         }
@@ -55,21 +55,15 @@ impl SlotOrder {
 
     /// From here on the reply waits for the same as that to an order without a time limit.
     fn confirm(&self, state: &mut ServerState) {
-        let conn = self.caller.conn;
-        let Some(mut session) = state.sessions.clients.take(conn) else {
+        let Some(mut session) = state.sessions.clients.take(self.caller.conn) else {
             return;
         };
         if state.in_cluster().durable() < self.version {
-            let (reply, saving) = ("OK".into(), true);
-            session.blocked = Some(Box::new(Blocked::Config { reply, saving }));
-            state.sessions.clients.put(session);
-            state.sessions.config_waits.push((conn, self.version));
-            return state.sessions.blocked.push(conn);
+            (state.sessions).await_state_file(&mut session, self.version, b"+OK\r\n", None);
+            return state.sessions.clients.put(session);
         }
         let start = session.out.position();
         session.out.ok();
-        finish_reply(state, &mut session, start);
-        state.sessions.clients.put(session);
-        state.unblock(conn);
+        complete_write(state, session, start);
     }
 }

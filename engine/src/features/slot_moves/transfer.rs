@@ -1,6 +1,5 @@
 //! The subcommands of `CLUSTER TRANSFER`, by which a source sends its slots to this node.
 
-use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -11,7 +10,7 @@ use super::state::move_orders::Order;
 use super::state::move_reports::{Progress, Report};
 use super::state::{Awaited, Import, Watch};
 use super::trim;
-use crate::client::{Blocked, Session};
+use crate::client::{Pending, Session};
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
 use crate::cluster::slot_of;
@@ -83,7 +82,7 @@ pub(crate) fn begin(s: &mut Server<'_>, order: Order) -> Outcome {
         flushes: None,
         error: None,
     });
-    s.session.blocked = Some(Box::new(Blocked::Cluster));
+    s.session.begin_pending(Pending::Cluster);
     Ok(())
 }
 
@@ -102,7 +101,7 @@ fn with_import(
         (import.check(&Context::of(s.state))).and_then(|()| work(s.state, &mut import, s.now));
     match &result {
         Err(why) => import.error = Some(why.clone()),
-        Ok(()) if import.awaits.is_some() => s.session.blocked = Some(Box::new(Blocked::Cluster)),
+        Ok(()) if import.awaits.is_some() => s.session.begin_pending(Pending::Cluster),
         Ok(()) => s.session.out.ok(),
     }
     Context::of(s.state).note(s.now, import.id, progress);

@@ -280,7 +280,7 @@ pub(crate) fn script_mode(caller: &Session) -> Option<Box<Mode>> {
 /// After a command: ends the effect of CLIENT CACHING, which applies to the next command or transaction.
 pub(crate) fn end_caching(session: &mut Session, command: Option<&Command>) {
     let kept = session.is(alert::MULTI)
-        || session.blocked.as_deref() == Some(&Blocked::Paused)
+        || session.is_postponed()
         || command.is_some_and(|command| command.has(Properties::KEEPS_CACHING));
     if let Some(mode) = session.tracking.as_mut().filter(|_| !kept) {
         mode.caching = false;

@@ -1,7 +1,9 @@
 //! The engine's side of the [questions](crate::history) of HISTORY and UNDO: their memory, and their answers.
 
 use super::state::Guards;
+use crate::client::Pending;
 use crate::engine::Engine;
+use crate::executor::state::sessions::Answer;
 use crate::face::Now;
 use crate::resp::RawReply;
 
@@ -39,10 +41,7 @@ impl Engine {
         {
             guards.touch(plan.as_bytes(), session.user, now);
         }
-        let session = state.sessions.clients.get_mut(caller.conn);
-        if let Some(session) = session.filter(|session| caller.waits_in(session)) {
-            session.out.shared(reply);
-            state.unblock(caller.conn);
-        }
+        let answer = Answer::With(&|out| out.shared(reply.clone()));
+        state.complete(caller.conn, Pending::History, answer);
     }
 }

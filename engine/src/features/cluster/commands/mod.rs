@@ -8,17 +8,14 @@ pub(crate) mod holdings;
 pub(crate) mod scan;
 pub(crate) mod stats;
 
-use alloc::boxed::Box;
 use alloc::format;
-use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use super::redirect::client_side;
 use super::{slot_keys, slot_ledger};
-use crate::client::{Blocked, Session, alert};
+use crate::client::{Pending, Session, alert};
 use crate::cluster::ledger::Stage;
 use crate::cluster::{Cluster, EndpointType, NodeInfo, SLOTS, slot_of};
-use crate::commands::client::block;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
@@ -84,12 +81,9 @@ fn reply_when_saved(s: &mut Server<'_>, version: u64, reply: &str, saving: bool)
     if !may_wait(s) || durable >= version {
         return s.session.out.simple(reply);
     }
-    s.state
-        .sessions
-        .config_waits
-        .push((s.session.conn, version));
-    let reply = reply.to_string();
-    block(s, Blocked::Config { reply, saving });
+    let reply = format!("+{reply}\r\n");
+    let if_failed = (!saving).then_some(reply.as_bytes());
+    (s.state.sessions).await_state_file(s.session, version, reply.as_bytes(), if_failed);
 }
 
 /// Replies OK once nodes.conf has been saved with the change.
@@ -305,7 +299,7 @@ pub(crate) fn bumpepoch(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let (now, caller) = (s.now, Caller::of(s.session));
     cluster(s)?;
     if may_wait(s) && slot_moves::epoch_bumps::postpone(&mut Context::of(s.state), now, caller) {
-        s.session.blocked = Some(Box::new(Blocked::Cluster));
+        s.session.begin_pending(Pending::Cluster);
         return Ok(());
     }
     match s.state.in_cluster_mut().bump_config_epoch(now) {
@@ -394,7 +388,7 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         && may_wait(s)
         && slot_moves::takeover::postpone(&mut Context::of(s.state), now, caller)
     {
-        s.session.blocked = Some(Box::new(Blocked::Cluster));
+        s.session.begin_pending(Pending::Cluster);
         return Ok(());
     }
     s.state.in_cluster_mut().failover(now, force, takeover)?;

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::slot_ledger;
 use crate::changes::Cause;
-use crate::client::{Blocked, Scope, limits};
+use crate::client::{Scope, limits};
 use crate::cluster::{
     Action, ClientAddress, Cluster, Decision, EndpointType, Settings, View, slot_of,
 };
@@ -269,8 +269,13 @@ impl Engine {
                 slot_moves::trim(&mut Context::of(state), slots.into_iter())
             }
             // The command has taken effect even if a crash would undo it: a broken disk must not block clients.
-            Decision::SaveFailed { message } => self.answer_config_waits(|_| true, Some(&message)),
-            Decision::Saved { version } => self.release_config_waits(version),
+            Decision::SaveFailed { message } => {
+                let error = alloc::format!("ERR error saving the cluster node config: {message}");
+                (self.state.sessions).on_state_file_saved(&mut self.state.stats, Err(&error));
+            }
+            Decision::Saved { version } => {
+                (self.state.sessions).on_state_file_saved(&mut self.state.stats, Ok(version));
+            }
             Decision::StateChanged { .. } => forwarding::redirect_moved(state, now),
             Decision::DropShardChannels { slots } => {
                 pubsub::drop_shard_channels(&mut state.sessions, |name| {
@@ -297,32 +302,6 @@ impl Engine {
         if self.state.pauses.failover_pause_until_ms.take().is_some() {
             self.state.replication.hold_stream(false);
             self.update_pause();
-        }
-    }
-
-    /// Answers clients that wait for nodes.conf to be saved up to `version`.
-    fn release_config_waits(&mut self, version: u64) {
-        self.answer_config_waits(|waits| waits <= version, None);
-    }
-
-    /// Answers clients that wait for nodes.conf; with an error, those that rely on a save that has failed.
-    fn answer_config_waits(&mut self, due: impl Fn(u64) -> bool, failed: Option<&str>) {
-        let waits = &mut self.state.sessions.config_waits;
-        let conns: Vec<_> = waits.extract_if(.., |w| due(w.1)).map(|w| w.0).collect();
-        for conn in conns {
-            let Some(session) = self.state.sessions.clients.get_mut(conn) else {
-                continue;
-            };
-            let Some(Blocked::Config { reply, saving }) = session.blocked.as_deref() else {
-                continue;
-            };
-            if let Some(why) = failed.filter(|_| *saving) {
-                let error = alloc::format!("ERR error saving the cluster node config: {why}");
-                self.state.fail(conn, error);
-            } else {
-                session.out.simple(reply);
-                self.state.unblock(conn);
-            }
         }
     }
 

@@ -10,13 +10,13 @@ use core::ops::Range;
 
 use super::confirmation::{awaits_first_base, waits_for_runtime};
 use crate::client::limits::is_local;
-use crate::client::{Blocked, Session, alert};
-use crate::commands::client;
+use crate::client::{Pending, Session, alert};
 use crate::config::{Access, Config, ConfigError, Directive, ReplicaOf};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::executor::state::requests::{DeferredRequest, PendingConfigChange};
+use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, LogLevel, Refusal};
 use crate::features::acl::permission;
 use crate::features::memory::evict;
@@ -90,7 +90,7 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             told.answered = Some(at..s.session.out.position());
         }
     } else {
-        client::block(s, Blocked::ConfigSet);
+        s.session.begin_pending(Pending::ConfigSet);
     }
     Ok(())
 }
@@ -109,7 +109,7 @@ fn replace_reply(state: &mut ServerState, conn: ConnId, at: Range<u64>, error: O
     }
     let last = !waits_for_runtime(&state.pending, conn);
     let Some(session) = state.sessions.clients.get_mut(conn) else {
-        return state.sessions.blocked.retain(|waiting| *waiting != conn);
+        return;
     };
     if let Some(error) = error {
         let rest = session.out.take_back(at.start);
@@ -129,31 +129,24 @@ fn replace_reply(state: &mut ServerState, conn: ConnId, at: Range<u64>, error: O
         }
     }
     // (While a script of the transaction is still running, the client is blocked for that instead.)
-    if last && session.blocked.as_deref() == Some(&Blocked::ConfigSet) {
-        session.out.go_on();
-        state.unblock(conn);
+    if last {
+        state.complete(conn, Pending::ConfigSet, Answer::Suspended);
     }
 }
 
-/// The client of a change, if it is blocked for a reply of its own.
-fn waiting_client(state: &ServerState, told: &PendingConfigChange) -> Option<ConnId> {
-    told.conn.filter(|&conn| {
-        let session = state.sessions.clients.get(conn);
-        told.answered.is_none()
-            && session.is_some_and(|s| s.blocked.as_deref() == Some(&Blocked::ConfigSet))
-    })
-}
-
-/// Tells the client of a change that it is in effect.
-fn confirm(state: &mut ServerState, told: PendingConfigChange) {
-    let waiting = waiting_client(state, &told);
-    if let Some((conn, at)) = told.conn.zip(told.answered) {
-        replace_reply(state, conn, at, None);
-    }
-    if let Some(session) = waiting.and_then(|conn| state.sessions.clients.get_mut(conn)) {
-        session.out.ok();
-        let conn = session.conn;
-        state.unblock(conn);
+/// Tells the client of a change that it is in effect, or was refused with this error.
+fn answer_change(
+    state: &mut ServerState,
+    conn: Option<ConnId>,
+    answered: Option<Range<u64>>,
+    error: Option<&[u8]>,
+) {
+    match (conn, answered) {
+        (Some(conn), Some(at)) => replace_reply(state, conn, at, error),
+        (Some(conn), None) => {
+            _ = state.complete(conn, Pending::ConfigSet, Answer::ok_unless(error))
+        }
+        (None, _) => {}
     }
 }
 
@@ -163,7 +156,7 @@ pub(crate) fn confirm_append_only(state: &mut ServerState) {
         && !awaits_first_base(state)
         && let Some(told) = state.pending.awaiting_first_base.pop_front()
     {
-        confirm(state, told);
+        answer_change(state, told.conn, told.answered, None);
     }
 }
 
@@ -179,11 +172,9 @@ pub(crate) fn reconfigured(state: &mut ServerState, refused: Option<Refusal>) {
         let turns_on = told.conn.is_some() && told.names.contains(&"appendonly");
         return match turns_on && awaits_first_base(state) {
             true => state.pending.awaiting_first_base.push_back(told),
-            false => confirm(state, told),
+            false => answer_change(state, told.conn, told.answered, None),
         };
     };
-    let waiting = waiting_client(state, &told);
-    let amended = told.conn.zip(told.answered);
     let Some(before) = told.before else {
         let text = format!("Failed applying restored failed CONFIG SET command: {reason}");
         return state.log(LogLevel::Warning, text);
@@ -218,11 +209,13 @@ pub(crate) fn reconfigured(state: &mut ServerState, refused: Option<Refusal>) {
         name: name.into(),
         reason: reason.into(),
     };
-    if let Some((conn, at)) = amended {
-        replace_reply(state, conn, at, Some(error.reply().as_ref()));
-    } else if let Some(conn) = waiting {
-        state.fail(conn, error.reply());
-    } else if told.conn.is_none() {
+    answer_change(
+        state,
+        told.conn,
+        told.answered,
+        Some(error.reply().as_ref()),
+    );
+    if told.conn.is_none() {
         // Nobody waits for a reply: the change came from reloading the configuration file.
         let text = String::from_utf8_lossy(&error.reply()).replace("ERR CONFIG SET", "Reloading");
         state.log(LogLevel::Warning, text);
@@ -312,7 +305,7 @@ pub(crate) fn begin_rewrite(s: &mut Server<'_>, all: bool) -> Outcome {
         // A transaction cannot wait for the file; failures appear in the log.
         s.session.out.ok();
     } else {
-        client::block(s, Blocked::ConfigRewrite);
+        s.session.begin_pending(Pending::ConfigRewrite);
     }
     Ok(())
 }

@@ -8,10 +8,11 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::acl::Acl;
-use crate::client::Blocked;
+use crate::client::Pending;
 use crate::config::{Config, ReplicaOf, file, rewrite};
 use crate::engine::Engine;
 use crate::engine::disk::DiskOwner;
+use crate::executor::state::sessions::Answer;
 use crate::face::{
     ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, LogLevel, OpenMode,
 };
@@ -239,18 +240,12 @@ impl Engine {
             return self.begin_config_rewrite();
         }
         self.warn_of_password_conflict();
-        let state = &mut self.state;
-        if let Some(session) = state.sessions.clients.get_mut(conn)
-            && session.blocked.as_deref() == Some(&Blocked::ConfigRewrite)
-        {
-            match error {
-                None => {
-                    session.out.ok();
-                    state.unblock(conn);
-                }
-                Some(error) => state.fail(conn, format!("ERR Rewriting config file: {error}")),
-            }
-        }
+        let error = error.map(|error| format!("ERR Rewriting config file: {error}"));
+        (self.state).complete(
+            conn,
+            Pending::ConfigRewrite,
+            Answer::ok_unless(error.as_ref()),
+        );
         self.begin_config_rewrite();
     }
 }

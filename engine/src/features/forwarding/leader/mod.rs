@@ -12,13 +12,12 @@ mod memcached;
 mod pipeline;
 mod witness;
 
-use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::vec::Vec;
 
 use super::state::relays::{Entry, Note, Relay, Route};
-use crate::client::{Blocked, Session, alert};
+use crate::client::{Pending, Session, alert};
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::{ConnId, Now};
 use crate::features::group::gate as leader_gate;
@@ -86,7 +85,7 @@ fn open(state: &mut ServerState, session: &mut Session, now: Now, entry: Entry) 
         patience_us: None,
         obstacle: None,
     };
-    session.blocked = Some(Box::new(Blocked::Forwarded));
+    session.begin_pending(Pending::Forwarded);
     (state.forwarding.relays.by_client).insert(session.conn, relay);
     state.forwarding.new.push(session.conn);
 }

@@ -8,8 +8,9 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::client::Scope;
+use crate::client::{Pending, Scope};
 use crate::executor::server_state::ServerState;
+use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::features::forwarding::state::relays::Route;
 use crate::features::forwarding::state::witness_feed::Name;
@@ -140,13 +141,14 @@ fn end_unused(state: &mut ServerState) {
 fn confirm(state: &mut ServerState) {
     let feed = &mut state.forwarding.relays.feed;
     let requests = feed.requests;
-    (feed.clients).extend(feed.new_clients.drain(..).map(|caller| (caller, requests)));
+    (feed.clients).extend(feed.new_clients.drain(..).map(|conn| (conn, requests)));
     let due = (feed.clients).partition_point(|(_, requests)| *requests <= feed.answers);
-    for (caller, _) in feed.clients.drain(..due) {
-        let session = state.sessions.clients.get_mut(caller.conn);
-        if let Some(session) = session.filter(|session| caller.waits_in(session)) {
-            session.out.go_on();
-            (state.sessions).unblock(&mut state.keyspace.watches.waits, caller.conn);
-        }
+    for (conn, _) in feed.clients.drain(..due) {
+        (state.sessions).complete(
+            &mut state.stats,
+            conn,
+            Pending::Subscription,
+            Answer::Suspended,
+        );
     }
 }

@@ -6,7 +6,6 @@ use alloc::vec::Vec;
 
 use crate::client::Scope;
 use crate::face::ConnId;
-use crate::features::peers::state::caller::Caller;
 
 /// A channel or pattern.
 pub(crate) type Name = (Scope, Box<[u8]>);
@@ -24,8 +23,8 @@ pub(crate) struct WitnessFeed {
     pub requests: u64,
     pub answers: u64,
     /// Clients whose confirmations are held back: until so many requests are answered, once that is known.
-    pub new_clients: Vec<Caller>,
-    pub clients: VecDeque<(Caller, u64)>,
+    pub new_clients: Vec<ConnId>,
+    pub clients: VecDeque<(ConnId, u64)>,
     /// When all subscriptions are next compared with those of the clients, in monotonic microseconds.
     pub next_us: u64,
 }

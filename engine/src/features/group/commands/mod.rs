@@ -3,11 +3,10 @@
 pub(crate) mod proof;
 pub(crate) mod sentinel;
 
-use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::{String, ToString};
 
-use crate::client::{Blocked, alert};
+use crate::client::{Pending, alert};
 use crate::config::Endpoint;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
@@ -194,7 +193,7 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         "ERR The backup has to be named without a path: it is a file in the leader's dir",
     ))?;
     s.state.restores.push_back((s.session.conn, file.into()));
-    s.session.blocked = Some(Box::new(Blocked::Cluster));
+    s.session.begin_pending(Pending::Group);
     Ok(())
 }
 
@@ -211,7 +210,7 @@ pub(crate) fn order(s: &mut Server<'_>, order: GroupOrder) -> Outcome {
         return Err(STARTING);
     }
     replication.order_group(s.now, s.session.id, order);
-    s.session.blocked = Some(Box::new(Blocked::Cluster));
+    s.session.begin_pending(Pending::Group);
     Ok(())
 }
 

@@ -10,14 +10,14 @@ pub(crate) use shard::ShardNews;
 use alloc::vec::Vec;
 
 use super::rest;
-use crate::client::{Blocked, alert};
+use crate::client::{Blocked, Pending, alert};
 use crate::config::ShutdownFlags;
 use crate::engine::Engine;
 use crate::engine::disk::DiskOwner;
 use crate::engine::shutdown::Asker;
 use crate::executor::server_state::Conditions;
+use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, LogLevel, Now};
-use crate::features::peers::state::caller::Caller;
 use crate::features::{forwarding, memcached};
 use crate::replication::{Facts, Group, GroupEvent};
 
@@ -152,7 +152,7 @@ impl Engine {
             else {
                 continue;
             };
-            if !matches!(session.blocked.as_deref(), None | Some(Blocked::Forwarded)) {
+            if session.blocked.is_some() && !session.awaits(Pending::Forwarded) {
                 clients.doom(conn);
                 continue;
             }
@@ -178,18 +178,9 @@ impl Engine {
     }
 
     fn answer_order(&mut self, id: u64, outcome: Result<(), alloc::string::String>) {
-        let state = &mut self.state;
-        let Some(conn) = state.sessions.clients.by_id(id) else {
-            return;
-        };
-        let session = state.sessions.clients.get_mut(conn);
-        match (session.filter(|s| Caller { conn, id }.waits_in(s)), outcome) {
-            (None, _) => {}
-            (Some(session), Ok(())) => {
-                session.out.ok();
-                state.unblock(conn);
-            }
-            (Some(_), Err(error)) => state.fail(conn, error),
+        if let Some(conn) = self.state.sessions.clients.by_id(id) {
+            let answer = Answer::ok_unless(outcome.as_ref().err());
+            self.state.complete(conn, Pending::Group, answer);
         }
     }
 

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use crate::client::tracking::Notice;
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;
+use crate::data::keyspace::Keyspace;
 use crate::data::long::{Product, Views, Work};
 use crate::data::lookups::Lookups;
 use crate::data::waiting::keep;
@@ -29,7 +30,7 @@ pub(crate) struct LongCommands {
     pub sources: Option<Sources>,
     /// The result of an [inner](crate::features::long_commands::inner) write, until its command is executed again.
     pub prepared: Option<Box<Prepared>>,
-    /// If reads of large values [wait for memory](crate::features::memory::reply_memory).
+    /// Set while reads of large values [wait for memory](crate::features::memory::unread_replies).
     pub waiting_reads: Option<WaitingReads>,
 }
 
@@ -39,7 +40,7 @@ pub(crate) struct WaitingReads {
     /// The bytes of those replies, and when that number last changed, in monotonic milliseconds.
     pub bytes: u64,
     pub changed_ms: u64,
-    /// Nothing is read any more, so they fail instead.
+    /// No client reads those replies any more, so further large reads fail instead of waiting.
     pub is_stalled: bool,
 }
 
@@ -196,6 +197,14 @@ pub(crate) fn abandon(store: &mut Store, work: Work) {
             drop(task);
             views.release(store);
         }
+    }
+}
+
+/// Gives up the work that the last handler has left to do, if any.
+pub(crate) fn abandon_begun(keyspace: &mut Keyspace) {
+    keyspace.long.request = None;
+    if let Some(work) = keyspace.long.begun.take() {
+        abandon(&mut keyspace.store, work);
     }
 }
 

@@ -15,7 +15,7 @@ use crate::engine::Engine;
 use crate::executor::server_state::Conditions;
 use crate::face::{LogLevel, WasteReport};
 use crate::features::memory::state::waste::Level;
-use crate::features::memory::{evict, reply_memory};
+use crate::features::memory::{evict, unread_replies};
 use crate::features::persistence::driver::snapshot::Reader;
 
 /// Writes wait at most so many microseconds in a row for a snapshot that replicas read.
@@ -28,7 +28,7 @@ impl Engine {
         if let Some((report, level)) = self.state.waste.unseen.take() {
             self.bound_waste(report, level);
         }
-        reply_memory::retry_long_reads(&mut self.state, self.now);
+        unread_replies::retry_long_reads(&mut self.state, self.now);
         let is_limited = self.state.config.maxmemory > 0;
         let keeps_too_much = is_limited && self.keeps_too_much_old_content();
         match keeps_too_much && self.snapshot_reader() == Some(Reader::Replicas) {

@@ -1,10 +1,10 @@
-//! A client that waits for work that involves other servers.
+//! A client whose command is [pending](Pending::Cluster) on other nodes of the cluster.
 
 use alloc::format;
 
-use crate::client::{Blocked, Clients, Session, Waits};
+use crate::client::{Clients, Pending, Session};
 use crate::data::stats::Stats;
-use crate::executor::state::sessions::Sessions;
+use crate::executor::state::sessions::{Answer, Sessions};
 use crate::face::ConnId;
 
 /// A client that waits for a reply.
@@ -26,31 +26,22 @@ impl Caller {
         (clients.get(self.conn)).is_some_and(|session| session.id == self.id)
     }
 
-    /// Whether this is its session, and still blocked.
+    /// Whether this is the caller's session, and its command is still pending.
     pub fn waits_in(self, session: &Session) -> bool {
-        session.id == self.id && session.blocked.as_deref() == Some(&Blocked::Cluster)
+        session.id == self.id && session.awaits(Pending::Cluster)
     }
 
-    /// Answers the command for which it is [blocked](Blocked::Cluster), with a reply in RESP or an error.
-    pub fn answer(
-        self,
-        sessions: &mut Sessions,
-        waits: &mut Waits,
-        stats: &mut Stats,
-        reply: Result<&[u8], &str>,
-    ) {
-        let session = sessions.clients.get_mut(self.conn);
-        match (session.filter(|session| self.waits_in(session)), reply) {
-            (None, _) => {}
-            (Some(session), Ok(reply)) => {
-                session.out.raw(reply);
-                sessions.unblock(waits, self.conn);
-            }
-            (Some(_), Err(why)) => {
-                // (It may be another node's error.)
-                let why = why.strip_prefix("ERR ").unwrap_or(why);
-                sessions.fail(waits, stats, self.conn, format!("ERR {why}"));
-            }
+    /// Answers the caller's command, if it is still pending, with a reply in RESP or an error.
+    pub fn answer(self, sessions: &mut Sessions, stats: &mut Stats, reply: Result<&[u8], &str>) {
+        if !self.is_connected(&sessions.clients) {
+            return;
         }
+        // (The error may be another node's, which has its prefix already.)
+        let reply = reply.map_err(|why| format!("ERR {}", why.strip_prefix("ERR ").unwrap_or(why)));
+        let answer = match &reply {
+            Ok(reply) => Answer::With(&move |out| out.raw(reply)),
+            Err(error) => Answer::Error(error.as_bytes()),
+        };
+        sessions.complete(stats, self.conn, Pending::Cluster, answer);
     }
 }

@@ -11,13 +11,14 @@ use alloc::string::String;
 
 use super::unwritten;
 use crate::changes::Cause;
-use crate::client::Blocked;
+use crate::client::{Pending, Until};
 use crate::config::{AppendFsync, Config, VersionCheck};
 use crate::engine::Engine;
 use crate::engine::disk::DiskOwner;
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::state::requests::DeferredRequest;
-use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
+use crate::executor::state::sessions::Answer;
+use crate::face::{Effect, LogLevel, Now, Refusal, Status};
 use crate::features::replication::gate as replica_gate;
 use crate::persistence::{Action, Fsync, SavePoint, Settings, Source};
 use crate::rdb::Origin;
@@ -144,22 +145,7 @@ impl Engine {
             return false;
         }
         if !background {
-            let state = &self.state;
-            let waits = |conn: &ConnId| {
-                let blocked = state
-                    .sessions
-                    .clients
-                    .get(*conn)
-                    .and_then(|s| s.blocked.as_deref());
-                matches!(blocked, Some(Blocked::Save))
-            };
-            self.save_waiters = state
-                .sessions
-                .blocked
-                .iter()
-                .copied()
-                .filter(waits)
-                .collect();
+            self.save_waiters = self.state.sessions.pending(Pending::Save);
         }
         self.begin_snapshot(now, Reader::File, Filter::ALL, origin)
     }
@@ -198,20 +184,11 @@ impl Engine {
 
     /// A snapshot file was completed, or has failed: answers SAVE and goes on with what waited for it.
     fn save_ended(&mut self, now: Now, ok: bool) {
+        let answer = Answer::ok_unless((!ok).then_some("ERR"));
         for conn in core::mem::take(&mut self.save_waiters) {
-            let Some(session) = self.state.sessions.clients.get_mut(conn) else {
-                continue;
-            };
-            if matches!(session.blocked.as_deref(), Some(Blocked::Save)) {
-                if ok {
-                    session.out.ok();
-                    self.state.unblock(conn);
-                } else {
-                    self.state.fail(conn, "ERR");
-                }
-            }
+            self.state.complete(conn, Pending::Save, answer);
         }
-        self.state.unblock_all(&Blocked::Paused, |_| {});
+        self.state.sessions.wake(Until::StateChanges);
         self.sync_file_saved(now, ok);
         self.reload_saved(now, ok);
         self.shutdown_saved(ok);

@@ -17,10 +17,11 @@ use bytes::Bytes;
 use core::mem;
 
 use super::snapshot::Reader;
-use crate::client::{Blocked, alert};
+use crate::client::{Pending, alert};
 use crate::engine::Engine;
 use crate::executor::server_state::Conditions;
 use crate::executor::state::requests::ReloadSource;
+use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, LogLevel, Now};
 use crate::features::replication::driver::flush_before_load::FREED_IN_STEP;
 use crate::features::scripting::libraries;
@@ -88,27 +89,24 @@ impl Engine {
             && self.reload.is_none();
         let state = &mut self.state;
         let session = state.sessions.clients.get(conn);
-        let Some(client) = session
-            .filter(|s| s.blocked.as_deref() == Some(&Blocked::Cluster))
-            .map(|s| s.id)
-        else {
+        let Some(client) = session.filter(|s| s.awaits(Pending::Group)).map(|s| s.id) else {
             return;
         };
         if !state.replication.group().leads() {
-            return state.fail(
-                conn,
-                "ERR Only the leader restores a backup, from its own directory",
-            );
+            let error = b"ERR Only the leader restores a backup, from its own directory";
+            return state
+                .sessions
+                .answer(&mut state.stats, conn, Answer::Error(error));
         }
         if !is_idle
             || state.persistence.saving()
             || state.persistence.rewriting()
             || !state.replication.may_restore(now)
         {
-            return state.fail(
-                conn,
-                "TRYAGAIN A snapshot, a script or a change of the group is under way",
-            );
+            let error = b"TRYAGAIN A snapshot, a script or a change of the group is under way";
+            return state
+                .sessions
+                .answer(&mut state.stats, conn, Answer::Error(error));
         }
         state.debug.reloading = true;
         let (save, flush, merge) = (false, true, false);
@@ -328,7 +326,7 @@ impl Engine {
                 let error = format!(
                     "ERR {file} could not be loaded, and the data is unchanged. The log says why"
                 );
-                state.fail(conn, error);
+                state.complete(conn, Pending::Group, Answer::Error(error.as_bytes()));
             }
             (None, None) => state.log(
                 LogLevel::Warning,
@@ -338,11 +336,7 @@ impl Engine {
                 },
             ),
             (Some(error), None) => {
-                state.stats.error(error);
-                if let Some(session) = state.sessions.clients.get_mut(conn) {
-                    session.out.error(error);
-                    state.unblock(conn);
-                }
+                state.complete(conn, Pending::Reload, Answer::Error(error.as_bytes()));
             }
         }
         state.reloaded();

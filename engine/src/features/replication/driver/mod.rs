@@ -12,6 +12,7 @@ use crate::client::{Blocked, alert};
 use crate::config::{AppendFsync, Config};
 use crate::engine::Engine;
 use crate::executor::server_state::Conditions;
+use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, Now};
 use crate::features::peers::driver::links::LinkKind;
 use crate::features::persistence::driver::snapshot::Reader;
@@ -211,15 +212,11 @@ impl Engine {
         self.state.update_conditions();
         self.state.pending.outbox.push_back(Effect::Role('S'));
         const UNBLOCKED: &str = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
-        for conn in self.state.sessions.blocked.clone() {
-            let Some(session) = self.state.sessions.clients.get_mut(conn) else {
-                continue;
-            };
-            if matches!(session.blocked.as_deref(), Some(Blocked::Wait { .. })) {
-                self.state.fail(conn, UNBLOCKED);
-                if let Some(session) = self.state.sessions.clients.get_mut(conn) {
-                    session.set(alert::CLOSING, true);
-                }
+        let (sessions, stats) = (&mut self.state.sessions, &mut self.state.stats);
+        for conn in sessions.replica_waits().to_vec() {
+            sessions.answer(stats, conn, Answer::Error(UNBLOCKED.as_bytes()));
+            if let Some(session) = sessions.clients.get_mut(conn) {
+                session.set(alert::CLOSING, true);
             }
         }
         self.state.suspended.transfers.abort(UNBLOCKED.as_bytes());
@@ -242,33 +239,26 @@ impl Engine {
 
     /// Answers WAIT and WAITAOF when enough replicas have acknowledged or the timeout is reached.
     pub(crate) fn answer_waits(&mut self, now: Now) {
-        for conn in self.state.sessions.blocked.clone() {
-            let state = &mut self.state;
-            let Some(session) = state.sessions.clients.get_mut(conn) else {
-                state.sessions.blocked.retain(|c| *c != conn);
+        let state = &mut self.state;
+        for conn in state.sessions.replica_waits().to_vec() {
+            let blocked = (state.sessions.clients.get(conn)).and_then(|it| it.blocked.as_deref());
+            let Some(&Blocked::Wait { wish, until_us }) = blocked else {
                 continue;
             };
-            let Some(Blocked::Wait {
-                wish: condition,
-                until_us,
-            }) = session.blocked.as_deref()
-            else {
-                continue;
-            };
-            if let Some(error) = condition.error(&state.config) {
-                // WAITAOF needs the append-only file, which has been turned off.
-                state.fail(conn, error);
-                continue;
-            }
-            let progress = crate::features::replication::commands::wait_state(
-                condition,
+            let reached = crate::features::replication::commands::wait_state(
+                &wish,
                 &state.replication,
                 &state.persistence,
             );
-            if condition.is_met(progress) || until_us.is_some_and(|until| now.mono_us >= until) {
-                condition.answer(progress, &mut session.out);
-                state.unblock(conn);
-            }
+            let is_over =
+                wish.is_met(reached) || until_us.is_some_and(|until| now.mono_us >= until);
+            let answer = match wish.error(&state.config) {
+                // WAITAOF needs the append-only file, which has been turned off.
+                Some(error) => Answer::Error(error.as_bytes()),
+                None if is_over => Answer::With(&|out| wish.answer(reached, out)),
+                None => continue,
+            };
+            state.sessions.answer(&mut state.stats, conn, answer);
         }
     }
 }

@@ -4,7 +4,6 @@
 
 pub(crate) mod trim_slots;
 
-use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -12,7 +11,7 @@ use alloc::vec::Vec;
 use super::state::move_orders::Order;
 use super::state::move_reports::{Progress, Report};
 use super::{Context, rebalance, transfer};
-use crate::client::{Blocked, alert};
+use crate::client::{Pending, alert};
 use crate::cluster::Cluster;
 use crate::cluster::bus::MessageFlags;
 use crate::cluster::ledger::Stage;
@@ -490,7 +489,7 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                 },
                 caller,
             );
-            s.session.blocked = Some(Box::new(Blocked::Cluster));
+            s.session.begin_pending(Pending::Cluster);
         }
         [word, measure]
             if is(word, "weights") && (is(measure, "memory") || is(measure, "load")) =>

@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::state::Guards;
-use crate::client::{Blocked, alert};
+use crate::client::{Pending, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::executor::request;
@@ -128,7 +128,7 @@ fn put_question(s: &mut Server<'_>, args: &[&[u8]], plan: String, makes_plan: bo
     };
     s.state.undo.waiting.insert(s.session.id, waiting);
     s.state.undo.tasks.push_back(Task::Ask(Box::new(question)));
-    s.session.blocked = Some(Box::new(Blocked::Cluster));
+    s.session.begin_pending(Pending::History);
 }
 
 fn rights(s: &Server<'_>, asked: &Command) -> Rights {
