@@ -200,6 +200,7 @@ impl Engine {
             sessions: Sessions::default(),
             running: Running::default(),
             suspended: Suspended::default(),
+            locks: Default::default(),
             long: Default::default(),
             pauses: Pauses::default(),
             pending: PendingWork::default(),

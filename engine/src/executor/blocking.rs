@@ -13,8 +13,8 @@ use super::gates::Verdict;
 use super::request::Request;
 use super::server_state::{Conditions, ServerState};
 use super::table::Command;
-use super::{execute, gates, locks, replies};
-use crate::client::{Blocked, Session, WaitKind, Waiting, alert};
+use super::{execute, gates, replies};
+use crate::client::{Blocked, Session, Until, WaitKind, Waiting, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
 use crate::features::acl::revocation;
@@ -117,9 +117,6 @@ fn retry(state: &mut ServerState, now: Now, conn: ConnId) {
         (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
     let number = usize::from(waiting.number);
     let command = state.index.all()[number];
-    if locks::must_keep_waiting(state, waiting.db, command, &args) {
-        return state.sessions.clients.put(session);
-    }
     let request = Request {
         args: &args,
         raw: Some(&waiting.request),
@@ -129,6 +126,10 @@ fn retry(state: &mut ServerState, now: Now, conn: ConnId) {
     let start = session.out.position();
     match check_again(state, &mut session, now, (number, command), &request) {
         Verdict::Pass => {}
+        Verdict::Later(Until::Unlocked(holder)) => {
+            state.locks.serve_after(holder, waiting.db, &waiting.keys);
+            return state.sessions.clients.put(session);
+        }
         Verdict::Later(_) => {
             state.pauses.skipped_client = true;
             return state.sessions.clients.put(session);

@@ -27,8 +27,8 @@ bitflags::bitflags! {
         const STALE = 1 << 8;
         /// A script is suspended between two of its steps, or a transaction waits.
         const SCRIPT = 1 << 9;
-        /// MIGRATE is in progress: writes to its keys wait.
-        const MIGRATING = 1 << 10;
+        /// MIGRATE or a long write has locked keys: writes to them wait.
+        const LOCKS = 1 << 10;
         /// The tracking table has more keys than `tracking-table-max-keys`.
         const TRACKING_FULL = 1 << 11;
         /// `import-mode` is on: this server does not expire keys.
@@ -43,8 +43,6 @@ bitflags::bitflags! {
         const COMPATIBILITY = 1 << 15;
         /// Our data was deleted to make room for the primary's snapshot, which is still arriving.
         const AWAITS_DATA = 1 << 16;
-        /// A long write is being prepared: writes to its sources wait.
-        const PREPARING = 1 << 17;
         /// We were promoted while the append-only file begins anew for another history, and has no base yet. A write would be
         /// in no file, so it waits.
         const NO_BASE = 1 << 18;
@@ -60,8 +58,6 @@ bitflags::bitflags! {
         const BACKPRESSURE = 1 << 23;
         /// This server is a sentinel.
         const SENTINEL = 1 << 25;
-        /// Writes to some keys wait.
-        const LOCKS = Self::MIGRATING.bits() | Self::PREPARING.bits();
     }
 }
 
@@ -101,7 +97,7 @@ impl ServerState {
     }
 
     /// The conditions that follow from other state, and whether each holds now.
-    pub(super) fn derived_conditions(&self) -> [(Conditions, bool); 17] {
+    pub(super) fn derived_conditions(&self) -> [(Conditions, bool); 16] {
         let (config, replication) = (&self.config, &self.replication);
         let tracking = &self.keyspace.watches.tracking;
         let strict = config.appendonly && config.appendfsync == AppendFsync::Always;
@@ -138,8 +134,7 @@ impl ServerState {
                 Conditions::UNSAVED,
                 replication.is_unsaved() && !self.persistence.fails_to_save(),
             ),
-            (Conditions::MIGRATING, !self.suspended.transfers.is_empty()),
-            (Conditions::PREPARING, self.long.is_preparing()),
+            (Conditions::LOCKS, super::locks::needs_gate(&self.locks)),
             (
                 Conditions::TRACKING_FULL,
                 tracking.exceeds(config.tracking_table_max_keys),

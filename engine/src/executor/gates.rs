@@ -10,7 +10,7 @@ use super::server_state::{Conditions, ServerState};
 use super::table::{Command, Properties, flag};
 use super::{locks, request};
 use crate::acl::Context;
-use crate::client::{Session, Until, alert};
+use crate::client::{Holder, Session, Until, alert};
 use crate::data::error::CommandError;
 use crate::face::Now;
 use crate::features::acl::permission;
@@ -134,7 +134,7 @@ fn check_session(
         && !interleaving::admits(interleaving, state, session, now, command, request.args)
     {
         session.is_held_up = true;
-        return Some(Later(Until::StateChanges));
+        return Some(Later(Until::Unlocked(Holder::Interleaving)));
     }
     if session.is(alert::SUBSCRIBED) && !session.out.resp3 && !command.is(flag::ALLOW_SUBSCRIBED) {
         return Some(Refuse(CommandError::showing(&[
@@ -312,10 +312,14 @@ fn check_server(
     }
     if state.is(Conditions::LOCKS)
         && !trusted
-        && locks::must_wait(state, session, command, own, request)
+        && let Some(until) = locks::obstacle(state, session, command, own, request)
     {
-        session.is_held_up |= state.long.is_preparing();
-        return Later(Until::StateChanges);
+        // (A MIGRATE depends on another server, so waiting for one does not count as this server's own work.)
+        session.is_held_up |= matches!(
+            until,
+            Until::Unlocked(Holder::Interleaving | Holder::LongWrite)
+        );
+        return Later(until);
     }
     if state
         .conditions

@@ -22,6 +22,7 @@ pub(crate) fn check(state: &ServerState) {
     state.forwarding.invariants();
     state.pool.hit_ratios.invariants();
     sessions.check_queues();
+    super::locks::invariants(state);
     check_roles(state);
     crate::features::long_commands::invariants(state);
     for (condition, holds) in state.derived_conditions() {

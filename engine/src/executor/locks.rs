@@ -1,110 +1,135 @@
-//! Writes that have to wait for their keys: while MIGRATE sends them, or a long write is prepared from them.
+//! The gate for writes to [locked keys](KeyLocks), and the release of locks.
 //!
-//! MIGRATE depends on that, so commands that may write any key wait for it, too. A long write only loses its time if a
-//! source changes after all.
+//! | holder | locks | why |
+//! |---|---|---|
+//! | MIGRATE | the keys that it sends | The value that it deletes must be the one that was sent. So a command that may write any key waits, too |
+//! | a long write | its sources | If one changed, the prepared result would be of no use, and the write would lose its time |
+//! | a suspended transaction or script | the keys that it has used | It stays atomic: see [`interleaving`](crate::features::long_commands::interleaving), which has its own gate |
 //!
-//! REPLICAOF waits for a long write of the primary: what has arrived behind that would be lost.
+//! A release wakes only the requests that wait for that holder's keys. They run in the order of their arrival, and ahead of
+//! those that arrive in the next turn.
 
 use reprise_keyspace::module::links::linked_keys;
 
 use super::request::Request;
 use super::server_state::{Conditions, ServerState};
+use super::state::key_locks::{KeyLocks, Use};
 use super::table::{Command, Properties, flag, key};
-use crate::client::{Session, alert};
+use crate::client::{Holder, Session, Until, alert};
 
-/// Whether a command must wait because it may write a locked key. `flags` are the command's, or those that its
-/// script declares.
+/// Locks keys against writes, until [`release`].
+pub(crate) fn lock(state: &mut ServerState, holder: Holder, db: usize, keys: &[impl AsRef<[u8]>]) {
+    let hasher = state.keyspace.store.hasher();
+    let keys = (keys.iter()).map(|key| (hasher.hash(key.as_ref()), Use::Read));
+    state.locks.lock(holder, Some(db), keys);
+    state.set(Conditions::LOCKS, true);
+}
+
+/// Releases a holder's keys, and wakes the requests and blocked commands that wait for them.
+pub(crate) fn release(state: &mut ServerState, holder: Holder) {
+    for (db, key) in state.locks.release(holder) {
+        state.keyspace.watches.waits.touch(db, &key);
+    }
+    state.set(Conditions::LOCKS, needs_gate(&state.locks));
+    state.sessions.wake(Until::Unlocked(holder));
+    if !state.locks.has_transfers() {
+        state.sessions.wake(Until::TransfersEnd);
+    }
+}
+
+/// Whether writes have to pass [`obstacle`].
+#[inline]
+pub(crate) fn needs_gate(locks: &KeyLocks) -> bool {
+    locks.has_long_write() || locks.has_transfers()
+}
+
+/// What a request has to wait for, if it may write a locked key. `flags` are the command's, or those that its script declares.
 #[cold]
-pub(crate) fn must_wait(
+pub(crate) fn obstacle(
     state: &ServerState,
     session: &Session,
     command: &'static Command,
     flags: u32,
     request: &Request<'_>,
-) -> bool {
-    if session.long_write_at == session.commands && state.long.is_preparing() {
-        // Or each of many that wait would do its first step again whenever one of them has ended.
-        return true;
+) -> Option<Until> {
+    // Only one long write is prepared at a time. The next ones wait here, or each would repeat its first step at every release.
+    if session.long_write_at == session.commands && state.locks.has_long_write() {
+        return Some(Until::Unlocked(Holder::LongWrite));
     }
-    if !command.is(flag::EXEC) {
-        let word = |i: usize| request.args[i];
-        let queued = session.is(alert::MULTI);
-        return !queued
-            && writes_locked_key(
-                state,
-                Some(session.db),
-                command,
-                flags,
-                request.args.len(),
-                word,
-            );
+    if command.is(flag::EXEC) {
+        return session.multi.as_ref()?.queue.iter().find_map(|queued| {
+            let command = state.index.all()[usize::from(queued.number)];
+            let word = |i: usize| queued.args[i].of(&queued.request);
+            // (The database is unknown, since the transaction may contain a SELECT.)
+            obstacle_of_command(state, None, command, command.flags, queued.args.len(), word)
+        });
     }
-    let Some(multi) = &session.multi else {
-        return false;
-    };
-    multi.queue.iter().any(|queued| {
-        let command = state.index.all()[usize::from(queued.number)];
-        let word = |i: usize| queued.args[i].of(&queued.request);
-        // (The transaction may contain a SELECT.)
-        writes_locked_key(state, None, command, command.flags, queued.args.len(), word)
-    })
+    if session.is(alert::MULTI) {
+        return None;
+    }
+    let (db, word) = (Some(session.db), |i: usize| request.args[i]);
+    obstacle_of_command(state, db, command, flags, request.args.len(), word)
 }
 
-/// Whether a blocked command that could be served must wait because of a migration.
-pub(super) fn must_keep_waiting(
-    state: &mut ServerState,
-    db: usize,
-    command: &'static Command,
-    args: &[&[u8]],
-) -> bool {
-    let word = |i: usize| args[i];
-    let holds = state.is(Conditions::MIGRATING)
-        && writes_locked_key(state, Some(db), command, command.flags, args.len(), word);
-    if holds {
-        state.suspended.transfers.note_skipped_client();
-        state.pauses.skipped_client |= state.long.is_preparing();
-    }
-    holds
-}
-
-fn writes_locked_key<'a>(
+fn obstacle_of_command<'a>(
     state: &ServerState,
     db: Option<usize>,
     command: &'static Command,
     flags: u32,
     words: usize,
     word: impl Fn(usize) -> &'a [u8],
-) -> bool {
+) -> Option<Until> {
+    let (locks, store) = (&state.locks, &state.keyspace.store);
+    // REPLICAOF waits for a long write of the primary: the stream that has arrived behind that would be lost.
     if command.has(Properties::CHANGES_PRIMARY) {
-        return state.long.holds_stream();
+        let holds_stream = locks.has_long_write() && state.long.holds_stream();
+        return holds_stream.then_some(Until::Unlocked(Holder::LongWrite));
     }
     if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 {
-        return false;
+        return None;
     }
     let may_write_any_key = command.is(flag::SCRIPT) && !command.is(flag::READONLY)
         || command.has(Properties::WRITES_DATABASE);
-    if may_write_any_key && state.is(Conditions::MIGRATING) {
-        return true;
+    // A new MIGRATE queues behind such commands. Otherwise overlapping transfers would keep them waiting for ever.
+    let yields = command.has_key(key::SENT) && state.sessions.must_queue(Until::TransfersEnd);
+    if (may_write_any_key || yields) && locks.has_transfers() {
+        return Some(Until::TransfersEnd);
     }
-    let store = &state.keyspace.store;
+    // A write may also change the keys that are linked to its own, such as the targets of a series' rules.
     let link_dbs = match db {
-        _ if !state.is(Conditions::MIGRATING) => 0..0,
+        _ if !locks.has_transfers() => 0..0,
         Some(db) => db..db + 1,
         None => 0..store.databases().len(),
     };
-    let is_linked_to_locked = |key: &[u8]| {
-        link_dbs.clone().any(|db| {
-            let linked = linked_keys(store, &state.config, db, key);
-            (linked.iter()).any(|key| state.suspended.transfers.is_locked(Some(db), key))
+    let transfer_of_linked = |name: &[u8]| {
+        link_dbs.clone().find_map(|db| {
+            let linked = linked_keys(store, &state.config, db, name);
+            (linked.iter()).find_map(|name| locks.transfer_of(db, store.hasher().key(name)))
         })
     };
     let db = db.filter(|_| !command.has_key(key::OTHER_DB));
-    let mut found = false;
+    let mut holder = None;
     // If the arguments are contradictory there are no keys: the command will fail.
     let _ = command.each_key(words, &word, |i, _| {
-        found |= state.suspended.transfers.is_locked(db, word(i))
-            || state.long.is_locked(db, word(i))
-            || is_linked_to_locked(word(i))
+        holder = holder
+            .or_else(|| locks.holders_of(db, store.hasher().key(word(i))).next())
+            .or_else(|| transfer_of_linked(word(i)));
     });
-    found
+    holder.map(Until::Unlocked)
+}
+
+/// Checks that every lock has its owner, and that no request waits for a release that will not come.
+pub(crate) fn invariants(state: &ServerState) {
+    let locks = &state.locks;
+    let is_interleaving = state.suspended.interleaving.is_some();
+    assert_eq!(locks.is_held_by(Holder::Interleaving), is_interleaving);
+    for until in state.sessions.awaited_events() {
+        let will_come = match until {
+            Until::LargeRepliesRead => state.long.waiting_reads.is_some(),
+            Until::OwnRepliesRead | Until::StateChanges => true,
+            Until::TransfersEnd => locks.has_transfers(),
+            Until::Unlocked(holder) => locks.is_held_by(holder),
+        };
+        assert!(will_come, "a request waits in vain: {until:?}");
+    }
 }

@@ -20,6 +20,8 @@ pub(crate) mod invariants;
 mod key_tests;
 #[cfg(test)]
 mod known_tests;
+#[cfg(test)]
+mod lock_tests;
 pub(crate) mod locks;
 pub(crate) mod propagated;
 pub(crate) mod redact;

@@ -10,6 +10,7 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::state::key_locks::KeyLocks;
 use super::state::requests::{DeferredRequest, Pause, PendingConfigChange};
 pub use super::state::sessions::Sessions;
 use super::table::{Index, flag};
@@ -67,6 +68,8 @@ pub struct ServerState {
     pub own_keys: OwnKeys,
     /// What goes on after the turn in which it began.
     pub suspended: Suspended,
+    /// The keys that MIGRATE, a long write or a suspended request has locked.
+    pub(crate) locks: KeyLocks,
     /// Long commands, which go on in steps while other clients are served.
     pub(crate) long: LongCommands,
     /// Both sides of replication.

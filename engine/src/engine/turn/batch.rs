@@ -220,6 +220,10 @@ impl Turn<'_> {
                 self.scratch.sources.push(source);
             }
         }
+        if let Some(tickets) = state.sessions.take_first_in_turn() {
+            let place = |source: &Source| tickets.get(&source.conn).copied().unwrap_or(u64::MAX);
+            self.scratch.sources.sort_by_cached_key(place);
+        }
     }
 
     /// Prefetches the session and the first request of a read, if there is one at this index.

@@ -17,15 +17,15 @@ use super::request::Request;
 use super::server_state::{Conditions, Process, ServerState};
 use super::state::sessions::Sessions;
 use super::table::{Command, Index};
-use super::{execute, http, replies};
+use super::{execute, http, locks, replies};
 use crate::acl::{self, Acl, Denied};
-use crate::client::Session;
+use crate::client::{Holder, Session};
 use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::data::context::Data;
 use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
-use crate::face::{LogLevel, Now};
+use crate::face::{ConnId, LogLevel, Now};
 use crate::features::acl::permission;
 use crate::features::key_import::state::KeyImport;
 use crate::features::memcached::state as memcached;
@@ -260,9 +260,14 @@ impl Executor<'_, memcached::State> {
 
 /// For MIGRATE, which makes other commands wait.
 impl Executor<'_, Transfers> {
-    /// To be called when a transfer has begun or ended.
-    pub fn update_conditions(&mut self) {
-        self.0.update_conditions();
+    /// Locks the keys of this client's transfer, or with `None` of a transaction's or script's.
+    pub(crate) fn lock_keys(&mut self, client: Option<ConnId>, db: usize, keys: &[Vec<u8>]) {
+        locks::lock(self.0, Holder::Transfer(client), db, keys);
+    }
+
+    /// Releases the keys of a transfer, and wakes the requests that wait for them.
+    pub(crate) fn release_keys(&mut self, client: Option<ConnId>) {
+        locks::release(self.0, Holder::Transfer(client));
     }
 
     /// Whether no command is executed, since files are read again.

@@ -36,6 +36,10 @@ pub struct Sessions {
     /// The clients whose requests are postponed, by queue and ticket.
     postponed: BTreeMap<(Until, u64), ConnId>,
     next_ticket: u64,
+    /// The tickets of the clients that were woken to take their turn at keys or memory, until the next turn begins.
+    first_in_turn: BTreeMap<ConnId, u64>,
+    /// See [`Engine::keep_earlier_pace`](crate::Engine::keep_earlier_pace): new requests may overtake those that have waited.
+    pub(crate) lets_newcomers_pass: bool,
     state_file_waits: Vec<StateFileWait>,
 }
 
@@ -185,9 +189,31 @@ impl Sessions {
 
     /// Lets the requests of one queue pass the gates again in the next turn, in the order of arrival.
     pub(crate) fn wake(&mut self, until: Until) {
-        for (_, conn) in Vec::from_iter(self.queue(until)) {
+        // A new request that came first could take the keys or the memory again, and again at each release.
+        let goes_first = !self.lets_newcomers_pass
+            && !matches!(until, Until::OwnRepliesRead | Until::StateChanges);
+        for (ticket, conn) in Vec::from_iter(self.queue(until)) {
             self.unblock(conn);
+            if goes_first {
+                self.first_in_turn.insert(conn, ticket);
+            }
         }
+    }
+
+    /// A turn begins: takes the clients whose requests go ahead of all others, with their tickets.
+    #[inline]
+    pub(crate) fn take_first_in_turn(&mut self) -> Option<BTreeMap<ConnId, u64>> {
+        (!self.first_in_turn.is_empty()).then(|| core::mem::take(&mut self.first_in_turn))
+    }
+
+    /// Whether a new request that would delay those of a queue has to join it instead.
+    pub(crate) fn must_queue(&self, until: Until) -> bool {
+        !self.lets_newcomers_pass && self.queue(until).next().is_some()
+    }
+
+    /// The event that each postponed request waits for.
+    pub(crate) fn awaited_events(&self) -> impl Iterator<Item = Until> {
+        self.postponed.keys().map(|&(until, _)| until)
     }
 
     /// The tickets and clients of one queue, in order.

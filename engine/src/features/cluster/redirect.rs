@@ -11,10 +11,10 @@ use crate::data::error::CommandError;
 use crate::executor::gates::{LOADING, Verdict};
 use crate::executor::request::{self, Request};
 use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::state::key_locks::KeyLocks;
 use crate::executor::table::{Command, Properties, flag, key};
 use crate::face::{Address, Listener, Now};
 use crate::features::forwarding::gate::{self as forwardable, CROSS_SLOT};
-use crate::features::migrate::state::Transfers;
 use crate::store::{SLOT_SHIFT, Store};
 use crate::value::number::parse_i64;
 
@@ -94,7 +94,7 @@ pub(crate) fn redirect(
     let mut keys = KeyScan {
         cluster,
         store: &state.keyspace.store,
-        transfers: &state.suspended.transfers,
+        locks: &state.locks,
         db: session.db,
         now,
         slot: None,
@@ -217,7 +217,7 @@ pub(crate) fn client_side(session: &Session) -> ClientSide {
 struct KeyScan<'a> {
     cluster: &'a Cluster,
     store: &'a Store,
-    transfers: &'a Transfers,
+    locks: &'a KeyLocks,
     /// The database of the keys that are added next.
     db: usize,
     now: Now,
@@ -289,7 +289,8 @@ impl<'a> KeyScan<'a> {
             self.present += 1;
         } else {
             self.missing += 1;
-            self.lacks_key_in_transit |= self.transfers.is_locked(Some(self.db), key);
+            let key = self.store.hasher().key(key);
+            self.lacks_key_in_transit |= self.locks.transfer_of(self.db, key).is_some();
         }
     }
 

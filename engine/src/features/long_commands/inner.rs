@@ -95,7 +95,7 @@ pub(crate) fn prepare(
         PartOf::Request(request),
     );
     block(session);
-    if state.long.is_preparing() {
+    if state.locks.has_long_write() {
         abandon(&mut state.keyspace.store, write.work);
         return enqueue(state, call, Work::Wait);
     }

@@ -11,20 +11,25 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use reprise_keyspace::module::links::linked_keys;
 
-use super::state::used_keys::{USES_MAX, Use, UsedKeys};
+use super::state::used_keys::{USES_MAX, UsedKeys};
 use super::state::{Begun, Call, Interleaving, PartOf};
 use super::used_keys::{add_command, each_use, names_all_it_uses};
-use crate::client::{Blocked, Session, alert};
+use crate::client::{Blocked, Holder, Session, alert};
+use crate::executor::locks;
 use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::state::key_locks::Use;
 use crate::executor::table::{Command, Handler, Properties, flag, key};
 use crate::face::{ConnId, Now};
 use crate::features::memory::evict;
 use crate::store::Key;
 
-/// Begins the steps of a command of the suspended transaction or script. That executes a write again afterwards.
+/// Begins the steps of a command of the suspended transaction or script, which executes a write again when it is prepared.
 pub(crate) fn begin(state: &mut ServerState, now: Now, caller: ConnId, begun: Begun) {
+    let keys = keys_to_lock(state, &begun);
+    let uses = keys.uses().filter(|_| !keys.has_all());
+    state.locks.lock(Holder::Interleaving, None, uses);
     state.suspended.interleaving = Some(Interleaving {
-        locked: keys_to_lock(state, &begun),
+        locks_all: keys.has_all(),
         since_us: now.mono_us,
     });
     state.set(Conditions::SCRIPT, true);
@@ -51,14 +56,14 @@ pub(super) fn end(state: &mut ServerState, now: Now, call: &Call) {
     } else if let Some(session) = state.sessions.clients.get_mut(call.conn) {
         session.blocked = None;
     }
-    state.retry_waiting_commands();
+    locks::release(state, Holder::Interleaving);
 }
 
 fn keys_to_lock(state: &ServerState, begun: &Begun) -> UsedKeys {
     let (suspended, keyspace) = (&state.suspended, &state.keyspace);
     let (mut keys, hasher) = (suspended.used_by_scripts.clone(), keyspace.store.hasher());
-    // Keys that it is yet to use are not written, since its commands see the time at which it began. They can be read,
-    // unless somebody may have been told of its changes so far, and so expects the others.
+    // Others may not write the keys that the request is yet to use, since its commands see the time at which it began. They may
+    // read them, unless a client may have been told of the request's changes so far, and so expects the remaining ones.
     let is_heard = !state.config.notify_keyspace_events.is_empty()
         && !state.sessions.channels.nobody_listens()
         || keyspace.watches.tracking.is_on();
@@ -103,7 +108,6 @@ fn keys_to_lock(state: &ServerState, begun: &Begun) -> UsedKeys {
             keys.add(hasher.hash(&watched.key), Use::Read);
         }
     }
-    keys.sort();
     keys
 }
 
@@ -121,7 +125,7 @@ pub(crate) fn admits(
         return session.is(alert::REPLICA) && command.has(Properties::FROM_REPLICA);
     }
     // (A primary that has been demoted meanwhile journals the rest of the suspended request, and nothing else.)
-    let is_open = !interleaving.locked.has_all() && !state.is(Conditions::REPLICA);
+    let is_open = !interleaving.locks_all && !state.is(Conditions::REPLICA);
     if command.is(flag::ALLOW_SUSPENDED) {
         return true;
     }
@@ -140,26 +144,21 @@ pub(crate) fn admits(
         && !needs_room;
     each_use(command, args, |at, how| {
         let key = state.keyspace.store.hasher().key(args[at]);
-        admits = admits && is_free(interleaving, state, now, (session.db, key), how);
+        admits = admits && is_free(state, now, (session.db, key), how);
     });
     admits
 }
 
-fn is_free(
-    interleaving: &Interleaving,
-    state: &ServerState,
-    now: Now,
-    (db, key): (usize, Key<'_>),
-    how: Use,
-) -> bool {
-    // A command on it may use keys that it does not name, and so may the suspended request.
+/// Whether another client may use a key in this way while the request is suspended.
+fn is_free(state: &ServerState, now: Now, (db, key): (usize, Key<'_>), how: Use) -> bool {
+    // A command on a key with links may use keys that it does not name, and so may the suspended request.
     let store = &state.keyspace.store;
     if (store.find_entry(db, key)).is_some_and(|(_, entry)| entry.resident_object().is_some())
         && !linked_keys(store, &state.config, db, key.bytes).is_empty()
     {
         return false;
     }
-    match (interleaving.locked.use_of(key.hash), how) {
+    match (state.locks.use_by(Holder::Interleaving, key.hash), how) {
         (None, Use::Read) => true,
         // (Blocked clients are not served now: others would take their elements.)
         (None, Use::Write) => !state.keyspace.watches.waits.is_awaited(db, key.bytes),

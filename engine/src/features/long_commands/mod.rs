@@ -25,13 +25,14 @@ pub(crate) mod used_keys;
 use alloc::boxed::Box;
 use reprise_keyspace::module::query::Reply;
 
-use crate::client::{Blocked, Session, Until};
+use crate::client::{Blocked, Holder, Session, Until};
 use crate::data::error::CommandError;
 use crate::data::long::{Handover, Product, Views, Work};
+use crate::executor::locks;
 use crate::executor::server_state::ServerState;
 use crate::face::ConnId;
 use crate::store::Store;
-use state::{Call, KeptRequest, PartOf, Sources, abandon};
+use state::{Call, KeptRequest, PartOf, abandon};
 
 /// Takes over what the handler of the command that just ran has left to do. Returns whether the command has taken
 /// effect.
@@ -45,15 +46,15 @@ pub(crate) fn begin(
     let is_write = matches!(state.keyspace.long.begun, Some(Work::Build(..)));
     let is_repeated = matches!(state.keyspace.long.begun, Some(Work::Wait | Work::Evict(_)));
     if state.keyspace.long.allowed.any() {
-        // Whoever has allowed it takes it over.
+        // The transaction, script or stream that has allowed the steps takes the work over.
         return !is_write;
     }
-    if is_write && state.long.is_preparing() {
+    if is_write && state.locks.has_long_write() {
         let handover = &mut state.keyspace.long;
         (handover.begun, handover.request) = (None, None);
         session.is_held_up = true;
         session.long_write_at = session.commands;
-        state.sessions.postpone(session, Until::StateChanges);
+        (state.sessions).postpone(session, Until::Unlocked(Holder::LongWrite));
         return false;
     }
     if let Some((request, work)) = take_begun(&mut state.keyspace.long, number, args) {
@@ -106,14 +107,8 @@ fn block(session: &mut Session) {
 /// Gives a command its turns; a write locks its sources.
 fn enqueue(state: &mut ServerState, call: Call, work: Work) {
     if let Work::Build(views, _) = &work {
-        let mut keys = views.keys.clone();
-        keys.sort_unstable();
-        state.long.sources = Some(Sources {
-            db: views.db,
-            keys,
-            others: views.lookups.clone(),
-        });
-        state.update_conditions();
+        locks::lock(state, Holder::LongWrite, views.db, &views.keys);
+        state.locks.lock_patterns(views.lookups.clone());
     }
     state.long.queue.push_back((call, work));
 }
@@ -126,13 +121,6 @@ fn release(store: &mut Store, views: Views, unused: Result<Product, CommandError
     }
 }
 
-/// Lets the writes go on that have waited for a prepared one.
-fn unlock(state: &mut ServerState) {
-    state.long.sources = None;
-    state.update_conditions();
-    state.update_pause();
-}
-
 /// Gives up the command of a connection that has ended.
 pub(crate) fn forget(state: &mut ServerState, conn: ConnId) {
     let at = (state.long.queue.iter()).position(|(call, _)| call.waiting() == Some(conn));
@@ -140,19 +128,19 @@ pub(crate) fn forget(state: &mut ServerState, conn: ConnId) {
         return;
     };
     if matches!(work, Work::Build(..)) {
-        unlock(state);
+        locks::release(state, Holder::LongWrite);
     }
     abandon(&mut state.keyspace.store, work);
     if let PartOf::Reply(_, reads) = call.part_of {
         (reads.into_iter()).for_each(|(_, work)| abandon(&mut state.keyspace.store, work));
     }
-    // (Those that were redirected to it tell their clients so.)
+    // (Invalidations that were redirected to the closed client go back, so that their owners hear of the broken redirection.)
     let tracking = &mut state.keyspace.watches.tracking;
     call.notices.append(&mut tracking.take_due());
     tracking.put_back(call.notices);
 }
 
-/// Checks that exactly the clients that are blocked for it have a command here.
+/// Checks that the queue has a command for exactly the clients that are [blocked in steps](Blocked::Steps).
 pub(crate) fn invariants(state: &ServerState) {
     let long = &state.long;
     let is_stepping = |s: &&Session| s.blocked.as_deref() == Some(&Blocked::Steps);
@@ -166,7 +154,7 @@ pub(crate) fn invariants(state: &ServerState) {
     let of_clients = others.clone().filter(|(call, _)| !call.is_of_primary());
     assert_eq!(stepping.count(), of_clients.count());
     let writes = others.filter(|(_, work)| matches!(work, Work::Build(..)));
-    assert_eq!(writes.count(), usize::from(long.is_preparing()));
+    assert_eq!(writes.count(), usize::from(state.locks.has_long_write()));
     let handover = &state.keyspace.long;
     assert!(long.stepped.is_none() && handover.begun.is_none() && handover.prepared.is_none());
     assert!(!handover.allowed.any());

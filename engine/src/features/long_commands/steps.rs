@@ -4,16 +4,16 @@ use alloc::boxed::Box;
 use core::mem;
 
 use super::state::{Call, LongCommands, PartOf, abandon};
-use super::{block, enqueue, inner, interleaving, release, unlock};
-use crate::client::{Session, alert, limits};
+use super::{block, enqueue, inner, interleaving, release};
+use crate::client::{Holder, Session, alert, limits};
 use crate::data::allowance::NO_MEMORY;
 use crate::data::context::Data;
 use crate::data::error::CommandError;
 use crate::data::long::{Product, Views, Work};
 use crate::data::pace;
-use crate::executor::replies;
 use crate::executor::request::Request;
 use crate::executor::server_state::ServerState;
+use crate::executor::{locks, replies};
 use crate::face::Now;
 use crate::features::memory::client_memory;
 use crate::features::memory::evict::{self, Room};
@@ -21,10 +21,10 @@ use crate::features::monitoring::logs::{Ended, is_large};
 use crate::features::tracking;
 use crate::resp::{Output, Partial};
 
-/// So many commands take turns, and the others wait: each has an incomplete result in memory.
+/// The number of commands that take turns. The others wait, since each of these has an incomplete result in memory.
 const AT_A_TIME: usize = 4;
 
-/// A turn has one step, and one more for each so many requests that it has executed, up to [`MOST_STEPS`].
+/// A turn has one step, and one more each time it has executed this number of requests, up to [`MOST_STEPS`].
 const REQUESTS_PER_STEP: u64 = 32;
 
 const MOST_STEPS: u64 = 8;
@@ -32,7 +32,7 @@ const MOST_STEPS: u64 = 8;
 /// Processes a client's request, as the turn does with a new one.
 pub(crate) type Dispatch = fn(&mut ServerState, &mut Session, Now, Request<'_>);
 
-/// How many steps a turn has that has executed so many requests.
+/// The number of steps of a turn, by the number of requests that it has executed.
 pub(crate) fn steps_after(requests: u64) -> u64 {
     (1 + requests / REQUESTS_PER_STEP).min(MOST_STEPS)
 }
@@ -241,7 +241,7 @@ fn end_write(
         interleaving::end(state, now, call);
         return true;
     }
-    unlock(state);
+    locks::release(state, Holder::LongWrite);
     if !matches!(call.part_of, PartOf::Nothing) {
         inner::keep_prepared(state, call.request.clone(), views, result);
         if !call.is_of_primary() {
@@ -279,7 +279,7 @@ fn execute_again(state: &mut ServerState, now: Now, call: &mut Call, dispatch: D
         dispatch(state, &mut session, now, request);
     }
     if session.is_postponed() {
-        // It is the next of the session's requests again.
+        // The postponed request goes back in front of the session's others.
         session.query.splice(..0, kept.bytes.iter().copied());
         session.partial = Partial::default();
         session.partial_args.clear();

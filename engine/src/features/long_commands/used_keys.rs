@@ -1,6 +1,7 @@
 //! Which keys a command adds to the [`UsedKeys`] of its transaction or script.
 
-use super::state::used_keys::{Use, UsedKeys};
+use super::state::used_keys::UsedKeys;
+use crate::executor::state::key_locks::Use;
 use crate::executor::table::{Command, Handler, flag, key};
 use crate::store::Hasher;
 

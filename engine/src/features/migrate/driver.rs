@@ -3,7 +3,9 @@
 use bytes::Bytes;
 
 use super::state::Need;
+use crate::client::Holder;
 use crate::engine::Engine;
+use crate::executor::locks;
 use crate::face::Now;
 use crate::features::migrate;
 use crate::features::peers::driver::links::LinkKind;
@@ -46,6 +48,7 @@ impl Engine {
         if self.state.suspended.transfers.nested_has_ended() {
             // A script or transaction waited for this transfer: the next turn resumes it, then the requests that came
             // meanwhile.
+            locks::release(&mut self.state, Holder::Transfer(None));
             self.state.resume_all();
         }
         migrate::complete(&mut self.state);

@@ -20,7 +20,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::client::{Pending, Session, Until, alert};
+use crate::client::{Pending, Session, alert};
 use crate::cluster::{Cluster, slot_of};
 use crate::config::{Config, NotifyEvents};
 use crate::data::error::{CommandError, Outcome};
@@ -70,8 +70,8 @@ pub(crate) fn migrate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if s.session.alerts & (alert::MULTI | alert::TRUSTED) != 0 {
         return Err(CommandError::fixed("ERR MIGRATE cannot wait here"));
     }
+    executor.lock_keys(Some(s.session.conn), options.db, &options.keys);
     executor.own_mut().begin(s.session.conn, options);
-    executor.update_conditions();
     s.session.begin_pending(Pending::Migrate);
     Ok(())
 }
@@ -152,8 +152,8 @@ pub(crate) fn begin_transfer(
     (options.port, options.db) = (port, session.db);
     let any = !options.keys.is_empty();
     if any {
+        executor.lock_keys(None, options.db, &options.keys);
         executor.own_mut().begin_nested(options);
-        executor.update_conditions();
         executor.set(Conditions::SCRIPT, true);
     }
     any
@@ -165,7 +165,7 @@ fn complete_nested(
     session: &mut Session,
     over: TransferOutcome,
 ) -> Result<(), CommandError> {
-    executor.set(Conditions::MIGRATING, !executor.own().is_empty());
+    executor.release_keys(None);
     delete_moved(executor, over.db, &over.moved);
     let effects = &mut executor.keyspace_mut().effects;
     effects.dirty += over.moved.len() as u64;
@@ -310,33 +310,31 @@ pub(crate) fn complete(state: &mut ServerState) {
         return;
     }
     while let Some(over) = executor.own_mut().next_ended() {
-        let Some(client) = over.client else {
-            continue;
-        };
-        let session = executor.sessions_mut().clients.take(client);
-        let session = session.filter(|session| session.awaits(Pending::Migrate));
-        if !over.moved.is_empty() {
-            delete_and_journal(executor, &over, session.as_deref());
-        }
-        let Some(session) = session else {
-            continue;
-        };
-        if let Some(error) = &over.error {
-            executor.stats_mut().error(error);
-            if let Some(number) = session.last_command {
-                executor.stats_mut().commands[usize::from(number)].failed += 1;
-            }
-        }
-        executor.answer_write(session, |session| match &over.error {
-            None => session.out.ok(),
-            Some(error) => session.out.error(error),
-        });
+        answer_client(executor, &over);
+        executor.release_keys(over.client);
     }
-    executor.update_conditions();
-    executor.sessions_mut().wake(Until::StateChanges);
-    if executor.own_mut().take_skipped_client() {
-        executor.keyspace_mut().watches.waits.touch_database(None);
+}
+
+/// Deletes the keys that a client's MIGRATE has moved, and answers that client if it is still there.
+fn answer_client(executor: &mut Executor<'_>, over: &TransferOutcome) {
+    let session = (over.client).and_then(|conn| executor.sessions_mut().clients.take(conn));
+    if !over.moved.is_empty() {
+        delete_and_journal(executor, over, session.as_deref());
     }
+    let Some(session) = session else {
+        return;
+    };
+    debug_assert!(session.awaits(Pending::Migrate));
+    if let Some(error) = &over.error {
+        executor.stats_mut().error(error);
+        if let Some(number) = session.last_command {
+            executor.stats_mut().commands[usize::from(number)].failed += 1;
+        }
+    }
+    executor.answer_write(session, |session| match &over.error {
+        None => session.out.ok(),
+        Some(error) => session.out.error(error),
+    });
 }
 
 /// Deletes the moved keys after their command has ended; `author` has sent it, if that client is still there.

@@ -9,13 +9,13 @@
 //! ```
 //!
 //! Redis blocks the whole server until the target has answered; here only the keys are locked. A key that is being
-//! migrated can be read, but writes to it wait until the transfer is over ([`Transfers::is_locked`]), so that the value
+//! migrated can be read, but writes to it wait until the transfer is over , so that the value
 //! that is deleted is the one that was sent. Only keys that the target has acknowledged are deleted.
 //!
 //! In a transaction or script, the commands after MIGRATE must run in the same atomic unit. So all clients wait until
 //! its transfer is over ([`Transfers::suspends_server`]).
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -160,14 +160,10 @@ pub struct Transfers {
     needs: VecDeque<Need>,
     /// Idle connections, each with the database that is selected on its target, if known.
     idle: ConnectionPool<Peer, Option<i64>>,
-    /// Locked keys, with their databases.
-    locked: BTreeSet<(Vec<u8>, usize)>,
-    /// Transfers that have ended, in order. Their keys stay locked until [`Transfers::next_ended`].
-    ended: VecDeque<(Outcome, MigrateOptions)>,
+    /// The results of clients' transfers that have ended, in order.
+    ended: VecDeque<Outcome>,
     /// Connections to close.
     to_close: Vec<ConnId>,
-    /// A blocked client could not be served because of a locked key: try again after the transfer.
-    skipped: bool,
 }
 
 impl Transfers {
@@ -183,9 +179,6 @@ impl Transfers {
     }
 
     fn start(&mut self, client: Option<ConnId>, options: MigrateOptions) {
-        for key in &options.keys {
-            self.locked.insert((key.clone(), options.db));
-        }
         let ticket = self.next_ticket;
         self.next_ticket += 1;
         let transfer = Transfer {
@@ -234,26 +227,6 @@ impl Transfers {
     /// The number of open connections, used and idle.
     pub fn connections(&self) -> usize {
         self.connections_in_use.len() + self.idle.len()
-    }
-
-    /// Whether a key is being migrated; in any database if `db` is `None`.
-    pub fn is_locked(&self, db: Option<usize>, key: &[u8]) -> bool {
-        if self.locked.is_empty() {
-            return false;
-        }
-        let (first, last) = db.map_or((0, usize::MAX), |db| (db, db));
-        let range = (key.to_vec(), first)..=(key.to_vec(), last);
-        self.locked.range(range).next().is_some()
-    }
-
-    /// Notes that a blocked client was not served because of a locked key.
-    pub fn note_skipped_client(&mut self) {
-        self.skipped = true;
-    }
-
-    /// Whether [`Transfers::note_skipped_client`] was called since the last call.
-    pub fn take_skipped_client(&mut self) -> bool {
-        core::mem::take(&mut self.skipped)
     }
 
     /// What the next transfer needs.
@@ -392,14 +365,14 @@ impl Transfers {
                 moved: Vec::new(),
                 error: Some(error.to_vec()),
             };
-            self.store_outcome(outcome, transfer.options);
+            self.store_outcome(outcome);
         }
         // The target may have acknowledged some keys, but a replica must not delete them by itself.
         let nested = match &mut self.nested {
             Nested::Over(outcome) => Some(outcome),
             Nested::None | Nested::UnderWay => None,
         };
-        for outcome in (self.ended.iter_mut()).map(|(o, _)| o).chain(nested) {
+        for outcome in self.ended.iter_mut().chain(nested) {
             outcome.moved.clear();
             outcome.error.get_or_insert_with(|| error.to_vec());
         }
@@ -415,27 +388,16 @@ impl Transfers {
         !self.ended.is_empty()
     }
 
-    /// Takes the next ended transfer and unlocks its keys; the caller completes it.
-    pub fn next_ended(&mut self) -> Option<Outcome> {
-        let (outcome, options) = self.ended.pop_front()?;
-        self.unlock(options);
-        Some(outcome)
+    /// Takes the next ended transfer; the caller completes it.
+    pub(crate) fn next_ended(&mut self) -> Option<Outcome> {
+        self.ended.pop_front()
     }
 
-    fn unlock(&mut self, options: MigrateOptions) {
-        for key in options.keys {
-            self.locked.remove(&(key, options.db));
+    fn store_outcome(&mut self, outcome: Outcome) {
+        match outcome.client {
+            Some(_) => self.ended.push_back(outcome),
+            None => self.nested = Nested::Over(outcome),
         }
-    }
-
-    /// Stores the result of a transfer. (For a transaction or script the keys are unlocked at once: nobody else can
-    /// write before it continues.)
-    fn store_outcome(&mut self, outcome: Outcome, options: MigrateOptions) {
-        if outcome.client.is_some() {
-            return self.ended.push_back((outcome, options));
-        }
-        self.unlock(options);
-        self.nested = Nested::Over(outcome);
     }
 
     /// When [`Transfers::end_timed_out`] is due next, in monotonic microseconds.
@@ -555,7 +517,7 @@ impl Transfers {
             moved,
             error: error.or(fault.map(|fault| fault.text().to_vec())),
         };
-        self.store_outcome(outcome, options);
+        self.store_outcome(outcome);
     }
 }
 
@@ -653,22 +615,20 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_locked_until_the_last_reply() {
+    fn a_transfer_ends_with_its_last_reply() {
         let mut transfers = Transfers::default();
         let conn = begun(&mut transfers, 1, &["a", "b", "c"], at(0));
-        assert!(transfers.is_locked(Some(0), b"b") && transfers.is_locked(None, b"b"));
-        assert!(!transfers.is_locked(Some(1), b"b") && !transfers.is_locked(None, b"x"));
         transfers.receive(conn, b"+OK\r\n+OK\r\n-BUSY", at(1));
         assert!(transfers.next_ended().is_none());
         transfers.receive(conn, b"KEY it is there\r\n+OK\r\n", at(2));
-        assert!(transfers.has_ended() && transfers.is_locked(None, b"b"));
+        assert!(transfers.has_ended());
         let ended = transfers.next_ended().unwrap();
         assert_eq!(ended.moved, [b"a".to_vec(), b"c".to_vec()]);
         assert_eq!(
             ended.error.unwrap(),
             b"ERR Target instance replied with error: BUSYKEY it is there"
         );
-        assert!(!transfers.is_locked(None, b"b") && transfers.is_empty());
+        assert!(transfers.is_empty());
     }
 
     #[test]
@@ -797,6 +757,6 @@ mod tests {
         assert!(
             ended.moved.is_empty() && ended.error.is_some() && transfers.take_nested().is_none()
         );
-        assert!(transfers.is_empty() && !transfers.is_locked(None, b"b"));
+        assert!(transfers.is_empty());
     }
 }

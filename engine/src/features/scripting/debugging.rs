@@ -13,7 +13,7 @@ use super::parked::{finish_parked, park};
 use super::permit::{Call, check_script};
 use super::rollback;
 use super::state::{Debug, Running};
-use crate::client::{Blocked, Session, Until, alert};
+use crate::client::{Blocked, Holder, Session, Until, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::request::Request;
 use crate::executor::server_state::{Conditions, Server, ServerState};
@@ -112,9 +112,7 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
 pub fn process(state: &mut ServerState, session: &mut Session, now: Now, request: Request<'_>) {
     let executor = &mut Executor::of(state);
     if executor.suspended().interleaving.is_some() {
-        executor
-            .sessions_mut()
-            .postpone(session, Until::StateChanges);
+        (executor.sessions_mut()).postpone(session, Until::Unlocked(Holder::Interleaving));
     } else {
         let start = session.out.position();
         session.active_ms = now.mono_ms();

@@ -71,7 +71,7 @@ impl Engine {
             is_blank: state.scripts.libraries.all().is_empty()
                 && databases.iter().all(|database| database.is_empty()),
             disk_works: !state.conditions.contains(Conditions::DISK_ERROR),
-            is_quiet: !state.suspended.owns_data() && !state.long.is_preparing(),
+            is_quiet: !state.suspended.owns_data() && !state.locks.has_long_write(),
             is_retiring: self.retirement.is_some() || is_stopping,
             is_stopping,
         };

@@ -4,7 +4,6 @@ pub(crate) mod used_keys;
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
-use alloc::rc::Rc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
@@ -13,21 +12,18 @@ use crate::cluster::slot_of;
 use crate::data::error::CommandError;
 use crate::data::keyspace::Keyspace;
 use crate::data::long::{Product, Views, Work};
-use crate::data::lookups::Lookups;
 use crate::data::waiting::keep;
 use crate::face::ConnId;
 use crate::resp::{Arg, Output};
 use crate::store::Store;
-use used_keys::UsedKeys;
 
 /// The commands that go on in steps.
 #[derive(Default)]
 pub(crate) struct LongCommands {
-    /// The first has the next step.
+    /// The commands with the work that is left of each. The first has the next step.
     pub queue: VecDeque<(Call, Work)>,
-    /// The command of the last step, until the time of that is known; without work if it has ended.
+    /// The command of the last step, until that step's time is counted; without work if the command has ended.
     pub stepped: Option<(Call, Option<Work>)>,
-    pub sources: Option<Sources>,
     /// The result of an [inner](crate::features::long_commands::inner) write, until its command is executed again.
     pub prepared: Option<Box<Prepared>>,
     /// Set while reads of large values [wait for memory](crate::features::memory::unread_replies).
@@ -42,14 +38,6 @@ pub(crate) struct WaitingReads {
     pub changed_ms: u64,
     /// No client reads those replies any more, so further large reads fail instead of waiting.
     pub is_stalled: bool,
-}
-
-/// What the write that is being prepared reads.
-pub(crate) struct Sources {
-    pub db: usize,
-    /// Sorted.
-    pub keys: Vec<Box<[u8]>>,
-    pub others: Option<Rc<Lookups>>,
 }
 
 /// A command with its arguments.
@@ -77,7 +65,7 @@ impl KeptRequest {
 
 /// What a long command is a part of.
 pub(crate) enum PartOf {
-    /// Nothing: it is a client's request.
+    /// The long command is a client's whole request.
     Nothing,
     /// The reply of EXEC, which goes on with these replies, and then with the next long reads.
     Reply(Output, VecDeque<(Call, Work)>),
@@ -96,11 +84,11 @@ pub(crate) struct Call {
     pub part_of: PartOf,
     /// The slot of its keys, if it has any.
     pub slot: Option<u16>,
-    /// The time of all its steps, and of the longest.
+    /// The time of all its steps together, and of the longest step.
     pub micros: u64,
     pub longest_us: u64,
     pub reply_bytes: u64,
-    /// A read fails if its client has more than so many bytes to read when it ends.
+    /// A read fails if, at its end, its client has more unread bytes than this.
     pub unread_bytes_max: u64,
     /// Invalidations that have to follow its reply.
     pub notices: VecDeque<Notice>,
@@ -147,26 +135,9 @@ impl LongCommands {
         self.queue.is_empty()
     }
 
-    /// Whether a write is being prepared.
-    pub fn is_preparing(&self) -> bool {
-        self.sources.is_some()
-    }
-
-    /// Whether the primary's stream waits for the write that is being prepared.
-    pub fn holds_stream(&self) -> bool {
-        self.is_preparing() && self.queue.iter().any(|(call, _)| call.is_of_primary())
-    }
-
-    /// Whether the write that is being prepared reads this key; `None`: in any database.
-    pub fn is_locked(&self, db: Option<usize>, key: &[u8]) -> bool {
-        self.sources.as_ref().is_some_and(|sources| {
-            db.is_none_or(|db| db == sources.db)
-                && (sources.keys.binary_search_by(|k| (**k).cmp(key)).is_ok()
-                    || sources
-                        .others
-                        .as_ref()
-                        .is_some_and(|others| others.may_ask_for(key)))
-        })
+    /// Whether the primary's stream waits for a write that is being prepared.
+    pub(crate) fn holds_stream(&self) -> bool {
+        self.queue.iter().any(|(call, _)| call.is_of_primary())
     }
 
     /// Keeps an invalidation for a client until its command has ended; returns it if the client has none here.
@@ -221,12 +192,12 @@ impl core::fmt::Debug for Begun {
 }
 
 impl Begun {
-    /// Whether it is a write, which has not taken effect.
+    /// Whether the command is a write, and so has not taken effect.
     pub fn is_write(&self) -> bool {
         matches!(self.work, Work::Build(..))
     }
 
-    /// Gives it up.
+    /// Gives the command up.
     pub fn abandon(self, store: &mut Store) {
         abandon(store, self.work);
     }
@@ -241,7 +212,8 @@ pub(crate) struct Prepared {
 
 /// The state of a transaction or script that lets other clients pass.
 pub(crate) struct Interleaving {
-    pub locked: UsedKeys,
-    /// When it began to, in monotonic microseconds.
+    /// The request may use any key, so no command on keys passes. Otherwise its keys are in the table of locks.
+    pub(crate) locks_all: bool,
+    /// When others began to pass, in monotonic microseconds.
     pub since_us: u64,
 }

@@ -5,21 +5,16 @@
 
 use alloc::vec::Vec;
 
-/// With more uses of keys than this, all keys count as used: sorting them would take more than a step.
+use crate::executor::state::key_locks::Use;
+
+/// With more uses of keys than this, all keys count as used: locking them would take more than a step.
 pub(crate) const USES_MAX: usize = 4096;
 
-/// How a key is used.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Use {
-    Write,
-    Read,
-}
-
-/// See the module's documentation.
+/// The hashes of the keys that were used, in the order of use.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UsedKeys {
     uses: Vec<(u64, Use)>,
-    /// It may have used any key, or has done something else that others must not come between.
+    /// The request may have used any key, or has done something else that others must not come between.
     all: bool,
 }
 
@@ -56,15 +51,8 @@ impl UsedKeys {
         }
     }
 
-    /// Must be called between the last addition and [`UsedKeys::use_of`].
-    pub fn sort(&mut self) {
-        self.uses.sort_unstable();
-    }
-
-    /// The strongest use of a key.
-    pub(crate) fn use_of(&self, hash: u64) -> Option<Use> {
-        let first = self.uses.partition_point(|(other, _)| *other < hash);
-        let (found, how) = *self.uses.get(first)?;
-        (found == hash).then_some(how)
+    /// All uses. A key may come more than once.
+    pub(crate) fn uses(&self) -> impl Iterator<Item = (u64, Use)> {
+        self.uses.iter().copied()
     }
 }

@@ -24,6 +24,7 @@ impl Engine {
     /// Makes a new engine keep the pace of releases up to `0.1.0+3`.
     pub fn keep_earlier_pace(&mut self) {
         self.has_earlier_pace = true;
+        self.state.sessions.lets_newcomers_pass = true;
         self.state.keyspace.has_old_vector_costs = true;
         self.state.persistence.limit_read_ahead(READ_AHEAD);
         if let Some(cluster) = &mut self.state.cluster {

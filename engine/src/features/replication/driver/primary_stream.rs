@@ -144,7 +144,7 @@ impl Engine {
     pub(crate) fn apply_stream(&mut self, now: Now, bytes: &[u8]) {
         let since_us = (self.primary_stream.as_ref()).and_then(|link| link.behind_since_us);
         let is_in_time = since_us.is_none_or(|us| now.mono_us.saturating_sub(us) < BEHIND_US);
-        self.apply_commands(now, bytes, is_in_time && !self.state.long.is_preparing());
+        self.apply_commands(now, bytes, is_in_time && !self.state.locks.has_long_write());
     }
 
     /// Stops at a long write if it `may_prepare` that in steps.
