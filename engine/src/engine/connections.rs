@@ -82,8 +82,7 @@ impl Engine {
             }
             Some(LinkKind::Bus) => self.bus_connected(now, conn, peer, local),
             Some(LinkKind::Sentinel) => self.sentinel_connected(now, conn, peer, local),
-            Some(LinkKind::Target) => self.state.suspended.transfers.opened(conn),
-            Some(LinkKind::Call) => self.state.calls.on_connected(conn),
+            Some(LinkKind::Call | LinkKind::Target) => self.state.calls.on_connected(conn),
         }
     }
 
@@ -98,9 +97,7 @@ impl Engine {
             self.with_cluster(now, |cluster| cluster.on_closed(now, conn));
         } else if kind == Some(LinkKind::Sentinel) {
             self.with_sentinel(now, |sentinel| sentinel.on_closed(now, conn, reason));
-        } else if kind == Some(LinkKind::Target) {
-            self.state.suspended.transfers.closed(conn);
-        } else if kind == Some(LinkKind::Call) {
+        } else if matches!(kind, Some(LinkKind::Call | LinkKind::Target)) {
             self.state.calls.on_closed(conn, reason);
         } else {
             self.state
@@ -207,11 +204,10 @@ impl Engine {
                 let now = self.now;
                 self.with_sentinel(now, |sentinel| sentinel.on_received(now, conn, bytes));
             }
-            Some(LinkKind::Target) => self
-                .state
-                .suspended
-                .transfers
-                .receive(conn, bytes, self.now),
+            Some(LinkKind::Target) => {
+                self.state.suspended.transfers.on_progress(conn, self.now);
+                self.state.calls.on_bytes(conn, bytes);
+            }
             Some(LinkKind::Call) => self.state.calls.on_bytes(conn, bytes),
         }
     }

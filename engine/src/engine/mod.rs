@@ -655,7 +655,7 @@ impl Engine {
         self.state.stats.bytes_out += n as u64;
         self.state.stats.writes += 1;
         let Some(session) = self.state.sessions.clients.get_mut(conn) else {
-            self.state.suspended.transfers.progress(conn, self.now);
+            self.state.suspended.transfers.on_progress(conn, self.now);
             return self.links.advance(conn, n);
         };
         session.out.advance(n);

@@ -123,6 +123,7 @@ pub(crate) fn invariants(state: &ServerState) {
     let locks = &state.locks;
     let is_interleaving = state.suspended.interleaving.is_some();
     assert_eq!(locks.is_held_by(Holder::Interleaving), is_interleaving);
+    assert_eq!(locks.has_transfers(), !state.suspended.transfers.is_empty());
     for until in state.sessions.awaited_events() {
         let will_come = match until {
             Until::LargeRepliesRead => state.long.waiting_reads.is_some(),

@@ -22,7 +22,7 @@ pub struct Suspended {
     /// It waits for the next turn.
     pub(crate) transaction_rests: bool,
     /// Keys that are being migrated to other servers.
-    pub transfers: Transfers,
+    pub(crate) transfers: Transfers,
     /// Set while a long write of the script or transaction is prepared.
     pub(crate) interleaving: Option<Interleaving>,
     /// What the running script has used; in a transaction, all its scripts so far.

@@ -1,59 +1,47 @@
-//! Connects the transfers of MIGRATE to the network: opens, writes to and closes their connections.
+//! Drives the transfers of MIGRATE between turns.
 
-use bytes::Bytes;
-
-use super::state::Need;
 use crate::client::Holder;
 use crate::engine::Engine;
 use crate::executor::locks;
 use crate::face::Now;
 use crate::features::migrate;
-use crate::features::peers::driver::links::LinkKind;
 
 impl Engine {
-    /// Advances all transfers: opens connections, sends commands, completes those that have ended.
+    /// Advances all transfers: reads replies, opens connections, sends commands, and completes those that have ended.
     pub(crate) fn advance_migrations(&mut self, now: Now) {
-        if self.state.suspended.transfers.is_quiet() {
+        let (state, links) = (&mut self.state, &mut self.links);
+        let (transfers, calls) = (&mut state.suspended.transfers, &mut state.calls);
+        if transfers.is_quiet() {
             return;
         }
-        let links = &self.links;
-        let unsent = |conn| links.output(conn).is_some_and(|out| out.pending() > 0);
-        self.state.suspended.transfers.end_timed_out(now, unsent);
-        while let Some(need) = self.state.suspended.transfers.next_need() {
-            match need {
-                Need::Connection { ticket, host, port } => {
-                    let conn = self.open_link(host, port, LinkKind::Target);
-                    self.state.suspended.transfers.opening(ticket, conn, now);
-                }
-                Need::Commands {
-                    ticket,
-                    conn,
-                    selected,
-                } => {
-                    let Some(options) = self.state.suspended.transfers.options(ticket) else {
-                        continue;
-                    };
-                    let (bytes, setup_commands, keys) = migrate::build_commands(
-                        &self.state.keyspace.store,
-                        &self.state.config,
-                        now,
-                        options,
-                        selected,
-                    );
-                    self.links.send(conn, Bytes::from(bytes));
-                    (self.state.suspended.transfers).sent(ticket, conn, setup_commands, keys, now);
-                }
-            }
-        }
+        let has_unsent = |conn| links.output(conn).is_some_and(|out| out.pending() > 0);
+        transfers.read_replies(calls, now, has_unsent);
+        let (store, config) = (&state.keyspace.store, &state.config);
+        transfers.send_commands(
+            calls,
+            now,
+            || links.next_id(),
+            |options, selected| migrate::build_commands(store, config, now, options, selected),
+        );
+        self.resume_after_nested_transfer();
+        migrate::complete(&mut self.state);
+        self.perform_wants();
+    }
+
+    /// Ends all transfers with this error: this server has become a replica.
+    pub(crate) fn abort_migrations(&mut self, error: &[u8]) {
+        let state = &mut self.state;
+        state.suspended.transfers.abort(&mut state.calls, error);
+        self.resume_after_nested_transfer();
+        self.perform_wants();
+    }
+
+    /// If the transfer of a script or transaction has ended, the next turn resumes that, and then the requests that came
+    /// meanwhile. So its keys are released now: nobody else can write before it goes on.
+    fn resume_after_nested_transfer(&mut self) {
         if self.state.suspended.transfers.nested_has_ended() {
-            // A script or transaction waited for this transfer: the next turn resumes it, then the requests that came
-            // meanwhile.
             locks::release(&mut self.state, Holder::Transfer(None));
             self.state.resume_all();
-        }
-        migrate::complete(&mut self.state);
-        while let Some(conn) = self.state.suspended.transfers.next_to_close() {
-            self.close(conn);
         }
     }
 }

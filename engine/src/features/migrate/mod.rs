@@ -33,7 +33,7 @@ use crate::resp::write_command;
 use crate::snapshot::dump;
 use crate::store::{Signal, Store};
 use crate::value::number::{ItoaBuffer, parse_i64};
-use state::{CANNOT_CONNECT, MigrateOptions, Outcome as TransferOutcome, Transfers};
+use state::{CANNOT_CONNECT, Commands, MigrateOptions, Outcome as TransferOutcome, Transfers};
 
 type Executor<'a> = crate::executor::handle::Executor<'a, Transfers>;
 
@@ -71,7 +71,7 @@ pub(crate) fn migrate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::fixed("ERR MIGRATE cannot wait here"));
     }
     executor.lock_keys(Some(s.session.conn), options.db, &options.keys);
-    executor.own_mut().begin(s.session.conn, options);
+    executor.own_mut().begin(Some(s.session.conn), options);
     s.session.begin_pending(Pending::Migrate);
     Ok(())
 }
@@ -153,7 +153,7 @@ pub(crate) fn begin_transfer(
     let any = !options.keys.is_empty();
     if any {
         executor.lock_keys(None, options.db, &options.keys);
-        executor.own_mut().begin_nested(options);
+        executor.own_mut().begin(None, options);
         executor.set(Conditions::SCRIPT, true);
     }
     any
@@ -165,7 +165,6 @@ fn complete_nested(
     session: &mut Session,
     over: TransferOutcome,
 ) -> Result<(), CommandError> {
-    executor.release_keys(None);
     delete_moved(executor, over.db, &over.moved);
     let effects = &mut executor.keyspace_mut().effects;
     effects.dirty += over.moved.len() as u64;
@@ -254,15 +253,14 @@ fn parse(args: &[&[u8]]) -> Result<(MigrateOptions, Range<usize>), CommandError>
     Ok((options, keys))
 }
 
-/// The commands to send to the target. Also returns how many of them come before the keys (AUTH, SELECT), and the
-/// indexes of the keys that are sent; keys that have expired meanwhile are left out.
+/// The commands to send to the target. Keys that have expired meanwhile are left out.
 pub(crate) fn build_commands(
     store: &Store,
     config: &Config,
     now: Now,
     options: &MigrateOptions,
     selected: Option<i64>,
-) -> (Vec<u8>, usize, Vec<usize>) {
+) -> Commands {
     let (mut bytes, mut setup_commands, mut sent) = (Vec::new(), 0, Vec::new());
     if !options.auth.is_empty() {
         let words: Vec<&[u8]> = options.auth.iter().map(Vec::as_slice).collect();
@@ -299,7 +297,11 @@ pub(crate) fn build_commands(
         write_command(&mut bytes, &words[..4 + usize::from(options.replace)]);
         sent.push(index);
     }
-    (bytes, setup_commands, sent)
+    Commands {
+        bytes,
+        setup_commands,
+        keys: sent,
+    }
 }
 
 /// Completes transfers that have ended, if it may: deletes the moved keys, answers the clients, and lets commands continue that
@@ -377,7 +379,5 @@ pub(crate) fn del(keys: &[Vec<u8>]) -> Vec<&[u8]> {
 /// Whether ended transfers can be completed: not while a script is suspended, nor while writes are paused.
 fn can_complete(executor: &Executor<'_>) -> bool {
     let waits = Conditions::PAUSED | Conditions::SCRIPT | Conditions::LOADING;
-    executor.own().has_ended()
-        && !executor.is_reloading()
-        && (!executor.is(waits) || executor.is(Conditions::REPLICA))
+    !executor.is_reloading() && (!executor.is(waits) || executor.is(Conditions::REPLICA))
 }

@@ -180,7 +180,7 @@ fn one_del_is_journalled_for_all_moved_keys() {
     // The journal is only written if somebody reads it, such as a replica.
     engine.state.keyspace.effects.wanted = true;
     let from = engine.state.keyspace.journal.end();
-    super::complete(&mut engine.state);
+    engine.advance_migrations(NOW);
     assert_eq!(journalled(&mut engine, from), ["DEL a c"]);
     let told = read(&mut engine, conn());
     assert_eq!(

@@ -11,12 +11,12 @@ impl Engine {
     /// changed the journal, or left work for others.
     pub(crate) fn run_calls(&mut self, now: Now, may_copy: bool) -> bool {
         let is_node = self.state.cluster.is_some();
+        let woken = self.state.calls.take_woken();
         if !is_node && !self.state.config.declares_group() || self.boot.is_some() {
             return false;
         }
         let state = &mut self.state;
         let before = state.keyspace.journal.end();
-        let woken = state.calls.take_woken();
         let has_heard = state.config.is_group_member() && self.hellos.advance(state, now, &woken);
         if !is_node && state.replication.group().is_active() {
             forwarding::leader::advance(state, now, &woken);
@@ -32,18 +32,26 @@ impl Engine {
         if !state.forwarding.node_calls.is_empty() {
             forwarding::node_call::advance(state, now);
         }
+        self.perform_wants();
+        has_heard
+            || self.state.keyspace.journal.end() != before
+            || is_node && !self.state.in_cluster().is_quiet()
+    }
+
+    /// Opens, writes to and closes connections, as their owners have asked.
+    pub(crate) fn perform_wants(&mut self) {
         while let Some(want) = self.state.calls.next_want() {
             match want {
                 Want::Connect(conn, peer) => {
                     self.connect(conn, peer.host, peer.port, LinkKind::Call)
+                }
+                Want::ConnectToTarget(conn, peer) => {
+                    self.connect(conn, peer.host, peer.port, LinkKind::Target)
                 }
                 Want::Send(conn, bytes) => self.links.send(conn, bytes),
                 Want::Close(conn) if self.is_link(conn) => self.close(conn),
                 Want::Close(_) => {}
             }
         }
-        has_heard
-            || self.state.keyspace.journal.end() != before
-            || is_node && !self.state.in_cluster().is_quiet()
     }
 }

@@ -1,4 +1,4 @@
-//! Connections on which this node is a client of another server: to move slots, to forward commands, to import keys.
+//! Connections on which this node is a client of another server: to move slots, to forward commands, to import or migrate keys.
 //!
 //! Their owners send commands and poll for replies; the engine carries out what is wanted of the network.
 
@@ -19,7 +19,10 @@ const FIRST_CALL: u64 = 1 << 48;
 /// What the network has to do.
 #[derive(Debug)]
 pub(crate) enum Want {
+    /// Connect to another node of the cluster or group, or to a server whose keys are imported.
     Connect(ConnId, Peer),
+    /// Connect to a target of MIGRATE, which never gets this server's password, and so need not prove who it is.
+    ConnectToTarget(ConnId, Peer),
     Send(ConnId, Bytes),
     Close(ConnId),
 }
@@ -143,6 +146,14 @@ impl Calls {
         conn
     }
 
+    /// Like [`Calls::open`], for a target of MIGRATE. The caller gives the ID, which is that of a link between servers, as in
+    /// the recordings of earlier releases.
+    pub(crate) fn open_to_target(&mut self, conn: ConnId, peer: Peer) -> ConnId {
+        self.calls.insert(conn, Call::default());
+        self.wants.push_back(Want::ConnectToTarget(conn, peer));
+        conn
+    }
+
     /// Sends a command.
     pub(crate) fn send(&mut self, conn: ConnId, words: &[&[u8]]) {
         let mut bytes = Vec::new();
@@ -182,6 +193,18 @@ impl Calls {
         self.calls
             .get(&conn)
             .is_some_and(|call| call.ended.is_some())
+    }
+
+    /// The bytes that have arrived of an incomplete reply.
+    pub(crate) fn partial_reply_bytes(&self, conn: ConnId) -> usize {
+        self.calls.get(&conn).map_or(0, |call| call.received.len())
+    }
+
+    /// Whether a connection is open, and nothing has arrived on it that was not taken.
+    pub(crate) fn is_idle(&self, conn: ConnId) -> bool {
+        (self.calls.get(&conn)).is_some_and(|call| {
+            call.ended.is_none() && call.replies.is_empty() && call.received.is_empty()
+        })
     }
 
     /// Whether commands may have reached the server.

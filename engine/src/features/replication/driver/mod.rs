@@ -219,7 +219,7 @@ impl Engine {
                 session.set(alert::CLOSING, true);
             }
         }
-        self.state.suspended.transfers.abort(UNBLOCKED.as_bytes());
+        self.abort_migrations(UNBLOCKED.as_bytes());
         crate::executor::blocking::unblock_all_after_demotion(&mut self.state, now);
     }
 
