@@ -1,4 +1,4 @@
-//! What goes on after the turn in which it began, while other clients wait.
+//! Scripts, transactions and transfers that outlast the turn in which they began.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -19,15 +19,15 @@ pub struct Suspended {
     pub script: Option<Box<Running>>,
     /// The transaction; each step of a turn executes one of its commands.
     pub transaction: Option<Box<Transaction>>,
-    /// It waits for the next turn.
+    /// The transaction has let a turn end, so that the group's heartbeats can leave, and goes on in the next.
     pub(crate) transaction_rests: bool,
-    /// Keys that are being migrated to other servers.
+    /// The transfers of MIGRATE.
     pub(crate) transfers: Transfers,
     /// Set while a long write of the script or transaction is prepared.
     pub(crate) interleaving: Option<Interleaving>,
-    /// What the running script has used; in a transaction, all its scripts so far.
+    /// The keys that the running script has used; in a transaction, those of all its scripts so far.
     pub(crate) used_by_scripts: UsedKeys,
-    /// What holds for the scripts of the running transaction.
+    /// The conditions under which the running transaction was admitted, which also hold for its scripts.
     pub(crate) admission: Admission,
     /// The host and port of a REPLICAOF in the running transaction, which is obeyed when its writes are journalled.
     pub(crate) next_primary: Option<(String, u16)>,

@@ -7,7 +7,7 @@ use crate::client::{Blocked, Session};
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::table::{Command, Properties, flag};
 
-/// So many rests fit into one heartbeat.
+/// How often a long script or transaction rests within one heartbeat.
 const RESTS_PER_HEARTBEAT: u64 = 10;
 
 /// For how many microseconds scripts and transactions may keep a turn.
@@ -34,7 +34,7 @@ pub(crate) fn end_for_transaction(state: &mut ServerState) {
     }
 }
 
-/// Whether a command has to wait for the end of what rests.
+/// Whether a command has to wait for the end of the resting script or transaction.
 #[cold]
 pub(crate) fn must_wait(state: &ServerState, command: &Command) -> bool {
     let suspended = &state.suspended;
@@ -44,7 +44,7 @@ pub(crate) fn must_wait(state: &ServerState, command: &Command) -> bool {
         && !(command.is(flag::ALLOW_SUSPENDED) || command.has(Properties::FROM_REPLICA))
 }
 
-/// Lets those commands go on when it has ended, or has run for so long that they get BUSY.
+/// Wakes the commands that [wait](must_wait) when the script or transaction has ended, or has run so long that they get BUSY.
 pub(crate) fn release_waiting(state: &mut ServerState) {
     if state.is(Conditions::YIELDED_FOR_HEARTBEAT)
         && (!state.suspended.owns_data() || state.suspended.busy().is_some())

@@ -1,10 +1,10 @@
 //! Long commands inside transactions, scripts and the primary's stream.
 //!
-//! A long read of a transaction takes its views in its place. Its reply is written after the transaction has ended,
-//! into the gap that it has left in EXEC's.
+//! A long read of a transaction takes its views of the values when its turn comes. Its reply is written after the
+//! transaction has ended, into a gap in the reply of EXEC.
 //!
 //! If nothing has been changed before a long write, the transaction or script is given up, as if
-//! it had not begun, and is executed anew when the result is there. The write gets that if it has the same arguments and
+//! it had not begun, and is executed anew when the result is there. The write uses the result if it has the same arguments and
 //! its sources are the same; otherwise it runs at once. The primary's stream is held in the same way. For the
 //! later writes of clients, and for the reads of scripts, see [`super::interleaving`].
 
@@ -21,7 +21,7 @@ use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, flag};
 use crate::face::ConnId;
 
-/// Whether a client is in no state in which its replies or its next command are special.
+/// Whether a client has no special mode, such as subscriptions, CLIENT REPLY OFF or ASKING.
 pub(crate) fn is_plain(session: &Session) -> bool {
     session.alerts & !(alert::ORDINARY | alert::MULTI) == 0
 }
@@ -36,7 +36,7 @@ pub(crate) fn can_be_repeated(command: &Command) -> bool {
     }
 }
 
-/// Before a command: says what it may do in steps, and gives it its result if that has been prepared.
+/// To be called before an inner command: says what it may do in steps, and hands over its prepared result, if any.
 #[inline]
 pub(crate) fn before(state: &mut ServerState, db: usize, args: &[&[u8]], mut allowed: Allowed) {
     if state.long.prepared.is_some() {
@@ -54,7 +54,7 @@ fn hand_over(state: &mut ServerState, db: usize, args: &[&[u8]]) {
     }
 }
 
-/// After that command: returns what it has left to do.
+/// To be called after an inner command: returns the work that it has left to do.
 #[inline]
 pub(crate) fn after(keyspace: &mut Keyspace, number: usize, args: &[&[u8]]) -> Option<Box<Begun>> {
     let handover = &mut keyspace.long;
@@ -74,7 +74,7 @@ fn take_over(keyspace: &mut Keyspace, number: usize, args: &[&[u8]]) -> Option<B
         .map(|(request, work)| Box::new(Begun { request, work }))
 }
 
-/// Makes the write of a transaction from the primary the work of its EXEC, which has had no effect either.
+/// Hands the long write of a transaction from the primary on to that transaction's EXEC, which has had no effect yet.
 pub(crate) fn pass_on(handover: &mut Handover, write: Begun) {
     handover.allowed.writes = true;
     handover.begun = Some(write.work);
@@ -109,7 +109,7 @@ pub(crate) fn prepare_for_primary(state: &mut ServerState, link: ConnId, write: 
 }
 
 /// After a transaction: blocks its client until the replies of these reads are written, each at its position in the output.
-/// Those that end while it has more than `unread_bytes_max` to read fail.
+/// A read fails if, at its end, the client has more than `unread_bytes_max` to read.
 pub(crate) fn reply_later(
     state: &mut ServerState,
     session: &mut Session,
@@ -148,7 +148,7 @@ pub(super) fn keep_prepared(
     state.long.prepared = Some(Box::new(prepared));
 }
 
-/// Frees a result that its request has not asked for again, unless that is still running.
+/// Frees a prepared result that was not used, unless its transaction or script is still running.
 #[inline]
 pub(crate) fn drop_prepared(state: &mut ServerState) {
     if let Some(unused) = (state.long.prepared).take_if(|_| !state.suspended.owns_data()) {

@@ -4,7 +4,7 @@
 //! stay atomic by two-phase locking: what they have written cannot be used, and what they have read cannot be written. So
 //! each command that passes could have come before them, and that is its place in the journal.
 //!
-//! Everything else rests, as for any [suspended](crate::executor::state::suspended) request: other transactions, scripts and long
+//! Everything else waits, as for any [suspended](crate::executor::state::suspended) request: other transactions, scripts and long
 //! commands, blocked clients, eviction and expiry in the background.
 
 use alloc::boxed::Box;
@@ -162,7 +162,7 @@ fn is_free(state: &ServerState, now: Now, (db, key): (usize, Key<'_>), how: Use)
         (None, Use::Read) => true,
         // (Blocked clients are not served now: others would take their elements.)
         (None, Use::Write) => !state.keyspace.watches.waits.is_awaited(db, key.bytes),
-        // A read deletes what has expired; and a key that is absent may be so because the suspended request has.
+        // A read deletes an expired key, which is a write. And an absent key may have been deleted so by the suspended request.
         (Some(Use::Read), Use::Read) => {
             state
                 .keyspace

@@ -3,11 +3,11 @@
 //! The client is blocked ([`Blocked::Steps`]), so its later commands wait, and so do its invalidations.
 //!
 //! A read is counted, shown to monitors and remembered for client-side caching when it begins, and its reply is held
-//! for the journal as of then. Here it only gets its bytes.
+//! for the journal as of then. The steps only write the reply.
 //!
 //! A write has no effect until its result is prepared. Then it is processed like a new request, gates and all, and
 //! journalled as it came. Writes that name one of its sources wait meanwhile ([`crate::executor::locks`]), or the result would be
-//! of no use. One write is prepared at a time, so that those who wait have their turn between two.
+//! of no use. One write is prepared at a time, so that the waiting writes run between two long ones.
 //!
 //! A command that leaves [`Work::Wait`] has done a part of its work, without a reply, and is processed again in its turn. So is a
 //! write that lacks memory, when keys were evicted for it ([`Work::Evict`]).
@@ -65,7 +65,7 @@ pub(crate) fn begin(
     !is_write && !is_repeated
 }
 
-/// Has a client that waits for its command get the reply from further steps.
+/// Writes the reply of a pending command, such as a forwarded query, in steps.
 pub(crate) fn reply_in_steps(
     state: &mut ServerState,
     conn: ConnId,
@@ -81,7 +81,7 @@ pub(crate) fn reply_in_steps(
     enqueue(state, call, work);
 }
 
-/// What the handler of this command has left to do.
+/// Takes the work that a command's handler has left, with the request that it belongs to.
 fn take_begun(
     handover: &mut Handover,
     number: usize,
@@ -104,7 +104,7 @@ fn block(session: &mut Session) {
     session.blocked = Some(Box::new(Blocked::Steps));
 }
 
-/// Gives a command its turns; a write locks its sources.
+/// Queues a command for its steps. A write also locks its sources.
 fn enqueue(state: &mut ServerState, call: Call, work: Work) {
     if let Work::Build(views, _) = &work {
         locks::lock(state, Holder::LongWrite, views.db, &views.keys);

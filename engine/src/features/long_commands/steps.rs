@@ -122,7 +122,7 @@ pub(crate) fn step(state: &mut ServerState, now: Now, dispatch: Dispatch) {
     state.long.stepped = Some((call, left));
 }
 
-/// Evicts for a write that waits for memory, and tells clients of these keys.
+/// Evicts for a write that waits for memory, and sends the events and invalidations of the evicted keys.
 fn evict_step(state: &mut ServerState, now: Now) -> Room {
     let room = evict::evict_for_retry(state, now);
     replies::after_nested(state, now);
@@ -132,7 +132,7 @@ fn evict_step(state: &mut ServerState, now: Now) -> Room {
     room
 }
 
-/// Counts the time of the request that has just begun a long command, if it is that command itself.
+/// Adds the time of a long command's beginning to the command, unless that is a part of a transaction or script.
 pub(crate) fn count_beginning(long: &mut LongCommands, micros: u64) {
     if let Some((call, _)) = long.queue.back_mut()
         && matches!(call.part_of, PartOf::Nothing)
@@ -141,7 +141,7 @@ pub(crate) fn count_beginning(long: &mut LongCommands, micros: u64) {
     }
 }
 
-/// Counts the time of the last step, and a command that has ended with it.
+/// Counts the time of the last step. If that step has ended its command, also counts and logs the command.
 #[cold]
 pub(crate) fn count_time(state: &mut ServerState, now: Now, micros: u64) {
     let Some((mut call, left)) = state.long.stepped.take() else {

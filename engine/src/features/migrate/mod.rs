@@ -304,8 +304,8 @@ pub(crate) fn build_commands(
     }
 }
 
-/// Completes transfers that have ended, if it may: deletes the moved keys, answers the clients, and lets commands continue that
-/// waited for the keys.
+/// Completes the transfers that have ended, once [that is allowed](can_complete): deletes the moved keys, answers the clients, and
+/// releases the locks.
 pub(crate) fn complete(state: &mut ServerState) {
     let executor = &mut Executor::of(state);
     if !can_complete(executor) {
@@ -356,7 +356,7 @@ fn delete_and_journal(
     }
 }
 
-/// Deletes keys, which are no longer here, with a `del` event for each.
+/// Deletes keys that have moved to another server, with a `del` event for each.
 pub(crate) fn delete_moved(executor: &mut Executor<'_>, db: usize, keys: &[Vec<u8>]) {
     let chosen = executor.config().notify_keyspace_events;
     let keyspace = executor.keyspace_mut();

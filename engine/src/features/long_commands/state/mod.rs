@@ -33,10 +33,10 @@ pub(crate) struct LongCommands {
 /// Reads wait until other large replies are written and read.
 #[derive(Clone, Copy)]
 pub(crate) struct WaitingReads {
-    /// The bytes of those replies, and when that number last changed, in monotonic milliseconds.
+    /// The bytes of the other large replies, and when that number last changed, in monotonic milliseconds.
     pub bytes: u64,
     pub changed_ms: u64,
-    /// No client reads those replies any more, so further large reads fail instead of waiting.
+    /// No client reads its large reply any more, so further large reads fail instead of waiting.
     pub is_stalled: bool,
 }
 
@@ -77,20 +77,20 @@ pub(crate) enum PartOf {
     Suspended,
 }
 
-/// A long command, and what it has taken so far.
+/// A long command, with the time and the reply bytes that it has taken so far.
 pub(crate) struct Call {
     pub conn: ConnId,
     pub request: KeptRequest,
     pub part_of: PartOf,
-    /// The slot of its keys, if it has any.
+    /// The slot of the command's keys, if it has any.
     pub slot: Option<u16>,
-    /// The time of all its steps together, and of the longest step.
+    /// The time of all steps together, and of the longest step.
     pub micros: u64,
     pub longest_us: u64,
     pub reply_bytes: u64,
     /// A read fails if, at its end, its client has more unread bytes than this.
     pub unread_bytes_max: u64,
-    /// Invalidations that have to follow its reply.
+    /// Invalidations that have to follow the command's reply.
     pub notices: VecDeque<Notice>,
 }
 
@@ -203,7 +203,7 @@ impl Begun {
     }
 }
 
-/// The result of a write.
+/// The prepared result of a long write, and the views of the sources that it was made from.
 pub(crate) struct Prepared {
     pub request: KeptRequest,
     pub views: Views,

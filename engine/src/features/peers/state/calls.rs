@@ -86,7 +86,7 @@ pub(crate) fn reply_timeout_us(config: &Config) -> u64 {
 /// Why a connection has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Ended {
-    /// It could not be opened, so no command was sent.
+    /// The connection could not be opened, so no command was sent.
     Unreachable(String),
     /// The server has answered the greeting with this error, so no command was sent.
     Refused(String),
@@ -122,7 +122,7 @@ impl Call {
     }
 }
 
-/// All such connections.
+/// All connections on which this node is another server's client.
 #[derive(Debug, Default)]
 pub struct Calls {
     calls: BTreeMap<ConnId, Call>,
@@ -272,7 +272,7 @@ impl Calls {
             }
         }
         if call.received.is_empty() {
-            // (Its buffer may be as large as the largest reply.)
+            // (The buffer may be as large as the largest reply.)
             call.received = BytesMut::new();
         }
         self.send_waiting(conn);
