@@ -33,6 +33,8 @@ pub(crate) enum Class {
     Sort,
     /// It links its keys.
     Link,
+    /// It only says that its first key was changed by a write on its second, through a link.
+    LinkedWrite,
     /// Its value may be linked to other keys.
     Restore,
     /// It gives a key memcached's flags.
@@ -54,6 +56,7 @@ impl Class {
             "copy" => Class::Copy,
             "sort" => Class::Sort,
             "ts.createrule" => Class::Link,
+            "touch" => Class::LinkedWrite,
             "restore" | "restore-asking" => Class::Restore,
             "replconf" => Class::Item,
             "flushdb" => Class::FlushDatabase,
@@ -201,8 +204,8 @@ impl<'a> Footprint<'a> {
             },
         );
         // It has changed something.
-        if let [only] = &mut keys[..] {
-            only.is_written = true;
+        if let ([changed], _) | ([changed, ..], Class::LinkedWrite) = (&mut keys[..], self.class) {
+            changed.is_written = true;
         }
     }
 
@@ -233,7 +236,7 @@ impl<'a> Footprint<'a> {
     /// Whether a key that it writes may depend on another.
     pub fn has_sources(&self) -> bool {
         match self.class {
-            Class::Separable(_) => false,
+            Class::Separable(_) | Class::LinkedWrite => false,
             class => class == Class::Sort || self.keys.len() > 1,
         }
     }

@@ -65,4 +65,10 @@ impl Data<'_> {
             names.insert(linked.into());
         }
     }
+
+    /// A write on `key` must call this when it changes a linked key that its words do not name. The change log then has
+    /// `TOUCH linked key`, which changes nothing when it is applied, but lets history and undo find the linked key.
+    pub fn note_linked_write(&mut self, key: &[u8], linked: &[u8]) {
+        (self.keyspace.effects).log_only(self.db, &[b"TOUCH", linked, key]);
+    }
 }

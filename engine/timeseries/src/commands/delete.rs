@@ -45,6 +45,9 @@ pub fn del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             continue;
         };
         let place = d.lookup_write(key).expect("it was looked up");
+        if *name != args[1] {
+            d.note_linked_write(args[1], name);
+        }
         let old = edit(d, key, Some(place), |old| replace(old, series));
         d.keyspace.store.discard_object(old.into_object());
     }

@@ -104,6 +104,7 @@ fn after_rename(d: &mut Data<'_>, from: &[u8], to: Key<'_>) {
     );
     let destinations = Vec::from_iter(series.rules().iter().map(|rule| rule.destination.clone()));
     if let Some(source) = series.source().cloned() {
+        d.note_linked_write(to.bytes, &source);
         change(d, &source, |source| {
             source.change_links(|links| {
                 // A rule to a former key of the new name is not in force.
@@ -117,6 +118,7 @@ fn after_rename(d: &mut Data<'_>, from: &[u8], to: Key<'_>) {
         });
     }
     for destination in destinations {
+        d.note_linked_write(to.bytes, &destination);
         change(d, &destination, |destination| {
             destination.change_links(|links| links.source = Some(new_name.clone()));
         });
@@ -143,6 +145,7 @@ pub fn add_bucket(d: &mut Data<'_>, source: &[u8], destination: &[u8], bucket: S
     };
     let decision = decide(series_at(d, place), bucket, DuplicatePolicy::Last);
     if let Ok(Decision::Append(sample) | Decision::Upsert(sample)) = decision {
+        d.note_linked_write(source, destination);
         edit(d, key, Some(place), |series: &mut Series| {
             series.put(sample)
         });
@@ -156,6 +159,7 @@ pub fn correct_bucket(d: &mut Data<'_>, source: &[u8], destination: &[u8], bucke
         return;
     };
     if let Some(sample) = corrected(series_at(d, place), bucket) {
+        d.note_linked_write(source, destination);
         edit(d, key, Some(place), |series: &mut Series| {
             series.put(sample)
         });
