@@ -109,6 +109,8 @@ pub struct Running {
     pub waiting: Option<Waiting>,
     /// Commands that scripts have called in this step.
     pub nested: Nested,
+    /// While a command of our primary runs: the bytes of it and of its transaction, which the journal gets afterwards.
+    pub stream_bytes: u64,
 }
 
 /// Why commands have to wait: CLIENT PAUSE, a failover, a shutdown.

@@ -89,8 +89,10 @@ fn sign(state: &mut ServerState, session: &Session, command: &str) {
     if is_loading {
         return log.discard();
     }
-    // (The primary's command gets into the journal after it was executed.)
-    let offset = state.keyspace.journal.end() + u64::from(is_from_primary(session));
+    // The primary's command gets into the journal after it was executed. Its change must have the same offset on both servers,
+    // since the receipts of an undo name changes by that.
+    let coming = u64::from(is_from_primary(session)) * state.running.stream_bytes;
+    let offset = state.keyspace.journal.end() + coming;
     if session.is_primary() && log.sign_as_told(offset) {
         return;
     }

@@ -184,6 +184,7 @@ impl Engine {
                         first_hash: None,
                     };
                     let errors = self.state.stats.unexpected_errors;
+                    self.state.running.stream_bytes = link.unreported + len as u64;
                     link.trims = may_prepare && trim_ahead(&mut self.state, &session, now, request);
                     link.held = link.trims
                         || !(link
@@ -226,7 +227,7 @@ impl Engine {
                     link.unreported,
                     db,
                 );
-                link.unreported = 0;
+                (link.unreported, self.state.running.stream_bytes) = (0, 0);
                 link.held = self.state.suspended.transaction_rests;
                 if link.held {
                     break false;
