@@ -65,7 +65,9 @@ pub use reprise_base::{REDIS_VERSION, VALKEY_VERSION};
 
 /// What a runtime needs to answer HISTORY and UNDO: see [`Effect::History`].
 pub mod undo {
-    pub use crate::features::undo::state::{Fingerprint, digest_of_words, is_label};
+    pub use crate::features::undo::state::{
+        Fingerprint, digest_of_words, elements, is_label, is_receipt,
+    };
     pub use crate::history::{Question, Rights, Task};
 }
 

@@ -1,6 +1,8 @@
 //! `reprise undo` beside a running server.
 
 mod commands;
+mod elements;
+mod linked;
 #[cfg(target_os = "linux")]
 mod memory;
 mod rights;

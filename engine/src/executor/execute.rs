@@ -23,6 +23,7 @@ use crate::features::memory::{evict, reply_limit, unread_replies};
 use crate::features::monitoring::monitor;
 use crate::features::recording::authors;
 use crate::features::replication::own_keys;
+use crate::features::undo;
 use crate::features::{long_commands, tracking};
 use crate::replication::to_acknowledge;
 use crate::resp::{Arg, word_positions};
@@ -505,7 +506,7 @@ fn after_handler(
             session.out.error(&error.0);
         }
     }
-    state.keyspace.deliver_notices();
+    undo::state::deliver_notices(&mut state.keyspace, db, request.args);
     state.keyspace.store.unload();
     if state.keyspace.effects.bylines.is_some() {
         authors::before_end(state, session, command.name, command.may_write());

@@ -1,10 +1,10 @@
 //! Changes as replies show them.
 
-use crate::select::label_of;
+use crate::select::{is_linked_write, label_of};
 use crate::visible::{VisibleEffect, may_see, may_see_effect};
 use reprise_engine::changes::{Cause, Change, Protocol};
 use reprise_engine::resp::Output;
-use reprise_engine::undo::{Rights, is_label};
+use reprise_engine::undo::{Rights, is_label, is_receipt};
 use reprise_record::past::{RecordedChange, Target};
 
 /// The number of a change's fields.
@@ -80,12 +80,13 @@ pub fn change(found: &RecordedChange<'_>, rights: &Rights, resp3: bool) -> Vec<u
     let scripts = change.scripts.split(|byte| *byte == b' ');
     map.list(
         "scripts",
-        &Vec::from_iter(scripts.filter(|it| !it.is_empty() && !is_label(it))),
+        &Vec::from_iter(scripts.filter(|it| !it.is_empty() && !is_label(it) && !is_receipt(it))),
     );
     map.text("undo", label_of(change));
     map.text("scope", Some(scope(found, rights)));
     let effects = change.effects.iter();
-    let effects = Vec::from_iter(effects.filter(|it| may_see_effect(rights, found, it)));
+    let mut effects = Vec::from_iter(effects.filter(|it| may_see_effect(rights, found, it)));
+    effects.sort_by_key(|it| is_linked_write(it));
     map.number("effect-count", Some(effects.len() as u64));
     map.field("effects").array(effects.len().min(EFFECTS));
     for shown in effects.into_iter().take(EFFECTS) {

@@ -16,6 +16,11 @@ impl Failure {
     pub fn is_out_of_memory(&self) -> bool {
         self.0 == OUT_OF_MEMORY
     }
+
+    /// Whether the recording could not be read, for lack of data or of memory.
+    pub fn is_about_recording(&self) -> bool {
+        self.is_out_of_memory() || self.0.starts_with("NOHISTORY")
+    }
 }
 
 impl From<&str> for Failure {

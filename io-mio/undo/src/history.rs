@@ -31,6 +31,9 @@ pub fn info(past: &Past, request: &Request<'_>, out: &mut Output) {
 
 /// `HISTORY CHANGES`.
 pub fn changes(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
+    if request.elements.is_some() {
+        return key(past, request, out);
+    }
     let (selector, question) = (Selector::new(request), request.question);
     let only = request.change.map(|id| past.resolve(id));
     let (before, count) = match (only, request.before) {
@@ -62,13 +65,10 @@ struct Entry {
     words: Vec<Vec<u8>>,
 }
 
-/// `HISTORY KEY`.
+/// `HISTORY KEY`; and `HISTORY CHANGES` with ELEMENTS, which any node of a cluster answers, also after the key's slot has moved.
 pub fn key(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
     let (selector, question) = (Selector::new(request), request.question);
-    let key = Key {
-        db: question.db,
-        name: &question.args[0],
-    };
+    let key = request.only_key().expect("the request was checked");
     let (count, elements) = (request.count.unwrap_or(20), request.elements.unwrap_or(100));
     let elements = elements.min(ELEMENTS_MAX / count);
     let mut take = |found: &RecordedChange<'_>| {

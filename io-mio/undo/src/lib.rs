@@ -13,6 +13,7 @@ mod historian;
 mod history;
 mod memory;
 mod plan;
+mod receipt;
 mod request;
 mod select;
 mod value;

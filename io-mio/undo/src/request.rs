@@ -2,7 +2,7 @@
 
 use crate::failure::{Failure, Result};
 use reprise_engine::undo::{Question, is_label};
-use reprise_record::past::{EventId, Keys, Point};
+use reprise_record::past::{EventId, Key, Keys, Point};
 use std::collections::HashSet;
 use std::str::FromStr;
 
@@ -36,8 +36,9 @@ pub struct Request<'a> {
 }
 
 impl<'a> Request<'a> {
-    pub fn parse(question: &'a Question) -> Result<Request<'a>> {
-        let mut request = Request {
+    /// A request without options.
+    pub fn blank(question: &'a Question) -> Request<'a> {
+        Request {
             question,
             keys: Vec::new(),
             db: None,
@@ -55,7 +56,11 @@ impl<'a> Request<'a> {
             cursor: 0,
             is_brief: false,
             wants_kept: false,
-        };
+        }
+    }
+
+    pub fn parse(question: &'a Question) -> Result<Request<'a>> {
+        let mut request = Request::blank(question);
         let mut names = HashSet::new();
         let (words, filters, own): (_, &[&str], &[&str]) =
             match (question.command, &question.args[..]) {
@@ -68,7 +73,7 @@ impl<'a> Request<'a> {
                     request.cursor = value("cursor", cursor)?;
                     (words, &[], &["count", "brief", "kept"])
                 }
-                ("history|changes", words) => (words, &FILTERS, &["before", "count"]),
+                ("history|changes", words) => (words, &FILTERS, &["before", "count", "elements"]),
                 ("undo|count", words) => (words, &FILTERS, &["to"]),
                 (_, words) => (words, &FILTERS, &["to", "overwrite", "label"]),
             };
@@ -118,7 +123,19 @@ impl<'a> Request<'a> {
         }
     }
 
+    /// Its key, if it is about exactly one.
+    pub fn only_key(&self) -> Option<Key<'_>> {
+        let [Keys::Names(names)] = &self.keys[..] else {
+            return None;
+        };
+        let name = names.iter().next().filter(|_| names.len() == 1)?;
+        Some(Key { db: self.db?, name })
+    }
+
     fn check(&self) -> Result {
+        if self.elements.is_some() && (self.only_key().is_none() || self.change.is_some()) {
+            return Err("ERR ELEMENTS needs DB and one NAME, and no KEY or CHANGE".into());
+        }
         let has_times = self.since_us.is_some() || self.until_us.is_some();
         let has_origin = self.client.is_some() || self.command.is_some();
         if self.to.is_some() && (has_times || has_origin || self.change.is_some()) {

@@ -30,6 +30,11 @@ pub fn is_command(effect: &Effect<'_>, names: &[&str]) -> bool {
     (names.iter()).any(|it| name.eq_ignore_ascii_case(it.as_bytes()))
 }
 
+/// Whether an effect is `TOUCH linked key`: it says that a write on a key has changed another, such as a compaction's destination.
+pub fn is_linked_write(effect: &Effect<'_>) -> bool {
+    is_command(effect, &["touch"])
+}
+
 /// Tests changes against the filter of a request.
 pub struct Selector<'a> {
     pub request: &'a Request<'a>,
@@ -147,7 +152,7 @@ impl<'a> Selector<'a> {
     }
 
     /// Whether a change is one to undo, if it is not too early or too late.
-    fn undoes(&self, found: &RecordedChange<'_>) -> bool {
+    pub fn undoes(&self, found: &RecordedChange<'_>) -> bool {
         let (request, change) = (self.request, found.change);
         let is_meant = |label| {
             self.names_undos
@@ -295,6 +300,16 @@ impl Choice<'_> {
                 label_of(found.change) == Some(label) && self.selector.has_request(found)
             }
             Which::These(ids) => ids.contains(&found.id) && self.selector.has_request(found),
+        }
+    }
+
+    /// The client and the command that tell its changes from the others between the first and the last. Empty ones stand for any.
+    pub fn origin(&self) -> [&[u8]; 2] {
+        let request = self.selector.request;
+        match &self.which {
+            Which::Matching => [request.client, request.command].map(Option::unwrap_or_default),
+            Which::Undo(label) => [label, &[]],
+            Which::These(_) => [&[], &[]],
         }
     }
 

@@ -167,6 +167,11 @@ impl Value<'_> {
         *pace = work.pace;
         printer.into_rest()
     }
+
+    /// The same, in one step.
+    pub fn json(self) -> Vec<u8> {
+        reprise_keyspace::data::pace::at_once(self.to_text(&mut Pace::endless()))
+    }
 }
 
 /// Writes values, and arrays and objects around them.

@@ -22,6 +22,7 @@ pub(crate) mod simple;
 mod tests;
 
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::vec::Vec;
 
 use reprise_keyspace::data::pace::{Pace, at_once};
@@ -30,7 +31,7 @@ pub(crate) use compare::{Numbers, are_equal};
 pub use parse::PathError;
 pub(crate) use select::Followed;
 
-use crate::value::{Node, PathStep, Scratch, TextBuf, Value};
+use crate::value::{DEPTH_LIMIT, Node, PathStep, Scratch, Text, TextBuf, Value};
 use crate::work::{LimitError, Work};
 
 /// A path that has been parsed.
@@ -140,8 +141,28 @@ impl Path {
         Ok(at_once(self.matches(root, false, work))?.values().collect())
     }
 
+    /// The steps with which it begins that lead to the same value in any document, each spelled as in `["name"]` or `[3]`; and
+    /// whether they are all of it.
+    pub fn fixed_steps(&self) -> (Vec<Vec<u8>>, bool) {
+        let segments = self.segments.iter().take(DEPTH_LIMIT);
+        let steps = Vec::from_iter(segments.map_while(|segment| match segment.single()? {
+            Selector::Name(name) => Some(name.text().as_step()),
+            Selector::Index(index @ 0..) => Some(format!("[{index}]").into()),
+            _ => None,
+        }));
+        let is_all = steps.len() == self.segments.len();
+        (steps, is_all)
+    }
+
     pub(crate) fn parse_from(text: &str, origin: Origin) -> Result<Path, PathError> {
         parse::path(text, origin)
+    }
+}
+
+impl Text<'_> {
+    /// The step of a path that leads to the member with this name: `["name"]`.
+    pub fn as_step(self) -> Vec<u8> {
+        spelled_out([PathStep::Name(self)]).split_off(1)
     }
 }
 

@@ -120,6 +120,12 @@ impl<'a> Value<'a> {
         self.items_from(0)
     }
 
+    /// The member with this name, if this is an object.
+    pub fn member(self, name: Text<'_>) -> Option<Value<'a>> {
+        self.follow(PathStep::Name(name))
+            .map(|(_, item)| item.value)
+    }
+
     #[inline]
     pub(crate) fn kind(self) -> Kind {
         match self.0 {

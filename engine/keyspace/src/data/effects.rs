@@ -197,6 +197,20 @@ impl Effects {
         self.also(db, args);
     }
 
+    /// Begins a command that the running one executes as a part of itself. Returns the argument for [`Effects::end_part`].
+    pub fn begin_part(&mut self) -> u64 {
+        self.replaced = false;
+        self.dirty
+    }
+
+    /// Journals that command as if a client had sent it, and keeps the running one out of the journal.
+    pub fn end_part(&mut self, dirty_before: u64, db: usize, args: &[&[u8]]) {
+        if self.dirty > dirty_before && !self.replaced {
+            self.also(db, args);
+        }
+        self.replaced = true;
+    }
+
     /// Journals the effects without MULTI and EXEC, since they do not depend on each other.
     pub fn apart(&mut self) {
         self.apart = true;

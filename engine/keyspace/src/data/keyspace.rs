@@ -59,9 +59,9 @@ pub trait NoticeReader: Any {
     /// Called for each notice in order, when the command or step that left it has ended.
     fn read(&mut self, notice: Notice<'_>, store: &Store);
 
-    /// Whether it also wants those on what the server has done by itself: expiry, eviction, the keys of a lost slot.
-    fn hears_of_server(&self) -> bool {
-        true
+    /// Called instead for what the server has done by itself: expiry, eviction, the keys of a lost slot.
+    fn read_by_server(&mut self, notice: Notice<'_>, store: &Store) {
+        self.read(notice, store);
     }
 }
 
@@ -144,8 +144,9 @@ impl Keyspace {
         self.watches.read_notices(&self.store, due_before);
         for reader in &mut self.readers {
             for (notice, signal) in self.store.notices() {
-                if signal != Signal::ByServer || reader.hears_of_server() {
-                    reader.read(notice, &self.store);
+                match signal {
+                    Signal::ByServer => reader.read_by_server(notice, &self.store),
+                    _ => reader.read(notice, &self.store),
                 }
             }
         }

@@ -117,7 +117,7 @@ impl Store {
 
     /// The number of queued notices.
     #[inline]
-    pub(crate) fn queued_notices(&self) -> usize {
+    pub fn queued_notices(&self) -> usize {
         self.notices.queue.len()
     }
 

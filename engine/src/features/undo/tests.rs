@@ -2,6 +2,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::state::elements::Content;
 use super::state::{Fingerprint, Guards};
 use crate::Engine;
 use crate::config::Config;
@@ -347,4 +348,109 @@ fn a_step_restores_some_fields_of_a_hash_unless_they_have_changed() {
     run(engine, "DEL k");
     let step = step.replace("elsewhere", &plan(engine));
     says(engine, &format!("{step} EXACT"), "+CHANGED");
+}
+
+/// The words for an element of a step, which expects it to have this text.
+fn element(operation: &str, name: &str, expected: Option<&str>, text: &str) -> String {
+    let content = expected.map(|text| Content::lasting(text.as_bytes()));
+    let digest = Content::digest(content.as_ref());
+    format!("{operation} '{name}' {digest:x} '{text}' 0")
+}
+
+/// A step on the key `k`, of a plan that is made now.
+fn element_step(engine: &mut Engine, kind: &str, elements: &[String]) -> String {
+    let (plan, count, elements) = (plan(engine), elements.len(), elements.join(" "));
+    format!("UNDO RESTORE k undo-1 {plan} * none '' EXACT ELEMENTS {kind} {count} {elements}")
+}
+
+#[test]
+fn a_step_writes_the_elements_that_nobody_has_written_since_in_one_transaction() {
+    let engine = &mut engine();
+    run(engine, "HSET k a 0 b 0 new 0 n 15");
+    let elements = [
+        element("SET", "a", Some("0"), "1"),
+        element("SET", "b", Some("0"), "2"),
+        element("ADD", "n", Some("15"), "-5"),
+        element("DEL", "new", Some("0"), ""),
+    ];
+    let step = element_step(engine, "hash", &elements);
+    run(engine, "HSET k b 0 other 1");
+    run(engine, "HINCRBY k n 1");
+    let (reply, journal) = run_and_journal(engine, NOW, &step);
+    assert_eq!(reply, "+PARTLY");
+    assert_eq!(
+        journal,
+        ["MULTI", "HSET k a 1", "HSET k n 11", "HDEL k new", "EXEC"]
+    );
+    run(engine, "HINCRBY k n 4");
+    let (reply, journal) = run_and_journal(engine, NOW, &step);
+    assert!(reply == "+CHANGED" && journal.is_empty(), "{reply}");
+    engine.invariants();
+}
+
+#[test]
+fn increments_are_not_taken_from_a_counter_that_has_begun_anew() {
+    for writes in [
+        &["SET k 4"][..],
+        &["DEL k", "INCRBY k 4"],
+        &["PEXPIRE k 1"],
+        &["FLUSHALL", "INCRBY k 4"],
+    ] {
+        let engine = &mut engine();
+        run(engine, "SET k 5");
+        let step = element_step(engine, "string", &[element("ADD", "", Some("5"), "-5")]);
+        writes.iter().for_each(|write| drop(run(engine, write)));
+        run_at(engine, after_ms(10), "INCR k");
+        assert_eq!(
+            run_at(engine, after_ms(10), &step),
+            "+CHANGED",
+            "{writes:?}"
+        );
+    }
+    let (planner, owner) = (&mut engine(), &mut engine());
+    let step = element_step(planner, "string", &[element("ADD", "", Some("5"), "-5")]);
+    run(owner, "SET k 5");
+    says(owner, &step, "has not watched");
+}
+
+#[test]
+fn a_path_counts_as_written_with_what_is_around_it_and_within_it() {
+    for (write, reply) in [
+        ("JSON.SET k $.o.q 1", "+RESTORED"),
+        ("JSON.SET k $.o.p.x 0", "+CHANGED"),
+        (r#"JSON.SET k $.o '{"p":{"x":0}}'"#, "+CHANGED"),
+        ("JSON.SET k $..x 0", "+CHANGED"),
+    ] {
+        let engine = &mut engine();
+        run(engine, r#"JSON.SET k $ '{"o":{"p":{"x":0}}}'"#);
+        let elements = [element("SET", r#"$["o"]["p"]"#, Some(r#"{"x":0}"#), "1")];
+        let step = element_step(engine, "ReJSON-RL", &elements);
+        run(engine, write);
+        says(engine, &step, reply);
+    }
+}
+
+#[test]
+fn a_guard_without_room_for_elements_goes_by_keys() {
+    let engine = &mut engine();
+    run(engine, "HSET k a 0");
+    let step = element_step(engine, "hash", &[element("SET", "a", Some("0"), "1")]);
+    (0..Guards::KEYS_MAX).for_each(|n| drop(run(engine, &format!("HSET k {n} x"))));
+    says(engine, &step, "+CHANGED");
+}
+
+#[test]
+fn damaged_elements_are_refused() {
+    let engine = &mut engine();
+    for words in [
+        "RESTORE k undo-1 p * none '' ELEMENTS list 1 SET a 0 v 0",
+        "RESTORE k undo-1 p * none '' ELEMENTS hash 2 SET a 0 v 0",
+        "RESTORE k undo-1 p * none '' ELEMENTS hash 1 ADD a 0 x 0",
+        "RESTORE k undo-1 p * none '' ELEMENTS set 1 SET a 0 '' 5",
+        "RESTORE k undo-1 p * none '' ELEMENTS ReJSON-RL 1 SET $..a 0 1 0",
+        "RESTORE k undo-1 p * none '' RECEIPT other ELEMENTS hash 1 DEL a 0 '' 0",
+        "DELETE k undo-1 p * ELEMENTS hash 1 SET a 0 v 0",
+    ] {
+        says(engine, &format!("UNDO {words}"), "-ERR syntax");
+    }
 }

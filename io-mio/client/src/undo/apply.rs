@@ -26,6 +26,8 @@ pub struct Tally {
     pub done: u64,
     /// They were written meanwhile.
     pub changed: u64,
+    /// Of those that are restored: some of their elements were written meanwhile.
+    pub partly: u64,
     total: u64,
     is_verbose: bool,
     shown: Instant,
@@ -38,14 +40,35 @@ impl Tally {
             deleted: 0,
             done: 0,
             changed: 0,
+            partly: 0,
             total,
             is_verbose,
             shown: Instant::now(),
         }
     }
 
-    fn add(&mut self, item: &Value, reply: &Value) {
-        let count = match reply.bytes().unwrap_or_default() {
+    /// Counts an item by the replies to its steps.
+    fn add(&mut self, item: &Value, replies: &[Value]) {
+        let all = || replies.iter().map(|it| it.bytes().unwrap_or_default());
+        let mut others = all().filter(|it| *it != b"DONE");
+        let first = others.next().unwrap_or(b"DONE");
+        let reply = if others.all(|it| it == first) {
+            first
+        } else {
+            b"PARTLY"
+        };
+        let count = match reply {
+            b"PARTLY" => {
+                if self.is_verbose || self.partly < show::KEPT_SHOWN {
+                    show::item(
+                        item,
+                        "in part",
+                        b"some of its elements were written during the undo",
+                    );
+                }
+                self.partly += 1;
+                &mut self.restored
+            }
             b"CHANGED" => {
                 if self.is_verbose || self.changed < show::KEPT_SHOWN {
                     show::item(item, "left alone", b"it was written during the undo");
@@ -160,7 +183,7 @@ impl Run<'_> {
                 }
             }
         }
-        self.tally.add(item, &reply);
+        self.tally.add(item, &[reply]);
         Ok(())
     }
 
@@ -170,17 +193,16 @@ impl Run<'_> {
         (primary, db): (&Address, u64),
         items: &[&Value],
     ) -> Outcome {
-        let all = Vec::from_iter(
-            items
-                .iter()
-                .map(|item| steps(item).next().unwrap_or_default()),
-        );
-        servers.send_all(primary, db, all.iter().map(Vec::as_slice))?;
-        let replies = Vec::from_iter(items.iter().map(|_| servers.reply(primary)));
-        let mut outcome = Ok(());
-        for ((item, step), reply) in items.iter().zip(&all).zip(replies) {
-            match reply.or_else(|failure| redirect(servers, (primary, db), step, failure)) {
-                Ok(reply) => self.tally.add(item, &reply),
+        let all = Vec::from_iter(items.iter().map(|item| Vec::from_iter(steps(item))));
+        servers.send_all(primary, db, all.iter().flatten().map(Vec::as_slice))?;
+        let replies = Vec::from_iter(all.iter().flatten().map(|_| servers.reply(primary)));
+        let (mut replies, mut outcome) = (replies.into_iter(), Ok(()));
+        for (item, steps) in items.iter().zip(&all) {
+            let own = Vec::from_iter(steps.iter().zip(&mut replies).map(|(step, reply)| {
+                reply.or_else(|failure| redirect(servers, (primary, db), step, failure))
+            }));
+            match Outcome::<Vec<_>>::from_iter(own) {
+                Ok(replies) => self.tally.add(item, &replies),
                 Err(failure) => outcome = outcome.and(Err(about(item, &failure))),
             }
         }

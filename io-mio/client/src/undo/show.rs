@@ -16,6 +16,9 @@ use jiff::tz::TimeZone;
 const SHOWN: u64 = 10;
 pub const KEPT_SHOWN: u64 = 100;
 
+/// The same for the elements of a key: those that are undone, and those that are left alone.
+const ELEMENTS_SHOWN: usize = 5;
+
 /// So many pages of a plan are searched for them.
 const PAGES: usize = 20;
 
@@ -150,6 +153,56 @@ pub fn item(item: &Value, action: &str, note: &[u8]) {
     ));
 }
 
+/// The elements of a key that is undone by element.
+fn elements(item: &Value, is_verbose: bool) {
+    let (all, total) = (
+        items(item, "elements"),
+        number(item, "undone-elements") + number(item, "kept-elements"),
+    );
+    let mut shown = 0;
+    for is_kept in [false, true] {
+        let own = all
+            .iter()
+            .filter(|it| (text(it, "action") == b"keep") == is_kept);
+        for it in own.take(if is_verbose {
+            usize::MAX
+        } else {
+            ELEMENTS_SHOWN
+        }) {
+            say(format!("    {}", element(it, text(item, "type") == b"set")));
+            shown += 1;
+        }
+    }
+    if shown < total {
+        let [undone, kept] = ["undone-elements", "kept-elements"].map(|name| number(item, name));
+        say(format!(
+            "    and {} more; in all, {undone} to undo and {kept} to leave alone",
+            total - shown
+        ));
+    }
+}
+
+fn element(element: &Value, is_member: bool) -> String {
+    let field = |name| element.field(name).and_then(Value::bytes).map(printable);
+    let name = match field("name") {
+        None => "its deadline".into(),
+        Some(name) if name.is_empty() && !is_member => "its value".into(),
+        Some(name) => name,
+    };
+    let value = |name| field(name).unwrap_or("(none)".into());
+    let line = match text(element, "action") {
+        b"keep" => format!("leave alone {name}"),
+        b"delete" => format!("delete      {name}"),
+        _ if is_member && field("name").is_some() => format!("restore     {name}"),
+        _ => format!(
+            "restore     {name}: {} -> {}",
+            value("value"),
+            value("wanted")
+        ),
+    };
+    field("note").map_or(line.clone(), |note| format!("{line} ({note})"))
+}
+
 pub fn preview(
     servers: &mut Servers,
     plans: &Plans,
@@ -169,6 +222,10 @@ pub fn preview(
         (
             "keep",
             "Later writes stay. --overwrite restores those that are left alone, too.",
+        ),
+        (
+            "partial",
+            "Only in part: {}. --overwrite restores them whole, and loses the writes of others.",
         ),
         ("expired", "Would have expired by now, and stay gone: {}."),
         ("unchanged", "As they should be already: {}."),
@@ -254,6 +311,7 @@ fn samples(servers: &mut Servers, plans: &Plans, is_verbose: bool) -> Outcome {
                     .filter(|it| text(it, "action") == action.as_bytes());
                 for it in own.take((enough - shown) as usize) {
                     item(it, shown_as, text(it, "note"));
+                    elements(it, is_verbose);
                     shown += 1;
                 }
                 pages += 1;
@@ -308,6 +366,10 @@ pub fn result(
         plans.sum("keep") + tally.changed,
     );
     let counts = format!("Restored: {restored}. Deleted: {deleted}. Left alone: {left}.");
+    let counts = match plans.sum("partial").max(tally.partly) {
+        0 => counts,
+        partial => format!("{counts} Only in part: {partial}."),
+    };
     match applied {
         Ok(()) if plans.is_whole => console::line(Tone::Good, format!("Done. {counts}")),
         Ok(()) => console::line(

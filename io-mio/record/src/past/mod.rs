@@ -8,6 +8,7 @@
 
 mod changes;
 mod convert;
+mod follow;
 mod keys;
 mod scratch;
 mod selection;
@@ -19,6 +20,7 @@ mod trace;
 
 pub use crate::player::EventId;
 pub use changes::{Filter, Keys, Order, RecordedChange, Target};
+pub use follow::{Moment, Side};
 pub use states::{Definitions, State};
 pub(crate) use trace::Difference;
 

@@ -7,7 +7,7 @@ use super::selection::{Position, Prefilter, Selection};
 use super::snapshot::{self, Cursor, Piece};
 use super::span::{Base, Log, Span};
 use super::thin::Thinner;
-use super::{Error, EventId, Past, RecordedChange};
+use super::{Error, EventId, Past, RecordedChange, Side};
 use crate::footprint::{Class, Footprint};
 use crate::index::{ChangeSegment, has};
 use reprise_engine::Engine;
@@ -23,6 +23,8 @@ const CHECKED_BYTES: u64 = 1 << 20;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChangePhase {
     Before,
+    /// In between: the same for its effect with this index.
+    Effect(usize, Side),
     After,
 }
 
@@ -247,11 +249,17 @@ impl<'a> Stretch<'a> {
                                 past.check_step(request.len() as u64)?;
                                 checked_bytes = engine.data_bytes();
                             }
+                            if !observer(ChangePhase::Effect(at, Side::Before), &found, engine) {
+                                return Ok(false);
+                            }
                             let applied = engine
                                 .apply(span.time(change.unix_us), &Effect { request, ..*effect });
                             if let (Err(why), false) = (applied, is_trial) {
                                 return Err(span
                                     .unreadable(format!("change {id} cannot be applied: {why}")));
+                            }
+                            if !observer(ChangePhase::Effect(at, Side::After), &found, engine) {
+                                return Ok(false);
                             }
                         }
                         Ok(!has_begun || observer(ChangePhase::After, &found, engine))

@@ -291,6 +291,7 @@ fn states(
     };
     let engine = stretch.play(selection, &mut |step, found, engine| match step {
         ChangePhase::Before => answer(found.id.change, engine, now),
+        ChangePhase::Effect(..) => true,
         ChangePhase::After => {
             now = span.time(found.change.unix_us);
             true

@@ -197,7 +197,8 @@ impl Trace<'_> {
         };
         let mut before = BTreeMap::new();
         let engine = stretch.play(selection, &mut |step, found, engine| {
-            if found.id.change <= *shown || !self.filter.has_origin(found.change) {
+            let is_within = matches!(step, ChangePhase::Effect(..));
+            if is_within || found.id.change <= *shown || !self.filter.has_origin(found.change) {
                 return true;
             }
             let candidates = self.candidates(found, engine);

@@ -78,7 +78,7 @@ pub fn author(change: &Change<'_>) -> String {
         let _ = write!(text, ", by {name}");
     }
     for script in change.scripts.split(|&byte| byte == b' ') {
-        if !script.is_empty() {
+        if !script.is_empty() && !reprise_engine::undo::is_receipt(script) {
             let _ = write!(text, " {}", word(script));
         }
     }

@@ -82,6 +82,7 @@ pub fn add(past: &Past, selector: &Selector<'_>, pass: &Pass, draft: &mut Draft<
             note: None,
             steps: Vec::new(),
             is_exact: false,
+            elements: Default::default(),
         };
         if is_as_left || request.overwrites {
             draft.counts.overwritten += u64::from(!is_as_left);

@@ -8,6 +8,7 @@ use super::track::Track;
 use crate::failure::Result;
 use reprise_engine::store::Object;
 use reprise_engine::undo::Fingerprint;
+use reprise_engine::undo::elements::{Extent, Reach};
 use reprise_record::past::{Filter, Key, Keys, Order, Past, Point, State, Target};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -81,12 +82,17 @@ impl NamedFields {
         wanted: &[(Key<'_>, Point)],
         visit: &mut dyn FnMut(usize, State<'_>) -> bool,
     ) -> Result {
-        let fields = HashSet::from_iter(self.0.values().flatten().map(Vec::as_slice));
-        match fields.is_empty() {
-            true => past.states(wanted, visit)?,
-            false => past.states_of_fields(wanted, &fields, visit)?,
+        match self.names() {
+            None => past.states(wanted, visit)?,
+            Some(fields) => past.states_of_fields(wanted, &fields, visit)?,
         }
         Ok(())
+    }
+
+    /// The fields of all its hashes, if it has any.
+    pub fn names(&self) -> Option<HashSet<&[u8]>> {
+        let fields = HashSet::from_iter(self.0.values().flatten().map(Vec::as_slice));
+        (!fields.is_empty()).then_some(fields)
     }
 
     /// The part of a hash that is undone. `None` if that is the whole key.
@@ -142,17 +148,12 @@ impl Part<'_> {
 
 /// The fields that a command writes. `None` unless it writes only fields of a hash.
 fn fields_of(words: &[Cow<'_, [u8]>]) -> Option<Vec<Vec<u8>>> {
-    let listed = || {
-        let mut options = words.iter().skip(2);
-        Some(options.position(|it| it.eq_ignore_ascii_case(b"fields"))? + 4)
-    };
-    let (first, step) = match &words.first()?.to_ascii_lowercase()[..] {
-        b"hdel" => (2, 1),
-        b"hset" | b"hmset" | b"hsetnx" | b"hincrby" => (2, 2),
-        b"hsetex" => (listed()?, 2),
-        b"hpexpireat" | b"hpersist" => (listed()?, 1),
-        _ => return None,
-    };
-    let fields = words.get(first..)?.iter().step_by(step);
-    Some(fields.map(|field| field.to_vec()).collect())
+    let words = Vec::from_iter(words.iter().map(|word| &word[..]));
+    let is_of_hash = words.first()?.first()?.eq_ignore_ascii_case(&b'h');
+    match Reach::of(&words, words.get(1)?).extent {
+        Extent::Places(fields) if is_of_hash => {
+            Some(fields.iter().map(|it| it.name.to_vec()).collect())
+        }
+        _ => None,
+    }
 }

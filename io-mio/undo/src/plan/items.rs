@@ -1,7 +1,8 @@
 //! The items of a plan, in files that have no name and so go with it.
 //!
 //! ```text
-//! item := kind db name type action note is-exact count (count word*)*        numbers and bytes as in the change log
+//! item    := kind db name type action note undone kept count element* is-exact count (count word*)*
+//! element := five texts, each after a 1, or a 0 for nil                      numbers and bytes as in the change log
 //! ```
 
 use crate::describe::Map;
@@ -25,6 +26,9 @@ const PAGE_COPIES: u64 = 3;
 /// The disk's free space is looked at once for so many bytes.
 const GRANT_BYTES: u64 = 64 << 10;
 
+/// The most elements that an item shows.
+pub const ELEMENTS_SHOWN: usize = 20;
+
 pub type Words = Vec<Vec<u8>>;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -32,6 +36,34 @@ pub enum Action {
     Restore,
     Delete,
     Keep,
+}
+
+impl Action {
+    fn name(self) -> &'static str {
+        match self {
+            Action::Restore => "restore",
+            Action::Delete => "delete",
+            Action::Keep => "keep",
+        }
+    }
+}
+
+/// What is done with the elements of a key. Nothing, if it is undone as a whole.
+#[derive(Default)]
+pub struct Elements {
+    pub shown: Vec<ShownElement>,
+    pub undone: u64,
+    pub kept: u64,
+}
+
+pub struct ShownElement {
+    /// `None` for the key's deadline.
+    pub name: Option<Vec<u8>>,
+    pub action: Action,
+    /// As it is, and as it will be.
+    pub value: Option<Vec<u8>>,
+    pub wanted: Option<Vec<u8>>,
+    pub note: Option<String>,
 }
 
 /// What is done with one key or definition.
@@ -46,6 +78,7 @@ pub struct Item<'a> {
     pub steps: Vec<Words>,
     /// Its step may have EXACT.
     pub is_exact: bool,
+    pub elements: Elements,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -112,12 +145,11 @@ impl<'a> Draft<'a> {
     }
 
     pub fn add(&mut self, item: Item<'_>) -> Result {
-        let (count, action) = match item.action {
-            Action::Restore => (&mut self.counts.restore, "restore"),
-            Action::Delete => (&mut self.counts.delete, "delete"),
-            Action::Keep => (&mut self.counts.keep, "keep"),
-        };
-        *count += 1;
+        *match item.action {
+            Action::Restore => &mut self.counts.restore,
+            Action::Delete => &mut self.counts.delete,
+            Action::Keep => &mut self.counts.keep,
+        } += 1;
         let bytes = &mut self.bytes;
         bytes.clear();
         put_bytes(bytes, item.kind.as_bytes());
@@ -125,10 +157,34 @@ impl<'a> Draft<'a> {
         put_bytes(bytes, item.name);
         for text in [
             item.value_type,
-            action,
+            item.action.name(),
             item.note.as_deref().unwrap_or_default(),
         ] {
             put_bytes(bytes, text.as_bytes());
+        }
+        let Elements {
+            shown,
+            undone,
+            kept,
+        } = &item.elements;
+        [*undone, *kept, shown.len() as u64]
+            .into_iter()
+            .for_each(|it| varint::push(bytes, it));
+        for it in shown {
+            let (action, note) = (
+                it.action.name().as_bytes(),
+                it.note.as_ref().map(String::as_bytes),
+            );
+            for text in [
+                it.name.as_deref(),
+                Some(action),
+                it.value.as_deref(),
+                it.wanted.as_deref(),
+                note,
+            ] {
+                varint::push(bytes, text.is_some().into());
+                text.inspect(|text| put_bytes(bytes, text));
+            }
         }
         varint::push(bytes, item.is_exact.into());
         varint::push(bytes, item.steps.len() as u64);
@@ -144,7 +200,7 @@ impl<'a> Draft<'a> {
         self.granted_bytes -= len;
         let list = &mut self.lists[match (item.action, item.kind) {
             (Action::Keep, _) => 2,
-            (Action::Restore, "key") => 1,
+            (Action::Restore, "key") if item.steps[0][1] != b"DELETE" => 1,
             _ => 0,
         }];
         list.ends.push(list.ends.last().unwrap_or(&0) + len);
@@ -215,12 +271,23 @@ fn write_item(
     is_exact: bool,
     out: &mut Output,
 ) -> std::result::Result<(), Malformed> {
-    let mut map = Map::new(out, 7 - usize::from(is_brief));
+    let mut map = Map::new(out, 10 - usize::from(is_brief));
     map.text("kind", Some(item.bytes()?));
     map.number("db", Some(item.number()?));
     map.text("name", Some(item.bytes()?));
     for name in ["type", "action", "note"] {
         map.text(name, Some(item.bytes()?).filter(|it| !it.is_empty()));
+    }
+    map.number("undone-elements", Some(item.number()?));
+    map.number("kept-elements", Some(item.number()?));
+    let shown = item.number()?;
+    map.field("elements").array(shown);
+    for _ in 0..shown {
+        let mut element = Map::new(map.0, 5);
+        for name in ["name", "action", "value", "wanted", "note"] {
+            let is_there = item.number::<u8>()? == 1;
+            element.text(name, is_there.then(|| item.bytes()).transpose()?);
+        }
     }
     let is_exact = item.number::<u8>()? == 1 && is_exact;
     let mut steps = Vec::new();

@@ -1,23 +1,22 @@
 //! The items for keys. Each key is looked at in three places: where it was right, after the last chosen change, and at the end.
 
 use super::fields::NamedFields;
-use super::items::{Action, Draft, Item};
+use super::items::{Action, Draft, Elements, Item};
 use super::pass::Pass;
 use super::share::{KeySet, Share};
 use super::track::{Track, WriteKind};
-use crate::failure::{Failure, Result};
+use super::{SKEW_MS, check_rights, elements};
+use crate::failure::Result;
 use crate::select::{Choice, Selector};
 use reprise_engine::store::{EntryRef, Object, ValueRef};
 use reprise_engine::undo::Fingerprint;
+use reprise_engine::undo::elements::Shape;
 use reprise_record::past::{Key, Keys, Past, Point, State, Target};
 use std::collections::{BTreeMap, HashMap};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// About what a key that no change names needs until it is planned, besides its name.
 const UNNAMED_BYTES: usize = 500;
-
-/// How much earlier than by its primary's clock a key may expire by a replica's.
-const SKEW_MS: u64 = 1000;
 
 /// The types whose fingerprint has all that a command can change.
 const PLAIN_TYPES: [&str; 5] = ["string", "list", "set", "zset", "hash"];
@@ -110,10 +109,17 @@ pub fn add(
         keys.sort_unstable_by_key(|(key, _)| *key);
         named.add(&share, keys.iter().map(|(key, _)| *key))?;
         keys.retain(|(_, track)| track.before.is_some());
+        let request = selector.request;
+        if request.to.is_none() && !request.overwrites {
+            let mixed = keys.extract_if(.., |(_, it)| it.is_mixed && !it.may_have_arrived);
+            let whole = elements::add(past, (choice, pass), &Vec::from_iter(mixed), draft)?;
+            keys.extend(whole);
+        }
         let mut planner = Planner {
             past,
             selector,
             from: choice.from,
+            receipt: pass.receipt(choice),
             pass,
             draft,
             linked,
@@ -132,6 +138,7 @@ pub fn add(
         past,
         selector,
         from: choice.from,
+        receipt: None,
         pass,
         draft,
         linked: BTreeMap::new(),
@@ -173,9 +180,11 @@ struct Planner<'a, 'b> {
     selector: &'a Selector<'a>,
     /// Where the pass has begun.
     from: Point,
+    receipt: Option<String>,
     pass: &'a Pass,
     draft: &'a mut Draft<'b>,
-    /// Keys that are linked to one that a change names: a time series and its compactions.
+    /// Keys that are linked to one that a change names: a time series and its compactions. Recordings of the first release do
+    /// not name them when they change.
     linked: BTreeMap<OwnedKey, Track>,
 }
 
@@ -342,12 +351,35 @@ impl Planner<'_, '_> {
             .transpose()?
             .unwrap_or_default();
         let after = request.to.is_none().then_some(since.after);
+        let (wanted, end) = (right.at(now_ms), since.end.at(now_ms));
+        let is_plainly_changed = after.is_some_and(|it| it.fingerprint != right.fingerprint);
+        let is_as_wanted =
+            wanted == end || is_plainly_changed && wanted.fingerprint == end.fingerprint;
+        let is_partial = track.wanted(request.overwrites) != track.wanted(true);
+        let mut item = Item {
+            kind: "key",
+            db: key.db,
+            name: key.name,
+            value_type: end.kind,
+            action: Action::Keep,
+            note: None,
+            steps: Vec::new(),
+            is_exact: track.left.is_none(),
+            elements: Elements::default(),
+        };
+        if (after == Some(right) || is_as_wanted)
+            && is_partial
+            && track.is_interrupted
+            && end.exists()
+        {
+            let note = "an earlier change stays, because another client has written after it";
+            item.note = Some(format!("{note}{}", why_whole(end.kind)));
+            return self.draft.add(item);
+        }
         if after == Some(right) {
             return Ok(());
         }
-        let (wanted, end) = (right.at(now_ms), since.end.at(now_ms));
-        let is_plainly_changed = after.is_some_and(|it| it.fingerprint != right.fingerprint);
-        if wanted == end || is_plainly_changed && wanted.fingerprint == end.fingerprint {
+        if is_as_wanted {
             let counts = &mut self.draft.counts;
             counts.expired += u64::from(right.exists() && !wanted.exists());
             counts.unchanged += u64::from(wanted.exists() || !right.exists() && is_plainly_changed);
@@ -360,41 +392,28 @@ impl Planner<'_, '_> {
             Some(after) => self.later_write(track, after, end),
             None => None,
         };
-        let mut item = Item {
-            kind: "key",
-            db: key.db,
-            name: key.name,
-            value_type: if wanted.exists() {
-                wanted.kind
-            } else {
-                end.kind
-            },
-            action: if wanted.exists() {
-                Action::Restore
-            } else {
-                Action::Delete
-            },
-            note: (right.exists() && !wanted.exists()).then(|| "it would have expired".into()),
-            steps: Vec::new(),
-            is_exact: track.left.is_none(),
+        (item.value_type, item.action) = match wanted.exists() {
+            true => (wanted.kind, Action::Restore),
+            false => (end.kind, Action::Delete),
         };
-        if obstacle.is_some() && !request.overwrites {
-            (item.action, item.note) = (Action::Keep, obstacle);
+        if let Some(obstacle) = obstacle.as_ref().filter(|_| !request.overwrites) {
+            (item.action, item.note) = (
+                Action::Keep,
+                Some(format!("{obstacle}{}", why_whole(end.kind))),
+            );
             return self.draft.add(item);
         }
-        let is_allowed = match wanted.exists() {
-            true => rights.may_restore(key.db, key.name),
-            false => rights.may_delete(key.db, key.name),
-        };
-        if !is_allowed {
-            return Err(denied());
-        }
+        check_rights(rights, key, wanted.exists())?;
+        item.note = (right.exists() && !wanted.exists()).then(|| "it would have expired".into());
         if let Some(obstacle) = obstacle {
             self.draft.counts.overwritten += 1;
             item.note = Some(format!("although {obstacle}"));
-        } else if track.wanted(request.overwrites) != track.wanted(true) {
+        } else if is_partial {
             self.draft.counts.partial += 1;
-            item.note = Some("as another client has left it".into());
+            item.note = Some(format!(
+                "as another client has left it{}",
+                why_whole(item.value_type)
+            ));
         }
         // (This server has not seen what has become of a key that has left it.)
         let is_unknown = request.overwrites && track.left.is_some();
@@ -416,6 +435,15 @@ impl Planner<'_, '_> {
             let flags = state.item().map(|item| item.flags.to_string());
             step.extend(flags.into_iter().flat_map(|it| ["FLAGS".into(), it.into()]));
         }
+        let receipt = self
+            .receipt
+            .as_deref()
+            .filter(|_| track.has_increments && !is_partial);
+        step.extend(
+            receipt
+                .into_iter()
+                .flat_map(|it| ["RECEIPT", it].map(Vec::from)),
+        );
         item.steps.push(step);
         self.draft.add(item)
     }
@@ -430,7 +458,8 @@ impl Planner<'_, '_> {
         };
         let is_in_the_way = match write.kind {
             WriteKind::Client => true,
-            WriteKind::Undo => is_different,
+            // (An undo of increments may have left the same number, with those of others.)
+            WriteKind::Undo => is_different || track.is_mixed && track.has_increments,
             WriteKind::PrimaryDeletion => {
                 !after.exists() || after.at(write.unix_us / 1000 + SKEW_MS).exists()
             }
@@ -438,13 +467,19 @@ impl Planner<'_, '_> {
         is_in_the_way.then(|| {
             format!(
                 "it was written since, by {}",
-                self.pass.authors[write.author as usize]
+                self.pass.authors.names()[write.author as usize]
             )
         })
     }
 }
 
-fn denied() -> Failure {
-    "NOPERM This undo has keys that the user may not restore. Limit it to the user's own keys"
-        .into()
+/// The end of a note, which says why a key of this type is not undone by element.
+fn why_whole(kind: &str) -> &'static str {
+    match kind {
+        "list" | "stream" => {
+            "; it cannot be undone by element, because its order depends on all writes"
+        }
+        _ if kind.is_empty() || Shape::named(kind.as_bytes()).is_some() => "",
+        _ => "; this type cannot be undone by element",
+    }
 }

@@ -4,9 +4,10 @@
 //! and who has written it since. [`keys`] and [`definitions`] then compare the values at these points, and write [`items`] to a
 //! file. The engine notes all keys that are written after the pass, so none is missed. Many keys are divided into
 //! [shares](share), each with a pass of its own. Of a hash that is too large to copy, only the [`fields`] are looked at that
-//! changes name.
+//! changes name. A key that others have written, too, is undone by its [`elements`] if its type allows that.
 
 mod definitions;
+mod elements;
 mod fields;
 mod items;
 mod keys;
@@ -18,14 +19,19 @@ pub use items::Plan;
 
 use crate::describe::{self, Map};
 use crate::failure::Result;
+use crate::receipt::Position;
 use crate::request::Request;
 use crate::select::Selector;
 use items::Draft;
 use pass::Pass;
 use reprise_engine::resp::Output;
-use reprise_record::past::{Past, Point};
+use reprise_engine::undo::Rights;
+use reprise_record::past::{Key, Past, Point};
 use reprise_record::{Directory, time};
 use share::Share;
+
+/// How much earlier than by its primary's clock a key may expire by a replica's.
+const SKEW_MS: u64 = 1000;
 
 /// `UNDO PLAN`. Its files are in this directory.
 pub fn make(past: &Past, request: &Request<'_>, dir: &Directory, out: &mut Output) -> Result<Plan> {
@@ -41,17 +47,18 @@ pub fn make(past: &Past, request: &Request<'_>, dir: &Directory, out: &mut Outpu
     definitions::add(past, &selector, &pass, &mut draft)?;
     keys::add(past, &choice, (&mut pass, share), &mut draft)?;
 
-    let (counts, mut map) = (draft.counts, Map::new(out, 15));
+    let (counts, mut map) = (draft.counts, Map::new(out, 16));
     map.text("plan", Some(&question.plan));
     map.text("label", Some(draft.label));
     map.number("changes", Some(pass.changes));
-    map.number("first", pass.times_us.map(|it| it[0]));
-    map.number("last", pass.times_us.map(|it| it[1]));
+    map.number("first", pass.chosen.map(|it| it[0].unix_us));
+    map.number("last", pass.chosen.map(|it| it[1].unix_us));
     write_latest(past, request, &pass, map.field("latest"))?;
     map.number("previous", choice.previous_us);
     map.number("restore", Some(counts.restore));
     map.number("delete", Some(counts.delete));
     map.number("keep", Some(counts.keep));
+    map.number("partial", Some(counts.partial));
     map.number("expired", Some(counts.expired));
     map.number("unchanged", Some(counts.unchanged));
     map.number("unbroken-since", Some(unbroken_since_us(past, &pass)));
@@ -60,9 +67,20 @@ pub fn make(past: &Past, request: &Request<'_>, dir: &Directory, out: &mut Outpu
     draft.finish()
 }
 
+/// Refuses the plan unless its user may restore a key, or else delete it.
+fn check_rights(rights: &Rights, key: Key<'_>, restores: bool) -> Result {
+    let is_allowed = match restores {
+        true => rights.may_restore(key.db, key.name),
+        false => rights.may_delete(key.db, key.name),
+    };
+    is_allowed.then_some(()).ok_or_else(|| {
+        "NOPERM This undo has keys that the user may not restore. Limit it to the user's own keys".into()
+    })
+}
+
 fn write_latest(past: &Past, request: &Request<'_>, pass: &Pass, out: &mut Output) -> Result {
     let mut fields = None;
-    if let Some(id) = pass.latest {
+    if let Some([_, Position { id, .. }]) = pass.chosen {
         let (from, to, question) = (Point::Before(id), Point::After(id), request.question);
         past.changes(
             &Default::default(),
@@ -122,7 +140,7 @@ fn warnings(
     let counted = [
         (
             draft.counts.partial,
-            "Keys that another client has written in between are restored as it has left them",
+            "Keys that are undone only in part, because other clients have written them, too",
         ),
         (draft.counts.overwritten, "Later writes are overwritten"),
     ];

@@ -6,9 +6,11 @@ use super::share::Share;
 use super::track::{ChangeToUndo, Event, Track, Write, WriteKind};
 use crate::describe;
 use crate::failure::Result;
-use crate::select::{Choice, is_command, is_from_primary, label_of};
-use reprise_engine::changes::{Author, Cause, Effect};
-use reprise_record::past::{EventId, Gap, Key, Order, Past, Point, RecordedChange, Target};
+use crate::receipt::{Position, Receipt, receipt_of};
+use crate::select::{Choice, is_command, is_from_primary, is_linked_write, label_of};
+use reprise_engine::changes::{Author, Cause, Change, Effect};
+use reprise_engine::undo::elements::{Extent, Reach};
+use reprise_record::past::{Gap, Key, Order, Past, Point, RecordedChange, Target};
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
@@ -31,17 +33,50 @@ pub struct Pass {
     is_in_definition_run: bool,
     /// The last change of definitions is a step of an undo.
     pub undo_has_defined: bool,
-    /// Who has written later, in words.
-    pub authors: Vec<String>,
-    author_numbers: HashMap<(Option<Rc<Author>>, Vec<u8>), u32>,
-    /// The number of chosen changes, the times of the first and the last, and the id of the last.
+    /// Who has written later.
+    pub authors: Authors,
+    /// The number of chosen changes; and the first and the last of them.
     pub changes: u64,
-    pub times_us: Option<[u64; 2]>,
-    pub latest: Option<EventId>,
+    pub chosen: Option<[Position; 2]>,
+    /// The receipts of the steps since the first of them, each with the replication offset of a step that has it.
+    pub receipts: BTreeMap<Vec<u8>, u64>,
+    /// The keys of the share that a chosen write on another has changed through a link, by the database and the name of that.
+    linked: BTreeMap<usize, HashMap<Vec<u8>, Vec<Vec<u8>>>>,
     /// When all data was last replaced, if it was since the first of them.
     pub loaded_us: u64,
     /// How many changes came from a primary that has not told their authors, if the request is about a client.
     pub unattributed: u64,
+}
+
+/// The authors of changes in words, each with a number.
+#[derive(Default)]
+pub struct Authors {
+    names: Vec<String>,
+    numbers: HashMap<(Option<Rc<Author>>, Vec<u8>), u32>,
+}
+
+impl Authors {
+    pub fn number_of(&mut self, change: &Change<'_>) -> u32 {
+        let known = (change.author.clone(), change.command.to_vec());
+        *self.numbers.entry(known).or_insert_with(|| {
+            self.names.push(describe::author(change));
+            self.names.len() as u32 - 1
+        })
+    }
+
+    /// By their numbers.
+    pub fn names(&self) -> &[String] {
+        &self.names
+    }
+}
+
+/// What an effect of a change does to a key that it names; without one, to its first.
+pub fn reach_of<'a>(change: &Change<'_>, effect: &Effect<'a>, key: Option<&[u8]>) -> Reach<'a> {
+    let words = effect.words().unwrap_or_default();
+    let mut reach = Reach::of(&words, key.or(words.get(1).copied()).unwrap_or_default());
+    // Increments of floats, and steps, are journalled with their results.
+    reach.adds |= Reach::is_increment(change.command) || receipt_of(change).is_some();
+    reach
 }
 
 impl Pass {
@@ -86,6 +121,15 @@ impl Pass {
         self.named.clear();
     }
 
+    /// The receipt for steps that take increments back, if the plan undoes exactly its chosen changes.
+    pub fn receipt(&self, choice: &Choice<'_>) -> Option<String> {
+        let (request, [client, command]) = (choice.selector.request, choice.origin());
+        let chosen = self
+            .chosen
+            .filter(|_| request.to.is_none() && !request.overwrites)?;
+        Some(Receipt::new(chosen, client, command).word())
+    }
+
     /// The track of the keys that no change has named.
     pub fn of_database(&self, db: usize) -> &Track {
         self.databases.get(&db).unwrap_or(&self.rest)
@@ -112,18 +156,38 @@ impl Pass {
         self.unattributed += u64::from(may_be_meant && selector.is_visible(found));
         if is_chosen {
             self.changes += 1;
-            self.times_us.get_or_insert([change.unix_us; 2])[1] = change.unix_us;
-            self.latest = Some(found.id);
+            let position = Position::of(found);
+            self.chosen.get_or_insert([position; 2])[1] = position;
         } else if self.changes == 0 && request.to.is_none() {
             return;
+        }
+        if let Some(word) = receipt_of(change).filter(|it| !self.receipts.contains_key(*it)) {
+            self.receipts.insert(word.into(), change.offset);
         }
         let is_flush = |it: &Effect<'_>| is_command(it, &["flushall", "flushdb"]);
         let swaps = change.effects.iter().any(|it| is_command(it, &["swapdb"]));
         for effect in &change.effects {
+            let mut targets = found.targets_of(effect);
+            let linked = self.linked_to(&targets, is_chosen);
+            targets.extend(
+                linked
+                    .iter()
+                    .map(|(db, name)| Target::Key(Key { db: *db, name })),
+            );
+            let is_elsewhere = |it: &Target<'_>| matches!(it, Target::Key(key) if !share.has(*key));
+            targets.retain(|it| !is_elsewhere(it) && selector.has_target(*it));
+            if targets.is_empty() {
+                continue;
+            }
+            if is_chosen && is_linked_write(effect) {
+                self.note_link(effect);
+            }
+            let reach = reach_of(change, effect, None);
             let chosen = Event::Chosen(ChangeToUndo {
                 id: found.id,
                 is_flush: is_flush(effect) && !swaps,
                 may_be_arrival: is_anonymous && request.question.in_cluster,
+                adds: reach.adds,
             });
             let deletes = || is_command(effect, &["del", "unlink"]);
             let event = match effect.cause {
@@ -140,13 +204,34 @@ impl Pass {
                         None => WriteKind::Client,
                     },
                     unix_us: change.unix_us,
-                    author: self.author(found),
+                    author: self.authors.number_of(change),
+                    is_by_element: reach.adds || !matches!(reach.extent, Extent::Whole),
                 }),
             };
-            let targets = found.targets_of(effect).into_iter();
-            (targets.filter(|it| selector.has_target(*it)))
-                .for_each(|it| self.add(found, it, event, share));
+            (targets.into_iter()).for_each(|it| self.add(found, it, event, share));
         }
+    }
+
+    fn note_link(&mut self, effect: &Effect<'_>) {
+        if let Ok([_, linked, key]) = effect.words().as_deref() {
+            let all = self.linked.entry(effect.db).or_default();
+            let names = all.entry(key.to_vec()).or_default();
+            if !names.iter().any(|name| name == linked) {
+                names.push(linked.to_vec());
+            }
+        }
+    }
+
+    /// The keys for which a write on these targets counts, too. A compaction must not go back while its source stays.
+    fn linked_to(&self, targets: &[Target<'_>], is_chosen: bool) -> Vec<(usize, Vec<u8>)> {
+        let of_target = |target: &Target<'_>| match target {
+            Target::Key(key) if !is_chosen => {
+                let (db, names) = (key.db, self.linked.get(&key.db)?.get(key.name)?);
+                Some(names.iter().map(move |name| (db, name.clone())))
+            }
+            _ => None,
+        };
+        targets.iter().filter_map(of_target).flatten().collect()
     }
 
     fn add(
@@ -201,14 +286,6 @@ impl Pass {
                 (self.databases.values_mut().chain([&mut self.rest])).for_each(|it| it.apply(event))
             }
         }
-    }
-
-    fn author(&mut self, found: &RecordedChange<'_>) -> u32 {
-        let known = (found.change.author.clone(), found.change.command.to_vec());
-        *self.author_numbers.entry(known).or_insert_with(|| {
-            self.authors.push(describe::author(found.change));
-            self.authors.len() as u32 - 1
-        })
     }
 }
 

@@ -24,6 +24,8 @@ pub struct ChangeToUndo {
     pub is_flush: bool,
     /// It came without an author from a cluster's former primary, and may be the key's arrival there.
     pub may_be_arrival: bool,
+    /// It adds to a number.
+    pub adds: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -32,6 +34,8 @@ pub struct Write {
     pub unix_us: u64,
     /// Its index in `Pass::authors`.
     pub author: u32,
+    /// It leaves the key's other elements as they are.
+    pub is_by_element: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -56,6 +60,13 @@ pub struct Track {
     /// See [`ChangeToUndo::may_be_arrival`], of the first.
     pub may_have_arrived: bool,
     has_arrived: bool,
+    /// A chosen change has added to a number.
+    pub has_increments: bool,
+    /// It has elements of chosen changes and of later writes, since nobody has replaced it after them.
+    pub is_mixed: bool,
+    /// A client has written it since the first chosen change; and before the last.
+    has_client_write: bool,
+    pub is_interrupted: bool,
 }
 
 impl Track {
@@ -69,12 +80,18 @@ impl Track {
                     *run = point;
                 }
                 (self.last, self.has_gap) = (Some(chosen), false);
+                self.has_increments |= chosen.adds;
+                self.is_interrupted = self.has_client_write;
             }
             Event::Written(_) if self.before.is_none() => {}
             Event::Written(mut write) => {
                 if write.kind == WriteKind::PrimaryDeletion && self.later.is_some() {
                     write.kind = WriteKind::Client;
                 }
+                // (A step that restores the whole key may bring the elements of others back.)
+                self.is_mixed =
+                    write.is_by_element || self.is_mixed && write.kind != WriteKind::Client;
+                self.has_client_write |= write.kind == WriteKind::Client;
                 self.later = Some(write);
             }
             Event::Gap(right) => {
@@ -118,6 +135,7 @@ mod tests {
             id: id(change),
             is_flush: false,
             may_be_arrival: false,
+            adds: false,
         })
     }
 
@@ -127,6 +145,7 @@ mod tests {
             kind,
             unix_us,
             author,
+            is_by_element: false,
         })
     }
 

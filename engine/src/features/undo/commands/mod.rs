@@ -1,6 +1,7 @@
 //! HISTORY and UNDO: questions about the recording, which the runtime answers while their client waits. The writes that a plan
 //! consists of are in [`steps`].
 
+mod element_steps;
 pub(crate) mod steps;
 
 use alloc::boxed::Box;

@@ -5,6 +5,7 @@ use alloc::format;
 use alloc::vec::Vec;
 use reprise_keyspace::module::definitions;
 
+use super::element_steps::{self, Elements};
 use crate::acl::Context;
 use crate::client::alert;
 use crate::data::context::Data;
@@ -17,26 +18,32 @@ use crate::executor::table::Properties;
 use crate::features::acl::permission;
 use crate::features::modules::commands::query;
 use crate::features::scripting::function;
-use crate::features::undo::state::{Fingerprint, Guards, Sighting, digest_of_words, is_label};
+use crate::features::undo::state::{
+    Fingerprint, Guards, Sighting, digest_of_words, is_label, is_receipt,
+};
 use crate::snapshot::restore::restore as restore_key;
 use crate::store::{ItemMeta, Object, Signal};
 use crate::value::number::{ItoaBuffer, parse_i64};
 
 /// The words of `UNDO RESTORE`.
-struct Step<'a> {
-    key: &'a [u8],
+pub(super) struct Step<'a> {
+    pub key: &'a [u8],
     label: &'a [u8],
-    plan: &'a [u8],
+    pub plan: &'a [u8],
     /// `None` for `*`: anything that was written before the guard began.
-    expected: Option<Fingerprint>,
+    pub expected: Option<Fingerprint>,
     wanted: Fingerprint,
     payload: &'a [u8],
     /// The plan has seen every write up to the beginning of its guard.
-    is_exact: bool,
+    pub is_exact: bool,
     /// Those of an item of memcached.
     flags: Option<u32>,
     /// If there are any, only these fields of a hash are restored, and the fingerprints are theirs.
     fields: Vec<Field<'a>>,
+    /// It is recorded beside the label.
+    receipt: Option<&'a [u8]>,
+    /// If there are any, only these elements are undone, each if it is as expected.
+    elements: Option<Elements<'a>>,
 }
 
 /// A field of a hash as it should be.
@@ -90,12 +97,16 @@ impl<'a> Step<'a> {
             is_exact: false,
             flags: None,
             fields: Vec::new(),
+            receipt: None,
+            elements: None,
         };
         let mut options = rest.iter().copied();
         while let Some(option) = options.next() {
             match &option.to_ascii_lowercase()[..] {
                 b"exact" => step.is_exact = true,
                 b"flags" => step.flags = Some(parse_i64(options.next()?)?.try_into().ok()?),
+                b"receipt" => step.receipt = Some(options.next().filter(|it| is_receipt(it))?),
+                b"elements" => step.elements = Some(Elements::parse(&mut options)?),
                 b"fields" => {
                     for _ in 0..parse_i64(options.next()?).filter(|count| *count > 0)? {
                         step.fields.push(Field::parse(&mut options)?);
@@ -104,13 +115,28 @@ impl<'a> Step<'a> {
                 _ => return None,
             }
         }
-        (step.flags.is_none() || step.fields.is_empty()).then_some(step)
+        let forms = [
+            step.flags.is_some(),
+            !step.fields.is_empty(),
+            step.elements.is_some(),
+        ];
+        (forms.iter().filter(|it| **it).count() <= 1).then_some(step)
     }
 }
 
-/// `UNDO RESTORE key label plan expected wanted payload [EXACT] [FLAGS flags] [FIELDS count (field deadline value) …]`.
+/// `UNDO RESTORE key label plan expected wanted payload [EXACT] [RECEIPT receipt]
+/// [FLAGS flags | FIELDS count (field deadline value) … | ELEMENTS …]`. See [`element_steps`] for the last form.
 pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let step = Step::parse(args).ok_or(CommandError::SYNTAX)?;
+    if let Some(elements) = &step.elements {
+        let words: &[&[u8]] = match args[1].eq_ignore_ascii_case(b"delete") {
+            true if elements.only_remove() => &[b"DEL", step.key],
+            true => return Err(CommandError::SYNTAX),
+            false => &[b"RESTORE", step.key, b"0", b"", b"REPLACE"],
+        };
+        check_permission(s, words)?;
+        return element_steps::execute(s, &step, elements);
+    }
     let deadline = ItoaBuffer::new(step.wanted.deadline_ms() as i64);
     let (words, reply): (&[&[u8]], _) = match step.wanted.at(s.now.unix_ms() + 1) {
         _ if step.wanted == Fingerprint::ABSENT => (&[b"DEL", step.key], "DELETED"),
@@ -150,7 +176,7 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         if is_whole {
             s.state.keyspace.effects.instead(s.session.db, words);
         }
-        note_write(s, &step, words);
+        note_write(s, &step, words.len() > 2);
     }
     s.session.out.truncate(start);
     (s.session.out).simple(if has_written || reply == "EXPIRED" {
@@ -199,10 +225,21 @@ fn restore_fields(d: &mut Data<'_>, step: &Step<'_>) -> Outcome {
     Ok(())
 }
 
-/// `UNDO DELETE key label plan expected [EXACT]`. It is a command of its own so that it works at `maxmemory`.
+/// `UNDO DELETE key label plan expected [EXACT] [RECEIPT receipt] [ELEMENTS …]`. It is a command of its own so that it works at `maxmemory`.
 pub(crate) fn delete(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let nothing: [&[u8]; 2] = [b"none", b""];
     restore(s, &[&args[..6], &nothing, &args[6..]].concat())
+}
+
+pub(super) const UNGUARDED: CommandError = CommandError::fixed(
+    "ERR This server has not watched the keys since this undo was planned: run it again",
+);
+
+pub(super) fn overflow(d: &Data<'_>) -> CommandError {
+    CommandError::text(format!(
+        "ERR More than {} keys were written since this undo was planned: run it again",
+        d.keyspace.reader::<Guards>().map_or(0, |it| it.keys_max)
+    ))
 }
 
 /// The reply, if the key has to be left alone.
@@ -225,17 +262,8 @@ fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>,
         return Ok(Some("CHANGED"));
     }
     let expected = match (sighting, step.expected) {
-        (Sighting::Overflow, _) => {
-            return Err(CommandError::text(format!(
-                "ERR More than {} keys were written since this undo was planned: run it again",
-                d.keyspace.reader::<Guards>().map_or(0, |it| it.keys_max)
-            )));
-        }
-        (Sighting::Unguarded, None) => {
-            return Err(CommandError::fixed(
-                "ERR This server has not watched the keys since this undo was planned: run it again",
-            ));
-        }
+        (Sighting::Overflow, _) => return Err(overflow(d)),
+        (Sighting::Unguarded, None) => return Err(UNGUARDED),
         (Sighting::Written, _) => return Ok(Some("CHANGED")),
         // (So a large value need not be read.)
         (Sighting::Untouched, _) if step.is_exact => return Ok(None),
@@ -254,14 +282,14 @@ fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>,
 }
 
 /// Journals the rest of a step, and keeps it from the guards.
-fn note_write(s: &mut Server<'_>, step: &Step<'_>, words: &[&[u8]]) {
+pub(super) fn note_write(s: &mut Server<'_>, step: &Step<'_>, is_restored: bool) {
     let (keyspace, db) = (&mut s.state.keyspace, s.session.db);
     if let Some(guards) = keyspace.reader_mut::<Guards>() {
         guards.note_step(step.plan);
         guards.is_undoing = true;
     }
     keyspace.deliver_notices();
-    if let Some(flags) = step.flags.filter(|_| words.len() > 2) {
+    if let Some(flags) = step.flags.filter(|_| is_restored) {
         // A new version: a client may have read the one in between.
         let item = ItemMeta {
             cas: Versions::default().next(s.now),
@@ -277,6 +305,7 @@ fn note_write(s: &mut Server<'_>, step: &Step<'_>, words: &[&[u8]]) {
         guards.is_undoing = false;
     }
     add_label(s, step.label);
+    step.receipt.inspect(|receipt| add_label(s, receipt));
 }
 
 /// `UNDO FUNCTION library label expected [code]`: `expected` is the [digest](digest_of_words) of its code.

@@ -5,8 +5,11 @@ use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::elements::{Extent, Place, Reach};
 use crate::acl::UserId;
-use crate::data::keyspace::NoticeReader;
+use crate::data::keyspace::{Keyspace, NoticeReader};
 use crate::face::Now;
 use crate::store::{Notice, Store};
 
@@ -23,11 +26,69 @@ pub(crate) struct Guard {
     used_ms: u64,
     /// Hashes of the keys, mixed with their databases. (A tree, since it must grow in small steps.)
     keys: BTreeSet<u64>,
+    /// What is known of how these keys were written: see [`Mark`]. `None` if there was no room for that.
+    marks: Option<BTreeSet<u64>>,
     /// Databases that were replaced; `None` for all.
     databases: BTreeSet<Option<usize>>,
     has_overflowed: bool,
     /// There are writes that neither it nor its plan knows of: the steps of another plan, or a part of a transaction.
     pub has_missed: bool,
+}
+
+/// A fact about a key or one of its elements. A guard keeps its hash.
+#[derive(Clone, Copy)]
+enum Mark {
+    /// All writes of the key have named their elements, or only removed some.
+    ByElement = 1,
+    /// The key has expired, or was evicted.
+    Vanished,
+    /// The key's deadline was set or removed.
+    Deadline,
+    /// The element was set or removed.
+    Assigned,
+    /// A number was added to the element, or to some within it.
+    Added,
+    /// A path within the element was written.
+    Within,
+}
+
+impl Mark {
+    fn of(self, key: u64, element: &[u8]) -> u64 {
+        xxh3_64_with_seed(element, key ^ (self as u64).rotate_right(8))
+    }
+
+    /// Those of a command on a key. `None` if it writes the whole key.
+    fn all_of(reach: &Reach<'_>, key: u64) -> Option<Vec<u64>> {
+        let own = if reach.adds {
+            Mark::Added
+        } else {
+            Mark::Assigned
+        };
+        let mut marks = Vec::new();
+        match &reach.extent {
+            Extent::Whole => return None,
+            Extent::Deadline => marks.push(Mark::Deadline.of(key, b"")),
+            // A step sees that an element is gone, and one that comes back is named.
+            Extent::Range => {}
+            Extent::Places(places) => {
+                for place in places {
+                    marks.push(own.of(key, &place.name));
+                    marks.extend(place.parents().map(|it| Mark::Within.of(key, it)));
+                }
+            }
+        }
+        Some(marks)
+    }
+}
+
+/// What a guard knows of an element.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ElementSighting {
+    /// No client has written it since the guard began.
+    NotWritten,
+    /// Clients have only added to it.
+    Added,
+    Written,
 }
 
 /// What a guard knows of a key.
@@ -50,6 +111,8 @@ pub(crate) struct Guards {
     all: Vec<Guard>,
     /// A step of an undo is writing.
     pub is_undoing: bool,
+    /// While the notices of a command that writes by element are read: its key, and its marks.
+    command: Option<(u64, Vec<u64>)>,
     /// The most keys that they note together, by the memory that there is.
     pub keys_max: usize,
 }
@@ -77,6 +140,7 @@ impl Guards {
             client,
             used_ms: now.mono_ms(),
             keys: BTreeSet::new(),
+            marks: Some(BTreeSet::new()),
             databases: BTreeSet::new(),
             has_overflowed: false,
             has_missed: false,
@@ -119,22 +183,69 @@ impl Guards {
         (db, hash): (usize, u64),
         now: Now,
     ) -> Sighting {
-        let own = self.all.iter().position(|it| it.id.as_bytes() == plan);
-        let found = own.or_else(|| self.all.iter().position(|it| it.client == Some(client)));
-        let Some(guard) = found.map(|at| &mut self.all[at]) else {
+        let Some(guard) = self.position(plan, client).map(|at| &mut self.all[at]) else {
             return Sighting::Unguarded;
         };
         guard.used_ms = now.mono_ms();
-        let is_replaced = guard.databases.contains(&None) || guard.databases.contains(&Some(db));
         if guard.has_overflowed {
             Sighting::Overflow
-        } else if is_replaced || guard.keys.contains(&mixed(db, hash)) {
+        } else if guard.is_replaced(db) || guard.keys.contains(&mixed(db, hash)) {
             Sighting::Written
-        } else if own.is_some() && !guard.has_missed {
+        } else if guard.has_seen_all_since(plan) {
             Sighting::Untouched
         } else {
             Sighting::NotWritten
         }
+    }
+
+    /// Asks the same guard about an element of a key, or with `None` about its deadline.
+    pub fn element_sighting(
+        &self,
+        (plan, client): (&[u8], u64),
+        (db, hash): (usize, u64),
+        place: Option<&Place<'_>>,
+    ) -> ElementSighting {
+        let (guard, key) = (
+            self.position(plan, client).map(|at| &self.all[at]),
+            mixed(db, hash),
+        );
+        let Some(guard) = guard.filter(|it| it.is_replaced(db) || it.keys.contains(&key)) else {
+            return ElementSighting::NotWritten;
+        };
+        let has = |mark: Mark, element: &[u8]| {
+            (guard.marks.as_ref()).is_some_and(|marks| marks.contains(&mark.of(key, element)))
+        };
+        let has_around = |mark| {
+            place.is_some_and(|it| has(mark, &it.name) || it.parents().any(|it| has(mark, it)))
+        };
+        let is_written = guard.is_replaced(db)
+            || !has(Mark::ByElement, b"")
+            || has(Mark::Vanished, b"")
+            || has_around(Mark::Assigned)
+            || place.map_or(has(Mark::Deadline, b""), |it| has(Mark::Within, &it.name));
+        match (is_written, has_around(Mark::Added)) {
+            (true, _) => ElementSighting::Written,
+            (false, true) => ElementSighting::Added,
+            (false, false) => ElementSighting::NotWritten,
+        }
+    }
+
+    /// Whether a plan and its guard together know of every write.
+    pub fn has_seen_all_since(&self, plan: &[u8]) -> bool {
+        self.all.iter().any(|guard| guard.has_seen_all_since(plan))
+    }
+
+    fn position(&self, plan: &[u8], client: u64) -> Option<usize> {
+        let own = self.all.iter().position(|it| it.id.as_bytes() == plan);
+        own.or_else(|| self.all.iter().position(|it| it.client == Some(client)))
+    }
+
+    /// A step has taken increments back from an element. No step may do so again, of whichever plan.
+    pub fn note_subtraction(&mut self, (db, hash): (usize, u64), element: &[u8]) {
+        let key = mixed(db, hash);
+        self.command = Some((key, Vec::from([Mark::Assigned.of(key, element)])));
+        self.note_key(key);
+        self.command = None;
     }
 
     /// A step of this plan has written. Noting its key would take memory for each key of a flush.
@@ -145,8 +256,33 @@ impl Guards {
     }
 
     fn note_key(&mut self, key: u64) {
+        let command = self.command.as_ref().filter(|it| it.0 == key);
         for guard in self.all.iter_mut().filter(|guard| !guard.has_overflowed) {
-            guard.keys.insert(key);
+            let (is_first, by_element) = (guard.keys.insert(key), Mark::ByElement.of(key, b""));
+            match (&mut guard.marks, command) {
+                (Some(marks), Some((_, own))) => {
+                    marks.extend(own.iter().copied().chain(is_first.then_some(by_element)))
+                }
+                (Some(marks), None) => _ = marks.remove(&by_element),
+                (None, _) => {}
+            }
+        }
+        self.keep_within_memory();
+    }
+
+    /// Marks go first. Without them, a key that was written counts as written in all its elements.
+    fn keep_within_memory(&mut self) {
+        let marks = |guard: &Guard| guard.marks.as_ref().map_or(0, BTreeSet::len);
+        while self
+            .all
+            .iter()
+            .map(|it| it.keys.len() + marks(it))
+            .sum::<usize>()
+            > self.keys_max
+            && let Some(largest) =
+                (self.all.iter_mut().filter(|it| marks(it) > 0)).max_by_key(|it| marks(it))
+        {
+            largest.marks = None;
         }
         if self.all.iter().map(|it| it.keys.len()).sum::<usize>() > self.keys_max
             && let Some(largest) = self.all.iter_mut().max_by_key(|it| it.keys.len())
@@ -162,6 +298,38 @@ impl Guards {
     }
 }
 
+impl Guard {
+    fn is_replaced(&self, db: usize) -> bool {
+        self.databases.contains(&None) || self.databases.contains(&Some(db))
+    }
+
+    fn has_seen_all_since(&self, plan: &[u8]) -> bool {
+        self.id.as_bytes() == plan && !self.has_missed
+    }
+}
+
+/// Delivers the notices of a command with these words. If there are guards, they learn which elements it has written.
+#[inline]
+pub(crate) fn deliver_notices(keyspace: &mut Keyspace, db: usize, words: &[&[u8]]) {
+    if keyspace.store.queued_notices() > 0 {
+        deliver_with_marks(keyspace, db, words);
+    }
+}
+
+#[cold]
+fn deliver_with_marks(keyspace: &mut Keyspace, db: usize, words: &[&[u8]]) {
+    let hasher = *keyspace.store.hasher();
+    let (Some(guards), Some(name)) = (keyspace.reader_mut::<Guards>(), words.get(1)) else {
+        return keyspace.deliver_notices();
+    };
+    let key = mixed(db, hasher.hash(name));
+    guards.command = Mark::all_of(&Reach::of(words, name), key).map(|marks| (key, marks));
+    keyspace.deliver_notices();
+    if let Some(guards) = keyspace.reader_mut::<Guards>() {
+        guards.command = None;
+    }
+}
+
 impl NoticeReader for Guards {
     fn read(&mut self, notice: Notice<'_>, store: &Store) {
         match notice {
@@ -174,9 +342,15 @@ impl NoticeReader for Guards {
         }
     }
 
-    /// A key that a mistake has let expire is restored all the same.
-    fn hears_of_server(&self) -> bool {
-        false
+    /// Expiry is no write: a key that a mistake has let expire is restored all the same. But if a client creates it anew, its
+    /// elements are no longer those that the plan has seen.
+    fn read_by_server(&mut self, notice: Notice<'_>, store: &Store) {
+        if let Notice::KeyRemoved { db, key } = notice {
+            let mark = Mark::Vanished.of(mixed(db, store.hasher().hash(key)), b"");
+            let all = self.all.iter_mut().filter_map(|guard| guard.marks.as_mut());
+            all.for_each(|marks| _ = marks.insert(mark));
+            self.keep_within_memory();
+        }
     }
 }
 

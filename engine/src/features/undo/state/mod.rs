@@ -1,11 +1,12 @@
 //! What the engine keeps for HISTORY and UNDO. It has no files, so it hands their [questions](crate::history) to the runtime, which reads the
 //! recording. The writes of an undo come back as commands, and [`Guards`] keep them from replacing newer ones.
 
+pub mod elements;
 mod fingerprint;
 mod guards;
 
 pub use fingerprint::{Fingerprint, digest_of_words};
-pub(crate) use guards::{Guards, Sighting};
+pub(crate) use guards::{ElementSighting, Guards, Sighting, deliver_notices};
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
@@ -19,6 +20,12 @@ use crate::history::Task;
 /// Whether a word can be the label of an undo. The change log has it among the names of scripts, none of which has a hyphen.
 pub fn is_label(word: &[u8]) -> bool {
     word.starts_with(b"undo-") && word.len() <= 100 && word.iter().all(u8::is_ascii_graphic)
+}
+
+/// Whether a word can be the receipt of a step that takes increments back. The change log has it beside the label, and only the
+/// planner reads more of it.
+pub fn is_receipt(word: &[u8]) -> bool {
+    word.starts_with(b"undo:") && word.len() <= 4096 && word.iter().all(u8::is_ascii_graphic)
 }
 
 /// The state of HISTORY and UNDO.
