@@ -12,6 +12,7 @@ use crate::data::item::HASHED_VERSION;
 use crate::engine::Engine;
 use crate::executor::server_state::Conditions;
 use crate::face::{ConnId, Now};
+use crate::features::memory::evict::MemoryUse;
 use crate::store::{ItemMeta, Object, ValueRef};
 
 pub use crate::replication::{GroupProbe, GroupView};
@@ -152,7 +153,7 @@ impl Engine {
         let first = store.next_deadline();
         Backlog {
             overdue_ms: first.map_or(0, |at| now.unix_ms().saturating_sub(at)),
-            used_bytes: crate::features::memory::evict::used(&self.state),
+            used_bytes: MemoryUse!(self.state).used(),
             garbage_bytes: store.garbage_bytes(),
             expired: self.state.stats.expired + self.state.stats.expired_fields,
             evicted: self.state.stats.evicted,
@@ -197,7 +198,7 @@ impl Engine {
             previous,
             link_up: replication.link_up(),
             journalling: self.state.keyspace.effects.wanted,
-            full_syncs: self.full_syncs,
+            full_syncs: self.sync.full_syncs,
         }
     }
 
@@ -217,7 +218,10 @@ impl Engine {
     /// Whether it is a primary that serves no data, because it is not the established leader of its shard's group.
     pub fn lacks_quorum(&self) -> bool {
         !self.state.replication.following()
-            && !crate::features::cluster::slot_ledger::leads(&self.state)
+            && !crate::features::cluster::slot_ledger::has_newest_data(
+                &self.state.replication,
+                self.state.cluster.as_deref(),
+            )
     }
 
     /// Its part in a group.

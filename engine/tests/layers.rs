@@ -279,7 +279,7 @@ fn features_with_a_handle_leave_the_rest_of_the_state_alone() {
     for feature in WITH_HANDLE {
         let modules = (source.0.iter()).filter(|(module, _)| part(&node(module)) == *feature);
         let code = String::from_iter(modules.map(|(_, code)| format!("{code}\n")));
-        assert!(code.contains("Executor::of("), "{feature}");
+        assert!(code.contains("Executor<"), "{feature}");
         assert_eq!(uses_of_whole_state(&code), [""; 0], "{feature}");
     }
     let sly = "fn f(all: &mut ServerState)\ng(s.state)\nlet x = Executor::of(state);";

@@ -7,7 +7,7 @@ use crate::Engine;
 use crate::client::Session;
 use crate::config::{Config, ProtectedAction};
 use crate::executor::execute::{self, Request};
-use crate::features::memory::evict::used;
+use crate::features::memory::evict::MemoryUse;
 use crate::testing::{NOW, effects_of, engine_with, run};
 
 const REFUSED: &str = "-OOM command needs more memory";
@@ -153,7 +153,10 @@ fn results_that_are_stored_share_what_is_left_with_running_commands() {
         "COPY s copy",
         "BITOP NOT d text",
     ];
-    let (left, memory) = ((10 << 20) - used(&e.state), &e.state.keyspace.memory);
+    let (left, memory) = (
+        (10 << 20) - MemoryUse!(e.state).used(),
+        &e.state.keyspace.memory,
+    );
     let taken = memory.reserve(left as usize - 10_000, 10 << 20);
     assert_refused(&mut e, &["LCS short short"]);
     assert_refused(&mut e, &commands);
@@ -183,7 +186,10 @@ fn the_working_memory_of_unions_and_their_kin_counts() {
         "ZINTER 2 z s",
         "ZDIFF 2 z a",
     ];
-    let (left, memory) = ((10 << 20) - used(&e.state), &e.state.keyspace.memory);
+    let (left, memory) = (
+        (10 << 20) - MemoryUse!(e.state).used(),
+        &e.state.keyspace.memory,
+    );
     let taken = memory.reserve(left as usize - 10_000, 10 << 20);
     assert_refused(&mut e, &commands);
     assert_eq!(run(&mut e, "SDIFFCARD 4 s a b c"), ":6000");
@@ -247,7 +253,7 @@ fn keys_are_evicted_before_a_large_write() {
     let (last, deletions) = effects.split_last().unwrap();
     assert_eq!(last, "SETRANGE large 30000000 x");
     assert!((27..31).contains(&deletions.len()), "{effects:?}");
-    assert!(used(&e.state) < 41 << 20);
+    assert!(MemoryUse!(e.state).used() < 41 << 20);
     e.invariants();
 
     // The size of this result is not known before.

@@ -46,7 +46,7 @@ impl Engine {
 
     /// Closes a connection of any kind, at once.
     pub(crate) fn close(&mut self, conn: ConnId) {
-        self.proofs.forget(conn);
+        self.group.proofs.forget(conn);
         if self.links.remove(conn) == Some(LinkKind::Primary) {
             // Discard what it has sent and we have not applied: it must not mix with the next primary's stream.
             self.end_stream();
@@ -66,7 +66,7 @@ impl Engine {
     }
 
     pub(crate) fn connected(&mut self, now: Now, conn: ConnId, peer: &Address, local: &Address) {
-        self.hellos.on_connected(conn, peer);
+        self.group.hellos.on_connected(conn, peer);
         if self.holds_for_confirmation(now, conn, (peer, local))
             || self.asks_for_proof(conn, peer, local)
         {
@@ -90,7 +90,7 @@ impl Engine {
         if self.links.kind(conn) == Some(LinkKind::Primary) {
             self.catch_up_with_stream(now);
         }
-        self.proofs.forget(conn);
+        self.group.proofs.forget(conn);
         let kind = self.links.remove(conn);
         self.remove_client(conn);
         if kind == Some(LinkKind::Bus) {
@@ -139,7 +139,7 @@ impl Engine {
                 },
                 Some(Blocked::Postponed(..)) => {
                     state.is_in_foreground_save()
-                        || self.save_wanted
+                        || self.files.save_wanted
                         || session.memcached.cursor.is_some()
                         || is_patient && session.must_read_first()
                 }
@@ -184,7 +184,7 @@ impl Engine {
             None => {}
             // (A server says nothing before it is asked.)
             Some(_) if self.links.unconfirmed.contains_key(&conn) => {}
-            Some(_) if self.proofs.is_due(conn) => self.receive_proof(self.now, conn, bytes),
+            Some(_) if self.group.proofs.is_due(conn) => self.receive_proof(self.now, conn, bytes),
             Some(LinkKind::Primary | LinkKind::PrimarySnapshot) => {
                 self.state.stats.replication_in += bytes.len() as u64;
                 self.state.replication.receive(
@@ -224,7 +224,7 @@ impl Engine {
         let bus = state.cluster.as_ref().map_or(0, |c| c.connections());
         let refusal = limits::refusal(
             &state.config,
-            state.acl.is_open() && !self.hellos.leads_to(&peer),
+            state.acl.is_open() && !self.group.hellos.leads_to(&peer),
             &peer,
             state.sessions.clients.len(),
             bus,

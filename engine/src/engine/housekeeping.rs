@@ -4,6 +4,7 @@
 use super::Engine;
 use crate::client::limits;
 use crate::config::OutputLimit;
+use crate::executor::handle::Executor;
 use crate::face::{LogLevel, Now};
 use crate::features::memory::client_memory;
 
@@ -49,7 +50,7 @@ impl Engine {
             .tick(now, self.state.keyspace.changes);
         self.watch_set_aside(now);
         self.enforce_limits(now);
-        crate::features::memcached::housekeeping(&mut self.state);
+        crate::features::memcached::housekeeping(&mut Executor::of(&mut self.state));
         self.state.sessions.clients.count_some(now);
         (self.state.undo).end_idle_plans(&mut self.state.keyspace, now);
         crate::features::forwarding::redirect_moved(&mut self.state, now);

@@ -10,65 +10,48 @@ mod timers;
 pub(crate) mod turn;
 mod upkeep;
 
-use crate::features::acl::driver as users;
-use crate::features::cluster::driver as clustering;
-use crate::features::config::driver::config_files;
-use crate::features::group::driver as group;
-use crate::features::group::driver::password;
-use crate::features::persistence::driver as persist;
-use crate::features::replication::driver as replicate;
-use crate::features::sentinel::driver as sentinel;
-pub use timers::Timer;
-
-use crate::data::keyspace::Keyspace;
-use crate::executor::server_state::{
-    Debug, Logs, Pauses, PendingWork, Process, Running, Suspended,
-};
-use alloc::boxed::Box;
-use alloc::collections::VecDeque;
-
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::client::{Session, alert};
+use crate::client::alert;
 use crate::config::Config;
+use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::handle::Executor;
+use crate::executor::server_state::{
+    Conditions, Debug, Logs, Pauses, PendingWork, Process, Running, ServerState, Suspended,
+};
 use crate::executor::state::requests::DeferredRequest;
 use crate::executor::state::sessions::Sessions;
 use crate::executor::table::Index;
-use crate::face::{
-    ConnId, Effect, Input, Listener, MemoryReport, Now, Refusal, Report, ThreadsReport,
-};
+use crate::face::{ConnId, Effect, Input, Listener, MemoryReport, Now, Report, ThreadsReport};
 use crate::features::acl::driver::AclFile;
-use crate::features::acl::permission;
-use crate::features::config::driver::rewrite::Rewrites;
-use crate::features::group::driver::hellos::Hellos;
-use crate::features::group::driver::{Retirement, ShardNews};
+use crate::features::acl::{driver as users, permission};
+use crate::features::cluster::driver as clustering;
+use crate::features::config::driver::ConfigDriver;
+use crate::features::group::driver::GroupDriver;
+use crate::features::memory::evict::Eviction;
 use crate::features::memory::state::eviction::Pool;
 use crate::features::monitoring::driver::UpkeepWork;
 use crate::features::peers::driver::links::Links;
-use crate::features::persistence::driver::applier::Applier;
-use crate::features::persistence::driver::key_delay::KeyDelay;
-use crate::features::persistence::driver::reload::Reload;
-use crate::features::persistence::driver::snapshot::SnapshotJob;
-use crate::features::replication::driver::incoming::IncomingSnapshot;
-use crate::features::replication::driver::primary_stream::PrimaryStream;
-use crate::features::replication::driver::sync_file::SyncFile;
+use crate::features::persistence::driver as persist;
+use crate::features::persistence::driver::FilesDriver;
+use crate::features::replication::driver as replicate;
+use crate::features::replication::driver::SyncDriver;
 use crate::features::scripting;
+use crate::features::sentinel::driver as sentinel;
 use crate::features::slot_moves::state::Moves;
 use crate::persistence::Persistence;
 use crate::random::Random;
 use crate::registry::{MODULES, TYPES};
-use crate::replication::{Filter, GroupSettings, Replication};
+use crate::replication::{GroupSettings, Replication};
 use crate::store::{Hasher, Pass, Store};
+pub use timers::Timer;
+
 use disk::{Boot, DiskQueue};
 use shutdown::{Asker, Shutdown};
 use turn::{Scratch, Turn};
 use upkeep::Upkeep;
-
-/// Keys evicted at once after CONFIG SET, if `maxmemory` was lowered.
-const EVICTED_WITH_CONFIG_SET: usize = 256;
 
 /// The state machine. The crate's documentation says how it is driven.
 pub struct Engine {
@@ -89,64 +72,30 @@ pub struct Engine {
     /// The time of the last input.
     pub(crate) now: Now,
     pub(crate) links: Links,
-    pub(crate) proofs: password::Proofs,
     pub(crate) disk_queue: DiskQueue,
     /// What the last upkeep step did, for LATENCY.
     pub(crate) last_upkeep: UpkeepWork,
     /// The current step of start-up before the data is loaded.
     pub(crate) boot: Option<Boot>,
-    /// The session for commands of the AOF, while files are loaded.
-    pub(crate) loader: Option<Box<Session>>,
-    pub(crate) loader_db: crate::executor::selection::MissingDb,
-    /// Loads the events of a snapshot file; lists the expired keys that it has dropped.
-    pub(crate) applier: Applier,
-    /// `key-load-delay`.
-    pub(crate) load_delay: KeyDelay,
-    /// `rdb-key-save-delay`.
-    pub(crate) save_delay: KeyDelay,
-    /// The files were not read to their end: the next step can go on at once.
-    load_has_more: bool,
-    /// Replies of the runtime to configuration changes, held until the disk has replied, too.
-    reconfigured: VecDeque<Option<Refusal>>,
-    /// Pending CONFIG REWRITE commands.
-    pub(crate) rewrites: Rewrites,
-    pub(crate) config_files: config_files::ConfigFiles,
     /// Pending reads and writes of the ACL file.
     pub(crate) acl_file: AclFile,
     /// The shutdown in progress.
     pub(crate) shutdown: Option<Shutdown>,
-    /// One that waits until another member leads our group.
-    pub(crate) retirement: Option<Retirement>,
-    /// The calls to the other members.
-    pub(crate) hellos: Hellos,
-    /// Its leader executes commands until either clock has this time.
-    pub(crate) serves_until: Now,
-    pub(crate) shard_news: ShardNews,
-    /// The replication stream from our primary, while the link is up.
-    pub(crate) primary_stream: Option<PrimaryStream>,
-    /// The snapshot that is being received from our primary.
-    pub(crate) incoming: Option<IncomingSnapshot>,
-    /// How many full synchronisations have replaced our data.
-    pub(crate) full_syncs: u64,
-    /// The snapshot that is being written.
-    pub(crate) snapshot_job: Option<SnapshotJob>,
     /// Loading and snapshots advance one step per input. (Sent output does not count as input: otherwise a fast
     /// reader would cause a whole snapshot in one turn.)
     step_due: bool,
-    /// A client waits for a SAVE that could not begin yet.
-    pub(crate) save_wanted: bool,
-    /// Clients whose SAVE is in progress.
-    pub(crate) save_waiters: Vec<ConnId>,
-    /// Replicas wait for a snapshot with this filter, to begin once no other is in progress; true: diskless.
-    pub(crate) snapshot_wanted: Option<(Filter, bool)>,
-    /// The snapshot file that is being sent to replicas.
-    pub(crate) sync_file: Option<SyncFile>,
-    /// The DEBUG RELOAD or DEBUG LOADAOF in progress.
-    pub(crate) reload: Option<Reload>,
     /// A sentinel is to exit once its configuration file is written.
     pub(crate) sentinel_stops: bool,
     /// See [`Engine::keep_earlier_pace`].
     pub(crate) has_earlier_pace: bool,
+    /// What the engine keeps for a member of a group.
+    pub(crate) group: GroupDriver,
+    /// The synchronisations with our primary and our replicas that are in progress.
+    pub(crate) sync: SyncDriver,
+    /// The loading and saving of data that is in progress.
+    pub(crate) files: FilesDriver,
+    /// The changes of the configuration and of its files that are in progress.
+    pub(crate) config_driver: ConfigDriver,
 }
 
 impl Engine {
@@ -191,10 +140,9 @@ impl Engine {
             moves: Moves::new(seed),
             forwarding: Default::default(),
             key_imports: Vec::new(),
-            restores: VecDeque::new(),
+            group: Default::default(),
             memcached: Default::default(),
             undo: Default::default(),
-            announced: Default::default(),
             calls: Default::default(),
             sentinel: sentinel::new(&config, seed, now),
             sessions: Sessions::default(),
@@ -233,9 +181,12 @@ impl Engine {
             state.replication.start_following(now, &host, port);
         }
         state.update_conditions();
-        crate::features::memory::evict::configure(&mut state);
+        crate::features::memory::evict::configure(&mut Eviction!(state));
         let mut engine = Engine {
-            config_files: config_files::ConfigFiles::new(&state.config),
+            group: GroupDriver::new(seed),
+            sync: SyncDriver::default(),
+            files: FilesDriver::default(),
+            config_driver: ConfigDriver::new(&state.config),
             state,
             scratch: Scratch::default(),
             next_round_us: now.mono_us,
@@ -246,34 +197,12 @@ impl Engine {
             settled: false,
             now,
             links: Links::default(),
-            proofs: password::Proofs::new(seed),
             disk_queue: DiskQueue::default(),
             last_upkeep: UpkeepWork::default(),
             boot: None,
-            loader: None,
-            loader_db: Default::default(),
-            applier: Applier::default(),
-            load_delay: KeyDelay::default(),
-            save_delay: KeyDelay::default(),
-            load_has_more: false,
-            reconfigured: VecDeque::new(),
-            rewrites: Rewrites::default(),
             acl_file: AclFile::default(),
             shutdown: None,
-            retirement: None,
-            hellos: Hellos::default(),
-            serves_until: group::NEVER,
-            shard_news: ShardNews::default(),
-            primary_stream: None,
-            incoming: None,
-            full_syncs: 0,
-            snapshot_job: None,
             step_due: false,
-            save_wanted: false,
-            save_waiters: Vec::new(),
-            snapshot_wanted: None,
-            sync_file: None,
-            reload: None,
             sentinel_stops: false,
             has_earlier_pace: false,
         };
@@ -354,17 +283,14 @@ impl Engine {
                 self.state.stats.turns.add(report.turns);
                 self.state.process.memory_report = report;
             }
-            Input::Reconfigured { refused } => {
-                self.reconfigured.push_back(refused);
-                self.answer_reconfigured();
-            }
+            Input::Reconfigured { refused } => self.on_reconfigured(refused),
             Input::Reload { config, names } => self.reload_files(config, &names),
             Input::Tick => {
                 self.last_upkeep = UpkeepWork::default();
-                scripting::advance(&mut self.state, now);
+                scripting::advance(&mut Executor::of(&mut self.state), now);
                 let suspended = &self.state.suspended;
                 if !suspended.transfers.suspends_server() && suspended.interleaving.is_none() {
-                    scripting::debugging::advance(&mut self.state, now);
+                    scripting::debugging::advance(&mut Executor::of(&mut self.state), now);
                 }
             }
             Input::Shutdown { signal } => self.on_signal(now, signal),
@@ -440,21 +366,21 @@ impl Engine {
         while let Some(request) = self.state.pending.requests.pop_front() {
             self.perform(now, request);
         }
-        if core::mem::take(&mut self.save_wanted) {
+        if core::mem::take(&mut self.files.save_wanted) {
             self.perform(now, DeferredRequest::Save);
         }
-        if let Some((filter, diskless)) = self.snapshot_wanted.take() {
+        if let Some((filter, diskless)) = self.sync.snapshot_wanted.take() {
             self.snapshot_for_replicas(now, filter, diskless);
         }
-        while let Some((conn, file)) = self.state.restores.pop_front() {
+        while let Some((conn, file)) = self.state.group.restores.pop_front() {
             self.begin_restore(now, conn, file);
         }
         self.reload_step(now);
         let mut may_copy = self.step_due;
         if core::mem::take(&mut self.step_due) {
-            self.load_has_more = self.load_step(now);
+            self.files.load_has_more = self.load_step(now);
             self.snapshot_step(now);
-            if self.incoming.is_some() {
+            if self.sync.incoming.is_some() {
                 // If REPLICAOF has cancelled the synchronisation in this turn, drop its snapshot first: it must not
                 // replace our data.
                 self.run_replication_actions(now);
@@ -544,63 +470,10 @@ impl Engine {
             DeferredRequest::Save => {
                 if !self.begin_save(now, false) {
                     // Another snapshot is in progress: begin right after it.
-                    self.save_wanted = true;
+                    self.files.save_wanted = true;
                 }
             }
             DeferredRequest::Shutdown(options) => self.shut_down(now, options, Asker::Client),
-        }
-    }
-
-    /// Applies changed directives to all modules.
-    fn reconfigure(&mut self, now: Now) {
-        self.add_commands_of_members();
-        let config = &self.state.config;
-        let cluster = clustering::settings(config);
-        self.state
-            .replication
-            .configure(replicate::settings(config));
-        (self.state.replication.group_mut()).configure(GroupSettings::of(config));
-        let persistence = &mut self.state.persistence;
-        persistence.configure(persist::settings(config, &self.state.process.run_id));
-        persistence.keep_replaced_files(config.aof_disable_auto_gc);
-        self.apply_append_only();
-        self.state.update_conditions();
-        self.with_cluster(now, |c| c.set_settings(now, cluster));
-        self.update_bus_keys(now);
-        let settings = sentinel::settings(&self.state.config);
-        self.with_sentinel(now, |s| s.set_settings(settings));
-        if !self.state.suspended.owns_data() {
-            self.evict_some(now, EVICTED_WITH_CONFIG_SET);
-        }
-    }
-
-    /// Turns the append-only file on or off, as configured; while data is loaded, that waits for the end.
-    pub(crate) fn apply_append_only(&mut self) {
-        let state = &mut self.state;
-        let wanted = state.config.appendonly;
-        if wanted != state.persistence.settings().append_only && !state.is(Conditions::LOADING) {
-            let journal = &mut state.keyspace.journal;
-            journal.seal();
-            state.persistence.set_append_only(wanted, journal.sealed());
-        }
-    }
-
-    /// Answers CONFIG SET with the runtime's replies, once the lock on the append-only directory has been taken or
-    /// refused, if the change needs one.
-    fn answer_reconfigured(&mut self) {
-        while !self.state.persistence.locking()
-            && let Some(refused) = self.reconfigured.pop_front()
-        {
-            let refused = refused.or_else(|| persist::refused(&mut self.state));
-            if let (Some(_), Some(change)) = (&refused, self.state.pending.config_changes.front()) {
-                self.config_files.on_refusal(change, &self.state.config);
-            }
-            crate::features::config::commands::reconfigured(&mut self.state, refused);
-            let state = &mut self.state;
-            // A client waits for the first base, so that begins now, and not at the next tick.
-            if !state.pending.awaiting_first_base.is_empty() && !state.is(Conditions::LOADING) {
-                state.persistence.tick(self.now, state.keyspace.changes);
-            }
         }
     }
 
@@ -705,7 +578,7 @@ impl Engine {
     /// Whether files are still being loaded or opened. Replication starts afterwards: a full synchronisation must not
     /// come between loading the files and continuing the log.
     pub(super) fn starting(&self) -> bool {
-        self.boot.is_some() || self.loader.is_some()
+        self.boot.is_some() || self.files.loader.is_some()
     }
 
     /// Checks the internal invariants that take little time, for tests and the simulator.

@@ -9,7 +9,7 @@ use crate::config::ShutdownFlags;
 use crate::executor::server_state::Conditions;
 use crate::executor::state::sessions::Answer;
 use crate::face::{Effect, LogLevel, Now, Status};
-use crate::features::slot_moves::retirement;
+use crate::features::slot_moves::{Context, retirement};
 use crate::persistence::FlushState;
 
 const NO_FIRST_BASE: &str = "Writing initial AOF, can't exit.";
@@ -76,14 +76,18 @@ impl Engine {
             "SIGINT" => config.shutdown_on_sigint,
             _ => config.shutdown_on_sigterm,
         };
-        if !retirement::begin(&mut self.state, now, flags, true) {
+        if !Context::if_in_cluster(&mut self.state)
+            .is_some_and(|mut cx| retirement::begin(&mut cx, now, flags, true))
+        {
             self.shut_down(now, flags, Asker::Signal);
         }
     }
 
     /// Begins a shutdown that has waited for a replica to take over.
     fn end_retirement(&mut self, now: Now) {
-        match retirement::poll(&mut self.state, now) {
+        match Context::if_in_cluster(&mut self.state)
+            .and_then(|mut cx| retirement::poll(&mut cx, now))
+        {
             Some(Ok(retired)) => {
                 let asker = match retired.is_by_signal {
                     true => Asker::Signal,
@@ -380,7 +384,7 @@ impl Engine {
         self.state
             .log(LogLevel::Notice, "Shutdown manually aborted.");
         self.state.pauses.held_signal = None;
-        if self.retirement.take().is_some() {
+        if self.group.retirement.take().is_some() {
             self.fail_waiting_clients();
         }
         if retirement::end(&mut self.state.moves, &mut self.state.calls).is_some() {

@@ -2,6 +2,7 @@
 
 use super::{Engine, housekeeping};
 use crate::features::persistence::driver::key_delay::KeyDelay;
+use crate::features::slot_moves;
 
 /// Why a tick is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,10 +53,15 @@ impl Engine {
             .filter_map(|&conn| sessions.clients.get(conn)?.blocked_until_us())
             .min();
         let relays = (state.forwarding.deadline()).filter(|_| state.cluster.is_none());
-        let replication = [state.replication.deadline(), self.hellos.deadline(), relays];
+        let replication = [
+            state.replication.deadline(),
+            self.group.hellos.deadline(),
+            relays,
+        ];
         let replication = replication.into_iter().flatten().min();
         let cluster = state.cluster.as_ref().map(|cluster| {
-            let at_once = crate::features::slot_moves::can_continue(state).then_some(0);
+            let can_move = slot_moves::can_continue(&state.moves, &state.keyspace.store);
+            let at_once = (can_move && !state.is_data_frozen()).then_some(0);
             let others = [at_once, state.forwarding.deadline()].into_iter().flatten();
             others.fold(cluster.deadline(), u64::min)
         });
@@ -68,16 +74,16 @@ impl Engine {
                 next = (timer, at);
             }
         };
-        let loads = self.load_has_more || self.incoming_can_continue() || self.reload_frees();
+        let loads = self.files.load_has_more || self.incoming_can_continue() || self.reload_frees();
         consider(
             Timer::Load,
-            loads.then(|| delayed(&self.load_delay, config.key_load_delay)),
+            loads.then(|| delayed(&self.files.load_delay, config.key_load_delay)),
         );
         consider(Timer::Stream, self.stream_can_continue().then_some(0));
         let saves = self.snapshot_can_continue();
         consider(
             Timer::Snapshot,
-            saves.then(|| delayed(&self.save_delay, config.rdb_key_save_delay)),
+            saves.then(|| delayed(&self.files.save_delay, config.rdb_key_save_delay)),
         );
         consider(Timer::Sentinel, sentinel.filter(|_| self.boot.is_none()));
         consider(Timer::Cluster, cluster.filter(|_| self.boot.is_none()));

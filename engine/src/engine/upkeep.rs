@@ -17,14 +17,17 @@
 
 use super::Engine;
 use crate::executor::field_upkeep::expire_fields;
+use crate::executor::handle::Executor;
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::Now;
-use crate::features::memory::evict::Room;
+use crate::features::memory::evict::{Eviction, Room};
 use crate::features::memory::{compression, evict};
 use crate::features::modules::indexes;
 use crate::features::monitoring::driver::UpkeepWork;
 use crate::features::replication::own_keys;
-use crate::features::tracking;
+use crate::features::replication::own_keys::OwnExpiry;
+use crate::features::slot_moves::Context;
+use crate::features::{slot_moves, tracking};
 
 /// The base number of items per step: at first, and after steps have left work over for long.
 const BASE_ITEMS_MIN: u64 = 256;
@@ -114,15 +117,16 @@ impl Engine {
     /// Runs a step.
     pub(crate) fn upkeep(&mut self, now: Now) {
         let items = self.upkeep.items(now, &self.state);
-        evict::observe(&mut self.state, now, items);
+        evict::observe(&mut Eviction!(self.state), now, items);
         let stats = &self.state.stats;
         let before = (stats.expired, stats.expired_fields, stats.evicted);
         // Free memory last: the other kinds of work add to it.
         let left_over = self.expire_keys(now, items)
             | self.expire_fields(now, items)
-            | own_keys::expire(&mut self.state, now, items)
-            | crate::features::slot_moves::trim_step(&mut self.state)
-            | crate::features::memcached::upkeep(&mut self.state, now)
+            | own_keys::expire(&mut OwnExpiry!(self.state), now, items)
+            | Context::if_in_cluster(&mut self.state)
+                .is_some_and(|mut cx| slot_moves::trim_step(&mut cx))
+            | crate::features::memcached::upkeep(&mut Executor::of(&mut self.state), now)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
             | self.keep_up_indexes(now, items)
             | self.compress_values(now)
@@ -159,13 +163,14 @@ impl Engine {
             return false;
         }
         self.upkeep.compressed_us = now.mono_us;
-        compression::upkeep(&mut self.state, now) && !gives_way
+        compression::upkeep(&mut Eviction!(self.state), now) && !gives_way
     }
 
     /// Evicts up to `most` keys while the data exceeds `maxmemory`; true if more must be evicted.
-    pub(super) fn evict_some(&mut self, now: Now, most: usize) -> bool {
+    pub(crate) fn evict_some(&mut self, now: Now, most: usize) -> bool {
         let state = &mut self.state;
-        state.is(Conditions::MAXMEMORY) && evict::evict(state, now, most, 0) == Room::Evicting
+        state.is(Conditions::MAXMEMORY)
+            && evict::evict(&mut Eviction!(state), now, most, 0) == Room::Evicting
     }
 
     /// Whether this server may delete expired keys and fields now: not on a replica, while paused or in import mode.

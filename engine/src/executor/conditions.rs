@@ -134,7 +134,7 @@ impl ServerState {
                 Conditions::UNSAVED,
                 replication.is_unsaved() && !self.persistence.fails_to_save(),
             ),
-            (Conditions::LOCKS, super::locks::needs_gate(&self.locks)),
+            (Conditions::LOCKS, self.locks.needs_gate()),
             (
                 Conditions::TRACKING_FULL,
                 tracking.exceeds(config.tracking_table_max_keys),

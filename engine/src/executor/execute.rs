@@ -3,9 +3,7 @@
 use alloc::boxed::Box;
 
 use super::gates::Verdict;
-pub use super::replies::cut_talking_replica;
 use super::replies::{after_reply, finish_refusal};
-pub use super::request::{Request, resolve};
 use super::request::{find, wrong_arity};
 use super::server_state::{Conditions, Server, ServerState};
 use super::state::transaction::Transaction;
@@ -19,14 +17,17 @@ use crate::data::long::Work;
 use crate::data::stats::Stats;
 use crate::data::waiting::keep;
 use crate::face::Now;
+use crate::features::memory::evict::Eviction;
 use crate::features::memory::{evict, reply_limit, unread_replies};
 use crate::features::monitoring::monitor;
 use crate::features::recording::authors;
 use crate::features::replication::own_keys;
-use crate::features::undo;
-use crate::features::{long_commands, tracking};
+use crate::features::{long_commands, tracking, undo};
 use crate::replication::to_acknowledge;
 use crate::resp::{Arg, word_positions};
+
+pub use super::replies::cut_talking_replica;
+pub use super::request::{Request, resolve};
 
 /// How a request has fared at the gates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -523,7 +524,13 @@ fn after_handler(
         && state.keyspace.effects.dirty > 0
     {
         // (A copy, so that the request itself can stay in registers.)
-        own_keys::note(state, session, command, &{ *request });
+        own_keys::note(
+            &mut state.own_keys,
+            &state.keyspace.store,
+            session,
+            command,
+            &{ *request },
+        );
     }
 }
 
@@ -540,7 +547,10 @@ fn waits_for_eviction(
         && command.is(flag::WRITE)
         && !state.keyspace.long.allowed.any()
         && state.data(session, now, None).may_step;
-    let Some(reserved) = may_wait.then(|| evict::reserve_for_retry(state)).flatten() else {
+    let Some(reserved) = may_wait
+        .then(|| evict::reserve_for_retry(&Eviction!(state)))
+        .flatten()
+    else {
         return false;
     };
     state.keyspace.long.begun = Some(Work::Evict(reserved));

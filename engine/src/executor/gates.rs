@@ -14,12 +14,16 @@ use crate::client::{Holder, Session, Until, alert};
 use crate::data::error::CommandError;
 use crate::face::Now;
 use crate::features::acl::permission;
+use crate::features::cluster::compatibility::Sampling;
 use crate::features::cluster::{compatibility, redirect};
 use crate::features::group::{gate as leader_gate, rest};
 use crate::features::long_commands::interleaving;
+use crate::features::memory::evict::Eviction;
 use crate::features::memory::{evict, unread_replies};
 use crate::features::replication::gate as replica_gate;
+use crate::features::replication::gate::Acknowledging;
 use crate::features::sentinel::gate as sentinel_gate;
+use crate::features::sentinel::gate::Strangers;
 use crate::features::tracking;
 
 /// The result of the checks.
@@ -96,7 +100,7 @@ pub fn check(
                 return verdict;
             }
             if state.is(Conditions::COMPATIBILITY) {
-                compatibility::sample(state, session, command, request.args);
+                compatibility::sample(&mut Sampling!(state), session, command, request.args);
             }
         }
         if state.is(Conditions::CLUSTER)
@@ -105,7 +109,7 @@ pub fn check(
             return verdict;
         }
         if state.is(Conditions::MAXMEMORY) {
-            let fits = evict::make_room(state, now);
+            let fits = evict::make_room(&mut Eviction!(state), now);
             if state.keyspace.watches.tracking.any_due() {
                 tracking::deliver(state, Some(session), now);
             }
@@ -178,8 +182,9 @@ fn check_group(
         .then(|| leader_gate::check(state, session, command, request.args))
         .flatten()
         .or_else(|| {
-            (state.is(Conditions::YIELDED_FOR_HEARTBEAT) && rest::must_wait(state, command))
-                .then_some(Later(Until::StateChanges))
+            (state.is(Conditions::YIELDED_FOR_HEARTBEAT)
+                && rest::must_wait(&state.suspended, command))
+            .then_some(Later(Until::StateChanges))
         })
 }
 
@@ -207,7 +212,9 @@ fn check_server(
     let own = request::effective_flags(state, command, request.args);
     let is = |flags: u32| own & flags != 0;
     let trusted = session.is(alert::TRUSTED);
-    if state.is(Conditions::SENTINEL) && sentinel_gate::refuses(state, session, command) {
+    if state.is(Conditions::SENTINEL)
+        && sentinel_gate::refuses(&Strangers!(state), session, command)
+    {
         return refuse(sentinel_gate::DENIED);
     }
     if state.is(Conditions::TRACKING_FULL) && !trusted {
@@ -327,7 +334,12 @@ fn check_server(
         && !trusted
     {
         let flags = if exec { own | queued(session) } else { own };
-        replica_gate::set_reply_wait(state, session, (command, flags), request.args);
+        replica_gate::set_reply_wait(
+            &mut Acknowledging!(state),
+            session,
+            (command, flags),
+            request.args,
+        );
     }
     Pass
 }

@@ -1,4 +1,4 @@
-//! The gate for writes to [locked keys](KeyLocks), and the release of locks.
+//! The gate for writes to [locked keys](super::state::key_locks::KeyLocks), and the release of locks.
 //!
 //! | holder | locks | why |
 //! |---|---|---|
@@ -13,7 +13,7 @@ use reprise_keyspace::module::links::linked_keys;
 
 use super::request::Request;
 use super::server_state::{Conditions, ServerState};
-use super::state::key_locks::{KeyLocks, Use};
+use super::state::key_locks::Use;
 use super::table::{Command, Properties, flag, key};
 use crate::client::{Holder, Session, Until, alert};
 
@@ -30,17 +30,11 @@ pub(crate) fn release(state: &mut ServerState, holder: Holder) {
     for (db, key) in state.locks.release(holder) {
         state.keyspace.watches.waits.touch(db, &key);
     }
-    state.set(Conditions::LOCKS, needs_gate(&state.locks));
+    state.set(Conditions::LOCKS, state.locks.needs_gate());
     state.sessions.wake(Until::Unlocked(holder));
     if !state.locks.has_transfers() {
         state.sessions.wake(Until::TransfersEnd);
     }
-}
-
-/// Whether writes have to pass [`obstacle`].
-#[inline]
-pub(crate) fn needs_gate(locks: &KeyLocks) -> bool {
-    locks.has_long_write() || locks.has_transfers()
 }
 
 /// What a request has to wait for, if it may write a locked key. `flags` are the command's, or those that its script declares.

@@ -9,6 +9,7 @@ use crate::client::{Blocked, ReplyWait, Session, alert};
 use crate::face::{LogLevel, Now};
 use crate::features::forwarding::gate as forwardable;
 use crate::features::persistence::unwritten;
+use crate::features::persistence::unwritten::Unwritten;
 use crate::features::{pubsub, tracking};
 use crate::replication::to_acknowledge;
 
@@ -41,7 +42,7 @@ pub(crate) fn finish_refusal(state: &mut ServerState, session: &mut Session, sta
         true => session.end_reply(start),
         false => {
             finish_reply(state, session, start);
-            unwritten::forget(state, session, start);
+            unwritten::forget(&mut state.sessions, session, start);
         }
     }
 }
@@ -106,7 +107,7 @@ fn hold_reply(state: &mut ServerState, session: &mut Session, start: u64, data_e
     if offset > 0 {
         session.out.hold(start, offset);
         state.sessions.clients.hold(session.conn, offset);
-        unwritten::note(state, session, start, offset);
+        unwritten::note(&mut Unwritten!(state), session, start, offset);
     }
 }
 

@@ -2,9 +2,6 @@
 
 pub use super::conditions::Conditions;
 pub use super::state::suspended::Suspended;
-use crate::data::keyspace::Keyspace;
-use crate::executor::state::sessions::Answer;
-pub use crate::features::monitoring::state::logs::Logs;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -12,19 +9,22 @@ use alloc::vec::Vec;
 
 use super::state::key_locks::KeyLocks;
 use super::state::requests::{DeferredRequest, Pause, PendingConfigChange};
-pub use super::state::sessions::Sessions;
 use super::table::{Index, flag};
 use crate::acl::Acl;
 use crate::client::{Blocked, Pending, Session, Until, Waiting, alert};
 use crate::cluster::{Cluster, View};
 use crate::config::{Config, NotifyEvents};
 use crate::data::context::{Data, Overdue};
+use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
+use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, LogLevel, MemoryReport, Now, ThreadsReport};
 use crate::features::forwarding::state::Forwarding;
+use crate::features::group::state::GroupState;
 use crate::features::key_import::state::KeyImport;
 use crate::features::long_commands::state::LongCommands;
 use crate::features::memory::state::eviction::Pool;
+pub use crate::features::monitoring::state::logs::Logs;
 use crate::features::monitoring::state::nested::Nested;
 use crate::features::peers::state::calls::Calls;
 use crate::features::replication::state::own_keys::OwnKeys;
@@ -33,6 +33,8 @@ use crate::features::slot_moves::state::Moves;
 use crate::persistence::Persistence;
 use crate::replication::Replication;
 use crate::sentinel::Sentinel;
+
+pub use super::state::sessions::Sessions;
 
 /// The whole state of the engine, divided by subject.
 pub struct ServerState {
@@ -86,10 +88,8 @@ pub struct ServerState {
     pub(crate) key_imports: Vec<KeyImport>,
     /// The connections of these three to other servers.
     pub calls: Calls,
-    /// The clients of `GROUP RESTORE` with their files, until the end of the turn.
-    pub(crate) restores: VecDeque<(ConnId, String)>,
-    /// What a member of a group has told Sentinel's clients.
-    pub(crate) announced: crate::features::group::state::announced::Announced,
+    /// What a member of a group keeps besides the protocol's state, which is in `replication`.
+    pub(crate) group: GroupState,
     /// What is kept for memcached's clients.
     pub(crate) memcached: crate::features::memcached::state::State,
     /// What is kept for HISTORY and UNDO.

@@ -16,6 +16,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Allowed;
 use crate::face::Now;
 use crate::features::acl::{permission, revocation};
+use crate::features::cluster::slot_ledger;
 use crate::features::long_commands::inner;
 use crate::features::long_commands::state::{Begun, KeptRequest};
 use crate::features::memory::{evict, reply_limit, unread_replies};
@@ -251,7 +252,7 @@ fn take_queued(state: &mut ServerState, session: &mut Session) -> Box<Multi> {
     };
     session.transaction_flags = multi.flags | watched;
     state.suspended.admission = Admission {
-        lacks_room: evict::found_no_room(state),
+        lacks_room: evict::found_no_room(&state.pool, state.conditions),
         writes: multi.flags & flag::WRITE != 0,
         administers: multi.flags & flag::ADMIN != 0,
         slots: None,
@@ -380,8 +381,15 @@ fn execute_queued(
 /// Journals the transaction's writes and ends it.
 fn commit(state: &mut ServerState, session: &mut Session) {
     close(state, session);
-    if session.transaction_flags & flag::ADMIN != 0 && state.cluster.is_some() {
-        crate::features::cluster::slot_ledger::journal_marks(state);
+    if session.transaction_flags & flag::ADMIN != 0
+        && state.cluster.is_some()
+        && !state.is_data_frozen()
+    {
+        slot_ledger::journal_marks(
+            state.cluster.as_deref_mut(),
+            &mut state.keyspace,
+            &mut state.replication,
+        );
     }
     execute::discard(state, session);
 }

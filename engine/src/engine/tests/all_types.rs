@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use reprise_test_disk::Disk;
 
 use super::node::{Node, config};
-use crate::features::memory::evict::used;
+use crate::features::memory::evict::MemoryUse;
 use crate::random::Random;
 use crate::registry::MODULE_TYPES;
 
@@ -124,7 +124,7 @@ fn every_type_survives_compression_eviction_and_defragmentation() {
                 }
             }
             assert!(
-                used(&cache.engine.state) < LIMIT + LIMIT / 4,
+                MemoryUse!(cache.engine.state).used() < LIMIT + LIMIT / 4,
                 "{policy}: {key}"
             );
             if round % 50 == 49 {

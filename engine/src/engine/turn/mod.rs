@@ -17,6 +17,7 @@ use core::mem;
 
 use crate::client::alert;
 use crate::engine::Engine;
+use crate::executor::handle::Executor;
 use crate::executor::server_state::Conditions;
 use crate::face::{ConnId, Now};
 use crate::features::group::rest;
@@ -78,7 +79,7 @@ impl<'a> Turn<'a> {
         let processed = engine.state.stats.processed;
         let resumes_exec = engine.state.suspended.transaction.is_some();
         if resumes_exec {
-            rest::end_for_transaction(&mut engine.state);
+            rest::end_for_transaction(&mut engine.state.suspended, &mut engine.state.sessions);
         }
         let mut turn = Turn {
             engine,
@@ -133,7 +134,9 @@ impl<'a> Turn<'a> {
             {
                 return self.serve_only_links(now);
             }
-            if !scripting::advance(&mut self.engine.state, now) && !self.script_rests(now) {
+            if !scripting::advance(&mut Executor::of(&mut self.engine.state), now)
+                && !self.script_rests(now)
+            {
                 self.engine.begin(now);
                 return true;
             }
@@ -164,7 +167,8 @@ impl<'a> Turn<'a> {
         let state = &self.engine.state;
         state.replication.group().is_active()
             && now.mono_us
-                >= *(self.rest_us).get_or_insert_with(|| now.mono_us + rest::period_us(state))
+                >= *(self.rest_us)
+                    .get_or_insert_with(|| now.mono_us + rest::period_us(&state.replication))
     }
 
     /// Whether the turn goes on with other requests, and then ends, although a script has not.

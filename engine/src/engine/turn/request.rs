@@ -8,6 +8,7 @@ use super::timing::{self, LongPart, Running};
 use super::{ADOPT_MIN_BYTES, Precision, StepClock, Turn};
 use crate::client::{Blocked, ReplyMode, Session, alert, limits};
 use crate::executor::execute::{self, Gated};
+use crate::executor::handle::Executor;
 use crate::executor::replies;
 use crate::executor::request::{Request, with_words};
 use crate::executor::server_state::{Conditions, ServerState};
@@ -308,10 +309,10 @@ fn dispatch_rare(
     request: Request<'_>,
 ) -> bool {
     if session.is(alert::DEBUGGING) {
-        debugging::process(state, session, now, request);
+        debugging::process(&mut Executor::of(state), session, now, request);
         return false;
     }
-    let rest = memcached::process_forwarded(state, session, now, request.args);
+    let rest = memcached::process_forwarded(Executor::of(state), session, now, request.args);
     if rest == Rest::All {
         forwarding::leader::hold_memcached(state, session, now, request.args);
     }
@@ -342,7 +343,7 @@ fn execute_other(
         },
         RequestKind::Broken(error) => refuse_invalid(state, session, now, error),
         RequestKind::Memcached { frame, hash } => {
-            match memcached::process(state, session, now, (frame, bytes), hash) {
+            match memcached::process(Executor::of(state), session, now, (frame, bytes), hash) {
                 Rest::Nothing => {}
                 Rest::Steps => return true,
                 Rest::All => {

@@ -6,6 +6,7 @@ use super::Turn;
 use super::batch::RequestKind;
 use crate::client::Blocked;
 use crate::cluster::slot_of;
+use crate::executor::handle::Executor;
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::{ConnId, Now};
 use crate::features::long_commands::steps;
@@ -41,7 +42,7 @@ pub(super) enum LongPart {
 /// Adds the time of a command that has ended to its statistics, and to those of the commands that it has called.
 #[inline(always)]
 pub(super) fn add_time(state: &mut ServerState, number: u16, micros: u64) {
-    scripting::count_step_time(state, micros);
+    scripting::count_step_time(&mut Executor::of(state), micros);
     let stats = &mut state.stats.commands[usize::from(number)];
     stats.add_time(micros, state.config.latency_tracking);
 }

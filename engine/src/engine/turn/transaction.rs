@@ -53,7 +53,11 @@ impl Turn<'_> {
             let replied = session.out.position().saturating_sub(reply_from);
             let (conn, write) = (transaction.conn, transaction.take_write());
             if may_rest && write.is_none() && !state.suspended.delays_transaction() {
-                rest::begin_for_transaction(state, &mut session);
+                rest::begin_for_transaction(
+                    &mut state.suspended,
+                    &mut state.conditions,
+                    &mut session,
+                );
             }
             if write.is_some() || state.suspended.delays_transaction() {
                 // Its time is counted when it ends. Requests after EXEC have to wait.

@@ -30,11 +30,13 @@ use crate::features::acl::permission;
 use crate::features::key_import::state::KeyImport;
 use crate::features::memcached::state as memcached;
 use crate::features::memory::evict;
+use crate::features::memory::evict::Eviction;
 use crate::features::migrate::state::Transfers;
 use crate::features::peers::state::caller::Caller;
 use crate::features::peers::state::calls::Calls;
 use crate::features::recording::authors;
 use crate::features::scripting::state::Scripts;
+use crate::features::slot_moves::state::Moves;
 
 /// A command with its number.
 type Numbered = (usize, &'static Command);
@@ -66,6 +68,7 @@ macro_rules! feature_states {
 
 feature_states! {
     memcached::State => memcached;
+    Moves => moves;
     Scripts => scripts;
     Transfers => suspended.transfers;
     Vec<KeyImport> => key_imports;
@@ -164,7 +167,7 @@ impl<Own> Executor<'_, Own> {
 
     /// See [`evict::make_room`].
     pub fn make_room(&mut self, now: Now) -> bool {
-        evict::make_room(self.0, now)
+        evict::make_room(&mut Eviction!(self.0), now)
     }
 
     /// Why the append-only file allows no writes now.

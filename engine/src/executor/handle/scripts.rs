@@ -15,6 +15,7 @@ use crate::executor::table::Command;
 use crate::executor::{blocking, describe, execute, replies};
 use crate::face::{ConnId, Now};
 use crate::features::acl::permission;
+use crate::features::cluster::compatibility::Sampling;
 use crate::features::cluster::{compatibility, redirect};
 use crate::features::long_commands::state::{Begun, KeptRequest};
 use crate::features::long_commands::{inner, interleaving, used_keys};
@@ -85,7 +86,7 @@ impl Executor<'_, Scripts> {
 
     /// See [`compatibility::sample`].
     pub fn sample_compatibility(&mut self, session: &Session, command: &Command, args: &[&[u8]]) {
-        compatibility::sample(self.0, session, command, args);
+        compatibility::sample(&mut Sampling!(self.0), session, command, args);
     }
 
     /// Whether this server refuses writes as a replica, now or after the running transaction.

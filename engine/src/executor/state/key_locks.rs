@@ -57,6 +57,12 @@ impl Holding {
 }
 
 impl KeyLocks {
+    /// Whether writes have to pass the gate of locks.
+    #[inline]
+    pub(crate) fn needs_gate(&self) -> bool {
+        self.has_long_write() || self.has_transfers()
+    }
+
     /// Locks keys, given by their hashes, in one database or in all. A holder may also have no key.
     pub(crate) fn lock(
         &mut self,

@@ -5,3 +5,4 @@ pub(crate) mod requests;
 pub(crate) mod sessions;
 pub(crate) mod suspended;
 pub(crate) mod transaction;
+pub(crate) mod view;

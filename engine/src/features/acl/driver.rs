@@ -170,7 +170,7 @@ impl Engine {
     /// Whether the ACL file gives `default` a password that `requirepass` has replaced.
     pub(crate) fn has_replaced_password_in_acl_file(&self) -> bool {
         let (running, stored) = (self.state.acl.default_user(), self.stored_users());
-        running.has_password(&self.config_files.stored().requirepass)
+        running.has_password(&self.config_driver.config_files.stored().requirepass)
             && running.passwords().count() == 1
             && (stored.default_user().passwords())
                 .any(|old| running.passwords().all(|new| new != old))
@@ -188,7 +188,7 @@ impl Engine {
 
     /// Logs if the next start would refuse the files as they are now.
     pub(crate) fn warn_of_password_conflict(&mut self) {
-        let password = &self.config_files.stored().requirepass;
+        let password = &self.config_driver.config_files.stored().requirepass;
         if !self.stored_users().require_password(password) {
             let text = "The server would not start with its files as they are now: 'requirepass' is not a password of \
                         the user 'default' in the ACL file. Send ACL SAVE, and then CONFIG REWRITE.";
@@ -213,7 +213,7 @@ impl Engine {
             return stored.text();
         }
         let mut acl = self.state.acl.clone();
-        let in_file = &self.config_files.stored().requirepass;
+        let in_file = &self.config_driver.config_files.stored().requirepass;
         for password in [in_file, &self.state.config.requirepass] {
             if !in_file.is_empty() && !stored.default_user().has_password(password) {
                 acl.omit_password(password);
@@ -232,7 +232,7 @@ impl Engine {
         let gone = fresh.load(text, path)?;
         let job = self.acl_file.jobs.front().copied();
         if let Some(Job::Reload { is_password_edited }) = job {
-            let stored = &self.config_files.stored().requirepass;
+            let stored = &self.config_driver.config_files.stored().requirepass;
             if !fresh.clone().require_password(stored) {
                 return Err(conflict());
             }

@@ -3,25 +3,31 @@
 
 use crate::client::Session;
 use crate::cluster::slot_of;
-use crate::executor::server_state::ServerState;
-use crate::executor::table::{Command, Properties, flag, key};
+use crate::config::Config;
+use crate::data::keyspace::Keyspace;
+use crate::data::stats::Stats;
+use crate::executor::state::view::view;
+use crate::executor::table::{Command, Index, Properties, flag, key};
 use crate::value::number::parse_i64;
 
-/// Counts a command that could not be executed in a cluster, if it belongs to the sample.
-#[cold]
-pub(crate) fn sample(
-    state: &mut ServerState,
-    session: &Session,
-    command: &Command,
-    args: &[&[u8]],
-) {
-    let percent = u64::from(state.config.cluster_compatibility_sample_ratio);
-    if state.keyspace.random.below(100) < percent && !is_possible(state, session, command, args) {
-        state.stats.cluster_incompatible += 1;
+view! {
+    /// What sampling a command needs.
+    pub(crate) struct Sampling {
+        reads { config: Config, index: Index }
+        writes { keyspace: Keyspace, stats: Stats }
     }
 }
 
-fn is_possible(state: &ServerState, session: &Session, command: &Command, args: &[&[u8]]) -> bool {
+/// Counts a command that could not be executed in a cluster, if it belongs to the sample.
+#[cold]
+pub(crate) fn sample(cx: &mut Sampling<'_>, session: &Session, command: &Command, args: &[&[u8]]) {
+    let percent = u64::from(cx.config.cluster_compatibility_sample_ratio);
+    if cx.keyspace.random.below(100) < percent && !is_possible(cx.index, session, command, args) {
+        cx.stats.cluster_incompatible += 1;
+    }
+}
+
+fn is_possible(index: &Index, session: &Session, command: &Command, args: &[&[u8]]) -> bool {
     let mut keys = Slots::default();
     match command {
         _ if command.is(flag::SELECT) => {
@@ -50,7 +56,7 @@ fn is_possible(state: &ServerState, session: &Session, command: &Command, args: 
         }
         _ if command.is(flag::EXEC) => {
             for queued in session.multi.iter().flat_map(|multi| &multi.queue) {
-                let command = state.index.all()[usize::from(queued.number)];
+                let command = index.all()[usize::from(queued.number)];
                 keys.add(command, queued.args.len(), |i| {
                     queued.args[i].of(&queued.request)
                 });

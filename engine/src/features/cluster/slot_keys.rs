@@ -5,8 +5,9 @@ use alloc::vec::Vec;
 
 use crate::cluster::slot_of;
 use crate::cluster::slots::SlotSet;
-use crate::data::keyspace::DeletionCause;
-use crate::executor::server_state::ServerState;
+use crate::config::Config;
+use crate::data::keyspace::{DeletionCause, Keyspace};
+use crate::data::stats::Stats;
 use crate::store::Store;
 
 /// Most keys that [`delete_some`] deletes.
@@ -40,13 +41,17 @@ pub(crate) fn keys_in(store: &Store, db: usize, slots: &SlotSet, most: usize) ->
 }
 
 /// Deletes all keys of these slots, as a part of the running command.
-pub(crate) fn delete_all(state: &mut ServerState, slots: &SlotSet) {
-    let keyspace = &mut state.keyspace;
+pub(crate) fn delete_all(
+    keyspace: &mut Keyspace,
+    config: &Config,
+    stats: &mut Stats,
+    slots: &SlotSet,
+) {
     for db in 0..keyspace.store.databases().len() {
         for name in keys_in(&keyspace.store, db, slots, usize::MAX) {
             let key = keyspace.store.hasher().key(&name);
             if let Some(place) = keyspace.store.find(db, key) {
-                let counted = (&state.config, &mut state.stats);
+                let counted = (config, &mut *stats);
                 keyspace.remove(counted, db, key, place, DeletionCause::Moved);
                 keyspace.effects.dirty += 1;
             }
@@ -56,8 +61,13 @@ pub(crate) fn delete_all(state: &mut ServerState, slots: &SlotSet) {
 
 /// Deletes some keys of these slots ahead of a primary's command, so that clients are served in between. True if there
 /// may be many more.
-pub(crate) fn delete_some(state: &mut ServerState, db: usize, slots: &SlotSet) -> bool {
-    let keyspace = &mut state.keyspace;
+pub(crate) fn delete_some(
+    keyspace: &mut Keyspace,
+    config: &Config,
+    stats: &mut Stats,
+    db: usize,
+    slots: &SlotSet,
+) -> bool {
     if !keyspace.store.hasher().by_slot() {
         return false;
     }
@@ -65,7 +75,7 @@ pub(crate) fn delete_some(state: &mut ServerState, db: usize, slots: &SlotSet) -
     for name in &names {
         let key = keyspace.store.hasher().key(name);
         if let Some(place) = keyspace.store.find(db, key) {
-            let counted = (&state.config, &mut state.stats);
+            let counted = (config, &mut *stats);
             keyspace.remove_between_commands(counted, db, key, place, DeletionCause::Moved);
         }
     }

@@ -4,31 +4,38 @@
 use alloc::boxed::Box;
 
 use crate::client::{Blocked, Session};
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::server_state::Conditions;
+use crate::executor::state::sessions::Sessions;
+use crate::executor::state::suspended::Suspended;
 use crate::executor::table::{Command, Properties, flag};
+use crate::replication::Replication;
 
 /// How often a long script or transaction rests within one heartbeat.
 const RESTS_PER_HEARTBEAT: u64 = 10;
 
 /// For how many microseconds scripts and transactions may keep a turn.
-pub(crate) fn period_us(state: &ServerState) -> u64 {
-    state.replication.group().settings().heartbeat_us() / RESTS_PER_HEARTBEAT
+pub(crate) fn period_us(replication: &Replication) -> u64 {
+    replication.group().settings().heartbeat_us() / RESTS_PER_HEARTBEAT
 }
 
 /// Lets the running transaction, which is this session's, rest until the next turn.
-pub(crate) fn begin_for_transaction(state: &mut ServerState, session: &mut Session) {
-    state.suspended.transaction_rests = true;
-    state.set(Conditions::YIELDED_FOR_HEARTBEAT, true);
+pub(crate) fn begin_for_transaction(
+    suspended: &mut Suspended,
+    conditions: &mut Conditions,
+    session: &mut Session,
+) {
+    suspended.transaction_rests = true;
+    conditions.insert(Conditions::YIELDED_FOR_HEARTBEAT);
     session.blocked = Some(Box::new(Blocked::Script));
 }
 
 /// A turn begins: a transaction that rests goes on.
 #[cold]
-pub(crate) fn end_for_transaction(state: &mut ServerState) {
-    if core::mem::take(&mut state.suspended.transaction_rests)
-        && let Some(transaction) = &mut state.suspended.transaction
+pub(crate) fn end_for_transaction(suspended: &mut Suspended, sessions: &mut Sessions) {
+    if core::mem::take(&mut suspended.transaction_rests)
+        && let Some(transaction) = &mut suspended.transaction
         && let Some(session) =
-            (transaction.gone.as_deref_mut()).or(state.sessions.clients.get_mut(transaction.conn))
+            (transaction.gone.as_deref_mut()).or(sessions.clients.get_mut(transaction.conn))
     {
         session.blocked = None;
     }
@@ -36,20 +43,20 @@ pub(crate) fn end_for_transaction(state: &mut ServerState) {
 
 /// Whether a command has to wait for the end of the resting script or transaction.
 #[cold]
-pub(crate) fn must_wait(state: &ServerState, command: &Command) -> bool {
-    let suspended = &state.suspended;
+pub(crate) fn must_wait(suspended: &Suspended, command: &Command) -> bool {
     suspended.owns_data()
         && suspended.busy().is_none()
         && suspended.interleaving.is_none()
         && !(command.is(flag::ALLOW_SUSPENDED) || command.has(Properties::FROM_REPLICA))
 }
 
-/// Wakes the commands that [wait](must_wait) when the script or transaction has ended, or has run so long that they get BUSY.
-pub(crate) fn release_waiting(state: &mut ServerState) {
-    if state.is(Conditions::YIELDED_FOR_HEARTBEAT)
-        && (!state.suspended.owns_data() || state.suspended.busy().is_some())
-    {
-        state.set(Conditions::YIELDED_FOR_HEARTBEAT, false);
-        state.retry_waiting_commands();
+/// Ends the rest if the script or transaction has ended, or has run for so long that others get BUSY. True if the commands
+/// that have waited are to be tried again.
+pub(crate) fn end_if_over(suspended: &Suspended, conditions: &mut Conditions) -> bool {
+    let is_over = conditions.contains(Conditions::YIELDED_FOR_HEARTBEAT)
+        && (!suspended.owns_data() || suspended.busy().is_some());
+    if is_over {
+        conditions.remove(Conditions::YIELDED_FOR_HEARTBEAT);
     }
+    is_over
 }

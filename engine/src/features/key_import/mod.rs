@@ -16,7 +16,7 @@ use crate::client::{Pending, Session};
 use crate::cluster::{Cluster, Offer, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::request::Request;
-use crate::executor::server_state::{Conditions, Server, ServerState};
+use crate::executor::server_state::{Conditions, Server};
 use crate::face::{LogLevel, Now};
 use crate::features::peers::state::caller::Caller;
 use crate::features::peers::state::calls::{Calls, Greeting, Peer, reply_timeout_us};
@@ -99,8 +99,7 @@ pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// Handles what the servers have sent.
-pub(crate) fn advance(state: &mut ServerState, now: Now) {
-    let executor = &mut Executor::of(state);
+pub(crate) fn advance(executor: &mut Executor<'_>, now: Now) {
     if executor.is_data_frozen() {
         return;
     }

@@ -20,7 +20,7 @@ use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::state::key_locks::Use;
 use crate::executor::table::{Command, Handler, Properties, flag, key};
 use crate::face::{ConnId, Now};
-use crate::features::memory::evict;
+use crate::features::memory::evict::MemoryUse;
 use crate::store::Key;
 
 /// Begins the steps of a command of the suspended transaction or script, which executes a write again when it is prepared.
@@ -137,7 +137,7 @@ pub(crate) fn admits(
     }
     let needs_room = command.flags & flag::DENYOOM != 0
         && state.is(Conditions::MAXMEMORY)
-        && evict::used(state) > state.config.maxmemory;
+        && MemoryUse!(state).used() > state.config.maxmemory;
     let mut admits = is_open
         && matches!(command.handler, Handler::Data(_))
         && names_all_it_uses(command, args)

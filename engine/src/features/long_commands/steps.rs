@@ -16,7 +16,7 @@ use crate::executor::server_state::ServerState;
 use crate::executor::{locks, replies};
 use crate::face::Now;
 use crate::features::memory::client_memory;
-use crate::features::memory::evict::{self, Room};
+use crate::features::memory::evict::{self, Eviction, Room};
 use crate::features::monitoring::logs::{Ended, is_large};
 use crate::features::tracking;
 use crate::resp::{Output, Partial};
@@ -124,7 +124,7 @@ pub(crate) fn step(state: &mut ServerState, now: Now, dispatch: Dispatch) {
 
 /// Evicts for a write that waits for memory, and sends the events and invalidations of the evicted keys.
 fn evict_step(state: &mut ServerState, now: Now) -> Room {
-    let room = evict::evict_for_retry(state, now);
+    let room = evict::evict_for_retry(&mut Eviction!(state), now);
     replies::after_nested(state, now);
     if state.keyspace.watches.tracking.any_due() {
         tracking::deliver(state, None, now);

@@ -20,7 +20,7 @@ mod text;
 use alloc::format;
 
 use crate::client::{Session, Until, alert};
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::server_state::Conditions;
 use crate::face::Now;
 use crate::features::forwarding::state::relays::Note;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
@@ -32,16 +32,15 @@ use call::{Call, Executor, Stop, reply};
 const START_US: u64 = 1_000_000;
 
 /// Periodic work.
-pub(crate) fn housekeeping(state: &mut ServerState) {
-    let executor = &mut Executor::of(state);
+pub(crate) fn housekeeping(executor: &mut Executor<'_>) {
     if core::mem::take(&mut executor.own_mut().has_waiting) {
         executor.sessions_mut().wake(Until::StateChanges);
     }
 }
 
 /// Does a step of a `flush_all` whose time has come. True if the next step is due at once.
-pub(crate) fn upkeep(state: &mut ServerState, now: Now) -> bool {
-    flush::step_if_due(&mut Executor::of(state), now)
+pub(crate) fn upkeep(executor: &mut Executor<'_>, now: Now) -> bool {
+    flush::step_if_due(executor, now)
 }
 
 /// What is left to do for a request.
@@ -55,24 +54,8 @@ pub(crate) enum Rest {
 }
 
 /// Executes or refuses the request in `bytes`. Like [`Executor::process`], it may block the session instead.
-pub(crate) fn process(
-    state: &mut ServerState,
-    session: &mut Session,
-    now: Now,
-    (frame, bytes): (Frame, &[u8]),
-    first_hash: Option<u64>,
-) -> Rest {
-    process_frame(
-        Executor::of(state),
-        session,
-        now,
-        (frame, bytes),
-        first_hash,
-    )
-}
-
 #[inline]
-fn process_frame(
+pub(crate) fn process(
     executor: Executor<'_>,
     session: &mut Session,
     now: Now,
@@ -120,12 +103,11 @@ fn process_frame(
 /// The same for a request that another member of our group has forwarded as the only word of a command.
 #[cold]
 pub(crate) fn process_forwarded(
-    state: &mut ServerState,
+    executor: Executor<'_>,
     session: &mut Session,
     now: Now,
     args: &[&[u8]],
 ) -> Rest {
-    let executor = Executor::of(state);
     let limits = memcached::Limits {
         block: executor.config().memcached_max_item_size as usize,
         unauthenticated: false,
@@ -144,7 +126,7 @@ pub(crate) fn process_forwarded(
             .error("ERR The forwarded request is not complete");
         return Rest::Nothing;
     };
-    process_frame(executor, session, now, (frame, &args[0][..len]), None)
+    process(executor, session, now, (frame, &args[0][..len]), None)
 }
 
 /// Makes a string of the reply that begins at `start`, which may be empty, or only the part of one step.

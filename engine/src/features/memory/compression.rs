@@ -1,8 +1,9 @@
 //! When the store [compresses values](crate::store::Store::compress_due): between commands, and before it evicts.
 
-use super::evict::{SLACK, used};
-use crate::executor::server_state::ServerState;
+use super::evict::{Eviction, MemoryUse, SLACK};
+use crate::config::Config;
 use crate::face::Now;
+use crate::store::Store;
 
 /// Units of compression, of about a nanosecond: in place of one eviction, and for each byte that has to be freed.
 const UNITS_PER_EVICTION: usize = 500;
@@ -11,18 +12,18 @@ const UNITS_PER_OWED_BYTE: usize = 32;
 /// Compresses towards `limit`, for about as long as it takes to evict `most` keys and `owed` bytes. Returns whether that is
 /// enough for now, so that nothing has to be evicted.
 pub(crate) fn make_room(
-    state: &mut ServerState,
+    cx: &mut Eviction<'_>,
     now: Now,
     limit: u64,
     most: usize,
     owed: u64,
 ) -> bool {
-    (state.keyspace.store).prepare_compression(&state.config, now);
-    let begun_at = used(state);
+    (cx.keyspace.store).prepare_compression(cx.config, now);
+    let begun_at = MemoryUse!(cx).used();
     let mut units = (most.saturating_mul(UNITS_PER_EVICTION))
         .saturating_add((owed as usize).saturating_mul(UNITS_PER_OWED_BYTE));
-    while let Some(work) = state.keyspace.store.compress_for_room() {
-        let used = used(state);
+    while let Some(work) = cx.keyspace.store.compress_for_room() {
+        let used = MemoryUse!(cx).used();
         units = units.saturating_sub(work);
         if used <= limit || units == 0 {
             return used <= limit.saturating_add(limit / SLACK)
@@ -33,21 +34,21 @@ pub(crate) fn make_room(
 }
 
 /// Whether compression is on, or has left anything behind.
-pub(crate) fn is_in_use(state: &ServerState) -> bool {
-    state.config.value_compression || state.keyspace.store.has_compression()
+pub(crate) fn is_in_use(config: &Config, store: &Store) -> bool {
+    config.value_compression || store.has_compression()
 }
 
 /// Does a step between commands; true if there may be more.
-pub(crate) fn upkeep(state: &mut ServerState, now: Now) -> bool {
-    if !is_in_use(state) {
+pub(crate) fn upkeep(cx: &mut Eviction<'_>, now: Now) -> bool {
+    if !is_in_use(cx.config, &cx.keyspace.store) {
         return false;
     }
-    let others = used(state) - state.keyspace.store.bytes() as u64;
-    let ceiling = match state.config.maxmemory {
+    let others = MemoryUse!(cx).used() - cx.keyspace.store.bytes() as u64;
+    let ceiling = match cx.config.maxmemory {
         0 => usize::MAX,
-        limit => state.waste.budget(limit).saturating_sub(others) as usize,
+        limit => cx.waste.budget(limit).saturating_sub(others) as usize,
     };
-    let store = &mut state.keyspace.store;
-    store.prepare_compression(&state.config, now);
+    let store = &mut cx.keyspace.store;
+    store.prepare_compression(cx.config, now);
     store.compress_due(ceiling)
 }

@@ -22,39 +22,76 @@ use super::compression;
 use super::state::adaptive::Choice;
 use super::state::eviction::{Candidate, Pool};
 use super::state::hit_ratios::Memory;
+use super::state::waste::Waste;
 use crate::config::{Config, MaxmemoryPolicy};
 use crate::data::access;
 use crate::data::allowance::{Allowance, margin};
 use crate::data::keyspace::{DeletionCause, Keyspace};
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::data::stats::Stats;
+use crate::executor::server_state::Conditions;
+use crate::executor::state::sessions::Sessions;
+use crate::executor::state::suspended::Suspended;
+use crate::executor::state::view::view;
 use crate::face::Now;
+use crate::features::scripting::state::Scripts;
 use crate::store::{Database, Key, Place, Store};
+
+view! {
+    /// The state whose memory counts against `maxmemory`.
+    pub(crate) struct MemoryUse {
+        reads {
+            config: Config,
+            keyspace: Keyspace,
+            sessions: Sessions,
+            scripts: Scripts,
+            pool: Pool,
+        }
+    }
+}
+
+view! {
+    /// What eviction needs of the server's state.
+    pub(crate) struct Eviction {
+        reads {
+            config: Config,
+            conditions: Conditions,
+            sessions: Sessions,
+            scripts: Scripts,
+            suspended: Suspended,
+            waste: Waste,
+        }
+        writes { keyspace: Keyspace, pool: Pool, stats: Stats }
+    }
+}
 
 /// The memory of an engine without data and clients: about the size of its state and of the statistics of commands. It is a
 /// constant so that every release evicts the same keys when it plays a recording.
 pub(crate) const FIXED_BYTES: u64 = 50_912;
 
-/// Bytes that count against `maxmemory`: the data and all other tracked memory, except for replicas' buffers, the
-/// journal, and clients' backlogs: a large read must not evict what it has read.
-pub fn used(state: &ServerState) -> u64 {
-    let keyspace = &state.keyspace;
-    keyspace.store.bytes() as u64
-        + keyspace.memory.counted_bytes(state.config.maxmemory)
-        + other_bytes(state)
-        - state.sessions.clients.backlog_bytes()
+impl MemoryUse<'_> {
+    /// Bytes that count against `maxmemory`: the data and all other tracked memory, except for replicas' buffers, the
+    /// journal, and clients' backlogs: a large read must not evict what it has read.
+    #[inline]
+    pub(crate) fn used(&self) -> u64 {
+        let keyspace = self.keyspace;
+        keyspace.store.bytes() as u64
+            + keyspace.memory.counted_bytes(self.config.maxmemory)
+            + self.other_bytes()
+            - self.sessions.clients.backlog_bytes()
+    }
+
+    /// The tracked bytes that are neither data nor taken by running commands. They include clients' backlogs.
+    #[inline]
+    fn other_bytes(&self) -> u64 {
+        FIXED_BYTES
+            + self.sessions.clients.weight()
+            + (self.scripts.cache.bytes() + self.scripts.kept_bytes()) as u64
+            + self.keyspace.watches.tracking.memory() as u64
+            + self.pool.adaptive.bytes() as u64
+    }
 }
 
-/// Those of them that are neither data nor taken by running commands, and the backlogs.
-#[inline]
-fn other_bytes(state: &ServerState) -> u64 {
-    FIXED_BYTES
-        + state.sessions.clients.weight()
-        + (state.scripts.cache.bytes() + state.scripts.kept_bytes()) as u64
-        + state.keyspace.watches.tracking.memory() as u64
-        + state.pool.adaptive.bytes() as u64
-}
-
-/// `maxmemory` may be exceeded by one part in so many; beyond that, each command has to evict as much as was added.
+/// `maxmemory` may be exceeded by 1/16; beyond that, each command has to evict as much as was added.
 pub(crate) const SLACK: u64 = 16;
 
 /// Most keys that one command evicts, however much was added.
@@ -79,51 +116,54 @@ pub enum Room {
 
 /// Makes room before a command, as far as one command has to. False if nothing is left to evict: then a command that
 /// may need memory is refused.
-pub fn make_room(state: &mut ServerState, now: Now) -> bool {
-    (state.pool.adaptive).admit_new_keys(&mut state.keyspace.store, now);
-    let is_refused = state.pool.refuses_next() && !may_exceed_limit(state);
-    let fits = !is_refused && free_and_evict(state, now);
-    state.pool.was_exhausted = !fits;
-    note_use(state);
+pub fn make_room(cx: &mut Eviction<'_>, now: Now) -> bool {
+    (cx.pool.adaptive).admit_new_keys(&mut cx.keyspace.store, now);
+    let is_refused = cx.pool.refuses_next() && !may_exceed_limit(cx);
+    let fits = !is_refused && free_and_evict(cx, now);
+    cx.pool.was_exhausted = !fits;
+    note_use(cx);
     fits
 }
 
 /// Tells the keyspace what [allowances](crate::data::allowance) depend on.
 #[inline]
-pub(crate) fn note_use(state: &mut ServerState) {
-    let (other_bytes, is_exempt) = (other_bytes(state), follows_primary(state));
-    let evicts = state.config.maxmemory_policy != MaxmemoryPolicy::NoEviction
-        && !state.pool.was_exhausted
-        && !state.is(Conditions::PAUSED);
-    let memory = &mut state.keyspace.memory;
+pub(crate) fn note_use(cx: &mut Eviction<'_>) {
+    let (other_bytes, is_exempt) = (
+        MemoryUse!(cx).other_bytes(),
+        follows_primary(cx.config, *cx.conditions),
+    );
+    let evicts = cx.config.maxmemory_policy != MaxmemoryPolicy::NoEviction
+        && !cx.pool.was_exhausted
+        && !cx.conditions.intersects(Conditions::PAUSED);
+    let memory = &mut cx.keyspace.memory;
     (memory.other_bytes, memory.is_exempt, memory.evicts) = (other_bytes, is_exempt, evicts);
 }
 
 /// Whether this is a replica whose data is its primary's, whatever `maxmemory` says.
 #[inline]
-pub(crate) fn follows_primary(state: &ServerState) -> bool {
-    state.is(Conditions::REPLICA) && state.config.replica_ignore_maxmemory
+pub(crate) fn follows_primary(config: &Config, conditions: Conditions) -> bool {
+    conditions.intersects(Conditions::REPLICA) && config.replica_ignore_maxmemory
 }
 
 /// For a write that has just exceeded its [allowance](crate::data::allowance): reserves the memory that it wants, if the
-/// policy can evict so much.
+/// policy can evict enough.
 #[cold]
-pub(crate) fn reserve_for_retry(state: &ServerState) -> Option<Allowance> {
-    let (maxmemory, memory) = (state.config.maxmemory, &state.keyspace.memory);
+pub(crate) fn reserve_for_retry(cx: &Eviction<'_>) -> Option<Allowance> {
+    let (maxmemory, memory) = (cx.config.maxmemory, &cx.keyspace.memory);
     let wanted = memory.take_wanted()?;
-    let lacking = (used(state).saturating_add(wanted as u64)).saturating_sub(maxmemory);
-    (!may_exceed_limit(state) && (1..=evictable_bytes(state)).contains(&lacking))
-        .then(|| memory.reserve(wanted, maxmemory))
+    let lacking = (MemoryUse!(cx).used().saturating_add(wanted as u64)).saturating_sub(maxmemory);
+    (!may_exceed_limit(cx)
+        && (1..=evictable_bytes(&cx.keyspace.store, cx.config)).contains(&lacking))
+    .then(|| memory.reserve(wanted, maxmemory))
 }
 
 /// About how many bytes the policy may evict. Keys that expire are taken to be as large as others.
-fn evictable_bytes(state: &ServerState) -> u64 {
+fn evictable_bytes(store: &Store, config: &Config) -> u64 {
     use MaxmemoryPolicy::{NoEviction, VolatileLfu, VolatileLru, VolatileRandom, VolatileTtl};
-    let store = &state.keyspace.store;
     let count =
         |of: fn(&Database) -> usize| store.databases().iter().map(of).sum::<usize>() as u128;
     let keys = count(Database::len);
-    let evictable = match state.config.maxmemory_policy.without_adaptation() {
+    let evictable = match config.maxmemory_policy.without_adaptation() {
         NoEviction => 0,
         VolatileLfu | VolatileLru | VolatileRandom | VolatileTtl => count(Database::expires),
         _ => keys,
@@ -132,13 +172,13 @@ fn evictable_bytes(state: &ServerState) -> u64 {
 }
 
 /// A step of evicting and freeing for memory that is [reserved](reserve_for_retry).
-pub(crate) fn evict_for_retry(state: &mut ServerState, now: Now) -> Room {
+pub(crate) fn evict_for_retry(cx: &mut Eviction<'_>, now: Now) -> Room {
     const KEYS_PER_STEP: usize = 256;
-    let room = evict(state, now, KEYS_PER_STEP, 0);
-    let store = &mut state.keyspace.store;
+    let room = evict(cx, now, KEYS_PER_STEP, 0);
+    let store = &mut cx.keyspace.store;
     store.free_some(PIECES_PER_COMMAND_MAX);
     match room {
-        Room::Enough if store.garbage_bytes() as u64 > margin(state.config.maxmemory) => {
+        Room::Enough if store.garbage_bytes() as u64 > margin(cx.config.maxmemory) => {
             Room::Evicting
         }
         room => room,
@@ -146,40 +186,39 @@ pub(crate) fn evict_for_retry(state: &mut ServerState, now: Now) -> Room {
 }
 
 /// Whether [`make_room`] has failed before the running command.
-pub(crate) fn found_no_room(state: &ServerState) -> bool {
-    state.is(Conditions::MAXMEMORY) && state.pool.was_exhausted
+pub(crate) fn found_no_room(pool: &Pool, conditions: Conditions) -> bool {
+    conditions.intersects(Conditions::MAXMEMORY) && pool.was_exhausted
 }
 
-fn free_and_evict(state: &mut ServerState, now: Now) -> bool {
-    let maxmemory = state.config.maxmemory;
+fn free_and_evict(cx: &mut Eviction<'_>, now: Now) -> bool {
+    let maxmemory = cx.config.maxmemory;
     if maxmemory == 0 {
         return true;
     }
-    let limit = state.waste.budget(maxmemory);
-    let (used_before, waiting) = (used(state), state.keyspace.store.garbage_bytes());
+    let limit = cx.waste.budget(maxmemory);
+    let (used_before, waiting) = (MemoryUse!(cx).used(), cx.keyspace.store.garbage_bytes());
     if waiting > 0 && used_before + waiting as u64 > limit {
-        let added = waiting.saturating_sub(state.pool.garbage);
-        state
-            .keyspace
+        let added = waiting.saturating_sub(cx.pool.garbage);
+        cx.keyspace
             .store
             .free_some(1 + (added / PIECE_BYTES).min(PIECES_PER_COMMAND_MAX));
     }
-    state.pool.garbage = state.keyspace.store.garbage_bytes();
+    cx.pool.garbage = cx.keyspace.store.garbage_bytes();
     // (Data that was there when the limit was set does not count as added.)
-    let added = match state.pool.limit == maxmemory {
-        true => used_before.saturating_sub(state.pool.used),
+    let added = match cx.pool.limit == maxmemory {
+        true => used_before.saturating_sub(cx.pool.used),
         false => 0,
     };
-    (state.pool.limit, state.pool.used) = (maxmemory, used_before);
+    (cx.pool.limit, cx.pool.used) = (maxmemory, used_before);
     if used_before <= limit {
         return true;
     }
     let slack = limit / SLACK + 1;
     let excess = (used_before - limit).min(slack);
     let owed = u128::from(added) * u128::from(excess) / u128::from(slack);
-    let most = keys_to_evict(state.config.maxmemory_eviction_tenacity);
-    let room = evict(state, now, most, owed as u64);
-    state.pool.used = used(state);
+    let most = keys_to_evict(cx.config.maxmemory_eviction_tenacity);
+    let room = evict(cx, now, most, owed as u64);
+    cx.pool.used = MemoryUse!(cx).used();
     room == Room::Enough || room == Room::Evicting
 }
 
@@ -195,20 +234,20 @@ fn keys_to_evict(tenacity: u32) -> usize {
 
 /// Evicts until the data fits into `maxmemory` less the [reserve for waste](crate::features::memory::state::waste), or until `most` keys (at
 /// least one) and `owed` bytes were evicted.
-pub(crate) fn evict(state: &mut ServerState, now: Now, most: usize, owed: u64) -> Room {
-    let limit = state.waste.budget(state.config.maxmemory);
-    let begun_at = used(state);
-    if limit == 0 || begun_at <= limit || may_exceed_limit(state) {
+pub(crate) fn evict(cx: &mut Eviction<'_>, now: Now, most: usize, owed: u64) -> Room {
+    let limit = cx.waste.budget(cx.config.maxmemory);
+    let begun_at = MemoryUse!(cx).used();
+    if limit == 0 || begun_at <= limit || may_exceed_limit(cx) {
         return Room::Enough;
     }
-    if state.config.value_compression && compression::make_room(state, now, limit, most, owed) {
-        return match used(state) <= limit {
+    if cx.config.value_compression && compression::make_room(cx, now, limit, most, owed) {
+        return match MemoryUse!(cx).used() <= limit {
             true => Room::Enough,
             false => Room::Evicting,
         };
     }
     for evicted in 0.. {
-        let used = used(state);
+        let used = MemoryUse!(cx).used();
         if used <= limit {
             return Room::Enough;
         }
@@ -216,9 +255,9 @@ pub(crate) fn evict(state: &mut ServerState, now: Now, most: usize, owed: u64) -
         if evicted >= most.max(1) && paid {
             break;
         }
-        let Some(victim) = victim(state, now) else {
+        let Some(victim) = victim(cx, now) else {
             // No write is refused for the reserve.
-            return match used <= state.waste.lowered(state.config.maxmemory) {
+            return match used <= cx.waste.lowered(cx.config.maxmemory) {
                 true => Room::Enough,
                 false => Room::Exhausted,
             };
@@ -227,44 +266,47 @@ pub(crate) fn evict(state: &mut ServerState, now: Now, most: usize, owed: u64) -
             bytes: &victim.key,
             hash: victim.hash,
         };
-        let (counted, cause) = ((&state.config, &mut state.stats), DeletionCause::Evicted);
-        (state.keyspace).remove_between_commands(counted, victim.db, key, victim.place, cause);
-        state.pool.spare_key = victim.key;
+        let (counted, cause) = ((cx.config, &mut *cx.stats), DeletionCause::Evicted);
+        (cx.keyspace).remove_between_commands(counted, victim.db, key, victim.place, cause);
+        cx.pool.spare_key = victim.key;
     }
     Room::Evicting
 }
 
 /// A step of background work for the adaptive policies and the estimate of hit ratios.
-pub(crate) fn observe(state: &mut ServerState, now: Now, items: usize) {
-    let used = used(state);
+pub(crate) fn observe(cx: &mut Eviction<'_>, now: Now, items: usize) {
+    let used = MemoryUse!(cx).used();
     let memory = Memory {
-        allowed: match state.config.maxmemory {
+        allowed: match cx.config.maxmemory {
             0 => used,
-            limit => state.waste.budget(limit),
+            limit => cx.waste.budget(limit),
         },
         used,
-        per_key: state.pool.adaptive.bytes() as u64,
+        per_key: cx.pool.adaptive.bytes() as u64,
     };
-    let (pool, store, config) = (&mut state.pool, &mut state.keyspace.store, &state.config);
+    let (pool, store, config) = (&mut *cx.pool, &mut cx.keyspace.store, cx.config);
     pool.adaptive.keep_up(store, config, now, items);
-    (pool.hit_ratios).step(store, (config, &state.stats), memory, now);
+    (pool.hit_ratios).step(store, (config, &*cx.stats), memory, now);
 }
 
-/// Takes up a new `maxmemory` or policy.
-pub(crate) fn configure(state: &mut ServerState) {
-    let (pool, store, config) = (&mut state.pool, &mut state.keyspace.store, &state.config);
+/// Applies a new `maxmemory` or policy.
+pub(crate) fn configure(cx: &mut Eviction<'_>) {
+    let (pool, store, config) = (&mut *cx.pool, &mut cx.keyspace.store, cx.config);
     pool.adaptive.configure(store, config);
-    pool.hit_ratios.configure(store, config, &state.stats);
+    pool.hit_ratios.configure(store, config, cx.stats);
 }
 
 /// Whether nothing may be evicted now, and nothing is refused for that.
-fn may_exceed_limit(state: &ServerState) -> bool {
+fn may_exceed_limit(cx: &Eviction<'_>) -> bool {
     // The replication offset must not change during a failover, a replica's data is its primary's, and the rest of a
     // file that is being loaded relies on its beginning.
-    let follows = follows_primary(state);
+    let follows = follows_primary(cx.config, *cx.conditions);
     // Other clients' requests come here while a script keeps the server busy or lets them pass. It must not see keys vanish.
-    let is_suspended = state.suspended.busy().is_some() || state.suspended.interleaving.is_some();
-    state.is(Conditions::PAUSED | Conditions::LOADING) || follows || is_suspended
+    let is_suspended = cx.suspended.busy().is_some() || cx.suspended.interleaving.is_some();
+    cx.conditions
+        .intersects(Conditions::PAUSED | Conditions::LOADING)
+        || follows
+        || is_suspended
 }
 
 /// A key that is to be evicted.
@@ -276,11 +318,11 @@ struct Victim {
 }
 
 /// Finds a key to evict.
-fn victim(state: &mut ServerState, now: Now) -> Option<Victim> {
+fn victim(cx: &mut Eviction<'_>, now: Now) -> Option<Victim> {
     use MaxmemoryPolicy::*;
-    let (pool, store) = (&mut state.pool, &mut state.keyspace.store);
-    if state.config.evicts_adaptively()
-        && let Some(Choice { db, hash, place }) = pool.adaptive.choose(store, &state.config, now)
+    let (pool, store) = (&mut *cx.pool, &mut cx.keyspace.store);
+    if cx.config.evicts_adaptively()
+        && let Some(Choice { db, hash, place }) = pool.adaptive.choose(store, cx.config, now)
     {
         let key = pool.copy_key(store.entry(db, place).key());
         return Some(Victim {
@@ -290,31 +332,25 @@ fn victim(state: &mut ServerState, now: Now) -> Option<Victim> {
             place,
         });
     }
-    let policy = state.config.maxmemory_policy;
+    let policy = cx.config.maxmemory_policy;
     match policy {
         NoEviction => None,
         AllkeysAdaptive | AllkeysLru | AllkeysLfu | VolatileAdaptive | VolatileLru
         | VolatileLfu | VolatileTtl => by_score(
-            &mut state.pool,
-            &mut state.keyspace,
-            &state.config,
+            cx.pool,
+            cx.keyspace,
+            cx.config,
             now,
             policy.without_adaptation(),
         ),
         AllkeysRandom | VolatileRandom => {
-            let count = state.keyspace.store.databases().len();
+            let count = cx.keyspace.store.databases().len();
             (0..count).find_map(|_| {
-                state.pool.next_db = (state.pool.next_db + 1) % count;
-                let db = state.pool.next_db;
-                let place = sample(
-                    &mut state.pool,
-                    &mut state.keyspace,
-                    db,
-                    policy == VolatileRandom,
-                    1,
-                )?;
-                let store = &state.keyspace.store;
-                let key = state.pool.copy_key(store.entry(db, place).key());
+                cx.pool.next_db = (cx.pool.next_db + 1) % count;
+                let db = cx.pool.next_db;
+                let place = sample(cx.pool, cx.keyspace, db, policy == VolatileRandom, 1)?;
+                let store = &cx.keyspace.store;
+                let key = cx.pool.copy_key(store.entry(db, place).key());
                 let hash = store.hasher().hash(&key);
                 Some(Victim {
                     db,
@@ -442,6 +478,7 @@ mod tests {
     use alloc::format;
     use alloc::string::String;
 
+    use super::MemoryUse;
     use crate::Engine;
     use crate::testing::*;
 
@@ -465,7 +502,8 @@ mod tests {
             }
         }
         // A third of the data must be evicted.
-        let limit = super::used(&engine.state) - engine.state.keyspace.store.bytes() as u64 / 3;
+        let limit =
+            MemoryUse!(engine.state).used() - engine.state.keyspace.store.bytes() as u64 / 3;
         run_at(
             &mut engine,
             later,
@@ -482,7 +520,7 @@ mod tests {
         let kept = left(&mut engine, "kept", 0..300);
         let timed = left(&mut engine, "timed", 0..300);
         let hot = left(&mut engine, "kept", 0..50) + left(&mut engine, "timed", 0..50);
-        assert!(super::used(&engine.state) <= limit, "{policy}");
+        assert!(MemoryUse!(engine.state).used() <= limit, "{policy}");
         assert!(kept + timed > 200, "{policy}");
         (kept, timed, hot)
     }
@@ -535,7 +573,8 @@ mod tests {
         for i in 50..300 {
             run_at(&mut engine, after_ms(10_000), &format!("GET k{i:03}"));
         }
-        let limit = super::used(&engine.state) - engine.state.keyspace.store.bytes() as u64 / 3;
+        let limit =
+            MemoryUse!(engine.state).used() - engine.state.keyspace.store.bytes() as u64 / 3;
         run(&mut engine, &format!("CONFIG SET maxmemory {limit}"));
         run(&mut engine, "SET more 1");
         run(&mut engine, "SET more 1");
@@ -545,7 +584,7 @@ mod tests {
 
     /// Fills a cache with small values until eviction begins; returns how many were written.
     fn full(engine: &mut Engine, room: u64, policy: &str) -> usize {
-        let limit = super::used(&engine.state) + room;
+        let limit = MemoryUse!(engine.state).used() + room;
         run(
             engine,
             &format!("CONFIG SET maxmemory-policy {policy} maxmemory {limit}"),
@@ -577,8 +616,8 @@ mod tests {
                     "+OK"
                 );
                 assert_eq!(run(&mut engine, &format!("SET small{i} v EX 1000")), "+OK");
-                let used =
-                    super::used(&engine.state) + engine.state.keyspace.store.garbage_bytes() as u64;
+                let used = MemoryUse!(engine.state).used()
+                    + engine.state.keyspace.store.garbage_bytes() as u64;
                 assert!(used < limit + 300_000, "{policy}: {used} of {limit}");
             }
         }
@@ -611,7 +650,7 @@ mod tests {
         let mut engine = engine();
         let library = "#!lua name=l\\nredis.register_function('increment', function() return redis.call('incr', 'n') end)";
         run(&mut engine, &format!("FUNCTION LOAD \"{library}\""));
-        let limit = super::used(&engine.state) + 100_000;
+        let limit = MemoryUse!(engine.state).used() + 100_000;
         let setting = format!("CONFIG SET maxmemory-policy {policy} maxmemory {limit}");
         assert_eq!(run(&mut engine, &setting), "+OK");
         engine
@@ -657,7 +696,7 @@ mod tests {
             run(&mut engine, "GET k");
             let evicted = engine.state.stats.evicted - before;
             assert!(evicted < keys);
-            (evicted, super::used(&engine.state) <= limit)
+            (evicted, MemoryUse!(engine.state).used() <= limit)
         };
         assert_eq!(evicts(0), (1, false));
         assert_eq!(evicts(10), (10, false));

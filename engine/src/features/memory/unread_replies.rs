@@ -7,13 +7,13 @@
 //!
 //! [`super::reply_limit`] limits the size of one reply.
 
-use super::evict;
 use crate::client::{BACKLOG_BYTES, Session, Until, alert};
 use crate::data::allowance::{NO_MEMORY, margin};
 use crate::data::long::Work;
 use crate::executor::server_state::ServerState;
 use crate::face::Now;
 use crate::features::long_commands::state::{WaitingReads, abandon_begun};
+use crate::features::memory::evict::MemoryUse;
 
 /// Unread output up to this size is never held against a client.
 pub(crate) const UNCHECKED_BYTES: u64 = 256 << 10;
@@ -40,7 +40,7 @@ fn is_backlog_too_large(state: &ServerState, session: &Session) -> bool {
     let clients = &state.sessions.clients;
     let is_short_of_memory = maxmemory > 0
         && clients.weight() > margin(maxmemory)
-        && evict::used(state) + clients.backlog_bytes() + margin(maxmemory) > maxmemory;
+        && MemoryUse!(state).used() + clients.backlog_bytes() + margin(maxmemory) > maxmemory;
     // (A blocked command is executed again here, and a prepared write would lose its result.)
     let is_new = session.blocked.is_none() && state.keyspace.long.prepared.is_none();
     is_short_of_memory
@@ -73,7 +73,8 @@ pub(crate) fn admit_long_read(
         return true;
     }
     let bytes = all_large_reply_bytes(state);
-    let fits = evict::used(state) + bytes + own <= maxmemory.saturating_add(margin(maxmemory));
+    let fits =
+        MemoryUse!(state).used() + bytes + own <= maxmemory.saturating_add(margin(maxmemory));
     // (Reads that wait already come first.)
     if bytes == 0 || fits && state.long.waiting_reads.is_none_or(|it| it.is_stalled) {
         return true;

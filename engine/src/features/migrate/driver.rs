@@ -2,6 +2,7 @@
 
 use crate::client::Holder;
 use crate::engine::Engine;
+use crate::executor::handle::Executor;
 use crate::executor::locks;
 use crate::face::Now;
 use crate::features::migrate;
@@ -24,7 +25,7 @@ impl Engine {
             |options, selected| migrate::build_commands(store, config, now, options, selected),
         );
         self.resume_after_nested_transfer();
-        migrate::complete(&mut self.state);
+        migrate::complete(&mut Executor::of(&mut self.state));
         self.perform_wants();
     }
 

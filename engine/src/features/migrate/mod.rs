@@ -306,8 +306,7 @@ pub(crate) fn build_commands(
 
 /// Completes the transfers that have ended, once [that is allowed](can_complete): deletes the moved keys, answers the clients, and
 /// releases the locks.
-pub(crate) fn complete(state: &mut ServerState) {
-    let executor = &mut Executor::of(state);
+pub(crate) fn complete(executor: &mut Executor<'_>) {
     if !can_complete(executor) {
         return;
     }

@@ -10,6 +10,7 @@ use crate::executor::request::Request;
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::{LogLevel, Now};
 use crate::features::memory::evict;
+use crate::features::memory::evict::Eviction;
 use crate::registry;
 
 /// Does about so many units of work in each database; true if more is left. `expires`: whether this server may delete what has expired.
@@ -19,7 +20,7 @@ pub(crate) fn keep_up(state: &mut ServerState, now: Now, units: usize, expires: 
     }
     // In a cluster, such a command takes the way of a client's.
     let runs_due = expires && !state.is(Conditions::CLUSTER | Conditions::LOCKS);
-    evict::note_use(state);
+    evict::note_use(&mut Eviction!(state));
     let has_room = state.keyspace.has_room_for_indexes(state.config.maxmemory);
     let step = Upkeep {
         units,

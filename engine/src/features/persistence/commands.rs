@@ -4,18 +4,19 @@ use crate::client::{Pending, Until, alert};
 use crate::config::ShutdownFlags;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::generic::flush;
-use crate::executor::server_state::{Conditions, Server, ServerState};
+use crate::executor::server_state::{Conditions, PendingWork, Server};
 use crate::executor::state::requests::DeferredRequest;
 use crate::face::LogLevel;
-use crate::features::slot_moves::retirement;
+use crate::features::slot_moves::{Context, retirement};
+use crate::persistence::Persistence;
 
 const SAVING: CommandError = CommandError::fixed("ERR Background save already in progress");
 
 /// Whether a snapshot is being made, or is about to be.
-fn saving(state: &ServerState) -> bool {
-    state.persistence.snapshotting()
-        || state.persistence.has_promised_save()
-        || (state.pending.requests.iter())
+fn saving(persistence: &Persistence, pending: &PendingWork) -> bool {
+    persistence.snapshotting()
+        || persistence.has_promised_save()
+        || (pending.requests.iter())
             .any(|request| matches!(request, DeferredRequest::Bgsave | DeferredRequest::Save))
 }
 
@@ -30,10 +31,10 @@ fn block_during_save(s: &mut Server<'_>) -> bool {
 }
 
 /// Whether the append-only file is being rewritten, or is about to be.
-fn rewriting(state: &ServerState) -> bool {
-    state.persistence.rewriting()
-        || state.persistence.rewrite_is_imminent()
-        || state.pending.requests.contains(&DeferredRequest::Rewrite)
+fn rewriting(persistence: &Persistence, pending: &PendingWork) -> bool {
+    persistence.rewriting()
+        || persistence.rewrite_is_imminent()
+        || pending.requests.contains(&DeferredRequest::Rewrite)
 }
 
 /// `SAVE`. Replies when the file is in place; other clients are served meanwhile.
@@ -42,7 +43,7 @@ pub(crate) fn save(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if block_during_save(s) {
         return Ok(());
     }
-    if saving(s.state) {
+    if saving(&s.state.persistence, &s.state.pending) {
         return Err(SAVING);
     }
     s.state.pending.requests.push_back(DeferredRequest::Save);
@@ -67,11 +68,11 @@ pub(crate) fn bgsave(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     let state = &mut *s.state;
-    if saving(state) {
+    if saving(&state.persistence, &state.pending) {
         return Err(SAVING);
     }
     let in_transaction = s.session.is(alert::MULTI);
-    if rewriting(state) || in_transaction {
+    if rewriting(&state.persistence, &state.pending) || in_transaction {
         if !schedule && !in_transaction {
             return Err(CommandError::fixed(
                 "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule a BGSAVE whenever possible.",
@@ -121,12 +122,12 @@ pub(crate) fn bgrewriteaof(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     let state = &mut *s.state;
-    if rewriting(state) {
+    if rewriting(&state.persistence, &state.pending) {
         return Err(CommandError::fixed(
             "ERR Background append only file rewriting already in progress",
         ));
     }
-    if saving(state) || s.session.is(alert::MULTI) {
+    if saving(&state.persistence, &state.pending) || s.session.is(alert::MULTI) {
         state.persistence.schedule_rewrite();
         s.session
             .out
@@ -197,7 +198,9 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if s.state.is(Conditions::LOADING) {
         options.nosave = true;
     }
-    if !retirement::begin(s.state, s.now, options, false) {
+    if !Context::if_in_cluster(s.state)
+        .is_some_and(|mut cx| retirement::begin(&mut cx, s.now, options, false))
+    {
         (s.state.pending.requests).push_back(DeferredRequest::Shutdown(options));
     }
     s.session.begin_pending(Pending::Shutdown);

@@ -8,22 +8,41 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use crate::client::{Blocked, Session, alert};
-use crate::executor::server_state::{Conditions, ServerState};
-use crate::executor::state::sessions::UnwrittenReply;
-use crate::executor::table::flag;
+use crate::data::stats::Stats;
+use crate::executor::server_state::{Conditions, PendingWork};
+use crate::executor::state::sessions::{Sessions, UnwrittenReply};
+use crate::executor::state::view::view;
+use crate::executor::table::{Index, flag};
 use crate::face::ConnId;
 use crate::features::config::confirmation::waits_for_runtime;
 use crate::features::group::gate as leader_gate;
+use crate::persistence::Persistence;
+
+view! {
+    /// What the replies to unwritten commands depend on.
+    pub(crate) struct Unwritten {
+        reads {
+            conditions: Conditions,
+            index: Index,
+            pending: PendingWork,
+            persistence: Persistence,
+        }
+        writes { sessions: Sessions, stats: Stats }
+    }
+}
 
 /// The reply that begins at `start` waits for the journal up to `offset`: remembers it if it is that of a write.
 #[inline]
-pub(crate) fn note(state: &mut ServerState, session: &Session, start: u64, offset: u64) {
+pub(crate) fn note(cx: &mut Unwritten<'_>, session: &Session, start: u64, offset: u64) {
     // With replicas that acknowledge, the write is safe there. With `always`, an error ends the process.
     let is_exempt = Conditions::ACKNOWLEDGED | Conditions::STRICT;
-    let Some(number) = session.last_command.filter(|_| !state.is(is_exempt)) else {
+    let Some(number) = session
+        .last_command
+        .filter(|_| !cx.conditions.intersects(is_exempt))
+    else {
         return;
     };
-    let command = state.index.all()[usize::from(number)];
+    let command = cx.index.all()[usize::from(number)];
     let flags = match command.is(flag::EXEC) {
         true => session.transaction_flags,
         false => command.flags,
@@ -32,8 +51,8 @@ pub(crate) fn note(state: &mut ServerState, session: &Session, start: u64, offse
         // The reply to EXEC may still get the results of its long reads, or the refusal of its CONFIG SET.
         let will_change = command.is(flag::EXEC)
             && (session.blocked.as_deref() == Some(&Blocked::Steps)
-                || waits_for_runtime(&state.pending, session.conn));
-        state.sessions.unwritten.push_back(UnwrittenReply {
+                || waits_for_runtime(cx.pending, session.conn));
+        cx.sessions.unwritten.push_back(UnwrittenReply {
             conn: session.conn,
             place: start..session.out.position(),
             will_change,
@@ -43,31 +62,31 @@ pub(crate) fn note(state: &mut ServerState, session: &Session, start: u64, offse
 }
 
 /// The reply that begins at `start` is a refusal: its command has written nothing.
-pub(crate) fn forget(state: &mut ServerState, session: &Session, start: u64) {
+pub(crate) fn forget(sessions: &mut Sessions, session: &Session, start: u64) {
     let is_it =
         |reply: &mut UnwrittenReply| reply.conn == session.conn && reply.place.start == start;
-    state.sessions.unwritten.pop_back_if(is_it);
+    sessions.unwritten.pop_back_if(is_it);
 }
 
 /// The replies that wait for the journal up to `offset` are about to be sent: replaces those of writes that the file lacks.
 /// True if that may have marked clients to be closed.
 #[inline]
-pub(crate) fn before_release(state: &mut ServerState, offset: u64) -> bool {
-    if state.sessions.unwritten.is_empty() {
+pub(crate) fn before_release(cx: &mut Unwritten<'_>, offset: u64) -> bool {
+    if cx.sessions.unwritten.is_empty() {
         return false;
     }
-    let has_failed = state.is(Conditions::DISK_ERROR);
+    let has_failed = cx.conditions.intersects(Conditions::DISK_ERROR);
     if has_failed {
-        fail(state);
+        fail(cx);
     }
-    let replies = &mut state.sessions.unwritten;
+    let replies = &mut cx.sessions.unwritten;
     replies.drain(..replies.partition_point(|reply| reply.offset <= offset));
     has_failed
 }
 
 #[cold]
-fn fail(state: &mut ServerState) {
-    let Some((written, gate)) = state.persistence.failed_append() else {
+fn fail(cx: &mut Unwritten<'_>) {
+    let Some((written, gate)) = cx.persistence.failed_append() else {
         return;
     };
     let error = format!(
@@ -75,12 +94,12 @@ fn fail(state: &mut ServerState) {
         gate.message()
     );
     let mut replies: BTreeMap<ConnId, Vec<UnwrittenReply>> = BTreeMap::new();
-    for reply in core::mem::take(&mut state.sessions.unwritten) {
+    for reply in core::mem::take(&mut cx.sessions.unwritten) {
         if reply.offset > written {
             replies.entry(reply.conn).or_default().push(reply);
         }
     }
-    let clients = &mut state.sessions.clients;
+    let clients = &mut cx.sessions.clients;
     for (conn, mut replies) in replies {
         let Some(session) = clients.get_mut(conn) else {
             continue;
@@ -94,7 +113,7 @@ fn fail(state: &mut ServerState) {
             clients.doom(conn);
         } else {
             replace(session, &replies, &error);
-            replies.iter().for_each(|_| state.stats.error(&error));
+            replies.iter().for_each(|_| cx.stats.error(&error));
         }
     }
 }

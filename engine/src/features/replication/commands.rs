@@ -12,7 +12,9 @@ use crate::data::string::integer;
 use crate::executor::server_state::Server;
 use crate::face::{Address, Effect, LogLevel};
 use crate::features::cluster::slot_ledger;
+use crate::features::cluster::slot_ledger::Ledger;
 use crate::features::recording::authors;
+use crate::features::replication::own_keys::Adoption;
 use crate::persistence::Persistence;
 use crate::replication::{
     FailoverRequest, OTHER_NODE, ReplconfReply, Replication, Role, SyncReply, SyncRequest,
@@ -46,7 +48,7 @@ pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             state
                 .replication
                 .unset_primary(s.now, &mut state.keyspace.journal);
-            own_keys::adopt(state);
+            own_keys::adopt(&mut Adoption!(state));
             // Later commands of this turn are executed by a primary.
             state.update_conditions();
             let client = crate::executor::describe::describe(s.state, s.session, s.now);
@@ -176,7 +178,7 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     if let Some(text) = ledger::text_of(args).filter(|_| s.session.is(alert::TRUSTED)) {
-        slot_ledger::receive_ledger(state, s.now, text);
+        slot_ledger::receive_ledger(&mut Ledger!(state), s.now, text);
         return Ok(());
     }
     if let Some((key, item)) = ItemMeta::of_command(args).filter(|_| s.session.is(alert::TRUSTED)) {
@@ -242,7 +244,7 @@ pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         .map_err(CommandError::text)?;
     if !state.replication.following() {
         // Before the old primary is told whether it can continue.
-        own_keys::adopt(state);
+        own_keys::adopt(&mut Adoption!(state));
     }
     match (state.replication).answer_sync(s.now, &mut state.keyspace.journal, &request) {
         SyncReply::Error(error) => return Err(CommandError::text(error)),

@@ -4,15 +4,31 @@ use smallvec::SmallVec;
 
 use super::state::unacknowledged::UnacknowledgedKeys;
 use crate::client::{ReplyWait, Session};
-use crate::executor::server_state::{Conditions, ServerState};
-use crate::executor::table::{Command, flag};
+use crate::data::keyspace::Keyspace;
+use crate::executor::server_state::Conditions;
+use crate::executor::state::suspended::Suspended;
+use crate::executor::state::view::view;
+use crate::executor::table::{Command, Index, flag};
 use crate::features::long_commands::used_keys::{each_use, names_all_it_uses};
-use crate::replication::to_acknowledge;
+use crate::replication::{Replication, to_acknowledge};
+
+view! {
+    /// What decides for which replicas a reply waits.
+    pub(crate) struct Acknowledging {
+        reads {
+            conditions: Conditions,
+            index: Index,
+            replication: Replication,
+            suspended: Suspended,
+        }
+        writes { keyspace: Keyspace }
+    }
+}
 
 /// Notes what the reply to a command waits for that has passed the other gates. `flags`: its effective ones, or its
 /// transaction's.
 pub(crate) fn set_reply_wait(
-    state: &mut ServerState,
+    cx: &mut Acknowledging<'_>,
     session: &mut Session,
     (command, flags): (&'static Command, u32),
     args: &[&[u8]],
@@ -21,8 +37,8 @@ pub(crate) fn set_reply_wait(
         flags & (flag::SCRIPT | flag::MAY_REPLICATE) == flag::SCRIPT | flag::MAY_REPLICATE;
     let may_write = flags & flag::WRITE != 0 || may_run_writes;
     let only_reads = flags & (flag::READONLY | flag::SCRIPT) != 0 && !may_write;
-    let wait = if only_reads && shows_only_acknowledged(state, session, command, args) {
-        ReplyWait::ChangesAfter(state.keyspace.journal.data_end())
+    let wait = if only_reads && shows_only_acknowledged(cx, session, command, args) {
+        ReplyWait::ChangesAfter(cx.keyspace.journal.data_end())
     } else {
         ReplyWait::Journal
     };
@@ -31,7 +47,7 @@ pub(crate) fn set_reply_wait(
 }
 
 fn shows_only_acknowledged(
-    state: &mut ServerState,
+    cx: &mut Acknowledging<'_>,
     session: &Session,
     command: &Command,
     args: &[&[u8]],
@@ -40,19 +56,19 @@ fn shows_only_acknowledged(
         Some(multi) if command.is(flag::EXEC) => {
             session.watched.is_empty()
                 && multi.queue.iter().all(|queued| {
-                    let command = state.index.all()[usize::from(queued.number)];
+                    let command = cx.index.all()[usize::from(queued.number)];
                     let args = queued.args.iter().map(|arg| arg.of(&queued.request));
-                    reads_acknowledged_keys(state, command, &SmallVec::<_, 8>::from_iter(args))
+                    reads_acknowledged_keys(cx, command, &SmallVec::<_, 8>::from_iter(args))
                 })
         }
-        _ => reads_acknowledged_keys(state, command, args),
+        _ => reads_acknowledged_keys(cx, command, args),
     }
 }
 
-fn reads_acknowledged_keys(state: &mut ServerState, command: &Command, args: &[&[u8]]) -> bool {
-    let acknowledged = state.replication.allowed_replies();
-    let hasher = *state.keyspace.store.hasher();
-    let Some(keys) = state.keyspace.reader_mut::<UnacknowledgedKeys>() else {
+fn reads_acknowledged_keys(cx: &mut Acknowledging<'_>, command: &Command, args: &[&[u8]]) -> bool {
+    let acknowledged = cx.replication.allowed_replies();
+    let hasher = *cx.keyspace.store.hasher();
+    let Some(keys) = cx.keyspace.reader_mut::<UnacknowledgedKeys>() else {
         return false;
     };
     let mut are_acknowledged = !command.is(flag::WRITE) && names_all_it_uses(command, args);
@@ -63,13 +79,14 @@ fn reads_acknowledged_keys(state: &mut ServerState, command: &Command, args: &[&
 }
 
 /// After a turn: replies may show the journal up to this offset.
-pub(crate) fn after_turn(state: &mut ServerState, acknowledged: u64) {
-    let is_needed = state.is(Conditions::ACKNOWLEDGED) && !state.replication.group().is_active();
-    let keyspace = &mut state.keyspace;
+pub(crate) fn after_turn(cx: &mut Acknowledging<'_>, acknowledged: u64) {
+    let is_needed =
+        cx.conditions.intersects(Conditions::ACKNOWLEDGED) && !cx.replication.group().is_active();
+    let keyspace = &mut *cx.keyspace;
     if is_needed && keyspace.reader::<UnacknowledgedKeys>().is_none() {
         keyspace.add_reader(alloc::boxed::Box::new(UnacknowledgedKeys::default()));
     }
-    let is_journalled = !state.suspended.is_half_done() && !keyspace.effects.has_collected();
+    let is_journalled = !cx.suspended.is_half_done() && !keyspace.effects.has_collected();
     let offset = to_acknowledge(&keyspace.journal);
     let Some(keys) = keyspace.reader_mut::<UnacknowledgedKeys>() else {
         return;

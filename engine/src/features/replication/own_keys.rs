@@ -3,19 +3,47 @@
 //! A replica does not expire keys: it waits for its primary's DEL. For keys that only exist on the replica none will
 //! come. So these keys are tracked, and the replica deletes them itself when they expire.
 
+use super::state::own_keys::OwnKeys;
 use crate::changes::Cause;
 use crate::client::{Session, alert};
-use crate::config::NotifyEvents;
+use crate::config::{Config, NotifyEvents};
+use crate::data::keyspace::Keyspace;
+use crate::data::stats::Stats;
 use crate::executor::request::Request;
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::server_state::{Conditions, PendingWork};
+use crate::executor::state::view::view;
 use crate::executor::table::Command;
 use crate::face::{LogLevel, Now};
-use crate::store::Signal;
+use crate::persistence::Persistence;
+use crate::replication::Replication;
+use crate::store::{Signal, Store};
+
+view! {
+    /// What a promotion changes if clients have written to the replica.
+    pub(crate) struct Adoption {
+        reads { config: Config, keyspace: Keyspace }
+        writes {
+            own_keys: OwnKeys,
+            replication: Replication,
+            persistence: Persistence,
+            pending: PendingWork,
+        }
+    }
+}
+
+view! {
+    /// What the expiry of a replica's own keys needs.
+    pub(crate) struct OwnExpiry {
+        reads { config: Config, conditions: Conditions }
+        writes { own_keys: OwnKeys, keyspace: Keyspace, stats: Stats }
+    }
+}
 
 /// After a write on a replica: records which of the command's keys have a deadline.
 #[cold]
 pub(crate) fn note(
-    state: &mut ServerState,
+    own_keys: &mut OwnKeys,
+    store: &Store,
     session: &Session,
     command: &'static Command,
     request: &Request<'_>,
@@ -23,7 +51,6 @@ pub(crate) fn note(
     if session.is(alert::TRUSTED) {
         return;
     }
-    let (store, own_keys) = (&state.keyspace.store, &mut state.own_keys);
     own_keys.has_writes = true;
     let word = |i: usize| request.args[i];
     // If the arguments are contradictory there are no keys: the command has failed.
@@ -37,47 +64,47 @@ pub(crate) fn note(
 
 /// After a promotion the replica's own writes are a part of the data: the append-only file needs a new base with them, and
 /// other servers a full synchronisation.
-pub(crate) fn adopt(state: &mut ServerState) {
-    if core::mem::take(&mut state.own_keys.has_writes) {
+pub(crate) fn adopt(cx: &mut Adoption<'_>) {
+    if core::mem::take(&mut cx.own_keys.has_writes) {
         let text =
             "Clients have written to this server while it was a replica: its history begins anew";
-        state.log(LogLevel::Notice, text);
-        state.replication.change_id();
-        state.persistence.rebase(state.keyspace.journal.end());
+        cx.pending.log(cx.config, LogLevel::Notice, text);
+        cx.replication.change_id();
+        cx.persistence.rebase(cx.keyspace.journal.end());
     }
 }
 
 /// Deletes up to `most` of the tracked keys that have expired; true if there are more.
-pub(crate) fn expire(state: &mut ServerState, now: Now, most: usize) -> bool {
-    if state.own_keys.is_empty() || !state.is(Conditions::REPLICA) {
-        state.own_keys.deadlines.clear();
-        state.own_keys.by_time.clear();
+pub(crate) fn expire(cx: &mut OwnExpiry<'_>, now: Now, most: usize) -> bool {
+    if cx.own_keys.is_empty() || !cx.conditions.intersects(Conditions::REPLICA) {
+        cx.own_keys.deadlines.clear();
+        cx.own_keys.by_time.clear();
         return false;
     }
     for _ in 0..most {
-        let Some((db, name)) = state.own_keys.due(now.unix_ms()) else {
+        let Some((db, name)) = cx.own_keys.due(now.unix_ms()) else {
             return false;
         };
-        let key = state.keyspace.store.hasher().key(&name);
-        let place = state.keyspace.store.find(db, key);
-        let deadline = place.and_then(|place| state.keyspace.store.entry(db, place).deadline());
+        let key = cx.keyspace.store.hasher().key(&name);
+        let place = cx.keyspace.store.find(db, key);
+        let deadline = place.and_then(|place| cx.keyspace.store.entry(db, place).deadline());
         // The replication stream may have changed the key since.
         let later = deadline.filter(|at| *at >= now.unix_ms());
-        state.own_keys.set(db, &name, later);
+        cx.own_keys.set(db, &name, later);
         if let Some(place) = place.filter(|_| deadline.is_some() && later.is_none()) {
-            (state.keyspace).write(Signal::All, |store| store.delete(db, key, place));
-            state.notify(NotifyEvents::EXPIRED, db, "expired", &name);
-            state.stats.expired += 1;
-            if let Some(log) = &mut state.keyspace.effects.log {
+            (cx.keyspace).write(Signal::All, |store| store.delete(db, key, place));
+            let chosen = cx.config.notify_keyspace_events;
+            cx.keyspace
+                .events
+                .note(chosen, NotifyEvents::EXPIRED, db, "expired", &name);
+            cx.stats.expired += 1;
+            if let Some(log) = &mut cx.keyspace.effects.log {
                 log.add(db, Cause::Expiry, &[b"DEL", &name], None);
             }
-            state
-                .keyspace
-                .effects
-                .sign_by_server(&state.keyspace.journal);
+            cx.keyspace.effects.sign_by_server(&cx.keyspace.journal);
         }
     }
-    state.own_keys.due(now.unix_ms()).is_some()
+    cx.own_keys.due(now.unix_ms()).is_some()
 }
 
 #[cfg(test)]

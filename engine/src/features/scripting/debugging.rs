@@ -16,7 +16,7 @@ use super::state::{Debug, Running};
 use crate::client::{Blocked, Holder, Session, Until, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::request::Request;
-use crate::executor::server_state::{Conditions, Server, ServerState};
+use crate::executor::server_state::{Conditions, Server};
 use crate::face::{LogLevel, Now};
 use crate::resp::Output;
 use crate::script::{self, Debugger, Event, Job, Kind, Vm};
@@ -109,8 +109,7 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
 
 /// Takes the place of [`crate::executor::execute::process`] for a client whose script is being debugged.
 #[cold]
-pub fn process(state: &mut ServerState, session: &mut Session, now: Now, request: Request<'_>) {
-    let executor = &mut Executor::of(state);
+pub fn process(executor: &mut Executor<'_>, session: &mut Session, now: Now, request: Request<'_>) {
     if executor.suspended().interleaving.is_some() {
         (executor.sessions_mut()).postpone(session, Until::Unlocked(Holder::Interleaving));
     } else {
@@ -289,8 +288,7 @@ pub(super) fn check_busy_threshold(executor: &Executor<'_>, running: &Running, e
 }
 
 /// Runs one slice of each script with rollback. Those whose client is gone are ended.
-pub fn advance(state: &mut ServerState, now: Now) {
-    let executor = &mut Executor::of(state);
+pub fn advance(executor: &mut Executor<'_>, now: Now) {
     if executor.own().with_rollback.is_empty() {
         return;
     }

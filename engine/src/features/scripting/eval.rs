@@ -10,7 +10,7 @@ use super::{call, debugging};
 use crate::client::alert;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
-use crate::executor::server_state::{Conditions, Server, ServerState};
+use crate::executor::server_state::{Conditions, Server};
 use crate::features::monitoring::monitor;
 use crate::features::scripting;
 use crate::script::{self, Event, Job, Kind, Sha};
@@ -151,8 +151,8 @@ fn share_with_group(executor: &mut Executor<'_>, db: usize, args: &[&[u8]]) {
 }
 
 /// Adds a script to the cache as EVAL would, if it can be compiled now.
-pub(crate) fn keep(state: &mut ServerState, body: &[u8]) {
-    let (executor, sha) = (&mut Executor::of(state), script::sha1hex(body));
+pub(crate) fn keep(executor: &mut Executor<'_>, body: &[u8]) {
+    let sha = script::sha1hex(body);
     if executor.own().cache.get(&sha).is_none() && executor.suspended().script.is_none() {
         drop(compile_for_eval(executor, &sha, body));
     }

@@ -6,7 +6,6 @@ use super::call::MemoryLimit;
 use super::handle::Executor;
 use super::state::libraries::{Libraries, Library, forget};
 use crate::data::error::CommandError;
-use crate::executor::server_state::ServerState;
 use crate::face::LogLevel;
 use crate::script::{Kind, Vm};
 
@@ -33,11 +32,7 @@ fn note_version(executor: &mut Executor<'_>) {
 }
 
 /// Compiles the store's libraries if they have changed: after loading files or a primary's snapshot.
-pub fn refresh(state: &mut ServerState) {
-    compile_changes(&mut Executor::of(state));
-}
-
-fn compile_changes(executor: &mut Executor<'_>) {
+pub(crate) fn refresh(executor: &mut Executor<'_>) {
     let version = executor.keyspace().store.functions_version();
     if executor.own().libraries.version == version {
         return;
@@ -71,7 +66,7 @@ fn edit<R>(
     executor: &mut Executor<'_>,
     change: impl FnOnce(&mut Libraries, &mut Vm) -> Result<R, Vec<u8>>,
 ) -> Result<R, CommandError> {
-    compile_changes(executor);
+    refresh(executor);
     let mut libraries = core::mem::take(&mut executor.own_mut().libraries);
     let outcome = match executor.own_mut().vm(Kind::Functions) {
         Ok(vm) => change(&mut libraries, vm).map_err(failed),
@@ -126,7 +121,7 @@ pub(super) fn flush(executor: &mut Executor<'_>) {
     for code in codes {
         executor.keyspace_mut().store.drop_function(&code);
     }
-    compile_changes(executor);
+    refresh(executor);
 }
 
 /// What FUNCTION RESTORE does with existing libraries.

@@ -13,7 +13,7 @@ use super::handle::Executor;
 use super::state::{BUSY_EVAL, BUSY_FUNCTION, EndedScript, Running};
 use crate::client::{Blocked, Session};
 use crate::data::error::CommandError;
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::server_state::Conditions;
 use crate::face::{LogLevel, Now};
 use crate::features::long_commands::state::{Begun, KeptRequest};
 use crate::features::monitoring::logs::Ended;
@@ -29,8 +29,7 @@ pub(super) fn park(executor: &mut Executor<'_>, caller: &mut Session, running: B
 
 /// To be called before the cluster may change: the suspended script goes on with the slots with which it began, and so
 /// do the further scripts of a transaction.
-pub(crate) fn remember_slots(state: &mut ServerState) {
-    let executor = &mut Executor::of(state);
+pub(crate) fn remember_slots(executor: &mut Executor<'_>) {
     let suspended = executor.suspended();
     let script_lacks = (suspended.script.as_ref()).is_some_and(|s| s.slots_at_start.is_none());
     let transaction_lacks = suspended.transaction.is_some() && suspended.admission.slots.is_none();
@@ -52,8 +51,7 @@ pub(crate) fn remember_slots(state: &mut ServerState) {
 
 /// Runs one step of the suspended script. False if other clients still have to wait: until the script has ended, and
 /// for one more step, whose time tells how long the last one took.
-pub fn advance(state: &mut ServerState, now: Now) -> bool {
-    let executor = &mut Executor::of(state);
+pub fn advance(executor: &mut Executor<'_>, now: Now) -> bool {
     if executor.suspended().transfers.suspends_server() {
         return executor.suspended().busy().is_some();
     }
@@ -231,8 +229,8 @@ fn check_busy_threshold(executor: &mut Executor<'_>, running: &mut Running, now:
 
 /// Distributes the time of a step among the commands that scripts have called in it.
 #[inline]
-pub fn count_step_time(state: &mut ServerState, micros: u64) {
-    Executor::of(state).count_step_time(micros);
+pub fn count_step_time(executor: &mut Executor<'_>, micros: u64) {
+    executor.count_step_time(micros);
 }
 
 /// Counts the time of a script that was suspended, and adds it to the logs.

@@ -14,9 +14,10 @@ use crate::config::Access;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
-use crate::executor::server_state::{Server, ServerState};
+use crate::executor::server_state::Server;
 use crate::face::Now;
 use crate::features::config::commands::apply_changes;
+use crate::features::sentinel::gate::Strangers;
 use crate::resp::{Output, one_line};
 use crate::sentinel::{Field, Order, Sentinel, Simulated};
 use crate::value::number::parse_i64;
@@ -354,7 +355,7 @@ pub(crate) fn debug(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// messages also come through the servers.
 pub(crate) fn publish(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let now = s.now;
-    if !sentinel_gate::is_stranger(s.state, s.session) {
+    if !sentinel_gate::is_stranger(&Strangers!(s.state), s.session) {
         sentinel(s)?.publish(now, args[1], args[2])?;
     }
     s.session.out.int(1);
@@ -373,8 +374,8 @@ pub(crate) fn role(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 /// The section of INFO.
-pub(crate) fn info(state: &ServerState, now: Now, out: &mut String) -> core::fmt::Result {
-    let Some(sentinel) = &state.sentinel else {
+pub(crate) fn info(sentinel: Option<&Sentinel>, now: Now, out: &mut String) -> core::fmt::Result {
+    let Some(sentinel) = sentinel else {
         return Ok(());
     };
     let summary = sentinel.summary(now);

@@ -134,7 +134,7 @@ impl Engine {
 
     /// Exits if that was requested and the configuration file is not being written.
     pub(crate) fn stop_sentinel(&mut self) {
-        if self.sentinel_stops && !self.rewrites.in_progress() {
+        if self.sentinel_stops && !self.config_driver.rewrites.in_progress() {
             self.sentinel_stops = false;
             let state = &mut self.state;
             let text = "Sentinel is now ready to exit, bye bye...";

@@ -45,16 +45,25 @@ pub(crate) struct Context<'a> {
     pub(super) sessions: &'a mut Sessions,
     pub(super) stats: &'a mut Stats,
     pub(super) is_loading: bool,
+    /// Neither the data nor the journal may be touched now.
+    pub(super) is_frozen: bool,
     pending: &'a mut PendingWork,
 }
 
 impl Context<'_> {
-    /// Only in cluster mode.
+    /// Borrows the state, in code that runs only in cluster mode.
     pub(crate) fn of(state: &mut ServerState) -> Context<'_> {
-        Context {
+        Context::if_in_cluster(state).expect("cluster mode")
+    }
+
+    /// Borrows the state; `None` outside of cluster mode.
+    #[inline]
+    pub(crate) fn if_in_cluster(state: &mut ServerState) -> Option<Context<'_>> {
+        Some(Context {
+            is_frozen: state.is_data_frozen(),
             is_loading: state.is(Conditions::LOADING),
             moves: &mut state.moves,
-            cluster: state.cluster.as_deref_mut().expect("cluster mode"),
+            cluster: state.cluster.as_deref_mut()?,
             calls: &mut state.calls,
             config: &state.config,
             index: &state.index,
@@ -64,7 +73,7 @@ impl Context<'_> {
             sessions: &mut state.sessions,
             stats: &mut state.stats,
             pending: &mut state.pending,
-        }
+        })
     }
 
     pub(super) fn log(&mut self, level: LogLevel, text: impl Into<String>) {

@@ -17,6 +17,7 @@
 mod by_keys;
 pub(crate) mod commands;
 mod context;
+mod driver;
 pub(crate) mod epoch_bumps;
 mod export;
 mod import;
@@ -34,40 +35,22 @@ pub(crate) mod tests;
 pub(crate) mod transfer;
 mod trim;
 
-use crate::client::Scope;
-use crate::executor::server_state::ServerState;
 use crate::face::Now;
-use crate::features::{forwarding, pubsub};
+use crate::store::Store;
 pub(crate) use context::Context;
 pub(crate) use jobs::{cancel, start};
 pub(crate) use orders::order;
-use state::Watch;
+use state::{Moves, Watch};
 pub(crate) use trim::{has_old_keys, report_left_over_keys, trim, trim_step};
 
 /// How often everything is looked at that waits for time or for other nodes, in microseconds.
 const PERIOD_US: u64 = 100_000;
 
-/// Whether there is work that can be done at once. (For all other work the cluster's timer is enough.)
-pub(crate) fn can_continue(state: &ServerState) -> bool {
-    let moves = &state.moves;
+/// Whether there is work that can be done at once, unless the data is frozen. (For all other work
+/// the cluster's timer is enough.)
+pub(crate) fn can_continue(moves: &Moves, store: &Store) -> bool {
     let is_due = moves.orders.can_continue();
-    (is_due || !moves.jobs.is_empty())
-        && !state.is_data_frozen()
-        && (is_due
-            || moves
-                .exports()
-                .any(|export| export.can_continue(&state.keyspace.store)))
-}
-
-/// Does all that can be done now. `may_copy`: also one step of each copy.
-pub(crate) fn advance(state: &mut ServerState, now: Now, may_copy: bool) {
-    takeover::advance(&mut Context::of(state), now);
-    epoch_bumps::advance(&mut Context::of(state), now);
-    slot_orders::advance(state, now);
-    if !state.is_data_frozen() {
-        advance_migrations(&mut Context::of(state), now, may_copy);
-        tell_clients(state, now);
-    }
+    is_due || !moves.jobs.is_empty() && moves.exports().any(|export| export.can_continue(store))
 }
 
 fn advance_migrations(cx: &mut Context<'_>, now: Now, may_copy: bool) {
@@ -90,17 +73,5 @@ fn advance_migrations(cx: &mut Context<'_>, now: Now, may_copy: bool) {
         records::notice_ended_offers(cx);
         trim::hide(cx);
         cx.moves.seen = versions(cx);
-    }
-}
-
-/// Does what migrations have left for the executor.
-fn tell_clients(state: &mut ServerState, now: Now) {
-    for text in core::mem::take(&mut state.moves.announcements) {
-        let (channel, text) = (rebalance::CHANNEL, text.as_bytes());
-        pubsub::deliver(state, None, now, Scope::Channel, channel, text);
-    }
-    if core::mem::take(&mut state.moves.has_changed_offers) {
-        forwarding::redirect_moved(state, now);
-        state.keyspace.watches.waits.touch_database(None);
     }
 }

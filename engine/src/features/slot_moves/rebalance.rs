@@ -20,10 +20,11 @@ use crate::cluster::ledger::Stage;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{Cluster, SLOTS, State};
 use crate::config::ClusterRebalance as Mode;
-use crate::executor::server_state::ServerState;
+use crate::data::stats::Stats;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::features::peers::state::calls::Peer;
 use crate::resp::RawReply;
+use crate::store::Store;
 
 /// Where decisions are published, on all nodes.
 pub(super) const CHANNEL: &[u8] = b"__cluster__:rebalance";
@@ -59,12 +60,12 @@ fn is_failing(node: &Node) -> bool {
 }
 
 /// The reply to `CLUSTER PEER WEIGHTS`: each of our slots that has any, and its memory or its CPU time so far.
-pub(crate) fn weights(state: &ServerState, of_load: bool) -> String {
+pub(crate) fn weights(cluster: &Cluster, store: &Store, stats: &Stats, of_load: bool) -> String {
     let mut text = String::new();
-    for slot in state.in_cluster().shard_slots().iter() {
+    for slot in cluster.shard_slots().iter() {
         let weight = match of_load {
-            true => (state.stats.slots.get(usize::from(slot))).map_or(0, |used| used.cpu_us),
-            false => state.keyspace.store.slot_usage(slot).bytes as u64,
+            true => (stats.slots.get(usize::from(slot))).map_or(0, |used| used.cpu_us),
+            false => store.slot_usage(slot).bytes as u64,
         };
         if weight > 0 {
             let _ = write!(text, "{slot}:{weight} ");

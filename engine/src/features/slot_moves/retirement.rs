@@ -11,7 +11,6 @@ use super::state::{Moves, Retirement};
 use crate::cluster::Cluster;
 use crate::cluster::node::{Flags, Node};
 use crate::config::ShutdownFlags;
-use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::features::peers::state::calls::{Calls, Peer};
 
@@ -20,21 +19,21 @@ const GRACE_MS: u64 = 1000;
 
 /// Takes over a shutdown if its flags ask for that; whether it has.
 pub(crate) fn begin(
-    state: &mut ServerState,
+    cx: &mut Context<'_>,
     now: Now,
     flags: ShutdownFlags,
     is_by_signal: bool,
 ) -> bool {
-    let owns_slots = state.cluster.as_deref().is_some_and(has_slots);
+    let owns_slots = has_slots(cx.cluster);
     if !owns_slots || !(flags.failover || flags.safe) {
         return false;
     }
-    let running = (state.moves.retirement.take()).and_then(|earlier| earlier.failover);
+    let running = (cx.moves.retirement.take()).and_then(|earlier| earlier.failover);
     let failover = match running {
-        None if flags.failover => ask_replica(&mut Context::of(state), now),
+        None if flags.failover => ask_replica(cx, now),
         running => running,
     };
-    state.moves.retirement = Some(Retirement {
+    cx.moves.retirement = Some(Retirement {
         flags,
         is_by_signal,
         failover,
@@ -57,19 +56,19 @@ pub(crate) fn end(moves: &mut Moves, calls: &mut Calls) -> Option<Retirement> {
 }
 
 /// The shutdown that is to begin now, or the reason why it must not.
-pub(crate) fn poll(state: &mut ServerState, now: Now) -> Option<Result<Retirement, &'static str>> {
-    let failover = state.moves.retirement.as_ref()?.failover;
-    let owns_slots = has_slots(state.in_cluster());
+pub(crate) fn poll(cx: &mut Context<'_>, now: Now) -> Option<Result<Retirement, &'static str>> {
+    let failover = cx.moves.retirement.as_ref()?.failover;
+    let owns_slots = has_slots(cx.cluster);
     if let Some((call, until_us)) = failover.filter(|_| owns_slots) {
-        let why = match state.calls.success(call) {
+        let why = match cx.calls.success(call) {
             Err(why) => why,
             Ok(_) if now.mono_us >= until_us => String::from("it has not won in time"),
             Ok(_) => return None,
         };
         let text = format!("The replica has not taken over before the shutdown: {why}");
-        state.log(LogLevel::Warning, text);
+        cx.log(LogLevel::Warning, text);
     }
-    let retirement = end(&mut state.moves, &mut state.calls)?;
+    let retirement = end(cx.moves, cx.calls)?;
     Some(
         match owns_slots && retirement.flags.safe && !retirement.flags.force {
             true => Err(

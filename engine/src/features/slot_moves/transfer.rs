@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::context::Context;
 use super::state::move_orders::Order;
 use super::state::move_reports::{Progress, Report};
-use super::state::{Awaited, Import, Watch};
+use super::state::{Awaited, Import, Moves, Watch};
 use super::trim;
 use crate::client::{Pending, Session};
 use crate::cluster::ledger::{Record, Stage};
@@ -16,12 +16,11 @@ use crate::cluster::node::NodeId;
 use crate::cluster::slot_of;
 use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
-use crate::executor::execute;
+use crate::executor::handle::Executor;
 use crate::executor::request::{self, Request};
-use crate::executor::server_state::{Server, ServerState};
+use crate::executor::server_state::Server;
 use crate::executor::table::{Handler, flag};
 use crate::face::{LogLevel, Now};
-use crate::features::memory::evict;
 use crate::features::peers::state::caller::Caller;
 use crate::resp::{Decoded, Limits, Partial, RawReply, decode};
 
@@ -90,15 +89,14 @@ pub(crate) fn begin(s: &mut Server<'_>, order: Order) -> Outcome {
 fn with_import(
     s: &mut Server<'_>,
     progress: Progress,
-    work: impl FnOnce(&mut ServerState, &mut Import, Now) -> Result<(), String>,
+    work: impl FnOnce(&mut Server<'_>, &mut Import) -> Result<(), String>,
 ) -> Outcome {
     let imports = &mut s.state.moves.imports;
     let at = (imports.iter()).position(|import| import.source == Caller::of(s.session));
     let at = at.ok_or_else(|| refusal("The target has given the migration up: see its log"))?;
     let mut import = imports.swap_remove(at);
     import.heard_us = s.now.mono_us;
-    let result =
-        (import.check(&Context::of(s.state))).and_then(|()| work(s.state, &mut import, s.now));
+    let result = (import.check(&Context::of(s.state))).and_then(|()| work(s, &mut import));
     match &result {
         Err(why) => import.error = Some(why.clone()),
         Ok(()) if import.awaits.is_some() => s.session.begin_pending(Pending::Cluster),
@@ -111,33 +109,34 @@ fn with_import(
 
 /// `DATA commands`.
 pub(crate) fn data(s: &mut Server<'_>, commands: &[u8]) -> Outcome {
-    with_import(s, Progress::Copying, |state, import, now| {
-        if !evict::make_room(state, now) {
+    with_import(s, Progress::Copying, |s, import| {
+        let executor = &mut Executor::of(s.state);
+        if !executor.make_room(s.now) {
             return Err("the target has reached its maxmemory".into());
         }
         // Subscribers hear nothing of keys that are hidden.
-        let events = core::mem::take(&mut state.keyspace.events);
-        let result = import.execute_all(state, now, commands);
-        state.keyspace.events = events;
-        state.keyspace.effects.begin();
+        let events = core::mem::take(&mut executor.keyspace_mut().events);
+        let result = import.execute_all(executor, s.now, commands);
+        executor.keyspace_mut().events = events;
+        executor.keyspace_mut().effects.begin();
         result
     })
 }
 
 /// `PREPARE`.
 pub(crate) fn prepare(s: &mut Server<'_>) -> Outcome {
-    with_import(s, Progress::Preparing, |state, import, _| {
-        state.replication.request_acks();
-        import.awaits = Some(Awaited::Safety(state.keyspace.journal.data_end()));
+    with_import(s, Progress::Preparing, |s, import| {
+        s.state.replication.request_acks();
+        import.awaits = Some(Awaited::Safety(s.state.keyspace.journal.data_end()));
         Ok(())
     })
 }
 
 /// `TAKE`.
 pub(crate) fn take(s: &mut Server<'_>) -> Outcome {
-    with_import(s, Progress::HandingOver, |state, import, now| {
-        let cx = &mut Context::of(state);
-        if !cx.cluster.is_settled(now) {
+    with_import(s, Progress::HandingOver, |s, import| {
+        let cx = &mut Context::of(s.state);
+        if !cx.cluster.is_settled(s.now) {
             return Err("the target reaches no majority of the primaries".into());
         }
         cx.cluster.ledger_mut().set_stage(import.id, Stage::Taken);
@@ -185,11 +184,11 @@ pub(crate) fn outcome(s: &mut Server<'_>, id: NodeId, slots: &SlotSet) -> Outcom
 impl Import {
     fn execute_all(
         &mut self,
-        state: &mut ServerState,
+        executor: &mut Executor<'_, Moves>,
         now: Now,
         mut rest: &[u8],
     ) -> Result<(), String> {
-        self.flushes = Some(state.keyspace.store.flushes());
+        self.flushes = Some(executor.keyspace().store.flushes());
         let limits = Limits {
             bulk: u64::from(u32::MAX),
             unauthenticated: false,
@@ -202,7 +201,7 @@ impl Import {
                 return Err("the source has sent something that is no command".into());
             };
             let words: SmallVec<&[u8], 8> = args.drain(..).map(|arg| arg.of(rest)).collect();
-            self.execute(state, now, &words, canonical.then_some(&rest[..len]))?;
+            self.execute(executor, now, &words, canonical.then_some(&rest[..len]))?;
             rest = &rest[len..];
         }
         Ok(())
@@ -210,7 +209,7 @@ impl Import {
 
     fn execute(
         &mut self,
-        state: &mut ServerState,
+        executor: &mut Executor<'_, Moves>,
         now: Now,
         args: &[&[u8]],
         raw: Option<&[u8]>,
@@ -221,7 +220,7 @@ impl Import {
                 String::from_utf8_lossy(error)
             )
         };
-        let found = state.index.find_original(args[0]);
+        let found = executor.commands().find_original(args[0]);
         let (number, command) = request::resolve(args, found).map_err(|error| shown(&error.0))?;
         let (mut keys, mut foreign) = (0, 0);
         // (With contradictory arguments it has no keys.)
@@ -243,7 +242,7 @@ impl Import {
             command: Some((number, command)),
             first_hash: None,
         };
-        execute::execute(state, &mut self.session, now, number, command, &request);
+        executor.execute(&mut self.session, now, (number, command), &request);
         let out = &mut self.session.out;
         let error = out
             .whole()

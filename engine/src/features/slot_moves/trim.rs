@@ -4,10 +4,12 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::context::Context;
+use super::state::Moves;
+use crate::cluster::Cluster;
 use crate::cluster::slots::SlotSet;
 use crate::data::keyspace::DeletionCause;
-use crate::executor::server_state::ServerState;
 use crate::face::{LogLevel, Now};
+use crate::store::Store;
 
 /// Most keys in one step. Clients add none of this work, so a step need not grow with their load.
 const STEP_KEYS: usize = 128;
@@ -24,12 +26,11 @@ pub(crate) fn trim(cx: &mut Context<'_>, slots: impl Iterator<Item = u16>) {
 }
 
 /// Whether a slot of another shard has keys here that are arriving by a migration, or are to be deleted.
-pub(crate) fn has_old_keys(state: &ServerState, slot: u16) -> bool {
-    let cluster = state.in_cluster();
-    (state.moves.trimming.contains(slot) || cluster.ledger().of_slot(slot).is_some())
+pub(crate) fn has_old_keys(cluster: &Cluster, moves: &Moves, store: &Store, slot: u16) -> bool {
+    (moves.trimming.contains(slot) || cluster.ledger().of_slot(slot).is_some())
         && !cluster.shard_slots().contains(slot)
         && !cluster.is_open(slot)
-        && state.keyspace.store.slot_size(slot) > 0
+        && store.slot_size(slot) > 0
 }
 
 /// Has our copy of the keys deleted that another primary of our shard serves. In a group they stay: that one
@@ -99,11 +100,10 @@ pub(super) fn hide(cx: &mut Context<'_>) {
 }
 
 /// Deletes some keys; true if there are more that can be deleted now.
-pub(crate) fn trim_step(state: &mut ServerState) -> bool {
-    if state.moves.trimming.is_empty() || state.is_data_frozen() {
+pub(crate) fn trim_step(cx: &mut Context<'_>) -> bool {
+    if cx.moves.trimming.is_empty() || cx.is_frozen {
         return false;
     }
-    let cx = &mut Context::of(state);
     if !cx.is_primary() || !cx.leads() {
         return false;
     }

@@ -239,7 +239,7 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         Some([]) => return Err(CommandError::fixed("ERR Missing timeout value")),
         Some(_) => return Err(CommandError::SYNTAX),
     };
-    if !slot_ledger::leads(s.state) {
+    if !slot_ledger::has_newest_data(&s.state.replication, s.state.cluster.as_deref()) {
         // This node may have been replaced, and would take an epoch above that of its successor.
         return Err(CommandError::fixed(slot_orders::NO_REPLICAS));
     }
@@ -253,7 +253,12 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             }
         }
         Some(id) if args.len() == 5 && is(b"importing") => {
-            if slot_moves::has_old_keys(s.state, slot) {
+            if slot_moves::has_old_keys(
+                s.state.in_cluster(),
+                &s.state.moves,
+                &s.state.keyspace.store,
+                slot,
+            ) {
                 // A key that was deleted on the source meanwhile would be back.
                 return Err(CommandError::text(format!(
                     "ERR I still have a copy of hash slot {slot} from a migration. Try again when that has ended"
@@ -280,7 +285,12 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     match s.session.is(alert::MULTI) {
         true => transaction::depends_on_data(s.session),
-        false => slot_ledger::journal_marks(s.state),
+        false if s.state.is_data_frozen() => {}
+        false => slot_ledger::journal_marks(
+            s.state.cluster.as_deref_mut(),
+            &mut s.state.keyspace,
+            &mut s.state.replication,
+        ),
     }
     let version = match must_be_durable {
         true => s.state.in_cluster().version(),

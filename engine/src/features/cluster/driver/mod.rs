@@ -15,6 +15,7 @@ use crate::cluster::{
 use crate::config::{self, Config};
 use crate::engine::Engine;
 use crate::engine::disk::DiskOwner;
+use crate::executor::handle::Executor;
 use crate::executor::server_state::Conditions;
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
 use crate::features::peers::driver::links::LinkKind;
@@ -111,10 +112,17 @@ impl Engine {
         if self.boot.is_some() {
             return;
         }
-        scripting::remember_slots(&mut self.state);
+        scripting::remember_slots(&mut Executor::of(&mut self.state));
         // Perform first what earlier commands of this turn asked for.
         self.run_cluster_actions(now);
-        let (view, data) = (self.state.view(now), slot_ledger::data_state(&self.state));
+        let (view, data) = (
+            self.state.view(now),
+            slot_ledger::data_state(
+                self.state.conditions,
+                &self.state.replication,
+                self.state.cluster.as_deref(),
+            ),
+        );
         if let Some(cluster) = &mut self.state.cluster {
             cluster.set_data_state(data);
             event(cluster, view);

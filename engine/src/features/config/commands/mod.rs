@@ -20,6 +20,7 @@ use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, LogLevel, Refusal};
 use crate::features::acl::permission;
 use crate::features::memory::evict;
+use crate::features::memory::evict::{Eviction, MemoryUse};
 
 /// `CONFIG GET pattern [pattern …]`. <https://redis.io/commands/config-get/>
 pub(crate) fn get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
@@ -246,13 +247,13 @@ pub(crate) fn apply_changes(
         .push_back(Effect::Reconfigured { names });
     // Conditions that the next commands of this turn depend on; the rest is updated after the turn.
     state.update_conditions();
-    evict::configure(state);
+    evict::configure(&mut Eviction!(state));
     state
         .pending
         .requests
         .push_back(DeferredRequest::Reconfigure);
     if changed.contains(&"maxmemory") {
-        let (limit, used) = (state.config.maxmemory, evict::used(state));
+        let (limit, used) = (state.config.maxmemory, MemoryUse!(state).used());
         if limit > 0 && limit < used {
             state.log(
                 LogLevel::Warning,

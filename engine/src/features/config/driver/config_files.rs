@@ -68,7 +68,7 @@ impl ConfigFiles {
 impl Engine {
     /// Applies what was edited in the files. `names`: the directives for which a line of the main file counts.
     pub(crate) fn reload_files(&mut self, mut fresh: Box<Config>, names: &[&'static str]) {
-        let files = &mut self.config_files;
+        let files = &mut self.config_driver.config_files;
         if let Some(written) = files.written.take() {
             // Only the differences: an unknown `dir` is empty, and cannot be set.
             let differing = Directive::all()
@@ -89,10 +89,12 @@ impl Engine {
         let password = self.state.config.requirepass.clone();
         let refused = reload(&mut self.state, &fresh, &edited);
         if !self.reload_users(&fresh, password != self.state.config.requirepass) {
-            fresh.users.clone_from(&self.config_files.read.users);
+            fresh
+                .users
+                .clone_from(&self.config_driver.config_files.read.users);
         }
-        fresh.restore(&self.config_files.read, &refused);
-        self.config_files.read = fresh;
+        fresh.restore(&self.config_driver.config_files.read, &refused);
+        self.config_driver.config_files.read = fresh;
     }
 
     /// Applies the edits of `user` lines, or begins to read the ACL file. False if the users cannot be reloaded.
@@ -110,7 +112,12 @@ impl Engine {
             let mut acl = self.state.acl.initial();
             acl.declare(&config.users).map(|_| acl)
         };
-        let known = Vec::from_iter(self.config_files.versions().flat_map(declared));
+        let known = Vec::from_iter(
+            self.config_driver
+                .config_files
+                .versions()
+                .flat_map(declared),
+        );
         let outcome = match declared(fresh) {
             Ok(users) => self.apply_user_edits(&known, &users, is_password_edited),
             Err(why) => Err(why.0),

@@ -76,14 +76,14 @@ impl Engine {
     }
 
     fn queue_rewrite(&mut self, requester: Requester) {
-        self.rewrites.waiting.push_back(requester);
-        if self.rewrites.step.is_none() {
+        self.config_driver.rewrites.waiting.push_back(requester);
+        if self.config_driver.rewrites.step.is_none() {
             self.begin_config_rewrite();
         }
     }
 
     fn begin_config_rewrite(&mut self) {
-        if self.rewrites.waiting.is_empty() {
+        if self.config_driver.rewrites.waiting.is_empty() {
             return;
         }
         let path = self.state.config.config_file.clone();
@@ -98,13 +98,13 @@ impl Engine {
     }
 
     fn config_step(&mut self, step: RewriteStage, request: DiskRequest) {
-        self.rewrites.step = Some(step);
+        self.config_driver.rewrites.step = Some(step);
         self.disk(DiskOwner::ConfigFile, request);
     }
 
     /// Handles a disk reply: the next step of the rewrite.
     pub(crate) fn on_config_file_reply(&mut self, result: Result<DiskReply, DiskError>) {
-        let Some(step) = self.rewrites.step.take() else {
+        let Some(step) = self.config_driver.rewrites.step.take() else {
             return;
         };
         let path = self.state.config.config_file.clone();
@@ -162,7 +162,7 @@ impl Engine {
                 self.config_step(RewriteStage::Rename, rename);
             }
             (RewriteStage::Rename, Ok(_)) => {
-                self.config_files.end_rewrite(true);
+                self.config_driver.config_files.end_rewrite(true);
                 self.config_step(RewriteStage::SyncDir, sync_name(&path));
             }
             (RewriteStage::SyncDir, Ok(_)) => self.config_rewritten(None),
@@ -180,7 +180,7 @@ impl Engine {
     }
 
     fn open_new_config(&mut self, path: String, old: Vec<u8>) {
-        let requester = self.rewrites.waiting.front();
+        let requester = self.config_driver.rewrites.waiting.front();
         let all = matches!(requester, Some(Requester::Client { all: true, .. }));
         let sentinel = self.state.sentinel.as_mut().map(|s| s.begin_save());
         let state = &self.state;
@@ -195,7 +195,7 @@ impl Engine {
         if is_revoked && (has_users || !self.stored_users().require_password(&config.requirepass)) {
             config.requirepass.clear();
         }
-        let stored = self.config_files.stored();
+        let stored = self.config_driver.config_files.stored();
         let mut users = has_users.then(|| user_lines(&state.acl, &config));
         config.users = declarations(&config, users.as_deref().unwrap_or_default());
         if let Some(lines) = users.as_mut().filter(|_| config.sentinel_mode) {
@@ -205,7 +205,7 @@ impl Engine {
         let sentinel = beside_included(sentinel.unwrap_or_default(), included.unwrap_or_default());
         let users = users.as_deref();
         let text = rewrite::rewrite_with_state(&old, &config, stored, users, all, &sentinel);
-        self.config_files.begin_rewrite(config);
+        self.config_driver.config_files.begin_rewrite(config);
         let open = DiskRequest::Open {
             file: FILE,
             path,
@@ -217,8 +217,8 @@ impl Engine {
     /// A rewrite has ended: answers its client and begins the next.
     fn config_rewritten(&mut self, error: Option<String>) {
         let now = self.now;
-        self.config_files.end_rewrite(false);
-        let conn = match self.rewrites.waiting.pop_front() {
+        self.config_driver.config_files.end_rewrite(false);
+        let conn = match self.config_driver.rewrites.waiting.pop_front() {
             None => return,
             Some(Requester::Client { conn, .. }) => conn,
             Some(Requester::Sentinel) => {

@@ -192,7 +192,10 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let file = (core::str::from_utf8(args[2]).ok().filter(is_name)).ok_or(CommandError::fixed(
         "ERR The backup has to be named without a path: it is a file in the leader's dir",
     ))?;
-    s.state.restores.push_back((s.session.conn, file.into()));
+    s.state
+        .group
+        .restores
+        .push_back((s.session.conn, file.into()));
     s.session.begin_pending(Pending::Group);
     Ok(())
 }

@@ -123,7 +123,8 @@ fn named_leader(s: &Server<'_>) -> Option<Leader> {
     let group = s.state.replication.group();
     let timeout_us = u64::from(s.state.config.group_command_timeout) * 1000;
     let is_recent = |down_us: u64| s.now.mono_us < down_us + timeout_us;
-    (s.state.announced.current_leader(s.now, group)).filter(|l| l.down_us.is_none_or(is_recent))
+    (s.state.group.announced.current_leader(s.now, group))
+        .filter(|l| l.down_us.is_none_or(is_recent))
 }
 
 /// Describes the members in the fields of Sentinel.

@@ -1,16 +1,28 @@
 //! The connections on which a member of a group exchanges its status with the others: `GROUP HELLO`.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::String;
 use core::net::IpAddr;
 
+use crate::cluster::Cluster;
 use crate::cluster::node::NodeId;
-use crate::config::Endpoint;
-use crate::executor::server_state::ServerState;
+use crate::config::{Config, Endpoint};
+use crate::executor::server_state::PendingWork;
+use crate::executor::state::view::view;
 use crate::face::{Address, ConnId, LogLevel, Now};
-use crate::features::peers::state::calls::{Ended, Greeting, Peer};
+use crate::features::peers::state::calls::{Calls, Ended, Greeting, Peer};
+use crate::replication::Replication;
 use crate::resp::RawReply;
+
+view! {
+    /// What the exchange of statuses needs.
+    pub(crate) struct Exchange {
+        reads { config: Config, cluster: Option<Box<Cluster>> }
+        writes { replication: Replication, calls: Calls, pending: PendingWork }
+    }
+}
 
 /// How often a witness is asked whose disk we wait for.
 const ASKS_PER_HEARTBEAT: u64 = 20;
@@ -29,9 +41,9 @@ struct Line {
     call: Option<ConnId>,
     /// When each status was sent that has no answer yet.
     unanswered: VecDeque<u64>,
-    /// When the next one is sent, if need be on a new connection.
+    /// When the next status is sent, if need be on a new connection.
     next_us: u64,
-    /// Where the address has last led.
+    /// The IP address that the member's address was last resolved to.
     ip: Option<IpAddr>,
     /// The last refusal that was logged.
     refusal: Option<String>,
@@ -56,12 +68,12 @@ impl Hellos {
     }
 
     /// Passes on the answers on these connections, and sends what is due. True if the group has something to act on.
-    pub fn advance(&mut self, state: &mut ServerState, now: Now, woken: &[ConnId]) -> bool {
+    pub fn advance(&mut self, cx: &mut Exchange<'_>, now: Now, woken: &[ConnId]) -> bool {
         let mut has_heard = false;
         for (address, line) in &mut self.lines {
             if line.call.is_some_and(|call| woken.contains(&call)) {
-                line.read(state, now, address);
-                let group = state.replication.group();
+                line.read(cx, now, address);
+                let group = cx.replication.group();
                 if line.unanswered.is_empty() && group.expects_news_from(address) {
                     let soon_us =
                         now.mono_us + group.settings().heartbeat_us() / ASKS_PER_HEARTBEAT;
@@ -71,13 +83,13 @@ impl Hellos {
                 has_heard = true;
             }
         }
-        let group = state.replication.group();
+        let group = cx.replication.group();
         let has_news = core::mem::replace(&mut self.news, group.news()) != group.news();
         let has_moved = !group.addresses().iter().eq(self.lines.keys());
         if has_moved {
             self.lines.retain(|address, line| {
                 let stays = group.addresses().contains(address);
-                (line.call.filter(|_| !stays)).inspect(|call| state.calls.close(*call));
+                (line.call.filter(|_| !stays)).inspect(|call| cx.calls.close(*call));
                 stays
             });
             for address in group.addresses() {
@@ -87,7 +99,7 @@ impl Hellos {
         if has_news || has_moved || now.mono_us >= self.next_us {
             for (address, line) in &mut self.lines {
                 if now.mono_us >= line.next_us || has_news && line.call.is_some() {
-                    line.send(state, now, address);
+                    line.send(cx, now, address);
                 }
             }
             self.next_us = self.lines.values().map(|l| l.next_us).min().unwrap_or(0);
@@ -97,32 +109,33 @@ impl Hellos {
 }
 
 /// `None` for a node whose address the cluster does not know.
-fn peer_at(state: &ServerState, address: &Endpoint) -> Option<Peer> {
+fn peer_at(cluster: Option<&Cluster>, address: &Endpoint) -> Option<Peer> {
     let Some(name) = address.node() else {
         let (host, port) = (address.host.clone(), address.port);
         return Some(Peer { host, port });
     };
-    let node = (state.cluster.as_ref()?).node_named(NodeId::parse(name.as_bytes())?)?;
+    let node = cluster?.node_named(NodeId::parse(name.as_bytes())?)?;
     node.has_address().then(|| Peer::of(node))
 }
 
 impl Line {
-    fn send(&mut self, state: &mut ServerState, now: Now, address: &Endpoint) {
-        let settings = state.replication.group().settings();
+    fn send(&mut self, cx: &mut Exchange<'_>, now: Now, address: &Endpoint) {
+        let settings = cx.replication.group().settings();
         self.next_us = now.mono_us + settings.heartbeat_us();
         // After a partition, a new connection is quicker than TCP's next attempt on the old one.
         let patience_us = 3 * settings.timeout_us();
         if (self.unanswered.front()).is_some_and(|sent_us| now.mono_us >= sent_us + patience_us) {
-            self.hang_up(state, address);
+            self.hang_up(cx, address);
         }
-        let is_connecting = self.call.is_some_and(|call| !state.calls.has_sent(call));
-        let group = state.replication.group_mut();
+        let is_connecting = self.call.is_some_and(|call| !cx.calls.has_sent(call));
+        let group = cx.replication.group_mut();
         let Some(status) = group.next_status(now).filter(|_| !is_connecting) else {
             return;
         };
         if self.call.is_none() {
-            let greeting = Greeting::of_node(&state.config);
-            self.call = peer_at(state, address).map(|peer| state.calls.open(peer, greeting));
+            let greeting = Greeting::of_node(cx.config);
+            self.call =
+                peer_at(cx.cluster.as_deref(), address).map(|peer| cx.calls.open(peer, greeting));
         }
         let Some(call) = self.call else { return };
         // Another node may have taken over the address of the one that we mean.
@@ -132,32 +145,32 @@ impl Line {
             status.as_bytes(),
             address.host.as_bytes(),
         ];
-        (state.calls).send(call, &words[..3 + usize::from(address.node().is_some())]);
+        (cx.calls).send(call, &words[..3 + usize::from(address.node().is_some())]);
         self.unanswered.push_back(now.mono_us);
     }
 
-    fn read(&mut self, state: &mut ServerState, now: Now, address: &Endpoint) {
+    fn read(&mut self, cx: &mut Exchange<'_>, now: Now, address: &Endpoint) {
         while let Some(call) = self.call {
-            let reply = match state.calls.reply(call) {
+            let reply = match cx.calls.reply(call) {
                 Ok(Some(reply)) => reply,
                 Ok(None) => return,
-                Err(Ended::Refused(why)) => return self.refused(state, address, why),
-                Err(_) => return self.hang_up(state, address),
+                Err(Ended::Refused(why)) => return self.refused(cx, address, why),
+                Err(_) => return self.hang_up(cx, address),
             };
             self.unanswered.pop_front();
-            let (reply, group) = (RawReply(&reply), state.replication.group_mut());
+            let (reply, group) = (RawReply(&reply), cx.replication.group_mut());
             match reply.error() {
                 Some(error) if error.starts_with(b"LOADING") => group.on_unreachable(address),
-                Some(error) => self.refused(state, address, String::from_utf8_lossy(error).into()),
+                Some(error) => self.refused(cx, address, String::from_utf8_lossy(error).into()),
                 None => match group.hear(now, Some(address), reply.bulk().unwrap_or_default()) {
                     Ok(()) => self.refusal = None,
-                    Err(why) => self.refused(state, address, why.into()),
+                    Err(why) => self.refused(cx, address, why.into()),
                 },
             }
         }
     }
 
-    fn refused(&mut self, state: &mut ServerState, address: &Endpoint, why: String) {
+    fn refused(&mut self, cx: &mut Exchange<'_>, address: &Endpoint, why: String) {
         // (Others quote our status, which is another each time.)
         let why: String = why
             .split(", with args")
@@ -167,17 +180,17 @@ impl Line {
             .collect();
         if self.refusal.as_ref() != Some(&why) {
             let text = format!("{address} does not answer as a member of the group: {why}");
-            state.log(LogLevel::Warning, text);
+            cx.pending.log(cx.config, LogLevel::Warning, text);
             self.refusal = Some(why);
         }
-        self.hang_up(state, address);
+        self.hang_up(cx, address);
     }
 
-    fn hang_up(&mut self, state: &mut ServerState, address: &Endpoint) {
+    fn hang_up(&mut self, cx: &mut Exchange<'_>, address: &Endpoint) {
         if let Some(call) = self.call.take() {
-            state.calls.close(call);
+            cx.calls.close(call);
         }
         self.unanswered.clear();
-        (state.replication.group_mut()).on_unreachable(address);
+        (cx.replication.group_mut()).on_unreachable(address);
     }
 }

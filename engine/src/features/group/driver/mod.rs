@@ -5,8 +5,6 @@ pub(crate) mod password;
 pub(crate) mod sentinel;
 mod shard;
 
-pub(crate) use shard::ShardNews;
-
 use alloc::vec::Vec;
 
 use super::rest;
@@ -20,6 +18,9 @@ use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, LogLevel, Now};
 use crate::features::{forwarding, memcached};
 use crate::replication::{Facts, Group, GroupEvent};
+use hellos::Hellos;
+use password::Proofs;
+use shard::ShardNews;
 
 /// In place of a reply that has waited for a majority in vain.
 const UNCONFIRMED: &str = "IOERR No majority of the group has confirmed the command: \
@@ -42,6 +43,30 @@ pub(crate) struct Retirement {
     replaced_us: Option<u64>,
 }
 
+/// What the engine keeps for a member of a group.
+pub(crate) struct GroupDriver {
+    pub(crate) proofs: Proofs,
+    /// A shutdown that waits until another member leads our group.
+    pub(crate) retirement: Option<Retirement>,
+    /// The calls to the other members.
+    pub(crate) hellos: Hellos,
+    /// The end of the lease: a leader executes commands until either clock reaches it.
+    serves_until: Now,
+    shard_news: ShardNews,
+}
+
+impl GroupDriver {
+    pub(crate) fn new(seed: [u8; 32]) -> GroupDriver {
+        GroupDriver {
+            proofs: Proofs::new(seed),
+            retirement: None,
+            hellos: Hellos::default(),
+            serves_until: NEVER,
+            shard_news: ShardNews::default(),
+        }
+    }
+}
+
 impl Engine {
     pub(crate) fn update_membership(&mut self, now: Now) {
         if !self.state.config.group_shards {
@@ -62,7 +87,9 @@ impl Engine {
 
     fn update_member(&mut self, now: Now) {
         let state = &mut self.state;
-        rest::release_waiting(state);
+        if rest::end_if_over(&state.suspended, &mut state.conditions) {
+            state.retry_waiting_commands();
+        }
         let databases = state.keyspace.store.databases();
         // Statuses still leave in the turn in which a shutdown ends.
         let is_stopping = self.shutdown.is_some()
@@ -72,7 +99,7 @@ impl Engine {
                 && databases.iter().all(|database| database.is_empty()),
             disk_works: !state.conditions.contains(Conditions::DISK_ERROR),
             is_quiet: !state.suspended.owns_data() && !state.locks.has_long_write(),
-            is_retiring: self.retirement.is_some() || is_stopping,
+            is_retiring: self.group.retirement.is_some() || is_stopping,
             is_stopping,
         };
         let (replication, journal) = (&mut state.replication, &mut state.keyspace.journal);
@@ -92,7 +119,7 @@ impl Engine {
                 false => {}
             }
             let (serves_for_us, waits) = (group.serves_for_us(now), waiting(group));
-            self.serves_until = Now {
+            self.group.serves_until = Now {
                 mono_us: now.mono_us.saturating_add(serves_for_us),
                 unix_us: now.unix_us.saturating_add(serves_for_us),
             };
@@ -102,7 +129,7 @@ impl Engine {
                 state.update_pause();
             }
         } else if state.is(Conditions::NOT_SERVING) {
-            self.serves_until = NEVER;
+            self.group.serves_until = NEVER;
             state.set(Conditions::NOT_SERVING, false);
             state.update_pause();
         }
@@ -124,7 +151,9 @@ impl Engine {
     /// Requests that were received by `now` need a lease that still runs then.
     #[inline]
     pub(crate) fn check_lease(&mut self, now: Now) {
-        if now.mono_us >= self.serves_until.mono_us || now.unix_us >= self.serves_until.unix_us {
+        if now.mono_us >= self.group.serves_until.mono_us
+            || now.unix_us >= self.group.serves_until.unix_us
+        {
             let is_member = self.state.replication.group().is_active();
             self.state.set(Conditions::NOT_SERVING, is_member);
         }
@@ -194,10 +223,10 @@ impl Engine {
         let group = self.state.replication.group();
         let has_heir =
             || (group.view(now).members.iter()).any(|m| m.role == "follower" && m.is_present);
-        if self.retirement.take().is_some() || options.now || !group.leads() || !has_heir() {
+        if self.group.retirement.take().is_some() || options.now || !group.leads() || !has_heir() {
             return false;
         }
-        self.retirement = Some(Retirement {
+        self.group.retirement = Some(Retirement {
             options,
             asker,
             until_us: now.mono_us + 3 * group.settings().timeout_us(),
@@ -211,7 +240,7 @@ impl Engine {
     /// Goes on with that shutdown when another member leads, has answered the commands that have waited for it, and the
     /// others no longer forward to this server.
     pub(crate) fn advance_retirement(&mut self, now: Now) {
-        let (Some(retirement), state) = (&mut self.retirement, &self.state) else {
+        let (Some(retirement), state) = (&mut self.group.retirement, &self.state) else {
             return;
         };
         let group = state.replication.group();

@@ -94,18 +94,18 @@ impl Engine {
             let address = address_name(host, port);
             let check = Check {
                 key,
-                challenge: self.proofs.challenges.seed(),
+                challenge: self.group.proofs.challenges.seed(),
                 addresses: [address.clone(), address],
                 ends: None,
                 answer: Vec::new(),
             };
-            self.proofs.due.insert(conn, check);
+            self.group.proofs.due.insert(conn, check);
         }
     }
 
     /// A link is established. True if its peer has been asked for a proof, for which the link's user has to wait.
     pub(crate) fn asks_for_proof(&mut self, conn: ConnId, peer: &Address, local: &Address) -> bool {
-        let Some(check) = self.proofs.due.get_mut(&conn) else {
+        let Some(check) = self.group.proofs.due.get_mut(&conn) else {
             return false;
         };
         if let Address::Ip(reached) = peer {
@@ -122,7 +122,7 @@ impl Engine {
 
     /// Takes bytes of the answer. When that is complete, the link goes to its user, or is closed.
     pub(crate) fn receive_proof(&mut self, now: Now, conn: ConnId, bytes: &[u8]) {
-        let Some(check) = self.proofs.due.get_mut(&conn) else {
+        let Some(check) = self.group.proofs.due.get_mut(&conn) else {
             return;
         };
         check.answer.extend(bytes.iter().take(ANSWER_BYTES_MAX));
@@ -135,7 +135,7 @@ impl Engine {
             || reply.is_some() && self.state.replication.group().hears_old_release();
         match check.ends.take() {
             Some((peer, local)) if is_admitted => {
-                self.proofs.forget(conn);
+                self.group.proofs.forget(conn);
                 self.connected(now, conn, &peer, &local);
             }
             _ => {

@@ -21,7 +21,9 @@ impl Engine {
     pub(crate) fn announce_group(&mut self, now: Now) {
         let state = &mut self.state;
         let group = state.replication.group();
-        for (channel, message) in (state.announced).update(now, group, &state.config.group_name) {
+        for (channel, message) in
+            (state.group.announced).update(now, group, &state.config.group_name)
+        {
             let (channel, message) = (channel.as_bytes(), message.as_bytes());
             pubsub::deliver(state, None, now, Scope::Channel, channel, message);
         }

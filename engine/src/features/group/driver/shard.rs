@@ -19,9 +19,9 @@ impl Engine {
     /// True if the group has something new to act on.
     pub(super) fn exchange_shard_news(&mut self, now: Now) -> bool {
         let role = self.state.replication.group().shard_role();
-        let is_new = role != self.shard_news.role.as_ref();
+        let is_new = role != self.group.shard_news.role.as_ref();
         if is_new {
-            self.shard_news.role = role.cloned();
+            self.group.shard_news.role = role.cloned();
             let role = role.map(for_cluster);
             self.with_cluster(now, |cluster| cluster.set_group_role(now, role));
         }
@@ -32,7 +32,7 @@ impl Engine {
             cluster.next_cron_us(),
             cluster.is_ordered_to_lead(),
         );
-        if core::mem::replace(&mut self.shard_news.map, map) == map && !is_new {
+        if core::mem::replace(&mut self.group.shard_news.map, map) == map && !is_new {
             return false;
         }
         let shard = for_group(cluster);

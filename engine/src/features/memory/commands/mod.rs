@@ -12,7 +12,6 @@ use alloc::vec::Vec;
 use core::fmt::Write;
 use reprise_base::info_lines;
 
-use super::evict;
 use super::evict::FIXED_BYTES;
 use crate::client::Session;
 use crate::data::context::Data;
@@ -21,6 +20,7 @@ use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::executor::server_state::{Server, ServerState};
 use crate::face::{Effect, Now};
+use crate::features::memory::evict::MemoryUse;
 use crate::resp::Output;
 use crate::script::Kind;
 use crate::store::Footprint;
@@ -69,7 +69,7 @@ impl Overview {
     pub fn new(state: &ServerState, asking: Option<&Session>, now: Now) -> Overview {
         let census = crate::features::monitoring::commands::info::census(state, asking, now);
         let clients = census.bytes;
-        let counted = evict::used(state);
+        let counted = MemoryUse!(state).used();
         let journal = state.keyspace.journal.bytes_held() as u64;
         let scripts = &state.scripts;
         let cached = (scripts.cache.bytes() + scripts.cache.len() * 64) as u64;

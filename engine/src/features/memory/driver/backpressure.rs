@@ -14,6 +14,7 @@ use crate::data::allowance::margin;
 use crate::engine::Engine;
 use crate::executor::server_state::Conditions;
 use crate::face::{LogLevel, WasteReport};
+use crate::features::memory::evict::MemoryUse;
 use crate::features::memory::state::waste::Level;
 use crate::features::memory::{evict, unread_replies};
 use crate::features::persistence::driver::snapshot::Reader;
@@ -64,7 +65,7 @@ impl Engine {
     fn bound_waste(&mut self, report: WasteReport, level: Level) {
         let keeps_old = self.snapshot_under_way() || self.has_long_command();
         let state = &mut self.state;
-        let limit = if evict::follows_primary(state) {
+        let limit = if evict::follows_primary(&state.config, state.conditions) {
             0
         } else {
             state.config.maxmemory
@@ -106,6 +107,6 @@ impl Engine {
         );
         state.waste.is_crowded
             || kept > margin(limit)
-                && evict::used(state) + kept > limit.saturating_add(margin(limit))
+                && MemoryUse!(state).used() + kept > limit.saturating_add(margin(limit))
     }
 }

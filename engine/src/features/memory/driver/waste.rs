@@ -8,6 +8,7 @@ use crate::engine::Engine;
 use crate::executor::server_state::Conditions;
 use crate::face::{LogLevel, WasteReport};
 use crate::features::memory::evict;
+use crate::features::memory::evict::{Eviction, MemoryUse};
 use crate::features::memory::state::waste::Level;
 
 impl Engine {
@@ -20,7 +21,7 @@ impl Engine {
         report.is_lasting &=
             !(self.snapshot_under_way() || self.has_long_command() || self.is_loading());
         let level = Level {
-            used: evict::used(&self.state),
+            used: MemoryUse!(self.state).used(),
             held: self.held_bytes(report.waste_bytes),
         };
         let config = &self.state.config;
@@ -60,7 +61,7 @@ impl Engine {
     /// What counts against `maxmemory`, did so lately, or will soon.
     fn counted_bytes(&self) -> u64 {
         let garbage = self.state.keyspace.store.garbage_bytes() as u64;
-        evict::used(&self.state) + garbage + self.incoming_bytes()
+        MemoryUse!(self.state).used() + garbage + self.incoming_bytes()
     }
 
     fn set_available_memory(&mut self, bytes: u64) {
@@ -71,7 +72,7 @@ impl Engine {
         if let Some(percent) = config.maxmemory_percent.filter(|_| limit != before) {
             let text = format!("maxmemory is {limit} bytes: {percent}% of the {bytes} available");
             self.state.log(LogLevel::Notice, text);
-            evict::configure(&mut self.state);
+            evict::configure(&mut Eviction!(self.state));
             self.state.update_conditions();
         }
     }

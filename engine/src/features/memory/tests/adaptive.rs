@@ -8,7 +8,7 @@ use reprise_test_disk::{Disk, Loss};
 use super::cache::{Cache, KEY_BYTES, popular_keys};
 use crate::config::ProtectedAction;
 use crate::engine::tests::node::{Node, config};
-use crate::features::memory::evict::{FIXED_BYTES, used};
+use crate::features::memory::evict::{FIXED_BYTES, MemoryUse};
 
 #[test]
 fn a_scan_does_not_evict_the_keys_in_use() {
@@ -103,7 +103,10 @@ fn its_memory_is_a_few_bytes_a_key_and_is_given_back() {
     let bytes = cache.info("mem_eviction").unwrap();
     assert!((2.0 * 2000.0..6.0 * 2000.0).contains(&bytes), "{bytes}");
     let state = &cache.engine.state;
-    assert!(used(state) >= FIXED_BYTES + state.keyspace.store.bytes() as u64 + bytes as u64);
+    assert!(
+        MemoryUse!(state).used()
+            >= FIXED_BYTES + state.keyspace.store.bytes() as u64 + bytes as u64
+    );
     cache.run("FLUSHALL");
     cache.wait(100);
     assert_eq!(cache.info("mem_eviction"), Some(0.0));

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use crate::Engine;
 use crate::face::{Input, Now};
-use crate::features::memory::evict::used;
+use crate::features::memory::evict::MemoryUse;
 use crate::random::Random;
 use crate::resp::write_command;
 use crate::testing::{after_ms, collect, conn, engine, run_at};
@@ -29,7 +29,7 @@ pub struct Cache {
 impl Cache {
     /// A cache for about so many keys.
     pub fn new(policy: &str, keys: u64) -> Cache {
-        let limit = used(&engine().state) + keys * KEY_BYTES;
+        let limit = MemoryUse!(engine().state).used() + keys * KEY_BYTES;
         Cache::with_limit(policy, limit)
     }
 

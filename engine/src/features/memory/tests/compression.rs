@@ -7,7 +7,7 @@ use core::ops::Range;
 use reprise_test_disk::{Disk, Loss};
 
 use crate::engine::tests::node::{Node, config};
-use crate::features::memory::evict::used;
+use crate::features::memory::evict::MemoryUse;
 use crate::features::replication::tests::replica::{asked, payloads};
 use crate::store::CompressionReport;
 
@@ -61,7 +61,10 @@ fn holds(node: &mut Node, kind: u64, n: u64) -> bool {
 fn idle_values_are_compressed_with_a_trained_dictionary() {
     let mut node = start(ON);
     fill(&mut node, 0, 0..1000);
-    let (before, digest) = (used(&node.engine.state), node.run("DEBUG DIGEST"));
+    let (before, digest) = (
+        MemoryUse!(node.engine.state).used(),
+        node.run("DEBUG DIGEST"),
+    );
     node.advance(9000);
     assert_eq!(report(&node).totals.values, 0);
     node.advance(2000);
@@ -71,10 +74,10 @@ fn idle_values_are_compressed_with_a_trained_dictionary() {
         totals.original_bytes > 5 * totals.compressed_bytes,
         "{totals:?}"
     );
-    assert!(used(&node.engine.state) < before / 2);
+    assert!(MemoryUse!(node.engine.state).used() < before / 2);
     assert_eq!(node.info("compressed_values"), "1000");
     let saved: u64 = node.info("compression_saved_bytes").parse().unwrap();
-    assert!(saved.abs_diff(before - used(&node.engine.state)) < saved / 10);
+    assert!(saved.abs_diff(before - MemoryUse!(node.engine.state).used()) < saved / 10);
     assert_eq!(node.run("DEBUG DIGEST"), digest);
     // One pass through all keys expands none.
     assert!((0..1000).all(|n| holds(&mut node, 0, n)));
@@ -242,7 +245,9 @@ fn a_cache_compresses_before_it_evicts_or_refuses() {
         let mut node = start(&format!("{ON}maxmemory 1mb\nmaxmemory-policy {policy}"));
         fill(&mut node, 0, 0..3000);
         assert_eq!(node.info("evicted_keys"), "0");
-        assert!(used(&node.engine.state) < (1 << 20) + 50_000 && holds(&mut node, 0, 0));
+        assert!(
+            MemoryUse!(node.engine.state).used() < (1 << 20) + 50_000 && holds(&mut node, 0, 0)
+        );
         let write = |node: &mut Node, n| node.run(&format!("SET k{n} '{}'", record(0, n)));
         let refused = (3000..7000)
             .filter(|n| write(&mut node, *n) != "+OK")
@@ -253,7 +258,7 @@ fn a_cache_compresses_before_it_evicts_or_refuses() {
             (policy != "noeviction", policy == "noeviction")
         );
         assert!(report(&node).totals.values > 3000);
-        assert!(used(&node.engine.state) < (1 << 20) + 50_000);
+        assert!(MemoryUse!(node.engine.state).used() < (1 << 20) + 50_000);
     }
 }
 
@@ -276,12 +281,12 @@ fn a_lower_limit_is_reached_by_compression() {
     node.run("CONFIG SET value-compression yes maxmemory 1mb");
     node.advance(1000);
     assert_eq!(node.run("DBSIZE"), ":2500");
-    assert!(used(&node.engine.state) <= 1 << 20);
+    assert!(MemoryUse!(node.engine.state).used() <= 1 << 20);
 
     // Values are expanded only as far as there is room.
     node.run("CONFIG SET value-compression no");
     node.advance(1000);
-    assert!(used(&node.engine.state) <= 1 << 20 && report(&node).totals.values > 1000);
+    assert!(MemoryUse!(node.engine.state).used() <= 1 << 20 && report(&node).totals.values > 1000);
     assert!(node.run("INFO").contains("compression_enabled:0"));
 }
 
@@ -296,7 +301,7 @@ fn data_that_fits_only_compressed_is_loaded_within_the_limit() {
         node.disk.content("dump.rdb").unwrap().to_vec(),
     );
     let mut restarted = node.restart(Loss::Nothing, 0);
-    assert!(used(&restarted.engine.state) <= 1 << 20);
+    assert!(MemoryUse!(restarted.engine.state).used() <= 1 << 20);
     assert_eq!(restarted.run("DEBUG DIGEST"), digest);
 
     let mut replica = start(&format!("{settings}\nreplicaof 10.0.0.9 7000"));
@@ -308,7 +313,7 @@ fn data_that_fits_only_compressed_is_loaded_within_the_limit() {
     replica.receive(conn, &payloads(&file)[0]);
     replica.advance(100);
     assert_eq!(replica.run("DEBUG DIGEST"), digest);
-    assert!(used(&replica.engine.state) <= 1 << 20);
+    assert!(MemoryUse!(replica.engine.state).used() <= 1 << 20);
 }
 
 /// 200 compressed strings `k…`, short and long, and as many documents `j…` with an index.

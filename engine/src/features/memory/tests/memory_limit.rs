@@ -7,7 +7,7 @@ use reprise_test_disk::{Disk, Loss};
 
 use crate::engine::tests::node::{Node, client, config};
 use crate::face::WasteReport;
-use crate::features::memory::evict::used;
+use crate::features::memory::evict::MemoryUse;
 use crate::resp::write_command;
 
 const MB: u64 = 1 << 20;
@@ -26,7 +26,7 @@ fn nearly_full_of_texts(policy: &str) -> (Node, u64) {
         let words = String::from_iter((0..20).map(|word| format!(" w{n}x{word}")));
         node.run(&format!("HSET k{n} t 'all{words}'"));
     }
-    let limit = used(&node.engine.state) + 100_000;
+    let limit = MemoryUse!(node.engine.state).used() + 100_000;
     assert_eq!(node.run("FT.CREATE idx SCHEMA t TEXT NOSTEM"), "+OK");
     node.run(&format!(
         "CONFIG SET maxmemory {} long-command-step 200",
@@ -41,7 +41,7 @@ const COUNT: &str = "FT.SEARCH idx all LIMIT 0 0";
 fn the_build_of_an_index_stops_at_the_limit_and_says_so() {
     let (mut node, limit) = nearly_full_of_texts("noeviction");
     node.advance(1000);
-    assert!(used(&node.engine.state) < limit + 150_000);
+    assert!(MemoryUse!(node.engine.state).used() < limit + 150_000);
     assert_eq!(node.logged("A search index is not built further"), 1);
     assert!(node.run("FT.INFO idx").contains("OOM failure"));
     for query in [
@@ -54,7 +54,7 @@ fn the_build_of_an_index_stops_at_the_limit_and_says_so() {
     node.advance(1000);
     assert!(!node.run("FT.INFO idx").contains("OOM failure"));
     assert_eq!(node.run(COUNT), "*1 :400");
-    assert!(used(&node.engine.state) > limit + 300_000);
+    assert!(MemoryUse!(node.engine.state).used() > limit + 300_000);
 }
 
 #[test]
@@ -216,7 +216,7 @@ fn a_script_fails_when_it_has_used_what_is_left() {
     assert_eq!(eval("for i = 1, 60 do local t = s .. i end return 1"), ":1");
     let reply = eval("for i = 1, 40 do redis.call('set', i, s) end");
     assert!(reply.starts_with("-OOM the script writes more"), "{reply}");
-    assert!(used(&node.engine.state) < 15 * MB);
+    assert!(MemoryUse!(node.engine.state).used() < 15 * MB);
     node.run("FLUSHALL");
     node.run("CONFIG SET maxmemory 0");
     assert_eq!(
@@ -232,7 +232,7 @@ fn with_large_values(settings: &str) -> Node {
         "EVAL \"local text = string.rep('x', 15000) for i = 1, 1000 do \
          redis.call('hset', 'h', i, text) redis.call('xadd', 's', '*', 'f', text) end\" 0",
     );
-    let limit = used(&node.engine.state) + MB;
+    let limit = MemoryUse!(node.engine.state).used() + MB;
     node.run(&format!("CONFIG SET maxmemory {limit}"));
     node.join(1);
     node.deaf = Some(client(1));

@@ -5,7 +5,7 @@ use reprise_test_disk::Disk;
 
 use crate::engine::tests::node::{Node, config};
 use crate::face::WasteReport;
-use crate::features::memory::evict::used;
+use crate::features::memory::evict::MemoryUse;
 
 const LIMIT: u64 = 1 << 20;
 
@@ -18,7 +18,7 @@ const WASTEFUL: WasteReport = WasteReport {
 
 /// Writes nearly [`LIMIT`] bytes without an expiry.
 fn fill(node: &mut Node) {
-    while used(&node.engine.state) < LIMIT - 8000 {
+    while MemoryUse!(node.engine.state).used() < LIMIT - 8000 {
         let key = node.engine.state.stats.processed;
         assert_eq!(node.run(&format!("SET k{key} {key:03000}")), "+OK");
     }
@@ -45,7 +45,7 @@ fn keys_are_evicted_for_lasting_waste_until_it_is_gone() {
     node.engine.report_waste(WASTEFUL);
     node.advance(200);
     let reserve: u64 = node.info("maxmemory_reserve").parse().unwrap();
-    assert!(reserve >= LIMIT / 8 && used(&node.engine.state) <= LIMIT - reserve + 5000);
+    assert!(reserve >= LIMIT / 8 && MemoryUse!(node.engine.state).used() <= LIMIT - reserve + 5000);
     let metric = format!("redis_memory_reserve_bytes {reserve}\n");
     assert!(node.engine.metrics(node.now).contains(&metric));
 

@@ -86,7 +86,7 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("keytypes", "Keytypes", Shown::Never, keytypes),
     ("debug", "Debug", Shown::Never, debug),
     ("sentinel", "Sentinel", Shown::Always, |s, out| {
-        sentinel::info(s.state, s.now, out)
+        sentinel::info(s.state.sentinel.as_deref(), s.now, out)
     }),
 ];
 
@@ -120,7 +120,10 @@ pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             || match shown {
                 Shown::Always => everything || default,
                 Shown::WithAll => everything,
-                Shown::IfCompressing => (everything || default) && is_in_use(report.state),
+                Shown::IfCompressing => {
+                    (everything || default)
+                        && is_in_use(&report.state.config, &report.state.keyspace.store)
+                }
                 Shown::Never => false,
             }
     });

@@ -2,12 +2,14 @@
 
 use super::links::LinkKind;
 use crate::engine::Engine;
+use crate::executor::handle::Executor;
 use crate::face::Now;
+use crate::features::group::driver::hellos::Exchange;
 use crate::features::peers::state::calls::Want;
-use crate::features::{forwarding, key_import, scripting, slot_moves};
+use crate::features::{forwarding, key_import, scripting};
 
 impl Engine {
-    /// Lets them do all that they can now; with `may_copy`, also one step of each copy of slots. True if that has
+    /// Lets these features do all that they can now; with `may_copy`, also one step of each copy of slots. True if that has
     /// changed the journal, or left work for others.
     pub(crate) fn run_calls(&mut self, now: Now, may_copy: bool) -> bool {
         let is_node = self.state.cluster.is_some();
@@ -17,18 +19,24 @@ impl Engine {
         }
         let state = &mut self.state;
         let before = state.keyspace.journal.end();
-        let has_heard = state.config.is_group_member() && self.hellos.advance(state, now, &woken);
+        let has_heard = state.config.is_group_member()
+            && self
+                .group
+                .hellos
+                .advance(&mut Exchange!(state), now, &woken);
         if !is_node && state.replication.group().is_active() {
             forwarding::leader::advance(state, now, &woken);
             for body in core::mem::take(&mut state.forwarding.relays.scripts_to_keep) {
-                scripting::eval::keep(state, &body);
+                scripting::eval::keep(&mut Executor::of(state), &body);
             }
         }
         if is_node {
-            slot_moves::advance(state, now, may_copy);
-            key_import::advance(state, now);
+            self.advance_slot_moves(now, may_copy);
+            let state = &mut self.state;
+            key_import::advance(&mut Executor::of(state), now);
             forwarding::advance(state, now, &woken);
         }
+        let state = &mut self.state;
         if !state.forwarding.node_calls.is_empty() {
             forwarding::node_call::advance(state, now);
         }

@@ -11,11 +11,13 @@ use crate::cluster::ledger;
 use crate::config::Config;
 use crate::engine::Engine;
 use crate::executor::execute;
+use crate::executor::handle::Executor;
 use crate::executor::propagated::{Origin, fatal_error, is_from_primary, keep_transaction};
 use crate::executor::request::Request;
 use crate::executor::server_state::Conditions;
 use crate::face::{LogLevel, Now};
 use crate::features::cluster::slot_ledger;
+use crate::features::cluster::slot_ledger::Ledger;
 use crate::persistence::LoadItem;
 use crate::rdb::{Decompressed, Event, LEDGER_AUX, UNAPPLIED_AUX};
 use crate::replication::{mark_text, note_text};
@@ -49,7 +51,7 @@ impl Engine {
     pub fn is_about_to_serve(&self) -> bool {
         let state = &self.state;
         self.starting()
-            && self.reload.is_none()
+            && self.files.reload.is_none()
             && state.persistence.loaded_bytes() < state.config.loading_process_events_interval_bytes
     }
 
@@ -67,15 +69,15 @@ impl Engine {
     /// Loads the next part of the files; true if there is more.
     pub(crate) fn load_step(&mut self, now: Now) -> bool {
         if !self.state.persistence.loading() {
-            self.loader_db = Default::default();
+            self.files.loader_db = Default::default();
             return false;
         }
         let delay = self.state.config.key_load_delay;
-        if self.load_delay.must_wait(now, delay) {
+        if self.files.load_delay.must_wait(now, delay) {
             return true;
         }
         let mut left = if delay == 0 { LOAD_STEP } else { 1 };
-        self.load_delay.charge(now, delay, left as u64);
+        self.files.load_delay.charge(now, delay, left as u64);
         if self.has_earlier_pace {
             return self.load_at_earlier_pace(now, left);
         }
@@ -93,19 +95,27 @@ impl Engine {
     /// as usual, so that our replicas and the append-only file hear of it.
     fn keeps_expired(&self) -> bool {
         self.state.is(Conditions::REPLICA)
-            || self.reload.as_ref().is_some_and(Reload::keeps_expired)
+            || self
+                .files
+                .reload
+                .as_ref()
+                .is_some_and(Reload::keeps_expired)
     }
 
     /// Applies the next batch of a snapshot, if one follows; returns its cost.
     fn load_batch(&mut self, now: Now) -> Option<usize> {
-        let replace_existing = self.reload.as_ref().is_some_and(Reload::replaces_existing);
+        let replace_existing = self
+            .files
+            .reload
+            .as_ref()
+            .is_some_and(Reload::replaces_existing);
         let keeps_expired = self.keeps_expired();
         let state = &mut self.state;
         let (base, batch) = state.persistence.next_batch()?;
         let rules = rules(&state.config, now, base || keeps_expired, replace_existing);
-        let (cost, before) = (batch_cost(&batch), self.applier.expired.len());
+        let (cost, before) = (batch_cost(&batch), self.files.applier.expired.len());
         let outcome = state.keyspace.write(Signal::None, |store| {
-            self.applier.apply_batch(store, batch, &rules)
+            self.files.applier.apply_batch(store, batch, &rules)
         });
         self.handle_outcome(outcome, before);
         Some(cost)
@@ -136,16 +146,20 @@ impl Engine {
                 _ => self.load_mark(value),
             };
         }
-        let replace_existing = self.reload.as_ref().is_some_and(Reload::replaces_existing);
+        let replace_existing = self
+            .files
+            .reload
+            .as_ref()
+            .is_some_and(Reload::replaces_existing);
         let keeps_expired = self.keeps_expired();
         let state = &mut self.state;
         let rules = rules(&state.config, now, base || keeps_expired, replace_existing);
-        let before = self.applier.expired.len();
+        let before = self.files.applier.expired.len();
         let is_fatal = matches!(event, Event::SelectDb(_));
         let mut outcome = state.keyspace.write(Signal::None, |store| {
-            self.applier.apply(store, event, &rules)
+            self.files.applier.apply(store, event, &rules)
         });
-        for warning in self.applier.warnings.drain(..) {
+        for warning in self.files.applier.warnings.drain(..) {
             state.log(LogLevel::Warning, warning);
         }
         if is_fatal {
@@ -157,7 +171,7 @@ impl Engine {
     /// Handles the outcome of an event; `expired` is how many expired keys had been dropped before it.
     fn handle_outcome(&mut self, outcome: Result<(), String>, expired: usize) {
         let persistence = &mut self.state.persistence;
-        persistence.count_expired((self.applier.expired.len() - expired) as u64);
+        persistence.count_expired((self.files.applier.expired.len() - expired) as u64);
         if let Err(why) = outcome {
             persistence.reject_load(why);
         }
@@ -168,14 +182,14 @@ impl Engine {
         let state = &mut self.state;
         let digest = digest::as_saved(&state.keyspace.store);
         if state.persistence.loads_on_trial() {
-            core::mem::take(&mut self.applier).discard(&mut state.keyspace.store);
+            core::mem::take(&mut self.files.applier).discard(&mut state.keyspace.store);
             state.keyspace.write(Signal::None, |store| {
                 store.replace(store.blank());
                 store.free_all();
             });
-            crate::features::scripting::libraries::refresh(state);
-            self.loader = Some(Session::trusted(now));
-            self.loader_db = Default::default();
+            crate::features::scripting::libraries::refresh(&mut Executor::of(state));
+            self.files.loader = Some(Session::trusted(now));
+            self.files.loader_db = Default::default();
         }
         state.persistence.on_digest(digest);
     }
@@ -183,7 +197,7 @@ impl Engine {
     /// Whether what a file says about the server, beside its data, counts: not in a reload, nor in a file that is only
     /// compared with another.
     fn loads_server_state(&self) -> bool {
-        self.reload.is_none() && !self.state.persistence.loads_on_trial()
+        self.files.reload.is_none() && !self.state.persistence.loads_on_trial()
     }
 
     /// Handles the stamp or a mark of a group. A reload changes nothing of the server's place in it.
@@ -203,7 +217,7 @@ impl Engine {
     /// Handles the ledger of a cluster's shard, which a reload does not change, either.
     fn load_ledger(&mut self, text: &[u8]) {
         if self.loads_server_state() {
-            slot_ledger::load_ledger(&mut self.state, text);
+            slot_ledger::load_ledger(&mut Ledger!(self.state), text);
         }
     }
 
@@ -218,7 +232,7 @@ impl Engine {
         if let Some(note) = note_text(&words) {
             return self.load_unapplied(note);
         }
-        let Some(mut session) = self.loader.take() else {
+        let Some(mut session) = self.files.loader.take() else {
             return;
         };
         match self.state.index.find_original(words[0]) {
@@ -231,7 +245,7 @@ impl Engine {
             command => {
                 let request = Request::new(&words, command);
                 let errors = self.state.stats.unexpected_errors;
-                if !(self.loader_db).refuses(&mut self.state, &mut session, request) {
+                if !(self.files.loader_db).refuses(&mut self.state, &mut session, request) {
                     execute::process(&mut self.state, &mut session, now, request);
                 }
                 keep_transaction(&mut session);
@@ -242,6 +256,6 @@ impl Engine {
                 }
             }
         }
-        self.loader = Some(session);
+        self.files.loader = Some(session);
     }
 }

@@ -6,27 +6,60 @@ pub(crate) mod load;
 pub(crate) mod reload;
 pub(crate) mod snapshot;
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use super::unwritten;
 use crate::changes::Cause;
-use crate::client::{Pending, Until};
+use crate::client::{Pending, Session, Until};
 use crate::config::{AppendFsync, Config, VersionCheck};
 use crate::engine::Engine;
 use crate::engine::disk::DiskOwner;
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::handle::Executor;
+use crate::executor::selection::MissingDb;
+use crate::executor::server_state::{Conditions, PendingWork};
 use crate::executor::state::requests::DeferredRequest;
 use crate::executor::state::sessions::Answer;
-use crate::face::{Effect, LogLevel, Now, Refusal, Status};
+use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
+use crate::features::persistence::unwritten::Unwritten;
 use crate::features::replication::gate as replica_gate;
-use crate::persistence::{Action, Fsync, SavePoint, Settings, Source};
+use crate::features::replication::gate::Acknowledging;
+use crate::persistence::{Action, Fsync, Persistence, SavePoint, Settings, Source};
 use crate::rdb::Origin;
 use crate::replication::{Filter, RdbInfo, ReplId};
-use snapshot::Reader;
+use applier::Applier;
+use key_delay::KeyDelay;
+use reload::Reload;
+use snapshot::{Reader, SnapshotJob};
 
 /// Digits of the run ID that are part of the names of temporary files, which tells them from another process's.
 const TOKEN_DIGITS: usize = 8;
+
+/// The loading and saving of data that is in progress.
+#[derive(Default)]
+pub(crate) struct FilesDriver {
+    /// The session for commands of the AOF, while files are loaded.
+    pub(crate) loader: Option<Box<Session>>,
+    loader_db: MissingDb,
+    /// Loads the events of a snapshot file; lists the expired keys that it has dropped.
+    applier: Applier,
+    /// `key-load-delay`.
+    pub(crate) load_delay: KeyDelay,
+    /// `rdb-key-save-delay`.
+    pub(crate) save_delay: KeyDelay,
+    /// The files were not read to their end: the next step can go on at once.
+    pub(crate) load_has_more: bool,
+    /// The snapshot that is being written.
+    pub(crate) snapshot_job: Option<SnapshotJob>,
+    /// A client waits for a SAVE that could not begin yet.
+    pub(crate) save_wanted: bool,
+    /// Clients whose SAVE is in progress.
+    save_waiters: Vec<ConnId>,
+    /// The DEBUG RELOAD or DEBUG LOADAOF in progress.
+    reload: Option<Reload>,
+}
 
 /// The settings of persistence, from the configuration.
 pub(crate) fn settings(config: &Config, run_id: &[u8; 40]) -> Settings {
@@ -69,12 +102,12 @@ pub(crate) fn settings(config: &Config, run_id: &[u8; 40]) -> Settings {
 
 /// The refusal of the oldest unanswered configuration change, if another server has locked the append-only directory
 /// that it names.
-pub(crate) fn refused(state: &mut ServerState) -> Option<Refusal> {
-    let names = &state.pending.config_changes.front()?.names;
+pub(crate) fn refused(persistence: &mut Persistence, pending: &PendingWork) -> Option<Refusal> {
+    let names = &pending.config_changes.front()?.names;
     let name = ["appendonly", "dir"]
         .into_iter()
         .find(|name| names.contains(name))?;
-    let why = state.persistence.take_lock_refusal()?;
+    let why = persistence.take_lock_refusal()?;
     let reason = match name {
         "appendonly" => "Unable to turn on AOF. Check server logs.".into(),
         _ => why,
@@ -99,11 +132,11 @@ impl Engine {
         match action {
             Action::Disk(request) => self.disk(DiskOwner::Persistence, request),
             Action::Log { level, text } => state.log(level, text),
-            Action::Loaded if self.reload.is_some() => self.reloaded(),
+            Action::Loaded if self.files.reload.is_some() => self.reloaded(),
             Action::Loaded => self.loaded(now),
             Action::WantDigest => self.compare_loaded_data(now),
             Action::Ready => self.ready(now),
-            Action::LoadFailed if self.reload.is_some() => self.reload_failed(),
+            Action::LoadFailed if self.files.reload.is_some() => self.reload_failed(),
             Action::LoadFailed | Action::Exit => {
                 state.pending.outbox.push_back(Effect::Exit { code: 1 })
             }
@@ -145,7 +178,7 @@ impl Engine {
             return false;
         }
         if !background {
-            self.save_waiters = self.state.sessions.pending(Pending::Save);
+            self.files.save_waiters = self.state.sessions.pending(Pending::Save);
         }
         self.begin_snapshot(now, Reader::File, Filter::ALL, origin)
     }
@@ -185,7 +218,7 @@ impl Engine {
     /// A snapshot file was completed, or has failed: answers SAVE and goes on with what waited for it.
     fn save_ended(&mut self, now: Now, ok: bool) {
         let answer = Answer::ok_unless((!ok).then_some("ERR"));
-        for conn in core::mem::take(&mut self.save_waiters) {
+        for conn in core::mem::take(&mut self.files.save_waiters) {
             self.state.complete(conn, Pending::Save, answer);
         }
         self.state.sessions.wake(Until::StateChanges);
@@ -197,7 +230,7 @@ impl Engine {
     /// The data was loaded; opens the append-only file next.
     fn loaded(&mut self, now: Now) {
         let state = &mut self.state;
-        crate::features::scripting::libraries::refresh(state);
+        crate::features::scripting::libraries::refresh(&mut Executor::of(state));
         let found = state.persistence.loaded_replication().clone();
         if state.persistence.loaded_history()
             && let (Some(id), Some(offset), Some(db)) = (found.id, found.offset, found.selected_db)
@@ -225,7 +258,7 @@ impl Engine {
         {
             state.keyspace.effects.data_replaced();
         }
-        let expired = core::mem::take(&mut self.applier).expired;
+        let expired = core::mem::take(&mut self.files.applier).expired;
         state.keyspace.effects.wanted =
             state.replication.wants_journal() && !state.replication.following();
         for (db, key) in expired {
@@ -238,7 +271,7 @@ impl Engine {
 
     /// Start-up is complete.
     fn ready(&mut self, now: Now) {
-        self.loader = None;
+        self.files.loader = None;
         self.state.set(Conditions::LOADING, false);
         self.apply_append_only();
         if !self.state.replication.following() {
@@ -267,7 +300,7 @@ impl Engine {
 
     /// Begins to load the data files.
     pub(crate) fn begin_load(&mut self, now: Now) {
-        self.loader = Some(crate::client::Session::trusted(now));
+        self.files.loader = Some(crate::client::Session::trusted(now));
         self.state.set(Conditions::LOADING, true);
         self.state.persistence.begin_load(now, Source::Configured);
     }
@@ -280,11 +313,11 @@ impl Engine {
             true => durable,
             false => u64::MAX,
         };
-        if unwritten::before_release(&mut self.state, durable) {
+        if unwritten::before_release(&mut Unwritten!(self.state), durable) {
             self.close_marked_clients(self.now);
         }
         let acknowledged = self.state.replication.allowed_replies();
-        replica_gate::after_turn(&mut self.state, durable.min(acknowledged));
+        replica_gate::after_turn(&mut Acknowledging!(self.state), durable.min(acknowledged));
         // Also if nothing new became durable: a read may wait for an offset that was reached before.
         (self.state.sessions.clients).release(durable.min(acknowledged));
     }

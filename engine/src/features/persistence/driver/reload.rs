@@ -19,6 +19,7 @@ use core::mem;
 use super::snapshot::Reader;
 use crate::client::{Pending, alert};
 use crate::engine::Engine;
+use crate::executor::handle::Executor;
 use crate::executor::server_state::Conditions;
 use crate::executor::state::requests::ReloadSource;
 use crate::executor::state::sessions::Answer;
@@ -71,7 +72,7 @@ impl Engine {
     /// Begins a reload for a blocked client.
     pub(crate) fn begin_reload(&mut self, conn: ConnId, source: ReloadSource) {
         let is_replica = self.state.is(Conditions::REPLICA);
-        self.reload = Some(Reload {
+        self.files.reload = Some(Reload {
             conn: Some(conn),
             source,
             stage: Stage::Wait,
@@ -86,7 +87,7 @@ impl Engine {
         self.run_persistence_actions(now);
         let is_idle = self.may_begin_snapshot(Reader::File)
             && self.shutdown.is_none()
-            && self.reload.is_none();
+            && self.files.reload.is_none();
         let state = &mut self.state;
         let session = state.sessions.clients.get(conn);
         let Some(client) = session.filter(|s| s.awaits(Pending::Group)).map(|s| s.id) else {
@@ -111,7 +112,7 @@ impl Engine {
         state.debug.reloading = true;
         let (save, flush, merge) = (false, true, false);
         self.begin_reload(conn, ReloadSource::Snapshot { save, flush, merge });
-        if let Some(reload) = &mut self.reload {
+        if let Some(reload) = &mut self.files.reload {
             (reload.backup, reload.keeps_expired) = (Some((client, file)), true);
         }
         self.reload_step(now);
@@ -127,7 +128,7 @@ impl Engine {
             }
         }
         let (save, flush, merge) = (false, false, true);
-        self.reload = Some(Reload {
+        self.files.reload = Some(Reload {
             conn: None,
             source: ReloadSource::Snapshot { save, flush, merge },
             stage: Stage::Free,
@@ -135,28 +136,28 @@ impl Engine {
             keeps_expired: true,
             backup: None,
         });
-        self.loader = Some(crate::client::Session::trusted(now));
+        self.files.loader = Some(crate::client::Session::trusted(now));
         self.state.set(Conditions::LOADING, true);
     }
 
     /// Whether that is in progress.
     pub(crate) fn loads_received(&self) -> bool {
-        (self.reload.as_ref()).is_some_and(|reload| reload.conn.is_none())
+        (self.files.reload.as_ref()).is_some_and(|reload| reload.conn.is_none())
     }
 
     /// Whether its next step can follow at once, because it frees memory.
     pub(crate) fn reload_frees(&self) -> bool {
-        (self.reload.as_ref()).is_some_and(|reload| reload.stage == Stage::Free)
+        (self.files.reload.as_ref()).is_some_and(|reload| reload.stage == Stage::Free)
     }
 
     /// Whether a reload is using the files, which must not change now.
     pub(crate) fn reload_uses_files(&self) -> bool {
-        (self.reload.as_ref()).is_some_and(|reload| reload.stage != Stage::Wait)
+        (self.files.reload.as_ref()).is_some_and(|reload| reload.stage != Stage::Wait)
     }
 
     /// Advances the reload, if there is one.
     pub(crate) fn reload_step(&mut self, now: Now) {
-        let Some(&Reload { source, stage, .. }) = self.reload.as_ref() else {
+        let Some(&Reload { source, stage, .. }) = self.files.reload.as_ref() else {
             return;
         };
         if self.loads_received()
@@ -173,7 +174,7 @@ impl Engine {
         match stage {
             Stage::Wait if busy || persistence.saving() || persistence.rewriting() => {}
             Stage::Wait => {
-                self.loader = Some(crate::client::Session::trusted(now));
+                self.files.loader = Some(crate::client::Session::trusted(now));
                 self.state.set(Conditions::LOADING, true);
                 match source {
                     ReloadSource::Snapshot { save: true, .. } => {
@@ -208,14 +209,19 @@ impl Engine {
     }
 
     fn set_reload_stage(&mut self, stage: Stage) {
-        if let Some(reload) = &mut self.reload {
+        if let Some(reload) = &mut self.files.reload {
             reload.stage = stage;
         }
     }
 
     /// The snapshot to load was written, or failed.
     pub(super) fn reload_saved(&mut self, now: Now, ok: bool) {
-        if self.reload.as_ref().is_none_or(|r| r.stage != Stage::Save) {
+        if self
+            .files
+            .reload
+            .as_ref()
+            .is_none_or(|r| r.stage != Stage::Save)
+        {
             return;
         }
         if ok {
@@ -226,7 +232,7 @@ impl Engine {
     }
 
     fn load_file(&mut self, now: Now) {
-        let Some(reload) = &mut self.reload else {
+        let Some(reload) = &mut self.files.reload else {
             return;
         };
         reload.stage = Stage::Load;
@@ -255,14 +261,19 @@ impl Engine {
     /// The data was loaded.
     pub(crate) fn reloaded(&mut self) {
         let state = &mut self.state;
-        if let Some(old) = self.reload.as_mut().and_then(|reload| reload.old.take()) {
+        if let Some(old) = self
+            .files
+            .reload
+            .as_mut()
+            .and_then(|reload| reload.old.take())
+        {
             state.keyspace.write(Signal::None, |store| {
                 // Put the old store back and replace it: `replace` frees the old data in steps.
                 let new = store.exchange(old);
                 store.replace(new);
             });
         }
-        libraries::refresh(state);
+        libraries::refresh(&mut Executor::of(state));
         state.keyspace.write(Signal::All, Store::announce_all);
         self.end_reload(None);
     }
@@ -274,7 +285,7 @@ impl Engine {
             self.state.log(LogLevel::Warning, text);
             return (self.state.pending.outbox).push_back(Effect::Exit { code: 1 });
         }
-        let Some(reload) = &mut self.reload else {
+        let Some(reload) = &mut self.files.reload else {
             return;
         };
         let why = match reload.source {
@@ -287,18 +298,18 @@ impl Engine {
                 store.discard_all(partial);
             });
         }
-        libraries::refresh(&mut self.state);
+        libraries::refresh(&mut Executor::of(&mut self.state));
         self.end_reload(Some(why));
     }
 
     /// Answers the client and lets all others continue.
     fn end_reload(&mut self, error: Option<&str>) {
-        let Some(reload) = self.reload.take() else {
+        let Some(reload) = self.files.reload.take() else {
             return;
         };
-        self.loader = None;
+        self.files.loader = None;
         let state = &mut self.state;
-        mem::take(&mut self.applier).discard(&mut state.keyspace.store);
+        mem::take(&mut self.files.applier).discard(&mut state.keyspace.store);
         state.set(Conditions::LOADING, false);
         if reload.stage == Stage::Load {
             state.keyspace.effects.data_replaced();

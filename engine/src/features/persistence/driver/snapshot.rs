@@ -157,7 +157,7 @@ impl SnapshotWriter {
 impl Engine {
     /// Whether a snapshot is in progress, for a file or for replicas, or an aborted one is not cleaned up yet.
     pub fn snapshot_under_way(&self) -> bool {
-        self.snapshot_job.is_some() || self.state.keyspace.store.walking()
+        self.files.snapshot_job.is_some() || self.state.keyspace.store.walking()
     }
 
     /// Whether a snapshot for `reader` may begin: no other is in progress, and it would not have a part of a script or
@@ -226,7 +226,7 @@ impl Engine {
             if let Some(note) = &unapplied {
                 writer.add(&note_command(note));
             }
-            self.snapshot_job = Some(SnapshotJob {
+            self.files.snapshot_job = Some(SnapshotJob {
                 reader,
                 total,
                 copied_bytes: 0,
@@ -308,7 +308,7 @@ impl Engine {
             .with_records(records)
             .with_starts(reader == Reader::Checkpoint)
             .with_idle_mask(idle_mask(&state.keyspace.store));
-        self.snapshot_job = Some(SnapshotJob {
+        self.files.snapshot_job = Some(SnapshotJob {
             reader,
             total,
             copied_bytes: 0,
@@ -335,7 +335,7 @@ impl Engine {
     /// Writes the next part of the snapshot, if its reader keeps up.
     pub(crate) fn snapshot_step(&mut self, now: Now) {
         let delay = self.state.config.rdb_key_save_delay;
-        if !self.snapshot_can_continue() || self.save_delay.must_wait(now, delay) {
+        if !self.snapshot_can_continue() || self.files.save_delay.must_wait(now, delay) {
             return;
         }
         let Some(reader) = self.snapshot_reader() else {
@@ -382,7 +382,7 @@ impl Engine {
         starts: &mut Vec<usize>,
     ) -> Option<(Bytes, bool)> {
         let state = &mut self.state;
-        let job = self.snapshot_job.as_mut()?;
+        let job = self.files.snapshot_job.as_mut()?;
         let before = job.writer.keys();
         job.copied_bytes = job.copied_bytes.max(state.keyspace.store.copied_bytes());
         let pieces = match delay {
@@ -393,7 +393,7 @@ impl Engine {
         let keys = job.writer.keys();
         // (The last keys have their delay, too.)
         let done = job.written && (delay == 0 || keys == before);
-        self.save_delay.charge(now, delay, keys - before);
+        self.files.save_delay.charge(now, delay, keys - before);
         let total = job.total;
         state.persistence.set_walked(Walked { keys, total });
         if !done && delay == 0 && job.writer.pending() < CHUNK_BYTES {
@@ -409,19 +409,19 @@ impl Engine {
                 Reader::Checkpoint | Reader::SetAside => {}
                 Reader::File | Reader::Replicas => state.stats.rdb_copied_bytes = job.copied_bytes,
             }
-            self.snapshot_job = None;
+            self.files.snapshot_job = None;
         }
         Some((bytes, done))
     }
 
     /// Who reads the snapshot in progress.
     pub(crate) fn snapshot_reader(&self) -> Option<Reader> {
-        self.snapshot_job.as_ref().map(|job| job.reader)
+        self.files.snapshot_job.as_ref().map(|job| job.reader)
     }
 
     /// Aborts the snapshot of this reader.
     pub(crate) fn cancel_snapshot(&mut self, reader: Reader) {
-        if let Some(job) = self.snapshot_job.take_if(|job| job.reader == reader) {
+        if let Some(job) = self.files.snapshot_job.take_if(|job| job.reader == reader) {
             self.state.keyspace.store.abandon_walk();
             job.writer.abandon(&mut self.state.keyspace.store);
         }

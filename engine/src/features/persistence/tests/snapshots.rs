@@ -34,9 +34,12 @@ fn synchronised(items: &[&[u8]]) -> Node {
     let mut incoming = IncomingSnapshot::new(None, &Config::default(), empty);
     incoming.feed(Bytes::from(snapshot(items)));
     incoming.end();
-    node.engine.incoming = Some(incoming);
+    node.engine.sync.incoming = Some(incoming);
     node.advance(200);
-    assert!(node.engine.incoming.is_none(), "all of it was looked at");
+    assert!(
+        node.engine.sync.incoming.is_none(),
+        "all of it was looked at"
+    );
     node
 }
 

@@ -59,7 +59,7 @@ impl Engine {
     /// Whether a checkpoint can begin: it comes after all other snapshots.
     pub fn can_begin_checkpoint(&self) -> bool {
         let state = &self.state;
-        let is_wanted = self.save_wanted || self.snapshot_wanted.is_some();
+        let is_wanted = self.files.save_wanted || self.sync.snapshot_wanted.is_some();
         self.is_between_changes()
             && self.may_begin_snapshot(Reader::Checkpoint)
             && !is_wanted

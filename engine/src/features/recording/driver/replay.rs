@@ -12,6 +12,7 @@ use crate::changes;
 use crate::client::{Session, alert};
 use crate::config::{Config, ProtectedAction};
 use crate::engine::Engine;
+use crate::executor::handle::Executor;
 use crate::executor::request::Request;
 use crate::executor::server_state::Conditions;
 use crate::executor::table::{Command, Properties, flag};
@@ -39,13 +40,13 @@ impl Engine {
         parts: impl IntoIterator<Item = Bytes>,
     ) -> Result<Engine, String> {
         let mut engine = Engine::new(config.for_data_only(), [0; 32], now);
-        (engine.boot, engine.loader) = (None, None);
+        (engine.boot, engine.files.loader) = (None, None);
         let state = &mut engine.state;
         let store = &mut state.keyspace.store;
         let empty = store.blank();
         store.replace(IncomingSnapshot::load(&state.config, now, empty, parts)?);
         state.set(Conditions::LOADING, false);
-        crate::features::scripting::libraries::refresh(state);
+        crate::features::scripting::libraries::refresh(&mut Executor::of(state));
         Ok(engine)
     }
 
@@ -60,13 +61,13 @@ impl Engine {
         if effect.db >= self.state.keyspace.store.databases().len() {
             return Err(format!("there is no database {}", effect.db));
         }
-        let mut session = (self.loader.take()).unwrap_or_else(|| Session::trusted(now));
+        let mut session = (self.files.loader.take()).unwrap_or_else(|| Session::trusted(now));
         session.db = effect.db;
         let request = Request::new(&words, found);
         let state = &mut self.state;
         execute::execute(state, &mut session, now, number, command, &request);
         let reply = session.out.take_back(session.out.sent());
-        self.loader = Some(session);
+        self.files.loader = Some(session);
         self.now = now;
         state.pending.requests.clear();
         state.pending.outbox.clear();

@@ -16,8 +16,9 @@ use alloc::format;
 
 use crate::config::ReplDisklessLoad;
 use crate::engine::Engine;
+use crate::executor::handle::Executor;
 use crate::face::{LogLevel, Now};
-use crate::features::memory::evict;
+use crate::features::memory::evict::MemoryUse;
 use crate::features::scripting::libraries;
 use crate::store::Signal;
 
@@ -52,7 +53,11 @@ impl Engine {
     fn wants_flush(&self) -> bool {
         self.flushes_first()
             && !self.state.replication.loads_without_data()
-            && self.incoming.as_ref().is_some_and(|it| !it.is_loaded())
+            && self
+                .sync
+                .incoming
+                .as_ref()
+                .is_some_and(|it| !it.is_loaded())
     }
 
     fn flushes_first(&self) -> bool {
@@ -62,7 +67,8 @@ impl Engine {
 
     /// Keeps the snapshot that is arriving within the memory limit. True if it must not go on in this turn.
     pub(crate) fn make_room(&mut self, now: Now) -> bool {
-        let Some(is_only_checked) = self.incoming.as_ref().map(|it| it.is_only_checked()) else {
+        let Some(is_only_checked) = self.sync.incoming.as_ref().map(|it| it.is_only_checked())
+        else {
             return false;
         };
         self.set_data_aside(now);
@@ -86,7 +92,7 @@ impl Engine {
 
     /// The snapshot does not fit beside our data: from now on it goes to its file only.
     fn rely_on_file(&mut self) {
-        let (Some(incoming), state) = (&mut self.incoming, &mut self.state) else {
+        let (Some(incoming), state) = (&mut self.sync.incoming, &mut self.state) else {
             return;
         };
         if let Some(why) = state.persistence.received().error() {
@@ -106,8 +112,12 @@ impl Engine {
     pub(super) fn stream_buffer_is_full(&self) -> bool {
         let (config, replication) = (&self.state.config, &self.state.replication);
         let exceeds = |headroom| {
-            let expected = self.incoming.as_ref().map_or(0, |it| it.expected_bytes());
-            let data = expected.max(evict::used(&self.state) + self.incoming_bytes());
+            let expected = self
+                .sync
+                .incoming
+                .as_ref()
+                .map_or(0, |it| it.expected_bytes());
+            let data = expected.max(MemoryUse!(self.state).used() + self.incoming_bytes());
             let room = config.maxmemory.saturating_sub(data);
             replication.stream_buffer().0 > room.saturating_add(headroom / STREAM_PARTS)
         };
@@ -118,12 +128,12 @@ impl Engine {
 
     /// Whether our primary's snapshot is arriving.
     pub fn receives_snapshot(&self) -> bool {
-        self.incoming.is_some()
+        self.sync.incoming.is_some()
     }
 
     /// The memory of the part of a snapshot that has been loaded.
     pub(crate) fn incoming_bytes(&self) -> u64 {
-        self.incoming.as_ref().map_or(0, |it| it.bytes())
+        self.sync.incoming.as_ref().map_or(0, |it| it.bytes())
     }
 
     /// Whether the snapshot that begins may turn out not to fit beside our data.
@@ -134,7 +144,8 @@ impl Engine {
 
     /// Whether a snapshot is being loaded that does not fit beside our data.
     fn lacks_room(&self) -> bool {
-        (self.incoming.as_ref()).is_some_and(|it| !it.is_loaded() && self.exceeds_room(it.bytes()))
+        (self.sync.incoming.as_ref())
+            .is_some_and(|it| !it.is_loaded() && self.exceeds_room(it.bytes()))
     }
 
     /// Whether our data has to go before so many bytes of new data may be loaded.
@@ -151,7 +162,7 @@ impl Engine {
         };
         config.repl_diskless_load != ReplDisklessLoad::SwapDb
             && !self.flushes_first()
-            && evict::used(state) + new_bytes > room
+            && MemoryUse!(state).used() + new_bytes > room
             && state.keyspace.store.bytes() as u64 > room / NEGLIGIBLE_PARTS
             && self.has_keys()
     }
@@ -162,9 +173,9 @@ impl Engine {
     }
 
     fn drop_data(&mut self, now: Now) {
-        self.snapshot_job = None;
+        self.files.snapshot_job = None;
         self.state.persistence.abort_set_aside();
-        self.full_syncs += 1;
+        self.sync.full_syncs += 1;
         let state = &mut self.state;
         state.log(
             LogLevel::Notice,
@@ -175,7 +186,7 @@ impl Engine {
         });
         state.keyspace.effects.data_replaced();
         state.own_keys.clear();
-        libraries::refresh(state);
+        libraries::refresh(&mut Executor::of(state));
         (state.replication).data_dropped(now, &mut state.keyspace.journal);
         // If the transfer fails, what is written from then on must not follow the old data in the files.
         state.persistence.abort_save();

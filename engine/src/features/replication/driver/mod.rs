@@ -16,8 +16,27 @@ use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, Now};
 use crate::features::peers::driver::links::LinkKind;
 use crate::features::persistence::driver::snapshot::Reader;
+use crate::features::replication::own_keys::Adoption;
 use crate::rdb::Origin;
 use crate::replication::{Action, Filter, Settings};
+use incoming::IncomingSnapshot;
+use primary_stream::PrimaryStream;
+use sync_file::SyncFile;
+
+/// The synchronisations with our primary and our replicas that are in progress.
+#[derive(Default)]
+pub(crate) struct SyncDriver {
+    /// The replication stream from our primary, while the link is up.
+    primary_stream: Option<PrimaryStream>,
+    /// The snapshot that is being received from our primary.
+    pub(crate) incoming: Option<IncomingSnapshot>,
+    /// How many full synchronisations have replaced our data.
+    pub(crate) full_syncs: u64,
+    /// Replicas wait for a snapshot with this filter, to begin once no other is in progress; true: diskless.
+    pub(crate) snapshot_wanted: Option<(Filter, bool)>,
+    /// The snapshot file that is being sent to replicas.
+    sync_file: Option<SyncFile>,
+}
 
 /// The settings of replication, from the configuration.
 pub(crate) fn settings(config: &Config) -> Settings {
@@ -112,7 +131,7 @@ impl Engine {
     fn replication_action(&mut self, now: Now, action: Action) {
         match action {
             Action::CancelSnapshot => {
-                self.snapshot_wanted = None;
+                self.sync.snapshot_wanted = None;
                 self.cancel_sync_file();
                 self.cancel_snapshot(Reader::Replicas);
             }
@@ -139,13 +158,13 @@ impl Engine {
             Action::FailoverOver => self.update_pause(),
             Action::Promoted => {
                 self.end_stream();
-                crate::features::replication::own_keys::adopt(&mut self.state);
+                crate::features::replication::own_keys::adopt(&mut Adoption!(self.state));
                 self.state.update_conditions();
                 self.state.pending.outbox.push_back(Effect::Role('M'));
             }
             Action::Log { level, text } => self.state.log(level, text),
             Action::Payload(bytes) => {
-                if let Some(incoming) = &mut self.incoming {
+                if let Some(incoming) = &mut self.sync.incoming {
                     self.state.persistence.received_chunk(&bytes);
                     incoming.feed(bytes);
                 }
@@ -153,7 +172,7 @@ impl Engine {
             Action::PayloadAbort => self.discard_incoming(),
             Action::PayloadBegin { size } => self.begin_incoming(now, size),
             Action::PayloadEnd { .. } => {
-                if let Some(incoming) = &mut self.incoming {
+                if let Some(incoming) = &mut self.sync.incoming {
                     incoming.end();
                 }
             }
@@ -189,7 +208,7 @@ impl Engine {
                 .replication
                 .snapshot_began(now, &mut self.state.keyspace.journal);
         } else {
-            self.snapshot_wanted = Some((filter, diskless));
+            self.sync.snapshot_wanted = Some((filter, diskless));
         }
     }
 

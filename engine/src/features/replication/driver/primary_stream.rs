@@ -83,7 +83,7 @@ impl Engine {
             session.db = db as usize;
         }
         self.state.sessions.primary = Some(Box::new(session));
-        self.primary_stream = Some(PrimaryStream::new(missing_db));
+        self.sync.primary_stream = Some(PrimaryStream::new(missing_db));
     }
 
     /// The replication stream has ended.
@@ -91,18 +91,27 @@ impl Engine {
         if let Some(session) = self.state.sessions.primary.take() {
             long_commands::forget(&mut self.state, session.conn);
         }
-        self.primary_stream = None;
+        self.sync.primary_stream = None;
         authors::hear_byline(&mut self.state, b"");
     }
 
     /// Whether commands were held back that may be applied now.
     pub(crate) fn can_resume_stream(&self) -> bool {
-        !self.stream_is_held() && self.primary_stream.as_ref().is_some_and(|link| link.held)
+        !self.stream_is_held()
+            && self
+                .sync
+                .primary_stream
+                .as_ref()
+                .is_some_and(|link| link.held)
     }
 
     /// Whether a part of the stream has waited for the snapshot or for its next step, and can be applied now.
     pub(crate) fn stream_can_continue(&self) -> bool {
-        let trims = self.primary_stream.as_ref().is_some_and(|link| link.trims);
+        let trims = self
+            .sync
+            .primary_stream
+            .as_ref()
+            .is_some_and(|link| link.trims);
         (trims || self.state.replication.stream_waits()) && !self.stream_is_held()
     }
 
@@ -117,7 +126,7 @@ impl Engine {
     /// Whether no more of the stream should be read until a long write is prepared, or while writes wait for memory.
     pub(super) fn stream_has_piled_up(&self) -> bool {
         let is_full = |link: &PrimaryStream| link.bytes.len() - link.applied >= HELD_BYTES;
-        self.state.long.holds_stream() && self.primary_stream.as_ref().is_some_and(is_full)
+        self.state.long.holds_stream() && self.sync.primary_stream.as_ref().is_some_and(is_full)
             || self.state.is(Conditions::BACKPRESSURE)
     }
 
@@ -125,7 +134,7 @@ impl Engine {
     pub(crate) fn catch_up_with_stream(&mut self, now: Now) {
         let is_behind = |link: &PrimaryStream| link.behind_since_us.is_some();
         if let Some(session) = &self.state.sessions.primary
-            && self.primary_stream.as_ref().is_some_and(is_behind)
+            && self.sync.primary_stream.as_ref().is_some_and(is_behind)
         {
             let conn = session.conn;
             long_commands::forget(&mut self.state, conn);
@@ -142,7 +151,7 @@ impl Engine {
     /// and while a shutdown flushes the AOF, which would miss them or contain a part of them; the primary still has
     /// them.
     pub(crate) fn apply_stream(&mut self, now: Now, bytes: &[u8]) {
-        let since_us = (self.primary_stream.as_ref()).and_then(|link| link.behind_since_us);
+        let since_us = (self.sync.primary_stream.as_ref()).and_then(|link| link.behind_since_us);
         let is_in_time = since_us.is_none_or(|us| now.mono_us.saturating_sub(us) < BEHIND_US);
         self.apply_commands(now, bytes, is_in_time && !self.state.locks.has_long_write());
     }
@@ -151,14 +160,14 @@ impl Engine {
     fn apply_commands(&mut self, now: Now, bytes: &[u8], may_prepare: bool) {
         // A link that was closed in this turn still exists here. Skip its bytes: they will be requested again.
         let link_up = self.state.replication.link_up();
-        let Some(mut link) = self.primary_stream.take_if(|_| link_up) else {
+        let Some(mut link) = self.sync.primary_stream.take_if(|_| link_up) else {
             return;
         };
         link.bytes.extend_from_slice(bytes);
         link.held =
             self.stream_must_wait() || (self.stream_is_held() && link.bytes.len() < HELD_BYTES);
         if link.held {
-            self.primary_stream = Some(link);
+            self.sync.primary_stream = Some(link);
             return;
         }
         let Some(mut session) = self.state.sessions.primary.take() else {
@@ -248,7 +257,7 @@ impl Engine {
                 .stream_corrupt(now, &mut self.state.keyspace.journal);
         } else {
             self.state.sessions.primary = Some(session);
-            self.primary_stream = Some(link);
+            self.sync.primary_stream = Some(link);
         }
     }
 }
@@ -262,7 +271,15 @@ fn trim_ahead(state: &mut ServerState, session: &Session, now: Now, request: Req
         return false;
     }
     let slots = slots_to_trim(request.args);
-    let more = slots.is_ok_and(|slots| slot_keys::delete_some(state, session.db, &slots));
+    let more = slots.is_ok_and(|slots| {
+        slot_keys::delete_some(
+            &mut state.keyspace,
+            &state.config,
+            &mut state.stats,
+            session.db,
+            &slots,
+        )
+    });
     replies::after_nested(state, now);
     more
 }
@@ -326,7 +343,7 @@ fn apply_with_rests(state: &mut ServerState, stream: &mut Session, now: Now, exe
     session.multi = Some(multi);
     session.set(alert::MULTI, true);
     transaction::begin(state, &mut session, now, (exec, b"EXEC"), 0);
-    rest::begin_for_transaction(state, &mut session);
+    rest::begin_for_transaction(&mut state.suspended, &mut state.conditions, &mut session);
     let transaction = state.suspended.transaction.as_mut();
     transaction.expect("it watches no keys").gone = Some(session);
     true

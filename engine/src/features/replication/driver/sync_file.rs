@@ -49,10 +49,10 @@ enum Stage {
 impl Engine {
     /// Begins a save for replicas. False if another snapshot is in progress or being sent.
     pub(super) fn begin_sync_file(&mut self, now: Now, origin: Origin) -> bool {
-        if self.sync_file.is_some() || !self.begin_save_for(now, true, origin) {
+        if self.sync.sync_file.is_some() || !self.begin_save_for(now, true, origin) {
             return false;
         }
-        self.sync_file = Some(SyncFile {
+        self.sync.sync_file = Some(SyncFile {
             path: self.state.config.dbfilename.clone(),
             stage: Stage::Saving,
             unwanted: false,
@@ -63,16 +63,16 @@ impl Engine {
     /// Whether the save in progress is for replicas.
     pub(super) fn saves_for_replicas(&self) -> bool {
         let saving = |sync: &SyncFile| matches!(sync.stage, Stage::Saving);
-        self.sync_file.as_ref().is_some_and(saving)
+        self.sync.sync_file.as_ref().is_some_and(saving)
     }
 
     /// All replicas of this synchronisation are gone. An unfinished save goes on: its file is still useful.
     pub(super) fn cancel_sync_file(&mut self) {
-        let Some(sync) = &mut self.sync_file else {
+        let Some(sync) = &mut self.sync.sync_file else {
             return;
         };
         match sync.stage {
-            Stage::Saving => self.sync_file = None,
+            Stage::Saving => self.sync.sync_file = None,
             Stage::Opening | Stage::Sending { reading: true, .. } => sync.unwanted = true,
             Stage::Sending { .. } => self.close_sync_file(),
         }
@@ -86,7 +86,7 @@ impl Engine {
         if !ok {
             return self.sync_file_failed(now);
         }
-        let Some(sync) = &mut self.sync_file else {
+        let Some(sync) = &mut self.sync.sync_file else {
             return;
         };
         sync.stage = Stage::Opening;
@@ -100,7 +100,7 @@ impl Engine {
 
     /// Handles a disk reply for the file.
     pub(crate) fn on_sync_file_reply(&mut self, now: Now, result: Result<DiskReply, DiskError>) {
-        let Some(sync) = &mut self.sync_file else {
+        let Some(sync) = &mut self.sync.sync_file else {
             // Invariant: every request for the file is answered before `sync_file` is cleared.
             return;
         };
@@ -114,7 +114,7 @@ impl Engine {
                 if !opening {
                     self.close_sync_file();
                 }
-                self.sync_file = None;
+                self.sync.sync_file = None;
                 if !unwanted {
                     self.sync_file_failed(now);
                 }
@@ -149,7 +149,7 @@ impl Engine {
         let Some(SyncFile {
             stage: Stage::Sending { at, len, reading },
             ..
-        }) = &mut self.sync_file
+        }) = &mut self.sync.sync_file
         else {
             return;
         };
@@ -166,13 +166,13 @@ impl Engine {
     }
 
     fn sync_file_failed(&mut self, now: Now) {
-        self.sync_file = None;
+        self.sync.sync_file = None;
         let state = &mut self.state;
         (state.replication).snapshot_ended(now, &mut state.keyspace.journal, false);
     }
 
     fn close_sync_file(&mut self) {
-        let Some(SyncFile { path, .. }) = self.sync_file.take() else {
+        let Some(SyncFile { path, .. }) = self.sync.sync_file.take() else {
             return;
         };
         self.disk(DiskOwner::Nobody, DiskRequest::Close { file: FILE });

@@ -7,6 +7,7 @@ use reprise_test_disk::{Disk, Fault, Loss};
 use super::replica::{asked, payloads, snapshot};
 use crate::engine::tests::node::{Node, config, later};
 use crate::face::{ConnId, WasteReport};
+use crate::features::memory::evict::MemoryUse;
 use crate::features::persistence::tests::first_base::work;
 
 /// A server with the key `old` that has got the first half of a snapshot with the key `new`; and the other half.
@@ -60,7 +61,7 @@ fn after_a_failed_transfer_neither_the_history_nor_the_files_go_on() {
 fn a_replica_that_replies_wait_for_keeps_its_data() {
     let settings = "repl-diskless-load flush-before-load\nmin-replicas-to-ack 1";
     let (node, ..) = short_of_room(settings, Some(1 << 30));
-    assert!(node.engine.incoming.is_some());
+    assert!(node.engine.sync.incoming.is_some());
     assert_eq!(keys(&node), 100);
 }
 
@@ -94,7 +95,7 @@ fn short_of_room(settings: &str, available_bytes: Option<u64>) -> (Node, ConnId,
 
 /// The memory of the old and the new data.
 fn data_bytes(node: &Node) -> u64 {
-    crate::features::memory::evict::used(&node.engine.state) + node.engine.incoming_bytes()
+    MemoryUse!(node.engine.state).used() + node.engine.incoming_bytes()
 }
 
 fn has_temporary_file(node: &Node) -> bool {

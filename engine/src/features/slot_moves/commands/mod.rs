@@ -19,12 +19,13 @@ use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::request;
-use crate::executor::server_state::{Server, ServerState};
+use crate::executor::server_state::Server;
 use crate::face::Now;
 use crate::features::acl::permission;
 use crate::features::cluster::commands::{cluster, slot, slot_ranges};
 use crate::features::peers::state::caller::Caller;
 use crate::features::slot_moves;
+use crate::features::slot_moves::state::Moves;
 use crate::resp::Output;
 use crate::value::number::parse_i64;
 
@@ -79,8 +80,12 @@ fn owner<'a>(
 }
 
 /// Checks that this node can send these slots to the node with this name.
-fn check_export(state: &ServerState, slots: &SlotSet, name: &[u8]) -> Result<NodeId, CommandError> {
-    let cluster = state.in_cluster();
+fn check_export(
+    cluster: &Cluster,
+    moves: &Moves,
+    slots: &SlotSet,
+    name: &[u8],
+) -> Result<NodeId, CommandError> {
     let me = cluster.nodes().me().id;
     if cluster.is_replica() {
         return Err(CommandError::fixed(
@@ -98,7 +103,7 @@ fn check_export(state: &ServerState, slots: &SlotSet, name: &[u8]) -> Result<Nod
             .of_slot(*slot)
             .is_some_and(|r| r.stage == Stage::Offered)
     };
-    let moving = state.moves.reports.first_moving(slots);
+    let moving = moves.reports.first_moving(slots);
     if let Some(slot) =
         moving.or_else(|| slots.iter().find(|s| is_offered(s) || cluster.is_open(*s)))
     {
@@ -133,7 +138,7 @@ pub(crate) fn migrateslots(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             [word, name, more @ ..] if is(word, "node") && !slots.is_empty() => (name, more),
             _ => return Err(CommandError::SYNTAX),
         };
-        let target = check_export(s.state, &slots, name)?;
+        let target = check_export(s.state.in_cluster(), &s.state.moves, &slots, name)?;
         if all.overlaps(&slots) {
             return Err(CommandError::fixed("ERR Slot ranges in migrations overlap"));
         }
@@ -256,22 +261,25 @@ fn numbers(out: &mut Output, fields: &[(&str, u64)]) {
 }
 
 /// Cancels the running migrations that `is_meant` selects; returns their number.
-fn cancel(state: &mut ServerState, now: Now, is_meant: impl Fn(&Report) -> bool) -> usize {
-    let meant = state
+fn cancel(cx: &mut Context<'_>, now: Now, is_meant: impl Fn(&Report) -> bool) -> usize {
+    let meant = cx
         .moves
         .reports
         .iter()
         .filter(|report| report.is_running() && is_meant(report));
     let ids: Vec<NodeId> = meant.map(|report| report.order.id).collect();
     ids.into_iter()
-        .filter(|id| slot_moves::cancel(&mut Context::of(state), now, *id))
+        .filter(|id| slot_moves::cancel(cx, now, *id))
         .count()
 }
 
 /// `CLUSTER CANCELSLOTMIGRATIONS`. <https://valkey.io/commands/cluster-cancelslotmigrations/>
 pub(crate) fn cancelslotmigrations(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let me = cluster(s)?.nodes().me().id;
-    if cancel(s.state, s.now, |report| report.order.target != me) == 0 {
+    if cancel(&mut Context::of(s.state), s.now, |report| {
+        report.order.target != me
+    }) == 0
+    {
         return Err(CommandError::fixed("ERR No migrations ongoing"));
     }
     s.session.out.ok();
@@ -293,7 +301,9 @@ pub(crate) fn migration(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     };
     let is_meant = |report: &Report| id.is_none_or(|id| id == report.order.id.as_bytes());
     if is(args[2], "cancel") {
-        s.session.out.int(cancel(s.state, s.now, is_meant) as i64);
+        s.session
+            .out
+            .int(cancel(&mut Context::of(s.state), s.now, is_meant) as i64);
         return Ok(());
     }
     if !is(args[2], "status") {
@@ -473,7 +483,7 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     match args[2..] {
         [word, id, target, ranges] if is(word, "push") => {
             let (id, slots) = (name(id)?, slots(ranges)?);
-            let target = check_export(s.state, &slots, target)?;
+            let target = check_export(s.state.in_cluster(), &s.state.moves, &slots, target)?;
             if s.state.moves.reports.get(id).is_some() {
                 return Err(error(format!("There is a migration {id} already")));
             }
@@ -494,7 +504,12 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         [word, measure]
             if is(word, "weights") && (is(measure, "memory") || is(measure, "load")) =>
         {
-            let weights = rebalance::weights(s.state, is(measure, "load"));
+            let weights = rebalance::weights(
+                s.state.in_cluster(),
+                &s.state.keyspace.store,
+                &s.state.stats,
+                is(measure, "load"),
+            );
             s.session.out.bulk(weights.as_bytes());
         }
         [word, slots, importable] if is(word, "holdings") => {

@@ -30,7 +30,12 @@ pub(crate) fn trimslots(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     // The keys are journalled by their names, which every replica understands.
     s.state.keyspace.effects.nothing();
-    slot_keys::delete_all(s.state, &slots);
+    slot_keys::delete_all(
+        &mut s.state.keyspace,
+        &s.state.config,
+        &mut s.state.stats,
+        &slots,
+    );
     s.session.out.ok();
     Ok(())
 }

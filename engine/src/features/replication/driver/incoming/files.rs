@@ -22,7 +22,7 @@ impl Engine {
         // After a crash we cannot continue a history, but the base of the append-only file still names it.
         let loaded = state.persistence.loaded_replication().id.as_ref();
         let is_ours =
-            self.full_syncs == 0 && loaded.is_some_and(|id| history.matches(id.as_bytes()));
+            self.sync.full_syncs == 0 && loaded.is_some_and(|id| history.matches(id.as_bytes()));
         if !state.persistence.keeps_files() || !has_data || is_ours {
             return None;
         }
@@ -36,7 +36,11 @@ impl Engine {
 
     /// Whether our data must stay, because it is not set aside yet.
     pub(crate) fn awaits_set_aside(&self) -> bool {
-        let changes = self.incoming.as_ref().and_then(|it| it.set_aside_changes);
+        let changes = self
+            .sync
+            .incoming
+            .as_ref()
+            .and_then(|it| it.set_aside_changes);
         changes.is_some_and(|changes| !self.state.persistence.has_set_aside(changes))
     }
 

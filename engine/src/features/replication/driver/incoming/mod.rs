@@ -14,7 +14,9 @@ use core::mem;
 
 use crate::config::{Config, VersionCheck};
 use crate::engine::Engine;
+use crate::executor::handle::Executor;
 use crate::face::{ConnId, LogLevel, Now};
+use crate::features::cluster::slot_ledger::Ledger;
 use crate::features::peers::driver::links::LinkKind;
 use crate::features::persistence::driver::applier::{Applier, LoadRules, batch_cost, event_cost};
 use crate::features::persistence::driver::load::LOAD_STEP;
@@ -295,7 +297,7 @@ impl Engine {
         let store = self.state.keyspace.store.blank();
         let mut incoming = IncomingSnapshot::new(size, &self.state.config, store);
         incoming.set_aside_changes = self.changes_to_set_aside();
-        self.incoming = Some(incoming);
+        self.sync.incoming = Some(incoming);
         if self.may_lack_room() {
             self.state.persistence.begin_received();
         }
@@ -305,7 +307,7 @@ impl Engine {
 
     /// Drops the snapshot, if there is one, with its file.
     pub(super) fn discard_incoming(&mut self) {
-        if let Some(incoming) = self.incoming.take() {
+        if let Some(incoming) = self.sync.incoming.take() {
             incoming.discard(&mut self.state.keyspace.store);
             self.state.persistence.remove_received();
         }
@@ -313,7 +315,7 @@ impl Engine {
 
     /// Whether the next step of the snapshot has something to do.
     pub(crate) fn incoming_can_continue(&self) -> bool {
-        self.incoming.as_ref().is_some_and(|incoming| {
+        self.sync.incoming.as_ref().is_some_and(|incoming| {
             incoming.has_work()
                 && !self.flush_waits()
                 && (!incoming.is_over() || self.may_finish_incoming())
@@ -323,7 +325,7 @@ impl Engine {
     /// Whether the snapshot is over, and nothing keeps it from replacing our data or being reported as failed.
     fn may_finish_incoming(&self) -> bool {
         let is_closing = self.state.persistence.received().is_closing();
-        self.incoming.as_ref().is_some_and(|incoming| {
+        self.sync.incoming.as_ref().is_some_and(|incoming| {
             let waits = incoming.is_whole() && (is_closing || self.awaits_set_aside());
             incoming.is_over() && !waits && self.may_replace_data()
         })
@@ -331,14 +333,14 @@ impl Engine {
 
     /// Loads the next part of the snapshot.
     pub(crate) fn load_incoming(&mut self, now: Now) {
-        let Some(incoming) = &mut self.incoming else {
+        let Some(incoming) = &mut self.sync.incoming else {
             return;
         };
         let delay = self.state.config.key_load_delay;
-        if incoming.has_work() && !self.load_delay.must_wait(now, delay) {
+        if incoming.has_work() && !self.files.load_delay.must_wait(now, delay) {
             incoming.has_earlier_pace = self.has_earlier_pace;
             incoming.step(&self.state.config, now, delay != 0);
-            self.load_delay.charge(now, delay, 1);
+            self.files.load_delay.charge(now, delay, 1);
             self.state.persistence.count_synchronised(incoming.keys);
             for (level, text) in incoming.log.drain(..) {
                 self.state.log(level, text);
@@ -370,11 +372,12 @@ impl Engine {
             Some(LinkKind::Primary) if replication.streams_beside_snapshot() => {
                 self.stream_buffer_is_full()
             }
-            Some(LinkKind::Primary) if self.incoming.is_some() => {
+            Some(LinkKind::Primary) if self.sync.incoming.is_some() => {
                 // The snapshot and the stream share the connection: the stream has to wait.
-                self.snapshot_buffer_is_full() || self.incoming.as_ref().is_some_and(|i| i.ended)
+                self.snapshot_buffer_is_full()
+                    || self.sync.incoming.as_ref().is_some_and(|i| i.ended)
             }
-            Some(LinkKind::Primary) if self.primary_stream.is_some() => {
+            Some(LinkKind::Primary) if self.sync.primary_stream.is_some() => {
                 self.data_is_frozen() || self.stream_buffer_is_full() || self.stream_has_piled_up()
             }
             None if self.holds_up(conn) || self.has_relay_backlog(conn) => return 0,
@@ -384,7 +387,7 @@ impl Engine {
     }
 
     fn snapshot_buffer_is_full(&self) -> bool {
-        let incoming = self.incoming.as_ref();
+        let incoming = self.sync.incoming.as_ref();
         incoming.is_some_and(|incoming| incoming.pending_bytes > PENDING_BYTES_MAX)
             || self.state.persistence.received().is_behind()
     }
@@ -392,7 +395,7 @@ impl Engine {
     /// The snapshot has been received: replaces our data with it, or reports the failure.
     fn finish_incoming(&mut self, now: Now) {
         let state = &mut self.state;
-        let Some(mut incoming) = self.incoming.take() else {
+        let Some(mut incoming) = self.sync.incoming.take() else {
             return;
         };
         if !incoming.is_whole() || !incoming.is_only_checked {
@@ -407,17 +410,21 @@ impl Engine {
                 .load_failed(now, &mut state.keyspace.journal, &reason);
         }
         // Abort our own snapshot: its data is being replaced.
-        self.snapshot_job = None;
+        self.files.snapshot_job = None;
         self.state.persistence.abort_set_aside();
-        self.full_syncs += 1;
+        self.sync.full_syncs += 1;
         let state = &mut self.state;
         (state.keyspace).write(Signal::All, |store| store.replace(incoming.store));
         state.keyspace.effects.data_replaced();
         state.own_keys.clear();
-        crate::features::scripting::libraries::refresh(state);
+        crate::features::scripting::libraries::refresh(&mut Executor::of(state));
         state.replication.replace_stamp(incoming.stamp.as_deref());
         (state.replication).set_unapplied_note(incoming.unapplied.as_deref());
-        crate::features::cluster::slot_ledger::receive_ledger(state, now, &incoming.ledger);
+        crate::features::cluster::slot_ledger::receive_ledger(
+            &mut Ledger!(state),
+            now,
+            &incoming.ledger,
+        );
         let stream_db = incoming.facts.replication.selected_db;
         let stream_db = stream_db.and_then(|db| u32::try_from(db).ok());
         let is_unsaved = incoming.is_only_checked || state.persistence.keeps_files();
