@@ -3,7 +3,7 @@
 use super::selection::Prefilter;
 use super::span::Span;
 use super::{Error, EventId, Key, Past, Point};
-use crate::footprint::{Class, Footprint};
+use crate::footprint::{Class, Footprint, of_simple};
 use crate::index::filter::{Token, may_have};
 use crate::index::{ChangeSegment, has};
 use reprise_engine::changes::{Change, Effect};
@@ -114,6 +114,14 @@ impl<'a> RecordedChange<'a> {
         let mut seen = HashSet::new();
         let all = self.change.effects.iter().flat_map(|e| self.targets_of(e));
         all.filter(|target| seen.insert(*target)).collect()
+    }
+
+    /// Its key, if it is one command that plainly writes only that. This is much quicker than to ask for its targets.
+    pub fn only_key(&self) -> Option<Key<'a>> {
+        let [Effect { db, request, .. }] = self.change.effects[..] else {
+            return None;
+        };
+        of_simple(request).map(|(.., name)| Key { db, name })
     }
 
     /// What one of its effects writes.

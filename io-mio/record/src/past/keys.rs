@@ -42,6 +42,11 @@ impl Share {
     }
 }
 
+/// The most bytes of records and commands for one share.
+fn share_bytes(past: &Past) -> u64 {
+    SHARE_BYTES.min(past.spare_bytes() / SPARE_PARTS)
+}
+
 fn bucket(name: &[u8]) -> usize {
     (Token::key(name).0 >> 32) as usize % BUCKETS
 }
@@ -60,6 +65,15 @@ pub(super) struct Shares {
 impl Shares {
     /// The shares of some keys.
     pub fn of(stretch: &mut Stretch<'_>, selection: &Selection<'_>) -> Result<Vec<Share>, Error> {
+        // If all keys would fit together, the files need not be read to find that these do.
+        let records = stretch.base.snapshot().segments.iter().map(|it| it.len);
+        let all_bytes: u64 = records
+            .chain(stretch.segments.iter().map(|it| it.len))
+            .sum();
+        let fits = |keys| all_bytes + KEY_BYTES * keys as u64 <= share_bytes(stretch.past);
+        if selection.listed_count().is_some_and(fits) {
+            return Ok(vec![Share(0..BUCKETS)]);
+        }
         let (mut shares, mut last) = (Shares::read(stretch, selection)?, 0);
         stretch.base.visit(
             (stretch.past, stretch.span),
@@ -99,7 +113,7 @@ impl Shares {
                 for effect in change
                     .effects
                     .iter()
-                    .filter(|_| stretch.numbers.contains(&number))
+                    .filter(|it| stretch.numbers.contains(&number) && !selection.is_beside(it))
                 {
                     footprint.read(effect, false);
                     shares.add_effect(&footprint, effect.request.len(), selection);
@@ -170,7 +184,7 @@ impl Shares {
     }
 
     fn divide(&self, past: &Past) -> Vec<Share> {
-        let most = SHARE_BYTES.min(past.spare_bytes() / SPARE_PARTS);
+        let most = share_bytes(past);
         let (mut shares, mut start, mut bytes) = (Vec::new(), 0, 0);
         for (bucket, size) in self.sizes.iter().enumerate() {
             if bytes > 0 && *size > 0 && bytes + size > most {

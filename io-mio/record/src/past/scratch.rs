@@ -204,66 +204,67 @@ impl<'a> Stretch<'a> {
                 continue;
             }
             let mut footprint = Footprint::default();
-            let goes_on =
-                self.log
-                    .read(segment, &prefilter, &mut bytes, |number, change| {
-                        let id = EventId {
-                            file: span.number,
-                            change: number,
-                        };
-                        let (is_masked, mut has_begun) = (false, false);
-                        let found = RecordedChange {
-                            id,
-                            change,
-                            is_masked,
-                        };
-                        let effects = change
-                            .effects
-                            .iter()
-                            .filter(|_| self.numbers.contains(&number));
-                        for (at, effect) in effects.enumerate() {
-                            if !prefilter.may_concern(segment, effect) {
-                                continue;
-                            }
-                            footprint.read(effect, false);
-                            let is_needed = |name: &[u8]| selection.needs(name, (number, at));
-                            let is_applied = match footprint.class {
-                                Class::Functions | Class::Definitions => selection.has_definitions,
-                                class => class.is_wholesale() || footprint.written().any(is_needed),
-                            };
-                            if !is_applied {
-                                continue;
-                            }
-                            if !std::mem::replace(&mut has_begun, true)
-                                && !observer(ChangePhase::Before, &found, engine)
-                            {
-                                return Ok(false);
-                            }
-                            let restricted = (footprint.restricted(is_needed))
-                                .or_else(|| selection.fields?.request(&footprint));
-                            let request = restricted.as_deref().unwrap_or(effect.request);
-                            // A short command may make much data, and a long one is copied.
-                            if engine.data_bytes() + request.len() as u64
-                                > checked_bytes + CHECKED_BYTES
-                            {
-                                past.check_step(request.len() as u64)?;
-                                checked_bytes = engine.data_bytes();
-                            }
-                            if !observer(ChangePhase::Effect(at, Side::Before), &found, engine) {
-                                return Ok(false);
-                            }
-                            let applied = engine
-                                .apply(span.time(change.unix_us), &Effect { request, ..*effect });
-                            if let (Err(why), false) = (applied, is_trial) {
-                                return Err(span
-                                    .unreadable(format!("change {id} cannot be applied: {why}")));
-                            }
-                            if !observer(ChangePhase::Effect(at, Side::After), &found, engine) {
-                                return Ok(false);
-                            }
+            let goes_on = self
+                .log
+                .read(segment, &prefilter, &mut bytes, |number, change| {
+                    let id = EventId {
+                        file: span.number,
+                        change: number,
+                    };
+                    let (is_masked, mut has_begun) = (false, false);
+                    let found = RecordedChange {
+                        id,
+                        change,
+                        is_masked,
+                    };
+                    let effects = change
+                        .effects
+                        .iter()
+                        .filter(|_| self.numbers.contains(&number));
+                    for (at, effect) in effects.enumerate() {
+                        if !prefilter.may_concern(segment, effect) || selection.is_beside(effect) {
+                            continue;
                         }
-                        Ok(!has_begun || observer(ChangePhase::After, &found, engine))
-                    })?;
+                        footprint.read(effect, false);
+                        let is_needed = |name: &[u8]| selection.needs(name, (number, at));
+                        let is_applied = match footprint.class {
+                            Class::Functions | Class::Definitions => selection.has_definitions,
+                            class => class.is_wholesale() || footprint.written().any(is_needed),
+                        };
+                        if !is_applied {
+                            continue;
+                        }
+                        if !std::mem::replace(&mut has_begun, true)
+                            && !observer(ChangePhase::Before, &found, engine)
+                        {
+                            return Ok(false);
+                        }
+                        let restricted = (footprint.restricted(is_needed))
+                            .or_else(|| selection.fields?.request(&footprint));
+                        let request = restricted.as_deref().unwrap_or(effect.request);
+                        // A short command may make much data, and a long one is copied.
+                        if engine.data_bytes() + request.len() as u64
+                            > checked_bytes + CHECKED_BYTES
+                        {
+                            past.check_step(request.len() as u64)?;
+                            checked_bytes = engine.data_bytes();
+                        }
+                        if !observer(ChangePhase::Effect(at, Side::Before), &found, engine) {
+                            return Ok(false);
+                        }
+                        let applied =
+                            engine.apply(span.time(change.unix_us), &Effect { request, ..*effect });
+                        if let (Err(why), false) = (applied, is_trial) {
+                            return Err(
+                                span.unreadable(format!("change {id} cannot be applied: {why}"))
+                            );
+                        }
+                        if !observer(ChangePhase::Effect(at, Side::After), &found, engine) {
+                            return Ok(false);
+                        }
+                    }
+                    Ok(!has_begun || observer(ChangePhase::After, &found, engine))
+                })?;
             if !goes_on {
                 return Ok(false);
             }

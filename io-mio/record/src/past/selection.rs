@@ -4,6 +4,7 @@
 
 use super::Keys;
 use super::thin::Fields;
+use crate::footprint::of_simple;
 use crate::index::filter::{Token, may_have};
 use crate::index::{ChangeSegment, has};
 use memchr::memmem::Finder;
@@ -83,6 +84,11 @@ impl<'a> Selection<'a> {
         self.until(name) >= Some(position)
     }
 
+    /// True only if an effect writes none of the keys. For most commands that is told without taking them apart.
+    pub fn is_beside(&self, effect: &Effect<'_>) -> bool {
+        of_simple(effect.request).is_some_and(|(.., name)| self.until(name).is_none())
+    }
+
     /// False if a segment has none of the keys; or, with `as_dependent`, writes none of them with what another key has.
     pub fn may_be_in(&self, as_dependent: bool, read_filter: impl FnOnce() -> Vec<u8>) -> bool {
         if !self.is_listed() || self.tokens.is_empty() {
@@ -102,6 +108,11 @@ impl<'a> Selection<'a> {
             self.names.keys().map(Vec::as_slice),
             prefixes.chain(of_group),
         )
+    }
+
+    /// The number of its keys, if it has only those that it names.
+    pub fn listed_count(&self) -> Option<usize> {
+        self.is_listed().then_some(self.names.len())
     }
 
     fn is_listed(&self) -> bool {

@@ -131,7 +131,7 @@ pub fn add(
             break;
         };
         share = next;
-        *pass = Pass::run(past, choice, &mut share)?;
+        pass.repeat(past, choice, &mut share)?;
     }
     let is_named = |key: Key<'_>| named.has(key);
     let mut planner = Planner {

@@ -42,6 +42,8 @@ pub struct Pass {
     pub receipts: BTreeMap<Vec<u8>, u64>,
     /// The keys of the share that a chosen write on another has changed through a link, by the database and the name of that.
     linked: BTreeMap<usize, HashMap<Vec<u8>, Vec<Vec<u8>>>>,
+    /// It is not that of the first share.
+    is_repeated: bool,
     /// When all data was last replaced, if it was since the first of them.
     pub loaded_us: u64,
     /// How many changes came from a primary that has not told their authors, if the request is about a client.
@@ -82,7 +84,27 @@ pub fn reach_of<'a>(change: &Change<'_>, effect: &Effect<'a>, key: Option<&[u8]>
 impl Pass {
     /// Of the keys that changes name, it keeps those of the share.
     pub fn run(past: &Past, choice: &Choice<'_>, share: &mut Share) -> Result<Pass> {
-        let (mut pass, request) = (Pass::default(), choice.selector.request);
+        Pass::default().read(past, choice, share)
+    }
+
+    /// The pass for a further share. The chosen changes have been counted, so it skips those on other keys.
+    pub fn repeat(&mut self, past: &Past, choice: &Choice<'_>, share: &mut Share) -> Result {
+        let first = std::mem::take(self);
+        let further = Pass {
+            chosen: first.chosen,
+            is_repeated: true,
+            ..Pass::default()
+        };
+        *self = Pass {
+            changes: first.changes,
+            unattributed: first.unattributed,
+            ..further.read(past, choice, share)?
+        };
+        Ok(())
+    }
+
+    fn read(self, past: &Past, choice: &Choice<'_>, share: &mut Share) -> Result<Pass> {
+        let (mut pass, request) = (self, choice.selector.request);
         let is_later = |gap: &Gap| match choice.from {
             Point::Time(unix_us) => gap.until_us > unix_us,
             Point::Before(id) | Point::After(id) => gap.before > past.resolve(id),
@@ -150,15 +172,20 @@ impl Pass {
             self.loaded_us = change.unix_us;
             return self.add_gap(request.to);
         }
+        let is_elsewhere = || found.only_key().is_some_and(|key| !share.has(key));
+        if self.is_repeated && self.linked.is_empty() && is_elsewhere() {
+            return;
+        }
         let is_chosen = choice.has(found);
         let is_anonymous = is_from_primary(change);
         let may_be_meant = is_anonymous && !is_chosen && request.client.is_some();
         self.unattributed += u64::from(may_be_meant && selector.is_visible(found));
-        if is_chosen {
+        if is_chosen && !self.is_repeated {
             self.changes += 1;
             let position = Position::of(found);
             self.chosen.get_or_insert([position; 2])[1] = position;
-        } else if self.changes == 0 && request.to.is_none() {
+        }
+        if request.to.is_none() && self.chosen.is_none_or(|[first, _]| found.id < first.id) {
             return;
         }
         if let Some(word) = receipt_of(change).filter(|it| !self.receipts.contains_key(*it)) {
