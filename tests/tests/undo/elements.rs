@@ -182,6 +182,14 @@ fn an_increment_is_taken_back_once() {
     conn.ok("INCR n");
     undo(&server, JOB, "Restored: 1");
     assert_eq!(values(&mut conn, "n"), "103");
+
+    // Nor does it count again when the number that the job has left is put back.
+    play(&server, "SET m 100; !INCR m; INCR m");
+    undo(&server, JOB, "Restored: 1");
+    play(&server, "SET m 0");
+    undo(&server, "--client shop", "Restored: 1");
+    undo(&server, JOB, "There is nothing to undo");
+    assert_eq!(values(&mut conn, "m"), "101");
 }
 
 #[test]

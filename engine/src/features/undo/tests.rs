@@ -411,6 +411,8 @@ fn increments_are_not_taken_from_a_counter_that_has_begun_anew() {
     let step = element_step(planner, "string", &[element("ADD", "", Some("5"), "-5")]);
     run(owner, "SET k 5");
     says(owner, &step, "has not watched");
+    let whole = step_after(planner, "INCRBY k 5") + " RECEIPT undo:1";
+    says(owner, &whole, "has not watched");
 }
 
 #[test]

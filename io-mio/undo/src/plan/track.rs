@@ -88,9 +88,13 @@ impl Track {
                 if write.kind == WriteKind::PrimaryDeletion && self.later.is_some() {
                     write.kind = WriteKind::Client;
                 }
-                // (A step that restores the whole key may bring the elements of others back.)
-                self.is_mixed =
-                    write.is_by_element || self.is_mixed && write.kind != WriteKind::Client;
+                self.is_mixed = write.is_by_element
+                    || match write.kind {
+                        WriteKind::Client => false,
+                        // A step that restores the whole key may bring the elements of others back.
+                        WriteKind::Undo => self.is_mixed || self.has_client_write,
+                        WriteKind::PrimaryDeletion => self.is_mixed,
+                    };
                 self.has_client_write |= write.kind == WriteKind::Client;
                 self.later = Some(write);
             }

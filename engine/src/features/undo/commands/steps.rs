@@ -264,6 +264,8 @@ fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>,
     let expected = match (sighting, step.expected) {
         (Sighting::Overflow, _) => return Err(overflow(d)),
         (Sighting::Unguarded, None) => return Err(UNGUARDED),
+        // The increments of others may have brought a counter back to the number that this step has taken some from.
+        (Sighting::Unguarded, _) if step.receipt.is_some() => return Err(UNGUARDED),
         (Sighting::Written, _) => return Ok(Some("CHANGED")),
         // (So a large value need not be read.)
         (Sighting::Untouched, _) if step.is_exact => return Ok(None),
