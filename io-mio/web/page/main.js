@@ -25,8 +25,11 @@ const VIEWS = [
   { name: "prompt", title: "Prompt", create: promptView },
 ];
 
+const PASSWORD_NEEDED = "This server asks for a password.";
+const PASSWORD_REFUSED = "The server no longer accepts your password.";
+
 const find = (selector) => document.querySelector(selector);
-const session = new Session(render);
+const session = new Session(render, askForLogin);
 /** The views that have been opened, by name, and for which user and kind of server. */
 const opened = new Map();
 let openedFor = null;
@@ -101,9 +104,9 @@ function start(name, view) {
   view.start?.();
 }
 
-function loginFields() {
+function loginFields(user = "") {
   const fields = {
-    user: textField("User", "", { placeholder: "default", autocomplete: "username" }),
+    user: textField("User", user, { placeholder: "default", autocomplete: "username" }),
     password: textField("Password", "", { type: "password", autocomplete: "current-password" }),
   };
   return {
@@ -114,15 +117,19 @@ function loginFields() {
 
 function loginPanel() {
   const { content, submit } = loginFields();
-  const reason = note(
-    session.problem ? "The server no longer accepts your password." : "This server asks for a password.",
-  );
+  const reason = note(session.problem ? PASSWORD_REFUSED : PASSWORD_NEEDED);
   return h(
     "section",
     { class: "panel login" },
     h("h2", "Log in"),
     form([reason, content], submitButton("Log in"), submit),
   );
+}
+
+function askForLogin() {
+  const { content, submit } = loginFields(session.isLoggedIn ? session.user : "");
+  const reason = note(session.isLoggedIn ? PASSWORD_REFUSED : PASSWORD_NEEDED);
+  return ask({ title: "Log in", action: "Log in", content: [reason, content], submit });
 }
 
 function changeAccount() {

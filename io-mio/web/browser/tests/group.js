@@ -76,6 +76,25 @@ export default {
     await tab.sees(tab.panel("Memory by prefix"), "all 2 keys");
   },
 
+  async "Now shows the load at a group's follower and witness"({ servers, tab }) {
+    const { leader, follower, witness } = await startGroup(servers);
+    await until(() => leader.call("CONFIG", "SET", "commandlog-request-larger-than", 1000));
+    await until(() => follower.call("SET", "large", "x".repeat(2000)));
+    for (const member of [follower, witness]) {
+      await tab.open(member, "now");
+      await until(async () => {
+        await member.all(Array(20).fill(["GET", "large"]));
+        return /100\.0 % of lookups/.test(await tab.panel("Hit ratio").innerText());
+      });
+      await tab.sees(tab.panel("Server"), `The leader, ${leader.address}`);
+      await tab.sees(tab.panel("Commands"), "get");
+      await tab.sees(tab.panel("Biggest keys"), "large");
+      await tab.sees(tab.panel("Large commands"), "SET large");
+      await tab.sees(tab.panel("Hottest keys"), "only while it is asked to");
+      assert.equal(await tab.page.locator(".problem:visible").count(), 0);
+    }
+  },
+
   async "a follower's page undoes a change by the leader's recording"({ servers, tab }) {
     const { leader, follower } = await startGroup(servers);
     await until(() => leader.call("MSET", "a", 1, "b", 2));

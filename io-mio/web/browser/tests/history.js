@@ -289,6 +289,9 @@ export default {
     await tab.act("Log in", { User: "app", Password: "any" });
     await untilEqual(() => writes(tab), ["SET {a}app open"]);
     await tab.sees(".changes", `Left out is ${second.address}`);
+    await filter(tab, { Since: "1h" });
+    await tab.button("Undo all that match").click();
+    await tab.sees("dialog .problem", `${second.address}: `);
   },
 
   async "an index that was dropped in a cluster comes back on all shards"({ servers, tab }) {

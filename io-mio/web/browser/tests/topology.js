@@ -105,8 +105,9 @@ export default {
     await untilEqual(() => tab.page.locator(".ring .arrow").count(), 1);
     // Only now, so that no node fails because the machine is slow.
     for (const server of [first, second]) await server.call("CONFIG", "SET", "cluster-node-timeout", 1500);
-    await third.kill();
+    await Promise.all([third.kill(), replica.kill()]);
     await tab.sees(node(tab, third, ".failed"), "failed");
+    await tab.sees(node(tab, replica, ".failed"), "no answer");
     await tab.look("cluster");
   },
 };

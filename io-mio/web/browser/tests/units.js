@@ -1,9 +1,10 @@
 // The page's modules that need no browser.
 
 import assert from "node:assert/strict";
-import { escapeBytes, plainText, toBinary, toBytes, typedPattern, unescapeBytes } from "../../page/client/bytes.js";
+import { escapeBytes, fromBinary, plainText, toBinary, toBytes, typedPattern, unescapeBytes } from "../../page/client/bytes.js";
 import { inLayoutOf, indented } from "../../page/client/json.js";
 import { Decoder, STRING_BYTES_MAX, encode } from "../../page/client/resp.js";
+import { searchFor } from "../../page/client/search.js";
 import { splitWords } from "../../page/client/words.js";
 import { compareLines, withContext } from "../../page/history/compare.js";
 import { parseSince } from "../../page/history/since.js";
@@ -27,6 +28,25 @@ export default {
     assert.equal(escapeBytes(toBytes("ä\u202e\\")), "ä\\xe2\\x80\\xae\\\\");
     assert.equal(plainText(toBytes("a\r\n")), null);
     assert.equal(toBinary(typedPattern("\\xff\\x2a\\\\x41*")), "\xff\\*\\\\x41*");
+  },
+
+  async "a search finds all that the server's pattern finds, and all that has its text"({ servers }) {
+    const server = await servers.start();
+    const names = ["a", "ab", "a?", "a*b", "a[b]", "a\\b", "b-a", "aab", "ABA", "Ärger", "straße", "ΟΔΟΣ", "рука", "[", "^"];
+    const binary = (text) => toBinary(toBytes(text));
+    await server.all([...names.map((name) => ["SET", binary(name), 1]), ["SET", "x\xff", 1]]);
+    const find = async (text) => {
+      const { pattern, matches } = searchFor(text);
+      return (await server.call("KEYS", toBinary(pattern))).filter((name) => matches(fromBinary(name))).sort();
+    };
+    const patterns = ["*", "a*", "*a*b", "?", "[ab]?", "[^a]*", "[b-a]*", "a\\*b", "a\\[*", "*a*a*", "a[b", "[]", "[\\^]"];
+    for (const text of [...patterns, ...names, "ärGER", "οδος", "РУКА", "[B]", "?", "\\b"]) {
+      const having = names.filter((name) => name.toLowerCase().includes(text.toLowerCase())).map(binary);
+      const matching = /[*?[]/.test(text) ? await server.call("KEYS", binary(text)) : [];
+      assert.deepEqual(await find(text), [...new Set([...having, ...matching])].sort(), text);
+    }
+    assert.deepEqual(await find("\\xff"), ["x\xff"]);
+    assert.equal(searchFor(`${"*a".repeat(50)}*b`).matches(toBytes("a".repeat(10_000))), false);
   },
 
   "JSON keeps its tokens, and its layout where it is not edited"() {

@@ -74,13 +74,6 @@ export function typedPattern(text) {
   return fromBinary(toBinary(toBytes(text)).replace(/\\(?:x([0-9a-fA-F]{2})|\\)/g, byte));
 }
 
-/** What a user has typed into a search: a pattern if it has wildcards, and else a part of the name, in any case. */
-export function searchPattern(text) {
-  if (/[*?[]/.test(text)) return typedPattern(text);
-  const anyCase = (letter) => `[${letter.toLowerCase()}${letter.toUpperCase()}]`;
-  return fromBinary(`*${literalPattern(toBinary(unescapeBytes(text))).replace(/[a-zA-Z]/g, anyCase)}*`);
-}
-
 const sequenceLength = (first) => (first < 0xc0 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4);
 
 function characterAt(bytes, at) {

@@ -1,6 +1,7 @@
 // The nodes of a cluster, and commands for one of them.
 
 import { toText } from "./bytes.js";
+import { ReplyError } from "./resp.js";
 
 export const parseRange = (text) => [text.split("-")[0], text.split("-").at(-1)].map(Number);
 
@@ -15,6 +16,13 @@ export async function readNodes(client) {
 
 /** The words that send a command to this node. Null stands for the page's own server. */
 export const at = (node) => (node === null || node.isSelf ? [] : ["CLUSTER", "CALL", node.id]);
+
+/** Sends a command to a node. An error says where it comes from. */
+export const callAt = (connection, node, ...command) =>
+  connection.call(...at(node), ...command).catch((error) => Promise.reject(fromNode(node?.address, error)));
+
+/** Notes which node an error reply concerns, for `explain`. */
+export const fromNode = (address, error) => (error instanceof ReplyError ? Object.assign(error, { address }) : error);
 
 /** The node that serves a key, if any does. */
 export async function ownerOf(client, key) {

@@ -16,14 +16,19 @@ export class Session {
   mode = null;
 
   #onChange;
+  #askForLogin;
   #credentials = null;
+  /** The question for the password, while it is open. */
+  #question = null;
   /** Serves the views that only look. Its end is how the page learns that the server has gone. */
   #main = null;
   #retryMs = RETRY_MS_MIN;
   #timer;
 
-  constructor(onChange) {
+  /** `askForLogin` lets the user call `logIn` over the page as it is, and resolves with whether that has succeeded. */
+  constructor(onChange, askForLogin) {
     this.#onChange = onChange;
+    this.#askForLogin = askForLogin;
   }
 
   get user() {
@@ -48,7 +53,7 @@ export class Session {
       else this.#adopt(greeted);
     } catch (error) {
       if (this.#main) return;
-      if (error.code !== "NOAUTH" && error.code !== "WRONGPASS") return this.#retry(error);
+      if (!needsLogin(error)) return this.#retry(error);
       this.#credentials = null;
       this.#enter("login", credentials && error);
     }
@@ -63,7 +68,7 @@ export class Session {
 
   /** A further connection of the same user, which the caller closes. */
   async open(database = 0) {
-    const { connection } = await greet(this.#credentials);
+    const { connection } = await this.#greet();
     try {
       if (database !== 0) await connection.call("SELECT", database);
       return connection;
@@ -81,6 +86,28 @@ export class Session {
     } finally {
       connection.close();
     }
+  }
+
+  /** Connections outlast a change of the password. Only a new one finds out, and its work goes on after the login. */
+  async #greet() {
+    const [credentials, user] = [this.#credentials, this.user];
+    try {
+      return await greet(credentials);
+    } catch (error) {
+      if (!needsLogin(error)) throw error;
+      if (credentials === this.#credentials && this.#main) await (this.#question ??= this.#logInAgain(error));
+      if (this.state !== "online" || this.user !== user) throw new Error("You are no longer logged in.", { cause: error });
+      return this.#greet();
+    }
+  }
+
+  async #logInAgain(problem) {
+    const hasLoggedIn = await this.#askForLogin();
+    this.#question = null;
+    if (hasLoggedIn) return;
+    this.#main?.close();
+    this.#main = this.#credentials = null;
+    this.#enter("login", problem);
   }
 
   #adopt({ connection, hello }) {
@@ -108,6 +135,8 @@ export class Session {
     this.#onChange();
   }
 }
+
+const needsLogin = (error) => error.code === "NOAUTH" || error.code === "WRONGPASS";
 
 async function greet(credentials) {
   const connection = await Connection.open();

@@ -1,7 +1,7 @@
 // Counts the keys under a prefix, with their memory, by MEMORY SCAN. Names are binary strings.
 
 import { fromBinary, literalPattern, toBinary, toText } from "./bytes.js";
-import { at } from "./nodes.js";
+import { callAt } from "./nodes.js";
 import { toObject } from "./resp.js";
 
 export const SEPARATOR = ":";
@@ -9,6 +9,9 @@ export const SEPARATOR = ":";
 export const KEYS_AT_ONCE = 2_000_000;
 const FOLDERS_AT_ONCE = 50_000;
 const KEYS_IN_ONE_CALL = 2000;
+
+/** When a pass over so many keys is repeated: after three seconds, or after a minute for each million. */
+export const nextPassAt = (scanned) => Date.now() + Math.max(3000, 0.06 * scanned);
 
 /** The folder within `prefix` that holds this key; null if the key is in `prefix` itself. */
 export function folderOf(name, prefix) {
@@ -53,30 +56,29 @@ export class Survey {
     }
   }
 
-  /** Adds keys and memory to a folder, or with null to the prefix itself. Both may be negative. */
-  count(folder, keys, bytes) {
+  /** Adds keys and memory to a folder, or with null to the prefix itself. */
+  #count(folder, keys, bytes) {
     const add = (sum) => ({ keys: sum.keys + keys, bytes: this.total.bytes === null ? null : sum.bytes + bytes });
     this.total = add(this.total);
-    if (folder === null) return;
-    const sum = add(this.folders.get(folder) ?? { keys: 0, bytes: 0 });
-    if (sum.keys > 0) this.folders.set(folder, sum);
-    else this.folders.delete(folder);
+    if (folder !== null) this.folders.set(folder, add(this.folders.get(folder) ?? { keys: 0, bytes: 0 }));
   }
 
   async #sum(connection) {
     const { prefix, names, largest } = this.#options;
-    const [cursor, reply] = await connection.call(
-      ...[...at(this.#nodes[0]), "MEMORY", "SCAN", this.#cursor, "PREFIX", fromBinary(prefix)],
+    const [cursor, reply] = await callAt(
+      connection,
+      this.#nodes[0],
+      ...["MEMORY", "SCAN", this.#cursor, "PREFIX", fromBinary(prefix)],
       ...(largest > 0 ? ["LARGEST", largest] : []),
       ...(this.names.size < names ? ["WITHNAMES"] : []),
     );
     const found = toObject(reply);
     const rest = { keys: found.keys, bytes: found.bytes };
     for (const [name, keys, bytes] of found.prefixes.filter(([name]) => !name.fullLength)) {
-      this.count(toBinary(name), keys, bytes);
+      this.#count(toBinary(name), keys, bytes);
       [rest.keys, rest.bytes] = [rest.keys - keys, rest.bytes - bytes];
     }
-    this.count(null, rest.keys, rest.bytes);
+    this.#count(null, rest.keys, rest.bytes);
     for (const name of found.names) if (!name.fullLength) this.names.add(toBinary(name));
     const more = found.largest.map(([name, type, bytes]) => ({ name, type: toText(type), bytes }));
     this.largest = [...this.largest, ...more].sort((a, b) => b.bytes - a.bytes).slice(0, largest);
@@ -90,7 +92,7 @@ export class Survey {
     const [cursor, found] = await connection.call("SCAN", this.#cursor, "MATCH", pattern, "COUNT", KEYS_IN_ONE_CALL);
     for (const name of found.filter((key) => !key.fullLength).map(toBinary)) {
       const folder = folderOf(name, prefix);
-      this.count(folder, 1, 0);
+      this.#count(folder, 1, 0);
       if (folder === null && this.names.size < names) this.names.add(name);
     }
     this.scanned += KEYS_IN_ONE_CALL;

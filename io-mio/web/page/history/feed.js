@@ -1,10 +1,11 @@
 // Recorded changes, the newest first, a page at a time. Those of several servers are merged by their times.
 
 import { toText } from "../client/bytes.js";
+import { fromNode } from "../client/nodes.js";
 import { ReplyError, toObject } from "../client/resp.js";
 
 export class Feed {
-  /** `{ source, error }` for each server that was left out. */
+  /** The error of each server that was left out. */
   failures = [];
 
   #command;
@@ -46,8 +47,9 @@ export class Feed {
         queue.more = next === null ? null : ["BEFORE", next];
       }
     } catch (error) {
+      fromNode(source.address, error);
       if (!(error instanceof ReplyError) || this.failures.length + 1 === this.#queues.length) throw error;
-      this.failures.push({ source, error });
+      this.failures.push(error);
       queue.more = null;
     }
   }

@@ -3,7 +3,7 @@
 import { toObject } from "../client/resp.js";
 import { button, h, note, patch, setChildren } from "../ui/dom.js";
 import { dateTime, explain } from "../ui/format.js";
-import { explainFor, openRecordings } from "./recordings.js";
+import { openRecordings } from "./recordings.js";
 
 export class ChangeList {
   #session;
@@ -69,7 +69,7 @@ function drawError(error) {
 
 /** Which servers and times the list does not cover. */
 async function extent({ feed, connection }) {
-  const failures = feed.failures.map(({ source, error }) => `Left out is ${explainFor(source, error)}`);
+  const failures = feed.failures.map((error) => `Left out is ${explain(error)}`);
   const questions = feed.hasMore ? [] : feed.sources.map(({ words }) => [...words, "HISTORY", "INFO"]);
   const known = (await connection.attempt(questions)).filter(Array.isArray).map(toObject);
   const times = known.map(({ since }) => since).filter((since) => since !== null);

@@ -1,8 +1,10 @@
 // An undo: a plan on each of its servers, and the steps that carry them out.
 
 import { toBinary, toText } from "../client/bytes.js";
+import { fromNode } from "../client/nodes.js";
 import { ReplyError, toObject } from "../client/resp.js";
-import { explainFor, openRecordings } from "./recordings.js";
+import { explain } from "../ui/format.js";
+import { openRecordings } from "./recordings.js";
 
 const ITEMS_AT_ONCE = 200;
 
@@ -37,10 +39,10 @@ export class Plan {
       try {
         const part = toObject(await this.#call(source, "UNDO", "PLAN", ...options, ...label));
         this.parts.push(Object.assign(part, { source }));
-        this.warnings.push(...part.warnings.map((text) => explainFor(source, { message: toText(text) })));
+        this.warnings.push(...part.warnings.map((text) => explain({ address: source.address, message: toText(text) })));
       } catch (error) {
         if (error.code !== "NOHISTORY" || sources.length === 1) throw error;
-        this.warnings.push(`Left out is ${explainFor(source, error)}`);
+        this.warnings.push(`Left out is ${explain(error)}`);
       }
     }
   }
@@ -98,7 +100,8 @@ export class Plan {
   }
 
   #call(source, ...command) {
-    return this.#connection.call(...source.words, ...command);
+    const reply = this.#connection.call(...source.words, ...command);
+    return reply.catch((error) => Promise.reject(fromNode(source.address, error)));
   }
 
   async #next({ source, plan }, cursor, count, ...options) {
@@ -118,7 +121,7 @@ export class Plan {
       items.flatMap(({ steps }) => steps.map((step) => [...source.words, ...step])),
     );
     const errors = items.map((item) => this.#count(item, replies.splice(0, item.steps.length)));
-    if (errors.some(Boolean)) throw errors.find(Boolean);
+    if (errors.some(Boolean)) throw fromNode(source.address, errors.find(Boolean));
   }
 
   async #undoOther(source, item) {

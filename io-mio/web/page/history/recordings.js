@@ -3,7 +3,6 @@
 // These commands wait for the disk, so they never use a connection that others share.
 
 import { at, ownerOf, readNodes } from "../client/nodes.js";
-import { explain } from "../ui/format.js";
 
 /** A source has the `words` that reach it, and in a cluster its `address`. */
 const OWN = { words: [], address: null };
@@ -26,5 +25,3 @@ export async function sourceFor(session, key) {
   const owner = session.mode === "cluster" && (await ownerOf(session, key).catch(() => null));
   return owner ? sourceOf(owner) : OWN;
 }
-
-export const explainFor = ({ address }, error) => (address ? `${address}: ` : "") + explain(error);

@@ -1,7 +1,7 @@
 // Draws the tree of keys or the result of a search, and lets the user open folders and choose a key.
 
 import { fromBinary, toBinary } from "../client/bytes.js";
-import { folderOf } from "../client/survey.js";
+import { folderOf, nextPassAt } from "../client/survey.js";
 import { countdown } from "../ui/countdown.js";
 import { h, note, patchKeepingFocus } from "../ui/dom.js";
 import { count, counted, explain, keyName, size } from "../ui/format.js";
@@ -27,6 +27,7 @@ export class KeyBrowser {
 
   #link;
   #addressOf;
+  #onRefreshed;
   /** A `KeyTree` or `Matches`. */
   #keys = null;
   /** What `describe` has said, by name. */
@@ -34,18 +35,50 @@ export class KeyBrowser {
   #chosen = null;
   #problem = null;
   #running = 0;
+  /** When the keys are read again, by the browser's clock. */
+  #dueAt = Infinity;
+  #isRefreshing = false;
+  /** Whether a key that is shown is known to have changed since they were read. */
+  #isStale = false;
+  /** The key or folder to whose row the list scrolls once it is there. */
+  #sought = null;
 
   /** `link` gives the connection, and `addressOf` the address of a key. */
-  constructor(link, addressOf) {
+  constructor(link, addressOf, onRefreshed) {
     this.#link = link;
     this.#addressOf = addressOf;
+    this.#onRefreshed = onRefreshed;
   }
 
   /** Begins anew: with a text to search for, or else with the tree of the keys of these nodes. */
   start(text, nodes) {
     this.#keys = text ? new Matches(this.#link, text) : new KeyTree(this.#link, nodes);
     this.#facts = new Map();
-    this.#run((keys, goesOn) => keys.open("", goesOn));
+    [this.#dueAt, this.#isStale] = [Infinity, false];
+    this.#run(async (keys, goesOn) => {
+      await keys.open("", goesOn);
+      if (keys === this.#keys) this.#dueAt = nextPassAt(keys.scanned);
+    });
+  }
+
+  /** To be called often. With `isStale`, the keys are read again as soon as no other reading is under way. */
+  async refresh({ isStale = false } = {}) {
+    const keys = this.#keys;
+    this.#isStale ||= isStale;
+    if (!keys || this.#running > 0 || this.#isRefreshing || !(this.#isStale || Date.now() >= this.#dueAt)) return;
+    [this.#isRefreshing, this.#isStale] = [true, false];
+    let problem = null;
+    try {
+      await keys.refresh(() => keys === this.#keys);
+      if (keys === this.#keys) await this.#describeShown({ anew: true });
+    } catch (error) {
+      problem = error;
+    }
+    this.#isRefreshing = false;
+    if (keys !== this.#keys) return;
+    [this.#problem, this.#dueAt] = [problem, problem?.code === "NOPERM" ? Infinity : nextPassAt(keys.scanned)];
+    this.#render();
+    this.#onRefreshed();
   }
 
   /** Ends all scans. */
@@ -60,8 +93,8 @@ export class KeyBrowser {
 
   /** Opens the folders that lead to a key or folder. */
   reveal(bytes) {
-    if (!(this.#keys instanceof KeyTree)) return;
-    const name = toBinary(bytes);
+    const name = (this.#sought = toBinary(bytes));
+    if (!(this.#keys instanceof KeyTree)) return this.#render();
     this.#run(async (tree, goesOn) => {
       let prefix = folderOf(name, "");
       for (let depth = 0; prefix !== null && depth < REVEALED_MAX && goesOn(); depth++) {
@@ -74,10 +107,9 @@ export class KeyBrowser {
   /** Takes note of a key that the page has read or changed. */
   update(bytes, facts) {
     const name = toBinary(bytes);
-    const [old, exists] = [this.#facts.get(name), (known) => known.type !== "none"];
-    const difference = old?.type ? [exists(facts) - exists(old), facts.bytes - old.bytes] : [0, 0];
+    const old = this.#facts.get(name);
     this.#facts.set(name, facts);
-    this.#keys?.update(name, exists(facts), ...difference.map((amount) => amount || 0));
+    if (old && (old.type !== facts.type || old.bytes !== facts.bytes)) this.refresh({ isStale: true });
     this.#render();
   }
 
@@ -109,29 +141,48 @@ export class KeyBrowser {
     } catch (error) {
       if (keys === this.#keys) this.#problem = error;
     }
-    this.#render();
     this.element.ariaBusy = String(--this.#running > 0);
+    this.#render();
   }
 
-  async #describeShown() {
+  async #describeShown({ anew = false } = {}) {
     const shown = (prefix) => {
-      const { folders, names } = this.#keys.list(prefix, this.#chosen);
+      const { folders, names } = this.#listOf(prefix);
       return [...names, ...folders.flatMap(({ name }) => (this.#keys.isOpen(name) ? shown(name) : []))];
     };
     const known = this.#facts;
-    const names = shown("").filter((name) => !known.has(name));
+    const names = shown("").filter((name) => (anew ? !known.get(name)?.error : !known.has(name)));
+    const before = names.map((name) => known.get(name));
     const facts = await describe(await this.#link(), names.map(fromBinary));
-    names.forEach((name, index) => known.has(name) || known.set(name, facts[index]));
+    // What `update` has been told meanwhile is newer.
+    names.forEach((name, index) => known.get(name) === before[index] && known.set(name, facts[index]));
+  }
+
+  #listOf(prefix) {
+    const type = this.#facts.get(this.#chosen)?.type ?? "none";
+    return this.#keys.list(prefix, type === "none" ? null : this.#chosen);
   }
 
   #render() {
     if (!this.#keys) return;
     const problem = h("p", { class: "problem", role: "alert" }, this.#problem && explain(this.#problem));
     patchKeepingFocus(this.element, problem, this.#list(""));
+    if (this.#sought !== null && this.#running === 0) this.#scrollToSought();
+  }
+
+  /** Only the list scrolls: in a narrow window, the page shows the value. */
+  #scrollToSought() {
+    const names = [`key ${this.#sought}`, `folder ${this.#sought}`];
+    const row = [...this.element.querySelectorAll(".row")].find(({ dataset }) => names.includes(dataset.focus));
+    if (!row) return;
+    this.#sought = null;
+    const [place, frame] = [row.getBoundingClientRect(), this.element.getBoundingClientRect()];
+    if (place.top < frame.top || place.bottom > frame.bottom)
+      this.element.scrollTop += place.top - frame.top - frame.height / 3;
   }
 
   #list(prefix) {
-    const list = this.#keys.list(prefix, this.#chosen);
+    const list = this.#listOf(prefix);
     const names = list.names.filter((name) => this.#facts.get(name)?.type !== "none");
     const isEmpty = list.folders.length + names.length === 0 && list.scanned === null;
     const rows = [

@@ -1,6 +1,6 @@
 // The editor of all types that have elements: a table, one page at a time. `types/all.js` says what a type provides.
 
-import { typedPattern } from "../client/bytes.js";
+import { searchFor } from "../client/search.js";
 import { ask } from "../ui/dialog.js";
 import { button, h, note, replaceKeepingFocus, table } from "../ui/dom.js";
 import { elementsOf, textField, valuesOf } from "../ui/fields.js";
@@ -54,11 +54,11 @@ export class CollectionEditor {
   }
 
   #filterForm() {
-    const { label, placeholder, isPattern } = this.#type.filter;
+    const { label, placeholder, isSearch } = this.#type.filter;
     const field = textField(label, "", { type: "search", placeholder });
     const onsubmit = (event) => {
       event.preventDefault();
-      this.#filter = field.read() === "" ? null : isPattern ? typedPattern(field.read()) : field.read();
+      this.#filter = field.read() === "" ? null : isSearch ? searchFor(field.read()) : field.read();
       this.#turn([undefined]);
     };
     return h("form", { class: "search", onsubmit }, field.element, h("button", "Find"));

@@ -8,18 +8,23 @@ import { counted } from "../ui/format.js";
 /** Empty databases with a higher number are not offered. */
 const DATABASES_LISTED = 256;
 
-/** Gives a `select` its options, and chooses one. A user who may read neither the configuration nor INFO is offered the usual databases. */
+/** By `select`, the promise of the number of databases, which does not change while the server runs. */
+const configuredFor = new WeakMap();
+
+/**
+ * Gives a `select` its options, and chooses one. A user who may read neither the configuration nor INFO is offered the
+ * usual databases. Resolves with whether it shows their numbers of keys.
+ */
 export async function listDatabases(session, select, chosen) {
   if (![...select.options].some((option) => Number(option.value) === chosen)) select.append(h("option", chosen));
   select.value = chosen;
   const [directive, usual] = session.mode === "cluster" ? ["cluster-databases", 1] : ["databases", 16];
-  const [configured, counts] = await Promise.all([
-    session
-      .call("CONFIG", "GET", directive)
-      .then(([[, value]]) => Number(toText(value)))
-      .catch(() => usual),
-    readInfo(session, "keyspace").then(keyCounts, () => new Map()),
-  ]);
+  if (!configuredFor.has(select)) {
+    const reply = session.call("CONFIG", "GET", directive);
+    configuredFor.set(select, reply.then(([[, value]]) => Number(toText(value))).catch(() => usual));
+  }
+  const known = await readInfo(session, "keyspace").then(keyCounts, () => null);
+  const [configured, counts] = [await configuredFor.get(select), known ?? new Map()];
   const value = Number(select.value);
   const numbers = new Set([...Array(Math.min(configured, DATABASES_LISTED)).keys(), ...counts.keys(), value]);
   // In a cluster the counts are this node's, and the keys that are shown may be those of all.
@@ -27,4 +32,5 @@ export async function listDatabases(session, select, chosen) {
   const option = (db) => h("option", { value: db }, db, has(db));
   patch(select, [...numbers].map(option));
   select.value = value;
+  return known !== null && session.mode !== "cluster";
 }

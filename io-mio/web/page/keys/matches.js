@@ -1,6 +1,7 @@
 // The keys that a search has found. It is shown like a `KeyTree` that has no folders.
 
-import { searchPattern, toBinary, toText, unescapeBytes } from "../client/bytes.js";
+import { toBinary, toText, unescapeBytes } from "../client/bytes.js";
+import { searchFor } from "../client/search.js";
 import { KEYS_AT_ONCE } from "../client/survey.js";
 import { describe } from "./describe.js";
 import { ROWS_AT_ONCE, naturally } from "./tree.js";
@@ -19,10 +20,15 @@ export class Matches {
   #cursor = "0";
   #scanned = 0;
   #isScanning = false;
+  #isRefused = false;
 
   constructor(link, text) {
     this.#link = link;
     this.#text = text;
+  }
+
+  get scanned() {
+    return this.#scanned;
   }
 
   /** The exact name takes no scan, nor the right to one. */
@@ -32,7 +38,7 @@ export class Matches {
     if (facts.type && facts.type !== "none") this.#exact = toBinary(name);
     await this.scanOn(prefix, goesOn).catch((error) => {
       if (error.code !== "NOPERM" || this.#exact === null) throw error;
-      this.#cursor = null;
+      [this.#cursor, this.#isRefused] = [null, true];
     });
   }
 
@@ -43,13 +49,14 @@ export class Matches {
   async scanOn(_prefix, goesOn) {
     if (this.#isScanning) return;
     const [keysMax, matchesMax] = [this.#scanned + KEYS_AT_ONCE, this.#names.size + MATCHES_AT_ONCE];
-    const options = ["MATCH", searchPattern(this.#text), "COUNT", KEYS_IN_ONE_CALL];
+    const { pattern, matches } = searchFor(this.#text);
+    const options = ["MATCH", pattern, "COUNT", KEYS_IN_ONE_CALL];
     this.#isScanning = true;
     try {
       const connection = await this.#link();
       while (this.#cursor !== null && this.#scanned < keysMax && this.#names.size < matchesMax && goesOn()) {
         const [cursor, found] = await connection.call("SCAN", this.#cursor, ...options);
-        for (const key of found) if (!key.fullLength) this.#names.add(toBinary(key));
+        for (const key of found) if (!key.fullLength && matches(key)) this.#names.add(toBinary(key));
         this.#cursor = toText(cursor) === "0" ? null : toText(cursor);
         this.#scanned += KEYS_IN_ONE_CALL;
       }
@@ -72,9 +79,11 @@ export class Matches {
     };
   }
 
-  update(name, exists) {
-    if (exists) return;
-    this.#names.delete(name);
-    if (name === this.#exact) this.#exact = null;
+  /** Searches again, if one pass has found all. What is shown stays until then. */
+  async refresh(goesOn) {
+    if (this.#cursor !== null || this.#isRefused || this.#scanned >= KEYS_AT_ONCE) return;
+    const again = new Matches(this.#link, this.#text);
+    await again.open("", goesOn);
+    if (again.#cursor === null) [this.#exact, this.#names] = [again.#exact, again.#names];
   }
 }

@@ -2,7 +2,7 @@
 //
 // A folder is surveyed when it is first opened: that takes one pass over the database, so no folder in it is missed.
 
-import { Survey, folderOf } from "../client/survey.js";
+import { KEYS_AT_ONCE, Survey, folderOf } from "../client/survey.js";
 
 export const ROWS_AT_ONCE = 100;
 /** More keys of one folder are counted, but not listed. */
@@ -22,12 +22,17 @@ export class KeyTree {
     this.#nodes = nodes;
   }
 
+  /** How many keys a refresh passes. */
+  get scanned() {
+    return [...this.#folders.values()].reduce((sum, { survey }) => sum + survey.scanned, 0);
+  }
+
   isOpen(prefix) {
     return this.#folders.get(prefix)?.isOpen ?? false;
   }
 
   close(prefix) {
-    this.#folders.get(prefix).isOpen = false;
+    for (const [inner, folder] of this.#folders) if (inner.startsWith(prefix)) folder.isOpen = false;
   }
 
   /** `goesOn` is called between the steps of the scan. */
@@ -60,7 +65,7 @@ export class KeyTree {
 
   /**
    * What an open folder shows: `{ name, keys, bytes }` for its `folders`, and the `names` of its keys. Those that lead to
-   * the `chosen` key are among them wherever they are in the order.
+   * the `chosen` key, which exists, are among them wherever they are in the order.
    */
   list(prefix, chosen) {
     const folder = this.#folders.get(prefix);
@@ -68,28 +73,28 @@ export class KeyTree {
     const [folders, names] = sorted(folder);
     const keyLimit = Math.max(limit - folders.length, limit / 2);
     const inFolders = folders.reduce((sum, name) => sum + survey.folders.get(name).keys, 0);
+    const isMissed = chosen?.startsWith(prefix) && folderOf(chosen, prefix) === null && !survey.names.has(chosen);
+    const shown = names.filter((name, index) => index < keyLimit || name === chosen);
     return {
       folders: folders
         .filter((name, index) => index < limit || this.isOpen(name))
         .map((name) => ({ name, ...survey.folders.get(name) })),
-      names: names.filter((name, index) => index < keyLimit || name === chosen),
+      names: isMissed ? [...shown, chosen].sort(naturally) : shown,
       hasMore: folders.length > limit || names.length > keyLimit,
-      unlisted: Math.max(0, survey.total.keys - inFolders - names.length),
+      unlisted: Math.max(0, survey.total.keys - inFolders - names.length - Number(Boolean(isMissed))),
       scanned: survey.isComplete ? null : survey.scanned,
       isScanning: folder.isScanning,
     };
   }
 
-  /** A key has been read. If the page had seen it otherwise before, `keys` and `bytes` are the difference. */
-  update(name, exists, keys, bytes) {
+  /** Surveys the open folders again, if one pass covers the database. What is shown stays until then. */
+  async refresh(goesOn) {
     for (const [prefix, folder] of this.#folders) {
-      if (!name.startsWith(prefix)) continue;
-      const [{ survey }, inner] = [folder, folderOf(name, prefix)];
-      const isUnknown = exists && inner !== null && !survey.folders.has(inner) && survey.isComplete;
-      survey.count(inner, isUnknown ? 1 : keys, bytes);
-      if (inner === null && exists) survey.names.add(name);
-      if (inner === null && !exists) survey.names.delete(name);
-      folder.sorted = null;
+      if (!folder.isOpen) this.#folders.delete(prefix);
+      if (!folder.isOpen || !folder.survey.isComplete || folder.survey.scanned >= KEYS_AT_ONCE) continue;
+      const survey = this.#survey(prefix);
+      await survey.run(await this.#link(), goesOn);
+      if (survey.isComplete) Object.assign(folder, { survey, sorted: null });
     }
   }
 

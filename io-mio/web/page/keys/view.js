@@ -26,6 +26,8 @@ class KeysView {
   /** What was typed into editors and not saved: by database and name, a map that the key's editor fills. */
   #drafts = new Map();
   #ticker = null;
+  /** Whether the choice of databases has numbers of keys, which are then kept up to date. */
+  #hasCounts = false;
   /** The latest listing. It is settled when the browser has begun with it. */
   #listing = null;
   #select = h("select", { "aria-label": "Database", onchange: () => this.#go({ db: this.#select.value, key: null }) });
@@ -36,6 +38,7 @@ class KeysView {
   #browser = new KeyBrowser(
     () => this.#link.get(),
     (key) => this.#address({ key }),
+    () => this.#hasCounts && this.#listDatabases(),
   );
   /** The `KeyDetail` of the key in the address. */
   #chosen = null;
@@ -79,7 +82,12 @@ class KeysView {
   }
 
   start() {
-    this.#ticker ??= setInterval(() => updateCountdowns(this.element), 1000);
+    if (this.#ticker !== null) return;
+    this.#browser.refresh({ isStale: true });
+    this.#ticker = setInterval(() => {
+      updateCountdowns(this.element);
+      this.#browser.refresh();
+    }, 1000);
   }
 
   stop() {
@@ -124,11 +132,11 @@ class KeysView {
   }
 
   #list() {
-    const { db, find } = this.#place;
+    const { find } = this.#place;
     this.#find.write(find);
     this.#browser.stop();
     this.element.ariaBusy = "true";
-    listDatabases(this.#session, this.#select, db);
+    this.#listDatabases();
     const listing = readScope(this.#session, this.#onlyThisNode.checked).then((scope) => {
       if (listing !== this.#listing) return;
       patch(this.#scopeNote, scope.text);
@@ -137,6 +145,10 @@ class KeysView {
       this.element.ariaBusy = "false";
     });
     this.#listing = listing;
+  }
+
+  async #listDatabases() {
+    this.#hasCounts = await listDatabases(this.#session, this.#select, this.#place.db);
   }
 
   #key(name) {
@@ -185,7 +197,7 @@ class KeysView {
   }
 
   #showNew(name) {
-    // So that its folders count it when it is read.
+    // So that the list is read again when the key turns out to exist.
     this.#browser.update(name, { type: "none" });
     this.#go({ key: name, show: null });
   }

@@ -7,6 +7,7 @@ import { facts, note } from "../ui/dom.js";
 import { count, duration, percent, size } from "../ui/format.js";
 import { Panel } from "../ui/panel.js";
 import { History, bar, headline } from "./charts.js";
+import { leaderIn } from "./executor.js";
 
 const ROLES = { master: "primary", slave: "replica" };
 /** Counters that are older say nothing about the present. */
@@ -26,7 +27,9 @@ export function serverPanel(read) {
       hasData && ["Expired", count(BigInt(info.expired_keys))],
       hasData && ["Evicted", count(BigInt(info.evicted_keys))],
     ]);
-    return [incompleteWarning(info), figures];
+    const leader = leaderIn(info);
+    const whose = `The leader, ${leader}, executes this member's commands. The figures on commands and keys below are the leader's.`;
+    return [incompleteWarning(info), figures, leader && note(whose)];
   });
 }
 

@@ -13,12 +13,12 @@ const ROWS = 10;
 /** The server has one list for time and one for traffic. Longer lists have more keys in common. */
 const KEYS_ASKED = 64;
 
-export function hottestPanel(session, readInfo) {
+export function hottestPanel(executor, readInfo) {
   let isCounting = false;
   const start = ["HOTKEYS", "START", "METRICS", 2, "CPU", "NET", "COUNT", KEYS_ASKED, "DURATION", SECONDS];
-  const action = { label: () => !isCounting && `Count for ${SECONDS} seconds`, run: () => session.call(...start) };
+  const action = { label: () => !isCounting && `Count for ${SECONDS} seconds`, run: () => executor.call(...start) };
   return new Panel({ title: "Hottest keys", everyMs: 2000, action }, async () => {
-    const reply = await session.call("HOTKEYS", "GET");
+    const reply = await executor.call("HOTKEYS", "GET");
     const result = reply && toObject(reply[0]);
     isCounting = result?.["tracking-active"] === 1;
     if (!result) return note("The server counts the time and the traffic of each key only while it is asked to.");

@@ -22,11 +22,11 @@ const OWN_COMMANDS = new Set([
 ]);
 const COMMANDS_SHOWN = 20;
 
-export function latencyPanel(session) {
+export function latencyPanel(executor) {
   const history = new History();
   let before = null;
   return new Panel({ title: "Latency", everyMs: 1000 }, async () => {
-    const buckets = sumBuckets(await session.call("LATENCY", "HISTOGRAM"));
+    const buckets = sumBuckets(await executor.call("LATENCY", "HISTOGRAM"));
     const recent = before ? growth(before, buckets) : [];
     before = buckets;
     const [median, p99, p999] = [0.5, 0.99, 0.999].map((share) => percentile(recent, share));
@@ -39,9 +39,9 @@ export function latencyPanel(session) {
   });
 }
 
-export function commandsPanel(session) {
+export function commandsPanel(executor) {
   return new Panel({ title: "Commands", everyMs: 3000 }, async () => {
-    const info = await readInfo(session, "commandstats", "latencystats");
+    const info = await readInfo(executor, "commandstats", "latencystats");
     const times = new Map(rowsOf(info, /^latency_percentiles_usec_(.+)$/));
     const busiest = rowsOf(info, /^cmdstat_(.+)$/)
       .sort(([, a], [, b]) => b.calls - a.calls)

@@ -8,9 +8,9 @@ import { Panel } from "../ui/panel.js";
 const ENTRIES = 20;
 const WORDS_SHOWN = 8;
 
-export function slowPanel(session) {
+export function slowPanel(executor) {
   return new Panel({ title: "Slow commands", everyMs: 3000 }, async () => {
-    const entries = await session.call("SLOWLOG", "GET", ENTRIES);
+    const entries = await executor.call("SLOWLOG", "GET", ENTRIES);
     if (entries.length === 0) return note("No command has taken longer than slowlog-log-slower-than.");
     return entryTable(
       "Took",
@@ -19,9 +19,9 @@ export function slowPanel(session) {
   });
 }
 
-export function largePanel(session) {
+export function largePanel(executor) {
   const read = async (kind) => {
-    const entries = await session.call("COMMANDLOG", "GET", ENTRIES, `large-${kind}`);
+    const entries = await executor.call("COMMANDLOG", "GET", ENTRIES, `large-${kind}`);
     return entries.map((entry) => ({ entry, amount: [size(entry[2]), note(kind)] }));
   };
   return new Panel({ title: "Large commands", everyMs: 3000 }, async () => {

@@ -1,8 +1,8 @@
-// Memory by prefix, and the biggest keys. One pass over all databases serves both.
+// Memory by prefix, and the biggest keys. One pass over all databases serves both. It is repeated, unless it had to rest.
 
 import { fromBinary } from "../client/bytes.js";
 import { keyCounts } from "../client/info.js";
-import { KEYS_AT_ONCE, Survey } from "../client/survey.js";
+import { KEYS_AT_ONCE, Survey, nextPassAt } from "../client/survey.js";
 import { badge } from "../keys/types/all.js";
 import { isGroupMember } from "../topology/group.js";
 import { addressOf, keyAddress } from "../ui/address.js";
@@ -12,6 +12,8 @@ import { Panel } from "../ui/panel.js";
 import { memoryBars } from "./charts.js";
 
 const ROWS = 10;
+/** Figures that are older are not called exact. */
+const FRESH_MS = 10_000;
 
 export function prefixPanels(session, readInfo) {
   let pass = new Pass(session, readInfo);
@@ -25,13 +27,15 @@ export function prefixPanels(session, readInfo) {
     },
   };
   const panel = (title, draw) =>
-    new Panel({ title, action }, async () => {
+    new Panel({ title, action, everyMs: 1000 }, async () => {
+      if (Date.now() >= pass.dueAt) [pass, result] = [new Pass(session, readInfo), null];
+      const shown = pass;
       result ??= pass.run();
       await result.catch((error) => {
         result = null;
         throw error;
       });
-      return pass.sum("keys") === 0 && !pass.canGoOn ? note("There are no keys.") : [draw(pass), note(pass.extent())];
+      return shown.sum("keys") === 0 && !shown.canGoOn ? note("There are no keys.") : [draw(shown), note(shown.extent())];
     });
   const panels = [panel("Memory by prefix", drawPrefixes), panel("Biggest keys", drawBiggest)];
   return panels;
@@ -41,6 +45,7 @@ class Pass {
   /** By the number of the database. */
   surveys = new Map();
   canGoOn = false;
+  dueAt = Infinity;
 
   #session;
   #readInfo;
@@ -55,6 +60,7 @@ class Pass {
 
   async run() {
     const info = await this.#readInfo();
+    const isFirstRun = !this.canGoOn;
     const counts = keyCounts(info);
     this.#keys = [...counts.values()].reduce((sum, keys) => sum + keys, 0);
     if (!this.canGoOn) this.surveys = new Map([...counts.keys()].map((db) => [db, new Survey({ largest: ROWS })]));
@@ -64,6 +70,8 @@ class Pass {
     });
     this.canGoOn = [...this.surveys.values()].some((survey) => !survey.isComplete);
     this.#endedAt = Date.now();
+    // A database that is refused would count in ACL LOG each time.
+    if (isFirstRun && !this.canGoOn && this.#refused === 0) this.dueAt = nextPassAt(this.#keys);
   }
 
   sum(figure) {
@@ -77,7 +85,7 @@ class Pass {
     return [
       this.canGoOn
         ? `Only ${count(keys)} of the ${count(this.#keys)} keys${whose} are counted so far, at ${time}.`
-        : `Exact: all ${counted(keys, "key")}${whose} that you may read, at ${time}.`,
+        : `${Date.now() - this.#endedAt < FRESH_MS ? "Exact" : "Counted earlier"}: all ${counted(keys, "key")}${whose} that you may read, at ${time}.`,
       this.#refused > 0 && ` Left out: ${counted(this.#refused, "database")}.`,
     ];
   }

@@ -7,10 +7,10 @@ import { counted, size } from "../ui/format.js";
 import { Panel } from "../ui/panel.js";
 import { memoryBars } from "./charts.js";
 
-export function typesPanel(session) {
+export function typesPanel(executor, mode) {
   return new Panel({ title: "Memory by type", everyMs: 3000 }, async () => {
     const [types, total] = [new Map(), { keys: 0, bytes: 0 }];
-    for (const [name, row] of rowsOf(await readInfo(session, "keytypes"), /^db\d+_type_(.+)$/)) {
+    for (const [name, row] of rowsOf(await readInfo(executor, "keytypes"), /^db\d+_type_(.+)$/)) {
       const type = typeNamed(name);
       if (!types.has(name)) types.set(name, { label: type?.label ?? name, color: colorOf(type), keys: 0, bytes: 0 });
       for (const sum of [types.get(name), total]) {
@@ -20,7 +20,7 @@ export function typesPanel(session) {
     }
     if (total.keys === 0) return note("There are no keys.");
     const rows = [...types.values()].sort((a, b) => b.bytes - a.bytes);
-    const whose = session.mode === "cluster" ? " of this node" : "";
+    const whose = mode === "cluster" ? " of this node" : "";
     return [
       memoryBars("Memory by type", rows, total.bytes),
       note(`Exact: ${size(total.bytes)} in ${counted(total.keys, "key")}${whose}, without search indexes.`),

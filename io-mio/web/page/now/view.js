@@ -4,6 +4,7 @@ import { readInfo } from "../client/info.js";
 import { panelView } from "../ui/panel.js";
 import { clientsPanel } from "./clients.js";
 import { curvePanel } from "./curve.js";
+import { Executor } from "./executor.js";
 import { hitsPanel, memoryPanel, requestsPanel, serverPanel } from "./figures.js";
 import { hottestPanel } from "./hottest.js";
 import { commandsPanel, latencyPanel } from "./latency.js";
@@ -16,34 +17,37 @@ import { typesPanel } from "./types.js";
 const SHARED_MS = 500;
 
 export function nowView(session) {
-  const info = sharedInfo(session);
+  const info = shared(() => readInfo(session));
   if (session.mode === "sentinel")
     return panelView([serverPanel(info), requestsPanel(info, "full"), clientsPanel(session)]);
-  return panelView([
+  const executor = new Executor(session, info);
+  const executorInfo = shared(async () => ((await executor.leader()) ? readInfo(executor) : info()));
+  const view = panelView([
     serverPanel(info),
-    requestsPanel(info),
-    latencyPanel(session),
-    hitsPanel(info),
+    requestsPanel(executorInfo),
+    latencyPanel(executor),
+    hitsPanel(executorInfo),
     memoryPanel(info),
     persistencePanel(session),
-    commandsPanel(session),
-    curvePanel(info),
-    typesPanel(session),
-    ...prefixPanels(session, info),
-    hottestPanel(session, info),
-    slowPanel(session),
-    largePanel(session),
+    commandsPanel(executor),
+    curvePanel(executorInfo),
+    typesPanel(executor, session.mode),
+    ...prefixPanels(session, executorInfo),
+    hottestPanel(executor, executorInfo),
+    slowPanel(executor),
+    largePanel(executor),
     clientsPanel(session),
   ]);
+  return { ...view, close: () => executor.close() };
 }
 
-function sharedInfo(session) {
+function shared(read) {
   let asked = -Infinity;
   let reply;
   return () => {
     if (performance.now() - asked > SHARED_MS) {
       asked = performance.now();
-      reply = readInfo(session);
+      reply = read();
     }
     return reply;
   };

@@ -47,6 +47,7 @@ export async function drawCluster(session, width) {
 
 /** Null if the user has no right to it: the picture can do without. */
 const optional = (reply) => reply.catch((error) => (error.code === "NOPERM" ? null : Promise.reject(error)));
+const isSilent = (node) => node.link !== "connected" || node.flags.some((flag) => flag.startsWith("fail"));
 const rangeText = ([first, last]) => (first === last ? first : `${first}–${last}`);
 
 function parseMigration(map) {
@@ -83,7 +84,12 @@ function drawShard(head, replicas, moves, width) {
     : moves.some((move) => move.target === head.id)
       ? ", taking"
       : "";
-  const progress = (replica) => (replica.offset === undefined ? "" : lag(head.offset ?? 0, replica.offset));
+  // The offset of a node that does not answer is the last one that was heard.
+  const progress = (replica) => {
+    if (isSilent(replica)) return "no answer";
+    if (isSilent(head)) return "its primary does not answer";
+    return replica.offset === undefined ? "" : lag(head.offset ?? 0, replica.offset);
+  };
   const first = { ...card(head, counted(head.slotCount, "slot") + (moving || where)), color: head.color };
   return picture([[first], replicas.map((replica) => card(replica, progress(replica)))], width);
 }

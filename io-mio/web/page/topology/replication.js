@@ -59,13 +59,14 @@ function replica(row, primaryOffset) {
   const online = row.state === "online";
   // A replica acknowledges once a second.
   const silent = row.lag > 2;
+  const progress = () => {
+    if (silent) return `no answer for ${duration(1000 * row.lag)}`;
+    return row.incomplete ? "incomplete" : lag(primaryOffset, row.offset);
+  };
   return {
     title: address(row.ip, row.port),
     role: "replica",
     health: online && !silent && !row.incomplete ? "good" : "doubtful",
-    detail: online
-      ? (row.incomplete ? "incomplete" : lag(primaryOffset, row.offset)) +
-        (silent ? `, silent ${duration(1000 * row.lag)}` : "")
-      : `synchronising (${row.state})`,
+    detail: online ? progress() : `synchronising (${row.state})`,
   };
 }

@@ -62,7 +62,9 @@ export function keyName(bytes) {
   return bytes.length === 0 ? '""' : escapeBytes(bytes.subarray(0, limit)) + (bytes.length > limit ? "…" : "");
 }
 
-export function explain(error) {
+export const explain = (error) => (error.address ? `${error.address}: ` : "") + reason(error);
+
+function reason(error) {
   if (error.code === "NOPERM") return `You have no right to this. ${error.message.slice("NOPERM ".length)}`;
   if (error.code === "MOVED" || error.code === "ASK") {
     return `This key belongs to the node at ${error.message.split(" ")[2]}. Use that node's page.`;

@@ -26,8 +26,8 @@ export const hash = {
     row.deadline ? countdown(row.deadline) : "",
   ],
 
-  async page(connection, key, start, pattern) {
-    const { found, next } = await scanPage(connection, ["HSCAN", key, "NOVALUES"], start, pattern);
+  async page(connection, key, start, search) {
+    const { found, next } = await scanPage(connection, ["HSCAN", key, "NOVALUES"], start, search);
     return { rows: found.length > 0 ? await readFields(connection, key, found) : [], next };
   },
 

@@ -18,8 +18,8 @@ export const set = {
   cells: (row) => [preview(row.member)],
   title: (row) => preview(row.member),
 
-  async page(connection, key, start, pattern) {
-    const { found, next } = await scanPage(connection, ["SSCAN", key], start, pattern);
+  async page(connection, key, start, search) {
+    const { found, next } = await scanPage(connection, ["SSCAN", key], start, search);
     return { rows: found.map((member) => ({ member })), next };
   },
 

@@ -1,7 +1,6 @@
 // Sorted sets, in the order of their scores. A score stays the text that the server sent.
 
 import { sameBytes, toText } from "../../client/bytes.js";
-import { toPairs } from "../../client/resp.js";
 import { numeric, wide } from "../../ui/dom.js";
 import { textField, valueField } from "../../ui/fields.js";
 import { preview } from "../../ui/format.js";
@@ -19,10 +18,10 @@ export const sortedSet = {
   cells: (row) => [row.score, preview(row.member)],
   title: (row) => preview(row.member),
 
-  async page(connection, key, start, pattern) {
-    if (pattern) {
-      const { found, next } = await scanPage(connection, ["ZSCAN", key], start, pattern);
-      return { rows: toPairs(found).map(toRow), next };
+  async page(connection, key, start, search) {
+    if (search) {
+      const { found, next } = await scanPage(connection, ["ZSCAN", key], start, search);
+      return { rows: found.map(toRow), next };
     }
     start ??= 0;
     const pairs = await connection.call("ZRANGE", key, start, start + PAGE_ROWS, "WITHSCORES");
