@@ -11,6 +11,8 @@ pub enum Moment {
     Serving,
     /// It stands for election.
     Candidacy,
+    /// It shows that it has promised the term of another member.
+    Vote,
     /// It takes office.
     Election,
     /// As the leader it begins a change of members.
@@ -45,6 +47,8 @@ pub enum Blow {
     Shutdown,
     /// Its process is paused.
     Pause,
+    /// Its machine is suspended.
+    Suspension,
     /// It is cut off from the other servers, but not from clients.
     Isolation,
     /// They do not hear it.
@@ -67,8 +71,11 @@ impl Moment {
         match self {
             Moment::Serving => after.serves,
             Moment::Candidacy => after.stands && !before.stands,
+            Moment::Vote => after.vote > before.vote && after.vote[1] != after.name,
             Moment::Election => after.leads && !before.leads,
-            Moment::ChangeBegins => after.leads && rosters == (1, 2),
+            Moment::ChangeBegins => {
+                after.leads && rosters.0 == 1 && after.rosters != before.rosters
+            }
             Moment::ChangeEnds => after.leads && rosters == (2, 1),
             Moment::Handover => after.is_handing_over && !before.is_handing_over,
             Moment::StepDown => before.leads && !after.leads,
@@ -100,6 +107,7 @@ impl Blow {
             },
             Blow::Shutdown => Fault::Shutdown { node, for_us },
             Blow::Pause => Fault::Pause { node, for_us },
+            Blow::Suspension => Fault::Suspend { node, for_us },
             Blow::Isolation | Blow::Muting | Blow::Deafness => Fault::Isolate {
                 node,
                 inbound: self != Blow::Muting,

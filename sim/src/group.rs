@@ -31,7 +31,7 @@ const SHAPES: [(u16, bool); 14] = [
 ];
 
 /// Clocks that are off by this much in both directions differ by almost a quarter, which is the most that leases allow.
-const MAX_DRIFT_PPM: i64 = 110_000;
+pub(crate) const MAX_DRIFT_PPM: i64 = 110_000;
 
 /// A server beyond the founders that gets this order starts with [`SNAPSHOT`] as data of its own.
 pub(crate) const JOIN: Line = "GROUP JOIN";
@@ -149,7 +149,8 @@ pub fn outage_bound_us(plan: &Plan) -> Micros {
     command_us + 8 * timeout_us + 4 * SEC
 }
 
-fn program(
+/// A member that calls these servers. If it `is_lazy`, it has no `appendfsync always`.
+pub(crate) fn program(
     list: impl Iterator<Item = u16>,
     is_witness: bool,
     is_lazy: bool,

@@ -24,6 +24,7 @@
 //! | [`fault_kind`], [`switches`] | the faults and invariants that a run can leave out |
 //! | [`resharding`], [`varied`] | kinds of worlds that build on those |
 //! | [`group`], [`aim`] | worlds with a group, and faults that wait for its elections and changes |
+//! | [`elections`] | short worlds that aim at the rules which make a group safe |
 //! | [`members`] | nodes of a cluster that are reset, or change their addresses |
 //! | [`more_clients`], [`tuning`] | further clients, settings and orders, for worlds of any kind |
 //! | [`blunders`] | any orders to any nodes |
@@ -45,6 +46,7 @@ pub mod bus_damage;
 pub mod checkers;
 pub mod client;
 pub mod disk;
+pub mod elections;
 pub mod fault_kind;
 pub mod faults;
 pub mod fleet;

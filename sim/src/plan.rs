@@ -48,6 +48,10 @@ pub enum Kind {
     Group,
     /// A cluster whose shards are groups, and whose slots move: see [`shards`](crate::shards).
     Shards,
+    /// A group in a short world: see [`elections`](crate::elections).
+    Elections,
+    /// The same for a cluster whose shards are groups.
+    ShardElections,
     /// One server at full load: see [`full_load`](crate::full_load).
     FullLoad,
     /// The toy server: a test of the simulator itself.
@@ -56,7 +60,7 @@ pub enum Kind {
 
 impl Kind {
     /// All, in order.
-    pub const ALL: [Kind; 16] = [
+    pub const ALL: [Kind; 18] = [
         Kind::Always,
         Kind::EverySec,
         Kind::NoSync,
@@ -71,6 +75,8 @@ impl Kind {
         Kind::VariedCluster,
         Kind::Group,
         Kind::Shards,
+        Kind::Elections,
+        Kind::ShardElections,
         Kind::FullLoad,
         Kind::Toy,
     ];
@@ -92,6 +98,8 @@ impl Kind {
             Kind::VariedCluster => "varied-cluster",
             Kind::Group => "group",
             Kind::Shards => "shards",
+            Kind::Elections => "elections",
+            Kind::ShardElections => "shard-elections",
             Kind::FullLoad => "full-load",
             Kind::Toy => "toy",
         }
@@ -108,6 +116,16 @@ impl Kind {
     /// Whether slots move between its shards.
     pub fn moves_slots(self) -> bool {
         matches!(self, Kind::Resharding | Kind::KeyByKey | Kind::Shards)
+    }
+
+    /// Whether its servers are one group.
+    pub fn has_group(self) -> bool {
+        matches!(self, Kind::Group | Kind::Elections)
+    }
+
+    /// Whether its worlds heal all nodes at once, and end with the audit.
+    pub fn is_short(self) -> bool {
+        matches!(self, Kind::Elections | Kind::ShardElections)
     }
 
     /// Whether the replies of all servers wait for replicas.
@@ -233,6 +251,11 @@ impl Plan {
     /// Whether an operator moves slots key by key.
     pub fn moves_keys(&self) -> bool {
         self.kind == Kind::KeyByKey || self.apps.iter().any(|app| app.job == Job::MoveSlots)
+    }
+
+    /// Whether it has a cluster whose shards are groups.
+    pub fn has_group_shards(&self) -> bool {
+        self.programs[0].directive("group-shards").is_some()
     }
 
     /// Whether an operator sends [blunders](crate::blunders).

@@ -92,6 +92,22 @@ pub(crate) fn with_group_shards(seed: u64, nodes: u16, by_key: bool) -> Plan {
     plan
 }
 
+/// A cluster of so many nodes with `group-shards`, which moves no slots by itself. Its faults are still to be replaced.
+pub(crate) fn with_still_slots(seed: u64, nodes: u16) -> Plan {
+    let rng = &mut Rng::new(seed, Concern::Resharding);
+    still_cluster(seed, Keeper::GroupShards, nodes, rng)
+}
+
+/// A cluster that loses nothing, and has no `cluster-rebalance`.
+fn still_cluster(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan {
+    let mut plan = scenario::basic_plan(seed, Kind::Cluster);
+    let mut directives = directives(keeper, rng);
+    directives.retain(|(name, _)| !name.starts_with("cluster-rebalance"));
+    set_shards(&mut plan, nodes, directives);
+    plan.durability = Durability::All;
+    plan
+}
+
 fn with_migrations(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan {
     let mut plan = scenario::basic_plan(seed, Kind::Cluster);
     let directives = directives(keeper, rng);
@@ -125,16 +141,12 @@ pub fn key_by_key(seed: u64) -> Plan {
 }
 
 fn with_moved_keys(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan {
-    let mut plan = scenario::basic_plan(seed, Kind::Cluster);
-    let mut directives = directives(keeper, rng);
-    directives.retain(|(name, _)| !name.starts_with("cluster-rebalance"));
+    let mut plan = still_cluster(seed, keeper, nodes, rng);
     plan.kind = Kind::KeyByKey;
-    set_shards(&mut plan, nodes, directives);
     let versions = &mut Rng::new(seed, Concern::Versions);
     if versions.chance(200) {
         plan.plain_nodes = (0..nodes).filter(|_| versions.chance(300)).collect();
     }
-    plan.durability = Durability::All;
     plan.chaos_until = plan.chaos_until.min(14 * SEC);
     // (For failovers to meet open slots, many must be open for long.)
     let (movers, pause_us) = match keeper {
@@ -322,5 +334,5 @@ fn aimed_fault(node: u16, for_us: u64, rng: &mut Rng) -> Fault {
 
 /// Whether the nodes of a plan forward commands.
 pub fn forwards(plan: &Plan) -> bool {
-    plan.kind == Kind::Group || plan.programs[0].directive("cluster-forward").is_some()
+    plan.kind.has_group() || plan.programs[0].directive("cluster-forward").is_some()
 }

@@ -5,6 +5,7 @@
 
 use crate::client::{ClientSettings, PRIMARY_NAME};
 use crate::disk::DiskSettings;
+use crate::elections;
 use crate::faults::{Fault, Line, Menu};
 use crate::full_load;
 use crate::group;
@@ -34,7 +35,7 @@ const CLUSTER_ORDERS: &[&str] = &[
 pub fn plan(seed: u64, kind: Kind) -> Plan {
     let plan = own_plan(seed, kind);
     match kind {
-        Kind::FullLoad | Kind::Toy => plan,
+        Kind::Elections | Kind::ShardElections | Kind::FullLoad | Kind::Toy => plan,
         Kind::Group | Kind::Shards => more_clients::add(plan),
         _ => tuning::add(more_clients::add(plan)),
     }
@@ -46,6 +47,8 @@ pub fn own_plan(seed: u64, kind: Kind) -> Plan {
         Kind::FullLoad => full_load::plan(seed),
         Kind::Group => group::plan(seed),
         Kind::Shards => crate::shards::plan(seed),
+        Kind::Elections => elections::plan(seed),
+        Kind::ShardElections => elections::with_shards(seed),
         Kind::Resharding => members::vary(with_strangers(with_extras(resharding::plan(seed)))),
         Kind::KeyByKey => with_extras(resharding::key_by_key(seed)),
         Kind::Synchronous | Kind::Sentinel => with_extras(basic_plan(seed, kind)),
@@ -467,6 +470,8 @@ pub(crate) fn program(kind: Kind, node: u16, to_ack: Option<u64>, rng: &mut Rng)
         Kind::FullLoad
         | Kind::Group
         | Kind::Shards
+        | Kind::Elections
+        | Kind::ShardElections
         | Kind::Resharding
         | Kind::KeyByKey
         | Kind::VariedReplicated

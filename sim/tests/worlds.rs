@@ -1,4 +1,4 @@
-//! Seeded worlds of each kind, more than three thousand in all. A failure prints the command that replays it.
+//! Seeded worlds of each kind, more than five thousand in all. A failure prints the command that replays it.
 
 use reprise_sim::aim::Blow;
 use reprise_sim::checkers::Invariant;
@@ -45,7 +45,8 @@ fn check_seeds(kind: Kind, first: u64, worlds: u64) -> fleet::Report {
     );
     assert_eq!(report.worlds, worlds);
     // A world without answers or faults proves nothing.
-    assert!(report.answered as u64 > worlds * 50, "{}", report.figures());
+    let answers = worlds * if kind.is_short() { 5 } else { 50 };
+    assert!(report.answered as u64 > answers, "{}", report.figures());
     assert!(
         report.explained > report.answered * 4 / 5,
         "{}",
@@ -180,6 +181,24 @@ fn shards_that_are_groups_lose_nothing_and_survive_any_one_failure() {
         "group.member-moved",
     ];
     check_worlds(Kind::Shards, 60, &marks);
+}
+
+#[test]
+fn no_moment_of_an_election_or_a_change_of_members_is_unsafe() {
+    let marks = [
+        "disk.restored",
+        "disk.wiped",
+        "group.changed",
+        "group.handed-over",
+        "group.renamed",
+        "group.stepped-down",
+    ];
+    check_worlds(Kind::Elections, 2000, &marks);
+}
+
+#[test]
+fn a_panel_of_primaries_is_as_safe_as_a_witness() {
+    check_worlds(Kind::ShardElections, 60, &["cluster.won", "group.changed"]);
 }
 
 /// The first leader is cut off, and its clock is slower than the others'.

@@ -75,6 +75,14 @@ invariants! {
     OneLease = "G1" "one-lease" Safety,
     /// A member has only data of terms that it has promised.
     PromisedTerms = "G2" "promised-terms" Safety,
+    /// A member's vote never goes back, and ends its link to an earlier leader.
+    KeptVotes = "G3" "kept-votes" Safety,
+    /// A leader has all that was committed in earlier terms.
+    CompleteLeaders = "G4" "complete-leaders" Safety,
+    /// A leader takes office, commits and changes its roster only with a majority of each roster.
+    Majorities = "G5" "majorities" Safety,
+    /// A member that hears no other server does not stand.
+    PreVote = "G6" "pre-vote" Safety,
     /// A slot has at most one primary in an epoch.
     OneOwner = "C1" "one-owner" Safety,
     /// After convergence the primaries' epochs differ.

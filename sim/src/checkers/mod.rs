@@ -10,7 +10,7 @@
 //! | all but P3 | after a damaged packet that a node believes | the bus has no checksums; `tls-cluster yes` protects it |
 //! | all but P3 | after a late `CLUSTER RESET` has reached an owner of slots | an owner without keys obeys it |
 //! | those about replies, roles and slots | after [blunders](crate::blunders) | the operator has voided them |
-//! | D1, G1 | once a group has [lost](losses) a majority | the group must still work after `GROUP RECOVER FORCE` |
+//! | D1, G1, G4, G5 | once a group has [lost](losses) a majority | the group must still work after `GROUP RECOVER FORCE` |
 //! | D1 | for a read that was sent before its server's promotion | a replica may have executed it |
 //! | D1, D5 | for a key with a deadline, where clocks are wrong and writes are [paused](write_pauses) | the key may come back |
 //! | D1 | for a write whose server was a primary twice before the reply | the write counts as unanswered |
@@ -19,6 +19,7 @@
 //! | D4, C6, C12, C15, parts of R6 and R7 | where nodes forward commands | another node may have answered |
 //! | R6's count of copies | for other writes than increments, appends and pushes | only these surely move the offset |
 //! | R8 | for a write that has moved no offset | none does on a primary without backlog and append-only file |
+//! | G6 | outside the short worlds of [`elections`](crate::elections) | a busy server may act on a status long after it has read it |
 //! | C1 | after a `TAKEOVER`, or with an older `nodes.conf` | a slot may then have two owners in one epoch |
 //! | C1, C11 | after `CLUSTER BUMPEPOCH` | a node takes an epoch without an election |
 //! | C3, C4 | against the platter, if the node has warned that it cannot sync `nodes.conf` | the file counts as durable |
@@ -34,6 +35,7 @@ pub mod bans;
 pub mod cache;
 pub mod candidacy;
 pub mod cluster;
+pub mod consensus;
 pub mod copies;
 pub mod descent;
 mod difference;

@@ -16,7 +16,7 @@ use crate::checkers::suspicion::Suspicion;
 use crate::checkers::voters::{Knowledge, Voters};
 use crate::checkers::{Invariant, Violation};
 use crate::node::{Node, Program};
-use crate::plan::{Kind, Plan};
+use crate::plan::Plan;
 use crate::probe::{ClusterProbe, MemberProbe, Standing};
 use crate::scenario::number;
 use crate::time::{Micros, SEC};
@@ -228,7 +228,7 @@ impl World<'_> {
         let primary = view.me().and_then(|me| me.follows.as_deref());
         let failed = primary.filter(|id| view.has_failed(id)).and_then(number);
         if let Some(primary) = primary.and_then(number)
-            && self.plan.kind == Kind::Shards
+            && self.plan.has_group_shards()
             && self.shards.on_follow(self.now, id, primary)
         {
             self.marks.hit("group.member-moved");
@@ -276,7 +276,7 @@ impl World<'_> {
             }
             // (A group's leader asks for the slots afterwards.)
             let is_promoted = !before.key.is_primary && standing.primary;
-            if is_promoted && !view.is_alone() && !self.has_group_shards() {
+            if is_promoted && !view.is_alone() && !self.plan.has_group_shards() {
                 let file = || saved_conf(&self.nodes[usize::from(id)]);
                 self.violations
                     .extend(self.cluster.saved.on_promotion(id, self.now, file));
@@ -313,7 +313,7 @@ impl World<'_> {
 
     /// Checks a node that has begun an election in its last turn.
     pub(super) fn check_candidacy(&mut self, id: u16) {
-        if self.has_group_shards() {
+        if self.plan.has_group_shards() {
             return;
         }
         let node = &self.nodes[usize::from(id)];

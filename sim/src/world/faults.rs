@@ -86,9 +86,11 @@ impl World<'_> {
                 let disk = &self.nodes[usize::from(node)].disk;
                 if !disk.is_corrupted() {
                     self.backups.insert(node, disk.durable_image());
+                    self.group.on_backup(node);
                 }
             }
             Fault::Mistake { node, mistake } => self.begin_habit(node, mistake),
+            Fault::Restore { node, .. } if self.has_group() => self.restore_member(node),
             Fault::Restore { node, .. } => self.restore(node, false),
             Fault::RollBack { node, .. } => self.restore(node, true),
             Fault::Forget { node, other, .. } => {

@@ -1,6 +1,7 @@
 //! Follows a group: checks its members after each turn, aims faults at them, and counts what they have lost.
 
 use super::{Event, Phase, World};
+use crate::checkers::consensus::{Breach, Consensus};
 use crate::checkers::hangs::Hangs;
 use crate::checkers::losses::Losses;
 use crate::checkers::{Invariant, Violation};
@@ -8,7 +9,7 @@ use crate::faults::{Fault, Order};
 use crate::group;
 use crate::history::{Fork, History};
 use crate::node::{Node, PORT, Program, ip};
-use crate::plan::{Durability, Kind};
+use crate::plan::Durability;
 use crate::probe::GroupProbe;
 use crate::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,6 +24,13 @@ const DECLARING: [&str; 2] = ["group", "group-shards"];
 pub(super) struct GroupState {
     pub losses: Losses,
     pub hangs: Hangs,
+    consensus: Consensus,
+    /// The nodes whose link to a leader was up after their last turn.
+    linked: BTreeSet<u16>,
+    /// When each node has last read from another server, by its own monotonic clock. Kept only in short worlds.
+    heard_us: BTreeMap<u16, u64>,
+    /// The position of each node at its last backup.
+    backed_up: BTreeMap<u16, [u64; 4]>,
     /// For each node: how it was last seen, unless it has lost its data since.
     members: BTreeMap<u16, GroupProbe>,
     /// The nodes whose present process has not been seen yet, and since when each has been down.
@@ -47,11 +55,20 @@ impl GroupState {
     pub fn member(&self, node: u16) -> Option<&GroupProbe> {
         self.members.get(&node)
     }
+
+    pub fn on_heard(&mut self, node: u16, mono_us: u64) {
+        self.heard_us.insert(node, mono_us);
+    }
+
+    pub fn on_backup(&mut self, node: u16) {
+        let position = self.member(node).map(|member| member.position);
+        self.backed_up.insert(node, position.unwrap_or_default());
+    }
 }
 
 impl World<'_> {
     pub(super) fn has_group(&self) -> bool {
-        self.plan.kind == Kind::Group
+        self.plan.kind.has_group()
     }
 
     /// The node that serves now.
@@ -94,6 +111,7 @@ impl World<'_> {
             self.violations
                 .push(Violation::new(Invariant::PromisedTerms, now, text));
         }
+        self.check_consensus(id, &before, &after);
         if after.leads && !before.leads && self.phase == Phase::Core {
             self.count_election();
         }
@@ -117,6 +135,45 @@ impl World<'_> {
             self.violations
                 .push(Violation::new(Invariant::OneLease, self.now, text));
         }
+    }
+
+    /// G3 to G6.
+    fn check_consensus(&mut self, id: u16, before: &GroupProbe, after: &GroupProbe) {
+        let mut breaches = Vec::from_iter(self.group.consensus.note(after));
+        breaches.extend(self.check_link(id, before, after));
+        if self.group.losses.excessive_since.is_none() {
+            breaches.extend(self.group.consensus.check_leader(before, after));
+            breaches.extend(self.check_pre_vote(id, before, after));
+        }
+        for (invariant, text) in breaches {
+            let text = format!("n{id} {text}");
+            (self.violations).push(Violation::new(invariant, self.now, text));
+        }
+    }
+
+    /// G3: a member's link to its leader has ended when it shows another vote.
+    fn check_link(&mut self, id: u16, before: &GroupProbe, after: &GroupProbe) -> Option<Breach> {
+        let standing = self.nodes[usize::from(id)].standing().unwrap_or_default();
+        // A replica votes for the founding of a group without leaving its primary.
+        if standing.primary || !standing.link_up || !before.is_active || before.group.is_none() {
+            self.group.linked.remove(&id);
+            return None;
+        }
+        let was_linked = !self.group.linked.insert(id);
+        let text = || "has voted, and keeps its link to the leader of an earlier term".into();
+        (was_linked && after.vote > before.vote).then(|| (Invariant::KeptVotes, text()))
+    }
+
+    /// G6: a member that needs other votes stands only if it has heard from a server lately.
+    fn check_pre_vote(&self, id: u16, before: &GroupProbe, after: &GroupProbe) -> Option<Breach> {
+        let needs_votes = after.rosters.iter().any(|roster| roster.len() > 1);
+        if !after.stands || after.term == before.term || !needs_votes {
+            return None;
+        }
+        let now_us = self.nodes[usize::from(id)].clock.now(self.now).mono_us;
+        let silence_us = now_us - self.group.heard_us.get(&id)?;
+        let text = format!("stands, though it has heard no server for {silence_us} µs");
+        (silence_us >= group::timeouts_us(self.plan).0).then_some((Invariant::PreVote, text))
     }
 
     /// L1: while nothing changes, a leader lasts.
@@ -186,12 +243,17 @@ impl World<'_> {
     /// A node's process ends. Unless that was `orderly`, it may forget what it has not synced.
     pub(super) fn on_member_stopped(&mut self, id: u16, orderly: bool) {
         self.group.stopped.entry(id).or_insert(self.now);
+        self.group.linked.remove(&id);
         let node = &self.nodes[usize::from(id)];
+        // It may have sent a vote or an acknowledgement in a turn that it has not finished.
+        if let Some(last) = node.group(self.now) {
+            self.group.consensus.note(&last);
+        }
         let Some(member) = self.group.members.get_mut(&id) else {
             return;
         };
         (member.leads, member.serves, member.stands) = (false, false, false);
-        if self.plan.kind == Kind::Group
+        if self.plan.kind.has_group()
             && node.running()
             && is_lazy(node)
             && !(orderly && node.disk.failures == 0)
@@ -214,6 +276,31 @@ impl World<'_> {
         }
     }
 
+    /// Kills a member, and replaces its files by those of its backup, but for `group.conf`.
+    pub(super) fn restore_member(&mut self, id: u16) {
+        self.wipe(id, "group.conf");
+        let (mut image, disk) = (
+            self.backups[&id].clone(),
+            &mut self.nodes[usize::from(id)].disk,
+        );
+        image.extend(disk.durable_image());
+        disk.restore(&image);
+        self.marks.hit("disk.restored");
+    }
+
+    /// Whether a member could tell from the floor in its `group.conf` that its backup is old.
+    fn would_notice_backup(&self, id: u16) -> bool {
+        let floor = || {
+            let file = (self.nodes[usize::from(id)].disk.durable_image()).remove("group.conf")?;
+            let text = String::from_utf8(file).ok()?;
+            let floor = text.lines().find_map(|line| line.strip_prefix("floor "))?;
+            let numbers = floor.split('.').zip([10, 16, 10]);
+            let numbers = numbers.map(|(text, radix)| u64::from_str_radix(text, radix).ok());
+            numbers.collect::<Option<Vec<u64>>>()
+        };
+        (self.group.backed_up.get(&id).zip(floor())).is_some_and(|(at, floor)| at[1..] < floor[..])
+    }
+
     /// Whether a fault goes beyond what this world is to have.
     pub(super) fn spares_group(&self, fault: Fault) -> bool {
         let (nodes, is_total) = match fault {
@@ -222,7 +309,10 @@ impl World<'_> {
             Fault::Command {
                 line: group::JOIN, ..
             } => return self.group.served_at.is_none(),
-            Fault::Wipe { node, .. } | Fault::LoseData { node, .. } => (node..node + 1, true),
+            Fault::Restore { node, .. } if !self.would_notice_backup(node) => return true,
+            Fault::Wipe { node, .. }
+            | Fault::LoseData { node, .. }
+            | Fault::Restore { node, .. } => (node..node + 1, true),
             Fault::Crash { node, .. }
             | Fault::Readdress { node, .. }
             | Fault::Rot { node, .. }
@@ -272,9 +362,9 @@ impl World<'_> {
         nodes.for_each(|node| self.group.hangs.excuse(node, time.clone()));
     }
 
-    /// At most three faults wait: the oldest gives way.
+    /// In a long world at most three faults wait: the oldest gives way.
     pub(super) fn aim(&mut self, fault: Fault) {
-        if self.group.aimed.len() == 3 {
+        if self.group.aimed.len() == 3 && !self.plan.kind.is_short() {
             self.group.aimed.remove(0);
         }
         self.group.aimed.push(fault);
@@ -364,7 +454,7 @@ impl World<'_> {
         {
             directives.insert(0, directive);
         }
-        let name = DECLARING[usize::from(self.plan.kind == Kind::Shards)];
+        let name = DECLARING[usize::from(self.plan.has_group_shards())];
         let value = node.program.directive(name).unwrap_or_default();
         let line = format!("CONFIG SET {name} {}", value.replace(' ', "\t"));
         match restarts {

@@ -39,7 +39,7 @@ impl World<'_> {
         if self.has_group() {
             return linear::check(&self.group_history(history), limits);
         }
-        if !plan.kind.moves_slots() {
+        if !plan.kind.moves_slots() && !plan.has_group_shards() {
             return linear::check(&history, limits);
         }
         history.ops.extend(self.failed_migrations());

@@ -37,7 +37,7 @@ impl World<'_> {
 
     /// Whether a node is a member that its shard's group cannot do without.
     fn is_needed(&self, id: u16) -> bool {
-        self.has_group_shards() && !self.shard_can_spare(id)
+        self.plan.has_group_shards() && !self.shard_can_spare(id)
     }
 
     /// Whether a fault would take its disk from such a member.
@@ -49,7 +49,7 @@ impl World<'_> {
     /// replica and its group can do without it.
     pub(super) fn order_to_follow(&mut self, id: u16, mut primary: u16) {
         let follows = |id: u16| self.nodes[usize::from(id)].follows(&self.net);
-        if self.has_group_shards() {
+        if self.plan.has_group_shards() {
             if follows(id).is_none() || self.is_needed(id) {
                 return;
             }

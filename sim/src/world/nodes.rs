@@ -173,6 +173,9 @@ impl World<'_> {
         if let Some((tilt, _)) = watcher {
             tilt.on_turn(node.last_turn(now));
         }
+        if !heard.is_empty() && self.plan.kind.is_short() {
+            self.group.on_heard(id, node.clock.now(now).mono_us);
+        }
         for end in heard {
             if self.net.ports(end).0 != BUS_PORT && end.side == 1 {
                 self.refusals.on_replica_heard(node, now, Some(end));

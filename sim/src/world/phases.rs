@@ -7,6 +7,8 @@
 //! Converge   replicas catch up, and slot maps agree                                        (L2, R1, C2, C5)
 //! Restart    all nodes are shut down gracefully, and come back with the same data          (D3)
 //! ```
+//!
+//! A [short](Kind::is_short) world has only the audit.
 
 use super::{Event, Phase, World};
 use crate::checkers::cluster::Cluster;
@@ -61,7 +63,12 @@ impl World<'_> {
             self.isolate(true);
         }
         self.update_reachability_of_all();
-        self.queue.push(now + SEC, Event::CheckPhase);
+        self.queue.push(now + self.rest_us(), Event::CheckPhase);
+    }
+
+    /// How long the nodes are left alone after the faults.
+    fn rest_us(&self) -> Micros {
+        if self.plan.kind.is_short() { 0 } else { SEC }
     }
 
     fn restart_all(&mut self) {
@@ -266,7 +273,7 @@ impl World<'_> {
             self.tend_group();
         }
         let reading = matches!(self.phase, Phase::Core | Phase::Audit);
-        if reading && self.phase_since + 2 * SEC > now {
+        if reading && self.phase_since + 2 * self.rest_us() > now {
             // Clients finish their operations first.
         } else if reading && self.recovered_in.is_none() {
             self.recovered_in = Some(Micros::MAX);
@@ -292,7 +299,10 @@ impl World<'_> {
             && self.clients.iter().all(Client::idle)
         {
             self.recovered_in = Some(now - self.phase_since);
-            self.enter(Phase::Converge);
+            self.enter(match self.plan.kind.is_short() {
+                true => Phase::Over,
+                false => Phase::Converge,
+            });
         }
         let is_rebuilt = self.plan.drops_keys || self.phase == Phase::Repair;
         if self.plan.has_careless_operator() && is_rebuilt {

@@ -2,14 +2,9 @@
 
 use super::World;
 use crate::node::Node;
-use crate::plan::Kind;
 use std::collections::BTreeSet;
 
 impl World<'_> {
-    pub(super) fn has_group_shards(&self) -> bool {
-        self.plan.kind == Kind::Shards
-    }
-
     /// Whether a node's group serves, and would go on without any one of its members.
     pub(super) fn shard_can_spare(&self, id: u16) -> bool {
         let now = self.now;

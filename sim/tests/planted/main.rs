@@ -7,6 +7,7 @@
 //! --runs N --all` says how many worlds find a bug.
 
 mod fault_kinds;
+mod group_rules;
 mod group_stages;
 mod invariants;
 mod stages;
