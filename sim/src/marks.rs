@@ -182,6 +182,7 @@ const COUNTED: &[&str] = &[
     "script.unkillable",
     "seals.audited",
     "search.all-shards",
+    "search.compressed",
     "search.scanned",
     "sentinel.failover",
     "stream.compared",

@@ -5,6 +5,7 @@ use crate::node::Program;
 use crate::plan::Plan;
 use crate::rng::{Concern, Rng};
 use crate::time::MS;
+use crate::tuning;
 
 /// Limits under which small values have the encodings of large ones. Each server has some of its own.
 pub(crate) const ENCODINGS: [(&str, &str); 11] = [
@@ -66,7 +67,12 @@ fn add_messages(plan: &mut Plan) {
 fn add_search(plan: &mut Plan) {
     let rng = &mut Rng::new(plan.seed, Concern::Search);
     if rng.chance(150) {
-        let (job, pause_us) = (Job::Search, rng.log_range(20 * MS, 200 * MS));
+        let pause_us = rng.log_range(20 * MS, 200 * MS);
+        let job = *rng.pick(&[Job::Search, Job::SearchJson]);
         plan.apps.push(AppPlan { job, pause_us });
+        // Of the values that an index finds, only JSON documents are ever compressed.
+        if job == Job::SearchJson && rng.chance(800) {
+            tuning::add_compression(plan, rng);
+        }
     }
 }

@@ -200,7 +200,7 @@ fn add_limits(plan: &mut Plan, rng: &mut Rng) {
 }
 
 /// Some servers compress their values, and their replicas or primaries may not.
-fn add_compression(plan: &mut Plan, rng: &mut Rng) {
+pub(crate) fn add_compression(plan: &mut Plan, rng: &mut Rng) {
     for program in &mut plan.programs {
         if let Program::Engine(directives) = program
             && rng.chance(700)

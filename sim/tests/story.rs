@@ -132,7 +132,7 @@ fn the_page_has_a_lane_for_each_node_and_a_band_for_the_fault() {
             .iter()
             .any(|arrow| arrow.kind == "VOTE" && arrow.to == 3 && arrow.received_us < 12 * SEC)
     );
-    assert_eq!(page.operations.len(), outcome.fates.iter().sum());
+    assert_eq!(page.operations.len(), outcome.fates.iter().sum::<usize>());
     page.write_html(std::io::sink())
         .expect("every index names a lane");
 }

@@ -126,6 +126,7 @@ fn failover_loses_only_writes_not_yet_replicated() {
         "psync.other-history",
         "psync.too-far",
         "pubsub.heard",
+        "search.compressed",
         "stream.compared",
     ];
     check_worlds(Kind::Replicated, 400, &marks);

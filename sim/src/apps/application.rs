@@ -57,7 +57,7 @@ pub fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dyn Appli
         Job::RandomCommands | Job::SealedCommands => {
             Box::new(RandomClient::new(plan, world, host, rng))
         }
-        Job::Search => Box::new(SearchClient::new(plan, world, host, rng)),
+        Job::Search | Job::SearchJson => Box::new(SearchClient::new(plan, world, host, rng)),
         Job::WaitForDisks => Box::new(DurableWriter::new(plan, world, host, rng)),
         _ => Box::new(App::new(plan, world, host, rng)),
     }

@@ -71,6 +71,8 @@ pub enum Job {
     Messages,
     /// Writes hashes, and checks the hits of queries on them.
     Search,
+    /// The same with JSON documents, which servers may compress.
+    SearchJson,
     /// Has no password, and floods the servers.
     Intrude,
     /// Sends the plan's blunders.

@@ -1,17 +1,93 @@
-//! Hashes and exact queries on them, with a model of what matches.
+//! Documents and exact queries on them, with a model of what matches.
 
 use crate::resp::Reply;
 use crate::rng::Rng;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-pub const SCHEMA: &str = "text TEXT NOSTEM tags TAG number NUMERIC SORTABLE \
-    flat VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2 \
-    flat AS graph VECTOR HNSW 8 TYPE INT8 DIM 2 DISTANCE_METRIC L2 M 3";
+/// Each attribute of an index: its field, its name, and its type.
+const ATTRIBUTES: [(&str, &str, &str); 5] = [
+    ("text", "text", "TEXT NOSTEM"),
+    ("tags", "tags", "TAG SEPARATOR ,"),
+    ("number", "number", "NUMERIC SORTABLE"),
+    (
+        "flat",
+        "flat",
+        "VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2",
+    ),
+    (
+        "flat",
+        "graph",
+        "VECTOR HNSW 8 TYPE INT8 DIM 2 DISTANCE_METRIC L2 M 3",
+    ),
+];
+
+/// A member of each JSON document that makes it worth compressing. No index has it.
+const FILLER: &str = "filler";
 
 const WORDS: [&str; 5] = ["oak", "oats", "elm", "fir", "yew"];
 
-/// The fields of a hash.
+/// The fields of a document, as a hash has them.
 pub type Document = BTreeMap<String, String>;
+
+/// The type of the keys that hold documents.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Form {
+    Hash,
+    Json,
+}
+
+impl Form {
+    /// As `FT.CREATE` names it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Form::Hash => "HASH",
+            Form::Json => "JSON",
+        }
+    }
+
+    /// How commands and schemas name a field.
+    pub fn path(self, field: &str) -> String {
+        match self {
+            Form::Hash => field.into(),
+            Form::Json => format!("$.{field}"),
+        }
+    }
+
+    pub fn schema(self) -> String {
+        let attribute = |(field, name, kind)| format!("{} AS {name} {kind}", self.path(field));
+        ATTRIBUTES.map(attribute).join(" ")
+    }
+
+    /// The command that gives a key all fields of a document.
+    pub fn store(self, key: &str, document: &Document) -> Vec<String> {
+        if self == Form::Hash {
+            let pairs = document.clone().into_iter().flat_map(<[String; 2]>::from);
+            return ["HSET".into(), key.into()]
+                .into_iter()
+                .chain(pairs)
+                .collect();
+        }
+        let value = json!({
+            "text": document["text"],
+            "tags": document["tags"],
+            "number": document["number"].parse::<u8>().expect("it is a digit"),
+            "flat": document["flat"].as_bytes(),
+            FILLER: WORDS.join(" ").repeat(12),
+        });
+        ["JSON.SET", key, "$", &value.to_string()]
+            .map(String::from)
+            .into()
+    }
+
+    /// The line of the command that deletes a field.
+    pub fn delete(self, key: &str, field: &str) -> String {
+        match self {
+            Form::Hash => format!("HDEL {key} {field}"),
+            Form::Json => format!("JSON.DEL {key} {}", self.path(field)),
+        }
+    }
+}
 
 /// A document with all fields.
 pub fn draw(rng: &mut Rng) -> Document {
@@ -40,19 +116,34 @@ pub fn text(reply: &Reply) -> Option<String> {
     }
 }
 
-/// From keys that are each followed by an array of their fields and values.
+/// From keys that are each followed by an array of their fields and values. A JSON document is the value of the field `$`.
 pub fn parse(pairs: &[Reply]) -> Option<Vec<(String, Document)>> {
     let document = |pair: &[Reply]| {
         let [key, Reply::Array(fields)] = pair else {
             return None;
         };
         let field = |pair: &[Reply]| Some((text(&pair[0])?, text(pair.get(1)?)?));
-        Some((
-            text(key)?,
-            fields.chunks(2).map(field).collect::<Option<_>>()?,
-        ))
+        let fields: Document = fields.chunks(2).map(field).collect::<Option<_>>()?;
+        match fields.get("$") {
+            Some(json) => Some((text(key)?, parse_json(json)?)),
+            None => Some((text(key)?, fields)),
+        }
     };
     pairs.chunks(2).map(document).collect()
+}
+
+fn parse_json(text: &str) -> Option<Document> {
+    let mut members: BTreeMap<String, Value> = serde_json::from_str(text).ok()?;
+    members.remove(FILLER)?;
+    let field = |(name, value)| match value {
+        Value::String(text) => Some((name, text)),
+        Value::Number(number) => Some((name, number.to_string())),
+        vector => Some((
+            name,
+            String::from_utf8(serde_json::from_value(vector).ok()?).ok()?,
+        )),
+    };
+    members.into_iter().map(field).collect()
 }
 
 /// The vector `$point` of all queries.

@@ -1,6 +1,6 @@
 //! A7: a query finds exactly the keys that match it.
 //!
-//! The client writes hashes in the slots of all key groups, replaces its index now and then, and asks any node.
+//! The client writes hashes or JSON documents in the slots of all key groups, replaces its index now and then, and asks any node.
 //!
 //! - Everywhere: each hit matches, none is there twice, and the total is their number.
 //! - Outside of a cluster, one script runs the query and scans the keys.
@@ -11,7 +11,7 @@
 mod documents;
 
 use super::connection::{Connection, moved_to};
-use super::{AppPlan, Application, Context, TIMEOUT_US, words};
+use super::{AppPlan, Application, Context, Job, TIMEOUT_US, words};
 use crate::checkers::{Invariant, Violation};
 use crate::network::{EndRef, Host, Notice};
 use crate::plan::{Durability, Plan};
@@ -19,7 +19,7 @@ use crate::resp::Reply;
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
 use crate::workload;
-use documents::{Document, POINT, Query, SCHEMA};
+use documents::{Document, Form, POINT, Query};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// About so many keys exist.
@@ -28,7 +28,8 @@ const KEYS: usize = 24;
 /// Executes the query in `ARGV`, and reads all documents.
 const SCAN: &str = "local scanned = {} \
     for _, key in ipairs(redis.call('KEYS', '{g*}doc:*')) do \
-        local fields = redis.call('HGETALL', key) \
+        local is_json = redis.call('TYPE', key).ok == 'ReJSON-RL' \
+        local fields = is_json and {'$', redis.call('JSON.GET', key)} or redis.call('HGETALL', key) \
         if #fields > 0 then table.insert(scanned, key) table.insert(scanned, fields) end \
     end \
     return {redis.call(unpack(ARGV)), scanned}";
@@ -36,6 +37,7 @@ const SCAN: &str = "local scanned = {} \
 /// See the module's documentation.
 #[derive(Debug)]
 pub(super) struct SearchClient {
+    form: Form,
     pause_us: u64,
     host: Host,
     nodes: u16,
@@ -77,6 +79,10 @@ impl SearchClient {
     pub fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> SearchClient {
         let keeps_keys = !world.drops_keys && !world.has_careless_operator();
         SearchClient {
+            form: match plan.job {
+                Job::SearchJson => Form::Json,
+                _ => Form::Hash,
+            },
             pause_us: plan.pause_us,
             host,
             nodes: world.servers(),
@@ -137,16 +143,17 @@ impl SearchClient {
         let prefixes = (0..self.groups).map(|group| format!("{}doc:", workload::tag(group)));
         let (prefixes, count) = (Vec::from_iter(prefixes).join(" "), self.groups);
         let name = self.new_name("docs");
-        let line = format!("FT.CREATE {name} PREFIX {count} {prefixes} SCHEMA {SCHEMA}");
+        let (form, schema) = (self.form.name(), self.form.schema());
+        let line = format!("FT.CREATE {name} ON {form} PREFIX {count} {prefixes} SCHEMA {schema}");
         self.old_indexes.push(name.clone());
         (Request::Create(name), words(&line))
     }
 
     /// Changes definitions, but no result.
     fn change(&mut self, index: &str) -> Vec<String> {
-        let name = self.new_name("other");
+        let (name, field) = (self.new_name("other"), self.form.path("text"));
         words(&match self.rng.below(2) {
-            0 => format!("FT.ALTER {index} SCHEMA ADD text AS {name} TAG"),
+            0 => format!("FT.ALTER {index} SCHEMA ADD {field} AS {name} TAG"),
             _ => format!("FT.ALIASUPDATE latest {index}"),
         })
     }
@@ -167,24 +174,17 @@ impl SearchClient {
         let command = match (&mut document, self.rng.below(8)) {
             (Some(old), 0) if old.len() > 1 => {
                 old.remove(&field);
-                words(&format!("HDEL {key} {field}"))
+                words(&self.form.delete(&key, &field))
             }
             (Some(_), 1) => {
                 document = None;
                 words(&format!("DEL {key}"))
             }
             (Some(_), 2) if !self.is_lossless => words(&format!("PEXPIRE {key} {ms}")),
-            (Some(_), 3) if !self.is_lossless => {
+            (Some(_), 3) if !self.is_lossless && self.form == Form::Hash => {
                 words(&format!("HPEXPIRE {key} {ms} FIELDS 1 {field}"))
             }
-            _ => {
-                let pairs = new.clone().into_iter().flat_map(<[String; 2]>::from);
-                document = Some(new);
-                ["HSET".into(), key.clone()]
-                    .into_iter()
-                    .chain(pairs)
-                    .collect()
-            }
+            _ => self.form.store(&key, document.insert(new)),
         };
         self.in_doubt.insert(key.clone());
         (Request::Write(key, document, command.clone()), command)
@@ -211,6 +211,8 @@ impl SearchClient {
     fn on_reply(&mut self, env: &mut Context<'_>, node: u16, request: Request, reply: &Reply) {
         let is_error = reply.error_code().is_some();
         let is_unknown = matches!(reply.error_code(), Some(b"No" | b"Unknown"));
+        let is_json_query = self.form == Form::Json
+            && matches!(request, Request::Search(_) | Request::SearchAndScan(_));
         let breach = match request {
             Request::Write(key, document, command) if is_error => {
                 if let Some(owner) = moved_to(env.net, reply).filter(|owner| *owner != node) {
@@ -250,6 +252,10 @@ impl SearchClient {
             },
             _ => None,
         };
+        let backlog = || env.nodes[usize::from(node)].backlog(env.now);
+        if is_json_query && !is_error && backlog().is_some_and(|it| it.compressed > 0) {
+            env.marks.hit("search.compressed");
+        }
         if is_error && !is_unknown {
             self.primary = self.any_node();
         }
