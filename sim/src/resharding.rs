@@ -81,15 +81,10 @@ pub fn plan(seed: u64) -> Plan {
     with_migrations(seed, keeper, nodes, rng)
 }
 
-/// The same for so many nodes with `group-shards`, whose slots move as a whole or `by_key`.
-pub(crate) fn with_group_shards(seed: u64, nodes: u16, by_key: bool) -> Plan {
+/// The same for so many nodes with `group-shards`.
+pub(crate) fn with_group_shards(seed: u64, nodes: u16) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Resharding);
-    let mut plan = match by_key {
-        true => with_moved_keys(seed, Keeper::GroupShards, nodes, rng),
-        false => with_migrations(seed, Keeper::GroupShards, nodes, rng),
-    };
-    plan.plain_nodes.clear();
-    plan
+    with_migrations(seed, Keeper::GroupShards, nodes, rng)
 }
 
 /// A cluster of so many nodes with `group-shards`, which moves no slots by itself. Its faults are still to be replaced.
@@ -134,17 +129,20 @@ fn with_migrations(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan
     plan
 }
 
-/// Draws a world of the kind `key-by-key`: three primaries that lose nothing.
+/// Draws a world of the kind `key-by-key`: three shards that lose nothing. They are single primaries, or groups that fail over.
 pub fn key_by_key(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Resharding);
-    with_moved_keys(seed, Keeper::Disks, SHARDS, rng)
+    match rng.chance(300) {
+        true => with_moved_keys(seed, Keeper::GroupShards, *rng.pick(&[5, 6, 6, 7]), rng),
+        false => with_moved_keys(seed, Keeper::Disks, SHARDS, rng),
+    }
 }
 
 fn with_moved_keys(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan {
     let mut plan = still_cluster(seed, keeper, nodes, rng);
     plan.kind = Kind::KeyByKey;
     let versions = &mut Rng::new(seed, Concern::Versions);
-    if versions.chance(200) {
+    if keeper == Keeper::Disks && versions.chance(200) {
         plan.plain_nodes = (0..nodes).filter(|_| versions.chance(300)).collect();
     }
     plan.chaos_until = plan.chaos_until.min(14 * SEC);

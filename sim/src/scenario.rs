@@ -36,7 +36,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
     let plan = own_plan(seed, kind);
     match kind {
         Kind::Elections | Kind::ShardElections | Kind::FullLoad | Kind::Toy => plan,
-        Kind::Group | Kind::Shards => more_clients::add(plan),
+        _ if kind.has_group() || plan.has_group_shards() => more_clients::add(plan),
         _ => tuning::add(more_clients::add(plan)),
     }
 }
@@ -50,7 +50,10 @@ pub fn own_plan(seed: u64, kind: Kind) -> Plan {
         Kind::Elections => elections::plan(seed),
         Kind::ShardElections => elections::with_shards(seed),
         Kind::Resharding => members::vary(with_strangers(with_extras(resharding::plan(seed)))),
-        Kind::KeyByKey => with_extras(resharding::key_by_key(seed)),
+        Kind::KeyByKey => match resharding::key_by_key(seed) {
+            plan if plan.has_group_shards() => crate::shards::vary(plan),
+            plan => with_extras(plan),
+        },
         Kind::Synchronous | Kind::Sentinel => with_extras(basic_plan(seed, kind)),
         Kind::VariedReplicated => varied::replicated(seed),
         Kind::Cluster => members::vary(with_strangers(basic_plan(seed, kind))),

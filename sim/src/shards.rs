@@ -16,8 +16,14 @@ use crate::{group, members, tuning};
 pub fn plan(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Group);
     let nodes = *rng.pick(&[4, 6, 6, 6, 6, 6, 7, 9]);
-    let mut plan = resharding::with_group_shards(seed, nodes, rng.chance(200));
+    let mut plan = resharding::with_group_shards(seed, nodes);
     plan.kind = Kind::Shards;
+    vary(plan)
+}
+
+/// Adds faults and settings to a cluster with `group-shards`, whose slots may also move key by key.
+pub(crate) fn vary(mut plan: Plan) -> Plan {
+    let rng = &mut Rng::new(plan.seed, Concern::Variety);
     let variations: [(u64, Variation); 12] = [
         (700, add_aimed_faults),
         (400, add_forced_failovers),

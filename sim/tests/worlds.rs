@@ -249,15 +249,16 @@ fn slots_move_and_nothing_is_lost() {
 
 #[test]
 fn slots_move_key_by_key_and_nothing_is_lost() {
-    let marks = ["keys.in-doubt", "keys.migrated", "keys.slot-moved"];
+    let marks = [
+        "cluster.won",
+        "keys.import-defended",
+        "keys.import-inherited",
+        "keys.in-doubt",
+        "keys.migrated",
+        "keys.migration-inherited",
+        "keys.slot-moved",
+    ];
     check_worlds(Kind::KeyByKey, 120, &marks);
-}
-
-#[test]
-fn a_new_leader_goes_on_with_the_slots_that_move_key_by_key() {
-    for mark in ["keys.import-inherited", "keys.migration-inherited"] {
-        check_rare_mark(Kind::Shards, mark, Plan::moves_keys);
-    }
 }
 
 #[test]
