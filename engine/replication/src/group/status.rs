@@ -5,6 +5,7 @@
 use super::stamp::{Id, Malformed, Stamp, number};
 use super::voter::{Ballot, Role};
 use crate::ReplId;
+use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
 use reprise_base::config::Endpoint;
@@ -98,12 +99,26 @@ impl Status {
     }
 }
 
-struct Fields<'a>(&'a str);
+/// The text of a status, split once: a member looks up some thirty names in each that it gets.
+struct Fields<'a> {
+    pairs: Vec<(&'a str, &'a str)>,
+    /// The words of the field `is`.
+    flags: Vec<&'a str>,
+}
 
 impl<'a> Fields<'a> {
+    fn new(text: &'a str) -> Fields<'a> {
+        let pairs = text.split(';').filter_map(|field| field.split_once('='));
+        let mut fields = Fields {
+            pairs: pairs.collect(),
+            flags: Vec::new(),
+        };
+        fields.flags = fields.text("is").unwrap_or_default().split(',').collect();
+        fields
+    }
+
     fn text(&self, name: &str) -> Option<&'a str> {
-        let mut pairs = self.0.split(';').filter_map(|field| field.split_once('='));
-        pairs.find_map(|(key, value)| (key == name).then_some(value))
+        (self.pairs.iter()).find_map(|(key, value)| (*key == name).then_some(*value))
     }
 
     fn optional<T: FromStr>(&self, name: &str) -> Result<Option<T>, Malformed> {
@@ -120,7 +135,7 @@ impl<'a> Fields<'a> {
     }
 
     fn is(&self, flag: &str) -> bool {
-        (self.text("is")).is_some_and(|flags| flags.split(',').any(|word| word == flag))
+        self.flags.contains(&flag)
     }
 }
 
@@ -128,7 +143,7 @@ impl FromStr for Status {
     type Err = Malformed;
 
     fn from_str(text: &str) -> Result<Status, Malformed> {
-        let fields = Fields(text);
+        let fields = Fields::new(text);
         let ballot = Ballot {
             member: fields.needed("name")?,
             term: fields.needed("term")?,
