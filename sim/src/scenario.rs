@@ -139,11 +139,6 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
             0
         },
         think_us: 0,
-        known: if kind == Kind::Toy {
-            |_| true
-        } else {
-            node::has_command
-        },
     };
     // Enough operations for the whole chaos phase, few enough for the linearizability search: about 150 for each group.
     let count = (rng.range(60, 180) * u64::from(groups) / u64::from(clients)).min(900);

@@ -166,8 +166,6 @@ pub struct Mix {
     pub large: u32,
     /// Mean pause between operations, in microseconds.
     pub think_us: u64,
-    /// Whether the servers have a command.
-    pub known: fn(&str) -> bool,
 }
 
 impl Mix {
@@ -223,7 +221,7 @@ impl Mix {
                 _ => Act::Many(self.write(rng), self.any(rng), self.write(rng)),
             };
         }
-        if rng.chance(20) && (self.known)("spop") {
+        if rng.chance(20) {
             Act::One(SPop)
         } else {
             Act::One(self.any(rng))
@@ -234,26 +232,14 @@ impl Mix {
         if !rng.chance(self.reads) {
             return self.write(rng);
         }
-        let verb = *rng.pick(&READS);
-        if (self.known)(&verb.name()) {
-            verb
-        } else {
-            Get
-        }
+        *rng.pick(&READS)
     }
 
     fn write(&self, rng: &mut Rng) -> Verb {
         match *rng.pick(&WRITES) {
             SetPx | PExpire if !self.expiry => Set,
-            verb if (self.known)(&verb.name()) => verb,
-            _ => Append,
+            verb => verb,
         }
-    }
-}
-
-impl Verb {
-    fn name(self) -> String {
-        String::from_utf8_lossy(&argv(self, 0, 0, 0, 0)[0]).to_ascii_lowercase()
     }
 }
 
@@ -300,8 +286,7 @@ pub fn audit(group: u16) -> Vec<Argv> {
         };
         words.map(word).collect()
     };
-    let known = |line: &&&str| crate::node::has_command(line.split(' ').next().unwrap_or_default());
-    AUDIT.iter().filter(known).map(line).collect()
+    AUDIT.iter().map(line).collect()
 }
 
 /// Executes the commands in its arguments, each preceded by its number of words, and returns their replies. If an error
@@ -337,12 +322,9 @@ pub fn script(commands: &[Argv]) -> Argv {
     eval
 }
 
-/// A random write command that the servers have.
+/// A random write command.
 pub fn any_write(rng: &mut Rng) -> Verb {
-    match *rng.pick(&WRITES) {
-        verb if crate::node::has_command(&verb.name()) => verb,
-        _ => Append,
-    }
+    *rng.pick(&WRITES)
 }
 
 /// The key that [`Act::Guarded`] watches and writes.
@@ -455,7 +437,6 @@ mod tests {
             expiry: true,
             large: 0,
             think_us: 1000,
-            known: |_| true,
         }
     }
 

@@ -271,6 +271,11 @@ fn read_requests(link: &mut Link, standing: &Standing) -> Option<(Invariant, Str
             .collect();
         let words: Vec<&str> = words.iter().map(|word| &**word).collect();
         match words[..] {
+            // The link carries statuses, and never a stream.
+            ["GROUP", "HELLO", ..] => {
+                link.stage = Stage::Other;
+                return None;
+            }
             ["PSYNC", id, number] => {
                 let number: u64 = number.parse().unwrap_or(0);
                 link.asked = id_of(id).zip(number.checked_sub(1));

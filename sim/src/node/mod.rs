@@ -25,7 +25,6 @@ use allocator::Allocator;
 use memchr::memmem::Finder;
 use process::Process;
 use reprise_engine::config::Config;
-use reprise_engine::executor::table::Index;
 use reprise_engine::{
     Address, CertificateNames, ConnId, Effect, Engine, Input, Listener, LogLevel, Report, Status,
     Timer,
@@ -35,7 +34,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::ops::Range;
-use std::sync::{LazyLock, OnceLock};
+use std::sync::LazyLock;
 
 /// The port on which nodes serve clients.
 pub const PORT: u16 = crate::client::CLIENT_PORT;
@@ -778,15 +777,6 @@ fn number_of(host: &str) -> Option<u16> {
         return None;
     };
     (u16::from(high) << 8 | u16::from(low)).checked_sub(1)
-}
-
-/// Whether the engine has this command.
-pub fn has_command(command: &str) -> bool {
-    static INDEX: OnceLock<Index> = OnceLock::new();
-    INDEX
-        .get_or_init(Index::default)
-        .find(command.as_bytes())
-        .is_some()
 }
 
 /// The address with this number: at first, that of the host with this number.
