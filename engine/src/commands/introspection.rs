@@ -266,22 +266,20 @@ pub(crate) fn docs(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 fn write_doc(out: &mut Output, command: &Command) {
     out.bulk(command.name.as_bytes());
-    let Some(doc) = docs::find(command.name) else {
-        return out.map(0);
-    };
-    let arguments = doc.arguments();
-    let fields = 3 + [
-        !doc.complexity.is_empty(),
-        doc_flags(doc).next().is_some(),
-        doc.deprecated_since().is_some(),
-        doc.replaced_by().is_some(),
-        !doc.history().is_empty(),
-        !arguments.is_empty(),
-        !command.subcommands.is_empty(),
-    ]
-    .into_iter()
-    .filter(|&present| present)
-    .count();
+    let doc = command.doc;
+    let arguments = docs::arguments(doc.syntax);
+    let fields = 3
+        + 2 * usize::from(doc.deprecated.is_some())
+        + [
+            !doc.complexity.is_empty(),
+            doc_flags(doc).next().is_some(),
+            !doc.history.is_empty(),
+            !arguments.is_empty(),
+            !command.subcommands.is_empty(),
+        ]
+        .into_iter()
+        .filter(|&present| present)
+        .count();
     out.map(fields);
     let mut pair = |name: &str, value: &str| {
         if !value.is_empty() {
@@ -298,18 +296,15 @@ fn write_doc(out: &mut Output, command: &Command) {
         out.set(doc_flags(doc).count());
         doc_flags(doc).for_each(|name| out.simple(name));
     }
-    let mut pair = |name: &str, value: Option<&str>| {
-        if let Some(value) = value {
-            out.bulk(name.as_bytes());
-            out.bulk(value.as_bytes());
+    if let Some((since, replacement)) = doc.deprecated {
+        for text in ["deprecated_since", since, "replaced_by", replacement] {
+            out.bulk(text.as_bytes());
         }
-    };
-    pair("deprecated_since", doc.deprecated_since());
-    pair("replaced_by", doc.replaced_by());
-    if !doc.history().is_empty() {
+    }
+    if !doc.history.is_empty() {
         out.bulk(b"history");
-        out.set(doc.history().len());
-        for (version, change) in doc.history() {
+        out.set(doc.history.len());
+        for (version, change) in doc.history {
             out.array(2);
             out.bulk(version.as_bytes());
             out.bulk(change.as_bytes());
@@ -330,8 +325,8 @@ fn write_doc(out: &mut Output, command: &Command) {
 }
 
 fn doc_flags(doc: &Doc) -> impl Iterator<Item = &'static str> {
-    let deprecated = doc.deprecated_since().map(|_| "deprecated");
-    deprecated.into_iter().chain(doc.system.then_some("syscmd"))
+    let deprecated = doc.deprecated.map(|_| "deprecated");
+    deprecated.into_iter().chain(doc.flags.iter().copied())
 }
 
 fn write_arguments(out: &mut Output, arguments: &[Argument]) {

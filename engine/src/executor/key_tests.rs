@@ -200,7 +200,7 @@ fn write(command: &Command, random: Random) -> Vec<Vec<u8>> {
         number: None,
         words: command.name.split('|').map(Into::into).collect(),
     };
-    let arguments = docs::find(command.name).map_or_else(Vec::new, docs::Doc::arguments);
+    let arguments = docs::arguments(command.doc.syntax);
     writer.note_tokens(&arguments);
     writer.sequence(&arguments);
     if writer.chance(8) {

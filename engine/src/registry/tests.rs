@@ -300,12 +300,12 @@ fn unpacked(payload: &[u8], piece_bytes: usize) -> Result<rdb::Value, DumpError>
 
 #[test]
 fn every_command_has_its_documentation_categories_and_patterns() {
-    let e = &mut engine();
+    let (e, docs) = (&mut engine(), docs::all());
     for module in MODULES {
         for command in module.commands {
             let (name, upper) = (command.name, command.doc.name);
             assert_eq!(name.to_uppercase(), upper);
-            assert_eq!(docs::find(name).map(|doc| doc.group), Some(module.group));
+            assert_eq!(docs[upper].group, module.group);
             let shown = if module.upper_case_errors {
                 upper
             } else {

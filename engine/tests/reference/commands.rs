@@ -2,7 +2,7 @@
 
 use crate::{contents, described, differences, escaped};
 use reprise_engine::acl::Catalogue;
-use reprise_engine::commands::docs::{self, Argument, ArgumentKind, DOCS, Doc};
+use reprise_engine::commands::docs::{self, Argument, ArgumentKind, Doc};
 use reprise_engine::commands::{catalogue, sentinel_catalogue};
 
 const INTRODUCTION: &str = "\
@@ -44,12 +44,12 @@ const GROUPS: &[(&str, &str, &str)] = &[
 ];
 
 pub fn page() -> String {
-    for doc in DOCS {
+    let all = docs::all();
+    for (name, doc) in &all {
         let has_title = GROUPS.iter().any(|(group, ..)| *group == doc.group);
-        assert!(has_title, "the group of {} needs a title here", doc.name);
+        assert!(has_title, "the group of {name} needs a title here");
     }
-    let differences =
-        differences::by_name("Commands", |name| DOCS.iter().any(|doc| doc.name == name));
+    let differences = differences::by_name("Commands", |name| all.contains_key(name));
     let catalogues = [sentinel_catalogue(), catalogue()];
     let mut page = INTRODUCTION.to_string() + &contents(GROUPS.iter().map(|group| group.1));
     for (group, title, more) in GROUPS {
@@ -58,9 +58,9 @@ pub fn page() -> String {
             page += &format!("\n[{title}]({more}) has the details and limits.\n");
         }
         let catalogue = &catalogues[usize::from(*group != "sentinel")];
-        for doc in DOCS.iter().filter(|doc| doc.group == *group) {
-            page += &entry(doc, catalogue);
-            if let Some(difference) = differences.get(doc.name) {
+        for (name, doc) in all.iter().filter(|(_, doc)| doc.group == *group) {
+            page += &entry(name, doc, catalogue);
+            if let Some(difference) = differences.get(name.as_str()) {
                 page += &format!("**Difference:** {difference}\n");
             }
         }
@@ -68,19 +68,19 @@ pub fn page() -> String {
     page
 }
 
-fn entry(doc: &Doc, catalogue: &Catalogue) -> String {
-    let mut text = escaped(described(doc.name, doc.summary));
+fn entry(name: &str, doc: &Doc, catalogue: &Catalogue) -> String {
+    let mut text = escaped(described(name, doc.summary));
     // (Our own commands carry our own version.)
     if doc.since.starts_with("0.") {
         text += " Only Reprise has it.";
     }
-    if let Some(replacement) = doc.replaced_by() {
+    if let Some((_, replacement)) = doc.deprecated {
         text += &format!(" Deprecated: use {}.", escaped(replacement));
     }
     let is_container = doc.syntax.is_empty() && doc.summary.starts_with("Holds the commands");
     let arguments = match is_container {
         true => "subcommand [argument ...]".to_string(),
-        false => sequence(&doc.arguments(), " "),
+        false => sequence(&docs::arguments(doc.syntax), " "),
     };
     let mut facts = Vec::new();
     if !is_container {
@@ -90,20 +90,20 @@ fn entry(doc: &Doc, catalogue: &Catalogue) -> String {
                 escaped(doc.complexity.trim_end_matches('.'))
             ));
         }
-        facts.extend(categories(doc, catalogue));
+        facts.extend(categories(name, catalogue));
     }
-    let syntax = format!("{} {arguments}", doc.name);
+    let syntax = format!("{name} {arguments}");
     let lines = [vec![text], facts].concat().join("\n");
     format!(
         "\n### {}\n\n`{}`\n\n{lines}\n",
-        doc.name.replace("._", ".\\_"),
+        name.replace("._", ".\\_"),
         syntax.trim_end()
     )
 }
 
 /// The sentence that names a command's ACL categories, if it has any.
-fn categories(doc: &Doc, catalogue: &Catalogue) -> Option<String> {
-    let name = doc.name.to_lowercase().replace(' ', "|");
+fn categories(name: &str, catalogue: &Catalogue) -> Option<String> {
+    let name = name.to_lowercase().replace(' ', "|");
     let number = catalogue.find(name.as_bytes())?;
     let names: Vec<String> = (catalogue.categories().iter())
         .filter(|category| category.members.has(number))
@@ -161,7 +161,7 @@ fn arguments_are_shown_without_names_types_and_versions() {
             "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
         ),
     ] {
-        let arguments = docs::find(name).unwrap().arguments();
+        let arguments = docs::arguments(docs::all()[name].syntax);
         assert_eq!(sequence(&arguments, " "), expected);
     }
 }

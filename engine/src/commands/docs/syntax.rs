@@ -14,7 +14,7 @@
 //! ```
 //!
 //! Otherwise keys are numbered in order of appearance, like the command's key specifications. The notation is only for
-//! the rows beside this file, and a test parses all of them. Invalid syntax yields fewer arguments, but never a panic.
+//! the rows of the command table, and a test parses all of them. Invalid syntax yields fewer arguments, but never a panic.
 
 use alloc::borrow::ToOwned;
 use alloc::string::String;
@@ -116,7 +116,7 @@ impl ArgumentKind {
 }
 
 /// Parses a syntax line.
-pub(super) fn arguments(syntax: &'static str) -> Vec<Argument> {
+pub fn arguments(syntax: &'static str) -> Vec<Argument> {
     let mut words = Tokenizer { rest: syntax };
     let sequence = words
         .alternatives(None)
@@ -432,7 +432,7 @@ mod tests {
     }
 
     fn of(command: &str) -> String {
-        picture(&super::super::find(command).unwrap().arguments())
+        picture(&arguments(super::super::all()[command].syntax))
     }
 
     // The expected trees are the replies of Redis 8.0.6 to COMMAND DOCS, in this notation.
@@ -521,19 +521,17 @@ mod tests {
 
     #[test]
     fn rows_with_syntax_have_arguments() {
-        for row in super::super::DOCS {
+        for (name, row) in super::super::all() {
             assert_eq!(
-                row.arguments().is_empty(),
+                arguments(row.syntax).is_empty(),
                 row.syntax.is_empty(),
-                "{}",
-                row.name
+                "{name}"
             );
             let open = row.syntax.matches(['[', '<']).count();
             assert_eq!(
                 open,
                 row.syntax.matches([']', '>']).count(),
-                "brackets of {}",
-                row.name
+                "brackets of {name}"
             );
         }
     }

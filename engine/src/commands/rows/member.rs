@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use super::GROUPS;
+use super::sentinel::{SENTINEL as AT_SENTINEL, SENTINEL_MODE};
 use crate::executor::table::Handler::{Container, Server};
 use crate::executor::table::{Command, Index, commands};
 use crate::features::group::commands::sentinel;
@@ -16,40 +17,46 @@ impl Index {
 }
 
 static OF_MEMBERS: &[Command] = &commands! {
-    "sentinel" -2 [] [SLOW] [] [] Container => SENTINEL;
+    "sentinel" -2 [] [SLOW] [] [] Container => SENTINEL
+        => [as in SENTINEL_MODE];
 };
 
 /// Unlike at a sentinel, questions are neither `@admin` nor `@dangerous`: the users that ask here are those of applications.
 /// They are answered also while data is loaded or a script runs.
 static SENTINEL: &[Command] = &commands! {
-    "sentinel|ckquorum" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(sentinel::ckquorum);
-    "sentinel|failover" -3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [NEEDS_LEADER] Server(sentinel::failover);
-    "sentinel|get-master-addr-by-name" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(sentinel::get_master_addr_by_name);
-    "sentinel|get-primary-addr-by-name" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(sentinel::get_master_addr_by_name);
-    "sentinel|help" 2 [LOADING STALE] [SLOW] [] [] Server(sentinel::help);
-    "sentinel|master" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::master);
-    "sentinel|masters" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::masters);
-    "sentinel|myid" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(sentinel::myid);
-    "sentinel|primaries" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::masters);
-    "sentinel|primary" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::master);
-    "sentinel|replicas" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::replicas);
-    "sentinel|sentinels" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::sentinels);
-    "sentinel|slaves" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::replicas);
+    "sentinel|ckquorum" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(sentinel::ckquorum)
+        => [as in AT_SENTINEL];
+    "sentinel|failover" -3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [NEEDS_LEADER] Server(sentinel::failover)
+        => [as in AT_SENTINEL];
+    "sentinel|get-master-addr-by-name" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(sentinel::get_master_addr_by_name)
+        => [as in AT_SENTINEL];
+    "sentinel|get-primary-addr-by-name" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(sentinel::get_master_addr_by_name)
+        => [as in AT_SENTINEL];
+    "sentinel|help" 2 [LOADING STALE] [SLOW] [] [] Server(sentinel::help)
+        => [as in AT_SENTINEL];
+    "sentinel|master" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::master)
+        => [as in AT_SENTINEL];
+    "sentinel|masters" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::masters)
+        => [as in AT_SENTINEL];
+    "sentinel|myid" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(sentinel::myid)
+        => [as in AT_SENTINEL];
+    "sentinel|primaries" 2 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::masters)
+        => [as in AT_SENTINEL];
+    "sentinel|primary" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::master)
+        => [as in AT_SENTINEL];
+    "sentinel|replicas" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::replicas)
+        => [as in AT_SENTINEL];
+    "sentinel|sentinels" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::sentinels)
+        => [as in AT_SENTINEL];
+    "sentinel|slaves" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [SHOWS] Server(sentinel::replicas)
+        => [as in AT_SENTINEL];
 };
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::commands::{catalogue, docs};
+    use crate::commands::catalogue;
     use crate::config::Config;
     use crate::config::file::Loader;
-
-    #[test]
-    fn every_command_of_a_member_has_documentation() {
-        for command in Index::of_member(&[]).all() {
-            assert!(docs::find(command.name).is_some(), "{}", command.name);
-        }
-    }
 
     #[test]
     fn only_the_file_of_a_member_may_rename_its_commands() {

@@ -1,5 +1,6 @@
 //! The command table: the properties of each command, and lookup by name.
 
+mod doc;
 mod shape;
 
 use alloc::boxed::Box;
@@ -13,6 +14,7 @@ pub use crate::data::context::DataHandler;
 pub use crate::data::error::Outcome;
 pub use crate::data::keys::ParsedKeys;
 use crate::registry::CATEGORIES;
+pub use doc::Doc;
 pub use reprise_keyspace::command_spec::*;
 pub(crate) use shape::{Shape, Uses, access};
 
@@ -50,27 +52,51 @@ pub struct Command {
     pub handler: Handler,
     /// Its subcommands.
     pub subcommands: &'static [Command],
+    /// What COMMAND DOCS says.
+    pub doc: &'static Doc,
 }
 
+/// Makes rows of the command table. A row is
+///
+/// ```text
+/// "name" arity [FLAGS] [CATEGORIES] [key specs] [tips PROPERTIES] handler (=> SUBCOMMANDS)? (, key parser)?
+///     => "since" "group" "complexity" "summary" "syntax"
+///     (deprecated "version" "replacement")? (flag "syscmd")? (changed "version" "what")*;
+/// ```
+///
+/// or it ends with `=> [as in ROWS];`, and shares the documentation of the command with its name there.
 macro_rules! commands {
     ($($name:literal $arity:literal [$($flag:ident)*] [$($category:ident)*] [$($key:expr),*] [$($tip:literal),* $($property:ident)*]
-       $handler:expr $(=> $subcommands:ident)? $(, $key_parser:expr)?;)*) => {
+       $handler:expr $(=> $subcommands:ident)? $(, $key_parser:expr)?
+       => $($since:literal $group:literal $complexity:literal $summary:literal $syntax:literal
+            $(deprecated $gone:literal $instead:literal)? $(flag $doc_flag:literal)? $(changed $version:literal $change:literal)*)?
+          $([as in $rows:path])?;)*) => {
         [$($crate::executor::table::Command {
             name: $name,
             arity: $arity,
             flags: 0 $(| $crate::executor::table::flag::$flag)*,
             categories: 0 $(| $crate::executor::table::category::$category)*,
             keys: &[$($key),*],
-            key_parser: commands!(@parser $($key_parser)?),
+            key_parser: commands!(@option $($key_parser)?),
             tips: &[$($tip),*],
             properties: $crate::executor::table::Properties::empty()
                 $(.union($crate::executor::table::Properties::$property))*,
             handler: $handler,
             subcommands: commands!(@subs $($subcommands)?),
+            doc: $($crate::executor::table::Doc::of($rows, $name))? $(&$crate::executor::table::Doc {
+                since: $since,
+                group: $group,
+                complexity: $complexity,
+                summary: $summary,
+                syntax: $syntax,
+                deprecated: commands!(@option $(($gone, $instead))?),
+                flags: &[$($doc_flag)?],
+                history: &[$(($version, $change)),*],
+            })?,
         }),*]
     };
-    (@parser) => { None };
-    (@parser $key_parser:expr) => { Some($key_parser) };
+    (@option) => { None };
+    (@option $value:expr) => { Some($value) };
     (@subs) => { &[] };
     (@subs $subcommands:ident) => { $subcommands };
 }

@@ -45,9 +45,9 @@ impl Calls {
         let is_its = |pattern: &&str| pattern.split(' ').next() == Some(command.name);
         let patterns = Vec::from_iter(PATTERNS.lines().filter(is_its));
         if patterns.is_empty() {
-            let doc = docs::find(command.name).expect("each command is documented");
+            let arguments = docs::arguments(command.doc.syntax);
             self.announced = None;
-            (doc.arguments().iter()).for_each(|argument| self.add(argument, &mut words));
+            (arguments.iter()).for_each(|argument| self.add(argument, &mut words));
             return words;
         }
         for choices in self.one_of(&patterns).split(' ').skip(1) {
