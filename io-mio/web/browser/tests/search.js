@@ -81,6 +81,12 @@ export default {
     await run(tab, { "Nearest to": "west" });
     await hitsBeginWith(tab, ["west", "north", "east"]);
     await tab.sees("td", "cold");
+    await tab.page.reload();
+    await hitsBeginWith(tab, ["west", "north", "east"]);
+    assert.equal(await tab.field("Nearest to").inputValue(), "west");
+    await tab.page.getByRole("link", { name: "north" }).click();
+    await tab.sees(".json", '"cold"');
+    await tab.page.goBack();
     await tab.button("empty").click();
     await tab.sees(tab.panel("Index"), "Documents0");
   },

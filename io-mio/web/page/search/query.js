@@ -2,6 +2,7 @@
 
 import { concat, toBinary, toBytes, toText } from "../client/bytes.js";
 import { toObject } from "../client/resp.js";
+import { keyAddress } from "../ui/address.js";
 import { form, submitButton } from "../ui/dialog.js";
 import { button, h, note, numeric, replaceKeepingFocus, setChildren, table, wide } from "../ui/dom.js";
 import { choiceField, elementsOf, textField, valuesOf } from "../ui/fields.js";
@@ -13,42 +14,60 @@ const PAGE_HITS = 20;
 const NEAREST = 100;
 const DISTANCE = "__distance";
 
-/** `withConnection` lends its argument a connection to the index's database. */
-export function queryForm(index, withConnection) {
-  const shown = index.fields.filter((field) => field.type !== "VECTOR");
-  const vectors = index.fields.filter((field) => field.type === "VECTOR");
-  const choices = (fields) => fields.map((field, at) => [at, preview(field.name)]);
-  const orders = choices(shown).flatMap(([at, name]) => [
-    [`${at} ASC`, `${name}, ascending`],
-    [`${at} DESC`, `${name}, descending`],
-  ]);
-  const inputs = {
-    query: textField("Query", "", { placeholder: "* or words @tag:{a|b} @number:[1 9]" }),
-    ...(vectors.length > 0 && { near: textField("Nearest to", "", { placeholder: "a key, or [0.1, 0.2, …]" }) }),
-    ...(vectors.length > 1 && { vector: choiceField("Vector field", choices(vectors)) }),
-    order: choiceField("Order", [["", "best first"], ...orders]),
-  };
-  const hits = h("div", { class: "value", tabindex: -1 });
-  let latest;
+/** A query has a text for each of these, and the `offset` of its page. */
+export const INPUTS = ["query", "near", "vector", "order"];
 
-  async function search(wanted, offset) {
-    const asked = (latest = {});
-    const reply = await withConnection(async (connection) => {
-      const field = vectors[wanted.vector ?? 0];
-      const near = wanted.near && { field, bytes: await readVector(connection, index, field, wanted.near) };
-      const words = searchWords(wanted, near, shown);
-      return connection.call("FT.SEARCH", index.name, ...words, "LIMIT", offset, PAGE_HITS, "DIALECT", 2);
-    });
-    const fail = (error) => setChildren(hits, h("p", { class: "problem", role: "alert" }, explain(error)));
-    const turnTo = (other) => search(wanted, other).catch(fail);
-    if (asked === latest) replaceKeepingFocus(hits, page(toObject(reply), shown, Boolean(wanted.near), offset, turnTo));
+export class QueryForm {
+  #database;
+  #index;
+  #onQuery;
+  #shown;
+  #vectors;
+  #inputs;
+  #hits = h("div", { class: "value", tabindex: -1 });
+  /** The query that was last given to `show`. */
+  #latest = null;
+
+  /** `onQuery` gets what the user asks for, and leads to `show`. */
+  constructor(database, index, onQuery) {
+    [this.#database, this.#index, this.#onQuery] = [database, index, onQuery];
+    this.#shown = index.fields.filter((field) => field.type !== "VECTOR");
+    const vectors = (this.#vectors = index.fields.filter((field) => field.type === "VECTOR"));
+    const choices = (fields) => fields.map((field, at) => [at, preview(field.name)]);
+    const orders = choices(this.#shown).flatMap(([at, name]) => [
+      [`${at} ASC`, `${name}, ascending`],
+      [`${at} DESC`, `${name}, descending`],
+    ]);
+    this.#inputs = {
+      query: textField("Query", "", { placeholder: "* or words @tag:{a|b} @number:[1 9]" }),
+      ...(vectors.length > 0 && { near: textField("Nearest to", "", { placeholder: "a key, or [0.1, 0.2, …]" }) }),
+      ...(vectors.length > 1 && { vector: choiceField("Vector field", choices(vectors)) }),
+      order: choiceField("Order", [["", "best first"], ...orders]),
+    };
+    const inputs = h("div", { class: "query" }, elementsOf(this.#inputs));
+    this.elements = [form(inputs, submitButton("Run"), () => onQuery(valuesOf(this.#inputs))), this.#hits];
   }
 
-  const submit = () => {
-    setChildren(hits);
-    return search(valuesOf(inputs), 0);
-  };
-  return [form(h("div", { class: "query" }, elementsOf(inputs)), submitButton("Run"), submit), hits];
+  /** Runs a query; with null, shows no hits. The inputs keep what is typed as long as the query is the same. */
+  async show(connection, query) {
+    const isNew = query !== this.#latest;
+    this.#latest = query;
+    if (!query) return setChildren(this.#hits);
+    if (isNew) for (const [name, input] of Object.entries(this.#inputs)) input.write(query[name]);
+    const content = await this.#search(connection, query).catch((error) =>
+      h("p", { class: "problem", role: "alert" }, explain(error)),
+    );
+    if (query === this.#latest) replaceKeepingFocus(this.#hits, content);
+  }
+
+  async #search(connection, query) {
+    const field = this.#vectors[query.vector || 0];
+    const near = field && query.near && { field, bytes: await readVector(connection, this.#index, field, query.near) };
+    const words = [...searchWords(query, near, this.#shown), "LIMIT", query.offset, PAGE_HITS, "DIALECT", 2];
+    const reply = toObject(await connection.call("FT.SEARCH", this.#index.name, ...words));
+    const turnTo = (offset) => this.#onQuery({ ...query, offset });
+    return page(reply, { database: this.#database, shown: this.#shown, hasDistance: Boolean(near) }, query.offset, turnTo);
+  }
 }
 
 /** The query, and the options that say what is returned in which order. */
@@ -56,7 +75,7 @@ function searchWords({ query, order }, near, shown) {
   const filter = query.trim() || "*";
   const returned = [...shown.map((field) => field.name), ...(near ? [DISTANCE] : [])];
   const [at, direction] = order.split(" ");
-  const sorting = order ? ["SORTBY", shown[at].name, direction] : near ? ["SORTBY", DISTANCE] : [];
+  const sorting = shown[at] ? ["SORTBY", shown[at].name, direction] : near ? ["SORTBY", DISTANCE] : [];
   const options = ["WITHSCORES", "RETURN", returned.length, ...returned, ...sorting];
   if (!near) return [filter, ...options];
   const name = toText(near.field.name).replace(/[^\w\P{ASCII}]/gu, "\\$&");
@@ -64,14 +83,15 @@ function searchWords({ query, order }, near, shown) {
   return [concat(parts.map(toBytes)), ...options, "PARAMS", 2, "near", near.bytes];
 }
 
-function page({ total_results: total, results }, shown, hasDistance, offset, turnTo) {
+function page({ total_results: total, results }, { database, shown, hasDistance }, offset, turnTo) {
   if (total === 0) return note("No document matches.");
   const row = (pairs) => {
     const hit = toObject(pairs);
     const values = new Map((hit.extra_attributes ?? []).map(([name, value]) => [toBinary(name), value]));
     const cells = shown.map((field) => values.get(toBinary(field.name))).map((value) => value && preview(value));
     const rank = Number(toText(hasDistance ? values.get(DISTANCE) : hit.score));
-    return [h("span", { class: "name" }, keyName(hit.id)), Number(rank.toPrecision(4)), ...cells];
+    const link = h("a", { class: "name", href: keyAddress(database, hit.id) }, keyName(hit.id));
+    return [link, Number(rank.toPrecision(4)), ...cells];
   };
   const columns = shown.map(({ name, type }) => (type === "TEXT" ? wide(preview(name)) : preview(name)));
   const end = offset + results.length;

@@ -42,7 +42,8 @@ export function choiceField(label, choices, onchange = () => {}) {
     { onchange, "aria-label": label },
     choices.map(([value, text]) => h("option", { value }, text)),
   );
-  return { element: labelled(label, select), read: () => select.value };
+  const write = (value) => (select.selectedIndex = Math.max(0, choices.findIndex(([known]) => String(known) === value)));
+  return { element: labelled(label, select), read: () => select.value, write };
 }
 
 /** Any bytes. JSON is shown with indentation, which is not saved: what the user has not changed stays as it is stored. */
