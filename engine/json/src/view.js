@@ -22,29 +22,63 @@ const SHOWN_BYTES = 2000;
 const EDITED_BYTES = 256 * 1024;
 /** An anchor that is closed is read only up to this size, since a page has many. */
 const CLOSED_ANCHOR_BYTES = 4096;
+/** A string that is longer is cut in its row, and has a button that shows it. */
+const ROW_BYTES = 40;
+const VIEWED_BYTES = 64 * 1024 * 1024;
+const VIEWED_AT_ONCE = 64 * 1024;
+/** A step of a path as people type it: `.name`, `[7]`, `["a name"]` or `['a name']`. */
+const STEP = /\.?\[(?:(-?\d+)|("(?:[^"\\]|\\.)*")|'([^']*)')\]|(?:^|\.)([^.[\]]+)/gy;
 const LENGTHS = { array: "JSON.ARRLEN", object: "JSON.OBJLEN", string: "JSON.STRLEN" };
 
 class DocumentEditor {
-  element = h("div", { tabindex: -1 });
+  #tree = h("div", { tabindex: -1 });
   #key;
   #host;
   /** For the path of each array or object that is open, the index of the first item that is shown. */
   #open = new Map([[ROOT, 0]]);
   /** It began before the tree was read. */
   #watch = null;
+  /** The path that the user has gone to, until it is scrolled to. */
+  #target = null;
 
   constructor(key, _type, host) {
     this.#key = key;
     this.#host = host;
+    const path = textField("Path", "", { type: "search", placeholder: "$.users[15000].name" });
+    const onsubmit = (event) => {
+      event.preventDefault();
+      host.attempt(() => this.#goTo(path.read()));
+    };
+    const form = h("form", { class: "search", onsubmit }, path.element, h("button", "Go"));
+    this.element = h("div", h("div", { class: "tools" }, form), this.#tree);
   }
 
   async load(watch) {
     const connection = await this.#key.link();
     const root = await this.#read(connection, { path: ROOT, label: "$", title: "$" });
     this.#watch = watch;
-    const scrolled = this.element.firstChild?.scrollTop ?? 0;
-    replaceKeepingFocus(this.element, h("div", { class: "tree json" }, h("ul", root && this.#item(root))));
-    this.element.firstChild.scrollTop = scrolled;
+    const scrolled = this.#tree.firstChild?.scrollTop ?? 0;
+    replaceKeepingFocus(this.#tree, h("div", { class: "tree json" }, h("ul", root && this.#item(root))));
+    this.#tree.firstChild.scrollTop = scrolled;
+    this.#tree.querySelector("[aria-current]")?.scrollIntoView({ block: "center" });
+    this.#target = null;
+  }
+
+  /** Opens each array and object on a path at the page with the next step. */
+  async #goTo(text) {
+    const [connection, { name }] = [await this.#key.link(), this.#key];
+    const pages = [];
+    let node = await readNode(connection, name, { path: ROOT, title: "$" });
+    for (const step of parsePath(text)) {
+      const index = node ? await indexOf(connection, name, node, step) : -1;
+      if (index < 0) throw new Error(`${node?.title ?? "$"} has no ${JSON.stringify(step)}.`);
+      pages.push([node.path, index - (index % PAGE_ROWS)]);
+      node = await readNode(connection, name, placeIn(node, node.type === "array" ? index : String(step)));
+    }
+    for (const [path, first] of pages) this.#open.set(path, first);
+    if (node && isContainer(node)) this.#open.set(node.path, 0);
+    this.#target = node?.path;
+    this.#host.reload();
   }
 
   /** The value at a place, with its items if it is open; null if there is none. */
@@ -75,11 +109,14 @@ class DocumentEditor {
       });
     const content = [h("span", { class: "member" }, node.label), h("span", { class: `name ${node.type}` }, summary(node))];
     const toggle = () => this.#show(node, node.items ? undefined : 0);
+    const current = { "aria-current": node.path === this.#target && "true" };
+    const folder = { class: "row folder", "aria-expanded": String(!!node.items), "data-focus": node.path };
     const row = isContainer(node)
-      ? button(content, toggle, { class: "row folder", "aria-expanded": String(!!node.items), "data-focus": node.path })
-      : h("div", { class: "row key" }, content);
+      ? button(content, toggle, { ...folder, ...current })
+      : h("div", { class: "row key", ...current }, content);
     const actions = [
       isContainer(node) && action("Add to", () => this.#add(node)),
+      node.type === "string" && node.length > ROW_BYTES && action("View", () => this.#view(node)),
       action("Edit", () => this.#edit(node)),
       node.path !== ROOT && action("Remove", () => this.#remove(node)),
     ];
@@ -108,6 +145,20 @@ class DocumentEditor {
     if (first === undefined) this.#open.delete(node.path);
     else this.#open.set(node.path, first);
     this.#host.reload();
+  }
+
+  /** No command reads a part of a string, so it is read whole, and shown a part at a time. */
+  async #view(node) {
+    if (node.length > VIEWED_BYTES) throw new Error(`The page shows strings of up to ${size(VIEWED_BYTES)}.`);
+    const { session, database, name } = this.#key;
+    const reply = await session.withConnection(database, async (connection) => {
+      if (!this.#key.isWatched && session.mode === "cluster") await connection.attempt([["READONLY"]]);
+      connection.keepLongStrings();
+      return connection.call("JSON.GET", name, node.path);
+    });
+    const text = JSON.parse(toText(reply));
+    if (typeof text !== "string") throw new Error("Somebody else has changed this meanwhile.");
+    ask({ title: node.title, content: pagedText(text) });
   }
 
   async #edit(node) {
@@ -200,10 +251,45 @@ function placeIn(parent, step) {
     path: (parent.path === ROOT ? "" : parent.path) + selector,
     label: isPlain ? step : JSON.stringify(step).slice(0, 100),
     title: parent.title + (isPlain ? `.${step}` : selector.slice(0, 100)),
-    anchor: parent.anchor.array ? parent.anchor : undefined,
+    anchor: parent.anchor?.array ? parent.anchor : undefined,
     array: parent.type === "array" ? { path: parent.path, length: parent.length } : undefined,
     isLast: parent.path === ROOT && parent.length === 1,
   };
+}
+
+/** The names and indexes of a path. */
+function parsePath(text) {
+  const rest = text.trim().replace(/^\$(?=[.[]|$)|^\.$/, "");
+  const steps = [...rest.matchAll(STEP)];
+  if (steps.map(([all]) => all).join("") !== rest) throw new Error('Write a path as $.users[7].name or $["a name"].');
+  return steps.map(([, index, double, single, plain]) =>
+    index ? Number(index) : double ? JSON.parse(double) : (single ?? plain),
+  );
+}
+
+/** The position of an element or a member among the items of a node; negative if there is none. */
+async function indexOf(connection, key, node, step) {
+  if (node.type === "object")
+    return (await connection.call("JSON.OBJKEYS", key, node.path)).findIndex((name) => toText(name) === String(step));
+  if (node.type !== "array" || typeof step !== "number" || step >= node.length) return -1;
+  return step < 0 ? node.length + step : step;
+}
+
+function pagedText(text) {
+  const area = h("textarea", { ...VERBATIM, rows: 16, readonly: true, "aria-label": "Text" });
+  const pages = h("div");
+  // A page does not begin within a surrogate pair.
+  const bound = (at) => (/[\udc00-\udfff]/.test(text[at]) ? at + 1 : at);
+  const show = (first) => {
+    const end = Math.min(first + VIEWED_AT_ONCE, text.length);
+    area.value = text.slice(bound(first), bound(end));
+    area.scrollTop = 0;
+    const position = `Characters ${count(first + 1)} to ${count(end)} of ${count(text.length)}`;
+    const [previous, next] = [() => show(first - VIEWED_AT_ONCE), () => show(end)];
+    replaceKeepingFocus(pages, pager(position, first > 0 && previous, end < text.length && next));
+  };
+  show(0);
+  return [area, pages];
 }
 
 async function readNode(connection, key, place) {

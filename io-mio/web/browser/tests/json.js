@@ -41,6 +41,27 @@ export default {
     assert.equal(await server.call("JSON.GET", "doc", ".tags"), "[7,null]");
   },
 
+  async "a path leads far into a document, and a long string is read"({ servers, tab }) {
+    const server = await servers.start();
+    const rows = Array.from({ length: 20_000 }, (_, n) => n);
+    const text = `${"x".repeat(300_000)}\n"end"`;
+    await server.call("JSON.SET", "doc", "$", JSON.stringify({ "all rows": rows, text }));
+    const goTo = async (path) => {
+      await tab.field("Path").fill(path);
+      await tab.button("Go").click();
+    };
+    await tab.open(server, "keys?key=doc");
+    await goTo('$["all rows"][15020]');
+    await tab.sees(".json [aria-current]", "15020");
+    await tab.act('Edit $["all rows"][15020]', { [VALUE]: "-1" });
+    assert.equal(await server.call("JSON.GET", "doc", '$["all rows"][15019:15022]'), "[15019,-1,15021]");
+    await goTo("text.more");
+    await tab.sees(".detail .problem", '$.text has no "more".');
+    await tab.button("View $.text").click();
+    for (let page = 0; page < 4; page++) await tab.page.locator("dialog").getByRole("button", { name: "Next" }).click();
+    assert.equal(await tab.field("Text").inputValue(), text.slice(4 * 65_536));
+  },
+
   async "a large JSON document is never read whole"({ servers, tab }) {
     const server = await servers.start();
     const rows = Array.from({ length: 120 }, (_, n) => ({ n, text: "x".repeat(20_000) }));
