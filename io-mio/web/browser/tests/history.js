@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { startCluster } from "../cluster.js";
 import { fill, range } from "../dataset.js";
-import { untilEqual } from "../until.js";
+import { until, untilEqual } from "../until.js";
 
 const RECORD = ["record recording"];
 const MARKUP = "<img/src=x/onerror=alert(1)>";
@@ -218,6 +218,55 @@ export default {
     await tab.field("Also overwrite what was written since").check();
     await tab.confirmUndo("Done: 1 written.");
     assert.equal(await server.call("GET", "price"), "1");
+  },
+
+  async "an undo lists its elements, and says what stays"({ servers, tab }) {
+    const server = await servers.start(RECORD);
+    await as(server, "shop", ["HSET", "user", "name", "Ada", "mail", "old"], ["RPUSH", "queue", "good"]);
+    await as(server, "bad", ["HSET", "user", "name", "wrong", "mail", "wrong"], ["RPUSH", "queue", "bad"]);
+    await as(server, "shop", ["HSET", "user", "mail", "new"], ["RPUSH", "queue", "between"]);
+    await as(server, "bad", ["RPUSH", "queue", "worse"]);
+    await tab.open(server, "changes?client=bad");
+    await tab.button("Undo all that match").click();
+    await tab.sees("dialog", "Only in part2");
+    await tab.sees("dialog .elements li", "restore name: wrong → Ada");
+    await tab.sees("dialog .elements li", /leave alone mail: new.*shop/);
+    await tab.field("Also overwrite what was written since").waitFor();
+    await tab.look("undo-elements");
+    await tab.confirmUndo("Undone only in part: 2 written.");
+    assert.deepEqual(await server.call("HMGET", "user", "name", "mail"), ["Ada", "new"]);
+
+    await tab.button("Undo all that match").click();
+    await tab.field("Also overwrite what was written since").check();
+    await tab.confirmUndo("Done: 2 written.");
+    assert.deepEqual(await server.call("LRANGE", "queue", 0, -1), ["good"]);
+  },
+
+  async "on a phone, a change shows its command and its Undo"({ servers, tab }) {
+    const server = await servers.start(RECORD);
+    await as(server, "a-client-with-a-long-name", ["SET", "key", "value"]);
+    await tab.open(server, "changes");
+    await tab.page.setViewportSize({ width: 360, height: 700 });
+    for (const part of [rows(tab).locator(".how code"), rows(tab).locator("td.data"), tab.button("Undo")])
+      await until(() => part.evaluate((element) => element.getBoundingClientRect().right <= innerWidth));
+  },
+
+  async "a key's history and its undo follow a move of its slot"({ servers, tab }) {
+    const [first, second] = await startCluster(servers, [...RECORD, "cluster-forward yes"]);
+    await as(first, "shop", ["SET", "b", "one"], ["SET", "b", "two"], ["SET", "{b}other", "good"]);
+    await as(first, "careless", ["SET", "{b}other", "bad"]);
+    await first.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 3300, 3300, "NODE", second.id);
+    await until(() => as(second, "shop", ["CLIENT", "FORWARD", "OFF"], ["SET", "b", "three"]));
+    await untilEqual(() => first.call("CLUSTER", "COUNTKEYSINSLOT", 3300), 0);
+    await tab.open(first, "keys?key=b&show=history");
+    await tab.sees(entries(tab).first(), `on ${second.address}SET b three`);
+    await tab.sees(entries(tab).last(), `on ${first.address}SET b one`);
+    await entries(tab).last().getByRole("button", { name: "Restore this value" }).click();
+    await tab.confirmUndo("Done: 2 written.");
+    await tab.page.goto(`${first.url}#changes?client=careless`);
+    await tab.button("Undo").click();
+    await tab.confirmUndo("Done: 1 written.");
+    assert.deepEqual(await second.call("MGET", "b", "{b}other"), ["one", "good"]);
   },
 
   async "history is only for who may read the key, and undo for who may write it"({ servers, tab }) {

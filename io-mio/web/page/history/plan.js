@@ -4,7 +4,7 @@ import { toBinary, toText } from "../client/bytes.js";
 import { fromNode } from "../client/nodes.js";
 import { ReplyError, toObject } from "../client/resp.js";
 import { explain } from "../ui/format.js";
-import { openRecordings } from "./recordings.js";
+import { openRecordings, sourceFor } from "./recordings.js";
 
 const ITEMS_AT_ONCE = 200;
 
@@ -28,7 +28,7 @@ export class Plan {
     this.#session = session;
   }
 
-  /** `options` are those of UNDO PLAN. A server that does not record is left out, with a warning. */
+  /** `options` are those of UNDO PLAN, and a source may have further `options`. One that does not record is left out. */
   async make(sources, options) {
     this.#connection = await openRecordings(this.#session);
     if (this.#hasEnded) this.#connection.close();
@@ -37,8 +37,8 @@ export class Plan {
     for (const source of sources) {
       const label = this.parts.length > 0 ? ["LABEL", this.label] : [];
       try {
-        const part = toObject(await this.#call(source, "UNDO", "PLAN", ...options, ...label));
-        this.parts.push(Object.assign(part, { source }));
+        const part = toObject(await this.#call(source, "UNDO", "PLAN", ...options, ...(source.options ?? []), ...label));
+        this.parts.push(Object.assign(part, { source, moved: new Set() }));
         this.warnings.push(...part.warnings.map((text) => explain({ address: source.address, message: toText(text) })));
       } catch (error) {
         if (error.code !== "NOHISTORY" || sources.length === 1) throw error;
@@ -73,16 +73,13 @@ export class Plan {
   /** Goes on for as long as `goesOn` says so, and returns whether it has finished. It stops at an error. */
   async carryOut(goesOn) {
     for (const part of this.parts) {
-      for (let cursor = 0; cursor !== null;) {
-        if (!goesOn()) return false;
-        const { items, next } = await this.#next(part, cursor, ITEMS_AT_ONCE);
-        for (const run of runsOf(items)) {
-          // Not in the pipeline: if it were refused, the steps would go to another database.
-          await this.#connection.call("SELECT", run[0].db);
-          await (run[0].kind === "key" ? this.#undoKeys(part.source, run) : this.#undoOther(part.source, run[0]));
-        }
-        cursor = next;
-      }
+      const undo = (run) => (run[0].kind === "key" ? this.#undoKeys(part, run) : this.#undoOther(part.source, run[0]));
+      if (!(await this.#pass(part, goesOn, undo))) return false;
+    }
+    // A key whose slot has moved may have changes on several shards, of which the later ones are undone first.
+    for (const part of this.parts.filter(({ moved }) => moved.size > 0).sort((a, b) => b.last - a.last)) {
+      const hasMoved = (item) => part.moved.has(idOf(item));
+      if (!(await this.#pass(part, goesOn, (run) => this.#undoMoved(run.filter(hasMoved))))) return false;
     }
     return true;
   }
@@ -116,17 +113,46 @@ export class Plan {
     return { items: items.map(toObject).map(toItem), next };
   }
 
-  async #undoKeys(source, items) {
-    const replies = await this.#connection.attempt(
-      items.flatMap(({ steps }) => steps.map((step) => [...source.words, ...step])),
-    );
-    const errors = items.map((item) => this.#count(item, replies.splice(0, item.steps.length)));
+  async #pass(part, goesOn, undo) {
+    for (let cursor = 0; cursor !== null;) {
+      if (!goesOn()) return false;
+      const { items, next } = await this.#next(part, cursor, ITEMS_AT_ONCE);
+      for (const run of runsOf(items)) {
+        // Not in the pipeline: if it were refused, the steps would go to another database.
+        await this.#connection.call("SELECT", run[0].db);
+        await undo(run);
+      }
+      cursor = next;
+    }
+    return true;
+  }
+
+  async #undoKeys({ source, moved }, items) {
+    const all = await this.#sendSteps(source, items);
+    const errors = items.map((item) => {
+      const replies = all.splice(0, item.steps.length);
+      if (replies[0]?.code !== "MOVED") return this.#count(item, replies);
+      moved.add(idOf(item));
+      return null;
+    });
     if (errors.some(Boolean)) throw fromNode(source.address, errors.find(Boolean));
+  }
+
+  /** The new node has not watched these keys. It takes a step only if the key has the value with which it has left. */
+  async #undoMoved(items) {
+    const owners = await Promise.all(items.map(({ name }) => sourceFor(this.#session, name)));
+    const replies = await Promise.all(items.map((item, at) => this.#sendSteps(owners[at], [item])));
+    const errors = items.map((item, at) => fromNode(owners[at].address, this.#count(item, replies[at], true)));
+    if (errors.some(Boolean)) throw errors.find(Boolean);
+  }
+
+  #sendSteps({ words }, items) {
+    return this.#connection.attempt(items.flatMap(({ steps }) => steps.map((step) => [...words, ...step])));
   }
 
   async #undoOther(source, item) {
     // A cluster passes the definitions of search on to all shards, though each has them in its own plan.
-    const name = `${item.kind} ${item.db} ${toBinary(item.name)}`;
+    const name = idOf(item);
     const earlier = item.kind !== "library" && this.#definitions.get(name);
     if (earlier && earlier.source !== source) return this.#count(item, earlier.replies);
     const replies = [];
@@ -139,9 +165,10 @@ export class Plan {
   }
 
   /** Returns the error, if there is one at which the undo has to stop. */
-  #count(item, replies) {
+  #count(item, replies, isAtNewNode = false) {
     const error = replies.find((reply) => reply instanceof ReplyError);
-    const hasMoved = error?.code === "MOVED" || error?.code === "ASK";
+    // A step that overwrites whatever it finds needs a node that has watched the key.
+    const hasMoved = ["MOVED", "ASK"].includes(error?.code) || (isAtNewNode && /has not watched/.test(error?.message));
     if (error && !hasMoved) return error;
     const leave = (list, action, note) => list.push({ ...item, steps: null, elements: [], action, note });
     if (hasMoved) leave(this.left, "keep", "its slot has moved: use reprise undo");
@@ -152,6 +179,7 @@ export class Plan {
   }
 }
 
+const idOf = ({ kind, db, name }) => `${kind} ${db} ${toBinary(name)}`;
 const isChanged = (reply) => toText(reply) === "CHANGED";
 
 function isPartly(replies) {

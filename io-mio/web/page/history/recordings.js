@@ -5,7 +5,7 @@
 import { at, ownerOf, readNodes } from "../client/nodes.js";
 
 /** A source has the `words` that reach it, and in a cluster its `address`. */
-const OWN = { words: [], address: null };
+export const OWN = { words: [], address: null };
 const sourceOf = (node) => ({ words: at(node), address: node.address });
 
 export async function openRecordings(session, database = 0) {
@@ -20,7 +20,7 @@ export async function allSources(session) {
   return (await readNodes(session)).filter((node) => node.slotCount > 0).map(sourceOf);
 }
 
-/** That which has the history of a key. */
+/** The node that serves a key now. */
 export async function sourceFor(session, key) {
   const owner = session.mode === "cluster" && (await ownerOf(session, key).catch(() => null));
   return owner ? sourceOf(owner) : OWN;
