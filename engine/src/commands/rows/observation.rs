@@ -73,7 +73,7 @@ static SLOWLOG: &[Command] = &commands! {
         => "2.2.12" "server" "O(N) with N entries." "Forgets the slow commands on record." "";
     "slowlog|len" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output" SHOWS] Server(slowlog::len)
         => "2.2.12" "server" "O(1)" "Counts the slow commands on record." "";
-    "slowlog|get" -2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output" SHOWS READS_ALL_KEYS] Server(slowlog::get)
+    "slowlog|get" -2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output" SHOWS READS_ALL_KEYS CALLABLE] Server(slowlog::get)
         => "2.2.12" "server" "O(N) with N entries returned." "Shows the newest slow commands." "[count]"
         changed "4.0.0" "Shows the client's address and name.";
 };
@@ -85,7 +85,7 @@ static COMMANDLOG: &[Command] = &commands! {
         => "8.1.0" "server" "O(N) with N entries." "Forgets the commands in a log." "<type: SLOW | LARGE-REQUEST | LARGE-REPLY>";
     "commandlog|len" 3 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"] Server(slowlog::command_len)
         => "8.1.0" "server" "O(1)" "Counts the commands in a log." "<type: SLOW | LARGE-REQUEST | LARGE-REPLY>";
-    "commandlog|get" -4 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output" SHOWS READS_ALL_KEYS] Server(slowlog::command_get)
+    "commandlog|get" -4 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output" SHOWS READS_ALL_KEYS CALLABLE] Server(slowlog::command_get)
         => "8.1.0" "server" "O(N) with N entries returned." "Shows the newest commands in a log."
         "count=integer <type: SLOW | LARGE-REQUEST | LARGE-REPLY>";
 };
@@ -97,7 +97,7 @@ static LATENCY: &[Command] = &commands! {
         => "2.8.13" "server" "O(1)" "Explains the delays seen, in prose." "";
     "latency|latest" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" SHOWS] Server(latency::latest)
         => "2.8.13" "server" "O(1)" "Shows the newest delay of every kind of event." "";
-    "latency|histogram" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"] Server(latency::histogram)
+    "latency|histogram" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" CALLABLE] Server(latency::histogram)
         => "7.0.0" "server" "O(N) with N commands that have figures." "Shows how the durations of commands are spread." "[command [command ...]]";
     "latency|help" 2 [LOADING STALE] [SLOW] [] [] Server(latency::help)
         => "2.8.13" "server" "O(1)" "Lists the subcommands of LATENCY." "";
@@ -108,10 +108,10 @@ static LATENCY: &[Command] = &commands! {
 };
 
 static HOTKEYS: &[Command] = &commands! {
-    "hotkeys|start" -2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS] Server(hotkeys::start)
+    "hotkeys|start" -2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS CALLABLE] Server(hotkeys::start)
         => "8.6.0" "server" "O(1)" "Begins to count how much each key is used."
         "<metrics: METRICS count [CPU] [NET]> [COUNT k=integer] [DURATION seconds] [SAMPLE ratio=integer] [slots: SLOTS count slot [slot ...]]";
-    "hotkeys|get" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:special", "response_policy:special" READS_ALL_KEYS] Server(hotkeys::get)
+    "hotkeys|get" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:special", "response_policy:special" READS_ALL_KEYS CALLABLE] Server(hotkeys::get)
         => "8.6.0" "server" "O(N log N) with N keys that were counted." "Shows the keys that were used most." "";
     "hotkeys|stop" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS] Server(hotkeys::stop)
         => "8.6.0" "server" "O(1)" "Stops counting; the result can still be read." "";
