@@ -39,7 +39,7 @@ static GROUP: &[Command] = &commands! {
     "group|add" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [NEEDS_LEADER] Server(group::add)
         => "0.1.0" "server" "O(N) with N members." "Makes the server at an address a member of the group." "address";
     "group|call" -4 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] ["nondeterministic_output"] Server(node_call::in_group)
-        => "0.1.0" "server" "O(1), and that of the command." "Asks another member of the group for its INFO." "address command [arg [arg ...]]";
+        => "0.1.0" "server" "O(1), and that of the command." "Sends another member of the group a command that concerns it, such as INFO." "address command [arg [arg ...]]";
     "group|forward" -5 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(group::forward)
         => "0.1.0" "server" "O(1)" "Used between members, to prepare a connection for the commands of clients."
         "protocol index=integer username [NO-TOUCH]" flag "syscmd";
