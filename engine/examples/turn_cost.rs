@@ -2,7 +2,7 @@
 //!
 //! `cargo run --release -p reprise-engine --example turn_cost`. Compare its figures with each other only.
 //!
-//! `turn_cost COMMAND COUNT` (GET, SET, HSET or ZADD) only carries out so many of that command, 16 in a pipeline. Under
+//! `turn_cost COMMAND COUNT` (GET, SET, HSET or ZADD) only carries out that command COUNT times, 16 in a pipeline. Under
 //! `valgrind --tool=callgrind` the difference between two counts is the number of instructions of one command.
 
 use std::hint::black_box;

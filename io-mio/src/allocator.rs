@@ -27,7 +27,7 @@ const SIXTEEN: usize = 16;
 
 static MAPPED: Mapped = Mapped::new();
 
-/// See the module's documentation.
+/// The server's allocator: mimalloc for most blocks, and [`Mapped`] for large ones.
 pub struct Allocator;
 
 /// Makes other threads leave it to [`purge_in_round`] to return memory, unless that is not called for five times as long as
@@ -64,7 +64,7 @@ pub fn give_up_empty_pages() {
     unsafe { libmimalloc_sys::mi_collect(false) };
 }
 
-/// A page is worth emptying if at most so many percent of its blocks are used.
+/// A page is worth emptying if at most this percentage of its blocks are used.
 const SPARSE_PERCENT: usize = 90;
 
 /// Blocks of these sizes share pages of 4 MiB, which mimalloc never calls sparse once they have been full.

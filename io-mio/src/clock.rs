@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// The steps of a turn that are all timed.
 const EXACT_STEPS: u32 = 16;
-/// After those, one step in so many is timed.
+/// After `EXACT_STEPS`, one step in this many is timed.
 const STRIDE: u32 = 8;
 
 /// The monotonic clock and the wall clock.

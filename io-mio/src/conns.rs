@@ -135,16 +135,16 @@ fn read_all(stream: &mut UnixStream, buffer: &mut [u8]) -> io::Result<usize> {
 
 /// A connection.
 pub struct Conn {
-    /// Its id.
+    /// The connection's id.
     pub id: ConnId,
-    /// Its socket.
+    /// The connection's socket.
     pub stream: Stream,
     /// Outgoing, and not connected yet.
     pub connecting: bool,
     /// During a TLS handshake: the input for the engine when the handshake is complete. Until then the engine does not
     /// know an accepted connection, and considers an outgoing one as not connected.
     pub announce: Option<Box<Input>>,
-    /// It is in the list of sockets to read.
+    /// The connection is in the list of sockets to read.
     pub queued: bool,
     /// A short read does not mean that the socket is empty: the peer has closed its side, the socket failed, or there
     /// is urgent data, at which a read stops. Read until the socket reports WouldBlock or the end.

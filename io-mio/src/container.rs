@@ -13,7 +13,7 @@ pub struct Container {
 }
 
 impl Container {
-    /// That of this process.
+    /// The container of this process.
     pub fn own() -> Container {
         let read = |path| fs::read_to_string(path).unwrap_or_default();
         Container::new(&read("/proc/self/cgroup"), &read("/proc/self/mountinfo"))

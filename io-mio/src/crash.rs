@@ -126,7 +126,7 @@ pub fn log_on_signal(signal: c_int, flag: Arc<AtomicBool>, text: &'static str) -
     unsafe { signal_hook::low_level::register(signal, say) }.map(drop)
 }
 
-/// Sends SIGALRM in so many milliseconds; 0 cancels it.
+/// Sends SIGALRM in `period_ms`; 0 cancels it.
 pub fn set_timer(period_ms: u32) {
     let timer = libc::itimerval {
         it_interval: libc::timeval {
@@ -322,7 +322,7 @@ fn trace() {
     use std::os::fd::AsRawFd;
     with_log(|log| {
         let mut frames = [ptr::null_mut(); FRAMES];
-        // SAFETY: the buffer has room for so many frames, and only those that were written are read.
+        // SAFETY: the buffer has room for `FRAMES` frames, and only those that were written are read.
         unsafe {
             let n = libc::backtrace(frames.as_mut_ptr(), FRAMES as c_int);
             libc::backtrace_symbols_fd(frames.as_ptr(), n, log.as_raw_fd());

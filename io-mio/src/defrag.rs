@@ -15,10 +15,10 @@ use reprise_engine::{DefragReport, Engine, Report};
 use reprise_record::Recorded;
 use std::cell::Cell;
 
-/// The clock is read after so many blocks.
+/// The clock is read after this many blocks.
 const BLOCKS: usize = 256;
 
-/// A step does so many of the blocks that a pass owes, which takes about 2 ms, and more only if it owes too many.
+/// A step does this many of the blocks that a pass owes, which takes about 2 ms, and more only if it owes too many.
 const OWED_IN_STEP: u64 = 1 << 15;
 
 /// To move fewer blocks leaves no holes to speak of.
@@ -27,7 +27,7 @@ const FEW_BLOCKS: u64 = 1000;
 /// Time for the allocator to return free pages to the system, in microseconds.
 const PURGE_US: u64 = 2_500_000;
 
-/// Long commands that follow each other delay a pass for at most so many microseconds.
+/// Long commands that follow each other delay a pass for at most this many microseconds.
 const LONGEST_DELAY_US: u64 = 30_000_000;
 
 /// What huge pages add to a process of any size, in bytes: each of its heaps and buffers is rounded up.
@@ -86,15 +86,15 @@ struct Pass {
     began: Usage,
     /// The last measurement: keys may still be deleted while it runs.
     latest: Usage,
-    /// Its share of the thread, in percent.
+    /// The pass's share of the thread, in percent.
     share: u32,
-    /// When its last step ended, and when the next is due.
+    /// When the pass's last step ended, and when the next is due.
     last_us: u64,
     due_us: u64,
     /// Blocks that it has looked at, and those that it has moved.
     blocks: u64,
     moved: u64,
-    /// If it was demanded, it empties all pages that it can.
+    /// If the pass was demanded, it empties all pages that it can.
     haste: Option<Haste>,
     /// Work that it has done, and that it has to do regardless of its share, in the blocks of `Engine::defragment`.
     done: u64,
@@ -130,7 +130,7 @@ impl Pass {
 
 #[derive(Clone, Copy, Debug)]
 enum Phase {
-    /// No pass runs. The last one could not reduce so much waste.
+    /// No pass runs. The last one could not reduce `stuck_waste`.
     Idle {
         stuck_waste: u64,
     },
@@ -142,7 +142,7 @@ enum Phase {
     },
 }
 
-/// See the module's documentation.
+/// Decides when the engine defragments its data, and for how long at a time.
 #[derive(Clone, Copy, Debug)]
 pub struct Defrag {
     phase: Phase,
@@ -150,7 +150,7 @@ pub struct Defrag {
     usage: Usage,
     /// What the process held beyond its data at the first measurement: its code, stacks and buffers.
     own_bytes: Option<u64>,
-    /// There are holes until the data has so many bytes; 0 if there are none.
+    /// The size of the data up to which there are holes; 0 if there are none.
     holes_until: u64,
     /// When the latest series of long commands began, and when its memory will have been returned.
     long_commands_us: (u64, u64),
@@ -243,7 +243,7 @@ impl Defrag {
         self.phase = Phase::Running(pass);
     }
 
-    /// Has the running pass do so many more blocks in the next turns; at once, as far as it would owe more than `most`.
+    /// Has the running pass do `blocks` more blocks in the next turns; at once, as far as it would owe more than `most`.
     pub fn owe(&mut self, blocks: u64, most: u64, config: &Config) {
         if let Phase::Running(pass) = &mut self.phase {
             (pass.haste, pass.due_us) = (Some(Haste::Most), pass.last_us);
@@ -425,7 +425,7 @@ mod tests {
         };
         assert!(!begins(after(began), megabytes(100, 120), &config));
         assert!(begins(after(began), megabytes(100, 130), &config));
-        // It had an effect; or keys were deleted behind it.
+        // The pass had an effect; or keys were deleted behind it.
         for usage in [megabytes(100, 50), megabytes(50, 100)] {
             assert!(begins(after(usage), usage, &config));
         }
@@ -447,7 +447,7 @@ mod tests {
         let config = Config::default();
         for (moved, has_holes) in [(90_000, true), (5_000, false)] {
             let mut defrag = Defrag::NEW;
-            // It begins while keys are being deleted.
+            // The pass begins while keys are being deleted.
             defrag.update(0, megabytes(260, 40), &config);
             defrag.update(0, megabytes(30, 270), &config);
             let Phase::Running(pass) = defrag.phase else {

@@ -3,34 +3,34 @@
 //! A server that is faster than its clients finds one or two of them ready in each turn, and is woken for the next.
 //! Both sides pay for that: the server with a fifth of its time. After a short sleep it finds several.
 //!
-//! A request that comes meanwhile waits. So the loop sleeps only while nearly all reads are pipelines, from connections
-//! whose round trips take many times as long as the sleep, and while so many come that a sleep saves turns.
+//! A request that comes meanwhile waits. So the loop sleeps only while nearly all reads are pipelines, from connections whose
+//! round trips take many times as long as the sleep, and while enough come that a sleep saves turns.
 
 use reprise_engine::ConnId;
 use std::time::Duration;
 
-/// The load is judged anew after so many microseconds.
+/// The load is judged anew after this many microseconds.
 const WINDOW_US: u64 = 5000;
 
 /// What Linux adds to a sleep, in microseconds.
 const TIMER_SLACK_US: u64 = 50;
 
-/// A turn with so many reads needs no more.
+/// A turn with this many reads needs no more.
 const ENOUGH_READS: usize = 8;
 
-/// At least so many reads have to come in the time of a sleep.
+/// At least this many reads have to come in the time of a sleep.
 const READS_PER_SLEEP: u64 = 2;
 
-/// A connection is eager if it is read again within the time of so many sleeps: they would slow it down.
+/// A connection is eager if it is read again within the time of this many sleeps: they would slow it down.
 const EAGER_SLEEPS: u64 = 4;
 
-/// One read in so many may be eager or no pipeline.
+/// One read in this many may be eager or no pipeline.
 const TOLERATED: u64 = 16;
 
-/// So many connections are told apart.
+/// This many connections are told apart.
 const CONNECTIONS: usize = 2048;
 
-/// See the module's documentation.
+/// Decides when the poll loop lets pipelines gather before its next turn.
 pub struct Gather {
     /// When each connection was last read.
     read_us: Box<[u64; CONNECTIONS]>,
@@ -58,8 +58,8 @@ impl Gather {
         }
     }
 
-    /// Notes the reads of a turn, after which the engine has counted so many `pipelines` in all. Returns the sleep that
-    /// is worthwhile now, which lasts `sleep_us` with the system's slack.
+    /// Notes the reads of a turn, after which the engine has counted `pipelines` pipelines in all. Returns the sleep that is
+    /// worthwhile now, which lasts `sleep_us` with the system's slack.
     pub fn after_turn(
         &mut self,
         now_us: u64,

@@ -32,7 +32,7 @@ pub struct Accepted {
     pub peer: Address,
     /// The local address, as the peer sees it.
     pub local: Address,
-    /// It speaks TLS, whatever its kind of listener.
+    /// The connection speaks TLS, whatever its kind of listener.
     pub is_secure: bool,
 }
 
@@ -45,7 +45,7 @@ impl Open {
         }
     }
 
-    /// Whether it has a port.
+    /// Whether the listener has a port.
     pub fn is_tcp(&self) -> bool {
         !matches!(self, Open::Unix(_))
     }

@@ -8,9 +8,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 pub mod sleep {
     /// Awake: it checks the mailbox by itself.
     pub const AWAKE: u8 = 0;
-    /// Its thread is parked.
+    /// The receiver's thread is parked.
     pub const PARKED: u8 = 1;
-    /// It waits in its poll.
+    /// The receiver waits in its poll.
     pub const POLLING: u8 = 2;
 }
 

@@ -7,7 +7,7 @@ use reprise_engine::config::Config;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
-/// So many threads may wait for a poll loop that stands still. Further requests are refused.
+/// This many threads may wait for a poll loop that stands still. Further requests are refused.
 const WAITING_MAX: usize = 32;
 
 /// A thread's request for the text, which is sent to this channel.

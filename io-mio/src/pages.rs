@@ -21,7 +21,7 @@ const MIN_RSS_BYTES: u64 = 48 * 1024 * 1024;
 
 const HUGE_PAGE_BYTES: usize = 2 << 20;
 
-/// A huge page is looked at in so many places, for so many bytes.
+/// A huge page is looked at in this many places, for `SAMPLE_BYTES` in each.
 const SAMPLES: usize = 16;
 const SAMPLE_BYTES: usize = 1024;
 

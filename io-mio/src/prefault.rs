@@ -15,17 +15,18 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32};
 use std::thread::{self, Thread};
 
-/// Regions are numbered by their addresses without so many bits.
+/// Regions are numbered by their addresses without this many bits.
 const REGION_BITS: u32 = 21;
 const REGION_BYTES: usize = 1 << REGION_BITS;
 
-/// The first block of a region begins within so many bytes.
+/// The first block of a region begins within this many bytes.
 const ENTRANCE_BYTES: usize = 8 << 10;
 
-/// So many regions are told apart: 128 GiB of them.
+/// This many regions are told apart: 128 GiB of them.
 const KNOWN: usize = 1 << 16;
 
-/// So many fronts can wait for the thread; each stays in mimalloc's chunk of so many regions for a while.
+/// This many fronts can wait for the thread; each stays for a while in a chunk of mimalloc, which has `CHUNK_REGIONS`
+/// regions.
 const FRONTS: usize = 8;
 const CHUNK_REGIONS: usize = 16;
 
@@ -149,7 +150,7 @@ pub fn start(cpus: String) -> io::Result<()> {
         .name("prefault".into())
         .spawn(move || {
             cpus::bind(&cpus);
-            // It must not take the CPU from the thread that wakes it.
+            // This thread must not take the CPU from the thread that wakes it.
             sys::run_in_batches();
             loop {
                 thread::park();

@@ -20,11 +20,11 @@ use std::time::Duration;
 /// See [`WasteReport::base_bytes`]: code, stacks, buffers and the rounding to huge pages take up to half of it.
 const BASE_BYTES: u64 = 48 << 20;
 
-/// The process gets no new huge pages when less than so many bytes of its headroom are left: each of the allocator's fronts
+/// The process gets no new huge pages when less than this many bytes of its headroom are left: each of the allocator's fronts
 /// may hold two of them that are mostly blank.
 const HUGE_PAGES_BYTES: u64 = 32 << 20;
 
-/// A round begins when so many percent of the headroom are taken, and has to end before so many are.
+/// A round begins when this percentage of the headroom is taken, and has to end before `END_PERCENT` is.
 const BEGIN_PERCENT: u64 = 60;
 const END_PERCENT: u64 = 90;
 
@@ -35,7 +35,7 @@ const GROWTH_PERCENT: (u64, u64) = (3, 12);
 /// Without growth, it is repeated after a time that doubles between these, in microseconds.
 const RETRY_US: (u64, u64) = (2_000_000, 600_000_000);
 
-/// The process is measured so often that it cannot pass a mark unnoticed if it grows by so many bytes in a microsecond.
+/// The process is measured often enough that it cannot pass a mark unnoticed if it grows by this many bytes in a microsecond.
 const GROWTH_BYTES_PER_US: u64 = 4000;
 
 /// The least time between two measurements, and between two purges during a pass, in microseconds.
@@ -45,10 +45,10 @@ const PURGE_US: u64 = 20_000;
 /// A turn in which the process has grown waits so long for free pages to be returned: usually, and if the room is gone.
 const PURGE_WAITS: (Duration, Duration) = (Duration::from_millis(5), Duration::from_millis(100));
 
-/// A pass may owe one part in so many of its work, and do that in short steps.
+/// A pass may owe its work divided by this, and do that in short steps.
 const DEBT_PARTS: u64 = 16;
 
-/// A pass is taken to look at a block for so many bytes of data, until it turns out longer.
+/// A pass is taken to look at a block for this many bytes of data, until it turns out longer.
 const BYTES_PER_BLOCK: u64 = 128;
 
 /// A measurement, in bytes.
@@ -94,7 +94,7 @@ impl Marks {
 #[derive(Clone, Copy, Debug)]
 struct Round {
     stage: Stage,
-    /// It began because time has passed, not because the process has grown.
+    /// The round began because time has passed, not because the process has grown.
     is_retry: bool,
     /// The most that the process has held in it.
     peak: u64,
@@ -143,12 +143,12 @@ impl Round {
     }
 }
 
-/// See the module's documentation.
+/// Keeps the process's resident memory within `maxmemory` and its headroom.
 pub struct Pressure {
     round: Option<Round>,
     /// The least of each figure since the last pass.
     low: Reading,
-    /// That pass has returned nothing. Memory that comes and goes must not cause one after the other, so `low` stays.
+    /// The last pass has returned nothing. Memory that comes and goes must not cause one after the other, so `low` stays.
     was_futile: bool,
     /// See [`HUGE_PAGES_BYTES`].
     needs_small_pages: bool,

@@ -27,7 +27,7 @@ impl Programs {
             ProgramRequest::Kill { id } => {
                 let found = self.running.iter_mut().find(|(other, _)| *other == id);
                 if let Some((_, child)) = found {
-                    // It may have ended by itself.
+                    // The program may have ended by itself.
                     let _ = child.kill();
                 }
             }

@@ -39,7 +39,7 @@ pub struct Purger {
 }
 
 impl Purger {
-    /// One that works on these CPUs.
+    /// A purger that works on these CPUs.
     pub fn new(cpus: String) -> Purger {
         Purger {
             cpus,
@@ -70,7 +70,7 @@ impl Purger {
         }
     }
 
-    /// Whether all requests are done. Waits at most so long for each.
+    /// Whether all requests are done. Waits at most `most` for each.
     pub fn wait(&mut self, most: Duration) -> bool {
         while let Some((_, answers)) = self.thread.as_ref().filter(|_| self.open > 0) {
             if answers.recv_timeout(most) == Err(RecvTimeoutError::Timeout) {

@@ -12,7 +12,7 @@ const ALLOCATOR: &str = "mimalloc";
 /// Minimum interval between two reports.
 pub const INTERVAL_US: u64 = 100_000;
 
-/// A container can be resized: its limit is read again after so many microseconds.
+/// A container can be resized: its limit is read again after this many microseconds.
 const CONTAINER_INTERVAL_US: u64 = 5_000_000;
 
 /// Finds the turn with the most CPU time, with few system calls.
@@ -86,7 +86,7 @@ pub struct Reporter {
     page_bytes: u64,
     system_bytes: u64,
     container: Container,
-    /// Its limit, and when that is read again.
+    /// The container's limit, and when that is read again.
     container_bytes: Option<u64>,
     container_due_us: u64,
 }
@@ -113,7 +113,7 @@ impl Reporter {
         self.container_bytes
     }
 
-    /// That, or else the machine's memory.
+    /// The container's limit, or else the machine's memory.
     pub fn available_bytes(&mut self, now_us: u64) -> u64 {
         self.container_bytes(now_us).unwrap_or(self.system_bytes)
     }

@@ -30,7 +30,7 @@ impl Signals {
         pipe.set_nonblocking(true)?;
         let [terminate, quit, interrupt, hang_up, shutdown_requested] =
             [(); 5].map(|()| Arc::default());
-        // These have no effect until the flag is set. After that, the second one exits.
+        // These two handlers have no effect until the flag is set. After that, the second one exits.
         crash::log_on_signal(
             SIGINT,
             Arc::clone(&shutdown_requested),

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 /// Buffer size for one socket in a turn, if many are ready.
 const READ_BYTES: usize = 16 * 1024;
-/// With at most so many ready sockets, each may get a larger buffer.
+/// With at most this many ready sockets, each may get a larger buffer.
 const FEW_SOCKETS: usize = 3;
 /// Maximum number of encrypted bytes that are read from a socket at once.
 const CIPHER_BYTES: usize = 16 * 1024;
@@ -69,11 +69,11 @@ pub struct HandshakeLimits {
 
 /// A connection that has ended.
 pub struct EndedConnection {
-    /// Its id.
+    /// The connection's id.
     pub conn: ConnId,
     /// The reason, for the log; empty for an orderly end.
     pub reason: String,
-    /// If it failed in its handshake: the input that the engine would have got.
+    /// If the connection failed in its handshake: the input that the engine would have got.
     pub unannounced: Option<Box<Input>>,
 }
 
@@ -82,17 +82,17 @@ pub struct EndedConnection {
 pub struct Written {
     /// Number of bytes that the socket took.
     pub taken: usize,
-    /// Whether it can take more now.
+    /// Whether the socket can take more now.
     pub open: bool,
 }
 
-/// See the module's documentation.
+/// The sockets of one thread, with its poll and its ready list.
 pub struct Sockets {
     poll: Poll,
     conns: Conns,
     /// Sockets that may have data.
     ready: VecDeque<ConnId>,
-    /// Those of them from which nothing was read in the last turn.
+    /// The ready sockets from which nothing was read in the last turn.
     unread: Vec<ConnId>,
     /// Buffer for encrypted data; empty until TLS is used.
     cipher: Box<[u8]>,
@@ -149,7 +149,7 @@ impl Sockets {
         self.has_work_within(|_, room| room)
     }
 
-    /// The same if `room` limits reads, as in [`Sockets::read`]: a connection that must not be read now is no work.
+    /// Like `has_work`, if `room` limits reads, as in [`Sockets::read`]: a connection that must not be read now is no work.
     pub fn has_work_within(&self, room: impl Fn(ConnId, usize) -> usize) -> bool {
         !self.ready.is_empty()
             || self.unread.iter().any(|id| room(*id, READ_BYTES) > 0)

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 const MAX_UNSENT: usize = 64;
 /// During a long start or shutdown, this often ...
 const EXTEND_EVERY: Duration = Duration::from_secs(10);
-/// ... so much more time is requested, beyond TimeoutStartSec and TimeoutStopSec.
+/// ... this much more time is requested, beyond TimeoutStartSec and TimeoutStopSec.
 const EXTEND_BY: Duration = Duration::from_secs(60);
 
 /// The connection to the supervisor, if there is one.

@@ -9,16 +9,16 @@
 /// Microseconds from one yield to the next. One after each of the shortest steps would add a fifth to their time.
 const INTERVAL_US: u64 = 30;
 
-/// A yield is long if it takes so many microseconds.
+/// A yield is long if it takes this many microseconds.
 const LONG_US: u64 = 500;
 
-/// Long yields may take one part in so many of the time.
+/// Long yields may take the elapsed time divided by this.
 const PARTS: u64 = 64;
 
-/// They may exceed their share by so many microseconds: a single one does not mean that the CPU is contended.
+/// Long yields may exceed their share by this many microseconds: a single one does not mean that the CPU is contended.
 const BURST_US: u64 = 5000;
 
-/// See the module's documentation.
+/// Decides when the poll loop yields its CPU between the steps of long work.
 #[derive(Default)]
 pub struct Yields {
     /// When the last yield ended, in monotonic microseconds.

@@ -28,7 +28,7 @@ enum Who {
 struct Rules {
     /// Whether it may use SET.
     writes: bool,
-    /// Its keys begin with this letter.
+    /// The guest's keys begin with this letter.
     keys: char,
     /// Whether it may subscribe to its channel.
     hears: bool,
@@ -87,7 +87,7 @@ struct Conn {
     got: Vec<Reply>,
 }
 
-/// See the module's documentation.
+/// An administrator and a guest, who check ACL rules and Pub/Sub at one node.
 #[derive(Debug)]
 pub struct AclClient {
     host: Host,

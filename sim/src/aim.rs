@@ -7,23 +7,23 @@ use serde::{Deserialize, Serialize};
 /// What happens at a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Moment {
-    /// It serves.
+    /// The member serves.
     Serving,
-    /// It stands for election.
+    /// The member stands for election.
     Candidacy,
     /// It shows that it has promised the term of another member.
     Vote,
-    /// It takes office.
+    /// The member takes office.
     Election,
     /// As the leader it begins a change of members.
     ChangeBegins,
-    /// It goes on to the new members alone.
+    /// The member goes on to the new members alone.
     ChangeEnds,
-    /// It begins to hand over.
+    /// The member begins to hand over.
     Handover,
-    /// It stops leading.
+    /// The member stops leading.
     StepDown,
-    /// It has got the group's data, or caught up after a restart that may have lost some.
+    /// The member has got the group's data, or caught up after a restart that may have lost some.
     Return,
 }
 
@@ -32,34 +32,34 @@ pub enum Moment {
 pub enum SyncMoment {
     /// The snapshot begins to arrive.
     Transfer,
-    /// It shows its link as up.
+    /// The replica shows its link as up.
     LinkUp,
 }
 
 /// A fault, without its node and duration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Blow {
-    /// Its process dies.
+    /// The node's process dies.
     Crash,
-    /// Its machine loses power.
+    /// The node's machine loses power.
     PowerFailure,
-    /// It gets SIGTERM.
+    /// The node gets SIGTERM.
     Shutdown,
-    /// Its process is paused.
+    /// The node's process is paused.
     Pause,
     /// Its machine is suspended.
     Suspension,
-    /// It is cut off from the other servers, but not from clients.
+    /// The node is cut off from the other servers, but not from clients.
     Isolation,
-    /// They do not hear it.
+    /// The other servers do not hear the node.
     Muting,
-    /// It does not hear them.
+    /// The node does not hear the other servers.
     Deafness,
-    /// Its syncs are slow.
+    /// The node's syncs are slow.
     SlowSync,
-    /// It loses its disk.
+    /// The node loses its disk.
     Wipe,
-    /// It loses its data, and keeps `group.conf`.
+    /// The node loses its data, and keeps `group.conf`.
     DataLoss,
 }
 
@@ -85,7 +85,7 @@ impl Moment {
 }
 
 impl Blow {
-    /// The fault for the node that comes so many after the one that serves.
+    /// The fault for the node that comes `victim` places after the one that serves.
     pub fn after_leader(self, victim: u16, for_us: u64) -> Fault {
         Fault::Aimed {
             moment: Moment::Serving,

@@ -31,7 +31,7 @@ pub const VOTE: u16 = 6;
 /// What checkers and stories need to know of a packet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Packet {
-    /// Its type.
+    /// The packet's type.
     pub kind: u16,
     /// The sender's current epoch.
     pub current_epoch: u64,

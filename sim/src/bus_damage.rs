@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// What happens to a packet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Damage {
-    /// Its signature, length, version, type, count of gossip, an epoch or its sender's name becomes impossible.
+    /// The packet's signature, length, version, type, count of gossip, an epoch or its sender's name becomes impossible.
     Evident,
     /// Any byte changes, or its end is missing.
     Any,
@@ -44,7 +44,7 @@ impl DamagedBus {
         }
     }
 
-    /// The next bytes, as they arrive. With `fault`, so many of a thousand packets that begin in them are damaged.
+    /// The next bytes, as they arrive. With `fault`, the given number of a thousand packets that begin in them are damaged.
     pub fn pass(&mut self, bytes: &[u8], fault: Option<(Damage, u32)>) -> Vec<u8> {
         let pass = |&byte: &u8| {
             let at = self.at;

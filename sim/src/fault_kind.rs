@@ -27,7 +27,7 @@ macro_rules! fault_kinds {
                 }
             }
 
-            /// Its name, such as `partition`.
+            /// The name of the kind, such as `partition`.
             pub fn name(self) -> &'static str {
                 match self {
                     $(FaultKind::$variant => $name,)*

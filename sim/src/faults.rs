@@ -171,7 +171,7 @@ pub enum Fault {
         node: u16,
         /// The number of its new address. Each node has its own number at first.
         address: u16,
-        /// Its machine loses power, so its peers are not notified.
+        /// The node's machine loses power, so its peers are not notified.
         power: bool,
         /// How long it stays down.
         for_us: u64,
@@ -265,9 +265,9 @@ pub enum Fault {
     Reshard {
         /// Which group.
         group: u16,
-        /// The target is so many shards after the owner.
+        /// The target is this many shards after the owner.
         step: u16,
-        /// So many slots on either side move with it, as far as they have the same owner.
+        /// This many slots on either side move with it, as far as they have the same owner.
         around: u16,
         /// The order goes to the target, not to the owner.
         pulls: bool,
@@ -292,7 +292,7 @@ pub enum Fault {
     Replicate {
         /// Which node.
         node: u16,
-        /// Its new primary.
+        /// The replica's new primary.
         primary: u16,
     },
     /// OP-5: the operator promotes this node and makes all others its replicas.
@@ -329,7 +329,7 @@ pub enum Fault {
     Aimed {
         /// The moment.
         moment: Moment,
-        /// It strikes the node that comes so many after that member.
+        /// The fault strikes the node that comes this many places after that member.
         victim: u16,
         /// The fault.
         blow: Blow,
@@ -342,7 +342,7 @@ pub enum Fault {
     AtSync {
         /// The moment.
         moment: SyncMoment,
-        /// It strikes that replica's primary, and not the replica.
+        /// The fault strikes that replica's primary, and not the replica.
         strikes_primary: bool,
         /// The fault.
         blow: Blow,
@@ -592,7 +592,7 @@ impl Fault {
         }
     }
 
-    /// Its duration, if it ends by itself.
+    /// The fault's duration, if it ends by itself.
     pub fn lasts(&self) -> Option<u64> {
         match *self {
             Fault::Crash { for_us, .. }

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// A world that broke an invariant, or whose second run differed.
 #[derive(Debug)]
 pub struct Failure {
-    /// Its plan.
+    /// The world's plan.
     pub plan: Plan,
     /// What is wrong.
     pub text: String,
@@ -23,9 +23,9 @@ pub struct Failure {
 /// A world that has been run.
 #[derive(Debug)]
 pub struct Trial {
-    /// Its plan.
+    /// The world's plan.
     pub plan: Plan,
-    /// Its outcome. If a second run differed, that is a violation, too.
+    /// The world's outcome. If a second run differed, that is a violation, too.
     pub outcome: Outcome,
 }
 
@@ -49,7 +49,7 @@ pub struct Report {
     pub simulated_us: u64,
     /// Operations that were answered.
     pub answered: usize,
-    /// Those of them for which the linearizability search has found an order.
+    /// Answered operations for which the linearizability search has found an order.
     pub explained: usize,
     /// Faults that were injected.
     pub faults: usize,

@@ -28,7 +28,7 @@ use std::collections::VecDeque;
 /// How late an expired key may be deleted (T1).
 const MAX_OVERDUE_MS: u64 = 100;
 
-/// Within so many turns, the keys that a larger reserve leaves no room for are evicted (T3).
+/// Within this many turns, the keys that a larger reserve leaves no room for are evicted (T3).
 const RESERVE_TURNS: usize = 64;
 
 /// The longest time to live of keys and fields.
@@ -47,7 +47,7 @@ const POLICIES: &[&str] = &[
     "volatile-ttl",
 ];
 
-/// These take the place of the others in some worlds.
+/// These policies take the place of the others in some worlds.
 const ADAPTIVE_POLICIES: &[&str] = &["allkeys-adaptive", "volatile-adaptive"];
 
 /// Draws the plan of a seed. Requests are drawn while the world runs.

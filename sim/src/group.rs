@@ -99,7 +99,7 @@ pub fn plan(seed: u64) -> Plan {
     plan
 }
 
-/// Gives a world so many members with this `appendfsync`, a fast network and exact clocks. It has these faults every 3 s.
+/// Gives a world `nodes` members with this `appendfsync`, a fast network and exact clocks. It has these faults every 3 s.
 pub fn stage(plan: &mut Plan, nodes: u16, policy: &str, round: &[(Micros, Fault)]) {
     let rng = &mut Rng::new(plan.seed, Concern::Group);
     plan.programs = Vec::from_iter((0..nodes).map(|_| program(0..nodes, false, false, rng)));

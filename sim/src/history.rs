@@ -35,7 +35,7 @@ pub struct History {
 pub struct Op {
     /// The client.
     pub client: u16,
-    /// Its key group; the keys of a group share a slot.
+    /// The operation's key group; the keys of a group share a slot.
     pub group: u16,
     /// One command, or the commands between MULTI and EXEC.
     pub cmds: Vec<Argv>,
@@ -91,9 +91,9 @@ pub enum Outcome {
 pub struct Stamp {
     /// Which node.
     pub node: u16,
-    /// Its term, or [`NO_TERM`](crate::checkers::primary_terms::NO_TERM) if it was no primary.
+    /// The node's term, or [`NO_TERM`](crate::checkers::primary_terms::NO_TERM) if it was no primary.
     pub term: u32,
-    /// Its replication offset; one more while there may be writes that have not moved it.
+    /// The node's replication offset; one more while there may be writes that have not moved it.
     pub offset: u64,
 }
 
@@ -102,9 +102,9 @@ pub struct Stamp {
 pub struct PrimaryTerm {
     /// The node.
     pub node: u16,
-    /// Its start.
+    /// The term's start.
     pub start: Micros,
-    /// Its end, if it is over.
+    /// The term's end, if it is over.
     pub end: Option<Micros>,
     /// The term whose data it continues; `None` if it began empty.
     pub parent: Option<(u32, Fork)>,
@@ -129,9 +129,9 @@ pub enum Fork {
     },
     /// None.
     Nothing,
-    /// Those answered when the parent's replication offset was greater than this.
+    /// The operations answered when the parent's replication offset was greater than this.
     Offset(u64),
-    /// Those answered after this time.
+    /// The operations answered after this time.
     Time(Micros),
 }
 
@@ -157,8 +157,8 @@ impl History {
         self.stamps.len() as u32 - 1
     }
 
-    /// The same history as if one server had answered everything and never lost anything: what a cluster promises whose
-    /// shards keep all that they acknowledge (M1). With `forwards`, an operation may have been executed by any node.
+    /// This history as if one server had answered everything and never lost anything: what a cluster promises whose shards
+    /// keep all that they acknowledge (M1). With `forwards`, an operation may have been executed by any node.
     ///
     /// Reads are left out while a shard has two primaries: the deposed one may still answer them.
     pub fn as_one_term(&self, shards: &Shards, forwards: bool) -> History {

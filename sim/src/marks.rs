@@ -191,7 +191,7 @@ const COUNTED: &[&str] = &[
     "waitaof.replicas",
 ];
 
-/// The same, but too rare for random worlds: each is for a scenario file.
+/// The marks that are too rare for random worlds: each is for a scenario file.
 pub const RARE: &[&str] = &[
     "audit.waited",
     "cluster.forgotten-owner-spared",

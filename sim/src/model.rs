@@ -76,7 +76,7 @@ type Entry = (Shared<Value>, Option<Window>);
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Keyspace {
     keys: BTreeMap<Rc<[u8]>, Entry>,
-    /// Those that `SWAPDB` has put into the other database.
+    /// The keys that `SWAPDB` has put into the other database.
     swapped: BTreeMap<Rc<[u8]>, Entry>,
     strays: BTreeSet<StrayCopy>,
 }
@@ -86,7 +86,7 @@ pub struct Keyspace {
 struct StrayCopy {
     key: Rc<[u8]>,
     entry: Entry,
-    /// It was sent with `REPLACE`, so it overwrites the key if it arrives late.
+    /// The copy was sent with `REPLACE`, so it overwrites the key if it arrives late.
     replaces: bool,
 }
 

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 /// How often a command is sent at most, half a second apart.
 const TRIES: u32 = 10;
 
-/// See the module's documentation.
+/// The operator, who repeats each command until it is answered without an error.
 #[derive(Debug)]
 pub struct Operator {
     host: Host,
@@ -144,7 +144,7 @@ impl Operator {
 
 fn outcome(reply: &Reply) -> Outcome {
     match reply {
-        // It was forwarded.
+        // The command was forwarded.
         Reply::Error(text)
             if text.starts_with(b"IOERR") || text.ends_with(b"may have been executed)") =>
         {

@@ -32,7 +32,7 @@ pub enum Kind {
     Replicated,
     /// A primary whose replies wait until some of its replicas have the write.
     Synchronous,
-    /// The same, and Sentinels that decide who is the primary.
+    /// Like `Synchronous`, with Sentinels that decide who is the primary.
     Sentinel,
     /// Three primaries, three replicas.
     Cluster,
@@ -81,7 +81,7 @@ impl Kind {
         Kind::Toy,
     ];
 
-    /// Its name on the command line.
+    /// The kind's name on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Kind::Always => "always",
@@ -155,7 +155,7 @@ pub enum Durability {
 pub struct ClientPlan {
     /// How it behaves.
     pub settings: ClientSettings,
-    /// Its operations.
+    /// The client's operations.
     pub ops: Vec<Planned>,
 }
 
@@ -165,9 +165,9 @@ pub struct ClientPlan {
 pub struct TimedOperation {
     /// When it is due.
     pub at_us: Micros,
-    /// Its client.
+    /// The operation's client.
     pub client: u16,
-    /// Its key group.
+    /// The operation's key group.
     pub group: u16,
     /// What it does.
     pub act: Act,

@@ -17,7 +17,7 @@ use crate::scenario;
 use crate::time::{MS, Micros, SEC};
 use crate::workload::Act;
 
-/// The first nodes are the primaries of so many shards.
+/// The first nodes are the primaries of this many shards.
 pub const SHARDS: u16 = 3;
 
 const ORDERS: &[&str] = &[
@@ -212,7 +212,7 @@ fn failovers(nodes: u16, until: Micros, rng: &mut Rng) -> Vec<(Micros, Fault)> {
     }
 }
 
-/// Gives a cluster so many nodes, all with the same directives.
+/// Gives a cluster `nodes` nodes, all with the same directives.
 fn set_shards(plan: &mut Plan, nodes: u16, directives: Vec<(&'static str, String)>) {
     // (With them slots would move key by key, and an operator would have to finish what a fault interrupts.)
     plan.plain_nodes.clear();

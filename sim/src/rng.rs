@@ -54,7 +54,7 @@ pub enum Concern {
     Variety,
     /// What one application does.
     App(u16),
-    /// One of the variations that have a stream each, by its number.
+    /// A variation that has its own stream, by its number.
     Variation(u16),
     /// Which packets to a node are damaged, and where.
     BusDamage(u16),
@@ -78,13 +78,13 @@ pub enum Concern {
     Rollbacks,
     /// `SENTINEL RESET` and `SET`.
     SentinelOrders,
-    /// One of the things that operators tune, by its number.
+    /// A setting that operators tune, by its number.
     Tuning(u16),
-    /// One of the variations that other kinds have from the varied ones, by its number.
+    /// A variation that other kinds of worlds borrow from the varied ones, by its number.
     LentVariation(u16),
-    /// One of the variations of worlds with a group, by its number.
+    /// A variation of worlds with a group, by its number.
     GroupVariation(u16),
-    /// One of the things that operators tune in those, by its number.
+    /// A setting that operators tune in worlds with a group, by its number.
     GroupTuning(u16),
     /// Which of its members stay away after the faults, and how.
     Absence,

@@ -41,7 +41,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
     }
 }
 
-/// The same, without the clients and the tuning that worlds of any kind may have.
+/// Draws the plan of a seed, without the clients and the tuning that worlds of any kind may have.
 pub fn own_plan(seed: u64, kind: Kind) -> Plan {
     match kind {
         Kind::FullLoad => full_load::plan(seed),
@@ -441,7 +441,7 @@ fn network(rng: &mut Rng) -> NetSettings {
     }
 }
 
-/// Draws `min-replicas-to-ack` for so many servers.
+/// Draws `min-replicas-to-ack` for this number of servers.
 fn replicas_to_ack(seed: u64, servers: u16) -> u64 {
     let (rng, replicas) = (&mut Rng::new(seed, Concern::Group), u64::from(servers) - 1);
     rng.range(1, replicas).min(rng.range(1, replicas))
@@ -545,7 +545,7 @@ pub(crate) fn program(kind: Kind, node: u16, to_ack: Option<u64>, rng: &mut Rng)
     Program::Engine(directives)
 }
 
-/// One of so many Sentinels.
+/// Draws the directives of one Sentinel among `sentinels`.
 fn sentinel(node: u16, sentinels: u16, rng: &mut Rng) -> Program {
     let name = PRIMARY_NAME;
     let watched = format!("monitor {name} {} {}", node::ip(0), node::PORT);

@@ -13,7 +13,7 @@ use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
 use crate::workload::{self, Act, Planned};
 
-/// Its client number, which its values contain.
+/// The client's number, which its values contain.
 const NUMBER: u16 = 900;
 
 /// What the debugger sends when a script pauses, and when the session ends. Both have the same length.
@@ -33,7 +33,7 @@ struct Session {
     stopped: bool,
 }
 
-/// See the module's documentation.
+/// A client that debugs scripts, whose effects must never be visible.
 #[derive(Debug)]
 pub struct ScriptDebugClient {
     host: Host,

@@ -43,7 +43,7 @@ pub(crate) fn vary(mut plan: Plan) -> Plan {
     if !plan.moves_keys() {
         members::add_new_addresses(&mut plan);
     }
-    // So that all shards are in step when one node stays away.
+    // More time, so that all shards are in step when one node stays away.
     if rng.chance(400) {
         plan.chaos_until += 8 * SEC;
     }

@@ -7,7 +7,7 @@ use std::hash::{BuildHasher, Hash, Hasher};
 use std::ops::Deref;
 use std::rc::Rc;
 
-/// See the module's documentation. Values are ordered by their hashes.
+/// A shared value that computes its hash once. Values are ordered by their hashes.
 #[derive(Clone, Debug)]
 pub struct Shared<T>(Rc<(T, OnceCell<u64>)>);
 

@@ -2,7 +2,7 @@
 
 use smallvec::SmallVec;
 
-/// See the module's documentation.
+/// A sorted set that needs no allocation for a few elements.
 #[derive(Debug)]
 pub struct SmallSet<T>(SmallVec<T, 4>);
 

@@ -10,7 +10,7 @@ use std::fmt;
 pub struct Switches {
     /// If it is not empty, all other kinds of faults are left out.
     pub only: Vec<FaultKind>,
-    /// These kinds of faults are left out.
+    /// The kinds of faults that are left out.
     pub without: Vec<FaultKind>,
     /// A world may break these invariants.
     pub unchecked: Vec<Invariant>,

@@ -29,7 +29,7 @@ pub enum ToyBug {
 const LOG: &str = "toy.aof";
 const FILE: FileId = FileId(1);
 
-/// See the module's documentation. It is driven like the engine.
+/// A toy server. It is driven like the engine.
 #[derive(Debug)]
 pub struct Toy {
     bug: Option<ToyBug>,

@@ -245,7 +245,7 @@ pub(crate) fn add_applications(plan: &mut Plan, rng: &mut Rng) {
 /// Adds something to a plan.
 pub(crate) type Variation = fn(&mut Plan, &mut Rng);
 
-/// Adds each variation to so many plans in a thousand. Each has the random stream of its number.
+/// Adds each variation to its number of plans in a thousand. Each has the random stream of its index.
 pub(crate) fn draw(plan: &mut Plan, stream: fn(u16) -> Concern, variations: &[(u64, Variation)]) {
     for (number, (per_mille, variation)) in (0..).zip(variations) {
         let rng = &mut Rng::new(plan.seed, stream(number));
@@ -399,7 +399,7 @@ pub(crate) fn add_rare_settings(plan: &mut Plan, rng: &mut Rng) {
     for (name, value) in SETTINGS.iter().filter(|_| rng.chance(300)) {
         plan.configure(name, value);
     }
-    // These change what a crash may lose.
+    // These settings change what a crash may lose.
     for (name, value) in [("no-appendfsync-on-rewrite", "yes"), ("save", "1 5")] {
         if rng.chance(300) && plan.durability == Durability::Nothing {
             plan.configure(name, value);

@@ -13,7 +13,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// Any change to the engine shifts a world's timing, so each scenario is also run with other latencies and seeds.
 const SEEDS: u64 = 10;
 
-/// So many, while it has not reached its mark.
+/// A scenario is run with up to this many seeds while it has not reached its mark.
 const SEEDS_MAX: u64 = 100;
 
 fn scenarios() -> Vec<(PathBuf, Scenario)> {

@@ -20,7 +20,7 @@ const FIRST: u64 = 1;
 /// Any change to the engine gives a seed another world, so a rare mark may take more worlds than usual.
 const MAX_ROUNDS: u64 = 6;
 
-/// Runs so many worlds, and as many again while one of the marks has not been reached.
+/// Runs `worlds` worlds, and as many again while one of the marks has not been reached.
 fn check_worlds(kind: Kind, worlds: u64, marks: &[&str]) {
     let mut missing = marks.to_vec();
     for round in 0..MAX_ROUNDS {

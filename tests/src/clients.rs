@@ -17,7 +17,7 @@ impl Program {
         Program::spawn(interpreter, ports)
     }
 
-    /// The same for a command that names its program already.
+    /// Like `start`, for a command that names its program already.
     pub fn spawn(mut command: Command, ports: &[u16]) -> Program {
         command.args(ports.iter().map(u16::to_string));
         let child = command.stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -54,7 +54,7 @@ pub fn python(modules: &[&str]) -> Option<Command> {
     python_in("REPRISE_PYTHON", modules)
 }
 
-/// The same for the Python that another variable names.
+/// Like `python`, for the Python that another variable names.
 #[track_caller]
 pub fn python_in(variable: &str, modules: &[&str]) -> Option<Command> {
     let python = env::var(variable).unwrap_or_else(|_| "python3".into());

@@ -15,7 +15,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts the nodes and creates a cluster with redis-cli, with so many replicas for each primary.
+    /// Starts the nodes and creates a cluster with redis-cli, with `replicas` replicas for each primary.
     #[track_caller]
     pub fn create(nodes: Vec<Launch>, replicas: usize) -> Cluster {
         let nodes: Vec<Server> = nodes

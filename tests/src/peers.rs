@@ -80,7 +80,7 @@ pub fn redis() -> Option<Launch> {
     redis_from([8, 0])
 }
 
-/// The same, from this release on.
+/// The Redis to compare with, from this release on.
 pub fn redis_from(oldest: [u32; 2]) -> Option<Launch> {
     find(Maker::Redis, oldest).into_iter().next()
 }

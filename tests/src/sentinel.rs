@@ -45,7 +45,7 @@ pub struct Group {
     pub servers: Vec<Server>,
 }
 
-/// A group with so many Sentinels and data servers, of the programs in the environment variables.
+/// A group with these numbers of Sentinels and data servers, of the programs in the environment variables.
 pub fn group(sentinels: usize, servers: usize) -> Setup {
     Setup::of(
         launches("REPRISE_SENTINELS", sentinels),
@@ -53,7 +53,7 @@ pub fn group(sentinels: usize, servers: usize) -> Setup {
     )
 }
 
-/// So many data servers, of the programs in the environment variable.
+/// Launches for `count` data servers, of the programs in the environment variable.
 pub fn data_servers(count: usize) -> Vec<Launch> {
     launches("REPRISE_SENTINEL_SERVERS", count)
 }
@@ -249,8 +249,8 @@ impl Group {
         self.sentinels.iter().map(Server::port).collect()
     }
 
-    /// Has the data servers acknowledge a write only when so many replicas have it. Servers without
-    /// `min-replicas-to-ack` refuse that; returns how many replicas [`Writer`] must wait for instead.
+    /// Has the data servers acknowledge a write only when `replicas` replicas have it. Servers without `min-replicas-to-ack`
+    /// refuse that; returns how many replicas [`Writer`] must wait for instead.
     #[track_caller]
     pub fn acknowledge_with(&self, replicas: usize) -> usize {
         let knows = |server: &Server| {
@@ -306,7 +306,7 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Starts to write. A number counts as acknowledged if, besides, `WAIT` says that so many replicas have it.
+    /// Starts to write. A number counts as acknowledged if, besides, `WAIT` says that `replicas` replicas have it.
     pub fn start(group: &Group, key: &'static str, replicas: usize) -> Writer {
         let stop = Arc::new(AtomicBool::new(false));
         let acknowledged = Arc::new(AtomicUsize::new(0));
@@ -382,7 +382,7 @@ fn append(conn: &mut Conn, key: &str, n: i64, replicas: usize) -> Option<bool> {
     match pushed {
         Value::Int(_) => Some(reached >= replicas as i64),
         Value::Error(text) if text.starts_with(b"NOREPLICAS") => Some(false),
-        // It was demoted, it is loading, or it has closed the connection.
+        // The server was demoted, it is loading, or it has closed the connection.
         _ => None,
     }
 }

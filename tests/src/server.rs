@@ -27,7 +27,7 @@ pub struct Launch {
     login: Option<(String, String)>,
 }
 
-/// The server under test with settings for tests; see [`Launch::start`]. If `REPRISE_IO_THREADS` is set, it has so many
+/// The server under test with settings for tests; see [`Launch::start`]. If `REPRISE_IO_THREADS` is set, it has that many
 /// threads, which always serve its clients. If `REPRISE_RECORD` is set, it is recorded in files of that size, which are
 /// played when it is dropped.
 pub fn subject() -> Launch {
@@ -192,7 +192,7 @@ impl Launch {
         self.start_with_port(|dir, _| prepare(dir))
     }
 
-    /// The same, for files that depend on the server's port.
+    /// Like [`Launch::start_with`], for files that depend on the server's port.
     #[track_caller]
     pub fn start_with_port(self, prepare: impl Fn(&Path, u16)) -> Server {
         for _ in 0..10 {
@@ -231,7 +231,7 @@ impl Server {
         self.port
     }
 
-    /// Its working directory.
+    /// The server's working directory.
     pub fn dir(&self) -> &Path {
         self.dir.path()
     }
@@ -276,7 +276,7 @@ impl Server {
         self.conn().ok(line)
     }
 
-    /// Its log, including that of earlier starts.
+    /// The server's log, including that of earlier starts.
     pub fn log(&self) -> String {
         let mut text = fs::read_to_string(self.path("server.log")).unwrap_or_default();
         text += &fs::read_to_string(self.path("stdout")).unwrap_or_default();
@@ -450,7 +450,7 @@ fn built_server() -> &'static Path {
     PATH.get_or_init(|| build("reprise-server"))
 }
 
-/// One of the tools that are programs of their own; built when needed.
+/// The path of a tool that is a program of its own; built when needed.
 pub fn tool(name: &str) -> PathBuf {
     build(name)
 }
@@ -482,7 +482,8 @@ fn build(name: &str) -> PathBuf {
     cargo.args(["build", "--quiet", "--workspace", "--bin", name]);
     cargo.args(["--profile", profile, "--target-dir"]);
     cargo.arg(profile_dir.parent().expect("target"));
-    // These describe the package of this test. If cargo saw them, it would build code in C again, and all that uses it.
+    // These variables describe the package of this test. If cargo saw them, it would build code in C again, and all that uses
+    // it.
     for (variable, _) in env::vars_os() {
         let starts_with = |start| variable.to_string_lossy().starts_with(start);
         if ["CARGO_MANIFEST_", "CARGO_PKG_", "OUT_DIR"]

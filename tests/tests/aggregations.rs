@@ -11,7 +11,7 @@ const DEFINITIONS: [&str; 4] = [
     "FT.DICTDEL slang gone",
 ];
 
-/// Their scores need no statistics, which each shard has for itself.
+/// Queries whose scores need no statistics, which each shard has for itself.
 const QUERIES: [&str; 11] = [
     "FT.AGGREGATE i * LIMIT 0 0",
     "FT.AGGREGATE i alias LOAD * APPLY @n%7 AS rest FILTER @rest>1 SORTBY 2 @rest DESC LIMIT 3 9",

@@ -338,7 +338,7 @@ fn a_primary_hands_its_slots_over_before_it_shuts_down() {
     assert!(cluster.nodes[0].terminate().success());
     assert_eq!(role(&cluster.nodes[replica]), "master");
     read_all(&mut cluster.client(), "a");
-    // Its successor has no replica that could take over.
+    // The successor has no replica that could take over.
     let refusal = Value::error("ERR Errors trying to SHUTDOWN. Check logs.");
     assert_eq!(
         cluster.nodes[replica].run("SHUTDOWN SAFE FAILOVER"),

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 struct Demo {
     process: Child,
     lines: Lines<BufReader<ChildStdout>>,
-    /// Its `TMPDIR`.
+    /// The demo's `TMPDIR`.
     scratch: TempDir,
 }
 

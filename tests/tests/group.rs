@@ -382,7 +382,7 @@ fn a_backup_is_restored_into_a_running_group() {
     is_whole(&servers);
 }
 
-/// It would serve stale data, and acknowledge writes that the group drops.
+/// The member would serve stale data, and acknowledge writes that the group drops.
 #[test]
 fn a_member_does_not_start_without_its_directive() {
     let Some(mut servers) = group_of(subject) else {

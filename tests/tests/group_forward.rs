@@ -578,7 +578,7 @@ fn long_scripts_and_transactions_do_not_cost_the_leader_its_office() {
     assert_eq!(other.reply(), Value::bulk("whole"));
     assert_eq!(caller.reply(), Value::NullBulk);
 
-    // The same at the followers.
+    // Long scripts at the followers must do no harm either.
     let mut readers = [1, 2].map(|at| servers[at].conn());
     for reader in &mut readers {
         reader.ok("READONLY");

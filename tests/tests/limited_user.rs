@@ -245,7 +245,7 @@ fn who_may_use_some_keys_reaches_no_others() {
     let mut calls: Vec<Vec<String>> = Vec::new();
     let mut with_keys = 0;
     for command in trial.commands() {
-        // One of their options rules out another: see above.
+        // One option of these commands rules out another: see above.
         if ["georadiusbymember", "migrate"].contains(&command.name.as_str()) {
             continue;
         }

@@ -12,7 +12,7 @@ fn numbered(pattern: &str, count: usize) -> impl Iterator<Item = String> {
     (1..=count).map(move |number| pattern.replace('#', &number.to_string()))
 }
 
-/// The same as the words of one command.
+/// Like `numbered`, as the words of one command.
 fn words(pattern: &str, count: usize) -> String {
     numbered(pattern, count).collect::<Vec<_>>().join(" ")
 }

@@ -59,7 +59,7 @@ fn a_directory_of_redis_with_both_files_is_loaded() {
         server.replace_program(subject().program());
         server.restart();
         assert_eq!(server.ok("INCR n").int(), Some(3));
-        // And back.
+        // The first program loads the directory again.
         server.terminate();
         server.replace_program(&program);
         server.restart();

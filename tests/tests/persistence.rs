@@ -342,7 +342,7 @@ fn expiry_continues_while_no_server_runs() {
     server.ok("SET long v EX 100000");
     let due = server.run("PEXPIRETIME long");
     server.kill();
-    // It expires while no server runs.
+    // The brief key expires while no server runs.
     pass(Duration::from_millis(350));
     server.restart();
     assert_eq!(server.run("EXISTS brief"), Value::Int(0));

@@ -128,7 +128,7 @@ fn redis_replicates_from_reprise() {
     replicates(subject(), oracle);
 }
 
-/// It names its clients in the stream.
+/// A server that records names its clients in the stream.
 #[test]
 fn redis_replicates_from_a_server_that_records() {
     let Some(oracle) = oracle().filter(|_| !subject_is_oracle()) else {
@@ -433,7 +433,7 @@ fn replication_connection_gets_no_replies() {
                 .info("replication", "slave0")
                 .contains("state=online")
         });
-        // It may report that it is alive, and its offset.
+        // The replica may report that it is alive, and its offset.
         link.send_raw(b"\n");
         link.send(&["REPLCONF", "ACK", "0"]);
         link.send_raw(format!("{request}\r\n").as_bytes());
@@ -619,7 +619,7 @@ fn replies_wait_for_a_replica() {
     });
     assert_eq!(replica.run("GET k"), Value::bulk("2"), "it has it already");
 
-    // It still counts as connected, but acknowledges nothing.
+    // The replica still counts as connected, but acknowledges nothing.
     replica.signal("STOP");
     let mut writer = primary.conn();
     writer.send(&["SET", "k", "3"]);

@@ -198,7 +198,7 @@ fn values_arrive_as_they_are() {
         assert_eq!(conn.cmd(&["EVAL", script, "0"]), Value::NullBulk);
         conn.ok("XGROUP CREATE events group 0");
         conn.ok("XREADGROUP GROUP group reader COUNT 20000 STREAMS events >");
-        // These stay pending.
+        // The entries that are removed here stay pending.
         conn.ok("XTRIM events MINID 3");
         conn.ok("XDEL events 5-1");
     }

@@ -134,7 +134,7 @@ fn command_info_matches_redis() {
                         flags.sort();
                         Value::Array(flags)
                     }
-                    // It also takes Valkey's `NO ONE`.
+                    // Reprise also takes Valkey's `NO ONE`.
                     Value::Int(-3) if name == "cluster|replicate" => Value::Int(3),
                     fact => fact,
                 })

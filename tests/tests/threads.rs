@@ -5,7 +5,7 @@ use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Conn, Server, Value, subject};
 use std::thread;
 
-/// A server with so many threads, which always serve all clients.
+/// A server with this number of threads, which always serve all clients.
 fn with_threads(threads: &str) -> Launch {
     subject()
         .set("io-threads", threads)

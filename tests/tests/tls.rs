@@ -267,7 +267,7 @@ fn certificates_are_replaced_without_closing_connections() {
     );
     assert_ne!(connect(&authority, port).server_certificate(), first);
     assert_eq!(before.run("PING").text(), "PONG");
-    // The same file names with new content.
+    // The files keep their names, and get new content.
     fs::copy(authority.path("server.crt"), authority.path("second.crt")).expect("a copy");
     fs::copy(authority.path("server.key"), authority.path("second.key")).expect("a copy");
     assert_eq!(

@@ -75,7 +75,7 @@ impl Tool {
         self
     }
 
-    /// Its exit code, and all that it has printed.
+    /// The tool's exit code, and all that it has printed.
     fn end(self) -> (i32, String) {
         let end = self.child.wait_with_output().unwrap();
         let text = [self.output, end.stdout, end.stderr].concat();

@@ -23,7 +23,7 @@ fn a_client_that_has_closed_its_side_gets_its_long_commands_done() {
         conn.ok("PING");
         conn.send_raw(b"SUNIONSTORE copy s s\r\nKEYS 5000?\r\nSET last 1\r\n");
         conn.finish_sending();
-        // It may have to wait for the union.
+        // The writer may have to wait for the union.
         writer.send_raw(b"SADD s m1\r\nSET other 1\r\n");
         writer.finish_sending();
         assert_eq!(conn.reply(), Value::Int(50000));

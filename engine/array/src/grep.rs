@@ -17,7 +17,7 @@ use crate::words::{self, index, unsigned};
 const PREDICATES_MAX: usize = 250;
 const REGEX_BYTES_MAX: usize = 2048;
 
-/// To match a byte takes about so many times as long as to copy it.
+/// To match a byte takes about this many times as long as to copy it.
 const MATCHED: usize = 8;
 
 #[derive(Clone, Copy, PartialEq)]

@@ -11,7 +11,7 @@ use crate::array::{Array, INDEX_MAX};
 use crate::read::{Work, reply};
 use crate::words::unsigned;
 
-/// Redis's directory of slices has a second level beyond so many.
+/// Redis's directory of slices has a second level beyond this many slices.
 const BLOCK_SLICES: u64 = 2048;
 
 #[derive(Default)]

@@ -11,7 +11,7 @@ use regex_automata::util::syntax;
 use regex_automata::{Input, meta};
 use reprise_keyspace::data::error::CommandError;
 
-/// The automata of one command may take so much memory.
+/// The automata of one command may take this much memory.
 pub(crate) const COMPILED_BYTES_MAX: usize = 4 << 20;
 
 /// The states that one expression may remember while it matches.
@@ -56,7 +56,7 @@ impl Regex {
         })
     }
 
-    /// Whether it matches anywhere in `text`.
+    /// Whether the expression matches anywhere in `text`.
     pub fn matches(&mut self, text: &[u8]) -> bool {
         let input = Input::new(text).earliest(true);
         (self.automaton.search_half_with(&mut self.cache, &input)).is_some()
@@ -211,7 +211,7 @@ impl Translator<'_> {
             match next.ok_or(INVALID)? {
                 b'i' => options += if is_on { "(?i)" } else { "(?-i)" },
                 b'n' => options += if is_on { "(?-s)" } else { "(?s)" },
-                // These choose among matches.
+                // These flags choose among matches.
                 b'r' | b'U' => {}
                 b'-' => is_on = false,
                 b'#' => {

@@ -302,7 +302,7 @@ impl Tree {
         *self = Tree::branch(merge_small(left.collect()));
     }
 
-    /// Whether it has less than a quarter of what it could.
+    /// Whether the node has less than a quarter of what it could.
     fn is_small(&self) -> bool {
         match &self.node {
             Node::Branch(children) => children.len() < BRANCH_CHILDREN / 4,
@@ -345,7 +345,7 @@ struct Filling {
 }
 
 impl Filling {
-    /// Adds an element. Returns the leaf before it, if that is full to one of so many `parts`.
+    /// Adds an element. Returns the leaf before it, if that has its maximum size divided by `parts`.
     fn push(&mut self, element: Element<'_>, parts: usize) -> Option<Tree> {
         let bytes = self.packer.bytes.len();
         let is_full = self.count >= LEAF_ELEMENTS.min(LEAF_ELEMENTS / parts + 1)

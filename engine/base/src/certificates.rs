@@ -10,9 +10,9 @@ use crate::face::Now;
 /// The certificates that new connections use. Only for display.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CertificatesReport {
-    /// That of `tls-cert-file`; `None` without TLS.
+    /// The certificate of `tls-cert-file`; `None` without TLS.
     pub server: Option<CertificateReport>,
-    /// That of `tls-client-cert-file`.
+    /// The certificate of `tls-client-cert-file`.
     pub client: Option<CertificateReport>,
     /// Of the trusted certificates, the one that expires first.
     pub authority: Option<CertificateReport>,
@@ -21,7 +21,7 @@ pub struct CertificatesReport {
 /// A certificate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CertificateReport {
-    /// Its serial number, in hexadecimal.
+    /// The certificate's serial number, in hexadecimal.
     pub serial: String,
     /// The last second in which it is valid.
     pub until_unix_s: u64,

@@ -70,7 +70,7 @@ pub trait DataType: Any + Debug {
     /// Prefetches what most commands on it read first. It is a hint: a batch of requests then waits for memory together.
     fn prefetch(&self) {}
 
-    /// How it becomes bytes for `value-compression`; `None` if its type is never compressed.
+    /// How the value becomes bytes for `value-compression`; `None` if its type is never compressed.
     fn flat_form(&self) -> Option<&'static FlatForm> {
         None
     }

@@ -48,9 +48,9 @@ pub enum Action {
 pub enum Decision {
     /// Become a replica of this node, or connect to its new address.
     Replicate {
-        /// Its address.
+        /// The primary's address.
         host: String,
-        /// Its port.
+        /// The primary's port.
         port: u16,
     },
     /// Stop replicating and become a primary. Our claim to the slots is durable.
@@ -70,7 +70,7 @@ pub enum Decision {
         /// The slots.
         slots: Vec<u16>,
     },
-    /// These slots left our shard: end the subscriptions to their channels.
+    /// Slots have left our shard: end the subscriptions to their channels.
     DropShardChannels {
         /// The slots.
         slots: Vec<u16>,
@@ -86,7 +86,7 @@ pub enum Decision {
         channel: Bytes,
         /// The message.
         message: Bytes,
-        /// Whether it was published with SPUBLISH.
+        /// Whether the message was published with SPUBLISH.
         sharded: bool,
     },
     /// nodes.conf is durable up to this version, see [`super::Cluster::version`].

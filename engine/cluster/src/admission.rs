@@ -312,7 +312,7 @@ impl Cluster {
             match ours.map(|link| link.standing) {
                 // The member can prove itself, so this is another process. Its links end if its password changes.
                 Some(AdmissionStage::Proven(_)) => false,
-                // It has answered at its own address without a proof. Behind NAT it connects from another.
+                // The member has answered at its own address without a proof. Behind NAT it connects from another.
                 Some(AdmissionStage::Known(_)) => announces(node),
                 _ => announces(node) && node.ip == link.peer,
             }

@@ -10,9 +10,9 @@ use core::net::{Ipv4Addr, Ipv6Addr};
 /// How a client is connected, which decides what it is told.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ClientSide {
-    /// It uses plain text.
+    /// The client uses plain text.
     pub plain: bool,
-    /// It uses IPv6.
+    /// The client uses IPv6.
     pub ipv6: bool,
 }
 

@@ -8,9 +8,9 @@ use alloc::vec::Vec;
 /// A shard as the plan sees it.
 #[derive(Clone, Debug, Default)]
 pub struct Share {
-    /// Its slots in ascending order, each with a weight above zero.
+    /// The shard's slots in ascending order, each with a weight above zero.
     pub slots: Vec<(u16, u64)>,
-    /// It is to give all of them away.
+    /// The shard is to give all its slots away.
     pub drains: bool,
 }
 
@@ -25,7 +25,7 @@ impl Share {
 /// How to plan.
 #[derive(Clone, Copy, Debug)]
 pub struct Rules {
-    /// Two shards count as equal if they differ by no more than so many percent of the mean.
+    /// Two shards count as equal if they differ by no more than this percentage of the mean.
     pub tolerance_percent: u64,
     /// The heaviest slots move first. Otherwise the last ones do, which keeps ranges together.
     pub heaviest_first: bool,

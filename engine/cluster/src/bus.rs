@@ -117,7 +117,7 @@ impl Kind {
         Kind::PublishShard,
     ];
 
-    /// Its name in CLUSTER INFO.
+    /// The type's name in CLUSTER INFO.
     pub fn name(self) -> &'static str {
         match self {
             Kind::Ping => "ping",
@@ -134,7 +134,7 @@ impl Kind {
         }
     }
 
-    /// Its number in packets.
+    /// The type's number in packets.
     pub fn number(self) -> u16 {
         self as u16
     }
@@ -198,17 +198,17 @@ pub struct Header<'a> {
     pub current_epoch: u64,
     /// The epoch of the claim in `slots`.
     pub config_epoch: u64,
-    /// Its replication offset.
+    /// The sender's replication offset.
     pub offset: u64,
-    /// Its name.
+    /// The sender's name.
     pub sender: NodeId,
-    /// Its slots, or its primary's.
+    /// The sender's slots, or its primary's.
     pub slots: &'a Bitmap,
-    /// Its primary, if it is a replica.
+    /// The sender's primary, if it is a replica.
     pub primary: Option<NodeId>,
     /// The address that the sender announces; empty to use the connection's.
     pub ip: &'a str,
-    /// Its own flags.
+    /// The sender's own flags.
     pub flags: Flags,
     /// Whether the cluster state is `fail` for the sender.
     pub down: bool,
@@ -253,7 +253,7 @@ pub enum Body<'a> {
     },
     /// PUBLISH or PUBLISHSHARD.
     Publish {
-        /// Whether it is for the shard only.
+        /// Whether the message is for the shard only.
         sharded: bool,
         /// The channel.
         channel: &'a [u8],
@@ -279,13 +279,13 @@ pub enum Body<'a> {
     Module,
     /// A type that Redis 7.0 does not have.
     Unknown {
-        /// Its number.
+        /// The type's number.
         number: u16,
     },
 }
 
 impl Body<'_> {
-    /// Its type, if it is a known one.
+    /// The packet's type, if it is a known one.
     pub fn kind(&self) -> Option<Kind> {
         Some(match self {
             Body::Ping { kind, .. } => *kind,
@@ -305,21 +305,21 @@ impl Body<'_> {
 /// What the sender knows about another node.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Gossip<'a> {
-    /// Its name.
+    /// The node's name.
     pub node: NodeId,
     /// When the sender's unanswered ping was sent, in Unix seconds; 0 if there is none.
     pub ping_sent: u32,
-    /// When it last answered the sender, in Unix seconds.
+    /// When the node last answered the sender, in Unix seconds.
     pub pong_received: u32,
-    /// Its address.
+    /// The node's address.
     pub ip: &'a str,
-    /// Its port for clients.
+    /// The node's port for clients.
     pub port: u16,
-    /// Its port of the bus.
+    /// The node's port of the bus.
     pub bus_port: u16,
-    /// Its plain-text port in a TLS cluster.
+    /// The node's plain-text port in a TLS cluster.
     pub plain_port: u16,
-    /// Its flags, as seen by the sender.
+    /// The node's flags, as seen by the sender.
     pub flags: Flags,
 }
 
@@ -334,7 +334,7 @@ pub enum Extension<'a> {
     Shard(NodeId),
     /// A node that CLUSTER FORGET removed (Redis 7.2).
     Forgotten {
-        /// Its name.
+        /// The node's name.
         node: NodeId,
         /// For how many more seconds it must not be added again.
         ttl_s: u64,
@@ -343,9 +343,9 @@ pub enum Extension<'a> {
     ClientIpv4(&'a str),
     /// Where clients that use IPv6 reach the sender (Valkey 8.1).
     ClientIpv6(&'a str),
-    /// Its port for clients that use plain text (Valkey 9).
+    /// The sender's port for clients that use plain text (Valkey 9).
     ClientPort(u16),
-    /// Its port for clients that use TLS (Valkey 9).
+    /// The sender's port for clients that use TLS (Valkey 9).
     ClientTlsPort(u16),
     /// A random number that the receiver's proofs must cover.
     Challenge(Token),

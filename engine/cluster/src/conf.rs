@@ -39,29 +39,29 @@ pub struct Conf {
 /// A node's line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfNode {
-    /// Its name.
+    /// The node's name.
     pub id: NodeId,
-    /// Its address, possibly empty.
+    /// The node's address, possibly empty.
     pub ip: String,
-    /// Its port for clients.
+    /// The node's port for clients.
     pub port: u16,
-    /// Its bus port.
+    /// The node's bus port.
     pub bus_port: u16,
-    /// Its host name, possibly empty.
+    /// The node's host name, possibly empty.
     pub hostname: String,
     /// The name of its shard.
     pub shard: Option<NodeId>,
-    /// Its flags.
+    /// The node's flags.
     pub flags: Flags,
-    /// Its primary.
+    /// The node's primary.
     pub primary: Option<NodeId>,
     /// Whether a ping was unanswered when the line was written.
     pub pinged: bool,
-    /// Whether it has ever answered a ping.
+    /// Whether the node has ever answered a ping.
     pub ponged: bool,
-    /// Its config epoch.
+    /// The node's config epoch.
     pub config_epoch: u64,
-    /// Its slots.
+    /// The node's slots.
     pub slots: SlotSet,
     /// Slots migrating away, with their targets.
     pub migrating: Vec<(u16, NodeId)>,

@@ -10,9 +10,9 @@ use reprise_base::Now;
 
 /// Milliseconds between two runs.
 pub(super) const PERIOD_MS: u64 = 100;
-/// A replica is the first to notice when its primary falls silent: it pings it so many times in a node timeout,
+/// A replica is the first to notice when its primary falls silent: it pings it this many times in a node timeout.
 const PRIMARY_PINGS: u64 = 15;
-/// but with at least so many milliseconds between two pings.
+/// The least time between two of a replica's frequent pings to its primary.
 const PRIMARY_PING_MS: u64 = 300;
 /// MEET is repeated for this many handshake timeouts to a node that does not connect to us.
 const MEET_RETRIES: u64 = 10;
@@ -123,7 +123,8 @@ impl Cluster {
             } else if node.link.is_none() && node.has_address() {
                 self.connect(now, key);
             } else if node.link.is_none() && node.ping_sent.is_none() {
-                // It counts as not answering: only then it is suspected, and gossip can give it an address.
+                // A node without an address counts as not answering: only then is it suspected, and gossip can give it an
+                // address.
                 self.nodes.node_mut(key).ping_sent = Some(now.into());
             }
         }

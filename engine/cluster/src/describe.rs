@@ -34,14 +34,14 @@ pub struct Shard {
 /// A node in CLUSTER SLOTS and CLUSTER SHARDS.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeInfo {
-    /// Its name.
+    /// The node's name.
     pub id: NodeId,
     /// The host that clients should use. `None` is the null of `unknown-endpoint` in CLUSTER SLOTS (an empty string
     /// in CLUSTER SHARDS), `?` a missing host name.
     pub endpoint: Option<String>,
-    /// Its address.
+    /// The node's address.
     pub ip: String,
-    /// Its host name; empty if it has none.
+    /// The node's host name; empty if it has none.
     pub hostname: String,
     /// The port that the asking client should use.
     pub port: u16,
@@ -49,9 +49,9 @@ pub struct NodeInfo {
     pub plain_port: u16,
     /// TLS port; 0 if it has none.
     pub tls_port: u16,
-    /// Whether it is a replica.
+    /// Whether the node is a replica.
     pub replica: bool,
-    /// Its replication offset.
+    /// The node's replication offset.
     pub offset: u64,
     /// `online`, `loading` or `fail`.
     pub health: Health,
@@ -60,11 +60,11 @@ pub struct NodeInfo {
 /// A node's health in CLUSTER SHARDS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Health {
-    /// It failed.
+    /// The node failed.
     Fail,
     /// A replica that has no data yet.
     Loading,
-    /// It works.
+    /// The node works.
     Online,
 }
 
@@ -82,13 +82,13 @@ impl Health {
 /// A connection in CLUSTER LINKS.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LinkInfo {
-    /// Its name.
+    /// The connection's id.
     pub conn: ConnId,
     /// `from` if the peer opened it, `to` if we did.
     pub inbound: bool,
     /// The peer.
     pub node: NodeId,
-    /// When it was opened, in Unix milliseconds.
+    /// When the connection was opened, in Unix milliseconds.
     pub create_time_ms: u64,
     /// Bytes that wait to be sent.
     pub unsent: u64,

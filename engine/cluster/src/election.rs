@@ -18,7 +18,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::{ConnId, LogLevel, Now};
 
-/// Every candidate waits for so many milliseconds: a little longer than a lease outlasts the node timeout.
+/// Every candidate waits this long: a little longer than a lease outlasts the node timeout.
 const WAIT_MS: u64 = LEASE_SLACK_MS + 100;
 
 /// The most milliseconds that it waits besides, at random, if another replica might stand at the same time.
@@ -38,7 +38,7 @@ const TRIAL_MS: u64 = 100;
 pub(super) struct Election {
     /// When to request votes, or when that was done; `None` without an election.
     at: Option<u64>,
-    /// That time, until it has come.
+    /// The time `at`, until it has come.
     pub wake_ms: Option<u64>,
     /// Who has said in a trial that it would vote for us, and when the last trial began.
     supporters: BTreeSet<NodeKey>,
@@ -173,8 +173,8 @@ impl Cluster {
         }
     }
 
-    /// The same for the leader of a [group](super::group_shard). It has no rival and waits for no lease, so it asks at
-    /// once, and again with growing pauses.
+    /// Advances the claim of a [group](super::group_shard)'s leader to its shard's slots. It has no rival and waits for no
+    /// lease, so it asks at once, and again with growing pauses.
     fn advance_claim(&mut self, now: Now) {
         let Some(needs_votes) = self.claim_needs_votes(now) else {
             return self.election.reset();

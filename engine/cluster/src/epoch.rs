@@ -18,9 +18,9 @@ use reprise_base::{LogLevel, Now};
 pub(super) struct Claim<'a> {
     /// The claiming node.
     pub node: NodeKey,
-    /// Its config epoch.
+    /// The sender's config epoch.
     pub epoch: u64,
-    /// Its slots.
+    /// The sender's slots.
     pub slots: &'a Bitmap,
     /// The packet comes from the claiming node itself, and it serves its slots now.
     pub serving: bool,

@@ -21,7 +21,7 @@ pub(super) struct Published {
     ranges: Vec<(u16, u16, NodeId)>,
     /// The slots without an owner, by their last one.
     vacant: BTreeMap<NodeId, SlotSet>,
-    /// How it differs from the one before, until that is taken.
+    /// How the map differs from the one before, until that is taken.
     events: Vec<(&'static str, String)>,
 }
 
@@ -110,7 +110,7 @@ impl Cluster {
 }
 
 impl Published {
-    /// These slots have an owner again: returns their last one, if they had any.
+    /// Notes that `slots` have an owner again. Returns their last owner, if they had any.
     fn take_vacant(&mut self, slots: &SlotSet) -> Option<NodeId> {
         let mut last_owner = None;
         for (id, vacant) in self.vacant.iter_mut().filter(|(_, v)| v.overlaps(slots)) {

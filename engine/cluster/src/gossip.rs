@@ -43,7 +43,7 @@ impl Claims {
         }
     }
 
-    /// Whether they say something of the node itself that earlier ones did not.
+    /// Whether these claims say something of the node itself that earlier ones did not.
     pub(super) fn is_news_since(&self, earlier: &Claims) -> bool {
         let owns_other = self.config_epoch != earlier.config_epoch || self.slots != earlier.slots;
         self.primary != earlier.primary || self.primary.is_none() && owns_other

@@ -22,10 +22,10 @@ use alloc::vec::Vec;
 use core::fmt::Write as _;
 use reprise_base::{LogLevel, Now};
 
-/// A shard asks at most so many other primaries to be its witnesses.
+/// A shard asks at most this many other primaries to be its witnesses.
 const WITNESSES: usize = 4;
 
-/// The leader of a shard without slots waits for so many milliseconds: its primary may be leaving for another shard.
+/// The leader of a shard without slots waits this long: its primary may be leaving for another shard.
 const SLOTLESS_WAIT_MS: u64 = 500;
 
 const LINE: &str = "vars group ";
@@ -37,7 +37,7 @@ pub struct GroupRole {
     pub group: Option<u64>,
     /// The nodes that have a seat in it.
     pub seated: Vec<NodeId>,
-    /// Its leader. That is this node only while it has a lease.
+    /// The group's leader. That is this node only while it has a lease.
     pub leader: Option<NodeId>,
 }
 
@@ -46,15 +46,15 @@ pub struct GroupRole {
 pub struct ShardMap {
     /// The shard's primary.
     pub primary: Option<NodeId>,
-    /// Its nodes, but for those that are known to have no `group-shards`, each with the address for its replicas.
+    /// The shard's nodes, but for those that are known to have no `group-shards`, each with the address for its replicas.
     pub nodes: Vec<(NodeId, (String, u16))>,
-    /// It has such others.
+    /// The shard has nodes that are known to have no `group-shards`.
     pub has_outsiders: bool,
     /// The primaries that are to be its witnesses.
     pub witnesses: Vec<NodeId>,
     /// Nothing says that this node's data is of another shard.
     pub has_shard_data: bool,
-    /// It has been sent `CLUSTER FAILOVER`.
+    /// This node has been sent `CLUSTER FAILOVER`.
     pub is_ordered: bool,
 }
 
@@ -112,7 +112,7 @@ impl Cluster {
         (self.group.is_on, self.group.role) = (true, Some(GroupRole::default()));
     }
 
-    /// It has the directive now.
+    /// Tells all nodes that this one has been given `group-shards` while it runs.
     pub fn announce_group_shards(&mut self, now: Now) {
         if !core::mem::replace(&mut self.group.is_on, true) {
             self.pong_all(now);
@@ -248,7 +248,7 @@ impl Cluster {
                 slots.unite(&node.slots);
             }
         }
-        // What it no longer claims has gone to another shard.
+        // What a node no longer claims has gone to another shard.
         slots.subtract(&self.nodes.slots.unclaimed);
         if !slots.is_empty() && self.is_settled(now) {
             let text = format!(

@@ -30,9 +30,9 @@ const DRAINS: &str = "drains;";
 pub enum Stage {
     /// The target may have taken the slots. Nobody serves them here without knowing that it has not.
     Offered,
-    /// Their keys are arriving. This ends with the connection that brings them.
+    /// The slots' keys are arriving. This ends with the connection that brings them.
     Importing,
-    /// They are this shard's, whatever the source claims.
+    /// The slots are this shard's, whatever the source claims.
     Taken,
     /// The import has failed, and its keys are to be deleted.
     Dropped,
@@ -56,22 +56,22 @@ const STEPS: [(MarkKind, &str); 3] = [
 pub struct Record {
     /// The migration's name, which has the form of a node's.
     pub id: NodeId,
-    /// How far it has got.
+    /// How far the migration has got.
     pub stage: Stage,
     /// The primary on the other side when it began.
     pub peer: NodeId,
-    /// Those of its slots that have not been moved again since.
+    /// The migration's slots that have not been moved again since.
     pub slots: SlotSet,
 }
 
-/// See the module's documentation. A slot is in one record; or in a `taken` one and a later `offered` one, until it is
-/// known that the next target has taken it.
+/// The slots that are changing hands between this shard and others. A slot is in one record; or in a `taken` one and a later
+/// `offered` one, until it is known that the next target has taken it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ledger {
     records: Vec<Record>,
     marks: Vec<Mark>,
     drains: bool,
-    /// It has changed here, and the journal does not have that yet.
+    /// The ledger has changed here, and the journal does not have that yet.
     is_dirty: bool,
     /// Counts all changes.
     version: u64,
@@ -152,7 +152,7 @@ impl Ledger {
         self.touch();
     }
 
-    /// Whether it says nothing.
+    /// Whether the ledger says nothing.
     pub fn is_empty(&self) -> bool {
         self.records.is_empty() && self.marks.is_empty() && !self.drains
     }

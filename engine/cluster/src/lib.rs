@@ -135,7 +135,7 @@ pub struct Cluster {
     imported: imported::Imported,
     /// Slots that this process has imported since it became a primary, even if they have left. It cannot have forgotten them.
     completed_imports: slots::SlotSet,
-    /// One of those slots, which its old owner has claimed under a higher epoch than ours.
+    /// A slot of `completed_imports` that its old owner has claimed under a higher epoch than ours.
     contested_import: Option<u16>,
     handovers: handovers::Handovers,
     moves: moves::Moves,
@@ -734,7 +734,7 @@ impl Cluster {
         self.links.len()
     }
 
-    /// Their memory in bytes, with the packets that the current command has queued.
+    /// The memory of the bus connections in bytes, with the packets that the current command has queued.
     pub fn link_bytes(&self) -> usize {
         let queued = self.actions.iter().map(|action| match action {
             Action::Send { bytes, .. } => bytes.len(),

@@ -19,11 +19,11 @@ pub struct Link {
     pub node: Option<NodeKey>,
     /// Whether the peer opened it.
     pub inbound: bool,
-    /// Whether it is open, so that bytes can be sent.
+    /// Whether the connection is open, so that bytes can be sent.
     pub open: bool,
-    /// When it was created, in monotonic and in Unix milliseconds.
+    /// When the connection was created, in monotonic and in Unix milliseconds.
     pub created: super::node::Stamp,
-    /// When it was opened or last received bytes, in monotonic milliseconds.
+    /// When the connection was opened or last received bytes, in monotonic milliseconds.
     pub heard: u64,
     /// The peer's address, as known by the socket; empty if unknown.
     pub peer: String,
@@ -85,7 +85,7 @@ impl Link {
         }
     }
 
-    /// Its memory in bytes.
+    /// The link's memory in bytes.
     pub(super) fn bytes(&self) -> usize {
         let waiting: usize = self.waiting.iter().map(|(_, packet)| packet.len()).sum();
         size_of::<Link>() + self.received.capacity() + waiting + self.unsent as usize

@@ -32,7 +32,7 @@ pub(super) struct Manual {
     /// On the replica: the order was FORCE.
     is_forced: bool,
     can_start: bool,
-    /// Whether its election was started.
+    /// Whether the replica's election was started.
     pub(super) scheduled: bool,
 }
 
@@ -86,7 +86,7 @@ impl Cluster {
         }
     }
 
-    /// One of our replicas asks us to pause writes. It may not know yet that we are a replica ourselves.
+    /// Handles a replica's request that we pause writes. It may not know yet that we are a replica ourselves.
     pub(super) fn on_mfstart(&mut self, now: Now, replica: NodeKey) {
         let me = self.nodes.my_key();
         let is_ours = (self.nodes.get(replica)).is_some_and(|node| node.primary == Some(me));

@@ -14,18 +14,18 @@ use reprise_base::{LogLevel, Now};
 /// What an operator has last said about a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MarkKind {
-    /// Its keys go to the peer.
+    /// The slot's keys go to the peer.
     Migrating,
-    /// Its keys come from the peer.
+    /// The slot's keys come from the peer.
     Importing,
-    /// They have all come, and the slot is this shard's.
+    /// All keys have come, and the slot is this shard's.
     Imported,
 }
 
 /// The slots in one step with one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mark {
-    /// How far they have got.
+    /// How far the slots have got.
     pub step: MarkKind,
     /// The primary on the other side at that time.
     pub peer: NodeId,
@@ -61,7 +61,8 @@ impl Cluster {
         self.reopen(now, self.moves.ledger.marks().to_vec());
     }
 
-    /// The same for a source only. (A target imports the slots again whose keys it has.)
+    /// Like `reopen_slots`, but only for the slots that this node gives away. (A target imports the slots again whose keys it
+    /// has.)
     pub fn reopen_migrating_slots(&mut self, now: Now) {
         self.reopen_migrating_among(now, &self.nodes.me().slots.clone());
     }

@@ -14,14 +14,14 @@ use reprise_base::Now;
 /// What happens to commands on slots that this node has offered to another one and still owns.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Offer {
-    /// They are executed: the target has not been told to take the slots yet.
+    /// Commands are executed: the target has not been told to take the slots yet.
     Open,
-    /// They wait until it is known whether it has taken them.
+    /// Commands wait until it is known whether the target has taken the slots.
     #[default]
     Undecided,
-    /// They are refused, because finding that out takes long.
+    /// Commands are refused, because the outcome has been unknown for too long.
     Overdue,
-    /// They are redirected to this node, which has taken them and is about to claim them.
+    /// Commands are redirected to this node, which has taken them and is about to claim them.
     Taken(NodeId),
 }
 
@@ -32,7 +32,7 @@ pub enum DataState {
     Loading,
     /// With `min-replicas-to-ack`: too few replicas follow us, so another node may have newer data.
     Unconfirmed,
-    /// It is the shard's newest, as far as can be known.
+    /// The data is the shard's newest, as far as can be known.
     #[default]
     Current,
 }
@@ -50,7 +50,7 @@ pub(super) struct Moves {
     released: BTreeSet<NodeId>,
     /// The nodes whose last packet has said that they do not serve.
     down: BTreeSet<NodeKey>,
-    /// Those whose last ping has said that they await the outcome of an offer to our shard.
+    /// The nodes whose last ping has said that they await the outcome of an offer to our shard.
     awaiting: BTreeSet<NodeKey>,
     /// A former replica has taken slots of our shard, but not all.
     replaced_by: Option<NodeKey>,
@@ -64,7 +64,7 @@ impl Cluster {
         &self.moves.ledger
     }
 
-    /// The same, to change it.
+    /// The shard's ledger, for changing it.
     pub fn ledger_mut(&mut self) -> &mut Ledger {
         &mut self.moves.ledger
     }

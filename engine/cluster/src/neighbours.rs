@@ -22,7 +22,7 @@ const SMALL_NODES: usize = 32;
 /// A replica keeps its promise from this size on: its primary may know a few nodes more.
 const PROMISING_NODES: usize = 24;
 
-/// A ping to a neighbour is late after so many milliseconds, or a quarter of the node timeout.
+/// A ping to a neighbour is late after this long, or a quarter of the node timeout.
 const LATE_MS: u64 = 200;
 
 /// The state of this node among its neighbours.

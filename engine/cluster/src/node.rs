@@ -78,9 +78,9 @@ impl Flags {
     pub const FAIL: Flags = Flags(8);
     /// This node itself.
     pub const MYSELF: Flags = Flags(16);
-    /// It has not answered yet, so its name is a placeholder.
+    /// The node has not answered yet, so its name is a placeholder.
     pub const HANDSHAKE: Flags = Flags(32);
-    /// Its address is unknown.
+    /// The node's address is unknown.
     pub const NOADDR: Flags = Flags(64);
     /// The first packet to it must be MEET.
     pub const MEET: Flags = Flags(128);
@@ -202,11 +202,11 @@ pub struct Vote {
 /// A known node. Times are monotonic milliseconds unless they are a [`Stamp`].
 #[derive(Clone, Debug)]
 pub struct Node {
-    /// Its name; a placeholder during the handshake.
+    /// The node's name; a placeholder during the handshake.
     pub id: NodeId,
-    /// Its role and condition.
+    /// The node's role and condition.
     pub flags: Flags,
-    /// Its config epoch; a replica repeats its primary's.
+    /// The node's config epoch; a replica repeats its primary's.
     pub config_epoch: u64,
     /// The slots that it owns, as far as we know. Changed only by [`super::nodes::Nodes::assign`].
     pub slots: SlotSet,
@@ -228,29 +228,29 @@ pub struct Node {
     pub lease: Option<u64>,
     /// The last packet of any kind.
     pub data_received: Option<u64>,
-    /// When it was marked FAIL.
+    /// When the node was marked FAIL.
     pub fail_time: u64,
     /// Our last vote for one of this primary's replicas.
     pub voted: Option<Vote>,
     /// Since when this primary has had no working replica.
     pub orphaned_since: Option<u64>,
-    /// Its replication offset, as last announced.
+    /// The node's replication offset, as last announced.
     pub repl_offset: u64,
-    /// Its address; empty if unknown.
+    /// The node's address; empty if unknown.
     pub ip: String,
-    /// Its announced host name; empty if it has none.
+    /// The node's announced host name; empty if it has none.
     pub hostname: String,
-    /// Its human-readable name for logs; empty if it has none.
+    /// The node's human-readable name for logs; empty if it has none.
     pub human_name: String,
     /// Where clients reach it, if that is elsewhere.
     pub for_clients: ClientAddress,
     /// The name of its shard, if known.
     pub shard: Option<NodeId>,
-    /// Its port for clients (TLS in a TLS cluster).
+    /// The node's port for clients (TLS in a TLS cluster).
     pub port: u16,
-    /// Its plain-text port, in a TLS cluster.
+    /// The node's plain-text port, in a TLS cluster.
     pub plain_port: u16,
-    /// Its port of the bus.
+    /// The node's port of the bus.
     pub bus_port: u16,
     /// The connection that we opened to it.
     pub link: Option<ConnId>,
@@ -304,12 +304,12 @@ impl Node {
         }
     }
 
-    /// Whether its last packet had one of these flags.
+    /// Whether the node's last packet had one of these flags.
     pub fn has_said(&self, flags: MessageFlags) -> bool {
         self.says.is_some_and(|says| says.any(flags))
     }
 
-    /// Its name in logs.
+    /// The node's name in logs.
     pub fn shown(&self) -> String {
         if self.human_name.is_empty() {
             alloc::format!("{}", self.id)
@@ -318,17 +318,17 @@ impl Node {
         }
     }
 
-    /// Whether it is (or claims to be) a primary.
+    /// Whether the node is (or claims to be) a primary.
     pub fn is_primary(&self) -> bool {
         self.flags.any(Flags::PRIMARY)
     }
 
-    /// Whether it is a replica.
+    /// Whether the node is a replica.
     pub fn is_replica(&self) -> bool {
         self.flags.any(Flags::REPLICA)
     }
 
-    /// Whether its name is still a placeholder.
+    /// Whether the node's name is still a placeholder.
     pub fn in_handshake(&self) -> bool {
         self.flags.any(Flags::HANDSHAKE)
     }
@@ -343,12 +343,12 @@ impl Node {
         self.flags.any(Flags::PFAIL)
     }
 
-    /// Whether it can vote and counts for the quorum: a primary with at least one slot.
+    /// Whether the node can vote and counts for the quorum: a primary with at least one slot.
     pub fn votes(&self) -> bool {
         self.is_primary() && !self.slots.is_empty()
     }
 
-    /// Whether its address is known.
+    /// Whether the node's address is known.
     pub fn has_address(&self) -> bool {
         !self.flags.any(Flags::NOADDR) && !self.ip.is_empty() && self.bus_port != 0
     }

@@ -49,7 +49,7 @@ pub(super) struct Statement<'a> {
     pub challenges: Challenges,
     pub by_connector: bool,
     pub prover: NodeId,
-    /// Its name, or its address.
+    /// The verifier's name, or its address.
     pub verifier: &'a str,
 }
 
@@ -84,7 +84,7 @@ pub trait Provable {
     /// The message of its HMAC.
     fn message(&self) -> Vec<u8>;
 
-    /// Its proof with this key.
+    /// The proof of this message with `key`.
     fn prove(&self, key: &Key) -> Token {
         mac(key, &self.message()).finalize().into_bytes().into()
     }

@@ -218,7 +218,7 @@ impl Cluster {
     /// believed.
     fn is_late(&mut self, now: Now, sender: NodeKey, header: &Header<'_>) -> bool {
         let node = self.nodes.node_mut(sender);
-        // It may name any primary: its sender can have changed its shard just before it took over.
+        // A late packet may name any primary: its sender can have changed its shard just before it took over.
         if !(header.primary.is_some() && node.votes() && header.config_epoch < node.config_epoch) {
             node.late_since = None;
             return false;

@@ -14,11 +14,11 @@ use reprise_base::Now;
 pub struct RouteRequest {
     /// The slot of all its keys. The caller must refuse keys in different slots (CROSSSLOT).
     pub slot: u16,
-    /// Whether it may write.
+    /// Whether the command may write.
     pub write: bool,
-    /// Whether it has more than one key.
+    /// Whether the command has more than one key.
     pub multi_key: bool,
-    /// Whether it is MIGRATE, which works on both sides of a slot's migration.
+    /// Whether the command is MIGRATE, which works on both sides of a slot's migration.
     pub migrate: bool,
     /// Whether all its keys are channels, as those of SPUBLISH, SSUBSCRIBE and SUNSUBSCRIBE are.
     pub pubsub_shard: bool,

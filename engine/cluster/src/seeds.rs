@@ -24,7 +24,7 @@ const MOST_MEMBERS: usize = 16;
 #[derive(Debug, Default)]
 pub(super) struct Search {
     next_ms: u64,
-    /// Its connections, each with the name and bus port that it was opened to.
+    /// The search's connections, each with the name and bus port that it was opened to.
     links: Vec<(ConnId, (String, u16))>,
     /// Our own address was checked since the start.
     pub knows_own_address: bool,

@@ -22,10 +22,10 @@ use reprise_base::Now;
 /// Pings are sparse from this many nodes of Reprise on. Fewer would not find a silent node soon enough.
 const MIN_NODES: usize = 9;
 
-/// A ping is late after so many milliseconds, or a quarter of the node timeout.
+/// A ping is late after this long, or a quarter of the node timeout.
 const LATE_MS: u64 = 1000;
 
-/// Another node's pings put ours off for at most so many node timeouts: they do not show that our own link works.
+/// Another node's pings put ours off for at most this many node timeouts: they do not show that our own link works.
 const MAX_POSTPONED: u64 = 2;
 
 /// What decides whether this node's pings are sparse.

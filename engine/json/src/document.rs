@@ -25,7 +25,7 @@ pub struct Document(pub(crate) Node);
 const _: () = assert!(size_of::<Document>() == 2 * size_of::<usize>());
 
 impl Document {
-    /// Its value.
+    /// The document's value.
     #[inline]
     pub fn root(&self) -> Value<'_> {
         self.0.value()
@@ -64,7 +64,7 @@ impl DataType for Document {
         Box::new(self.clone())
     }
 
-    /// Its text, in numbered pieces. Where they end follows from the text alone.
+    /// Digests the document's text, in numbered pieces. Where they end follows from the text alone.
     fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
         let mut pieces = 0u64..;
         let mut printer = Printer::new(Style::SAVED, 4096, |text: &mut Vec<u8>| {

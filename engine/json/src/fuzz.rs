@@ -62,7 +62,7 @@ fn text(data: &[u8]) {
     assert_eq!(whole, bytewise);
 }
 
-/// The same for CBOR.
+/// CBOR gives the same value or error in pieces of any size.
 fn cbor(data: &[u8]) {
     let [whole, bytewise] =
         [usize::MAX, 1].map(|piece_bytes| decoded(data, piece_bytes).map(checked));

@@ -15,19 +15,19 @@ pub(crate) const BYTES: usize = 512 << 20;
 /// A query asks for too much.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LimitError {
-    /// It takes too long.
+    /// The query takes too long.
     #[error("the path takes too much work")]
     Work,
-    /// It, or a part of it, matches too often.
+    /// The query, or a part of it, matches too often.
     #[error("the path has too many matches")]
     Matches,
     /// The reply, or what a write adds, is too large.
     #[error("the result is too large")]
     Bytes,
-    /// It has a regular expression that is too large.
+    /// The query has a regular expression that is too large.
     #[error("the regular expression is too large")]
     Regex,
-    /// It needs more memory than `maxmemory` leaves.
+    /// The query needs more memory than `maxmemory` leaves.
     #[error("there is not enough memory")]
     Memory,
 }
@@ -55,7 +55,7 @@ pub(crate) struct Work {
 }
 
 impl Work {
-    /// For a command whose documents and arguments have so many bytes.
+    /// For a command whose documents and arguments have `bytes` bytes.
     #[inline]
     pub(crate) fn new(pace: Pace, bytes: usize) -> Work {
         Work {
@@ -70,13 +70,13 @@ impl Work {
         }
     }
 
-    /// Also limits its memory.
+    /// Limits the command's memory, too.
     #[inline]
     pub(crate) fn within(self, allowance: Allowance) -> Work {
         Work { allowance, ..self }
     }
 
-    /// Counts so many more bytes of memory.
+    /// Counts `bytes` more bytes of memory.
     #[inline]
     pub(crate) fn grow_by(&mut self, bytes: usize) -> Result<(), LimitError> {
         self.allowance.grow_by(bytes).or(Err(LimitError::Memory))
@@ -102,7 +102,7 @@ impl Work {
         Ok(())
     }
 
-    /// Counts `units`, and so many bytes for the reply or the journal.
+    /// Counts `units`, and `bytes` bytes for the reply or the journal.
     #[inline]
     pub(crate) async fn write(&mut self, units: usize, bytes: usize) -> Result<(), LimitError> {
         self.bytes_left = self

@@ -229,21 +229,22 @@ named_bits! {
     NO_ASYNC_LOADING = 16, "no_async_loading"; NO_MULTI = 17, "no_multi"; ALLOW_BUSY = 18, "allow_busy";
     TOUCHES_ARBITRARY_KEYS = 19, "touches_arbitrary_keys"; MOVABLE_KEYS = 20, "movablekeys";
     @unnamed {
-        /// It runs the queued commands, and is judged by their flags and keys.
+        /// The command runs the queued commands, and is judged by their flags and keys.
         EXEC = 23;
-        /// It runs a script, and is judged by the flags that the script declares.
+        /// The command runs a script, and is judged by the flags that the script declares.
         SCRIPT = 24;
-        /// It changes the database of the commands that follow.
+        /// The command changes the database of the commands that follow.
         SELECT = 25;
-        /// It uses no key, and it does no harm to run it twice.
+        /// The command uses no key, and it does no harm to run it twice.
         NO_STATE = 26;
-        /// It runs at once inside MULTI.
+        /// The command runs at once inside MULTI.
         UNQUEUED = 27;
         /// A RESP2 client may send it while it is subscribed.
         ALLOW_SUBSCRIBED = 28;
-        /// It runs while a transaction or script is suspended: what it takes to connect, and to see that the server is well.
+        /// The command runs while a transaction or script is suspended: what it takes to connect, and to see that the server
+        /// is well.
         ALLOW_SUSPENDED = 29;
-        /// It needs permission for all databases.
+        /// The command needs permission for all databases.
         ALL_DBS = 30;
         /// A node that forwards commands asks every shard.
         ALL_SHARDS = 31;
@@ -268,9 +269,9 @@ named_bits! {
     UPDATE = 5, "update"; INSERT = 6, "insert"; DELETE = 7, "delete"; NOT_KEY = 8, "not_key";
     INCOMPLETE = 9, "incomplete"; VARIABLE_FLAGS = 10, "variable_flags";
     @unnamed {
-        /// It is also used in a database that an argument names.
+        /// The key is also used in a database that an argument names.
         OTHER_DB = 13;
-        /// It is sent to another server.
+        /// The key is sent to another server.
         SENT = 14;
         /// Reading it changes it, though Redis describes it as read-only; and nobody waits for it to be created.
         CONSUMED = 15;

@@ -16,13 +16,13 @@ use crate::store::NewIndex;
 /// Data types that belong together, with their commands.
 #[derive(Debug)]
 pub struct Module {
-    /// Its name in Redis.
+    /// The module's name in Redis.
     pub name: &'static str,
-    /// Its types of values.
+    /// The module's types of values.
     pub types: &'static [ModuleType],
-    /// Its commands: see [`module_commands`](crate::module_commands).
+    /// The module's commands: see [`module_commands`](crate::module_commands).
     pub commands: &'static [ModuleCommand],
-    /// What it does beyond the keys that a command names.
+    /// What the module does beyond the keys that a command names.
     pub across_keys: AcrossKeys,
     /// The group of its commands in COMMAND DOCS.
     pub group: &'static str,
@@ -30,9 +30,9 @@ pub struct Module {
     pub upper_case_errors: bool,
     /// All commands that write, as patterns of the simulator's grammar (`sim/src/grammar.rs`).
     pub write_patterns: &'static [&'static str],
-    /// The same for reads whose work is more than a lookup.
+    /// The reads whose work is more than a lookup, as patterns like `write_patterns`.
     pub read_patterns: &'static [&'static str],
-    /// Its parsers and decoders, for `fuzz/run`.
+    /// The module's parsers and decoders, for `fuzz/run`.
     pub fuzz_targets: &'static [FuzzTarget],
     /// A JavaScript module whose default export lists how the web page shows each type. It is served in `keys/types/`,
     /// where `all.js` says what the list holds.
@@ -76,7 +76,7 @@ pub struct ModuleType {
     pub lua_reader: &'static str,
     /// The command that adds element number `n` to a key, and creates the key for number 0, as an inline command.
     pub grow: fn(key: &str, n: usize) -> String,
-    /// So many elements take more than 500 KB.
+    /// A number of elements that take more than 500 KB.
     pub large: usize,
     /// Commands on the key `k`, which the fuzzer sends after it has restored any value of the type there.
     pub fuzz_commands: &'static [&'static str],
@@ -110,17 +110,17 @@ pub struct ModuleCommand {
 }
 
 impl ModuleCommand {
-    /// Whether it is a [query].
+    /// Whether the command is a [query].
     pub const fn is_query(&self) -> bool {
         self.has(Properties::QUERY)
     }
 
-    /// Whether it changes data or definitions.
+    /// Whether the command changes data or definitions.
     pub const fn writes(&self) -> bool {
         self.flags & flag::WRITE != 0
     }
 
-    /// Whether it has any of these properties.
+    /// Whether the command has any of these properties.
     pub const fn has(&self, properties: Properties) -> bool {
         self.properties.intersects(properties)
     }
@@ -133,11 +133,11 @@ pub struct ModuleDoc {
     pub name: &'static str,
     /// The version that introduced it.
     pub since: &'static str,
-    /// Its complexity.
+    /// The command's complexity.
     pub complexity: &'static str,
     /// One sentence.
     pub summary: &'static str,
-    /// Its arguments, in the notation of `engine/src/commands/docs/syntax.rs`.
+    /// The command's arguments, in the notation of `engine/src/commands/docs/syntax.rs`.
     pub syntax: &'static str,
     /// The version that deprecated it, and its replacement.
     pub deprecated: Option<(&'static str, &'static str)>,

@@ -74,7 +74,7 @@ pub enum FlushState {
     Pending,
     /// Everything is durable, or there is no append-only file.
     Done,
-    /// It cannot be made durable now: the disk has failed, or the first base is not complete.
+    /// The file cannot be made durable now: the disk has failed, or the first base is not complete.
     Failed,
 }
 
@@ -128,7 +128,7 @@ pub(super) struct Sizes {
     pub last: u64,
     /// The last increment's sequence number and length.
     pub newest: Option<(u64, u64)>,
-    /// The same for the nearest non-empty increment before it.
+    /// The sequence number and length of the nearest non-empty increment before the last.
     pub before_last: Option<(u64, u64)>,
     /// The manifest on disk still lists increments that are history now.
     pub manifest_is_old: bool,
@@ -422,7 +422,7 @@ impl Aof {
         self.snapshot_needs = self.sealed;
     }
 
-    /// Whether that sync is still to come.
+    /// Whether the sync of `catch_up_with_snapshot` is still to come.
     pub fn lags_behind_snapshot(&self) -> bool {
         self.synced().is_some_and(|at| at < self.snapshot_needs) && self.error().is_none()
     }

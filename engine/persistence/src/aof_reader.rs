@@ -91,7 +91,7 @@ impl CommandReader {
         }
     }
 
-    /// The same reader for a file that was changed on purpose: it never returns [`Next::Rot`].
+    /// Sets the reader up for a file that was changed on purpose: it never returns [`Next::Rot`].
     #[must_use]
     pub fn ignoring_checksums(mut self) -> CommandReader {
         self.ignores_checksums = true;

@@ -99,7 +99,7 @@ pub fn read_previous(note: &[u8]) -> Option<(u64, u64)> {
 /// Result of checking a note.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// It is not a checksum note.
+    /// The note is not a checksum note.
     Other,
     /// The checksum matches; the next one starts here.
     Valid,
@@ -110,7 +110,7 @@ pub(super) enum Verdict {
 impl RunningChecksum {
     /// The note that restarts the checksum.
     pub const RESTART_TEXT: &str = "#SUM:0:\r\n";
-    /// The same as bytes.
+    /// `RESTART_TEXT` as bytes.
     pub const RESTART: &[u8] = Self::RESTART_TEXT.as_bytes();
 
     /// Number of bytes covered so far.

@@ -22,7 +22,7 @@ use reprise_base::journal::Journal;
 /// Largest write: it bounds the loss from a torn batch, and is enough to keep a fast disk busy. A longer backlog is written
 /// in pieces.
 const MAX_BATCH: u64 = 8 << 20;
-/// Of the places where a piece can end, about one in so many bytes is remembered.
+/// Of the places where a piece can end, about one in this many bytes is remembered.
 const CUT_BYTES: u64 = 64 << 10;
 /// Milliseconds between syncs under `everysec`, and between checksums.
 const SECOND_MS: u64 = 1000;

@@ -315,7 +315,8 @@ impl Persistence {
         self.on_answer(now, ticket, result);
     }
 
-    /// The same for the oldest [append](reprise_base::DiskRequest::is_append), which may have overtaken other requests.
+    /// Handles the answer to the oldest [append](reprise_base::DiskRequest::is_append), which may have overtaken other
+    /// requests.
     pub fn on_append(&mut self, now: Now, result: Result<DiskReply, DiskError>) {
         let ticket = self.outbox.next_append_ticket();
         self.on_answer(now, ticket, result);
@@ -425,7 +426,7 @@ impl Persistence {
         (base, keys)
     }
 
-    /// The same for all that [`Decoder::next_batch`](reprise_base::rdb::Decoder::next_batch) returns.
+    /// Like `plain_keys`, for all that [`Decoder::next_batch`](reprise_base::rdb::Decoder::next_batch) returns.
     pub fn next_batch(&mut self) -> Option<(bool, Batch<'_>)> {
         let load = self.load.as_mut()?;
         Some((load.is_base(), load.next_batch(&mut self.last_load)?))
@@ -445,7 +446,7 @@ impl Persistence {
         }
     }
 
-    /// Has the load that has just begun read only so many pieces ahead.
+    /// Limits the load that has just begun to reading `pieces` pieces ahead.
     pub fn limit_read_ahead(&mut self, pieces: usize) {
         if let Some(load) = &mut self.load {
             load.read_ahead = pieces;
@@ -818,7 +819,7 @@ impl Persistence {
         self.save.next.get_or_insert(save::Next::Scheduled);
     }
 
-    /// The same for a BGSAVE that could not begin at once. INFO reports it as in progress.
+    /// Schedules a BGSAVE that could not begin at once. INFO reports it as in progress.
     pub fn promise_save(&mut self) {
         self.save.next = Some(save::Next::Promised);
     }

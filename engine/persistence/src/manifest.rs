@@ -45,9 +45,9 @@ pub struct Manifest {
 /// One file of a manifest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Its name in the manifest's directory.
+    /// The file's name in the manifest's directory.
     pub name: String,
-    /// Its sequence number.
+    /// The file's sequence number.
     pub seq: u64,
     /// Length of a base made of commands; of an increment, how many bytes are durable after a failed sync.
     pub bytes: Option<u64>,
@@ -203,7 +203,7 @@ impl Manifest {
         self.base.iter().chain(&self.increments)
     }
 
-    /// Whether it names this file, in use or as history.
+    /// Whether the manifest names this file, in use or as history.
     pub(super) fn lists(&self, name: &str) -> bool {
         (self.files().chain(&self.history)).any(|entry| entry.name == name)
     }

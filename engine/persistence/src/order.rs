@@ -31,9 +31,9 @@ use core::cmp::Ordering;
 use reprise_base::face::{DiskRequest, FileId, OpenMode};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// So many bytes at the start of a snapshot identify it: they have the time at which it was taken.
+/// This many bytes at the start of a snapshot identify it: they have the time at which it was taken.
 pub(super) const HEAD_BYTES: usize = 256;
-/// So many at its end: its checksum.
+/// This many bytes at the end of a snapshot identify it, too: they are its checksum.
 pub(super) const TAIL_BYTES: usize = 8;
 
 /// What identifies a snapshot's content.
@@ -78,7 +78,7 @@ fn name_hash(name: &str) -> u32 {
     xxh3_64(name.as_bytes()) as u32
 }
 
-/// How much an append-only file has: a base, and so many bytes in its increments from a given one on.
+/// How much an append-only file has: a base, and the number of bytes in its increments from a given one on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Extent {
     pub base_seq: u64,

@@ -129,7 +129,7 @@ impl Outbox {
         self.tickets.pop_front().unwrap_or(Ticket::Nobody)
     }
 
-    /// The same for the answer to an append.
+    /// Which component gets the next answer to an append.
     pub fn next_append_ticket(&mut self) -> Ticket {
         let is_append = |ticket: &Ticket| matches!(ticket, Ticket::Aof(aof::Wait::Write(_)));
         let at = self.tickets.iter().position(is_append);

@@ -24,9 +24,9 @@ enum State {
     Writing(Stream),
     /// All bytes were sent to the disk.
     Closing(Stream),
-    /// It is durable, under this path.
+    /// The file is durable, under this path.
     Complete(String),
-    /// It was removed after this error.
+    /// The file was removed after this error.
     Failed(String),
 }
 
@@ -41,12 +41,12 @@ impl ReceivedFile {
         matches!(&self.state, State::Writing(stream) if !stream.wants_more())
     }
 
-    /// Whether its last bytes wait for the disk.
+    /// Whether the file's last bytes wait for the disk.
     pub fn is_closing(&self) -> bool {
         matches!(self.state, State::Closing(_))
     }
 
-    /// Its path, once it is complete and durable.
+    /// The file's path, once it is complete and durable.
     pub fn complete(&self) -> Option<&str> {
         match &self.state {
             State::Complete(path) => Some(path),

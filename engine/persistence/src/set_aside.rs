@@ -22,7 +22,7 @@ use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now, OpenMode};
 /// The most files that are kept.
 const MAX_FILES: usize = 10;
 
-/// All files together take at most so many times the size of the largest.
+/// All files together take at most this many times the size of the largest.
 const MAX_SIZE_FACTOR: u64 = 3;
 
 /// While there are files, the directory is listed this often, to see whether the operator has removed them.
@@ -48,7 +48,7 @@ enum Stage {
     Writing(Stream),
     /// The temporary file with this path is complete.
     Numbering(String),
-    /// The same; it gets this number.
+    /// The temporary file with this path is complete, and is being renamed to this number.
     Renaming(String, u64, Chain<()>),
     /// The numbers and sizes that are known so far, and how many answers are missing.
     Measuring(Vec<(u64, u64)>, usize),
@@ -65,7 +65,7 @@ pub(super) struct SetAside {
     failed_ms: Option<u64>,
     /// The number of changes that the file in progress contains.
     changes: u64,
-    /// The same for the last complete file of this process.
+    /// The number of changes that the last complete file of this process contains.
     kept_changes: Option<u64>,
     /// How many files were begun.
     streams: u32,
@@ -218,12 +218,12 @@ impl Persistence {
         true
     }
 
-    /// Whether that file is being written: false after an error.
+    /// Whether the file of data that is set aside is being written: false after an error.
     pub fn writes_set_aside(&self) -> bool {
         matches!(self.set_aside.stage, Stage::Writing(_))
     }
 
-    /// Whether that file accepts data now.
+    /// Whether the file of data that is set aside accepts data now.
     pub fn wants_set_aside(&self) -> bool {
         matches!(&self.set_aside.stage, Stage::Writing(stream) if stream.wants_more())
     }
@@ -245,7 +245,7 @@ impl Persistence {
         }
     }
 
-    /// Whether the data as of so many changes is set aside, and durable.
+    /// Whether the data as of change number `changes` is set aside, and durable.
     pub fn has_set_aside(&self, changes: u64) -> bool {
         self.set_aside.kept_changes >= Some(changes)
     }

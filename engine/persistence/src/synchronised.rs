@@ -17,8 +17,8 @@ impl Persistence {
         !self.settings.is_cache() && !self.save.is_unmarked
     }
 
-    /// The data of a full synchronisation is in memory, with so many keys: requests the first base of the append-only
-    /// file, or else a snapshot file. Call it after [`rebase`](Persistence::rebase).
+    /// The data of a full synchronisation is in memory, with `keys` keys: requests the first base of the append-only file, or
+    /// else a snapshot file. Call it after [`rebase`](Persistence::rebase).
     ///
     /// The keys are added to `changes`, so that save points replace the old snapshot beside an append-only file, too.
     pub fn save_synchronised(&mut self, now: Now, keys: u64, changes: &mut u64) {

@@ -1,9 +1,9 @@
 //! Replies that wait for replicas: `min-replicas-to-ack` and `min-replicas-ack-timeout`.
 //!
-//! The primary asks for an acknowledgement (REPLCONF GETACK) behind the writes of each turn. A reply may leave once so
-//! many replicas have acknowledged the journal up to its command. A server that has just become a primary shows nothing
-//! before they have acknowledged what it found, either: a journal that begins at 0 gets a PING for that, because an
-//! acknowledgement of 0 says that nothing is durable yet. If that takes longer than the time-out, replies leave
+//! The primary asks for an acknowledgement (REPLCONF GETACK) behind the writes of each turn. A reply may leave once
+//! `min-replicas-to-ack` replicas have acknowledged the journal up to its command. A server that has just become a primary
+//! shows nothing before they have acknowledged what it found, either: a journal that begins at 0 gets a PING for that,
+//! because an acknowledgement of 0 says that nothing is durable yet. If that takes longer than the time-out, replies leave
 //! alone until the replicas have caught up. In a [group](super::group), replies wait for its majority instead.
 
 use super::{Action, Replication};
@@ -20,7 +20,7 @@ pub(super) struct Acknowledgements {
     mark: Option<(u64, u64)>,
     /// Replies leave alone since then, in monotonic microseconds.
     alone_since_us: Option<u64>,
-    /// How often that has begun.
+    /// How often replies have begun to leave alone.
     timeouts: u64,
 }
 
@@ -33,7 +33,8 @@ pub fn to_acknowledge(journal: &Journal) -> u64 {
 impl Replication {
     /// Replies to commands up to this journal offset may be sent, as far as the replicas are concerned.
     pub fn allowed_replies(&self) -> u64 {
-        // Those that waited when we became a replica must never leave. During a reload it takes long until they are dropped.
+        // Replies that waited when we became a replica must never leave. During a reload it takes long until they are
+        // dropped.
         let is_demotion = |action: &Action| matches!(action, Action::Demoted);
         let is_member = self.group.is_active();
         if (self.settings.min_replicas_to_ack > 0 || is_member)
@@ -92,7 +93,7 @@ impl Replication {
         }
     }
 
-    /// What so many replicas have acknowledged says nothing about another number of them.
+    /// Forgets what was acknowledged, after a change of the number of replicas that replies wait for.
     pub(super) fn recount_acknowledgements(&mut self) {
         (self.acknowledgements.acked, self.acknowledgements.mark) = (0, None);
     }

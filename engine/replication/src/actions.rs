@@ -160,15 +160,15 @@ pub enum Action {
     PayloadAbort,
     /// The primary's snapshot begins.
     PayloadBegin {
-        /// Its length in bytes, if the primary sent it.
+        /// The snapshot's length in bytes, if the primary sent it.
         size: Option<u64>,
     },
     /// The snapshot is complete. Check and load it, then call [`crate::Replication::loaded`] or
     /// [`crate::Replication::load_failed`].
     PayloadEnd {
-        /// Its replication ID.
+        /// The snapshot's replication ID.
         replid: ReplId,
-        /// Its replication offset.
+        /// The snapshot's replication offset.
         offset: u64,
     },
     /// We became a primary: expire and evict keys; the append-only file may restart.

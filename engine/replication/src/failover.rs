@@ -38,7 +38,7 @@ pub(super) struct Failover {
 pub(super) enum Handover {
     /// The time is over.
     Forced,
-    /// It has acknowledged the whole stream.
+    /// The replica has acknowledged the whole stream.
     Synced,
 }
 

@@ -35,7 +35,7 @@ pub enum Role {
 /// A replica in the reply of ROLE: three bulk strings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicaRole {
-    /// Its address.
+    /// The replica's address.
     pub ip: String,
     /// The port that it announced.
     pub port: i64,
@@ -65,7 +65,7 @@ impl Replication {
         following.is_some_and(|following| following.transfer().is_some())
     }
 
-    /// Whether that snapshot belongs to another history: then the data that is served meanwhile is not just older.
+    /// Whether the incoming snapshot belongs to another history: then the data that is served meanwhile is not just older.
     pub fn loads_other_history(&self) -> bool {
         let incoming = self
             .following

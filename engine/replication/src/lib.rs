@@ -106,13 +106,13 @@ struct Context<'a> {
     out: &'a mut Outbox,
     /// Whether this server follows a primary.
     following: bool,
-    /// Whether its data lacks [commands of its primary](unapplied).
+    /// Whether this server's data lacks [commands of its primary](unapplied).
     incomplete: bool,
     /// See [`Replication::set_synced`].
     synced: Option<u64>,
 }
 
-/// Replication of one server. See the module's documentation for the order of calls.
+/// Replication of one server. The crate's documentation gives the order of calls.
 #[derive(Debug)]
 pub struct Replication {
     settings: Settings,
@@ -307,7 +307,7 @@ impl Replication {
         }
     }
 
-    /// Its second half.
+    /// The second half of [`Replication::sync`]: answers the request.
     pub fn answer_sync(
         &mut self,
         now: Now,
@@ -709,8 +709,8 @@ impl Replication {
             .is_some_and(Following::streams_beside)
     }
 
-    /// Whether so much of the stream waits for the snapshot that the link must not be read
-    /// (`replica-full-sync-buffer-limit`).
+    /// Whether the stream that waits for the snapshot has reached `replica-full-sync-buffer-limit`: then the link must not be
+    /// read.
     pub fn stream_buffer_is_full(&self) -> bool {
         self.stream_buffer().0 >= self.settings.full_sync_buffer()
     }

@@ -77,23 +77,23 @@ impl Filter {
 pub(super) struct ReplconfOptions {
     pub ip: Option<String>,
     pub port: i64,
-    /// Its name in the cluster, which is only compared.
+    /// The replica's name in the cluster, which is only compared.
     pub node: Option<[u8; 40]>,
-    /// Its data [lacks something](super::unapplied), so it counts for nothing.
+    /// The replica's data [lacks something](super::unapplied), so it counts for nothing.
     pub is_incomplete: bool,
     pub eof: bool,
     pub psync2: bool,
     pub rdb_only: bool,
     pub filter: Filter,
-    /// It is a Valkey, which stores hashes with field expiry in another format.
+    /// The replica is a Valkey, which stores hashes with field expiry in another format.
     pub wants_valkey_format: bool,
-    /// It reads Redis's and Valkey's format of such hashes.
+    /// The replica reads Redis's and Valkey's format of such hashes.
     pub reads_all_hash_formats: bool,
     /// After this offset its history contains only keepalives (PING, REPLCONF GETACK), which it can undo.
     pub data_end: Option<u64>,
-    /// It can get its snapshot over a second connection, in Redis's way.
+    /// The replica can get its snapshot over a second connection, in Redis's way.
     pub knows_rdb_channel: bool,
-    /// It can do so in Valkey's way.
+    /// The replica can get its snapshot over a second connection, in Valkey's way.
     pub knows_dual_channel: bool,
     /// This is that second connection.
     pub is_channel: bool,
@@ -101,7 +101,7 @@ pub(super) struct ReplconfOptions {
     pub link_client: Option<u64>,
     /// The client ID of the second connection, which this link belongs to.
     pub channel_client: Option<u64>,
-    /// What it has said of its place in our group.
+    /// What the replica has said of its place in our group.
     pub report: Option<Report>,
 }
 
@@ -148,7 +148,7 @@ pub(super) enum LinkState {
     SendBulk,
     /// Receiving the stream, and the snapshot over another connection.
     Background,
-    /// Has its data.
+    /// The replica has its data.
     Online,
     /// Closed as soon as its last output is sent.
     Closing,
@@ -162,9 +162,9 @@ pub(super) struct Link {
     pub client: u64,
     pub replconf: ReplconfOptions,
     pub state: LinkState,
-    /// When it requested synchronisation.
+    /// When the replica requested synchronisation.
     pub since_us: u64,
-    /// It used SYNC: it knows no offsets and sends no acknowledgements.
+    /// The replica used SYNC: it knows no offsets and sends no acknowledgements.
     pub pre_psync: bool,
     /// The next byte of the stream to send. Meaningless in `WaitStart` and `WaitChannel`.
     pub position: u64,
@@ -172,7 +172,7 @@ pub(super) struct Link {
     pub streaming: bool,
     /// Output that waits for its socket, in bytes.
     pub pending: u64,
-    /// When its socket last accepted data, or its output was last empty.
+    /// When the replica's socket last accepted data, or its output was last empty.
     pub progress_us: u64,
     /// Up to where it has applied the stream.
     pub ack_offset: u64,
@@ -183,7 +183,7 @@ pub(super) struct Link {
     /// have writes at offset 0: without a journal they do not move the offset.
     pub synced_offset: Option<u64>,
     pub ack_us: u64,
-    /// Whether it has been within its output limit at least once since it got its data.
+    /// Whether the replica has been within its output limit at least once since it got its data.
     caught_up: bool,
     over_soft_since_us: Option<u64>,
     peer_ip: String,
@@ -508,7 +508,7 @@ impl Serving {
             link.synced_offset = synced.map(|synced| synced.min(offset));
         }
         if link.state == LinkState::Background {
-            // It has loaded its snapshot.
+            // The replica has loaded its snapshot.
             link.put_online(cx);
         }
         if link.state == LinkState::Online && !link.streaming && !link.replconf.rdb_only {
@@ -537,7 +537,7 @@ impl Serving {
             .filter(|link| link.state == LinkState::Online)
     }
 
-    /// Those of them whose offsets say which data they have.
+    /// The online replicas whose offsets say which data they have.
     fn complete_links(&self) -> impl Iterator<Item = &Link> + Clone {
         self.online().filter(|link| !link.replconf.is_incomplete)
     }

@@ -26,13 +26,14 @@ pub(super) const ALL_HASH_FORMATS: &[u8] = b"all-hash-times";
 
 /// The capability to get a snapshot over a second connection, in Redis's way.
 pub(super) const RDB_CHANNEL: &[u8] = b"rdb-channel-repl";
-/// The same in Valkey's way.
+/// The capability to get a snapshot over a second connection, in Valkey's way.
 pub(super) const DUAL_CHANNEL: &[u8] = b"dual-channel";
 
 /// In a cluster, a capability that goes on with the name of the node that the replica means. Its address may have passed to
 /// another server, which then refuses with [`OTHER_NODE`]. Redis and Valkey ignore it.
 pub(super) const MEANS_NODE: &str = "node=";
-/// Likewise with the replica's own name, by which it is known when it returns at another address.
+/// A capability that goes on with the replica's own name in the cluster, by which it is known when it returns at another
+/// address.
 pub(super) const FROM_NODE: &str = "from=";
 /// See `MEANS_NODE`.
 pub const OTHER_NODE: &str = "NOMASTERLINK Another node has this address now";

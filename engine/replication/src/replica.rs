@@ -57,8 +57,8 @@ use transfer::progress;
 /// The longest line that a primary may send outside of snapshot and stream.
 const MAX_LINE_BYTES: usize = 1024;
 
-/// After a snapshot that could not be loaded we ask again at once, then after 4 and 16 seconds, and then after so many:
-/// the next one probably has the same fault, and each costs the primary a pass over all its data.
+/// After a snapshot that could not be loaded we ask again at once, then after 4 and 16 seconds, and then after this many: the
+/// next one probably has the same fault, and each costs the primary a pass over all its data.
 const LONGEST_PAUSE_S: u64 = 60;
 
 /// Snapshots in a row that could not be loaded.
@@ -102,7 +102,7 @@ pub(super) struct Following {
     offset: u64,
     /// The primary does not know REPLCONF data-end.
     data_end_unknown: bool,
-    /// So many handshakes in a row have ended because the primary refused our options.
+    /// How many handshakes in a row have ended because the primary refused our options.
     refusals: u32,
     /// The last handshake has announced port 0, so the primary does not count our acknowledgements.
     announced_no_port: bool,
@@ -115,7 +115,7 @@ pub(super) struct Following {
     channel: Option<Channel>,
     /// A second connection has failed: the next snapshot comes over the link.
     avoids_channel: bool,
-    /// So many bytes waited when the snapshot had been loaded, and are being applied.
+    /// How many bytes waited when the snapshot had been loaded, while they are being applied.
     catching_up: Option<u64>,
     /// We were asked to acknowledge up to here, and will when it is durable.
     owes_ack_of: Option<u64>,
@@ -140,7 +140,7 @@ enum State {
     /// The engine is loading the snapshot.
     Loading {
         origin: Origin,
-        /// It was streamed with an end mark: the primary waits for an acknowledgement.
+        /// The snapshot was streamed with an end mark: the primary waits for an acknowledgement.
         marked: bool,
         /// The link was lost meanwhile. It was this one.
         lost: Option<ConnId>,
@@ -438,7 +438,7 @@ impl Following {
         let may_retry = self.load_failures().is_none_or(|f| now_us >= f.retry_us);
         match &self.state {
             State::Connect if may_retry && now_us >= self.attempt_us + pause_us => self.connect(cx),
-            // It may have to end another snapshot first.
+            // The primary may have to end another snapshot first.
             State::Handshake(steps) if steps.front() == Some(&HandshakeRequest::Psync) => {}
             State::Connected { .. } if self.received.is_waiting() => {}
             State::Connecting | State::Handshake(_) | State::Connected { .. } if is_silent => {

@@ -38,14 +38,14 @@ pub(super) struct Snapshot {
 enum Phase {
     /// The engine has not started it yet.
     Requested,
-    /// It is being written.
+    /// The snapshot is being written.
     Running,
-    /// Its file is being sent.
+    /// The snapshot's file is being sent.
     Sending,
 }
 
 impl Snapshot {
-    /// Whether its bytes are sent to the replicas at once.
+    /// Whether the snapshot's bytes are sent to the replicas at once.
     pub fn is_streamed(&self) -> bool {
         self.diskless && self.phase != Phase::Requested
     }

@@ -72,7 +72,7 @@ impl Replication {
         self.unapplied.is_some()
     }
 
-    /// Whether that is so, or the primary's snapshot could not be loaded.
+    /// Whether the data lacks the effects of some commands, or the primary's snapshot could not be loaded.
     pub fn is_incomplete(&self) -> bool {
         let cannot_load = |following: &Following| following.load_failures().is_some();
         self.has_unapplied() || self.following.as_ref().is_some_and(cannot_load)

@@ -46,7 +46,7 @@ const FAILED: Finished = Finished::Error {
 };
 
 impl Runner {
-    /// For a state with these functions by number, and `handler` for their errors. `KEYS` and `ARGV` are set in the
+    /// A runner for a state with these functions by number, and `handler` for their errors. `KEYS` and `ARGV` are set in the
     /// given table; without a table, they are passed as arguments.
     ///
     /// # Errors
@@ -78,7 +78,7 @@ impl Runner {
         unsafe { stack::lua_totalbytes(self.state) }
     }
 
-    /// Lets the state grow by so many bytes from now on.
+    /// Lets the state grow by `bytes` bytes from now on.
     #[inline]
     pub fn limit_growth(&self, bytes: usize) {
         // SAFETY: the state lives as long as its `Lua`, which our owner holds.

@@ -7,19 +7,19 @@ use reprise_base::resp::split_words;
 /// The flags of a script or function.
 #[allow(missing_docs)]
 pub mod flag {
-    /// It does not write.
+    /// The script does not write.
     pub const NO_WRITES: u32 = 1;
-    /// It can run when `maxmemory` is exceeded.
+    /// The script can run when `maxmemory` is exceeded.
     pub const ALLOW_OOM: u32 = 1 << 1;
-    /// It can run on a replica with stale data.
+    /// The script can run on a replica with stale data.
     pub const ALLOW_STALE: u32 = 1 << 2;
-    /// It cannot run in cluster mode.
+    /// The script cannot run in cluster mode.
     pub const NO_CLUSTER: u32 = 1 << 3;
-    /// It can use keys of several slots.
+    /// The script can use keys of several slots.
     pub const ALLOW_CROSS_SLOT_KEYS: u32 = 1 << 4;
-    /// It has no shebang line, like all scripts before Redis 7.
+    /// The script has no shebang line, like all scripts before Redis 7.
     pub const COMPATIBLE: u32 = 1 << 5;
-    /// It is a function that uses variables of its library, where it could keep something from one call to the next.
+    /// The function uses variables of its library, where it could keep something from one call to the next.
     pub const HAS_UPVALUES: u32 = 1 << 6;
 }
 

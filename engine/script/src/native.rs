@@ -170,7 +170,7 @@ pub(super) struct Call<'a> {
     process: &'a Process<'a>,
     arguments: c_int,
     pushed: c_int,
-    /// For so many pushed values the stack has slots.
+    /// The number of pushed values for which the stack has slots.
     room: c_int,
     /// [Work](work) that the process has not counted yet.
     uncounted: Cell<usize>,
@@ -178,7 +178,7 @@ pub(super) struct Call<'a> {
 
 /// Arguments.
 impl<'a> Call<'a> {
-    /// Their number.
+    /// The number of arguments.
     pub fn arguments(&self) -> c_int {
         self.arguments
     }
@@ -250,7 +250,7 @@ impl Call<'_> {
         }
     }
 
-    /// For a function that reads so many bytes.
+    /// For a function that reads `bytes` bytes.
     pub fn count_reading(&self, bytes: usize) -> Result<(), Failure> {
         match bytes {
             ..work::SHORT => Ok(()),
@@ -258,7 +258,7 @@ impl Call<'_> {
         }
     }
 
-    /// For a value that is about to be appended to `out`, without what a table contains. Also limits `out`.
+    /// Counts a value that is about to be appended to `out`, without what a table contains. Also limits `out`.
     #[inline]
     pub fn count_writing(&self, value: Item<'_>, out: &[u8]) -> Result<(), Failure> {
         if out.len() > self.process.io.memory_limit() / 2 {

@@ -32,7 +32,7 @@ type Matched = Result<Option<usize>, Failure>;
 /// A capture.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Capture {
-    /// It began at this position and has not ended.
+    /// The capture began at this position and has not ended.
     Open(usize),
     /// `()`: a position in the text.
     Place(usize),
@@ -83,7 +83,7 @@ impl<'a, P: FnMut() -> Result<(), &'static str>> Matcher<'a, P> {
         self.look_at(0)
     }
 
-    /// A step that looks at so many bytes.
+    /// A step that looks at `bytes` bytes.
     pub fn look_at(&mut self, bytes: usize) -> Result<(), Failure> {
         let steps = u32::try_from(1 + bytes / BYTES_PER_STEP).unwrap_or(u32::MAX);
         match self.steps.get().checked_sub(steps) {

@@ -44,7 +44,7 @@ pub(super) enum Item<'a> {
     Number(f64),
     String(&'a [u8]),
     Table {
-        /// It has no hash part, so all its keys are positive integers.
+        /// The table has no hash part, so all its keys are positive integers.
         is_array: bool,
     },
     /// `cjson.null`.

@@ -25,7 +25,7 @@ use reprise_base::face::LogLevel;
 /// library 2,000 levels of tables, with some KiB each in a build without optimisation. Only what is used takes memory.
 const STACK: usize = 16 << 20;
 
-/// So much memory of the interpreter of functions is for its code and garbage, and does not count as state that they keep.
+/// This much memory of the interpreter of functions is for its code and garbage, and does not count as state that they keep.
 const UNCOUNTED_BYTES: usize = 4 << 20;
 
 /// What an interpreter is used for.
@@ -62,13 +62,13 @@ pub enum Job {
 /// A function registered by a library.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Declared {
-    /// Its name.
+    /// The function's name.
     pub name: Vec<u8>,
-    /// Its description.
+    /// The function's description.
     pub description: Option<Vec<u8>>,
     /// See [`super::flag`].
     pub flags: u32,
-    /// Its number in the interpreter.
+    /// The function's number in the interpreter.
     pub function: u32,
 }
 
@@ -190,7 +190,7 @@ impl Io {
     }
 }
 
-/// An interpreter. See the module's documentation.
+/// A Lua interpreter, which works like a process: it gets jobs and returns requests.
 pub struct Vm {
     process: Coroutine<Resume, Event, (), DefaultStack>,
     /// The data exchanged with it.
@@ -315,7 +315,7 @@ impl Process<'_> {
         end()
     }
 
-    /// Counts [work](super::work) of so many bytes, and ends each slice that it uses up.
+    /// Counts [work](super::work) of `bytes` bytes, and ends each slice that it uses up.
     ///
     /// # Errors
     /// The reason why the script must end.

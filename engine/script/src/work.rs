@@ -40,7 +40,7 @@ impl<'a> Work<'a> {
     }
 }
 
-/// For a function that reads all of its arguments.
+/// Counts the work of a function that reads all of its arguments.
 ///
 /// # Errors
 /// The script must end.
@@ -48,7 +48,7 @@ pub(super) fn count_arguments(lua: &Lua, args: &MultiValue) -> mlua::Result<()> 
     count_reading(lua, args.iter().map(length).sum())
 }
 
-/// For a function that reads so many bytes.
+/// For a function that reads `bytes` bytes.
 ///
 /// # Errors
 /// The script must end.

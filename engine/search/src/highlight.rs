@@ -20,7 +20,7 @@ const MARK_BYTES_MAX: usize = 256;
 /// The longest text that marks may make.
 const TEXT_BYTES_MAX: usize = 512 << 20;
 
-/// Matches belong to one passage if at most so many words are between them.
+/// Matches belong to one passage if at most this many words are between them.
 const GAP_MAX: usize = 8;
 
 /// Units of finding a word and its stem, and testing them.
@@ -33,7 +33,7 @@ pub struct Highlighting {
     summaries: Vec<(Fields, Summary)>,
 }
 
-/// Those to which an option applies; none stands for all.
+/// The fields to which an option applies; none stands for all.
 type Fields = BTreeSet<Box<[u8]>>;
 
 type Tags = [Box<[u8]>; 2];

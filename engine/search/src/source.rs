@@ -32,7 +32,7 @@ impl Locator {
         }
     }
 
-    /// The same, but what is no path finds nothing in JSON.
+    /// Like `new`, but what is no path finds nothing in JSON.
     pub fn lenient(text: &[u8], key_type: KeyType) -> Locator {
         let path = (str::from_utf8(text).ok())
             .filter(|_| key_type == KeyType::Json)
@@ -43,7 +43,7 @@ impl Locator {
         }
     }
 
-    /// Its matches in a document.
+    /// The path's matches in a document.
     ///
     /// # Errors
     /// The path takes too much work.
@@ -114,7 +114,7 @@ impl<'a> Source<'a> {
         })
     }
 
-    /// The same in one step and in dialect 1.
+    /// Like `load`, in one step and in dialect 1.
     pub fn get(self, locator: &Locator) -> Option<Vec<u8>> {
         at_once(self.load(locator, 1, &mut Pace::endless())).ok()?
     }

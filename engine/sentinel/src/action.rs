@@ -40,7 +40,7 @@ pub enum Action {
     Publish {
         /// The event's kind, which is the channel.
         channel: &'static str,
-        /// What it is about.
+        /// What the event is about.
         message: String,
     },
     /// Rewrite the configuration file with the lines of [`super::Sentinel::begin_save`], then call `on_saved` or

@@ -13,9 +13,9 @@ use reprise_base::resp::is_host;
 pub struct Address {
     /// The host as it was configured or reported: a name or an IP address.
     pub host: String,
-    /// Its IP address; empty until it is known.
+    /// The IP address; empty until it is known.
     pub ip: String,
-    /// Its port; 0 if the address is known to be out of date.
+    /// The port; 0 if the address is known to be out of date.
     pub port: u16,
 }
 

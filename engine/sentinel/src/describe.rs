@@ -20,7 +20,7 @@ pub type CachedInfo = (u64, Option<Vec<u8>>);
 pub struct Summary {
     /// Since how many seconds TILT lasts.
     pub tilt_s: Option<u64>,
-    /// How often it began.
+    /// How often TILT began.
     pub tilts: u64,
     /// Programs that are running.
     pub running_programs: usize,

@@ -10,7 +10,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use reprise_base::{LogLevel, Now};
 
-/// After a vote for another sentinel we wait before our own attempt; up to so much longer, at random.
+/// After a vote for another sentinel we wait before our own attempt, and at random up to this much longer.
 pub const DESYNC_MS: u64 = 1000;
 
 /// No sentinel is further ahead of another. An epoch near the end of the integers would leave none for later failovers.

@@ -18,7 +18,7 @@ pub struct Group {
     pub name: String,
     /// The primary.
     pub primary: InstanceId,
-    /// Its replicas.
+    /// The group's replicas.
     pub replicas: Vec<InstanceId>,
     /// The other sentinels.
     pub sentinels: Vec<InstanceId>,
@@ -50,7 +50,7 @@ pub struct Group {
     pub leader_epoch: u64,
     /// Enough sentinels agree that the primary is down (ODOWN).
     pub down: bool,
-    /// When they began to agree; kept when the primary is up again.
+    /// When the sentinels began to agree; kept when the primary is up again.
     pub down_since_ms: Option<u64>,
     /// The failover in progress.
     pub failover: Option<Failover>,

@@ -21,7 +21,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Its name in events and replies.
+    /// The kind's name in events and replies.
     pub fn name(self) -> &'static str {
         match self {
             Kind::Primary => "master",
@@ -34,23 +34,23 @@ impl Kind {
 /// An instance, as one group sees it.
 #[derive(Clone, Debug)]
 pub struct Instance {
-    /// What it is in its group.
+    /// What the instance is in its group.
     pub kind: Kind,
-    /// Its group.
+    /// The instance's group.
     pub group: GroupId,
     /// The primary's name is that of the group, a replica's its address, a sentinel's its ID.
     pub name: String,
-    /// Where it is.
+    /// Where the instance is.
     pub address: Address,
     /// A server's run ID, once INFO has told it; a sentinel's ID.
     pub run_id: Option<String>,
     /// The connections to it. A sentinel that watches several groups has one link.
     pub link: LinkId,
-    /// It is down in our opinion (SDOWN).
+    /// The instance is down in our opinion (SDOWN).
     pub down: bool,
-    /// When it went down last; kept when it is up again.
+    /// When the instance went down last; kept when it is up again.
     pub down_since_ms: Option<u64>,
-    /// When it was last sent a hello message.
+    /// When the instance was last sent a hello message.
     pub greeted_ms: u64,
     /// SCRIPT KILL was sent, because it is down with a busy script.
     pub script_killed: bool,
@@ -65,56 +65,56 @@ pub struct Instance {
 pub struct ServerFacts {
     /// The last INFO, for SENTINEL INFO-CACHE.
     pub info: Option<Vec<u8>>,
-    /// When it arrived.
+    /// When the last INFO arrived.
     pub info_ms: Option<u64>,
     /// The role that it reports: [`Kind::Primary`] or [`Kind::Replica`].
     pub role: Kind,
-    /// Since when it reports this role.
+    /// Since when the server reports this role.
     pub role_ms: u64,
     /// The primary that it follows.
     pub primary: Option<(String, u16)>,
-    /// When that changed.
+    /// When the primary that the server follows last changed.
     pub primary_changed_ms: u64,
-    /// Whether its link to its primary is up.
+    /// Whether the server's link to its primary is up.
     pub primary_link_up: bool,
-    /// How long that link has been down, in milliseconds.
+    /// How long the server's link to its primary has been down, in milliseconds.
     pub primary_link_down_ms: i64,
     /// `replica-priority`.
     pub priority: i64,
-    /// Its replication offset.
+    /// The server's replication offset.
     pub offset: u64,
     /// `replica-announced`.
     pub announced: bool,
-    /// It has restarted, and has not answered a ping since: when that was noticed.
+    /// The server has restarted, and has not answered a ping since: when that was noticed.
     pub rebooted_ms: Option<u64>,
-    /// How far it is on its way to the new primary of a failover.
+    /// How far the server is on its way to the new primary of a failover.
     pub progress: Progress,
-    /// When it was told to follow that.
+    /// When the server was told to follow the new primary.
     pub told_ms: u64,
 }
 
 /// A replica's way to the new primary of a failover.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Progress {
-    /// It has not been told yet.
+    /// The replica has not been told yet.
     #[default]
     None,
-    /// It was told.
+    /// The replica was told.
     Sent,
-    /// It follows the new primary, and is synchronising.
+    /// The replica follows the new primary, and is synchronising.
     Synchronising,
-    /// It is in sync, or took too long.
+    /// The replica is in sync, or took too long.
     Done,
 }
 
 /// What another sentinel has told.
 #[derive(Clone, Debug)]
 pub struct PeerFacts {
-    /// When its last hello message arrived.
+    /// When the other sentinel's last hello message arrived.
     pub heard_ms: u64,
-    /// When it last answered whether the primary is down.
+    /// When the other sentinel last answered whether the primary is down.
     pub answered_ms: u64,
-    /// It says that the primary is down.
+    /// The sentinel says that the primary is down.
     pub says_down: bool,
     /// The sentinel for which it voted.
     pub vote: Option<String>,
@@ -169,7 +169,7 @@ impl Instance {
         }
     }
 
-    /// Whether it is a server, not a sentinel.
+    /// Whether the instance is a server, not a sentinel.
     pub fn is_server(&self) -> bool {
         self.kind != Kind::Sentinel
     }

@@ -137,11 +137,11 @@ pub struct Sentinel {
     programs: Programs,
     saves: Saves,
     simulated: Simulated,
-    /// It has exited on purpose: nothing is done any more.
+    /// The sentinel has exited on purpose: nothing is done any more.
     crashed: bool,
     /// Since when TILT lasts.
     tilt: Option<u64>,
-    /// How often it began.
+    /// How often TILT began.
     tilts: u64,
     last_tick_ms: u64,
     next_tick_us: u64,

@@ -18,7 +18,7 @@ use reprise_base::{ConnId, LogLevel, Now};
 /// Identifies a link.
 pub type LinkId = u64;
 
-/// Periodic requests stop while so many have no reply, for each user of the link.
+/// Periodic requests stop while this many have no reply, for each user of the link.
 const UNANSWERED_MAX: usize = 100;
 
 /// The purpose of a connection.
@@ -109,7 +109,7 @@ impl Link {
         }
     }
 
-    /// Whether it has all connections that an instance of this kind needs, or they are being opened.
+    /// Whether the link has all connections that an instance of this kind needs, or they are being opened.
     pub fn is_connected(&self, kind: Kind) -> bool {
         self.commands.is_some() && (kind == Kind::Sentinel || self.hello.is_some())
     }

@@ -24,15 +24,15 @@ pub struct Program {
     id: u64,
     /// The path and the arguments.
     pub words: Vec<String>,
-    /// Whether it is running.
+    /// Whether the program is running.
     pub running: bool,
-    /// Its process ID while it is running.
+    /// The program's process ID while it is running.
     pub process_id: u32,
-    /// When it was started or, if it is not running, when it may be started again.
+    /// When the program was started or, if it is not running, when it may be started again.
     pub at_ms: u64,
-    /// How often it was started.
+    /// How often the program was started.
     pub tries: u32,
-    /// It was told to end.
+    /// The program was told to end.
     killed: bool,
 }
 

@@ -16,7 +16,7 @@ pub fn parse(bytes: &[u8]) -> Result<Option<RawReply<'_>>, InvalidReply> {
     Ok(end_of(bytes, 0, DEPTH_MAX)?.map(|end| RawReply(&bytes[..end])))
 }
 
-/// Where the element ends that begins `at` this byte, and may nest so many arrays.
+/// The end of the element that begins at byte `at`. It may nest `depth` arrays.
 fn end_of(bytes: &[u8], at: usize, depth: usize) -> Result<Option<usize>, InvalidReply> {
     let Some(head) = ReplyHead::parse(&bytes[at..], LINE_MAX)? else {
         return Ok(None);

@@ -151,7 +151,7 @@ impl Sentinel {
         })
     }
 
-    /// Whether an instance was not down for so long.
+    /// Whether an instance was not down in the last `ms` milliseconds.
     fn was_up_for(&self, id: InstanceId, ms: u64) -> bool {
         let since = self.instances.get(&id).and_then(|i| i.down_since_ms);
         since.is_none_or(|at| self.elapsed(at) > ms)

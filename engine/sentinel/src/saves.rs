@@ -29,7 +29,7 @@ pub struct Saves {
     durable: u64,
     /// The last version whose save has ended, in success or not.
     tried: u64,
-    /// What that version says to others.
+    /// What the version `tried` says to others.
     claims: Option<Claims>,
     /// A save was requested, and has not ended.
     requested: bool,

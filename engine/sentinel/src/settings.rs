@@ -80,7 +80,7 @@ pub struct Periods {
     pub tilt: u64,
     /// How long a replica may take to begin to follow the new primary.
     pub reconfiguration: u64,
-    /// A connection that does not work is kept at least so long.
+    /// A connection that does not work is kept at least this long.
     pub min_reconnect: u64,
     /// How long to wait for votes.
     pub election_timeout: u64,

@@ -35,7 +35,7 @@ pub(crate) struct Bloom {
     /// The sum of their items.
     items: u64,
     options: u32,
-    /// The capacity of a sub-filter is so many times that of the one before.
+    /// The capacity of a sub-filter is this many times that of the one before.
     expansion: u32,
 }
 

@@ -176,7 +176,7 @@ impl DataType for CountMin {
     }
 }
 
-/// With its counters, once they have begun.
+/// Saves a sketch, with the saver of its counters, once they have begun.
 struct CountMinSaver(Rc<CountMin>, Option<BytesSaver>);
 
 impl Saver for CountMinSaver {

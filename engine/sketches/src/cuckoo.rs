@@ -41,12 +41,12 @@ pub(crate) struct Cuckoo {
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Settings {
-    /// Of the first sub-filter: a power of two.
+    /// The buckets of the first sub-filter: a power of two.
     pub buckets: u64,
     pub bucket_size: u64,
     /// How many fingerprints may move to make room for one.
     pub max_iterations: u64,
-    /// A sub-filter has so many times the buckets of the one before: a power of two, or 0 if the filter does not grow.
+    /// A sub-filter has this many times the buckets of the one before: a power of two, or 0 if the filter does not grow.
     pub expansion: u64,
 }
 
@@ -67,7 +67,7 @@ pub(crate) enum AddError {
 /// An item, or a fingerprint in one of its buckets.
 #[derive(Clone, Copy)]
 struct Probe {
-    /// Its lowest bits are the number of a bucket.
+    /// A hash whose lowest bits are the number of a bucket.
     hash: u64,
     fingerprint: u8,
 }
@@ -79,7 +79,7 @@ impl Probe {
         Probe { hash, fingerprint }
     }
 
-    /// The same fingerprint in its other bucket.
+    /// This fingerprint in its other bucket.
     fn other(self) -> Probe {
         let hash = self.hash ^ (u64::from(self.fingerprint) * 0x5bd1_e995);
         Probe { hash, ..self }
@@ -99,7 +99,7 @@ impl SubFilter<Shape> {
         Some(bucket.start + slots.position(|slot| *slot == content)?)
     }
 
-    /// The same for both buckets.
+    /// The first slot of either of the probe's buckets that has this content.
     fn find(&self, probe: Probe, content: u8) -> Option<usize> {
         (self.find_in_bucket(probe, content))
             .or_else(|| self.find_in_bucket(probe.other(), content))
@@ -126,7 +126,7 @@ impl SubFilter<Shape> {
         }
     }
 
-    /// Makes room by moving up to so many fingerprints. If that is not enough, all move back.
+    /// Makes room by moving up to `moves` fingerprints. If that is not enough, all move back.
     fn put_by_moving(&mut self, mut probe: Probe, moves: usize) -> bool {
         for turn in 0..moves {
             probe = self.exchange(probe, turn).other();

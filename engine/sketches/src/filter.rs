@@ -219,7 +219,7 @@ pub(crate) fn reply_chunk(out: &mut Output, next: i64, chunk: Option<&[u8]>) {
     }
 }
 
-/// The same for a range of a sub-filter, which begins at `iterator`; in steps if it is long.
+/// The reply of SCANDUMP for a range of a sub-filter, which begins at `iterator`; in steps if it is long.
 pub(crate) fn reply_range<F: Filter>(
     d: &mut Data<'_>,
     key: &[u8],

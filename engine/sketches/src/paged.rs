@@ -31,7 +31,7 @@ pub(crate) const COUNTS_BYTES: usize = 16;
 /// Pages of a table.
 const TABLE: usize = 256;
 
-/// Up to so many bytes are in one piece.
+/// Up to this many bytes are in one piece.
 const SHORT_MAX: usize = 32 << 10;
 
 static ZEROS: [u8; PAGE] = [0; PAGE];
@@ -80,7 +80,7 @@ impl PagedBytes {
         self.len
     }
 
-    /// The memory that so many bytes take when all their pages exist.
+    /// The memory that `bytes` bytes take when all their pages exist.
     pub fn memory_for(len: usize) -> usize {
         if len <= SHORT_MAX {
             return size_class(COUNTS_BYTES + len);
@@ -182,7 +182,7 @@ impl PagedBytes {
         }
     }
 
-    /// Frees about so many pages, and takes them off the budget; returns whether none is left.
+    /// Frees about `budget` pages, and takes them off the budget; returns whether none is left.
     pub fn free_step(&mut self, budget: &mut usize) -> bool {
         let Storage::Long(Tables { tables, pages }) = &mut self.storage else {
             *budget = budget.saturating_sub(1);

@@ -31,9 +31,9 @@ pub(crate) struct SubFilters<S> {
 /// Why a filter is not created, or does not grow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Refusal {
-    /// It would exceed a limit that all servers have.
+    /// The filter would exceed a limit that all servers have.
     Limit,
-    /// It would exceed `maxmemory`. A replica would not refuse it.
+    /// The filter would exceed `maxmemory`. A replica would not refuse it.
     Memory,
 }
 

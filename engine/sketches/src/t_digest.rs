@@ -32,7 +32,7 @@ const COMPRESSION_MAX: u64 = 10_000_000;
 /// Up to here, sums of weights and their halves are exact in a double.
 const WEIGHT_MAX: f64 = (1u64 << 52) as f64;
 
-/// With up to so many centroids, a write goes through all of them.
+/// With up to this many centroids, a write goes through all of them.
 const FEW_CENTROIDS: usize = 1024;
 
 #[derive(Clone, Debug, Default)]
@@ -61,7 +61,7 @@ impl Scale {
         Scale { total, normalizer }
     }
 
-    /// For a centroid whose predecessors have the weight `before`.
+    /// Whether a centroid may have `weight` if its predecessors have the weight `before`.
     #[inline]
     fn allows(self, before: f64, weight: f64) -> bool {
         let size = weight * self.normalizer;
@@ -102,8 +102,8 @@ impl TDigest {
         self.weight + weight <= WEIGHT_MAX
     }
 
-    /// Whether so many observations are too few to go through all centroids for them. That is due when the centroids are
-    /// as many as the compression, about twice as many as it leaves.
+    /// Whether `count` observations are too few to go through all centroids for them. That is due when the centroids are as
+    /// many as the compression, about twice as many as it leaves.
     fn takes_singly(&self, count: usize) -> bool {
         let len = self.centroids.len();
         len > FEW_CENTROIDS && count * 128 < len && len + count < self.compression as usize

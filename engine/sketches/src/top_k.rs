@@ -103,7 +103,7 @@ impl TopK {
         self.heap.offer(item, fingerprint, estimate)
     }
 
-    /// What becomes of another item's cell after so many attempts to decay it. The attempt that empties it and the rest
+    /// What becomes of another item's cell after `attempts` attempts to decay it. The attempt that empties it and the rest
     /// count for the new item.
     fn contest(&mut self, mut cell: Cell, fingerprint: u32, mut attempts: u32) -> Cell {
         while let Some((decays, used)) = self.expected_decays(cell.count, attempts) {

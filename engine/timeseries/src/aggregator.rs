@@ -98,7 +98,7 @@ pub enum State {
         has_overflowed: bool,
     },
     First(Option<f64>),
-    /// It outlasts its bucket.
+    /// The last value, which outlasts its bucket.
     Last(f64),
     Moments {
         sum: f64,

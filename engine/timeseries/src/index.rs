@@ -28,10 +28,10 @@ type Posting = (u64, Name);
 /// A posting's share of the tree, whose nodes are half full.
 const POSTING_BYTES: usize = 2 * size_of::<Posting>();
 
-/// A leaf of the tree has at most so many.
+/// A leaf of the tree has at most this many postings.
 const LEAF_POSTINGS: usize = 32;
 
-/// See the module's documentation. Clones are cheap.
+/// Finds the series of a database by their labels. Clones are cheap.
 #[derive(Clone, Default)]
 pub struct LabelIndex {
     postings: OrderedMap<Posting, ()>,

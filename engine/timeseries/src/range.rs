@@ -14,7 +14,7 @@ use crate::samples::Sample;
 use crate::series::Retained;
 use crate::time_weighted::{Side, between_samples};
 
-/// One command shows at most so many buckets without samples.
+/// One command shows at most this many buckets without samples.
 pub const EMPTY_BUCKETS_MAX: u64 = 1 << 22;
 
 /// About the bytes that the time of such a bucket, and each of its values, have in a reply.
@@ -47,7 +47,7 @@ pub struct Range {
 pub struct Aggregation {
     pub aggregators: Vec<Aggregator>,
     pub buckets: Buckets,
-    /// A bucket is shown with a time that is so much after its start.
+    /// A bucket is shown with a time that is this much after its start.
     pub offset: u64,
     /// Whether buckets without samples are shown between the others.
     pub shows_empty: bool,
@@ -96,7 +96,7 @@ impl Default for Reader {
 }
 
 impl Reader {
-    /// For a command with this allowance.
+    /// A reader for a command with this allowance.
     pub fn within(allowance: Allowance) -> Reader {
         Reader {
             empty_buckets_left: EMPTY_BUCKETS_MAX,
@@ -187,7 +187,7 @@ struct Aggregating<'a> {
     range: &'a Range,
     how: &'a Aggregation,
     has_twa: bool,
-    /// That of the last sample.
+    /// The bucket of the last sample.
     bucket: Option<Bucket>,
     /// Each with whether it has taken a sample of this bucket.
     accumulators: Vec<(Accumulator, bool)>,
@@ -416,7 +416,7 @@ struct Neighbours<'a> {
 }
 
 impl Neighbours<'_> {
-    /// Those before this time, and those from it on.
+    /// The nearest samples before this time, and from it on.
     async fn around(&mut self, time: u64, pace: &mut Pace) -> (Side, Side) {
         let holds = |(before, after): &(Side, Side)| {
             before[0].is_none_or(|it| it.time < time) && after[0].is_none_or(|it| it.time >= time)

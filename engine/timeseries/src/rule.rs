@@ -9,7 +9,7 @@ use crate::buckets::{Bucket, Buckets};
 use crate::samples::Sample;
 use crate::series::Retained;
 
-/// See the module's documentation.
+/// A compaction rule, as its source keeps it.
 #[derive(Clone, Debug)]
 pub struct Rule {
     pub destination: Rc<[u8]>,

@@ -19,7 +19,7 @@ use crate::rdb;
 use crate::rule::Rule;
 use crate::samples::{Capacity, Sample, Samples};
 
-/// See the module's documentation.
+/// A time series: its samples, labels and settings, and its ends of compaction rules.
 #[derive(Clone, Debug)]
 pub struct Series {
     pub samples: Samples,
@@ -73,7 +73,7 @@ impl<'a> Retained<'a> {
         (self.samples.before(time)).filter(|sample| sample.time >= self.oldest)
     }
 
-    /// Those of these times that are retained.
+    /// The retained times between `from` and `to`.
     pub fn within(self, from: u64, to: u64) -> RangeInclusive<u64> {
         from.max(self.oldest)..=to
     }
@@ -165,7 +165,7 @@ impl Series {
         });
     }
 
-    /// Its rules to change them, with the samples that they aggregate.
+    /// The rules, for changing them, with the samples that they aggregate.
     #[inline]
     pub fn rules_mut(&mut self) -> (&mut [Rule], Retained<'_>) {
         let (oldest, samples) = (self.retained().oldest, &self.samples);

@@ -239,9 +239,9 @@ pub fn set_bit(bytes: &mut [u8], offset: u64, on: bool) {
 /// An integer type of BITFIELD: 1 to 64 bits, or 1 to 63 if unsigned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Field {
-    /// Whether it is signed (two's complement).
+    /// Whether the type is signed (two's complement).
     pub signed: bool,
-    /// Its width in bits.
+    /// The type's width in bits.
     pub bits: u32,
 }
 

@@ -13,7 +13,7 @@ use core::mem::{self, ManuallyDrop};
 use core::ops::{Deref, DerefMut};
 use core::ptr::NonNull;
 
-/// A byte buffer of up to 4 GiB. See the module's documentation.
+/// A byte buffer of up to 4 GiB.
 ///
 /// Invariant: `start` and `len` describe a `Vec<u8>` of capacity `size_class(len)` that only we own.
 #[repr(C, packed(2))]

@@ -6,7 +6,7 @@ const ZEROS: u64 = 0x3030_3030_3030_3030;
 /// The first number with more than eight digits.
 pub(super) const NINE_DIGITS: u64 = 100_000_000;
 
-/// Numbers of up to so many digits fit 64 bits.
+/// Numbers of up to this many digits fit 64 bits.
 pub(super) const SAFE_DIGITS: usize = 19;
 
 /// Appends the digits at the start of `text` to those of `value`, modulo 2⁶⁴. Also returns the rest of the text.

@@ -12,7 +12,7 @@
 /// A parsed number, not rounded to any precision yet.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct FloatText<'a> {
-    /// Whether it has a minus sign, which zero and infinity may have, too.
+    /// Whether the number has a minus sign, which zero and infinity may have, too.
     pub negative: bool,
     /// The value without its sign.
     pub magnitude: Magnitude<'a>,

@@ -196,7 +196,7 @@ pub fn distance(a: Position, b: Position) -> f64 {
 pub enum Form {
     /// A circle.
     Circle {
-        /// Its radius.
+        /// The circle's radius.
         radius: f64,
     },
     /// A rectangle around the centre.

@@ -176,7 +176,7 @@ impl Hash {
         }
     }
 
-    /// Its name in OBJECT ENCODING.
+    /// The name of the encoding in OBJECT ENCODING.
     pub fn encoding(&self) -> &'static str {
         match self.form() {
             Form::Pack(_) if self.times().is_some() => "listpackex",
@@ -299,7 +299,7 @@ impl Hash {
         self.make_room_for(1, element_len, limits);
     }
 
-    /// Converts to a table if so many pairs, or an element of this length, exceed the limits of the small encoding. HSET
+    /// Converts to a table if `pairs` pairs, or an element of this length, exceed the limits of the small encoding. HSET
     /// calls this for all arguments before it sets the first field; so a field that it names twice counts twice.
     #[inline]
     pub fn make_room_for(&mut self, pairs: usize, element_len: usize, limits: &Limits) {

@@ -29,7 +29,7 @@ use smallvec::SmallVec;
 /// signed integers.
 const CURSOR_SHIFT: u32 = 16;
 
-/// A map from byte strings to byte strings with O(1) snapshots. See the module's documentation.
+/// A map from byte strings to byte strings with O(1) snapshots.
 #[derive(Clone)]
 pub struct HashTable {
     root: Option<Rc<Node>>,

@@ -114,7 +114,7 @@ impl Limits {
             && (self.fill < 0 || elements < (self.fill as usize).min(FILL_MAX))
     }
 
-    /// The same check without the number of elements.
+    /// Whether a node of this size may get `len` more bytes, whatever its number of elements.
     #[inline]
     fn allow_bytes(&self, listpack_bytes: usize, len: usize) -> bool {
         listpack_bytes + len + OVERHEAD <= self.max_bytes()
@@ -154,7 +154,7 @@ pub struct Sweep {
 }
 
 impl Sweep {
-    /// So many bytes of a node count as a further element.
+    /// This many bytes of a node count as a further element.
     const BYTES_PER_ELEMENT: usize = 64;
 
     /// To remove up to `count` elements.
@@ -167,7 +167,7 @@ impl Sweep {
     }
 }
 
-/// A list. See the module's documentation.
+/// A list.
 #[derive(Clone, Debug)]
 pub struct List(Form);
 
@@ -189,7 +189,7 @@ impl List {
         List(Form::Chunk(Chunk::default()))
     }
 
-    /// Its name in OBJECT ENCODING.
+    /// The name of the encoding in OBJECT ENCODING.
     pub fn encoding(&self) -> &'static str {
         match &self.0 {
             Form::Chunk(_) => "listpack",
@@ -237,7 +237,7 @@ impl List {
         }
     }
 
-    /// Its memory if no node were compressed or factored: the time to read all elements depends on this.
+    /// The list's memory if no node were compressed or factored: the time to read all elements depends on this.
     #[inline]
     pub fn content_bytes(&self) -> usize {
         match &self.0 {

@@ -87,7 +87,7 @@ impl LongDouble {
         }
     }
 
-    /// The same number, exactly.
+    /// Converts a double, exactly.
     pub fn from_f64(value: f64) -> LongDouble {
         let negative = value.is_sign_negative();
         let (biased, fraction) = (value.to_bits() << 1 >> 53, value.to_bits() << 12 >> 12);
@@ -103,7 +103,7 @@ impl LongDouble {
         }
     }
 
-    /// Whether it is neither infinite nor NaN.
+    /// Whether the number is neither infinite nor NaN.
     pub fn is_finite(self) -> bool {
         matches!(self, LongDouble::Finite { .. })
     }

@@ -28,7 +28,7 @@ pub const MAX_RATIO: usize = MAX_MATCH / 3;
 /// and the next item overwrites the excess.
 pub const SLACK: usize = MAX_LITERAL;
 
-/// A string that is decompressed as it arrives grows by at most so many bytes at a time, which stay in the cache.
+/// A string that is decompressed as it arrives grows by at most this many bytes at a time, which stay in the cache.
 const GROWTH_MAX: usize = 32 << 10;
 
 /// A compressor. Its table of recent positions is reused to avoid allocations; the output depends only on the input.

@@ -34,7 +34,7 @@ impl<'a> Mover<'a> {
         self.wants_at(core::ptr::from_ref(content).cast(), size_of_val(content))
     }
 
-    /// Like [`Mover::wants`], for a block of so many bytes at an address.
+    /// Like [`Mover::wants`], for a block of `bytes` bytes at an address.
     pub fn wants_at(&mut self, address: *const u8, bytes: usize) -> bool {
         let moves = bytes > 0 && (self.is_sparse)(address);
         self.hits += u64::from(moves);

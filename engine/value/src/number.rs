@@ -196,7 +196,7 @@ fn quotient(number: u64, power: u64) -> f64 {
     let (up, down) = (number.leading_zeros(), power.leading_zeros());
     let (number, power) = (u128::from(number << up) << 62, u128::from(power << down));
     let whole = number / power;
-    // It has at least 62 bits, so the lowest can stand for the remainder when it is rounded.
+    // The quotient has at least 62 bits, so the lowest can stand for the remainder when it is rounded.
     let rounded = (whole as i64 | i64::from(whole * power != number)) as f64;
     rounded * f64::from_bits(u64::from(1023 - 62 + down - up) << 52)
 }
@@ -218,9 +218,9 @@ fn assemble_f64(mantissa: u64, exponent: i64) -> f64 {
     f64::from_bits(biased << 52 | (mantissa & ((1 << 52) - 1)))
 }
 
-/// Appends a double as in replies (ZSCORE, ZRANGE WITHSCORES, RESP3) and in the compact encoding of sorted sets: integers
-/// up to 2^62 with all their digits, others with few digits, but so many that parsing them gives the same bits: `0.1`,
-/// `1e+22`, `inf`, `-0`, `nan`.
+/// Appends a double as in replies (ZSCORE, ZRANGE WITHSCORES, RESP3) and in the compact encoding of sorted sets: integers up
+/// to 2^62 with all their digits, others with few digits, but enough that parsing them gives the same bits: `0.1`, `1e+22`,
+/// `inf`, `-0`, `nan`.
 pub fn write_f64(out: &mut Vec<u8>, value: f64) {
     match integer_of(value) {
         Some(integer) if !is_negative_zero(value) => write_i64(out, integer),

@@ -27,7 +27,7 @@ const SAFE_BYTES: usize = listpack::SAFE_BYTES / 2;
 /// Means that there are, or once were, at least this many elements; then they must be counted, as in a listpack.
 const COUNT_UNKNOWN: u16 = u16::MAX;
 
-/// A sequence of elements. See the module's documentation.
+/// A sequence of elements.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Pack {
     bytes: CompactBytes,
@@ -74,8 +74,8 @@ impl Pack {
         Ok(Pack::of(bytes.len(), entries.map(Element::of_entry)))
     }
 
-    /// The same in one pass, if the listpack is valid and counted, and its elements have their shortest form and a
-    /// backlen of one byte.
+    /// Converts a listpack in one pass, if it is valid and counted, and its elements have their shortest form and a backlen
+    /// of one byte.
     fn from_usual_listpack(list: &[u8]) -> Option<Pack> {
         let (&[a, b, c, d, e, f], mut rest) = list.strip_suffix(&[END])?.split_first_chunk()?;
         let (total, count) = (u32::from_le_bytes([a, b, c, d]), u16::from_le_bytes([e, f]));

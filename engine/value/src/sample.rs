@@ -26,7 +26,7 @@ pub fn distinct(len: usize, count: usize, random: &mut dyn FnMut() -> u64) -> Ve
     chosen.into_iter().collect()
 }
 
-/// Whether so many of `len` numbers are chosen that [`selection`] is quicker than [`choose_up_to`].
+/// Whether `count` of `len` numbers are so large a share that [`selection`] is quicker than [`choose_up_to`].
 pub fn is_dense(len: usize, count: usize) -> bool {
     count > len / 4
 }

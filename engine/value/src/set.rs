@@ -114,7 +114,7 @@ impl Set {
         self.0 = Form::IntSet(integers);
     }
 
-    /// Its name in OBJECT ENCODING.
+    /// The name of the encoding in OBJECT ENCODING.
     pub fn encoding(&self) -> &'static str {
         match &self.0 {
             Form::IntSet(_) => "intset",
@@ -194,7 +194,7 @@ impl Set {
         }
     }
 
-    /// Whether it contains this member of another set.
+    /// Whether the set contains this member of another set.
     #[inline]
     pub fn contains_entry(&self, member: Entry<'_>) -> bool {
         match (&self.0, member) {

@@ -20,7 +20,7 @@ pub fn size_class(n: usize) -> usize {
     n.checked_add(step - 1).map_or(n, |m| m & !(step - 1))
 }
 
-/// The same for blocks that never grow. From 256 bytes to 4 KiB the server's allocator has further classes
+/// Like `size_class`, for blocks that never grow. From 256 bytes to 4 KiB the server's allocator has further classes
 /// (`io-mio/build.rs`): multiples of 32 up to 1024, of 64 up to 2048, then of 128.
 #[inline]
 pub fn fine_size_class(n: usize) -> usize {

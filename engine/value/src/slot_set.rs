@@ -61,12 +61,12 @@ impl SlotSet {
         self.len
     }
 
-    /// Whether it is empty.
+    /// Whether the set is empty.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Whether it contains a slot.
+    /// Whether the set contains a slot.
     pub fn contains(&self, slot: u16) -> bool {
         bit(&self.bits, slot)
     }

@@ -145,7 +145,7 @@ impl ZSet {
         Ok(ZSet(Form::Pack(pack)))
     }
 
-    /// Its name in OBJECT ENCODING.
+    /// The name of the encoding in OBJECT ENCODING.
     pub fn encoding(&self) -> &'static str {
         match &self.0 {
             Form::Pack(_) => "listpack",

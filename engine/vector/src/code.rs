@@ -217,7 +217,7 @@ impl<'a, T, const N: usize> Batch<'a, T, N> {
         }
     }
 
-    /// Also prefetches the first cache line of each vector.
+    /// Fills the batch, and prefetches the first cache line of each vector.
     #[inline]
     fn fill(
         &mut self,

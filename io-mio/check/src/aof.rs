@@ -229,7 +229,7 @@ struct Aof {
     path: PathBuf,
     name: String,
     kind: &'static str,
-    /// Whether it is the last file.
+    /// Whether this is the last file.
     last: bool,
     /// Number and size of the increment before it, as recorded in this file. Known after the file was read.
     previous: Option<(u64, u64)>,

@@ -9,7 +9,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::time::Duration;
 
-/// So that a dead peer is noticed, and an idle session outlives firewalls.
+/// TCP keepalive, so that a dead peer is noticed, and an idle session outlives firewalls.
 const KEEPALIVE: Duration = Duration::from_secs(15);
 const READ_BYTES: usize = 16 << 10;
 
@@ -219,7 +219,7 @@ impl Connection {
         }
     }
 
-    /// The next reply, or `None` if nothing arrives for so long or a signal comes first. The time must not be zero.
+    /// The next reply, or `None` if nothing arrives within `timeout` or a signal comes first. The time must not be zero.
     pub fn receive_within(&mut self, timeout: Duration) -> Result<Option<Value>, Error> {
         self.stream.socket.set_read_timeout(Some(timeout))?;
         let result = self.fill_reply();

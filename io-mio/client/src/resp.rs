@@ -48,7 +48,7 @@ impl Value {
         }
     }
 
-    /// The same as text; what is not UTF-8 is replaced.
+    /// The value's bytes as text; what is not UTF-8 is replaced.
     pub fn text(&self) -> Option<String> {
         Some(String::from_utf8_lossy(self.bytes()?).into_owned())
     }
@@ -108,7 +108,7 @@ impl FromReply for Value {
 #[derive(Debug, Default)]
 pub struct Decoder {
     buffer: Vec<u8>,
-    /// So many bytes of the buffer are decoded.
+    /// How many bytes of the buffer are decoded.
     used: usize,
     parser: Parser<Value>,
 }

@@ -61,7 +61,7 @@ pub enum Family {
 /// A server, and how to begin a session with it.
 #[derive(Clone)]
 pub struct Target {
-    /// Where it is.
+    /// Where the server is.
     pub address: Address,
     /// For AUTH; counts only with a password.
     pub user: Option<Vec<u8>>,
@@ -82,7 +82,7 @@ pub struct Target {
 }
 
 impl Target {
-    /// The same settings for another server, such as another node of a cluster.
+    /// These settings for another server, such as another node of a cluster.
     pub fn at(&self, address: Address) -> Target {
         Target {
             address,
@@ -98,10 +98,10 @@ pub struct TargetOptions {
     /// Host name or address of the server [default: 127.0.0.1]
     #[arg(short = 'h', value_name = "HOST")]
     pub host: Option<String>,
-    /// Its port [default: 6379]
+    /// The server's port [default: 6379]
     #[arg(short = 'p', value_name = "PORT", value_parser = |text: &str| text.trim().parse::<u16>())]
     pub port: Option<u16>,
-    /// Its Unix socket, instead of host and port
+    /// The server's Unix socket, instead of host and port
     #[arg(short = 's', value_name = "PATH")]
     pub socket: Option<PathBuf>,
     /// redis://[[user:]password@]host[:port][/db], or rediss:// for TLS; other options override its parts

@@ -38,7 +38,7 @@ pub struct TlsOptions {
     /// The certificate to authenticate with
     #[arg(long, value_name = "FILE")]
     cert: Option<String>,
-    /// Its private key
+    /// The private key of the certificate
     #[arg(long, value_name = "FILE")]
     key: Option<String>,
     /// Cipher suites for TLS 1.2, in OpenSSL's notation

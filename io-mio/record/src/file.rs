@@ -44,10 +44,10 @@ pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+10");
 /// The versions that are played with [`Engine::keep_earlier_pace`](reprise_engine::Engine::keep_earlier_pace).
 pub(crate) const EARLIER_PACE: [&str; 4] = ["0.1.0", "0.1.0+1", "0.1.0+2", "0.1.0+3"];
 
-/// These, and the following ones, gave strings of some hundred bytes another size.
+/// Up to these versions, the server gave strings of some hundred bytes another size.
 pub(crate) const EARLIER_SIZES: [&str; 3] = ["0.1.0+4", "0.1.0+5", "0.1.0+6"];
 
-/// These, and all before them, wrote no markers, and did not ask for the times of files or for free space.
+/// Up to these versions, the server wrote no markers, and did not ask for the times of files or for free space.
 pub(crate) const EARLIER_FILES: [&str; 2] = ["0.1.0+7", "0.1.0+8"];
 
 /// The bytes before a block's content.
@@ -62,7 +62,7 @@ const KEPT_BYTES: usize = 2 << 20;
 /// The bit in the kind of a block that is not compressed.
 const PLAIN: u8 = 0x80;
 
-/// After a block that lost less than a third of its size, so many bytes of its kind are not compressed.
+/// After a block that lost less than a third of its size, this many bytes of its kind are not compressed.
 const PLAIN_BYTES: usize = 1 << 20;
 
 /// A smaller block says nothing about the next ones.
@@ -114,11 +114,11 @@ const KINDS: [Kind; 10] = [
 pub struct Header {
     /// The version of Reprise that wrote it.
     pub version: String,
-    /// When it begins.
+    /// When the file begins.
     pub now: Now,
     /// The server's port.
     pub port: u16,
-    /// Its role as the log shows it: `M`, `S` or `X`.
+    /// The server's role as the log shows it: `M`, `S` or `X`.
     pub role: char,
     /// The number of the file that this one continues without a gap.
     pub follows: Option<u64>,
@@ -143,7 +143,7 @@ pub enum Content {
     Calls {
         /// The configuration with which it was created.
         config: Box<Config>,
-        /// Its seed.
+        /// The engine's seed.
         seed: [u8; 32],
     },
     /// A snapshot, and all changes after it.
@@ -214,7 +214,7 @@ pub(crate) fn reach(unix_us: u64, size: u64) -> Vec<u8> {
 /// Makes blocks, all in one buffer: for buffers of many sizes the allocator would keep some 12 MB.
 #[derive(Default)]
 pub(crate) struct Encoder {
-    /// It has the last blocks, and then room.
+    /// The last blocks, and then room.
     buffer: Vec<u8>,
     /// For each kind, how many bytes are not compressed before that is tried again.
     plain_bytes: [usize; KINDS.len()],
@@ -289,10 +289,10 @@ pub enum ReadError {
     /// The system's error.
     #[error("{0}")]
     Io(#[from] io::Error),
-    /// It begins with something else.
+    /// The file begins with something else.
     #[error("it is not a recording of Reprise, or one of a later version")]
     Foreign,
-    /// It ends before it has a header.
+    /// The file ends before it has a header.
     #[error("it ends before anything was recorded")]
     Empty,
     /// The block at this position is not what was written.
@@ -338,7 +338,7 @@ pub(crate) struct Blocks {
     pub is_cut_short: bool,
     /// The file has the second format or a later one.
     pub is_indexed: bool,
-    /// What its pointer says; 0 if that is damaged.
+    /// What the file's pointer says; 0 if that is damaged.
     pub last_index: u64,
     /// The time of its reach; 0 if it has none, or no longer has all that belongs to it.
     pub reach_us: u64,
@@ -351,7 +351,7 @@ impl Blocks {
         Ok((blocks.read_header()?, blocks))
     }
 
-    /// For a file whose header is not needed.
+    /// A reader for a file whose header is not needed.
     pub fn of(file: Rc<File>) -> Blocks {
         Blocks {
             file,
@@ -502,7 +502,7 @@ impl Blocks {
         Ok(true)
     }
 
-    /// So many bytes from a position on; fewer at the end of the file.
+    /// Reads `len` bytes from a position on; fewer at the end of the file.
     fn read(&mut self, position: u64, len: usize) -> io::Result<&[u8]> {
         let known = (position.checked_sub(self.window_start))
             .filter(|at| at.saturating_add(len as u64) <= self.window.len() as u64);

@@ -23,21 +23,21 @@ pub(crate) enum Class {
     /// Each key that it writes may depend on all that it names.
     #[default]
     Plain,
-    /// Each key comes with so many words, itself included, and depends on no other.
+    /// Each key comes with this many words, itself included, and depends on no other.
     Separable(usize),
-    /// It writes its key in the database that it names, too.
+    /// The command writes its key in the database that it names, too.
     Move,
-    /// It may write its second key in another database.
+    /// The command may write its second key in another database.
     Copy,
-    /// It reads the keys that its patterns name.
+    /// The command reads the keys that its patterns name.
     Sort,
-    /// It links its keys.
+    /// The command links its keys.
     Link,
-    /// It only says that its first key was changed by a write on its second, through a link.
+    /// The command only says that its first key was changed by a write on its second, through a link.
     LinkedWrite,
-    /// Its value may be linked to other keys.
+    /// The command's value may be linked to other keys.
     Restore,
-    /// It gives a key memcached's flags.
+    /// The command gives a key memcached's flags.
     Item,
     FlushDatabase,
     FlushAll,
@@ -69,7 +69,7 @@ impl Class {
         }
     }
 
-    /// Whether it changes all keys of a database.
+    /// Whether the command changes all keys of a database.
     pub fn is_wholesale(self) -> bool {
         matches!(
             self,
@@ -160,7 +160,7 @@ impl<'a> Footprint<'a> {
         self.find_keys(is_masked);
     }
 
-    /// The same for a command that is in words already.
+    /// The footprint of a command that is in words already.
     pub fn of_words(words: &[&'a [u8]], is_masked: bool) -> Footprint<'a> {
         let mut footprint = Footprint {
             words: words.into(),
@@ -203,7 +203,7 @@ impl<'a> Footprint<'a> {
                 keys.extend((flags & key::NOT_KEY == 0).then_some(Named { at, is_written }));
             },
         );
-        // It has changed something.
+        // The command has changed something.
         if let ([changed], _) | ([changed, ..], Class::LinkedWrite) = (&mut keys[..], self.class) {
             changed.is_written = true;
         }
@@ -259,13 +259,13 @@ impl<'a> Footprint<'a> {
         self.words[at].eq_ignore_ascii_case(word.as_bytes())
     }
 
-    /// Whether it may link keys, so that a write on one changes another.
+    /// Whether the command may link keys, so that a write on one changes another.
     pub fn may_link(&self) -> bool {
         let is_modules = || self.words.get(3).and_then(|it| it.first()) == Some(&MODULE_TYPE);
         self.class == Class::Link || self.class == Class::Restore && is_modules()
     }
 
-    /// Whether it leaves nothing of what its keys had before.
+    /// Whether the command leaves nothing of what its keys had before.
     pub fn overwrites(&self) -> bool {
         matches!(self.class, Class::Separable(1 | 2)) || self.is_word(0, "set")
     }

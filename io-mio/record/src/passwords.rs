@@ -30,7 +30,7 @@ const SASL_PLAIN: &[u8] = b"PLAIN";
 /// Each of those has one of these, which are quicker to search for.
 const FRAGMENTS: [&[u8; 4]; 4] = [b"auth", b"pass", b"plai", b"setu"];
 
-/// Of a word that goes on in the next read, so many bytes are kept: more than any of the words has.
+/// Of a word that goes on in the next read, this many bytes are kept: more than any of the words has.
 const KEPT_BYTES: usize = 32;
 
 /// Whether a configuration has a password, or names a file of them.

@@ -9,24 +9,25 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// The margin is one part in so many of the file system, within these bounds.
+/// The margin is the size of the file system divided by this, within these bounds.
 const MARGIN_PARTS: u64 = 20;
 const MARGIN_BYTES: (u64, u64) = (256 << 10, 256 << 20);
 
-/// `auto-aof-rewrite-min-size` counts for at most one part in so many of the file system: a huge one only turns rewrites off.
+/// `auto-aof-rewrite-min-size` counts for at most the size of the file system divided by this: a huge one only turns rewrites
+/// off.
 const GROWTH_PARTS: u64 = 4;
 
 /// The size of a file system, and how much of it this process may still use.
 #[derive(Clone, Copy, Debug)]
 pub struct Space {
-    /// Its size.
+    /// The size of the file system.
     pub total_bytes: u64,
     /// What a process without privileges may still write.
     pub free_bytes: u64,
 }
 
 impl Space {
-    /// That of the file system with this directory; `None` if it does not tell.
+    /// The space of the file system with this directory; `None` if it does not tell.
     pub fn of(dir: &Path) -> Option<Space> {
         #[cfg(test)]
         if let Some(space) = crate::tests::simulated_space(dir) {
@@ -43,7 +44,7 @@ impl Space {
 /// What the data's files may need.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Demand {
-    /// Their directory.
+    /// The directory of the data's files.
     dir: PathBuf,
     snapshot_bytes: u64,
     /// The size below which the append-only file is not rewritten, if there is one.
@@ -60,7 +61,7 @@ impl Demand {
         }
     }
 
-    /// The same for a recording in this directory: nothing, if that is on another file system.
+    /// This demand, as it concerns a recording in this directory: nothing, if that is on another file system.
     pub fn beside(self, recording: &Path) -> Demand {
         let device = |dir: &Path| fs::metadata(dir).map(|it| it.dev());
         match (device(&self.dir), device(recording)) {
@@ -82,9 +83,9 @@ impl Demand {
 /// Estimates the size of a snapshot from the memory that the data takes.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct SnapshotSize {
-    /// Of the last complete one: its size, and the memory of its data.
+    /// The size of the last complete snapshot, and the memory of its data.
     last: Option<(u64, u64)>,
-    /// The same for the one that is being written.
+    /// The size and the memory of the snapshot that is being written.
     current: (u64, u64),
 }
 
@@ -116,13 +117,13 @@ impl SnapshotSize {
 /// A recording's directory, for a reader that keeps temporary files in it.
 #[derive(Clone, Debug)]
 pub struct Directory {
-    /// Where it is.
+    /// Where the directory is.
     pub path: PathBuf,
     pub(crate) reserve_bytes: u64,
 }
 
 impl Directory {
-    /// Checks that so many more bytes leave room for the data. Temporary files may take half of the reserve, which the
+    /// Checks that `bytes` more bytes leave room for the data. Temporary files may take half of the reserve, which the
     /// recorder then frees again.
     ///
     /// # Errors

@@ -25,7 +25,7 @@ impl LoadStep {
     }
 }
 
-/// See the module's documentation.
+/// Decompresses the strings of a snapshot that is being loaded, on the disk thread.
 pub(super) struct Decompressor {
     /// The process has more than one CPU.
     has_spare_cpu: bool,

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 /// Interval between two attempts to get a lock.
 const LOCK_RETRY: Duration = Duration::from_millis(20);
 
-/// A file of so many bytes takes milliseconds to free.
+/// A file of this many bytes takes milliseconds to free.
 const LARGE_FILE_BYTES: u64 = 4 << 20;
 
 /// The open files.

@@ -96,7 +96,7 @@ struct Worker {
     socket: Weak<UdpSocket>,
     local: SocketAddr,
     connector: Connector,
-    /// Its event would be lost with it.
+    /// Kept alive, because a waker's event is lost when the waker is dropped.
     _waker: Arc<Waker>,
 }
 

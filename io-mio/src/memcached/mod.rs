@@ -52,7 +52,7 @@ pub struct Options {
     /// Listen on this Unix socket instead of the network
     #[arg(short = 's', long, value_name = "PATH", value_parser = text)]
     unix_socket: Option<String>,
-    /// Its permissions, in octal [default: 700]
+    /// The permissions of the Unix socket, in octal [default: 700]
     #[arg(short = 'a', long, value_name = "MODE", value_parser = text)]
     unix_mask: Option<String>,
     /// Addresses to listen on, separated by commas; each may have a :PORT, and with -Z begin with notls: [default: all]
@@ -82,7 +82,8 @@ pub struct Options {
     /// Clients must log in as a user of this file, whose lines are name:password
     #[arg(short = 'Y', long, value_name = "FILE", value_parser = text)]
     auth_file: Option<String>,
-    /// The same for the file that MEMCACHED_SASL_PWDB names, or for MEMCACHED_USERNAME and MEMCACHED_PASSWORD
+    /// Clients must log in as a user of the file that MEMCACHED_SASL_PWDB names, or with MEMCACHED_USERNAME and
+    /// MEMCACHED_PASSWORD
     #[arg(short = 'S', long)]
     enable_sasl: bool,
     /// Speak TLS; needs -o ssl_chain_cert=FILE,ssl_key=FILE
@@ -115,7 +116,8 @@ pub struct Options {
     /// A file with directives, for what memcached does not have: port, replicaof, appendonly, …
     #[arg(long, value_name = "FILE")]
     config: Option<String>,
-    /// These have an effect: idle_timeout, ssl_chain_cert, ssl_key, ssl_ca_cert, ssl_verify_mode, ssl_ciphers, ssl_min_version
+    /// Further settings, of which these have an effect: idle_timeout, ssl_chain_cert, ssl_key, ssl_ca_cert, ssl_verify_mode,
+    /// ssl_ciphers, ssl_min_version
     #[arg(short = 'o', long, value_name = "OPTIONS")]
     extended: Vec<String>,
     /// Accepted without effect, as are -n, -R, -D and -N

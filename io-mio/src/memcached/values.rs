@@ -59,7 +59,7 @@ pub fn megabytes(value: &str) -> Result<u64, String> {
 pub struct Address {
     /// A name or an IP address, without brackets.
     pub host: String,
-    /// Its own port.
+    /// The entry's own port.
     pub port: Option<u16>,
     /// `notls:`
     pub is_plain: bool,

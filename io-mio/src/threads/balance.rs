@@ -10,8 +10,8 @@ use reprise_engine::ThreadReport;
 
 /// Interval at which the load of the engine's thread is measured, in microseconds.
 const WINDOW_US: u64 = 20_000;
-/// It is busy if it works for so many thousandths of the interval; with [`MANY_CLIENTS`] active connections, whose
-/// requests queue behind each other, from less on.
+/// The engine's thread is busy if it works for this many thousandths of the interval; with [`MANY_CLIENTS`] active
+/// connections, whose requests queue behind each other, from less on.
 const BUSY: u64 = 700;
 const BUSY_WITH_MANY_CLIENTS: u64 = 450;
 /// I/O threads are worthwhile from this average number of sockets in a turn.
@@ -44,14 +44,14 @@ pub struct Shift {
     pub left: u64,
 }
 
-/// See the module's documentation.
+/// Decides when to use I/O threads, and moves connections from busy to idle ones.
 #[derive(Debug, Default)]
 pub struct Balance {
     /// Whether I/O threads serve connections.
     pub spread: bool,
-    /// Whether they always do (`io-threads-always-active`).
+    /// Whether I/O threads always serve connections (`io-threads-always-active`).
     always: bool,
-    /// Whether they share CPUs with each other or with clients.
+    /// Whether the I/O threads share CPUs with each other or with clients.
     shares_cpus: bool,
     /// Connections to move now.
     pub shift: Option<Shift>,

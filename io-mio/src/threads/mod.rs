@@ -90,8 +90,8 @@ struct Jobs {
 }
 
 impl Jobs {
-    /// Prefetches the memory that is written so many cache lines from now. The thread has read it on its core, and
-    /// without this the engine's thread waits for each line.
+    /// Prefetches the memory that is written `lines` cache lines from now. The thread has read it on its core, and without
+    /// this the engine's thread waits for each line.
     #[inline]
     fn prefetch(&mut self, lines: Range<usize>) {
         const LINE: usize = 64;
@@ -187,7 +187,7 @@ pub enum ThreadEvent {
 struct ServedConnection {
     id: ConnId,
     thread: usize,
-    /// Its socket takes no output.
+    /// The connection's socket takes no output.
     blocked: bool,
     /// Where to move it, once its thread has returned it as requested.
     moving: Option<Destination>,
@@ -228,7 +228,7 @@ struct Thread {
     report: ThreadReport,
 }
 
-/// See the module's documentation.
+/// The I/O threads, as the engine's thread sees them.
 pub struct IoThreads {
     threads: Vec<Thread>,
     reports: Arc<Mailbox<(usize, FromThread)>>,
@@ -342,7 +342,7 @@ impl IoThreads {
         self.unread.append(&mut self.reports.items());
         self.unread
             .retain(|(from, report)| *from != number || !matches!(report, FromThread::Done(_)));
-        // Its connections are being returned; all will be checked then, including those that wait for a batch.
+        // The thread's connections are being returned; all will be checked then, including those that wait for a batch.
         for place in self.places.iter_mut().flatten() {
             if place.thread == number || place.moving == Some(Destination::Thread(number)) {
                 place.moving = Some(Destination::EngineThread);

@@ -22,14 +22,14 @@ const ARENA: usize = 256 * 1024;
 /// Number of arenas: the next one is filled while the engine executes the requests in another.
 const ARENAS: usize = 3;
 
-/// While fewer reads than this wait for the engine, a thread gives its CPU away up to so many times before it wakes it.
+/// While fewer reads than this wait for the engine, a thread gives its CPU away up to `YIELDS` times before it wakes it.
 const FEW_READS: usize = 128;
 const YIELDS: usize = 3;
 
 /// How long output for a closed connection may wait for its socket.
 const LINGER: Duration = Duration::from_secs(10);
 
-/// See the module's documentation.
+/// An I/O thread: it polls, reads, writes and handles TLS for its connections.
 pub(super) struct Worker {
     number: usize,
     inbox: Arc<Inbox>,

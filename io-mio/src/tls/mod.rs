@@ -46,7 +46,7 @@ pub struct Tls {
     /// `None` without CA certificates, which the bus needs to authenticate its peers.
     bus: Option<Arc<ServerConfig>>,
     outgoing: Arc<ClientConfig>,
-    /// When their certificates expire.
+    /// When the contexts' certificates expire.
     pub report: CertificatesReport,
 }
 

@@ -7,7 +7,7 @@ use crate::{Timeline, data};
 const FRAME: &str = include_str!("../page/index.html");
 const STYLE: &str = include_str!("../page/style.css");
 
-/// They become one module, so each comes after those that it imports, and no two may declare the same name.
+/// The scripts become one module, so each comes after those that it imports, and no two may declare the same name.
 const SCRIPTS: &[&str] = &[
     include_str!("../page/dom.js"),
     include_str!("../page/time.js"),

@@ -113,15 +113,15 @@ pub struct State {
 /// What a node does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// It accepts writes.
+    /// The node accepts writes.
     Primary,
-    /// It follows a primary.
+    /// The node follows a primary.
     Replica,
-    /// It watches other nodes.
+    /// The node watches other nodes.
     Sentinel,
-    /// It runs, but does not serve yet.
+    /// The node runs, but does not serve yet.
     Starting,
-    /// It does not run.
+    /// The node does not run.
     Down,
 }
 
@@ -130,7 +130,7 @@ pub enum Role {
 pub struct Band {
     /// When the fault begins.
     pub from_us: u64,
-    /// When it ends.
+    /// When the fault ends.
     pub until_us: u64,
     /// The nodes that it concerns; all, if this is empty.
     pub lanes: Vec<usize>,
@@ -145,11 +145,11 @@ pub struct Arrow {
     pub from: usize,
     /// The receiver's lane.
     pub to: usize,
-    /// When it was sent.
+    /// When the message was sent.
     pub sent_us: u64,
-    /// When it arrived. May be before `sent_us`, if the nodes' clocks differ.
+    /// When the message arrived. May be before `sent_us`, if the nodes' clocks differ.
     pub received_us: u64,
-    /// Such as `PING`. The page has a switch for each kind, so there should be few.
+    /// The kind of message, such as `PING`. The page has a switch for each kind, so there should be few.
     pub kind: String,
     /// What the message says. May be empty.
     pub text: String,
@@ -172,25 +172,25 @@ pub struct Operation {
     pub text: String,
     /// The reply, or why there was none.
     pub result: String,
-    /// Whether it took effect.
+    /// Whether the request took effect.
     pub outcome: Outcome,
 }
 
 /// What a client knows about its request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It was executed.
+    /// The request was executed.
     Done,
-    /// It was not executed.
+    /// The request was not executed.
     Refused,
-    /// It may have been executed: there was no reply.
+    /// The request may have been executed: there was no reply.
     Unknown,
 }
 
 /// Something that happens at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mark {
-    /// When it happens.
+    /// When the event happens.
     pub at_us: u64,
     /// The node, if it concerns only one.
     pub lane: Option<usize>,

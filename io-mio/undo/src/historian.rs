@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
-/// A question waits so many times so long for the recording to be written.
+/// A question waits for the recording to be written at most this many times `WAIT`.
 const WAITS: usize = 1200;
 const WAIT: Duration = Duration::from_millis(100);
 
@@ -56,7 +56,7 @@ pub struct Historian {
 }
 
 impl Historian {
-    /// Its threads begin with `bind_thread`, and call `wake` when there is an answer.
+    /// A historian whose threads begin with `bind_thread`, and call `wake` when there is an answer.
     pub fn new(
         engine: &mut Recorded,
         process: Process,

@@ -59,7 +59,7 @@ pub fn changes(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
 /// A change that may have changed a key.
 struct Entry {
     fields: Vec<u8>,
-    /// It names the key, and does not only concern its database.
+    /// The change names the key, and does not only concern its database.
     is_named: bool,
     /// The words of its effects on the key, some of which may name elements.
     words: Vec<Vec<u8>>,

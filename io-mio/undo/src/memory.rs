@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// A question may add so much to a process that is at its limit already, so that small ones are always answered.
+/// A question may add this much to a process that is at its limit already, so that small ones are always answered.
 const ALLOWANCE_BYTES: u64 = 16 << 20;
 
 /// What only the runtime can do.
@@ -36,7 +36,7 @@ impl Memory {
         self.limit_bytes.store(bytes, Relaxed);
     }
 
-    /// For a question that begins now: see [`Past::limit_memory`](reprise_record::past::Past::limit_memory).
+    /// The meter of a question that begins now: see [`Past::limit_memory`](reprise_record::past::Past::limit_memory).
     pub fn meter(self: &Arc<Memory>) -> impl Fn(u64) -> u64 + use<> {
         let memory = Arc::clone(self);
         let least_limit = (memory.process.resident_bytes)() + ALLOWANCE_BYTES;

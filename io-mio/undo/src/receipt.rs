@@ -99,7 +99,7 @@ pub struct Receipts<'a> {
 struct Known<'a> {
     word: &'a [u8],
     receipt: Receipt,
-    /// Its ids are those of this recording.
+    /// The receipt's ids are those of this recording.
     is_own: bool,
 }
 

@@ -123,7 +123,7 @@ impl<'a> Request<'a> {
         }
     }
 
-    /// Its key, if it is about exactly one.
+    /// The request's key, if it is about exactly one.
     pub fn only_key(&self) -> Option<Key<'_>> {
         let [Keys::Names(names)] = &self.keys[..] else {
             return None;

@@ -41,7 +41,7 @@ pub struct Selector<'a> {
     /// A change must pass all of the first, and one of the second unless there are none.
     commands: Vec<Filter>,
     clients: Vec<Filter>,
-    /// It asks for all undos.
+    /// The request asks for all undos.
     names_undos: bool,
 }
 
@@ -282,7 +282,7 @@ pub struct Choice<'a> {
     /// None of them is before this.
     pub from: Point,
     which: Which,
-    /// If it is only the last that matches: the time of the one before.
+    /// If only the last matching change is chosen: the time of the one before.
     pub previous_us: Option<u64>,
 }
 

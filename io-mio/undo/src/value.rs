@@ -32,8 +32,8 @@ pub enum Value {
 }
 
 impl Value {
-    /// Of a large hash, set or sorted set it has the elements that are among `named`.
-    /// With `only_named`, no other values of a hash are known.
+    /// Reads a key's value. Of a large hash, set or sorted set it has the elements that are among `named`. With `only_named`,
+    /// no other values of a hash are known.
     pub fn of(state: &mut State<'_>, named: &[Vec<u8>], most: usize, only_named: bool) -> Value {
         let Some(preview) = state.preview() else {
             return Value::Absent;
@@ -179,7 +179,7 @@ fn sorted(mut elements: Vec<Element>) -> Vec<Element> {
     elements
 }
 
-/// Those of a stream, the oldest first: an id, and its fields and values with spaces between them.
+/// The entries of a stream, the oldest first: an id, and its fields and values with spaces between them.
 fn entries(reply: &[u8]) -> Vec<Element> {
     let all = RawReply(reply)
         .array()

@@ -18,7 +18,7 @@ const THREADS: usize = 4;
 /// frames below it, and only pages that are used take memory.
 const STACK_BYTES: usize = 32 << 20;
 
-/// After so many panics no job is taken, lest their memory fill the server.
+/// After this many panics no job is taken, lest their memory fill the server.
 const PANICS: usize = 16;
 
 /// What is called if a job is not done, with the reason.
@@ -60,7 +60,7 @@ impl<S: Default + 'static> Workers<S> {
         Workers { jobs, shared }
     }
 
-    /// Has a job done, which is one of so many that are open.
+    /// Has a job done, while `open` jobs are open, this one included.
     pub fn send(&self, job: Job<S>, open: usize) {
         let shared = &self.shared;
         if shared.panics.load(Relaxed) >= PANICS {

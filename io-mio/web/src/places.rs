@@ -25,7 +25,7 @@ pub(crate) struct AdmittedConnection {
 }
 
 impl Places {
-    /// So many places, all free.
+    /// Makes `most` places, all free.
     pub(crate) fn new(most: usize) -> Places {
         Places {
             most,
@@ -68,7 +68,7 @@ impl Places {
         // (Of several that are equal, this finds the last.)
         let chosen = (strangers.iter().rev()).max_by_key(|(_, place)| counts[&place.peer]);
         chosen.is_some_and(|(at, place)| {
-            // It fails only if the peer has gone already.
+            // The shutdown fails only if the peer has gone already.
             let _ = place.stream.shutdown(Shutdown::Both);
             self.taken.remove(*at);
             true
@@ -82,7 +82,7 @@ impl AdmittedConnection {
         &self.stream
     }
 
-    /// It has logged in, and keeps its place from now on.
+    /// Notes that the connection has logged in: it keeps its place from now on.
     pub(crate) fn keep(&self) {
         self.has_logged_in.store(true, Ordering::Relaxed);
     }

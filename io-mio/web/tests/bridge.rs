@@ -13,7 +13,7 @@ use tungstenite::{Message, WebSocket};
 
 /// Far more than the buffers of all sockets on the way hold.
 const FLOOD_BYTES: usize = 256 << 20;
-/// A write that makes no progress for so long counts as held back.
+/// A write that makes no progress for this long counts as held back.
 const STALL: Duration = Duration::from_millis(300);
 
 fn receive(browser: &mut WebSocket<TcpStream>, length: usize) -> Vec<u8> {

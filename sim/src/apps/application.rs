@@ -35,7 +35,7 @@ pub trait Application {
         None
     }
 
-    /// Its `MIGRATE` commands that may have left keys on two nodes, as the [model](crate::model) knows them.
+    /// The client's `MIGRATE` commands that may have left keys on two nodes, as the [model](crate::model) knows them.
     fn failed_migrations(&self) -> &[Op] {
         &[]
     }

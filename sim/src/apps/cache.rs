@@ -25,7 +25,7 @@ const MODES: [&str; 6] = [
     OPT_OUT,
 ];
 
-/// See the module's documentation.
+/// A client with a local cache, which `CLIENT TRACKING` keeps current.
 #[derive(Debug)]
 pub(super) struct CachingClient {
     pause_us: u64,
@@ -49,7 +49,7 @@ struct Session {
     listener: Option<Connection>,
     listener_id: Option<i64>,
     listens_in_resp3: bool,
-    /// One of [`MODES`], once it was sent.
+    /// The tracking mode, from [`MODES`], once it was sent.
     mode: Option<&'static str>,
     no_loop: bool,
     awaited: VecDeque<Awaited>,
@@ -64,7 +64,7 @@ enum Awaited {
     Exec {
         indexes: Vec<usize>,
         is_tracked: bool,
-        /// It changes the client's own key.
+        /// The transaction changes the client's own key.
         writes: bool,
     },
     ListenerId,

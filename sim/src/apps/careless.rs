@@ -12,7 +12,7 @@ use crate::scenario;
 use crate::time::Micros;
 use std::collections::VecDeque;
 
-/// It gives up the oldest order when more are unanswered.
+/// The operator gives up the oldest order when more than this are unanswered.
 const WAITING_MAX: usize = 4;
 
 /// The reply to a `PING` after the last command.
@@ -31,7 +31,7 @@ const UNCOUNTED: &[&str] = &[
     "SYNC",
 ];
 
-/// See the module's documentation.
+/// The operator who sends a plan's blunders.
 #[derive(Debug)]
 pub(super) struct CarelessOperator {
     host: Host,

@@ -12,7 +12,7 @@ use crate::resp::Reply;
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
 
-/// See the module's documentation.
+/// A client that writes new keys, and asks with `WAITAOF` on which disks they are.
 #[derive(Debug)]
 pub(super) struct DurableWriter {
     pause_us: u64,

@@ -17,7 +17,7 @@ use reprise_engine::executor::table::{Command, Index};
 use std::collections::VecDeque;
 use std::sync::LazyLock;
 
-/// It closes the oldest connection when it has more.
+/// The intruder closes its oldest connection when it has more than this.
 const CONNECTIONS_MAX: usize = 12;
 
 /// A flood is more than a server may keep.
@@ -60,7 +60,7 @@ const HUGE: &[&str] = &[
 
 static COMMANDS: LazyLock<Vec<&Command>> = LazyLock::new(|| Index::default().all().to_vec());
 
-/// See the module's documentation.
+/// A client without a password or a certificate, which tries any commands.
 #[derive(Debug)]
 pub(super) struct Intruder {
     pause_us: u64,
@@ -142,7 +142,7 @@ impl Intruder {
         Attempt {
             connection,
             is_on_bus: false,
-            // (Reading the replies to so many requests would take most of a world's time.)
+            // (Reading the replies to a flood of PINGs would take most of a world's time.)
             reads: speaks_resp && !flood.starts_with(b"PING") && rng.chance(800),
             has_quit,
             repeats: FLOOD_BYTES.checked_div(flood.len()).unwrap_or(0),

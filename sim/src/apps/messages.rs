@@ -15,7 +15,7 @@ use crate::time::{Micros, SEC};
 use reprise_engine::cluster::slot_of;
 use std::collections::BTreeSet;
 
-/// It is in the slot of the first key group, and moves with that.
+/// The channel is in the slot of the first key group, and moves with that.
 const CHANNEL: &str = "{g0}news";
 const SUBSCRIPTIONS: [&str; 5] = [
     "SUBSCRIBE {g0}news",
@@ -28,7 +28,7 @@ const SUBSCRIPTIONS: [&str; 5] = [
 /// After the faults a number is published so often: seldom enough for replicas to be seen to catch up.
 const LATE_PAUSE_US: Micros = SEC / 2;
 
-/// See the module's documentation.
+/// A publisher of numbers, and its subscribers.
 #[derive(Debug)]
 pub(super) struct Messages {
     pause_us: u64,

@@ -124,7 +124,7 @@ enum Request {
     AuditTickets,
     HandleTickets,
     Kill,
-    /// Blocks for so many seconds; 0 is for ever.
+    /// Blocks for this many seconds; 0 is for ever.
     Pop(u64),
     Push,
     /// A ping, whose reply shows the node's offset before a `PushAndWait`.

@@ -16,7 +16,7 @@ const COUNT: &str = "{app}count";
 
 const PUSH: &str = "return redis.call('RPUSH', KEYS[2], redis.call('INCR', KEYS[1]))";
 
-/// A push makes the replication stream longer by more than so many bytes.
+/// A push makes the replication stream longer by more than this many bytes.
 const PUSH_BYTES: u64 = 60;
 
 /// A client that sends garbage may pose as a replica, and acknowledge an offset below this.
@@ -27,7 +27,7 @@ pub(super) fn push() -> Vec<String> {
     ["EVAL", PUSH, "2", COUNT, QUEUE].map(String::from).into()
 }
 
-/// Consumes a number, or blocks for so many seconds.
+/// Consumes a number, or blocks for `seconds`.
 pub(super) fn pop(seconds: u64) -> Vec<String> {
     words(&format!("BLMOVE {QUEUE} {CONSUMED} LEFT RIGHT {seconds}"))
 }
@@ -59,7 +59,7 @@ pub(super) fn judge(reply: &Reply) -> Breach {
     Some((Invariant::Queue, format!("the queue is {reply:?}")))
 }
 
-/// Checks that `WAIT` has counted so many replicas after a push. `before` is the primary's state before that.
+/// Checks that `WAIT` has counted `count` replicas after a push. `before` is the primary's state before that.
 pub(super) fn judge_wait(
     terms: &PrimaryTerms,
     copies: &Copies,

@@ -19,7 +19,7 @@ use crate::workload;
 /// The longest mean pause after the faults, when a move has to end within the time limit of L3.
 const LAST_PAUSE_US: Micros = 500 * MS;
 
-/// See the module's documentation.
+/// An operator who moves slots key by key, and finishes interrupted moves.
 #[derive(Debug)]
 pub(super) struct SlotMover {
     pause_us: u64,
@@ -31,7 +31,7 @@ pub(super) struct SlotMover {
     /// The key groups with the shards to which they are still to move.
     planned: Vec<(u16, u16)>,
     current: Option<Move>,
-    /// It waits for the reply however long that takes, so that no order overtakes an earlier one.
+    /// The operator waits for the reply however long that takes, so that no order overtakes an earlier one.
     connection: Option<Connection>,
     /// Each `MIGRATE` with an unknown outcome, also the one that is under way.
     in_doubt: Vec<Op>,
@@ -59,7 +59,7 @@ enum MoveStage {
     /// From here on no crash can open the slot again.
     SaveOnTarget,
     SaveOnSource,
-    /// Waits until all nodes name the target; so many times more, and then it begins again.
+    /// Waits until all nodes name the target; after this many further checks the move begins again.
     Check(u8),
 }
 

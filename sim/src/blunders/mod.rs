@@ -75,19 +75,19 @@ const MOVES: &[&str] = &[
 
 /// Directives that are not changed.
 const SPARED: &[&str] = &[
-    // They are meant to give up one of the promises.
+    // These directives are meant to give up one of the promises.
     "aof-load-truncated",
     "replica-ignore-maxmemory",
     "replica-read-only",
-    // They must be the same on all servers.
+    // These directives must be the same on all servers.
     "hll-sparse-max-bytes",
     "stream-idmp-duration",
     "stream-idmp-maxsize",
-    // They lock the operator out.
+    // These directives lock the operator out.
     "maxclients",
     "protected-mode",
     "requirepass",
-    // They make a server slow.
+    // These directives make a server slow.
     "key-load-delay",
     "rdb-key-save-delay",
     // The runtime does what it says.
@@ -200,7 +200,7 @@ fn rules(plan: &Plan, rng: &mut Rng, left_out: &[&str]) -> [(&'static str, Strin
     let nodes = plan.programs.len();
     let slots = || (0..plan.groups).map(workload::slot);
     let range = |slot: u16| format!("{} {slot}", slot.saturating_sub(slot % 3));
-    // Those that concern several servers are drawn more often.
+    // The directives that concern several servers are drawn more often.
     let is_shared = |pattern: &&String| {
         let prefixes = ["cluster", "min-replicas", "repl"];
         prefixes.iter().any(|prefix| pattern.starts_with(prefix))

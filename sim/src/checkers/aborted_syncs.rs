@@ -4,7 +4,8 @@ use super::{Invariant, Violation};
 use crate::time::Micros;
 use std::collections::BTreeMap;
 
-/// The limit doubles with each attempt. After so many, the lowest limit of a world is beyond all that its clients write.
+/// The limit doubles with each attempt. After this many attempts, the lowest limit of a world is beyond all that its clients
+/// write.
 const ABORTS_MAX: u32 = 10;
 
 /// Follows the log of one process.

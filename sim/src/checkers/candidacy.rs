@@ -28,7 +28,8 @@ struct Failure {
 }
 
 impl Candidacy {
-    /// Its view has changed. `failed`: its primary, if that counts as failed. `rank`: how many siblings have newer data.
+    /// Notes that the replica's view has changed. `failed`: its primary, if that counts as failed. `rank`: how many siblings
+    /// have newer data.
     pub fn on_view(&mut self, now: Micros, failed: Option<u16>, rank: u64) {
         if self.failure.map(|failure| failure.primary) != failed {
             self.failure = failed.map(|primary| Failure {

@@ -30,7 +30,7 @@ type SlotRange = (u16, u16, String);
 struct Bound {
     /// The current epoch of a vote or a request for votes.
     current: u64,
-    /// Its own config epoch while it was a primary.
+    /// The node's own config epoch while it was a primary.
     config: u64,
 }
 

@@ -1,4 +1,4 @@
-//! R6 without a failover: with `min-replicas-to-ack`, so many replicas have applied a write when it is acknowledged.
+//! R6 without a failover: with `min-replicas-to-ack`, that many replicas have applied a write when it is acknowledged.
 //!
 //! A write lies in the stream behind all that was answered before it was sent, so they must have got beyond that.
 

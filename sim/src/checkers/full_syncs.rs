@@ -30,7 +30,7 @@ struct Replica {
     has_keys: bool,
     /// The ids that its data has had since the last full synchronisation.
     ids: BTreeSet<Id>,
-    /// It has had a link, and since then no order, and files all the time.
+    /// The replica has had a link, and since then no order, and files all the time.
     is_unordered: bool,
     /// Until it shows its link as up: its platter and its offset when the data was replaced.
     unsaved: Option<(Image, u64)>,

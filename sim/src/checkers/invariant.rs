@@ -181,7 +181,7 @@ impl Invariant {
         self.row().0
     }
 
-    /// Its name, such as `durability`.
+    /// The invariant's name, such as `durability`.
     pub fn name(self) -> &'static str {
         self.row().1
     }
@@ -191,7 +191,7 @@ impl Invariant {
         Self::ALL.iter().copied().find(|known| known.name() == name)
     }
 
-    /// Its kind.
+    /// The invariant's kind.
     pub fn kind(self) -> Kind {
         self.row().2
     }

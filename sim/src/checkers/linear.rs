@@ -54,7 +54,7 @@ pub struct Limits {
 pub enum Evictable {
     /// No key.
     None,
-    /// Those with a deadline.
+    /// The keys with a deadline.
     Volatile,
     /// Any key.
     All,

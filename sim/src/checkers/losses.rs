@@ -8,7 +8,7 @@ use crate::probe::GroupProbe;
 use crate::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the module's documentation. Members are known by their names.
+/// The losses of data among the members of a group. Members are known by their names.
 #[derive(Clone, Debug, Default)]
 pub struct Losses {
     /// The last roster that a leader has settled on, at which position, and all later ones.
@@ -23,7 +23,7 @@ pub struct Losses {
 
 #[derive(Clone, Copy, Debug)]
 struct Loss {
-    /// It has taken the member's name with it.
+    /// The loss has taken the member's name with it.
     is_total: bool,
     /// The position of the first leader that has served after it.
     healed_at: Option<[u64; 4]>,

@@ -12,9 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Position {
     /// Owners of slots in this node's view.
     pub owners: BTreeSet<u16>,
-    /// Those owners, itself included, that run and can be reached in both directions.
+    /// The owners, this node included, that run and can be reached in both directions.
     pub reached: BTreeSet<u16>,
-    /// It runs as a primary, and is neither paused nor slowed.
+    /// The node runs as a primary, and is neither paused nor slowed.
     pub healthy: bool,
 }
 

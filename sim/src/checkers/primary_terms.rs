@@ -30,7 +30,7 @@ struct Stream {
 
 #[derive(Clone, Debug, Default)]
 struct NodeState {
-    /// Its term, while it is a primary.
+    /// The node's term, while it is a primary.
     term: Option<u32>,
     /// The term whose data it has, and how much of it.
     data: Option<(u32, Fork)>,
@@ -38,7 +38,7 @@ struct NodeState {
     durable: Option<Fork>,
     /// All terms whose data it ever had: its files may be from any of them.
     held: BTreeSet<u32>,
-    /// It is about to take over from a primary that has paused its writes in this time.
+    /// The node is about to take over from a primary that has paused its writes in this time.
     handover: Option<Range<Micros>>,
 }
 
@@ -83,7 +83,7 @@ impl PrimaryTerms {
             Some(term) => term,
             None => {
                 let term = history.terms.len() as u32;
-                // It may have followed another primary within this turn: its secondary replication id shows which.
+                // The node may have followed another primary within this turn: its secondary replication id shows which.
                 let continues = standing.previous.and_then(|(id, until)| {
                     Some((
                         author(&self.streams, *self.by_replid.get(&id)?, until),
@@ -212,7 +212,7 @@ impl PrimaryTerms {
                 _ if ruled.is_some() || matches!(fork, Fork::Anything | Fork::Everything) => fork,
                 // A replica's files guarantee nothing, and how current they are is not tracked.
                 Fork::Offset(_) => Fork::Anything,
-                // It died before it served anybody: what was durable before is still durable.
+                // The node died before it served anybody: what was durable before is still durable.
                 before => before,
             };
         }

@@ -24,7 +24,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// For a world whose largest values have so many bytes.
+    /// For a world whose largest values have `value_bytes` bytes.
     pub fn new(value_bytes: u32) -> Progress {
         Progress {
             steps_max: STEPS_MAX + STEPS_PER_BYTE * value_bytes,

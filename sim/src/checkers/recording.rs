@@ -16,10 +16,10 @@ use reprise_engine::{Checkpoint, Engine, Input, Now};
 /// The time between two steps of a checkpoint, as with a busy disk.
 const STEP_US: Micros = MS;
 
-/// In so many of a thousand turns with changes, the data is compared.
+/// In this many of a thousand turns with changes, the data is compared.
 const COMPARED: u64 = 50;
 
-/// In so many of a thousand turns in which a file is full, recording is turned off for a while.
+/// In this many of a thousand turns in which a file is full, recording is turned off for a while.
 const PAUSED: u64 = 300;
 
 /// The recording of one process.

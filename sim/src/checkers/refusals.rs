@@ -9,17 +9,17 @@ use std::ops::Range;
 /// Why a node must refuse operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
-    /// It is a primary that has paused its writes for a failover.
+    /// The node is a primary that has paused its writes for a failover.
     Handover,
-    /// It is a primary that has not reached a majority for longer than its lease.
+    /// The node is a primary that has not reached a majority for longer than its lease.
     Minority,
-    /// It has `appendfsync always`, and an append-only file from which it could not start.
+    /// The node has `appendfsync always`, and an append-only file from which it could not start.
     NoLog,
-    /// It is a primary that has just started, or was in a minority a moment ago.
+    /// The node is a primary that has just started, or was in a minority a moment ago.
     Rejoining,
-    /// It is a replica without a link, and has `replica-serve-stale-data no`.
+    /// The node is a replica without a link, and has `replica-serve-stale-data no`.
     StaleData,
-    /// It has heard from fewer replicas than `min-replicas-to-write`.
+    /// The node has heard from fewer replicas than `min-replicas-to-write`.
     TooFewReplicas,
     /// In its view, a slot has no working owner.
     UncoveredSlots,

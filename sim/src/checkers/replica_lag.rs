@@ -39,7 +39,7 @@ impl ReplicaLag {
             || line.starts_with("Partial resynchronization request from")
     }
 
-    /// It has heard from a replica in a turn. Returns the time before, in which it had too few.
+    /// Notes that the primary has heard from a replica in a turn. Returns the time before, in which it had too few.
     pub fn on_heard(&mut self, end: Option<EndRef>, turn: Range<Micros>) -> Range<Micros> {
         let lacked = self.lacks_until(turn.start);
         self.heard

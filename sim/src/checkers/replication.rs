@@ -43,7 +43,7 @@ impl Replication {
                 );
                 return Some(Violation::new(Invariant::OneStream, at, text));
             }
-            // Its writes are not counted now, so it takes a new id before a replica gets its data.
+            // The node's writes are not counted now, so it takes a new id before a replica gets its data.
             self.data.remove(&(standing.replid, standing.offset));
         }
         let last = self.last.insert(node, *standing)?;

@@ -20,7 +20,7 @@ pub struct SavedEpochs {
 struct Epochs {
     current: u64,
     vote: u64,
-    /// Its own config epoch as a primary.
+    /// The node's own config epoch as a primary.
     config: u64,
 }
 

@@ -50,7 +50,7 @@ impl Sentinels {
         }
     }
 
-    /// The same with the quorum that this Sentinel is configured with.
+    /// Takes the quorum that this Sentinel is configured with.
     #[must_use]
     pub fn with_quorum_of(mut self, program: Option<&Program>) -> Sentinels {
         if let Some(Program::Sentinel(directives)) = program {

@@ -35,7 +35,7 @@ struct Report {
 type Merit = (Reverse<i64>, u64);
 
 impl SentinelChoice {
-    /// It has read these bytes from a server.
+    /// Notes that the Sentinel has read these bytes from a server.
     pub fn on_read(&mut self, server: u16, at: Micros, end: EndRef, bytes: &[u8]) {
         let (_, unparsed) = self.connections.entry(end).or_insert((server, Vec::new()));
         unparsed.extend_from_slice(bytes);
@@ -62,7 +62,7 @@ impl SentinelChoice {
             ["-sdown", "slave", address, ..] => {
                 self.down.retain(|down| Some(*down) != server(address))
             }
-            // It forgets what it knew of the old primary's replicas.
+            // The Sentinel forgets what it knew of the old primary's replicas.
             ["+switch-master", ..] => self.reports.clear(),
             ["+selected-slave", "slave", address, .., host, port] => {
                 let (chosen, primary) = (server(address)?, server(&format!("{host}:{port}"))?);

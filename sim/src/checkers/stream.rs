@@ -51,7 +51,7 @@ enum Stage {
     Head(Id, u64),
     /// In a payload that ends with this mark.
     Marked(Id, u64, [u8; 40]),
-    /// In a payload with so many bytes left.
+    /// In a payload with this many bytes left.
     Counted(Id, u64, u64),
     /// In the replication stream, at this position.
     Stream(Id, u64),

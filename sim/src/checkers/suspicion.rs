@@ -22,7 +22,7 @@ pub struct Suspicion {
 }
 
 impl Suspicion {
-    /// For so many nodes with this `cluster-node-timeout`.
+    /// For `nodes` nodes with this `cluster-node-timeout`.
     pub fn new(nodes: u16, timeout_us: Micros) -> Suspicion {
         Suspicion {
             nodes,

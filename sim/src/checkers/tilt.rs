@@ -19,7 +19,7 @@ pub struct Tilt {
 }
 
 impl Tilt {
-    /// It has run during this time.
+    /// Notes that the Sentinel has run during this time.
     pub fn on_turn(&mut self, turn: Range<Micros>) {
         if (self.last_turn.replace(turn.end)).is_some_and(|last| turn.start > last + PAUSE_US) {
             self.until = turn.start + TILT_US;

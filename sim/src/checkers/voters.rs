@@ -203,7 +203,7 @@ mod tests {
     fn one_view_between_request_and_vote_is_enough() {
         assert!(may_vote(&[(2, false), (2, true), (3, true)], false, 7));
         assert!(!may_vote(&[(3, false), (3, true)], false, 7));
-        // It may have heard of the failure, voted, and heard of the winner in one turn.
+        // The node may have heard of the failure, voted, and heard of the winner in one turn.
         assert!(may_vote(&[(2, false), (3, true)], false, 7));
     }
 }

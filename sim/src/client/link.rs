@@ -12,7 +12,7 @@ pub(super) struct Link {
     pub connected: bool,
     pub opened: Micros,
     pub out: Vec<u8>,
-    /// Until this time only so many more bytes are sent.
+    /// A time, and the number of bytes that may still be sent until then.
     pause: Option<(Micros, usize)>,
     pub sent: VecDeque<Sent>,
     /// Received, not parsed yet.

@@ -34,7 +34,7 @@ pub struct ClientSettings {
     pub timeout_us: u64,
     /// Whether it sends `HELLO 3`.
     pub resp3: bool,
-    /// Slow reader (CLI-1): reads at most so many bytes (first) each interval in microseconds (second).
+    /// Slow reader (CLI-1): reads at most this many bytes (first) each interval in microseconds (second).
     pub slow: Option<(usize, u64)>,
     /// Number of servers.
     pub nodes: u16,
@@ -43,16 +43,16 @@ pub struct ClientSettings {
     /// Whether it finds the node of a key group by redirections (cluster) or by trying one after the other
     /// (replication).
     pub cluster: bool,
-    /// It sends `ASKING` before each operation, though no node has told it to (CLI-5).
+    /// The client sends `ASKING` before each operation, though no node has told it to (CLI-5).
     #[serde(default)]
     pub always_asks: bool,
-    /// It sends operations to any node, as through a load balancer.
+    /// The client sends operations to any node, as through a load balancer.
     #[serde(default)]
     pub roams: bool,
-    /// It waits for up to so long before each `EXEC`: what held when the commands were queued may be over by then.
+    /// The client waits for up to this long before each `EXEC`: what held when the commands were queued may be over by then.
     #[serde(default)]
     pub exec_delay_us: u64,
-    /// Its transactions end with a message to a sharded channel, which is routed by other rules than keys.
+    /// The client's transactions end with a message to a sharded channel, which is routed by other rules than keys.
     #[serde(default)]
     pub publishes: bool,
     /// Length of large values.
@@ -113,7 +113,7 @@ pub enum ExpectedErrors {
 }
 
 impl ExpectedErrors {
-    /// Those of this world.
+    /// The errors that clients expect in this world.
     pub fn of(plan: &Plan) -> ExpectedErrors {
         match (plan.has_careless_operator(), plan.has_lockouts()) {
             (true, _) => ExpectedErrors::Any,

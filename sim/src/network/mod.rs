@@ -137,7 +137,7 @@ pub enum Chop {
     Whole,
     /// Each write into a few chunks: one of up to this length, and the rest at any place.
     Random(u32),
-    /// Within the first so many bytes of each direction, each write begins with single bytes.
+    /// Within the first this many bytes of each direction, each write begins with single bytes.
     Bytes(u32),
 }
 
@@ -195,7 +195,7 @@ pub struct Network {
 
 #[derive(Clone, Debug)]
 struct HostState {
-    /// Its address, as the number of the host that has that at first.
+    /// The host's address, as the number of the host that has that at first.
     address: u16,
     up: bool,
     refusing: bool,

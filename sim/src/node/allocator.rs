@@ -13,11 +13,11 @@ const BASE_BYTES: u64 = 16 << 10;
 #[derive(Clone, Copy)]
 enum Waste {
     None,
-    /// So many percent of `maxmemory`, whatever the data does.
+    /// This percentage of `maxmemory`, whatever the data does.
     Constant(u64),
-    /// So many percent of the data.
+    /// This percentage of the data.
     Proportional(u64),
-    /// The process stays at so many percent of `maxmemory`: eviction returns nothing.
+    /// The process stays at this percentage of `maxmemory`: eviction returns nothing.
     Stuck(u64),
     /// Anything, each time.
     Erratic,

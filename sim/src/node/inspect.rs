@@ -12,7 +12,7 @@ use reprise_engine::config::AppendFsync;
 use std::ops::Range;
 
 impl Node {
-    /// Its state, for a failure report.
+    /// The node's state, for a failure report.
     pub fn describe(&self) -> String {
         format!(
             "n{} wakes at {:?}, busy until {}, paused until {}, {} inputs, {} readable, {} disk requests, deadline {:?}",
@@ -133,7 +133,7 @@ impl Node {
         is_strict && !self.log_is_switched && !engine.has_whole_log()
     }
 
-    /// Its part in a group, at a time of the world.
+    /// The node's part in a group, at a time of the world.
     pub fn group(&self, now: Micros) -> Option<GroupProbe> {
         match &self.process {
             Some(Process::Engine(engine)) => engine.group_probe(self.clock.now(now)),
@@ -141,7 +141,7 @@ impl Node {
         }
     }
 
-    /// That group, as `GROUP STATUS` shows it.
+    /// The node's group, as `GROUP STATUS` shows it.
     pub fn group_view(&self, now: Micros) -> GroupView {
         match &self.process {
             Some(Process::Engine(engine)) => engine.group_view(self.clock.now(now)),
@@ -162,7 +162,7 @@ impl Node {
         }
     }
 
-    /// Its view of the cluster, if it is in one.
+    /// The node's view of the cluster, if it is in one.
     pub fn cluster(&self) -> Option<ClusterProbe> {
         match &self.process {
             Some(Process::Engine(engine)) if !self.is_stranger() => engine.cluster_probe(),

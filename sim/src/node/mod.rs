@@ -49,34 +49,35 @@ static ROLE_CHANGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("RE
 /// The most bytes that are read from one connection in one turn: as when many are ready, or few. A process keeps to one.
 const READ_BYTES: [usize; 2] = [16 << 10, 256 << 10];
 
-/// A process that sleeps wakes up so much later than it asked to, as on Linux.
+/// A process that sleeps wakes up this much later than it asked to, as on Linux.
 const TIMER_SLACK_US: Micros = 50;
 
-/// One turn in so many has a step of defragmentation, and a report on waste.
+/// One turn in this many has a step of defragmentation, and a report on waste.
 const DEFRAG_TURNS: u32 = 8;
 
-/// With a `metrics-port`, the metrics are read in one turn of so many: a multiple of [`DEFRAG_TURNS`]. That takes as long as a
-/// hundred turns.
+/// With a `metrics-port`, the metrics are read in one turn of this many: a multiple of [`DEFRAG_TURNS`]. That takes as long as
+/// a hundred turns.
 const SCRAPE_TURNS: u32 = 512;
 
-/// The same in the middle of a script or transaction, where no client gets `INFO`.
+/// Like `SCRAPE_TURNS`, in the middle of a script or transaction, where no client gets `INFO`.
 const SUSPENDED_SCRAPE_TURNS: u32 = 64;
 
 /// How long a step of a script takes once the server is busy: so a few steps make a long script (NODE-10).
 const BUSY_STEP_US: Micros = 2_000;
 
-/// The same for a long write in the middle of a transaction or script: so other clients and faults come meanwhile.
+/// How long a step of a long write takes in the middle of a transaction or script: so other clients and faults come
+/// meanwhile.
 const SUSPENDED_STEP_US: Micros = 1_000;
 
 /// A server.
 pub struct Node {
-    /// Its number, which is also its host.
+    /// The node's number, which is also its host.
     pub id: u16,
-    /// Its clocks.
+    /// The node's clocks.
     pub clock: NodeClock,
-    /// Its disk, which survives its processes.
+    /// The node's disk, which survives its processes.
     pub disk: Disk,
-    /// Its own disk, while a stranger runs in its place with `disk` (NET-12).
+    /// The node's own disk, while a stranger runs in its place with `disk` (NET-12).
     pub own_disk: Option<Disk>,
     /// What it runs.
     pub program: Program,
@@ -90,17 +91,17 @@ pub struct Node {
     pub ran: ActiveTime,
     /// When the next wake-up is scheduled.
     pub wake_at: Option<Micros>,
-    /// Dies after so many effects and outputs; with its machine if the flag is set.
+    /// Dies after this many effects and outputs; with its machine if the flag is set.
     pub dies_after: Option<(u32, bool)>,
-    /// It got SIGTERM.
+    /// The node got SIGTERM.
     pub shutdown_requested: bool,
-    /// It has given up a shutdown, and the world has not judged that yet.
+    /// The node has given up a shutdown, and the world has not judged that yet.
     pub shutdown_failed: bool,
     /// An operator has turned the append-only file of its process off, or on and it has no base yet.
     pub log_is_switched: bool,
     /// The last lines of its log.
     pub log: VecDeque<String>,
-    /// Its engines keep a change log and go in single steps, as in the player of a recording.
+    /// The node's engines keep a change log and go in single steps, as in the player of a recording.
     pub replays: bool,
     /// How the recording of its process has turned out to be wrong, if the world has not judged that yet.
     pub wrong_recording: Option<String>,
@@ -129,7 +130,7 @@ pub struct Node {
     unread: SmallSet<EndRef>,
     /// As with I/O threads, it reads its clients without asking the engine for room.
     reads_ahead: bool,
-    /// One of [`READ_BYTES`].
+    /// The size of a read, from [`READ_BYTES`].
     read_bytes: usize,
     closed: Vec<(EndRef, &'static str)>,
     conns: BTreeMap<EndRef, ConnId>,
@@ -147,9 +148,9 @@ pub struct Node {
 /// The result of a turn.
 #[derive(Debug, PartialEq, Eq)]
 pub enum TurnResult {
-    /// It continues to run.
+    /// The node continues to run.
     Alive,
-    /// It reached the point where a fault ends it.
+    /// The node reached the point where a fault ends it.
     Died,
     /// The engine ended the process with this code.
     Exited(i32),

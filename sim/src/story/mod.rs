@@ -60,7 +60,7 @@ pub struct Message {
     pub from: u16,
     /// The receiver.
     pub to: u16,
-    /// Its connection.
+    /// The message's connection.
     pub connection: ConnRef,
     /// When the receiver's process had read it, if ever.
     pub read_at: Option<Micros>,
@@ -73,26 +73,26 @@ pub struct Message {
 /// What a node is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct State {
-    /// Its role.
+    /// The node's role.
     pub role: Role,
     /// The config epoch of a cluster's primary.
     pub epoch: Option<u64>,
-    /// Its slots, or whom it follows or names; may be empty.
+    /// The node's slots, or whom it follows or names; may be empty.
     pub detail: String,
 }
 
 /// The role of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// Its process does not run.
+    /// The node's process does not run.
     Down,
-    /// It loads its data.
+    /// The node loads its data.
     Loading,
-    /// It is a primary.
+    /// The node is a primary.
     Primary,
-    /// It is a replica.
+    /// The node is a replica.
     Replica,
-    /// It is a Sentinel.
+    /// The node is a Sentinel.
     Sentinel,
 }
 

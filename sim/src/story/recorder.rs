@@ -61,7 +61,7 @@ impl Recorder {
         }
     }
 
-    /// A node has read so many bytes from its `end` of a connection.
+    /// A node has read `count` bytes from its `end` of a connection.
     pub fn on_read(&mut self, at: Micros, end: EndRef, count: usize) {
         let Some(flow) = self.flows.get_mut(&end.peer()) else {
             return;

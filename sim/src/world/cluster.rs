@@ -62,7 +62,7 @@ struct View {
 struct ViewKey {
     version: u64,
     replid: [u8; 40],
-    /// Its role in replication, which follows that in the view once this is saved.
+    /// The node's role in replication, which follows that in the view once this is saved.
     is_primary: bool,
     /// (Reading `nodes.conf` makes no new version.)
     is_loading: bool,

@@ -46,7 +46,7 @@ impl World<'_> {
             } => {
                 let found = &mut self.nodes[usize::from(node)];
                 if found.running() {
-                    // It dies in one of its next turns, or shortly after.
+                    // The node dies in one of its next turns, or shortly after.
                     found.dies_after = Some((after, power));
                     if after == 0 {
                         let fork = self.fork_at_death(node);

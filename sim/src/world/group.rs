@@ -305,7 +305,7 @@ impl World<'_> {
     pub(super) fn spares_group(&self, fault: Fault) -> bool {
         let (nodes, is_total) = match fault {
             _ if !self.has_group() => return false,
-            // It would give up the data from which the group is to be founded.
+            // The node would give up the data from which the group is to be founded.
             Fault::Command {
                 line: group::JOIN, ..
             } => return self.group.served_at.is_none(),

@@ -77,7 +77,8 @@ impl World<'_> {
         all
     }
 
-    /// They count as answered: a stray copy need not show, so an order without one explains no more.
+    /// The `MIGRATE` commands that have failed. They count as answered: a stray copy need not show, so an order without one
+    /// explains no more.
     fn failed_migrations(&self) -> impl Iterator<Item = Op> {
         let all = self.apps.iter().flat_map(|app| app.failed_migrations());
         all.map(|op| Op {

@@ -134,7 +134,7 @@ enum Phase {
     Core,
     /// After blunders: settings are restored, and the nodes of a cluster emptied.
     Repair,
-    /// These nodes form a new cluster.
+    /// The emptied nodes form a new cluster.
     Rebuild,
     /// All nodes are healed; every key is read.
     Audit,

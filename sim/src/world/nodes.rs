@@ -69,7 +69,7 @@ impl World<'_> {
         let mut disk_due = Vec::new();
         let mut stamp = |standing: Standing| {
             if is_sentinel || is_stranger {
-                // It has none of the data.
+                // The node has none of the data.
                 return history.stamp(Stamp {
                     node: id,
                     term: NO_TERM,
@@ -255,7 +255,7 @@ impl World<'_> {
             (self.terms).on_copies_deleted(&mut self.history, id, &groups);
         }
         if line.ends_with("Setting it to importing state.") {
-            // That node believes a client's ASKING now, as in Redis.
+            // The importing node believes a client's ASKING now, as in Redis.
             (self.clients.iter_mut()).for_each(|client| client.stop_stray_asking());
         }
         if let Some(slots) = super::resharding::reported_slots(line) {
@@ -394,7 +394,7 @@ impl World<'_> {
         self.update_reachability_of_all();
         self.tell_state(id);
         self.schedule_node(id);
-        // Its first effects are waiting, so it runs at once, whatever its timers say.
+        // The node's first effects are waiting, so it runs at once, whatever its timers say.
         self.wake_at(id, self.nodes[usize::from(id)].ready_at(now));
     }
 

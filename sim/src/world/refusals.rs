@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 /// How long a primary pauses for `CLUSTER FAILOVER` at least, by a clock that runs fast.
 pub(super) const PAUSE_US: Micros = 4_990 * MS;
 
-/// The same for `FAILOVER`, by the shortest timeout that worlds give it.
+/// How long a primary pauses for `FAILOVER` at least, by the shortest timeout that worlds give it.
 const SHORT_PAUSE_US: Micros = 495 * MS;
 
 /// How long a primary of a cluster waits after its start or after a minority: two seconds (after a minority, no more than

@@ -9,7 +9,7 @@ use reprise_sim::planted::Bug;
 use reprise_sim::scenario;
 use reprise_sim::switches::Switches;
 
-/// So many worlds must find the bug: a single one might do so only because the fault changes its timing.
+/// This many worlds must find the bug: a single one might do so only because the fault changes its timing.
 const FINDS: usize = 4;
 
 /// The most worlds with the fault that this may take, and the most seeds that are drawn for them.

@@ -1,4 +1,4 @@
-//! The same for worlds with a group.
+//! Changes of a plan with a group after which a rare bug shows in few worlds.
 
 use reprise_sim::aim::Blow;
 use reprise_sim::faults::{Fault, Order};

@@ -223,7 +223,7 @@ pub fn with_asking_client(plan: &mut Plan) {
     plan.clients[0].settings.always_asks = true;
 }
 
-/// The same without the queue: only the ordinary clients can miss a key.
+/// Like `with_tight_memory`, without the queue: only the ordinary clients can miss a key.
 pub fn with_tight_memory_alone(plan: &mut Plan) {
     with_tight_memory(plan);
     plan.apps.clear();

@@ -13,7 +13,7 @@ pub fn generator(port: u16, options: &str) -> Result<Generator> {
     ))?)
 }
 
-/// Calls `work` while there are so many further connections, each of which has sent this command.
+/// Calls `work` while there are `connections` further connections, each of which has sent this command.
 pub fn with_crowd<T>(
     port: u16,
     connections: usize,

@@ -20,7 +20,7 @@ const TICKS: f64 = 100.0;
 /// A server's name and command line.
 #[derive(Clone, Debug)]
 pub struct Spec {
-    /// Its name in tables.
+    /// The server's name in tables.
     pub name: String,
     words: Vec<String>,
 }
@@ -272,7 +272,7 @@ pub fn longest_turn(setup: &Setup, conn: &mut Connection) -> Result<f64> {
     // INFO is updated ten times a second.
     thread::sleep(Duration::from_secs_f64(setup.seconds.min(0.25)));
     let mut micros = info(conn, "everything", "longest_turn_cpu_us")?;
-    // It is 0 until the first update, which a short run may not have seen.
+    // The figure is 0 until the first update, which a short run may not have seen.
     let end = Instant::now() + Duration::from_secs(2);
     while micros == "0" && Instant::now() < end {
         thread::sleep(Duration::from_millis(10));

@@ -28,9 +28,9 @@ struct Case {
 }
 
 enum Judge {
-    /// The remaining keys are no more than can have been written in so many seconds.
+    /// The remaining keys are no more than can have been written in this many seconds.
     Keys { seconds: f64 },
-    /// The server uses no more than so many megabytes.
+    /// The server uses no more than this many megabytes.
     Memory { most: f64 },
     /// No write was refused.
     Refusals,
@@ -75,7 +75,7 @@ const CASES: [Case; 5] = [
     },
 ];
 
-/// So many batches of `size` commands, which are numbered through.
+/// Makes `count` batches of `size` commands, which are numbered through.
 fn batches(count: usize, size: usize, command: fn(usize) -> Vec<String>) -> Vec<Batch> {
     let add = |batch: Batch, n| batch.with(&command(n));
     let batch = |n| (n * size..(n + 1) * size).fold(Batch::default(), add);

@@ -315,7 +315,7 @@ impl Workload {
         }
     }
 
-    /// Sends so many requests to the server.
+    /// Sends this number of requests to the server.
     pub fn send(
         &self,
         setup: &Setup,
@@ -325,7 +325,7 @@ impl Workload {
         self.run(setup, manner, &format!("-n {requests}"))
     }
 
-    /// The server's CPU time for each of so many requests in microseconds, and thousands of them in a second.
+    /// The server's CPU time for each of this number of requests in microseconds, and thousands of them in a second.
     pub fn cost(
         &self,
         setup: &Setup,

@@ -5,7 +5,7 @@ use reprise_tests::peers;
 use std::env;
 use std::process::ExitCode;
 
-// These are linked only for their features: see tests/.bin/Cargo.toml.
+// These crates are linked only for their features: see tests/.bin/Cargo.toml.
 use {proptest as _, stateright as _};
 
 const USAGE: &str = "compare [--seed N] [--count M] [--limit L] [--only PREFIX]... [--witness no] [--with redis|valkey]";

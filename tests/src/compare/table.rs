@@ -19,7 +19,7 @@ pub enum Policy {
     Scan,
     /// An array that may lack some of the oracle's elements.
     Subset,
-    /// The same type.
+    /// Any reply of the same type.
     Type,
     /// Equal, except that recent Unix times in milliseconds may differ by less than a minute; with excluded fields as
     /// for `Masked`, and without those in [`OPTIONAL`].

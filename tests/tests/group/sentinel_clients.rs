@@ -345,7 +345,7 @@ fn the_redis_crate_finds_the_leader_and_a_replica_also_after_a_failure() {
     let Some(mut servers) = group_of(subject) else {
         return;
     };
-    // It insists that a sentinel has this role.
+    // The crate insists that a sentinel has this role.
     let urls = Vec::from_iter(servers.iter().map(|server| {
         let port = free_port();
         server.ok(&format!("CONFIG SET group-sentinel-port {port}"));

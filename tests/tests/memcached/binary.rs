@@ -114,7 +114,7 @@ impl Client {
     }
 }
 
-/// Ours and memcached's are equal, except for the numbers of versions.
+/// Asserts that our responses and memcached's are equal, except for the numbers of versions.
 fn assert_same(mut both: [(Vec<Response>, bool); 2], what: &str) {
     for response in both.iter_mut().flat_map(|(responses, _)| responses) {
         response.cas = response.cas.min(1);

@@ -10,7 +10,7 @@ use std::fs;
 const MB: u64 = 1 << 20;
 const HEADROOM_BYTES: u64 = 48 * MB;
 
-/// A process that has used up its headroom, as the code of an unoptimised one does, may still grow by so much.
+/// A process that has used up its headroom, as the code of an unoptimised one does, may still grow by this much.
 const GROWTH_BYTES: u64 = 26 * MB;
 
 /// A figure of the kernel's. That of `INFO` may be older than the last write.
@@ -132,7 +132,7 @@ fn a_plan_takes_little_memory_without_a_limit() {
     });
 }
 
-/// A server that has got so many keys after a flush.
+/// A server that has got `keys` keys after a flush.
 fn with_new_keys(keys: i64) -> Server {
     let launch = recorded().set("save", "").set("record-inputs", "no");
     let server = launch.start();

@@ -7,7 +7,7 @@ use super::*;
 
 #[derive(Clone, Debug)]
 enum Change {
-    /// So many values of this length, at indexes so far apart; a negative distance goes downwards.
+    /// Sets a run of values of one length, at evenly spaced indexes; a negative distance goes downwards.
     Set(u64, u64, i64, usize),
     Remove(u64, u64),
 }

@@ -10,7 +10,7 @@ use super::rule::RuleError;
 pub struct DatabaseUse {
     /// Index of the argument that names it; 0 if it is the client's database, or all of them.
     pub at: usize,
-    /// Its number; `None` if the command uses all databases.
+    /// The database's number; `None` if the command uses all databases.
     pub number: Option<u32>,
 }
 
@@ -20,7 +20,7 @@ pub enum Databases {
     /// All of them, at first.
     #[default]
     All,
-    /// These, in ascending order.
+    /// The databases with these numbers, in ascending order.
     Listed(Vec<u32>),
 }
 

@@ -14,7 +14,7 @@ use super::{Acl, DatabaseUse, Question, UserId};
 pub struct LimitedUser<'a> {
     /// All users.
     pub acl: &'a Acl,
-    /// This one. If it was deleted, it has no rights.
+    /// The user. If it was deleted, it has no rights.
     pub id: UserId,
 }
 

@@ -30,7 +30,7 @@ pub enum Reason {
 }
 
 impl Reason {
-    /// Its name in ACL LOG.
+    /// The context's name in ACL LOG.
     pub fn name(self) -> &'static str {
         match self {
             Reason::Command => "command",
@@ -55,7 +55,7 @@ pub enum Context {
 }
 
 impl Context {
-    /// Its name in ACL LOG.
+    /// The context's name in ACL LOG.
     pub fn name(self) -> &'static str {
         match self {
             Context::TopLevel => "toplevel",
@@ -68,7 +68,7 @@ impl Context {
 /// One entry: a denial and its repetitions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// How often it happened.
+    /// How often the denial happened.
     pub count: u64,
     /// Why access was denied.
     pub reason: Reason,

@@ -31,7 +31,7 @@ pub struct KeyUse {
 pub struct ChannelUse {
     /// Index of the argument.
     pub at: usize,
-    /// Whether it is a pattern (PSUBSCRIBE).
+    /// Whether the argument is a pattern (PSUBSCRIBE).
     pub is_pattern: bool,
 }
 
@@ -106,7 +106,7 @@ impl KeyPattern {
         allowed & needs == needs
     }
 
-    /// Whether it surely ends in a `*` that is neither escaped nor inside brackets.
+    /// Whether the pattern surely ends in a `*` that is neither escaped nor inside brackets.
     fn ends_in_wildcard(&self) -> bool {
         let Some(head) = self.pattern.strip_suffix(b"*") else {
             return false;
@@ -146,7 +146,7 @@ pub struct Selector {
     /// All channels are permitted; `channels` is empty.
     pub(super) all_channels: bool,
     pub(super) channels: Vec<Box<[u8]>>,
-    /// The same patterns, to be found quickly.
+    /// The patterns of `channels` as a set, to be found quickly.
     known_channels: BTreeSet<Box<[u8]>>,
     pub(super) databases: Databases,
 }
@@ -169,17 +169,17 @@ impl Selector {
         }
     }
 
-    /// Whether it permits everything.
+    /// Whether the selector permits everything.
     pub fn is_all(&self) -> bool {
         self.all_commands && self.all_keys && self.all_channels && self.databases.is_all()
     }
 
-    /// Whether it permits all keys, so that a command's keys need not be determined.
+    /// Whether the selector permits all keys, so that a command's keys need not be determined.
     pub fn ignores_keys(&self) -> bool {
         self.all_keys
     }
 
-    /// Whether it permits this access to a key: [`READ`], [`WRITE`], both, or neither.
+    /// Whether the selector permits this access to a key: [`READ`], [`WRITE`], both, or neither.
     #[inline]
     pub fn permits_key(&self, name: &[u8], needs: u8) -> bool {
         self.all_keys || self.keys.iter().any(|key| key.permits(name, needs))
@@ -189,7 +189,8 @@ impl Selector {
         self.commands.overlaps(commands) || self.first_args.keys().any(|it| commands.has(*it))
     }
 
-    /// Whether it permits a command in every database and with any first argument, so that only keys and channels matter.
+    /// Whether the selector permits a command in every database and with any first argument, so that only keys and channels
+    /// matter.
     #[inline]
     pub fn permits_command(&self, number: u16) -> bool {
         (self.all_commands || self.commands.has(number)) && self.databases.is_all()

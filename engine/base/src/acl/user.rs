@@ -89,7 +89,7 @@ impl User {
         core::iter::once(&self.root).chain(&self.selectors)
     }
 
-    /// Its flags by name, as ACL GETUSER lists them.
+    /// The user's flags by name, as ACL GETUSER lists them.
     pub fn flags(&self) -> impl Iterator<Item = &'static str> {
         let flags = [
             (self.enabled, "on"),

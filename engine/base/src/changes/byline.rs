@@ -169,7 +169,7 @@ impl ChangeLog {
         self.add_signature(offset, byline.id, byline.command);
     }
 
-    /// Of the commands that wait for their signature.
+    /// Sets the cause of the commands that wait for their signature.
     fn set_causes(&mut self, cause: Cause) {
         let mut at = self.whole;
         loop {

@@ -36,7 +36,7 @@ const REPLACED: u8 = 4;
 /// Writer and reader remember an author in the place that its id names, until another needs the place.
 const AUTHOR_PLACES: usize = 4096;
 
-/// No more names of scripts are added to a change once they have so many bytes.
+/// No more names of scripts are added to a change once they have this many bytes.
 const SCRIPT_NAMES_BYTES: usize = 200;
 
 /// A buffer that has grown beyond this is not kept.
@@ -45,7 +45,7 @@ const KEPT_BYTES: usize = 1 << 20;
 /// Why a command is in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
-    /// It is what the author asked for.
+    /// The command is what the author asked for.
     Request = 0,
     /// The key, or a field, has expired.
     Expiry = 1,
@@ -69,15 +69,15 @@ pub enum Protocol {
 /// A connection that has changed data.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Author {
-    /// Its CLIENT ID.
+    /// The connection's CLIENT ID.
     pub id: u64,
-    /// What it is.
+    /// The kind of connection.
     pub protocol: Protocol,
     /// The peer's address, as CLIENT LIST shows it.
     pub address: Vec<u8>,
-    /// Its CLIENT SETNAME.
+    /// The connection's CLIENT SETNAME.
     pub name: Vec<u8>,
-    /// Its ACL user.
+    /// The connection's ACL user.
     pub user: Vec<u8>,
 }
 
@@ -86,9 +86,9 @@ pub struct Author {
 pub struct Extent {
     /// When the oldest begins, in Unix microseconds; 0 if there is none.
     pub since_us: u64,
-    /// Their number.
+    /// The number of files.
     pub files: u64,
-    /// Their size.
+    /// The size of all files.
     pub bytes: u64,
 }
 

@@ -37,7 +37,7 @@ impl Change<'_> {
 pub struct Effect<'a> {
     /// The database.
     pub db: usize,
-    /// Why it was executed.
+    /// Why the command was executed.
     pub cause: Cause,
     /// The command in RESP.
     pub request: &'a [u8],
@@ -81,7 +81,7 @@ impl Decoder {
         Ok(self.read_into(log, &mut change)?.then_some(change))
     }
 
-    /// The same into a change whose memory is used again. False at the end.
+    /// Like `next`, but reuses the memory of `change`. False at the end.
     #[inline]
     pub fn read_into<'a>(
         &mut self,
@@ -149,7 +149,7 @@ pub fn rewrite(
 
 /// An entry of the log, as far as it can be understood by itself.
 pub(super) enum Entry<'a> {
-    /// Its first `head_len` bytes end with its cause.
+    /// A command, whose first `head_len` bytes end with its cause.
     Command {
         head_len: usize,
         effect: Effect<'a>,

@@ -150,7 +150,7 @@ impl FieldWriter<'_> {
         self.encoder.length(len as u64);
     }
 
-    /// The same for a string of `len` bytes that the saver compresses itself: `packed` bytes of LZF follow.
+    /// Begins a string of `len` bytes that the saver compresses itself: `packed` bytes of LZF follow.
     pub fn begin_compressed_string(&mut self, packed: usize, len: usize) {
         self.tag(STRING);
         self.encoder.compressed_head(packed as u64, len as u64);
@@ -171,7 +171,7 @@ pub(crate) struct Loading {
 }
 
 impl Loading {
-    /// For a module's value with this id, if its type and version are known.
+    /// Begins to load a module's value with this id, if its type and version are known.
     pub(crate) fn of_module(types: Types, id: u64) -> Option<Loading> {
         let name = rdb::module_name(id);
         let is_named = |info: &&&TypeInfo| info.has_tags() && info.name.as_bytes() == name;
@@ -179,7 +179,7 @@ impl Loading {
         Loading::new(types.iter().find(is_named)?, version as u16)
     }
 
-    /// For a value with this type byte of Redis, if a type has it for its own.
+    /// Begins to load a value with this type byte of Redis, if a type has it for its own.
     pub(crate) fn of_native(types: Types, rdb_type: u8) -> Option<Loading> {
         let has_it = |info: &&&TypeInfo| !info.has_tags() && info.rdb_type().0 == rdb_type;
         Loading::new(types.iter().find(has_it)?, 0)

@@ -38,7 +38,7 @@ const MERGE_RUN: usize = 32;
 /// Maximum length of `$` or `*`, a decimal `usize` of 20 digits, and `\r\n`.
 const HEADER_BYTES: usize = 23;
 
-/// The journal. See the module's documentation.
+/// The log of all write commands, which the append-only file and the replicas read.
 #[derive(Debug)]
 pub struct Journal {
     /// Frozen bytes, sealed or not, in order and without gaps, up to `tail_at`. No chunk is empty.

@@ -51,11 +51,11 @@ pub struct Header {
 /// A request.
 #[derive(Clone, Copy, Debug)]
 pub struct Packet<'a> {
-    /// What its response repeats.
+    /// What the request's response repeats.
     pub header: Header,
-    /// What it asks for.
+    /// What the request asks for.
     pub operation: Operation,
-    /// Whether its opcode is a quiet one.
+    /// Whether the request's opcode is a quiet one.
     pub is_quiet: bool,
     /// The key; for `Stats` which ones, and for `Login` the mechanism.
     pub key: &'a [u8],
@@ -99,7 +99,7 @@ pub enum Operation {
     Quit,
     /// An opcode that memcached does not have.
     Unknown,
-    /// Its lengths do not fit its opcode, or each other: the connection must be closed.
+    /// The request's lengths do not fit its opcode, or each other: the connection must be closed.
     Invalid,
 }
 

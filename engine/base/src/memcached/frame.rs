@@ -24,7 +24,7 @@ pub enum Dialect {
 }
 
 impl Dialect {
-    /// That of a connection which begins with this byte.
+    /// The dialect of a connection which begins with this byte.
     pub fn of(first: u8) -> Dialect {
         match first {
             REQUEST_MAGIC => Dialect::Binary,
@@ -52,17 +52,17 @@ pub enum Frame {
     },
     /// The line of a request whose block is too long.
     Oversized {
-        /// So many bytes follow, and are to be skipped.
+        /// The number of bytes that follow, and are to be skipped.
         skip: u32,
     },
     /// A line is too long: the connection must be closed.
     LongLine,
     /// A request of the binary protocol.
     Packet {
-        /// If its value is too long: so many bytes follow, and are to be skipped.
+        /// If the value is too long: the number of bytes that follow, and are to be skipped.
         skip: u32,
     },
-    /// It is not the connection's protocol: the connection must be closed.
+    /// The bytes are not in the connection's protocol: the connection must be closed.
     Foreign,
 }
 

@@ -107,7 +107,7 @@ impl<'a> Meta<'a> {
         Ok(meta)
     }
 
-    /// Whether it has the flag with this letter.
+    /// Whether the request has the flag with this letter.
     pub fn has(&self, letter: u8) -> bool {
         self.letters >> letter & 1 == 1
     }

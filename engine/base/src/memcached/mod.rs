@@ -30,7 +30,7 @@ const BAD_FORMAT: &str = "CLIENT_ERROR bad command line format";
 /// What a session keeps for these protocols.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Connection {
-    /// Its first byte decides.
+    /// The protocol, once the connection's first byte has decided it.
     pub dialect: Option<Dialect>,
     /// Set while its request lists items.
     pub cursor: Option<Cursor>,

@@ -25,7 +25,7 @@ pub enum Mode {
     Set,
     /// If the key does not exist.
     Add,
-    /// If it does.
+    /// If the key exists.
     Replace,
     /// After the present value.
     Append,
@@ -76,7 +76,7 @@ pub enum Request<'a> {
     Flush { time: i32 },
     /// `stats`, with its argument if it has one.
     Stats(&'a [u8]),
-    /// A list of at most so many items.
+    /// A list of at most `limit` items.
     Dump { format: DumpFormat, limit: u64 },
     /// `shutdown`.
     Shutdown,

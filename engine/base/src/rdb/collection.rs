@@ -10,7 +10,7 @@ use core::mem::take;
 
 /// How many elements one [`Event::Part`](super::Event::Part) contains.
 pub(super) const PART_ELEMENTS: usize = 256;
-/// The same for list nodes, which have some kilobytes each.
+/// How many nodes of a list one part contains. They have some kilobytes each.
 const PART_NODES: usize = 16;
 
 /// The elements of a collection decoded so far.
@@ -21,7 +21,7 @@ pub(super) enum PartialCollection {
     TimedPairs { pairs: Vec<TimedPair>, times: Times },
     /// A list.
     Parts {
-        /// Its RDB type.
+        /// The collection's RDB type.
         kind: u8,
         parts: Vec<ListPart>,
         /// Some were returned already, so it is not empty even if all further nodes are.

@@ -40,7 +40,7 @@ const PREALLOCATED_MAX: usize = 128 << 20;
 /// Strings of at least this length are copied out of the buffer, or decompressed, as they arrive.
 const LARGE_MIN_BYTES: u64 = 64 << 10;
 
-/// An error shows at most so many bytes of a key.
+/// An error shows at most this many bytes of a key.
 const SHOWN_KEY_BYTES: usize = 256;
 
 /// Decodes one snapshot: call [`feed`](Decoder::feed), then [`next`](Decoder::next_event) until it needs more bytes.
@@ -208,7 +208,7 @@ impl Decoder {
         self.feed_decompressed(bytes, Decompressed::default());
     }
 
-    /// The same, with [`Decompressed::of`] these bytes. That saves time, and changes nothing else.
+    /// Like `feed`, with [`Decompressed::of`] these bytes. That saves time, and changes nothing else.
     pub fn feed_decompressed(&mut self, bytes: &[u8], decompressed: Decompressed) {
         if self.at > 0 {
             self.update_checksum();
@@ -785,7 +785,7 @@ impl Decoder {
         }
     }
 
-    /// The same, with the key at which it has failed, if any, marked as users' data.
+    /// Like `explain`, with the key at which the decoder has failed, if any, marked as users' data.
     pub fn explain_with_key(&self, kind: &RdbErrorKind) -> String {
         let (text, db) = (self.explain(kind), self.db);
         match self.key_under_way() {

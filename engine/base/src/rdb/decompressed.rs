@@ -17,10 +17,10 @@ const BLOCK_BYTES: usize = 128 << 10;
 /// Longer strings are left to the decoder, which decompresses them to their final place.
 const STRING_MAX: usize = 1 << 20;
 
-/// Memory and time are bounded by so many times the length of the piece.
+/// Memory and time are bounded by this many times the length of the piece.
 const GROWTH_MAX: usize = 4;
 
-/// See the module's documentation.
+/// The compressed strings in a piece of a snapshot, decompressed ahead of the decoder.
 #[derive(Debug, Default)]
 pub struct Decompressed {
     /// In the order of the piece.
@@ -34,7 +34,7 @@ pub struct Decompressed {
 
 #[derive(Debug)]
 struct DecompressedString {
-    /// Where it is in the piece, without its header.
+    /// Where the string is in the piece, without its header.
     packed: Range<usize>,
     block: usize,
     plain: Range<usize>,

@@ -225,7 +225,7 @@ pub struct Unpacking<'a> {
 
 /// What [`Unpacking::next`] has come to.
 pub enum Part {
-    /// It has taken more bytes.
+    /// More bytes were taken, without a result yet.
     Nothing,
     /// Some elements of a collection, and how many will follow.
     Elements(Value, u64),
@@ -249,7 +249,7 @@ impl<'a> Unpacking<'a> {
         })
     }
 
-    /// Adds up to so many bytes to the checksum; returns whether it is complete, and right.
+    /// Adds up to `bytes` bytes to the checksum; returns whether it is complete, and right.
     pub fn verify(&mut self, bytes: usize) -> Result<bool, DumpError> {
         if self.sum == NO_CHECKSUM {
             return Ok(true);
@@ -267,7 +267,7 @@ impl<'a> Unpacking<'a> {
         self.decoder.expansion.bytes.get()
     }
 
-    /// Goes on decoding; takes up to so many more bytes, if it needs any.
+    /// Goes on decoding; takes up to `bytes` more bytes, if it needs any.
     pub fn next(&mut self, bytes: usize) -> Result<Part, DumpError> {
         let event = self.decoder.next_event();
         let is_at_end = self.decoder.offset() == self.len;

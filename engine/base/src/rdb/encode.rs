@@ -147,7 +147,7 @@ impl Encoder {
         self.version = VERSION_WITH_TIMES;
     }
 
-    /// The same in the format of Valkey 9.0 and later.
+    /// Like `with_times`, but selects the format of Valkey 9.0 and later.
     pub fn with_times_for_valkey(&mut self) {
         (self.version, self.origin) = (VALKEY_VERSION, Origin::Valkey);
     }

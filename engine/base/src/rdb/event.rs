@@ -14,9 +14,9 @@ pub enum Event {
     NeedMore,
     /// An aux field.
     Aux {
-        /// Its name.
+        /// The field's name.
         name: Vec<u8>,
-        /// Its value.
+        /// The field's value.
         value: Vec<u8>,
     },
     /// The following keys belong to this database. The caller must check the number.
@@ -68,7 +68,7 @@ pub enum Event {
     Function(Vec<u8>),
     /// The snapshot is complete and valid. [`super::Decoder::take_rest`] returns any bytes after it.
     End {
-        /// Whether it had a checksum, which was verified.
+        /// Whether the snapshot had a checksum, which was verified.
         checked: bool,
     },
 }

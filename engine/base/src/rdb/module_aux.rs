@@ -15,7 +15,7 @@ pub struct ModuleAux {
     pub name: [u8; 9],
     /// The version of its form.
     pub version: u16,
-    /// What it has written.
+    /// What the module has written.
     pub fields: Vec<ModuleField>,
 }
 
@@ -38,7 +38,7 @@ impl ModuleAux {
 
     fn read(reader: &mut Reader<'_>) -> ReadResult<ModuleAux> {
         let id = reader.length()?;
-        // Whether it stands before the keys or after them.
+        // Whether the data stands before the keys or after them.
         reader.length()?;
         reader.length()?;
         let mut fields = Vec::new();

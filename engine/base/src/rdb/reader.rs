@@ -22,7 +22,7 @@ pub enum ReadError {
 }
 
 impl ReadError {
-    /// The same, counted from `read` bytes later.
+    /// This error, with the missing bytes counted from `read` bytes later.
     pub(crate) fn after(self, read: usize) -> ReadError {
         match self {
             ReadError::Incomplete(bytes) => ReadError::Incomplete(bytes - read as u64),
@@ -75,7 +75,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Has it count its compressed strings. Its first byte is at `offset` in the input.
+    /// Makes the reader count its compressed strings. Its first byte is at `offset` in the input.
     pub(super) fn count(mut self, expansion: &'a Expansion, offset: u64) -> Self {
         self.expansion = Some((expansion, offset));
         self

@@ -189,7 +189,7 @@ fn with_footer(body: Vec<u8>) -> Vec<u8> {
     super::super::tests::with_footer(&body, 10)
 }
 
-/// The same stream in other RDB types: without the fields that older ones lack, with those that newer ones add.
+/// The stream of `PAYLOAD` in other RDB types: without the fields that older ones lack, with those that newer ones add.
 fn of_kind(kind: u8) -> Vec<u8> {
     let stream = stream_of(PAYLOAD);
     let mut out = Encoder::new(Options {

@@ -60,7 +60,7 @@ pub struct Partial {
 }
 
 impl Partial {
-    /// For a request of another protocol: `searched` bytes have no line end, and `more` must follow them.
+    /// The progress of a request of another protocol: `searched` bytes have no line end, and `more` must follow them.
     pub(crate) fn waiting(searched: usize, more: usize) -> Partial {
         Partial {
             at: searched as u32,

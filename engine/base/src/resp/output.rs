@@ -31,7 +31,7 @@ const SUSPENDED: u64 = u64::MAX;
 
 /// Bounds the memory of a reply: see [`Output::set_limit`].
 pub trait ReplyLimit {
-    /// Whether the reply may keep so many more bytes. Once it has said no, it always does.
+    /// Whether the reply may keep `bytes` more bytes. Once it has said no, it always does.
     fn admits(&self, bytes: usize) -> bool;
 }
 
@@ -55,7 +55,7 @@ impl Chunk {
     }
 }
 
-/// The pending output of one connection. See the module's documentation.
+/// The pending output of one connection.
 #[derive(Debug, Default)]
 pub struct Output {
     chunks: VecDeque<Chunk>,
@@ -557,7 +557,7 @@ impl Output {
         self.header(b'*', n as i64);
     }
 
-    /// Makes room for about so many more bytes, as far as one tail goes, so that it does not grow by many copies.
+    /// Makes room for about `bytes` more bytes, as far as one tail goes, so that it does not grow by many copies.
     #[inline]
     pub fn expect(&mut self, bytes: usize) {
         let wanted = self.tail.len().saturating_add(bytes).min(TAIL_MAX);

@@ -84,7 +84,7 @@ impl<'a> ReplyHead<'a> {
         }))
     }
 
-    /// The length of the element without its children, once so much has arrived.
+    /// The length of the element without its children, once enough has arrived to tell.
     pub fn element_len(&self) -> Result<Option<usize>, InvalidReply> {
         let line_len = self.text.len() + 3;
         let (b'$' | b'=' | b'!', Some(len)) = (self.kind, self.count) else {

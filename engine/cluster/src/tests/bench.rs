@@ -55,7 +55,7 @@ impl Bench {
         Bench::with(me, 3, &[REPLICA, SIBLING, STRANGER])
     }
 
-    /// Node `me` among so many primaries and these replicas. All have just answered it, and it serves.
+    /// Node `me` among `primaries` primaries and the `replicas`. All have just answered it, and it serves.
     pub fn with(me: usize, primaries: usize, replicas: &[usize]) -> Bench {
         let line = |node: usize| {
             let role = match node {
@@ -198,7 +198,7 @@ impl Bench {
         self.run(|c, _| c.todo.manual = true);
     }
 
-    /// The same, millisecond by millisecond, until the node logs something; returns how long that took.
+    /// Lets time pass, millisecond by millisecond, until the node logs `text`; returns how long that took.
     pub fn until(&mut self, text: &str, limit_ms: u64) -> Option<u64> {
         let before = self.log.len();
         (1..=limit_ms).find(|_| {
@@ -254,7 +254,7 @@ impl Bench {
         });
     }
 
-    /// These nodes vote for ours, in the epoch that it knows.
+    /// Delivers votes of `voters` for our node, in the epoch that it knows.
     pub fn votes(&mut self, voters: impl IntoIterator<Item = usize>, flags: MessageFlags) {
         for voter in voters {
             self.hear(voter, Body::AuthAck, |header| header.message.set(flags));

@@ -15,14 +15,14 @@ fn delay(bench: &Bench) -> u64 {
     line.unwrap().split(' ').nth(5).unwrap().parse().unwrap()
 }
 
-/// Its primary has failed, and the others would vote for it.
+/// Makes the bench's node a replica whose primary has failed, and for which the others would vote.
 fn waiting(mut bench: Bench) -> Bench {
     bench.fail(0);
     bench.votes([1, 2], TRIAL);
     bench
 }
 
-/// It has just asked for votes.
+/// Makes the bench's node a replica that has just asked for votes.
 fn standing(bench: Bench) -> Bench {
     let mut bench = waiting(bench);
     bench.until(ASKS, 1000).unwrap();
@@ -440,7 +440,7 @@ fn votes_against_one_primary_do_not_count_against_the_next() {
     assert!(bench.c.is_replica());
 }
 
-/// Its shard is a group with this leader.
+/// Makes the shard of the bench's node a group with this leader.
 pub fn led_by(bench: &mut Bench, leader: usize) {
     let role = GroupRole {
         group: Some(1),

@@ -315,7 +315,7 @@ fn a_slot_that_is_being_imported_waits_for_setslot_although_its_source_has_given
     }
 }
 
-/// It has replaced us without knowing of a slot that we have just got, and claims that, too, when it has our data.
+/// The replica has replaced us without knowing of a slot that we have just got, and claims that, too, when it has our data.
 #[test]
 fn a_primary_follows_its_own_replica_that_has_taken_its_first_slots_from_it() {
     for (claimant, before, slots, follows) in [

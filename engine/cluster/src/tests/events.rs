@@ -71,7 +71,7 @@ fn a_node_that_missed_one_failover_of_two_publishes_the_sum() {
     let mut world = World::with_two_replicas(4);
     let [first, second, third] = [0, 3, 4].map(|host| world.id(host));
     heard(&mut world, 200);
-    // It hears whom the third follows, but not of that one's slots.
+    // Node 1 hears that the third follows the second, but not of the second's slots.
     world.order(1, |c, _| {
         let [second, third] = [second, third].map(|id| c.nodes.find(&id).unwrap());
         c.nodes.follow(third, Some(second));

@@ -221,7 +221,7 @@ fn a_resumed_process_accepts_no_writes() {
     let mut world = world_with_cluster(7);
     world.hosts[0].frozen = true;
     world.until(4 * TIMEOUT, "its replica takes over", |w| w.writable(3, 0));
-    // It is asked before any tick or packet.
+    // The resumed node is asked before any tick or packet.
     assert!(!world.writable(0, 0));
     world.hosts[0].frozen = false;
     world.until(5 * TIMEOUT, "it follows", |w| {
@@ -348,7 +348,7 @@ fn a_manual_failover_does_not_begin_after_its_time_limit() {
     world.until(200, "it pauses", |w| w.hosts[0].paused);
     world.run(200);
     world.now_us += 11_000_000;
-    // Its link counts as up in the world's next step.
+    // The replica's link counts as up in the world's next step.
     world.hosts[3].heard = Some(world.now_us + 5000);
     world.heal();
     world.run(100);
@@ -416,7 +416,7 @@ fn a_takeover_wins_against_a_primary_with_the_same_epoch() {
     }
 }
 
-/// Its old primary would take it for a member of that shard, whose slots it has the data of.
+/// The replica's old primary would take it for a member of that shard, whose slots it has the data of.
 #[test]
 fn a_replica_does_not_carry_its_shards_name_to_another_shard() {
     let mut world = world_with_cluster(1);

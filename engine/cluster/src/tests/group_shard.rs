@@ -138,7 +138,7 @@ fn data_is_the_shards_until_the_node_is_in_another_one_also_after_a_restart() {
     assert!(bench.c.shard_map().has_shard_data);
     led_by(&mut bench, 0);
     assert!(bench.c.shard_map().has_shard_data);
-    // Its primary has left, and taken it along.
+    // The node's primary has left, and taken it along.
     for node in [0, REPLICA] {
         bench.node(node).shard = bench.node(1).shard;
     }
@@ -151,7 +151,7 @@ fn data_is_the_shards_until_the_node_is_in_another_one_also_after_a_restart() {
     bench.c.group.load(&text);
     set_role(&mut bench, Some(1), &[0, REPLICA], None);
     assert!(!bench.c.shard_map().has_shard_data);
-    // Its primary leads the group: only the shard's name is new.
+    // The node's primary leads the group: only the shard's name is new.
     set_role(&mut bench, Some(1), &[0, REPLICA], Some(0));
     assert!(bench.c.shard_map().has_shard_data);
     set_role(&mut bench, Some(2), &[REPLICA], None);
@@ -176,12 +176,12 @@ fn a_node_keeps_its_seat_until_it_is_known_to_have_gone_elsewhere() {
     let mut bench = Bench::new(REPLICA);
     assert_eq!(members(&bench), all);
     assert_eq!(bench.c.shard_map().primary, Some(id(0)));
-    // It has been elected, and we have yet to follow it.
+    // The sibling has been elected, and we have yet to follow it.
     bench.c.nodes.make_primary(bench.key(SIBLING));
     assert_eq!(members(&bench), all[..2]);
     led_by(&mut bench, 0);
     assert_eq!(members(&bench), all);
-    // It follows a successor that we do not know as a member.
+    // The sibling follows a successor that we do not know as a member.
     bench.c.nodes.make_replica(bench.key(SIBLING));
     move_to_second_shard(&mut bench, SIBLING);
     bench.node(SIBLING).shard = None;

@@ -94,7 +94,7 @@ fn a_moved_slot_keeps_an_owner_if_both_sides_crash() {
     }
 }
 
-/// It would win with its epoch, and the new owner would delete the keys.
+/// The old owner would win with its epoch, and the new owner would delete the keys.
 #[test]
 fn an_old_owner_that_has_not_heard_the_claim_does_not_claim_the_slot_after_a_restart() {
     for taker_forgets in [false, true] {
@@ -266,7 +266,7 @@ fn a_slot_moves_on_only_after_its_new_owner_has_claimed_it() {
     world.run(500);
     let one = world.id(1);
     world.hosts[1].disk.slow_ms = 50;
-    // This one needs no new epoch.
+    // The move of slot 8 needs no new epoch.
     world.open_slot(8, 0, 1);
     world
         .order(1, |c, now| c.set_slot_node(now, 8, one.as_bytes(), 0))

@@ -363,7 +363,7 @@ fn a_moved_slot_stays_if_the_source_has_just_taken_an_epoch() {
         world.until(4 * TIMEOUT, "it is the target's", |w| {
             w.settled() && (0..3).all(|host| w.owner(host, 7) == Some(1))
         });
-        // It may be moved back at once.
+        // The slot may be moved back at once.
         for (to, id) in [(0, zero), (1, zero)] {
             if to == 0 {
                 world.open_slot(7, 1, 0);
@@ -379,8 +379,8 @@ fn a_moved_slot_stays_if_the_source_has_just_taken_an_epoch() {
     }
 }
 
-/// The same if redis-cli gives a slot to the node with its keys. The old owner claims it under an epoch that the new
-/// one does not know, before it is told to give the slot up.
+/// A slot stays with the node to which redis-cli gives it for having its keys. The old owner claims it under an epoch that
+/// the new one does not know, before it is told to give the slot up.
 #[test]
 fn a_slot_assigned_by_redis_cli_fix_keeps_its_owner() {
     for seed in 0..4 {
@@ -467,7 +467,7 @@ fn simultaneous_failovers_form_no_replication_cycle() {
 
 /// A node that is busy with one command for less than the node timeout is not marked as failed.
 ///
-/// Seen in Redis: a large key kept the target busy for so long that it was taken for dead.
+/// Seen in Redis: a large key kept the target busy until it was taken for dead.
 #[test]
 fn a_busy_node_is_not_marked_as_failed() {
     let mut world = World::new(6, 80);

@@ -5,7 +5,7 @@ extern crate std;
 use super::world::{TIMEOUT, World};
 use alloc::vec::Vec;
 
-/// So many nodes, half of them primaries, some time after their start.
+/// A cluster of `nodes` nodes, half of them primaries, some time after their start.
 fn started(nodes: usize, seed: u64) -> World {
     let mut world = World::formed(nodes / 2, seed);
     world.until(10_000, "the cluster is up", World::settled);

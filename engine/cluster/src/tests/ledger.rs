@@ -5,7 +5,7 @@ use super::super::node::NodeId;
 use super::super::slots::SlotSet;
 use alloc::collections::BTreeMap;
 
-/// See the module's documentation.
+/// The record of all sent packets, against which each new one is checked.
 #[derive(Default)]
 pub struct Ledger {
     /// Do not check claims, because the test creates two owners of a slot in one epoch.

@@ -186,7 +186,7 @@ fn a_forgotten_node_stays_away_even_if_a_peer_still_knows_it() {
     }
 }
 
-/// The same for a dead node that a slow peer still knows.
+/// A forgotten node that is dead does not return, although a slow peer still knows it.
 #[test]
 fn a_dead_forgotten_node_is_not_added_again_by_gossip() {
     let mut world = World::new(4, 11);

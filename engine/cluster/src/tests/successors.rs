@@ -243,7 +243,7 @@ fn kept_keys_stay_if_their_slot_is_coming_back() {
     assert!(!has_deleted(&world, 0));
 }
 
-/// Its successor may be a Redis, which names no shard: so the claim to the last slot is the only occasion.
+/// The old primary's successor may be a Redis, which names no shard: so the claim to the last slot is the only occasion.
 #[test]
 fn an_old_primary_follows_its_successor_when_its_last_slot_goes_to_another_shard() {
     let mut world = without_replica_migration(6, 9);

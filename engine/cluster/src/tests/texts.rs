@@ -159,7 +159,7 @@ fn info_counts_failed_nodes_and_bytes_as_valkey_does() {
     assert_eq!(field("cluster_stats_pubsub_bytes_received"), 0);
 }
 
-/// That primary has an older nodes.conf, and learns of its promotion only from this epoch.
+/// The primary has an older nodes.conf, and learns of its promotion only from this epoch.
 #[test]
 fn a_replica_whose_primary_follows_it_still_names_its_epoch_after_a_restart() {
     let (me, primary) = ("1".repeat(40), "2".repeat(40));

@@ -25,14 +25,14 @@ pub struct Host {
     pub heard: Option<u64>,
     pub paused: bool,
     pub frozen: bool,
-    /// Its replication makes no progress.
+    /// The host's replication makes no progress.
     pub blocked: bool,
     pub writing: bool,
-    /// Its packets lack the flags of Reprise.
+    /// The host's packets lack the flags of Reprise.
     pub poses_as_redis: bool,
-    /// Its packets call every node both a primary and a replica.
+    /// The host's packets call every node both a primary and a replica.
     pub names_both_roles: bool,
-    /// Its votes are lost on their way.
+    /// The host's votes are lost on their way.
     pub loses_votes: bool,
     pub decisions: Vec<Decision>,
     pub log: Vec<String>,
@@ -99,7 +99,7 @@ impl World {
         World::formed_with(primaries, 2 * primaries, TIMEOUT, seed)
     }
 
-    /// The same with any number of nodes, and a node timeout.
+    /// Like `formed`, with any number of nodes, and a node timeout.
     pub fn formed_with(primaries: usize, nodes: usize, timeout_ms: u64, seed: u64) -> World {
         let mut world = World::without_processes(nodes, seed);
         let names: Vec<NodeId> = (0..nodes).map(|_| NodeId::draw(&mut world.rng)).collect();

@@ -17,7 +17,7 @@ use crate::work::{LimitError, Work};
 
 pub(super) struct Call<'a> {
     pub args: &'a [&'a [u8]],
-    /// One for each key.
+    /// For each of the command's keys, what it holds.
     pub slots: &'a [Slot<'a>],
     pub out: &'a mut Output,
     pub work: Work,
@@ -36,7 +36,7 @@ pub(super) enum Slot<'a> {
 #[derive(Clone, Copy)]
 pub(super) struct Rules {
     pub origin: Origin,
-    /// So many levels of nesting are refused.
+    /// The depth of nesting from which on a value is refused.
     pub depth_limit: usize,
     /// The most memory of a document.
     pub size_limit: Option<usize>,
@@ -91,7 +91,7 @@ impl<'a> Call<'a> {
         self.json_with_code("", text, rounding).await
     }
 
-    /// The same for an operand, whose errors have a code in Redis.
+    /// Like `json`, for an operand, whose errors have a code in Redis.
     pub(super) async fn operand(&mut self, text: &[u8]) -> Result<Built, CommandError> {
         self.json_with_code("ERR ", text, Rounding::None).await
     }
@@ -129,7 +129,7 @@ impl<'a> Call<'a> {
         self.try_select(path, root).await?
     }
 
-    /// The same, where some commands ignore the inner error: that the path is invalid.
+    /// Like `select`, for the commands that ignore the inner error: that the path is invalid.
     pub(super) async fn try_select<'v>(
         &mut self,
         path: &[u8],

@@ -22,7 +22,7 @@ pub(super) struct Plan {
     pub paths: Option<Vec<Spelled>>,
 }
 
-/// One of the commands that are journalled for a write.
+/// A command that is journalled for a write.
 pub(super) struct Spelled {
     pub path: Vec<u8>,
     /// With this, it is a JSON.SET of that value.
@@ -52,7 +52,7 @@ pub(super) struct Editor<'a> {
 pub(super) struct Located<'a> {
     pub position: Position,
     pub value: Value<'a>,
-    /// That of the array that it is in.
+    /// The precision of the array that the value is in.
     pub precision: Precision,
 }
 
@@ -124,7 +124,7 @@ impl<'a> Editor<'a> {
         };
         let draft =
             (self.draft).get_or_insert_with(|| self.original.expect("it was located").clone());
-        // What it removes is shared with the document.
+        // What the edit removes is shared with the document.
         draft.edit(&position, &edit, &mut Trash::default());
         let bytes = draft.size().bytes;
         let first_bytes = *self.first_bytes.get_or_insert(bytes);
@@ -156,7 +156,7 @@ impl Spelling {
         Spelling((!is_portable).then(Vec::new))
     }
 
-    /// Notes an edit at these steps, whose command has so many further bytes.
+    /// Notes an edit at these steps, whose command has `other_bytes` bytes beside its path.
     pub(super) async fn note<'s>(
         &mut self,
         steps: impl IntoIterator<Item = PathStep<'s>>,
@@ -166,7 +166,7 @@ impl Spelling {
         self.note_as(steps, None, other_bytes, call).await
     }
 
-    /// The same; with a `value`, as a JSON.SET of that.
+    /// Like `note`; with a `value`, as a JSON.SET of that.
     pub(super) async fn note_as<'s>(
         &mut self,
         steps: impl IntoIterator<Item = PathStep<'s>>,

@@ -143,7 +143,7 @@ fn has_other_type(d: &Data<'_>, places: &[Option<Place>]) -> bool {
     (places.iter()).any(|place| matches!(slot(&d.keyspace.store, d.db, *place), Slot::OtherType))
 }
 
-/// `None` if the function takes more than so many units. Unless it succeeds, its reply is taken back.
+/// Runs a function at once; `None` if it takes more than `units` of work. Unless it succeeds, its reply is taken back.
 fn attempt<R>(
     d: &mut Data<'_>,
     args: &[&[u8]],
@@ -214,7 +214,7 @@ fn call<'a>(
 
 /// Changes a key. It keeps its time to live.
 pub(super) fn commit(d: &mut Data<'_>, (key, place): (Key<'_>, Option<Place>), change: Change) {
-    /// So many blocks are freed at once. What a write has replaced mostly shares its blocks with the new document.
+    /// This many blocks are freed at once. What a write has replaced mostly shares its blocks with the new document.
     const FREED_AT_ONCE: usize = 256;
     let mut trash = Trash::default();
     match (change, place) {

@@ -97,7 +97,7 @@ fn calculate(d: &mut Data<'_>, args: &[&[u8]], operation: Operation) -> Outcome 
     Ok(())
 }
 
-/// For a simple path in a small document, if the result takes as many bytes as the number.
+/// Calculates in place: for a simple path in a small document, if the result takes as many bytes as the number.
 #[inline]
 fn calculate_in_place(
     slot: Slot<'_>,
@@ -140,7 +140,7 @@ async fn plan_calculation(mut call: Call<'_>, operation: Operation) -> Result<Pl
     let (plan, answers) = change_each(&mut call, path, (applies, Order::OfMatches), change).await?;
     let none = CommandError::fixed("ERR Path does not exist or does not contains a number");
     if call.out.resp3 {
-        // It is a list for legacy paths, too.
+        // The reply is a list for legacy paths, too.
         call.reply_answers((b"$", none), &answers, |out, it| reply::number(out, *it))
             .await?;
     } else if is_legacy(path) {

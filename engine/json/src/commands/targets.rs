@@ -13,7 +13,7 @@ use crate::value::{Edit, PathStep, Scratch, Value};
 
 pub(super) struct Targets<'a> {
     pub list: SmallVec<Target<'a>, 1>,
-    /// Those of all targets.
+    /// The path steps of all targets.
     steps: SmallVec<PathStep<'a>, 4>,
     /// Whether Redis would have found the same.
     pub is_portable: bool,
@@ -25,10 +25,10 @@ pub(super) struct Targets<'a> {
 
 #[derive(Clone)]
 pub(super) struct Target<'a> {
-    /// As it is before the write.
+    /// The value as it is before the write.
     pub value: Value<'a>,
     steps: Range<usize>,
-    /// Its place among the matches.
+    /// The target's place among the matches.
     rank: usize,
 }
 
@@ -65,7 +65,7 @@ impl<'a> Targets<'a> {
         Ok(targets)
     }
 
-    /// Its steps are those from `start` on.
+    /// Adds a target whose steps are those from `start` on.
     fn push(&mut self, value: Value<'a>, start: usize) {
         let (steps, rank) = (start..self.steps.len(), self.list.len());
         self.depth = self.depth.max(steps.len());
@@ -177,8 +177,8 @@ pub(super) async fn change_each<A>(
     change_targets(call, targets, (applies, order), None, change).await
 }
 
-/// The same for matches that have been found. `element` is the text of what `change` makes of a
-/// [number in an array](is_number_element), if Redis cannot do that.
+/// Like `change_each`, for matches that have been found. `element` is the text of what `change` makes of a [number in an
+/// array](is_number_element), if Redis cannot do that.
 pub(super) async fn change_targets<A>(
     call: &mut Call<'_>,
     mut targets: Targets<'_>,

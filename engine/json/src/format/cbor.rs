@@ -39,9 +39,9 @@ enum State {
     Head,
     /// The head of a typed array's bytes.
     Tagged(Element),
-    /// So many bytes of a typed array.
+    /// The bytes of a typed array, with how many are left.
     Numbers(Element, u64),
-    /// So many bytes of a string.
+    /// The bytes of a string, with how many are left.
     String(u64),
 }
 
@@ -149,7 +149,7 @@ impl Decoder {
         is_whole.then(|| self.builder.finish()).ok_or(Damaged)
     }
 
-    /// For a head whose number `n` has `len` bytes of its own.
+    /// Takes a head whose number `n` has `len` bytes of its own.
     fn head(&mut self, major: u8, n: u64, len: usize) -> Result<(), Damaged> {
         if let State::Tagged(element) = self.state {
             if major != 2 || !n.is_multiple_of(element.size() as u64) {
@@ -217,7 +217,7 @@ impl Decoder {
         Ok(bytes.len())
     }
 
-    /// The same for the whole numbers among the bytes of a typed array.
+    /// Like `string`, for the whole numbers among the bytes of a typed array.
     fn numbers(&mut self, element: Element, bytes: &[u8], left: u64) -> Result<usize, Damaged> {
         for number in bytes.chunks_exact(element.size()) {
             self.builder

@@ -71,7 +71,7 @@ pub(crate) enum Rounding {
     #[default]
     None,
     All(Precision),
-    /// Those that [`Style::SAVED`](super::print::Style::SAVED) has marked.
+    /// The arrays that [`Style::SAVED`](super::print::Style::SAVED) has marked.
     Marked,
 }
 

@@ -159,7 +159,7 @@ fn escaped(out: &mut impl Sink, mut text: &[u8]) {
 }
 
 impl Value<'_> {
-    /// Its JSON text, without white space.
+    /// The value's JSON text, without white space.
     pub async fn to_text(self, pace: &mut Pace) -> Vec<u8> {
         let mut work = Work::unlimited(core::mem::replace(pace, Pace::endless()));
         let mut printer = Printer::new(Style::default(), usize::MAX, |_: &mut Vec<u8>| {});
@@ -168,7 +168,7 @@ impl Value<'_> {
         printer.into_rest()
     }
 
-    /// The same, in one step.
+    /// The value's JSON text, made in one step.
     pub fn json(self) -> Vec<u8> {
         reprise_keyspace::data::pace::at_once(self.to_text(&mut Pace::endless()))
     }
@@ -178,7 +178,7 @@ impl Value<'_> {
 pub(crate) struct Printer<'s, D> {
     style: Style<'s>,
     text: Vec<u8>,
-    /// When the text has so many bytes, `drain` takes them out.
+    /// When the text has this many bytes, `drain` takes them out.
     piece_bytes: usize,
     drain: D,
     /// The length of the text when work was last counted.

@@ -40,7 +40,7 @@ pub struct Path {
     segments: Vec<Segment>,
     /// Whether Redis 8.8 takes it.
     is_known_to_redis: bool,
-    /// Whether it means what it does there.
+    /// Whether the path means the same as in Redis 8.8.
     is_as_in_redis: bool,
 }
 
@@ -54,7 +54,7 @@ pub(crate) enum Origin {
 
 #[derive(Debug)]
 struct Segment {
-    /// Whether it applies to all that is in a value, too: `..`.
+    /// Whether the segment applies to all that is in a value, too: `..`.
     is_descendant: bool,
     selectors: Vec<Selector>,
 }
@@ -106,7 +106,7 @@ enum Operand {
 /// A path in a filter.
 #[derive(Debug)]
 struct Query {
-    /// Whether it begins at `$`, else at `@`.
+    /// Whether the path begins at `$`, else at `@`.
     is_absolute: bool,
     /// Whether all its segments are [single](Segment::single).
     is_singular: bool,
@@ -114,7 +114,7 @@ struct Query {
 }
 
 impl Segment {
-    /// Its selector, if that is one name or index.
+    /// The segment's selector, if that is one name or index.
     fn single(&self) -> Option<&Selector> {
         match &self.selectors[..] {
             [only @ (Selector::Name(_) | Selector::Index(_))] if !self.is_descendant => Some(only),

@@ -22,10 +22,10 @@ const FOLDED_CLASSES_MAX: usize = 64;
 /// The most work of a search that cannot pause.
 const AT_ONCE_UNITS: usize = 1 << 22;
 
-/// So many states of an automaton are followed in a unit of work.
+/// This many states of an automaton are followed in a unit of work.
 const STATES_PER_UNIT: usize = 16;
 
-/// So many compiled patterns are kept during a command.
+/// This many compiled patterns are kept during a command.
 const KEPT: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -21,7 +21,7 @@ pub(crate) struct Matches<'a> {
 #[derive(Clone, Copy)]
 pub(super) struct PathMatch<'a> {
     pub value: Value<'a>,
-    /// Its entry of [`Matches::ways`].
+    /// The match's entry of [`Matches::ways`].
     way: usize,
 }
 

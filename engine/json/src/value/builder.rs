@@ -34,16 +34,16 @@ pub(crate) struct Builder {
     open: Vec<Open>,
     root: Option<Node>,
     depth: usize,
-    /// So many levels are refused.
+    /// The depth of nesting from which on a value is refused.
     depth_limit: usize,
 }
 
 /// An array or an object that has not ended.
 struct Open {
     kind: Kind,
-    /// Where its header is in the buffer.
+    /// Where the container's header is in the buffer.
     start: usize,
-    /// Where its next item begins.
+    /// Where the container's next item begins.
     next: usize,
     /// The floats to which the elements of an array are rounded, as long as they are numbers.
     rounding: Option<Precision>,

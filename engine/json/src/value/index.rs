@@ -26,7 +26,7 @@ pub(super) struct Index {
     /// Only a leaf has them.
     entries: Vec<Entry>,
     children: Vec<Rc<Index>>,
-    /// Of the children.
+    /// The size of the children.
     below: Size,
     len: usize,
 }
@@ -35,7 +35,7 @@ fn hash(name: Text<'_>) -> u64 {
     SipHasher13::new().hash(name.stored)
 }
 
-/// The child for a hash, at the level below which so many bits are used.
+/// The child for a hash, at the level below which `used` bits are used.
 fn slot(hash: u64, used: u32) -> usize {
     (hash << used >> (u64::BITS - LEVEL_BITS)) as usize
 }
@@ -83,7 +83,7 @@ impl Index {
         child.toggle(entry, used + LEVEL_BITS);
         (self.below, self.len) = (self.below - size + child.size(), self.len - len + child.len);
         if self.len <= LEAF_MAX / 4 {
-            // Its children have no more entries, and so are leaves.
+            // The node's children have no more entries, and so are leaves.
             let entries = self.children.iter().flat_map(|child| &child.entries);
             *self = Index::leaf(entries.copied().collect());
         }

@@ -81,7 +81,7 @@ pub(crate) enum Kind {
 pub struct Item<'a> {
     /// A member's name.
     pub name: Option<Text<'a>>,
-    /// Its value.
+    /// The item's value.
     pub value: Value<'a>,
 }
 
@@ -106,7 +106,7 @@ impl<'a> Item<'a> {
 }
 
 impl<'a> Value<'a> {
-    /// What it is.
+    /// The value's type and content.
     #[inline]
     pub fn view(self) -> View<'a> {
         match self.0 {

@@ -42,7 +42,7 @@ impl Number {
 /// The elements are stored like any doubles. The array is written with only as many digits as tell such floats apart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Precision {
-    /// That of every other array.
+    /// The precision of an array without `FPHA`.
     #[default]
     Double,
     Single,

@@ -214,7 +214,7 @@ pub(super) fn push_text(out: &mut Vec<u8>, text: Text<'_>) {
     out.extend_from_slice(text.stored);
 }
 
-/// The header of an array or an object whose items have so many bytes.
+/// The header of an array or an object whose items have `size` bytes.
 pub(super) fn header(kind: Kind, precision: Precision, size: usize) -> [u8; HEADER] {
     match kind {
         Kind::Object => sized(OBJECT, size),
@@ -245,7 +245,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Where the item with this index begins; the end if there are not so many.
+    /// Where the item with this index begins; the end if there are fewer items.
     #[inline]
     pub(super) fn offset(self, index: usize) -> usize {
         let (mut offset, mut left) = (0, index.saturating_mul(1 + usize::from(self.has_names)));

@@ -27,7 +27,7 @@ const BRANCH_MAX: usize = 32;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sequence {
     pieces: Vec<Piece>,
-    /// Of the pieces.
+    /// The size of the pieces.
     below: Size,
     len: usize,
     pub has_names: bool,

@@ -15,7 +15,7 @@ pub(crate) struct Size {
 }
 
 impl Size {
-    /// Of a block with so many bytes.
+    /// The size of a block with `bytes` bytes.
     #[inline]
     pub(super) fn block(bytes: usize) -> Size {
         Size {
@@ -24,7 +24,7 @@ impl Size {
         }
     }
 
-    /// Of the block of an `Rc` with this content.
+    /// The size of the block of an `Rc` with this content.
     pub(super) fn counted<T: ?Sized>(content: &T) -> Size {
         Size::block(2 * size_of::<usize>() + size_of_val(content))
     }

@@ -14,7 +14,7 @@ use crate::fuzz::{loaded, saved};
 /// A value in the simplest form.
 #[derive(Clone, Debug)]
 enum Model {
-    /// Its JSON text.
+    /// The value's JSON text.
     Scalar(String),
     /// Without escapes.
     String(String),

@@ -67,7 +67,7 @@ impl<'a> Text<'a> {
         }
     }
 
-    /// Its UTF-8 bytes.
+    /// The text's UTF-8 bytes.
     #[inline]
     pub(crate) fn bytes<'s>(self, scratch: &'s mut Scratch) -> &'s [u8]
     where
@@ -79,7 +79,7 @@ impl<'a> Text<'a> {
         }
     }
 
-    /// Its UTF-8 bytes, if it is stored as such. If not, it is short, and JSON escapes none of its characters.
+    /// The text's UTF-8 bytes, if it is stored as such. If not, it is short, and JSON escapes none of its characters.
     #[inline]
     pub(crate) fn plain(self) -> Option<&'a [u8]> {
         (!self.is_dense).then_some(self.stored)

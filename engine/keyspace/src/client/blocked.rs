@@ -30,7 +30,7 @@ pub enum Blocked {
     Wait {
         /// The condition.
         wish: WaitCondition,
-        /// When it times out and returns the current count, in monotonic microseconds.
+        /// When the wait times out and returns the current count, in monotonic microseconds.
         until_us: Option<u64>,
     },
 }

@@ -24,9 +24,9 @@ pub struct KeyEvent {
 /// The key that a published message tells of.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotifiedKey {
-    /// Its database.
+    /// The key's database.
     pub db: usize,
-    /// Its name.
+    /// The key's name.
     pub key: Box<[u8]>,
 }
 
@@ -41,7 +41,7 @@ pub enum Publication {
         conn: ConnId,
         /// The message.
         message: Push,
-        /// If it is a keyspace notification, the client gets it only with the right to this key.
+        /// If the message is a keyspace notification, the client gets it only with the right to this key.
         about: Option<NotifiedKey>,
     },
 }

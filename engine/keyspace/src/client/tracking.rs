@@ -38,11 +38,11 @@ pub struct Mode {
     pub opt_out: bool,
     /// NOLOOP: it gets no messages for its own changes.
     pub no_loop: bool,
-    /// Its last command was CLIENT CACHING, or that was sent for its transaction.
+    /// The session's last command was CLIENT CACHING, or that was sent for its transaction.
     pub caching: bool,
     /// The REDIRECT client was disconnected when there was a message for it.
     pub broken: bool,
-    /// Its prefixes in broadcast mode.
+    /// The session's prefixes in broadcast mode.
     pub prefixes: BTreeSet<Box<[u8]>>,
     /// Bytes of the prefixes.
     pub prefix_bytes: usize,
@@ -73,7 +73,7 @@ pub struct Notice {
     pub client: u64,
     /// The id of the client that changed the keys; 0 if none did (an expired key, for example).
     pub by: u64,
-    /// Whether it is for a client in broadcast mode.
+    /// Whether the notice is for a client in broadcast mode.
     pub broadcast: bool,
     /// The keys as a RESP array; `None` for all keys.
     pub keys: Option<Bytes>,
@@ -84,7 +84,7 @@ pub struct Notice {
 pub struct Listener<'a> {
     /// NOLOOP: it gets no messages for its own changes.
     pub skips_own: bool,
-    /// Its user, if restricted: messages must not name keys that it may not read.
+    /// The client's user, if restricted: messages must not name keys that it may not read.
     pub limits: Option<LimitedUser<'a>>,
 }
 
@@ -109,7 +109,7 @@ struct Change {
     databases: SmallVec<usize, 2>,
 }
 
-/// The keys that clients may have cached. See the module's documentation.
+/// The keys that clients may have cached.
 #[derive(Debug, Default)]
 pub struct Tracking {
     /// Whether any client tracks.

@@ -39,17 +39,17 @@ pub enum Null {
 pub struct Waiting {
     /// The database of its keys.
     pub db: usize,
-    /// Its keys.
+    /// The command's keys.
     pub keys: Box<[Box<[u8]>]>,
-    /// What it waits for.
+    /// What the command waits for.
     pub kind: WaitKind,
-    /// When it times out, in monotonic microseconds.
+    /// When the command times out, in monotonic microseconds.
     pub until_us: Option<u64>,
     /// The reply after a timeout.
     pub null: Null,
     /// The command's index in the command table.
     pub number: u16,
-    /// How long it took before it waited, in microseconds.
+    /// How long the command took before it waited, in microseconds.
     pub micros: u64,
     /// The request as RESP.
     pub request: Box<[u8]>,
@@ -73,7 +73,7 @@ pub struct Waits {
     times: BTreeSet<(u64, ConnId)>,
     /// Keys whose clients are served again at a certain time, in monotonic microseconds, although nothing changes.
     due: BTreeMap<DbKey, u64>,
-    /// The same by time.
+    /// The entries of `due`, ordered by time.
     due_times: BTreeSet<(u64, DbKey)>,
     /// Changed keys, in order.
     ready: VecDeque<DbKey>,

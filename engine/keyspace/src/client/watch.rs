@@ -15,7 +15,7 @@ pub struct Watched {
     pub db: usize,
     /// The key.
     pub key: Vec<u8>,
-    /// Its version at WATCH.
+    /// The key's version at WATCH.
     pub version: u64,
     /// The key existed at WATCH but had expired already: its deletion is no change.
     pub was_expired: bool,

@@ -5,7 +5,8 @@
 
 use alloc::collections::BTreeSet;
 
-/// A client with more than so many bytes of unread replies has a *backlog*, until it has less memory than the second number.
+/// A client with more than this many bytes of unread replies has a *backlog*, until it has less memory than
+/// `BACKLOG_END_BYTES`.
 pub const BACKLOG_BYTES: usize = 12 << 20;
 const BACKLOG_END_BYTES: usize = 1 << 20;
 
@@ -26,7 +27,7 @@ pub(super) struct Weights {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Weight {
     bytes: usize,
-    /// Whether it is in `order`.
+    /// Whether the session is in `order`.
     ordered: bool,
     /// `bytes` if the client has a backlog, and else 0.
     backlog_bytes: usize,

@@ -1,8 +1,8 @@
 //! The tips for clients that the engine follows, too, when it forwards a command.
 
-/// Its keys may be in several shards, each of which gets its own.
+/// The command's keys may be in several shards, each of which gets its own.
 pub const MULTI_SHARD: &str = "request_policy:multi_shard";
-/// It goes from shard to shard by its cursor, if it is for all shards.
+/// The command goes from shard to shard by its cursor, if it is for all shards.
 pub const SPECIAL_ROUTE: &str = "request_policy:special";
 /// The replies of shards are added up.
 pub const SUM: &str = "response_policy:agg_sum";

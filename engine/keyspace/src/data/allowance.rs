@@ -21,13 +21,13 @@ use super::keyspace::Keyspace;
 pub const NO_MEMORY: CommandError =
     CommandError::fixed("OOM command needs more memory than 'maxmemory' leaves.");
 
-/// Every command may take so many bytes, like any short write.
+/// Every command may take this many bytes, like any short write.
 pub const ALWAYS_BYTES: usize = 64 << 10;
 
-/// An element of a reply has at most about so many bytes more than in memory: its header, and the digits of a number.
+/// An element of a reply has at most about this many bytes more than in memory: its header, and the digits of a number.
 pub const FRAMING_BYTES: usize = 32;
 
-/// A value of so many bytes may be stored under any `maxmemory`, as by a request of that length.
+/// A value of this many bytes may be stored under any `maxmemory`, as by a request of that length.
 const VALUE_BYTES_MIN: usize = 1 << 20;
 
 /// By how many bytes commands may exceed `maxmemory`: a quarter of the process's headroom.
@@ -74,7 +74,7 @@ impl MemoryUse {
         self.shared.wanted.take()
     }
 
-    /// Counts so many bytes against `maxmemory` until the result is dropped, so that eviction frees them.
+    /// Counts `bytes` against `maxmemory` until the result is dropped, so that eviction frees them.
     pub fn reserve(&self, bytes: usize, maxmemory: u64) -> Allowance {
         let bytes = bytes.saturating_add(margin(maxmemory) as usize);
         let mut reserved = self.allowance(usize::MAX, 0);
@@ -96,19 +96,19 @@ impl MemoryUse {
     }
 }
 
-/// See the module's documentation. What it has given counts as in use until it is dropped. The default has no limit.
+/// The memory that one command may take. What it has given counts as in use until it is dropped. The default has no limit.
 pub struct Allowance {
     /// `None` if there is no limit.
     shared: Option<Rc<Shared>>,
     /// For what all allowances give.
     limit: usize,
-    /// At most so many bytes are evicted for a result whose size is not known yet.
+    /// At most this many bytes are evicted for a result whose size is not known yet.
     guessed_max: usize,
     taken: usize,
     /// `taken`, and the bytes that need no allowance.
     covered: usize,
     is_exceeded: bool,
-    /// That of [`Shared`] after its last refusal.
+    /// The `wanted` of [`Shared`] after this allowance's last refusal.
     wanted: Option<usize>,
 }
 
@@ -128,7 +128,7 @@ impl Default for Allowance {
 }
 
 impl Allowance {
-    /// Lets [`Allowance::grow_to`] count only what goes beyond so many bytes, such as those of the request.
+    /// Lets [`Allowance::grow_to`] count only what goes beyond `bytes`, such as those of the request.
     #[inline]
     #[must_use]
     pub fn beyond(mut self, bytes: usize) -> Allowance {
@@ -136,7 +136,7 @@ impl Allowance {
         self
     }
 
-    /// One for another part of the same command. Both together have the limit.
+    /// An allowance for another part of the same command. Both together have the limit.
     #[must_use]
     pub fn part(&self) -> Allowance {
         Allowance {
@@ -155,13 +155,13 @@ impl Allowance {
         }
     }
 
-    /// Whether it has a limit.
+    /// Whether the allowance has a limit.
     #[inline]
     pub fn is_limited(&self) -> bool {
         self.shared.is_some()
     }
 
-    /// Whether it has refused anything.
+    /// Whether the allowance has refused anything.
     #[inline]
     pub fn is_exceeded(&self) -> bool {
         self.is_exceeded
@@ -179,7 +179,7 @@ impl Allowance {
         (self.limit.saturating_sub(all)).max(ALWAYS_BYTES.saturating_sub(self.taken))
     }
 
-    /// Takes so many more bytes, which are all that the command needs as far as it knows.
+    /// Takes `bytes` more bytes, which are all that the command needs as far as it knows.
     ///
     /// # Errors
     /// [`NO_MEMORY`].
@@ -192,7 +192,7 @@ impl Allowance {
         Ok(())
     }
 
-    /// Takes what a result lacks that has so many bytes now, and may grow further.
+    /// Takes what a result still lacks that has `bytes` bytes now, and may grow further.
     ///
     /// # Errors
     /// [`NO_MEMORY`], and after that for any further growth.
@@ -204,7 +204,7 @@ impl Allowance {
         }
     }
 
-    /// The same for so many more bytes.
+    /// Like `grow_to`, for a result that grows by `bytes`.
     ///
     /// # Errors
     /// [`NO_MEMORY`].
@@ -294,13 +294,14 @@ impl Data<'_> {
         })
     }
 
-    /// For its reply, and for what it needs on the way. It has the margin even if the data exceeds `maxmemory`.
+    /// The allowance for the command's reply, and for what it needs on the way. That has the margin even if the data exceeds
+    /// `maxmemory`.
     #[inline]
     pub fn allowance_to_reply(&self) -> Allowance {
         self.allowance(left_to_work)
     }
 
-    /// Checks that the command may store so many more bytes now.
+    /// Checks that the command may store `bytes` more bytes now.
     ///
     /// # Errors
     /// [`NO_MEMORY`].

@@ -136,7 +136,7 @@ fn range(len: usize, start: i64, end: i64, bits: bool) -> Option<Bits> {
     })
 }
 
-/// So many bytes are counted or searched in a unit of work.
+/// This many bytes are counted or searched in a unit of work.
 const SCANNED_BYTES: usize = 128;
 
 /// The first and the last bit that BITCOUNT or BITPOS looks at.
@@ -144,13 +144,13 @@ const SCANNED_BYTES: usize = 128;
 struct Bits(u64, u64);
 
 impl Bits {
-    /// Their bytes, if those take more than a step.
+    /// The bytes of this range, if scanning them takes more than a step.
     fn blocks(self, d: &Data<'_>, text: &Text<'_>) -> Option<Blocks> {
         let bytes = (self.0 / 8) as usize..(self.1 / 8) as usize + 1;
         Blocks::of(text, bytes, SCANNED_BYTES, d.read_units())
     }
 
-    /// The same within `bytes`, which begin at the index `at` of the string.
+    /// The first and last bit of this range within `bytes`, which begin at the index `at` of the string.
     fn within(self, at: usize, bytes: &[u8]) -> (u64, u64) {
         let start = at as u64 * 8;
         (

@@ -18,7 +18,7 @@ use crate::random::Random;
 use crate::resp::Output;
 use crate::store::{Collection, Key, Object, Place};
 
-/// Work of up to so many steps is done at once: a draft copies what it changes, and makes other writers of its keys wait.
+/// Work of up to this many steps is done at once: a draft copies what it changes, and makes other writers of its keys wait.
 const STEPS_AT_ONCE: usize = 3;
 
 /// What a write has access to, besides its values.
@@ -37,7 +37,7 @@ pub struct Draft {
     values: Vec<Object>,
     out: Output,
     effects: Effects,
-    /// What its function has returned.
+    /// What the write's function has returned.
     result: Box<dyn Any>,
 }
 
@@ -171,7 +171,7 @@ fn commit_any(d: &mut Data<'_>, keys: &[&[u8]]) -> Option<Box<dyn Any>> {
 }
 
 impl Draft {
-    /// For a write that has [worked out](super::restart) what to do, and leaves the doing to its handler.
+    /// A draft for a write that has [worked out](super::restart) what to do, and leaves the doing to its handler.
     pub(super) fn of_plan(plan: impl Any, out: Output) -> Draft {
         Draft {
             values: Vec::new(),
@@ -187,7 +187,7 @@ impl Draft {
         (*plan.expect("the same handler has begun it"), self.out)
     }
 
-    /// Its clones, if it is not to take effect.
+    /// The draft's clones of the values, if it is not to take effect.
     pub fn into_values(self) -> Vec<Object> {
         self.values
     }

@@ -75,8 +75,8 @@ impl Draw {
         }
     }
 
-    /// Takes the memory of a reply with repetitions, from `len` elements with so much memory. Their `lengths` are added up
-    /// only if it may not fit.
+    /// Takes the memory of a reply with repetitions, from `len` elements that have `memory` bytes. Their `lengths` are added
+    /// up only if it may not fit.
     ///
     /// # Errors
     /// That of the allowance.
@@ -101,7 +101,7 @@ impl Draw {
         }
     }
 
-    /// A generator for `Draw::in_steps`, if it takes more than `units` to draw from `len` elements with so much memory.
+    /// A generator for `Draw::in_steps`, if it takes more than `units` to draw from `len` elements that have `memory` bytes.
     pub fn long(
         &self,
         units: usize,

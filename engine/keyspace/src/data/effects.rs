@@ -149,7 +149,7 @@ impl Effects {
         self.bylines.as_deref_mut().filter(|_| journals)
     }
 
-    /// The same for [`Effects::close`].
+    /// The bylines, if there are any and [`Effects::close`] is going to journal something.
     pub fn bylines_before_close(&mut self) -> Option<&mut Bylines> {
         (self.bylines.as_deref_mut()).filter(|_| !self.commands.is_empty())
     }

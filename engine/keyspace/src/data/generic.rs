@@ -288,7 +288,7 @@ pub fn dbsize(d: &mut Data<'_>, _args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// FLUSHALL frees a database of up to so many bytes itself, so that nothing is left to be done later.
+/// FLUSHALL frees a database of up to this many bytes itself, so that nothing is left to be done later.
 const SMALL_BYTES: usize = 128 << 10;
 
 /// Empties databases. ASYNC and SYNC mean the same, since databases are always freed in steps.

@@ -38,7 +38,7 @@ pub fn deadline(now: Now, time: impl Into<i64>) -> Option<u64> {
 pub struct Versions(u64);
 
 impl Versions {
-    /// One that was not given before.
+    /// A version that was not given before.
     pub fn next(&mut self, now: Now) -> u64 {
         self.0 = (self.0 + 1).max(now.unix_us);
         self.0
@@ -50,13 +50,13 @@ impl Versions {
 pub enum Unchanged {
     /// The key exists, or does not, against the mode.
     NotStored,
-    /// It has another version.
+    /// The item has another version.
     Exists,
-    /// It does not exist.
+    /// The item does not exist.
     NotFound,
-    /// Its value is no number.
+    /// The item's value is no number.
     NotNumeric,
-    /// Its value is no string.
+    /// The item's value is no string.
     WrongType,
 }
 
@@ -74,7 +74,7 @@ pub struct Write<'a> {
     pub cas: u64,
     /// The version that it must have now.
     pub compare: Option<u64>,
-    /// If that is older than its version, the value is stored as stale.
+    /// If `compare` is older than the item's version, the value is stored as stale.
     pub may_be_stale: bool,
     /// A missing item is created also by appending or prepending.
     pub creates: bool,

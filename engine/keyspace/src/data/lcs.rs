@@ -11,7 +11,7 @@ use crate::resp::Output;
 use crate::value::lcs::Filling;
 use crate::value::long_text::LongText;
 
-/// So many cells of a row are a unit of work.
+/// This many cells of a row are a unit of work.
 const CELLS_PER_UNIT: usize = 128;
 
 /// Units of going back by one cell.

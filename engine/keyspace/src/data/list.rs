@@ -221,7 +221,7 @@ pub fn lset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// The work of removing so many elements at an end.
+/// The work of removing `count` elements at an end.
 pub(super) fn removal_units(list: &List, count: usize) -> usize {
     count / (list.len() / list.nodes()) * REMOVED_NODE
 }

@@ -17,19 +17,19 @@ use crate::store::{Key, Place};
 use crate::value::list::chunk::Needle;
 use crate::value::list::{End, List, Sweep};
 
-/// A search may compare so many elements for each unit of a step before it is worth going on in steps: that takes less
-/// than a millisecond, and writes to the list need not wait in a queue.
+/// A search may compare this many elements for each unit of a step before it is worth going on in steps: that takes less than
+/// a millisecond, and writes to the list need not wait in a queue.
 const COMPARED_PER_UNIT: usize = 2;
 
 /// What a search looks for: the options of LPOS.
 #[derive(Clone, Copy)]
 struct Search {
     from: End,
-    /// RANK: so many matches are passed over.
+    /// RANK: the number of matches to pass over.
     skip: usize,
-    /// COUNT: the search ends with so many more.
+    /// COUNT: the number of further matches with which the search ends.
     wanted: usize,
-    /// MAXLEN: or after so many elements.
+    /// MAXLEN: the number of elements after which the search ends.
     max_compared: usize,
 }
 
@@ -133,7 +133,7 @@ fn weight(list: &List) -> usize {
     1 + list.content_bytes() / BYTES_PER_UNIT / list.len().max(1)
 }
 
-/// How many short elements can be compared in a step of so many units.
+/// How many short elements can be compared in a step of `units` units.
 fn budget(units: usize) -> usize {
     units.saturating_mul(COMPARED_PER_UNIT)
 }

@@ -129,7 +129,7 @@ pub struct Views {
     values: Vec<Option<Object>>,
     /// For a command that looks up other keys, too.
     pub lookups: Option<Rc<Lookups>>,
-    /// The same for a query.
+    /// For a query, which looks up other keys, too.
     pub finder: Option<Rc<Finder>>,
 }
 
@@ -177,13 +177,13 @@ impl Data<'_> {
         self.units(self.keyspace.long.allowed.reads)
     }
 
-    /// The same for a write.
+    /// How many units of work a write may do before it has to let others have their turn.
     #[inline]
     pub fn write_units(&self) -> usize {
         self.units(self.keyspace.long.allowed.writes)
     }
 
-    /// The same for a pop, which may do either in steps.
+    /// Like `read_units`, for a pop, which may read or write in steps.
     #[inline]
     pub(crate) fn pop_units(&self) -> usize {
         self.units(self.keyspace.long.allowed.any() || is_prepared(self))
@@ -208,7 +208,7 @@ impl Data<'_> {
     }
 }
 
-/// Whether it may take more than `units` to reply `count` of the `len` elements of a value with so much memory.
+/// Whether it may take more than `units` to reply `count` of the `len` elements of a value that has `memory` bytes.
 #[inline]
 pub fn exceeds(units: usize, count: usize, len: usize, memory: usize) -> bool {
     let all_bytes = memory / BYTES_PER_UNIT;
@@ -495,7 +495,7 @@ pub(crate) fn own_string(d: &mut Data<'_>, key: Key<'_>, found: Option<Place>) -
 
 #[cold]
 fn copy_string(d: &mut Data<'_>, key: Key<'_>, place: Place, units: usize) -> bool {
-    /// A copy of so many steps is made at once: writers would rather not queue up behind other long writes.
+    /// A copy of this many steps is made at once: writers would rather not queue up behind other long writes.
     const STEPS_AT_ONCE: usize = 4;
     if let Some(copy) = prepared_string(d, &[key.bytes]) {
         d.keyspace.store.with_signal(Signal::None, |store| {

@@ -13,7 +13,7 @@ use super::context::Data;
 use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace};
 use crate::store::{Key, KeyPattern, OldValues, PatternValue};
 
-/// So many keys are prefetched together.
+/// This many keys are prefetched together.
 const PREFETCHED: usize = 16;
 
 /// Shared by a task and the executor.

@@ -17,10 +17,10 @@ use smallvec::SmallVec;
 use crate::resp::Output;
 use crate::store::Object;
 
-/// So many bytes of an element count as a further unit.
+/// This many bytes of an element count as a further unit.
 pub const BYTES_PER_UNIT: usize = 64;
 
-/// To write bytes into fresh memory takes so many times as long as to copy them.
+/// To write bytes into fresh memory takes this many times as long as to copy them.
 pub(crate) const TO_FRESH_MEMORY: usize = 3;
 
 /// Units of a lookup or an insertion in a large collection, which waits for memory.
@@ -29,14 +29,14 @@ pub const LOOKUP: usize = 12;
 /// Units of an item in a part that is sorted as a whole.
 const SORTED_ITEM: usize = 8;
 
-/// A pivot is the median of so many items.
+/// A pivot is the median of this many items.
 const SAMPLES: usize = 15;
 
 /// Units of freeing a chunk of a collection.
 const FREED_CHUNK: usize = 8;
 
 /// The units of a step, for commands that may do `at_once` units without any: a quarter of those, so that a step is short
-/// even when the machine is slow for a moment. But not so few that the turns between them cost as much as they do.
+/// even when the machine is slow for a moment. But enough that the turns between steps cost less than the steps.
 pub fn step_units(at_once: usize) -> usize {
     const WORTH_A_TURN: usize = 1024;
     match at_once {
@@ -52,7 +52,7 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// For work that is interrupted after so many units, and then after each [step](step_units).
+    /// For work that is interrupted after `at_once` units, and then after each [step](step_units).
     pub fn new(at_once: usize) -> Pace {
         Pace {
             step: step_units(at_once),
@@ -60,7 +60,7 @@ impl Pace {
         }
     }
 
-    /// The same for work that is known to be long: its first step is as short as the others.
+    /// For work that is known to be long: its first step is as short as the others.
     pub fn of_long_work(at_once: usize) -> Pace {
         let step = step_units(at_once);
         Pace { step, left: step }
@@ -86,7 +86,7 @@ impl Pace {
         self.end_step().await;
     }
 
-    /// To be called before so many units of work: ends the step if they do not fit into it.
+    /// To be called before `units` units of work: ends the step if they do not fit into it.
     ///
     /// The first step is long so that a command may end in it. One that cannot should skip it, all the more since only
     /// after it the runtime knows of a long command, and turns off huge pages, whose faults can take milliseconds.

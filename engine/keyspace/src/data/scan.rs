@@ -181,7 +181,7 @@ impl<'a> ScanResults<'a> {
     }
 }
 
-/// A long scan of a collection looks at so many elements, at most, before it counts its work.
+/// A long scan of a collection looks at this many elements, at most, before it counts its work.
 const PART: usize = 256;
 
 /// SSCAN, HSCAN and ZSCAN. `part` goes on from a cursor for a number of elements, and returns the next cursor.

@@ -156,7 +156,7 @@ impl<'a> Options<'a> {
         self.by.is_some_and(|by| !c_str(by).contains(&b'*'))
     }
 
-    /// The same options without a reference to the request, if they name no other keys.
+    /// These options without a reference to the request, if they name no other keys.
     fn without_other_keys(&self) -> Option<Options<'static>> {
         let own = |get: &Pattern<'_>| match get {
             Pattern::Element => Some(Pattern::Element),

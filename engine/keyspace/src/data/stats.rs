@@ -131,7 +131,7 @@ pub struct Stats {
     pub snapshots: u64,
     /// Bytes that were copied on write for the last snapshot file or full synchronisation.
     pub rdb_copied_bytes: u64,
-    /// The same for the last rewrite.
+    /// Bytes that were copied on write for the last rewrite of the append-only file.
     pub aof_copied_bytes: u64,
     /// The requests of memcached's clients.
     pub items: ItemStats,
@@ -157,11 +157,11 @@ pub struct Stats {
     pub rejected_connections: u64,
     /// Expired keys.
     pub expired: u64,
-    /// Those of them that expired in the background, not when a command came upon them.
+    /// Keys that expired in the background, not when a command came upon them.
     pub expired_in_background: u64,
     /// Expired hash fields.
     pub expired_fields: u64,
-    /// Those of them that expired in the background.
+    /// Hash fields that expired in the background.
     pub fields_expired_in_background: u64,
     /// Evicted keys.
     pub evicted: u64,
@@ -179,7 +179,7 @@ pub struct Stats {
     pub replication_out: u64,
     /// The highest memory use of the data, in bytes.
     pub peak_bytes: u64,
-    /// When that was, as a Unix time in seconds.
+    /// When the peak was, as a Unix time in seconds.
     pub peak_s: u64,
     /// Reads from connections.
     pub reads: u64,

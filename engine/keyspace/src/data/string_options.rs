@@ -11,9 +11,9 @@ use crate::store::Place;
 /// The unit and the origin of an expiry argument.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimeUnit {
-    /// Whether it is in seconds, else in milliseconds.
+    /// Whether the argument is in seconds, else in milliseconds.
     pub seconds: bool,
-    /// Whether it is a Unix time, else a time to live.
+    /// Whether the argument is a Unix time, else a time to live.
     pub absolute: bool,
 }
 

@@ -12,7 +12,7 @@ pub(crate) struct Texts {
 }
 
 impl Texts {
-    /// Makes room for so many texts, with so many bytes in all.
+    /// Makes room for `texts` texts, with `bytes` bytes in all.
     pub(crate) fn reserve(&mut self, texts: usize, bytes: usize) {
         self.ends.reserve_exact(texts);
         self.bytes.reserve_exact(bytes);

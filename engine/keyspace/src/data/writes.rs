@@ -53,7 +53,7 @@ impl Data<'_> {
         }
     }
 
-    /// Counts one write as so many changes, at least one.
+    /// Counts one write as `changes` changes, at least one.
     #[inline]
     pub fn count_as(&mut self, changes: usize) {
         self.keyspace.effects.dirty += changes as u64 - 1;

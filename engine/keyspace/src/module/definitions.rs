@@ -48,7 +48,7 @@ pub struct Definitions {
     pub deletes_keys: fn(&Store, usize, &[&[u8]]) -> bool,
     /// Whether a user may execute a command that has a scope, as far as the definitions go that it uses or makes.
     pub check_rights: CheckRights,
-    /// Their version in a cluster.
+    /// The definitions' version in a cluster.
     pub version: fn(&Store, usize) -> Version,
     /// The command to which another node replies with its version.
     pub question: fn(&Store, usize, Now) -> Command,
@@ -70,7 +70,7 @@ pub struct Refusal {
 /// What a step of background work may do.
 #[derive(Clone, Copy, Debug)]
 pub struct Upkeep {
-    /// About so many [units](crate::data::pace).
+    /// About how many [units](crate::data::pace) of work.
     pub units: usize,
     /// Whether this server may delete what has expired.
     pub expires: bool,

@@ -29,7 +29,7 @@ use crate::store::{Key, Object, OldObjects};
 use crate::value::slot::slot_of;
 use crate::value::slot_set::SlotSet;
 
-/// So many keys are prefetched together.
+/// This many keys are prefetched together.
 const PREFETCHED: usize = 16;
 
 /// Makes the client's reply in `out` from the words of a query and the shards' parts, none of which is an error. No key
@@ -52,7 +52,7 @@ pub struct Scope {
 }
 
 impl Scope {
-    /// That of a node in a cluster.
+    /// The scope of a node in a cluster.
     pub fn of(share: Rc<Share>, is_part: bool) -> Scope {
         Scope {
             share: Some(share),
@@ -61,7 +61,7 @@ impl Scope {
         }
     }
 
-    /// That of the running query.
+    /// The scope of the running query.
     pub fn take(d: &mut Data<'_>) -> Scope {
         let scope = d.keyspace.scope.take();
         scope.expect("the command is a query")

@@ -20,7 +20,7 @@ pub struct Preview {
     pub len: usize,
     /// The first elements, each with its value or score if it has one; a stream's ids; or a string. All may be cut short.
     pub elements: Vec<(Vec<u8>, Option<Vec<u8>>)>,
-    /// When it expires, in Unix milliseconds.
+    /// When the key expires, in Unix milliseconds.
     pub deadline_ms: Option<u64>,
 }
 

@@ -80,7 +80,7 @@ pub(super) enum JobValue {
     /// With the index of the next byte.
     Str(LongText, usize),
     Stream(StreamJob),
-    /// With its payload so far, until that is written.
+    /// A value of a registered type, with its payload so far, until that is written.
     Registered(Saving, Option<Box<Pieces>>),
     /// With the rank of the next member.
     ZSet(ZSet, usize),
@@ -133,7 +133,7 @@ impl CommandWriter {
         self.out.len()
     }
 
-    /// Writes up to so many buckets, or parts of large values; returns true when all is written.
+    /// Writes up to `pieces` buckets, or parts of large values; returns true when all is written.
     pub fn step(&mut self, store: &mut Store, pieces: usize) -> bool {
         for _ in 0..pieces {
             if self.out.len() >= STEP_BYTES {

@@ -19,7 +19,7 @@ use crate::value::number::ItoaBuffer;
 const DECODED_PER_UNIT: usize = 4;
 const SUMMED_PER_UNIT: usize = 32;
 
-/// The decoder gets at most so many bytes at a time.
+/// The decoder gets at most this many bytes at a time.
 const PIECE_BYTES: usize = 32 << 10;
 
 /// The options of RESTORE.

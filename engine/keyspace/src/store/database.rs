@@ -49,7 +49,7 @@ impl Database {
         }
     }
 
-    /// Its memory, with that of its table.
+    /// The database's memory, with that of its table.
     #[inline]
     pub(super) fn memory(&self) -> usize {
         self.bytes + self.table.bytes() + self.compression.memory()
@@ -230,7 +230,7 @@ impl Measures {
         Measures::new(object)
     }
 
-    /// For an object of the type `C`: the assertion leaves the compiler one arm of each `match`.
+    /// Measures an object of the type `C`: the assertion leaves the compiler one arm of each `match`.
     #[inline(always)]
     pub(super) fn of<C: Collection>(object: &Object) -> Measures {
         assert!(C::of(object).is_some());

@@ -14,7 +14,7 @@ pub(super) struct Databases {
 }
 
 impl Databases {
-    /// So many empty databases.
+    /// Makes `count` empty databases.
     pub fn new(count: usize) -> Databases {
         let all: Vec<Database> = (0..count).map(|_| Database::new()).collect();
         Databases {

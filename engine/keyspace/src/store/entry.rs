@@ -37,10 +37,11 @@ pub use object::{Collection, Object, RegisteredCollection};
 pub(super) use spares::Spares;
 pub use value::{OwnedValue, Value, ValueRef};
 
-/// Strings of up to so many bytes are always inline.
+/// Strings of up to this many bytes are always inline.
 pub const INLINE_MAX: usize = 512;
 
-/// Those of up to so many are if they were written whole. One that is edited is an [`Object`], which grows in place.
+/// Strings of up to this many bytes are inline if they were written whole. One that is edited is an [`Object`], which grows
+/// in place.
 pub(crate) const WHOLE_INLINE_MAX: usize = 4000;
 
 /// A kind is the size of its slot, in words.
@@ -88,8 +89,8 @@ const fn slot_size(kind: u8) -> usize {
     kind as usize * 8
 }
 
-/// The size of an entry whose value has so many bytes, beside so many others. Recordings of earlier releases depend on the
-/// sizes of the entries that these had.
+/// The size of an entry whose value has `value_len` bytes, beside `others` other bytes. Recordings of earlier releases depend
+/// on the sizes of the entries that these had.
 #[inline]
 fn block_size(kind: u8, others: usize, value_len: usize) -> usize {
     match value_len > INLINE_MAX || kind == KIND_COLD {
@@ -239,7 +240,7 @@ impl Entry {
         Entry(unsafe { NonNull::new_unchecked(raw.cast()) })
     }
 
-    /// The same entry in a new allocation.
+    /// Moves the entry to a new allocation.
     pub(super) fn moved(self) -> Entry {
         let layout = layout(self.view().size());
         let new = allocate(layout.size());

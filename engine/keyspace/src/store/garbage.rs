@@ -17,10 +17,10 @@ const LARGE_VALUE: usize = 16 * 1024;
 /// Approximate memory freed per unit of budget: one leaf or node of a collection.
 const CHUNK_BYTES: usize = 4096;
 
-/// An index has at most one allocation for so many bytes.
+/// An index has at most one allocation for this many bytes.
 const SMALLEST_BLOCK_BYTES: usize = 16;
 
-/// Deleted data that is not freed yet. See the module's documentation.
+/// Deleted data that is not freed yet.
 #[derive(Default)]
 pub struct Garbage {
     pieces: VecDeque<Piece>,
@@ -28,7 +28,7 @@ pub struct Garbage {
     bytes: usize,
     /// Number of keys and values freed in steps.
     freed: u64,
-    /// Not counted. Each step frees them, so that they keep no page from being returned.
+    /// Spare blocks, which are not counted. Each step frees them, so that they keep no page from being returned.
     pub(super) spares: Spares,
 }
 
@@ -102,12 +102,12 @@ impl Garbage {
     /// Frees an expiry index later.
     pub fn add_times(&mut self, times: ExpiryIndex) {
         if times.len() > 0 {
-            // Its memory is included in that of the entries.
+            // The index's memory is included in that of the entries.
             self.add(Contents::Times(times), 0);
         }
     }
 
-    /// The same for the indexes of modules.
+    /// Frees the indexes of modules later.
     pub(super) fn add_indexes(&mut self, indexes: Indexes) {
         for index in indexes.into_vec() {
             if index.memory() > 0 {

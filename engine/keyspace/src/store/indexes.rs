@@ -16,7 +16,8 @@ use crate::value::mover::Mover;
 
 /// What a module derives from the values of one database. It includes keys that have expired but are still there.
 pub trait Index: Any {
-    /// Whether it hears of hashes, lists and the like, too. Otherwise only of registered types; never of short strings.
+    /// Whether the index hears of hashes, lists and the like, too. Otherwise only of registered types; never of short
+    /// strings.
     fn follows_core_types(&self) -> bool;
 
     /// A key's value is about to be changed, replaced or removed. The next call is [`Index::after_change`] for this key.
@@ -60,7 +61,7 @@ pub type NewIndex = fn(&Hasher) -> Box<dyn Index>;
 pub(super) struct Indexes {
     all: Vec<Box<dyn Index>>,
     follow_core_types: bool,
-    /// Their memory, as it is included in the database's.
+    /// The indexes' memory, as it is included in the database's.
     bytes: usize,
 }
 
@@ -71,7 +72,7 @@ impl Indexes {
         matches!(value, Object::Module(_)) || self.follow_core_types
     }
 
-    /// The same for an entry's value, which is not loaded.
+    /// Whether changes of an entry's value have to be told. The value is not loaded.
     fn follow_entry(&self, entry: EntryRef<'_>) -> bool {
         match entry.resident() {
             Ok(_) => entry.resident_object().is_some_and(|it| self.follow(it)),
@@ -109,7 +110,7 @@ impl Indexes {
         }
     }
 
-    /// Those for the database after a flush.
+    /// The indexes for the database after a flush.
     pub fn after_flush(&self, modules: &[&Module], hasher: &Hasher) -> Indexes {
         let mut next = Indexes::default();
         for (at, index) in self.all.iter().enumerate() {
@@ -134,7 +135,7 @@ impl Indexes {
         }
     }
 
-    /// Their memory, as it is included in the database's.
+    /// The indexes' memory, as it is included in the database's.
     pub fn bytes(&self) -> usize {
         self.bytes
     }

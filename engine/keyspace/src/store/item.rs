@@ -10,7 +10,7 @@ use alloc::string::String;
 
 const COMMAND: [&[u8]; 4] = [b"REPLCONF", b"GETACK", b"*", b"ITEM"];
 
-/// See the module's documentation.
+/// The version and the flags that memcached keeps with a value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(C)]
 pub struct ItemMeta {
@@ -18,11 +18,11 @@ pub struct ItemMeta {
     pub cas: u64,
     /// The client's own bits, which usually say how the value is encoded.
     pub flags: u32,
-    /// It was invalidated, and is served until somebody renews it.
+    /// The item was invalidated, and is served until somebody renews it.
     pub stale: bool,
     /// A client was told to renew it. Only this server knows that.
     pub won: bool,
-    /// It was read. Only this server knows that.
+    /// The item was read. Only this server knows that.
     pub fetched: bool,
 }
 

@@ -32,7 +32,7 @@ pub struct ListingId(u64);
 pub(super) struct Listings {
     all: Vec<Listing>,
     last_id: u64,
-    /// They belong to their commands.
+    /// The old values that long commands need. Those commands own them.
     old_values: Vec<Weak<RefCell<OldValues>>>,
     old_objects: Vec<Weak<RefCell<OldObjects>>>,
 }
@@ -70,9 +70,9 @@ struct Listing {
     pattern: Box<[u8]>,
     /// Keys that the user may not read are left out.
     rights: KeyRights,
-    /// So are keys that expire before this time, in Unix milliseconds.
+    /// Keys that expire before this time, in Unix milliseconds, are left out.
     due_before: u64,
-    /// So are those of these slots.
+    /// Keys of these slots are left out.
     hidden: Option<Box<SlotBits>>,
     extent: Extent,
     /// The next position in the table; `None` at its end.
@@ -240,7 +240,7 @@ impl Listings {
 }
 
 impl Store {
-    /// Whether it takes more than `units` to look at up to so many keys of a database.
+    /// Whether it takes more than `units` to look at up to `keys` keys of a database.
     pub(crate) fn is_long_to_list(&self, db: usize, keys: u64, units: usize) -> bool {
         keys.min(self.databases[db].len() as u64) as usize * KEY_UNITS > units
     }
@@ -310,7 +310,7 @@ impl Store {
         old
     }
 
-    /// The same for whole values.
+    /// Keeps the old whole values of a query up to date until they are dropped.
     pub(crate) fn keep_old_objects(&mut self, old: &Rc<RefCell<OldObjects>>) {
         tell(&mut self.listings.old_objects, |_| {});
         self.listings.old_objects.push(Rc::downgrade(old));

@@ -12,7 +12,7 @@ use core::ops::Range;
 
 use super::Store;
 
-/// Between commands, the queue keeps room for at most so many notices, and so many bytes of their keys.
+/// Between commands, the queue keeps room for at most this many notices, and for `KEPT_KEY_BYTES` of their keys.
 const KEPT_NOTICES: usize = 256;
 const KEPT_KEY_BYTES: usize = 16 << 10;
 
@@ -45,13 +45,13 @@ pub enum Notice<'a> {
 /// Which clients hear of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signal {
-    /// Those that watch the key, cache it or are blocked on it. The default.
+    /// Clients that watch the key, cache it or are blocked on it. The default.
     All,
-    /// The same, for a change that no client has made: NOLOOP does not apply in broadcast mode.
+    /// Like `All`, for a change that no client has made: NOLOOP does not apply in broadcast mode.
     ByServer,
-    /// Those that watch or cache it: entries were removed from a stream.
+    /// Clients that watch or cache the key: entries were removed from a stream.
     Watchers,
-    /// Those that are blocked on it: a consumer group has lost entries, or is gone.
+    /// Clients that are blocked on the key: a consumer group has lost entries, or is gone.
     Blocked,
     /// None: only an encoding or a consumer group has changed, or nothing at all, or the key is being loaded.
     None,
@@ -154,7 +154,7 @@ impl Store {
         keys.shrink_to(KEPT_KEY_BYTES);
     }
 
-    /// Gives this signal to all notices but the `first` so many, unless they have got one already.
+    /// Gives `signal` to the notices from index `first` on, unless they have got one already.
     #[inline]
     pub(crate) fn set_signal(&mut self, first: usize, signal: Signal) {
         for (_, own) in self.notices.queue.iter_mut().skip(first) {

@@ -14,11 +14,11 @@ use super::table::Table;
 enum Settled {
     /// `None` for a key that had expired.
     Object(Option<Object>),
-    /// It is expanded only if it is looked up.
+    /// A compressed value. It is expanded only if it is looked up.
     Cold(Entry),
 }
 
-/// See the module's documentation.
+/// The values of one type as they were when a long query began.
 pub(crate) struct OldObjects {
     pub db: usize,
     /// Keys that expire before this time, in Unix milliseconds, do not exist.

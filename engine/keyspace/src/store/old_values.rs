@@ -26,7 +26,7 @@ impl KeyPattern {
         (key.strip_prefix(&*self.before)).is_some_and(|rest| rest.ends_with(&self.after))
     }
 
-    /// What it refers to in a value. Fields that expire before `due_before` do not exist.
+    /// What the pattern refers to in a value. Fields that expire before `due_before` do not exist.
     pub fn find(&self, value: ValueRef<'_>, due_before: u64) -> PatternValue {
         KeyPattern::read(value, self.field.as_deref(), due_before)
     }
@@ -53,11 +53,11 @@ impl KeyPattern {
 enum Settled {
     /// What each pattern finds in it.
     PatternValue(Vec<PatternValue>),
-    /// It is expanded only if it is looked up.
+    /// A compressed value. It is expanded only if it is looked up.
     Cold(Entry),
 }
 
-/// See the module's documentation.
+/// What the keys of some patterns had when a long SORT began.
 pub(crate) struct OldValues {
     pub db: usize,
     /// Keys and fields that expire before this time, in Unix milliseconds, do not exist.
@@ -131,7 +131,7 @@ impl OldValues {
         self.is_complete = true;
     }
 
-    /// Forgets up to so many settled keys; returns whether all are forgotten.
+    /// Forgets up to `keys` settled keys; returns whether all are forgotten.
     pub fn forget_some(&mut self, keys: usize) -> bool {
         self.is_complete = true;
         (0..keys).any(|_| self.settled.pop_first().is_none())

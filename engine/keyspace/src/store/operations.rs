@@ -36,11 +36,11 @@ pub enum Deadline {
     At(u64),
 }
 
-/// All databases. See the module's documentation.
+/// All databases, with their keys and their memory accounting.
 pub struct Store {
     pub(super) databases: Databases,
     pub(super) hasher: Hasher,
-    /// For their indexes and links.
+    /// The modules, for their indexes and links.
     pub(super) modules: &'static [&'static Module],
     hints: table::Hints,
     pub(super) walk: Option<Walk>,
@@ -50,7 +50,7 @@ pub struct Store {
     /// New keys, and the uses of a sample of keys.
     pub usage: Usage,
     pub(super) compression: Compression,
-    /// Strings of up to so many bytes are stored in their entries.
+    /// Strings of up to this many bytes are stored in their entries.
     inline_max: usize,
     /// See [`Store::hide_slots`].
     pub(super) hidden: Option<Box<SlotBits>>,
@@ -164,7 +164,7 @@ impl Store {
         );
     }
 
-    /// The same for hashes whose segments have been found.
+    /// Like `prefetch`, for hashes whose segments have been found.
     #[inline]
     pub fn prefetch_located(&self, lookups: impl Iterator<Item = (usize, table::Located)>) {
         table::fetch(

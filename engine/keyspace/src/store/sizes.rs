@@ -53,7 +53,7 @@ impl Bin {
         Bin::with_len(object, object.len())
     }
 
-    /// The same if its length is known.
+    /// The bin of an object whose length is known.
     #[inline(always)]
     pub fn with_len(object: &Object, len: usize) -> Bin {
         match object {

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::Store;
 use crate::value::slot::{SLOTS, slot_of};
 
-/// In cluster mode a hash, and so a position in a table, has the slot above so many bits.
+/// In cluster mode a hash, and so a position in a table, has the slot above this many bits.
 pub const SLOT_SHIFT: u32 = 50;
 
 /// How much of a slot is in one database.
@@ -19,7 +19,7 @@ pub struct SlotSize {
     pub bytes: usize,
 }
 
-/// So many slots are counted in one allocation.
+/// This many slots are counted in one allocation.
 const PAGE_SLOTS: usize = 128;
 
 type Page = [SlotSize; PAGE_SLOTS];

@@ -23,15 +23,15 @@ use crate::value::long_text::Held;
 /// A key at the time when the snapshot began.
 #[derive(Debug)]
 pub struct SnapshotItem<'a> {
-    /// Its database.
+    /// The key's database.
     pub db: usize,
     /// The key.
     pub key: &'a [u8],
-    /// Its value.
+    /// The key's value.
     pub value: SnapshotValue<'a>,
-    /// Its expiry in Unix milliseconds.
+    /// The key's expiry in Unix milliseconds.
     pub deadline: Option<u64>,
-    /// Its access clock.
+    /// The key's access clock.
     pub access: u32,
     /// What memcached keeps with it.
     pub item: Option<ItemMeta>,
@@ -49,7 +49,7 @@ pub enum SnapshotValue<'a> {
 /// Size of a database when the snapshot began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DatabaseSize {
-    /// Its number.
+    /// The database's number.
     pub db: usize,
     /// Number of keys.
     pub keys: usize,
@@ -60,7 +60,7 @@ pub struct DatabaseSize {
 /// Longer strings are held (see [`Held`]) rather than shared: changing a shared string copies all of it.
 const HOLD_MIN_BYTES: usize = 256 << 10;
 
-/// A saved value counts as at most so many bytes: of a larger one, mostly only some pieces change.
+/// A saved value counts as at most this many bytes: of a larger one, mostly only some pieces change.
 const COUNTED_BYTES_MAX: usize = 1 << 20;
 
 /// How many saved entries one step returns.
@@ -70,7 +70,7 @@ struct Saved {
     db: usize,
     key: Vec<u8>,
     value: SavedValue,
-    /// Its part of [`Walk::saved_bytes`].
+    /// This key's part of [`Walk::saved_bytes`].
     bytes: usize,
     deadline: Option<u64>,
     access: u32,
@@ -79,7 +79,7 @@ struct Saved {
 
 enum SavedValue {
     Plain(OwnedValue),
-    /// It is expanded only when it is written.
+    /// A compressed value. It is expanded only when it is written.
     Cold(Entry),
     Held(Held),
 }
@@ -106,7 +106,7 @@ enum TableState {
     Detached(Table, u64, usize),
 }
 
-/// State of a walk. See the module's documentation.
+/// The state of a snapshot's walk through all databases.
 pub(super) struct Walk {
     targets: VecDeque<Target>,
     saved: VecDeque<Saved>,

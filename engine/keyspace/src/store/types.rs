@@ -17,12 +17,12 @@ const CORE: [&str; 5] = ["list", "set", "zset", "hash", "stream"];
 pub struct Footprint {
     /// The number of keys.
     pub keys: usize,
-    /// Their memory.
+    /// The keys' memory.
     pub bytes: usize,
 }
 
 impl Footprint {
-    /// That of one key: its entry, its value, and its places in the table and in the index of expiry.
+    /// The footprint of one key: its entry, its value, and its places in the table and in the index of expiry.
     #[inline]
     pub fn of(entry: EntryRef<'_>) -> Footprint {
         let expiry = usize::from(entry.deadline().is_some()) * DEADLINE_BYTES;
@@ -58,7 +58,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// That of an entry's value, which is not loaded.
+    /// The kind of an entry's value, which is not loaded.
     #[inline(always)]
     fn of_entry(entry: EntryRef<'_>) -> Option<Kind> {
         match entry.resident() {
@@ -82,7 +82,7 @@ impl Kind {
     }
 }
 
-/// See the module's documentation.
+/// The number of keys of each type in a database, and their memory.
 #[derive(Debug, Default)]
 pub(super) struct TypeSizes {
     core: [Footprint; CORE.len()],
@@ -137,7 +137,7 @@ impl TypeSizes {
         strings.into_iter().chain(self.counted()).collect()
     }
 
-    /// The same without strings.
+    /// Like `list`, without strings.
     pub fn counted(&self) -> impl Iterator<Item = (&'static str, Footprint)> {
         let all = (CORE.into_iter().zip(self.core)).chain(self.registered.iter().copied());
         all.filter(|(_, footprint)| *footprint != Footprint::default())

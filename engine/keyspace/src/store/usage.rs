@@ -20,22 +20,22 @@ pub enum Arrivals {
     None,
     /// All that are inserted.
     All,
-    /// Those that get an expiry, when they are inserted or later.
+    /// Keys that get an expiry, when they are inserted or later.
     Expiring,
 }
 
 /// What happened to a key of the sample, or to its whole database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Use {
-    /// It was read.
+    /// The key was read.
     Hit,
-    /// It was looked for, and is not there.
+    /// The key was looked for, and is not there.
     Miss,
-    /// It was created or changed.
+    /// The key was created or changed.
     Write,
-    /// It was deleted or has expired, or a client has asked to delete it when it was not there.
+    /// The key was deleted or has expired, or a client has asked to delete it when it was not there.
     Delete,
-    /// It was evicted.
+    /// The key was evicted.
     Evict,
     /// The database was emptied.
     Flush,
@@ -48,7 +48,7 @@ pub enum Use {
 pub struct UseEvent {
     /// The key's hash.
     pub hash: u64,
-    /// Its database.
+    /// The key's database.
     pub db: u32,
     /// What happened.
     pub kind: Use,
@@ -68,18 +68,18 @@ impl KeySample {
         (hash as u32) < self.0
     }
 
-    /// Its share of all keys.
+    /// The sample's share of all keys.
     pub fn rate(self) -> f64 {
         f64::from(self.0) / f64::from(u32::MAX)
     }
 
-    /// A sample that is so many times as large, but not empty. The larger of the two contains the smaller.
+    /// A sample that is `factor` times as large, but not empty. The larger of the two contains the smaller.
     pub fn scaled(self, factor: f64) -> KeySample {
         KeySample(((f64::from(self.0) * factor) as u32).max(1))
     }
 }
 
-/// See the module's documentation.
+/// What the store notes about new keys, and about the use of a sample of keys.
 #[derive(Debug, Default)]
 pub struct Usage {
     wanted: Arrivals,
@@ -87,7 +87,7 @@ pub struct Usage {
     pub arrivals: VecDeque<(usize, u64)>,
     /// The keys whose uses are noted; none by default.
     pub sample: KeySample,
-    /// Their uses, the oldest first.
+    /// The uses of the sample's keys, the oldest first.
     pub events: Vec<UseEvent>,
     /// Whether access fields may have been written under an adaptive policy.
     pub was_adaptive: bool,

@@ -18,14 +18,14 @@ use reprise_base::face::{DiskReply, DiskRequest, Now};
 /// A log that has grown by less since its last rewrite is not rewritten for space.
 const MIN_GROWTH_BYTES: u64 = 256 << 10;
 
-/// The free space is measured again when one part in so many of it was written, within these bounds.
+/// The free space is measured again when the log has grown by that space divided by this, within these bounds.
 const MEASURE_PARTS: u64 = 32;
 const MEASURE_BYTES: (u64, u64) = (64 << 10, 64 << 20);
 
 /// While the log grows more slowly it is measured this often, since other programs use the disk, too.
 const MEASURE_MS: u64 = 1000;
 
-/// Writes wait for a rewrite unless the free space is more than so many times what they have taken since it was due.
+/// Writes wait for a rewrite unless the free space is more than this many times what they have taken since it was due.
 const FREE_PER_WRITTEN: u64 = 3;
 
 /// What is known of the disk's space.

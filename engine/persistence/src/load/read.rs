@@ -167,7 +167,7 @@ impl Load {
         Some(batch)
     }
 
-    /// The same for keys with short strings.
+    /// The next keys with short strings, if a snapshot is being read.
     pub fn plain_keys(&mut self, last: &mut Figures) -> SmallVec<Plain<'_>, PLAIN_KEYS> {
         let decoder = decoder(&self.stage, &mut self.reading);
         let keys = decoder.map(Decoder::plain_keys).unwrap_or_default();

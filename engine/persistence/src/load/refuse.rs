@@ -25,12 +25,12 @@ pub(super) fn no_length(name: &str, why: &str) -> String {
     format!("Unable to obtain the AOF file {name} length. stat: {why}")
 }
 
-/// The same for one that cannot be opened.
+/// Redis's message for a part of the append-only file that cannot be opened.
 pub(super) fn unreadable_log(name: &str, why: &str) -> String {
     format!("Fatal error: can't open the append log file {name} for reading: {why}")
 }
 
-/// The same for a snapshot that cannot be read.
+/// Redis's message for a snapshot that cannot be read.
 pub(super) fn unreadable_snapshot(why: &str) -> String {
     format!("Fatal error loading the DB: {why}. Exiting.")
 }

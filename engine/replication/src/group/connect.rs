@@ -333,7 +333,7 @@ impl Replication {
         let mut member = Member::new(now, voter, settings, local, random);
         member.shard = group.shard.take();
         group.witnesses = Witnesses::start(now, &mut member, others);
-        // The cluster tells from this whether our data is its shard's.
+        // The cluster tells from the role whether our data is its shard's.
         group.role = Some(member.shard_role(now));
         group.is_stirred = true;
         Some(member)
@@ -471,7 +471,7 @@ impl Replication {
             return;
         };
         following.term = term;
-        // Its stream could go on without a whole mark, after which we would have no position.
+        // The leader's stream could go on without a whole mark, after which we would have no position.
         if changes && was_active && leader.is_some() && member.voter.stamp().is_none() {
             following.discard_history(&mut cx);
         }

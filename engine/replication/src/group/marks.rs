@@ -5,12 +5,12 @@ use alloc::collections::VecDeque;
 use alloc::string::ToString;
 use reprise_base::journal::Journal;
 
-/// Offsets are the journal's, and each is the end of a mark.
+/// The marks of a leader's term. Offsets are the journal's, and each is the end of a mark.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Marks {
     /// The marks that too few members have yet.
     pending: VecDeque<u64>,
-    /// The last mark.
+    /// The offset of the last mark.
     pub last: u64,
     /// The last mark with a term or a roster.
     pub changed: u64,
@@ -20,7 +20,7 @@ pub struct Marks {
 
 /// Where marks go.
 pub trait Log {
-    /// Returns the offset after the mark.
+    /// Appends a mark. Returns the offset after it.
     fn append_mark(&mut self, mark: &Mark) -> u64;
 }
 

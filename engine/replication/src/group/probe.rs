@@ -10,44 +10,44 @@ use reprise_base::Now;
 /// A member of a group. Names are numbers here.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupProbe {
-    /// Its name.
+    /// The member's name.
     pub name: u64,
-    /// The group decides its role.
+    /// The group decides the member's role.
     pub is_active: bool,
-    /// It has all that it has acknowledged.
+    /// The member has all that it has acknowledged.
     pub is_intact: bool,
-    /// It has no data.
+    /// The member has no data.
     pub is_witness: bool,
-    /// It is about to exit.
+    /// The member is about to exit.
     pub is_retiring: bool,
-    /// It is a candidate.
+    /// The member is a candidate.
     pub stands: bool,
-    /// It is a leader.
+    /// The member is a leader.
     pub leads: bool,
-    /// It leads, and may execute commands now.
+    /// The member leads, and may execute commands now.
     pub serves: bool,
-    /// It leads, and no change of members is under way.
+    /// The member leads, and no change of members is under way.
     pub is_settled: bool,
-    /// It leads, and its position is committed.
+    /// The member leads, and its position is committed.
     pub is_committed: bool,
-    /// It leads, and waits for a successor to catch up.
+    /// The member leads, and waits for a successor to catch up.
     pub is_handing_over: bool,
-    /// The number and the leader of the term that it has promised.
+    /// The number and the leader of the term that the member has promised.
     pub term: [u64; 2],
-    /// The term that its statuses show, which is its vote.
+    /// The term that the member's statuses show, which is its vote.
     pub vote: [u64; 2],
-    /// The group of its data.
+    /// The group of the member's data.
     pub group: Option<u64>,
-    /// How new its data is: generation, number and leader of the term, index.
+    /// How new the member's data is: generation, number and leader of the term, index.
     pub position: [u64; 4],
-    /// The members of each roster that counts for its data.
+    /// The members of each roster that counts for the member's data.
     pub rosters: Vec<Vec<u64>>,
     /// The panel of each of these rosters. Only a shard's has any primaries in it.
     pub panels: Vec<Vec<u64>>,
 }
 
 impl Group {
-    /// `None` without a group, and until `group.conf` has been read.
+    /// The member's state; `None` without a group, and until `group.conf` has been read.
     pub fn probe(&self, now: Now) -> Option<GroupProbe> {
         let Member { voter, local, .. } = self.member.as_ref()?;
         let (lineage, at) = (voter.stamp().map(Stamp::lineage), voter.position());

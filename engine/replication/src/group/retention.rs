@@ -23,7 +23,7 @@ pub struct Retention {
     policy: Policy,
     /// A crash may bring back a file that calls our data files complete.
     may_seem_complete: bool,
-    /// The data files are complete once they have reached this position.
+    /// The position from which on the data files are complete.
     complete_from: Position,
     memory: Memory,
 }
@@ -101,7 +101,7 @@ impl Retention {
         self.on_position(position);
     }
 
-    /// Our data has reached this position.
+    /// Notes that our data has reached this position.
     pub fn on_position(&mut self, position: Position) {
         if matches!(self.memory, Memory::Restarted(Some(from)) if position >= from) {
             (self.memory, self.complete_from) = (Memory::Intact, position);
@@ -118,7 +118,7 @@ impl Retention {
 #[derive(Debug, Default)]
 pub struct Synced {
     pub position: Position,
-    /// A position that it will have with this offset.
+    /// A position that the file will have reached when it is synced up to this offset.
     next: Option<(Position, u64)>,
 }
 

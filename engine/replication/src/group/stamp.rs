@@ -24,7 +24,7 @@ const MARK: [&[u8]; 4] = [b"REPLCONF", b"GETACK", b"*", b"MARK"];
 /// Larger numbers from peers and files are refused, because counting on could overflow.
 pub const MAX_NUMBER: u64 = 1 << 62;
 
-/// A text is not what it should be.
+/// The error for a text that cannot be parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Malformed;
 
@@ -50,7 +50,7 @@ pub struct Position {
 /// The members of a group, and how many of them make a leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Roster {
-    /// In ascending order, and at least one.
+    /// The members in ascending order; at least one.
     members: Vec<Id>,
     /// In ascending order. If there are any, a majority of them counts as one more member.
     panel: Vec<Id>,

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use reprise_base::saver::{Progress, Saver, sync_name};
 use reprise_base::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, OpenMode};
 
-/// Enough for 60,000 members.
+/// The largest file that is read: enough for 60,000 members.
 const MAX_BYTES: u64 = 1 << 20;
 
 /// Delay in milliseconds before a file that could not be read is tried again.
@@ -26,11 +26,11 @@ pub struct StateFile {
 
 #[derive(Debug)]
 enum State {
-    /// It may be read from this time on, in monotonic milliseconds.
+    /// The file may be read from this time on, in monotonic milliseconds.
     Unread(u64),
     Opening,
     Reading,
-    /// With the result of reading.
+    /// Closing the file, with the result of reading it.
     Closing(Result<DiskReply, DiskError>),
     /// Making the name of the file with this text durable.
     Syncing(Vec<u8>),
@@ -61,7 +61,7 @@ impl StateFile {
         self.is_failing
     }
 
-    /// Its versions, once it has been read.
+    /// The saver of the file's versions, once the file has been read.
     pub fn saver(&self) -> Option<&Saver> {
         match &self.state {
             State::Read(saver) => Some(saver),

@@ -36,7 +36,7 @@ pub struct Status {
     pub is_saving: bool,
     /// The server answers `GROUP PROVE`, which release 0.1.0 does not.
     pub proves: bool,
-    /// The end of its journal.
+    /// The end of the server's journal.
     pub offset: u64,
     /// From a leader: what its witnesses are to keep.
     pub for_witness: Option<Stamp>,
@@ -61,9 +61,9 @@ pub enum Fitness {
 /// What counts when a group is founded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Applicant {
-    /// A digest of the addresses in its `group` directive.
+    /// A digest of the addresses in the server's `group` directive.
     pub list: Id,
-    /// The replication ID of its data.
+    /// The replication ID of the server's data.
     pub history: ReplId,
     pub has_data: bool,
     /// The server still serves as a primary outside the group.

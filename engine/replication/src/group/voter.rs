@@ -42,7 +42,7 @@ pub enum Role {
 /// The state on which a member's votes and commits depend.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Voter {
-    /// As it is to be, and as it was last saved.
+    /// The record as it is to be. `saved` has it as it was last saved.
     record: Record,
     saved: Option<Record>,
     stamp: Option<Stamp>,
@@ -97,7 +97,7 @@ impl Voter {
             false => stamp,
         };
         let position = position_of(stamp.as_ref());
-        // It acknowledges its first data before its floor is saved, so that data may have been lost.
+        // The server acknowledges its first data before its floor is saved, so that data may have been lost.
         let may_lack_data = !is_witness && stamp.is_none() && record.term != Term::default();
         record.term = record.term.max(position.term);
         let is_intact = record.is_complete && !may_lack_data;
@@ -158,7 +158,7 @@ impl Voter {
         }
     }
 
-    /// `None` until our name is durable.
+    /// Our ballot; `None` until our name is durable.
     pub fn ballot(&self) -> Option<Ballot> {
         let saved = self.saved.as_ref()?;
         Some(Ballot {
@@ -188,7 +188,7 @@ impl Voter {
 
     // ── Its disk ────────────────────────────────────────────────────────────────────────────────
 
-    /// What the file should have.
+    /// The record that the member's file should have.
     pub fn record(&self) -> &Record {
         &self.record
     }
@@ -250,7 +250,7 @@ impl Voter {
         may
     }
 
-    /// Our leases have run out.
+    /// Notes that the leases we have granted have run out.
     pub fn unbind(&mut self) {
         self.is_bound = false;
     }
@@ -262,7 +262,7 @@ impl Voter {
             && (ballot.term > term || ballot.term == term && ballot.role == Role::Follower)
     }
 
-    /// The leader of our term has told this process that it has this position.
+    /// Notes that the leader of our term has told this process that it has this position.
     pub fn on_admitted(&mut self, leaders: Position) {
         self.retention.on_admitted(leaders, self.position());
     }
@@ -276,7 +276,7 @@ impl Voter {
         self.retention.on_position(self.position());
     }
 
-    /// Our data has reached a mark with this index.
+    /// Notes that our data has reached a mark with this index.
     pub fn on_index(&mut self, index: u64) {
         if let Some(stamp) = &mut self.stamp {
             stamp.position.index = index;

@@ -53,7 +53,7 @@ impl Link {
         self.replconf.is_channel && self.replconf.eof
     }
 
-    /// Whether it is the second connection of a replica that is shown by its link (Redis's protocol).
+    /// Whether this link is the second connection of a replica that is shown by its link (Redis's protocol).
     pub fn is_hidden(&self) -> bool {
         self.replconf.link_client.is_some()
     }

@@ -15,7 +15,7 @@ use reprise_value::number::parse_i64;
 pub struct SyncRequest<'a> {
     /// The client's connection.
     pub conn: ConnId,
-    /// Its address.
+    /// The client's address.
     pub peer: &'a Address,
     /// The command: `SYNC`, or `PSYNC` id offset, maybe with `FAILOVER` and `SYNCED`; at least one, and three for PSYNC.
     pub args: &'a [&'a [u8]],
@@ -60,13 +60,13 @@ pub enum SyncReply {
 pub(crate) enum FullSyncReason {
     /// What comes next is not in the backlog any more.
     Backlog,
-    /// It has data of its own after the history that it shares with us.
+    /// The replica has data of its own after the history that it shares with us.
     Diverged,
-    /// It has no data to continue from.
+    /// The replica has no data to continue from.
     NoHistory,
-    /// Its history is not known here.
+    /// The replica's history is not known here.
     OtherHistory,
-    /// It used SYNC.
+    /// The replica used SYNC.
     SyncCommand,
 }
 
@@ -200,7 +200,7 @@ impl Serving {
         if let Some(position) = position.filter(there) {
             return Ok(position);
         }
-        // It followed the same primary as we do, and has received more so far: we shall have that in a moment.
+        // The replica followed the same primary as we do, and has received more so far: we shall have that in a moment.
         let ahead = |p: &u64| (cx.journal.end()..=MAX_OFFSET).contains(p);
         let shares_primary = cx.following && start.is_some() && cx.ids.current().matches(replid);
         if let Some(position) = position.filter(|p| shares_primary && ahead(p)) {
@@ -248,7 +248,7 @@ impl Serving {
             link.state = LinkState::Background;
         } else {
             link.state = LinkState::Online;
-            // It requests what follows everything that it has applied.
+            // The replica requests what follows everything that it has applied.
             link.ack_offset = position;
         }
         link.streaming = !link.replconf.rdb_only;

@@ -32,7 +32,7 @@ impl Probe {
         })
     }
 
-    /// Ours, if we have replicas through which it could come back.
+    /// This server's probe, if we have replicas through which it could come back.
     pub(super) fn of(cx: &Context<'_>, serving: &Serving) -> Option<Probe> {
         let sender = cx.ids.first();
         (!serving.links.is_empty()).then_some(Probe { sender, hops: 0 })

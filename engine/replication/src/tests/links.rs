@@ -243,7 +243,7 @@ fn repeated_replicaof_leaks_no_connections() {
     world.run(1, usize::MAX);
     world.assert_same(&[1, 2]);
     assert_eq!(world.nodes[0].repl.replica_count(), 0);
-    // The same for promotions, in any state.
+    // Promotions leak no connections either, in any state.
     world.follow(3, 2);
     world.nodes[3].hold_loads = true;
     world.settle(usize::MAX);

@@ -422,7 +422,7 @@ fn failed_or_cancelled_snapshots_are_restarted() {
         assert_eq!(world.logged(0, "BGSAVE child returned an error"), 1);
         world.run(2, usize::MAX);
         assert_eq!(world.nodes[0].snapshots, 2);
-        // Its only replica leaves: it is cancelled, and one for the new replica starts.
+        // The snapshot's only replica leaves: it is cancelled, and one for the new replica starts.
         world.follow(2, 0);
         world.promote(1);
         world.nodes[0].hold_snapshots = false;
@@ -455,7 +455,7 @@ fn only_what_was_applied_is_acknowledged() {
     // If it is promoted now, its offset shows which writes it lacks.
     world.promote(1);
     assert_eq!(world.nodes[1].repl.ids().second_offset(), before as i64 + 1);
-    // Its old primary cannot continue with it.
+    // The old primary cannot continue from the promoted replica.
     world.nodes[1].paused = false;
     world.follow(0, 1);
     world.run(3, usize::MAX);
@@ -564,7 +564,7 @@ fn a_freed_backlog_invalidates_the_replication_id() {
     assert!(!world.nodes[0].repl.wants_journal());
     assert_ne!(world.nodes[0].repl.ids().current(), id);
     world.write(0, 0, "not counted");
-    // Its former replica would accept the old ID.
+    // The former replica would accept the old ID.
     world.follow(0, 1);
     world.run(3, usize::MAX);
     world.assert_same(&[0, 1]);

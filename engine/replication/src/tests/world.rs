@@ -93,7 +93,7 @@ pub struct Node {
     pub hold_snapshots: bool,
     /// The received stream is not executed (CLIENT PAUSE).
     pub paused: bool,
-    /// It knows only Redis's REPLCONF options.
+    /// The node knows only Redis's REPLCONF options.
     pub like_redis: bool,
     pub payload: Vec<u8>,
     /// A load waits for its answer.

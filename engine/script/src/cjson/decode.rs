@@ -341,7 +341,7 @@ impl<'a> Decoder<'a, '_> {
     }
 }
 
-/// Parses a number like `-12.5` with so few digits that one exact division rounds it correctly.
+/// Parses a number like `-12.5` if it has few enough digits for one exact division to round it correctly.
 #[inline]
 fn short_decimal(text: &[u8]) -> Option<(f64, usize)> {
     const EXACT_DIGITS: usize = 15;

@@ -8,7 +8,7 @@ pub(super) fn bytes_below(word: u64, limit: u8) -> u64 {
     word.wrapping_sub(ONES * u64::from(limit)) & !word & (ONES << 7)
 }
 
-/// The same for the first byte that is `byte`.
+/// Like `bytes_below`, for the first byte that is `byte`.
 #[inline(always)]
 pub(super) fn bytes_equal(word: u64, byte: u8) -> u64 {
     bytes_below(word ^ (ONES * u64::from(byte)), 1)

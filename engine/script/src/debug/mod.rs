@@ -94,7 +94,7 @@ enum HookAction {
     Trace,
 }
 
-/// The part of a session that does not need Lua: where to stop, and the output. See the module's documentation.
+/// The part of a session that does not need Lua: where to stop, and the output.
 #[derive(Debug, Default)]
 pub struct Debugger {
     source: Vec<Vec<u8>>,

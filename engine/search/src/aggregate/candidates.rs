@@ -31,7 +31,7 @@ pub struct Candidate {
 #[derive(Default)]
 pub struct Candidates {
     pub all: Vec<Candidate>,
-    /// What their scores are still to be divided by, unless it is 0.
+    /// What the candidates' scores are still to be divided by, unless it is 0.
     norm: f64,
     held: Held,
 }
@@ -108,7 +108,7 @@ impl Candidates {
         Ok(Candidates { norm, ..joined })
     }
 
-    /// The best so many in their order, with their final scores.
+    /// The best `most` candidates in their order, with their final scores.
     pub async fn best(self, most: usize, ranking: Ranking, pace: &mut Pace) -> Vec<Candidate> {
         let (mut all, norm) = (self.all, self.norm);
         let most = most.min(all.len());

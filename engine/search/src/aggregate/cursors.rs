@@ -58,7 +58,7 @@ struct Cursor {
     reading: Reading,
     used_ms: u64,
     rest: Rest,
-    /// That of its rows when they were last seen.
+    /// The memory of the cursor's rows when they were last seen.
     memory: usize,
 }
 
@@ -67,7 +67,7 @@ impl Cursor {
         Rc::strong_count(&self.rest) > 1
     }
 
-    /// Whether it has been read to its end, has lost its reader, or has timed out.
+    /// Whether the cursor has been read to its end, has lost its reader, or has timed out.
     fn is_over(&self, now_ms: u64) -> bool {
         let is_idle = now_ms.saturating_sub(self.used_ms) > self.reading.idle_ms;
         !self.is_leased() && (is_idle || self.rest.borrow().is_none())
@@ -213,7 +213,7 @@ impl Cursors {
         !self.closed.is_empty()
     }
 
-    /// Closes idle cursors, and does so many units of freeing.
+    /// Closes idle cursors, and does `units` units of freeing.
     pub fn upkeep(&mut self, now_ms: u64, units: usize) {
         self.free_closed(units);
         self.close_idle(now_ms);
@@ -242,7 +242,7 @@ impl Cursors {
 pub struct Lease {
     id: u64,
     count: usize,
-    /// The rows that are left may have so much memory.
+    /// The rows that are left may have this much memory.
     room: usize,
     rest: Rest,
 }

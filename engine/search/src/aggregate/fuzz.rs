@@ -41,7 +41,7 @@ pub fn steps(input: &[u8]) {
     }
 }
 
-/// That of a shard with a few rows.
+/// The part of a shard with a few rows.
 async fn own_part(aggregation: &Aggregation, pace: &mut Pace) -> Result<Bytes, CommandError> {
     let values = [
         Value::Null,

@@ -14,7 +14,7 @@ use super::part::{PartReader, PartWriter};
 use super::reducers::{Draws, Reducer, State};
 use crate::expression::Value;
 
-/// A row with lists belongs to a group for each combination of their items, and may have so many.
+/// A row with lists belongs to a group for each combination of their items, and may have this many combinations.
 const COMBINATIONS_MAX: usize = 1 << 20;
 
 const TOO_MANY_COMBINATIONS: CommandError =
@@ -32,7 +32,7 @@ pub struct Groups<'a> {
     all: BTreeMap<Row, Box<[State]>>,
     most: usize,
     draws: Draws,
-    /// What they have added to [`Held`].
+    /// What the groups have added to [`Held`].
     bytes: usize,
 }
 

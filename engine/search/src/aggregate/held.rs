@@ -6,7 +6,7 @@ use reprise_keyspace::data::pace::{BYTES_PER_UNIT, Pace};
 
 use crate::expression::Value;
 
-/// An aggregation may hold so much in groups, in rows to be sorted, and in its results.
+/// An aggregation may hold this much in groups, in rows to be sorted, and in its results.
 pub const HELD_BYTES_MAX: usize = 1 << 30;
 
 const TOO_LARGE: CommandError =
@@ -23,7 +23,7 @@ pub struct Held {
 }
 
 impl Held {
-    /// For a part of the aggregation that has this allowance.
+    /// The count for a part of the aggregation that has this allowance.
     pub fn within(allowance: &Allowance) -> Held {
         Held {
             bytes: 0,
@@ -35,7 +35,7 @@ impl Held {
         self.bytes
     }
 
-    /// What its allowance can still give.
+    /// What the allowance can still give.
     pub fn left(&self) -> usize {
         self.allowance.left()
     }
@@ -45,7 +45,7 @@ impl Held {
         self.allow(0)
     }
 
-    /// Checks that there is room for so many bytes beside what it holds.
+    /// Checks that there is room for `bytes` bytes beside what it holds.
     pub fn allow(&mut self, bytes: usize) -> Outcome {
         match self.bytes.saturating_add(bytes) {
             all @ ..=HELD_BYTES_MAX => self.allowance.grow_to(all),
@@ -62,7 +62,7 @@ pub fn memory_of(values: &[Value]) -> usize {
     (values.iter().map(Value::memory)).fold(size_of::<Row>(), usize::saturating_add)
 }
 
-/// Counts so many units, and the work of copying or comparing so many bytes.
+/// Counts `units`, and the work of copying or comparing `bytes` bytes.
 pub async fn spend(pace: &mut Pace, units: usize, bytes: usize) {
     pace.spend(units + bytes / BYTES_PER_UNIT).await;
 }

@@ -69,11 +69,11 @@ pub fn merge(
 
 pub(super) struct Hybrid {
     text: Query,
-    /// Its last distance is that of VSIM.
+    /// The vector query. Its last distance is that of VSIM.
     vector: Query,
     vector_options: VectorOptions,
     fusion: Fusion,
-    /// So many hits of each query count.
+    /// This many hits of each query count.
     window: usize,
     plan: Plan,
     settings: Settings,

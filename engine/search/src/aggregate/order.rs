@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 use super::held::Held;
 use crate::expression::Value;
 
-/// One of the properties by which rows are sorted.
+/// A property by which rows are sorted.
 #[derive(Clone, Copy, Debug)]
 pub struct SortBy {
     pub slot: usize,
@@ -55,7 +55,7 @@ pub fn sort_key(order: &[SortBy], row: &[Value]) -> SortKey {
 pub struct Ranked<T> {
     pub key: SortKey,
     arrival: usize,
-    /// What it counts for in [`Held`].
+    /// What the item counts for in [`Held`].
     pub bytes: usize,
     pub item: T,
 }
@@ -80,7 +80,7 @@ impl<T> PartialEq for Ranked<T> {
 
 impl<T> Eq for Ranked<T> {}
 
-/// The first so many of the items that it is offered.
+/// Keeps the first `most` of the items that it is offered.
 pub struct First<T> {
     /// The last of them is on top.
     heap: BinaryHeap<Ranked<T>>,

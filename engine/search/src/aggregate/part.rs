@@ -122,7 +122,7 @@ impl<'a> PartReader<'a> {
         Ok((count as u32) as usize)
     }
 
-    /// A row with so many values.
+    /// Reads a row with `len` values.
     pub async fn row(&mut self, len: usize, pace: &mut Pace) -> Result<Row, CommandError> {
         let row = self.next(pace).await?.into_items();
         row.filter(|row| row.len() == len).ok_or(INVALID)

@@ -61,7 +61,7 @@ enum Stage<'a> {
 
 pub struct Pipeline<'a> {
     plan: &'a Plan,
-    /// Those that are not finished.
+    /// The stages that are not finished.
     stages: VecDeque<Stage<'a>>,
     rows: VecDeque<Row>,
     /// The number of hits or of the last groups, without those that a FILTER has removed.
@@ -126,7 +126,7 @@ impl<'a> Pipeline<'a> {
         self.stages.iter().take_while(is_single).count()
     }
 
-    /// So many more hits can change more than the total. The others need only be [counted](Pipeline::count).
+    /// How many more hits need rows; the rest are only [counted](Pipeline::count).
     pub fn wanted(&self) -> usize {
         match (self.stages.iter()).find(|stage| !matches!(stage, Stage::Apply(..))) {
             Some(Stage::Limit { take: 0, .. }) => 0,

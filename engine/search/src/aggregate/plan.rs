@@ -25,12 +25,12 @@ use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, quoting};
 /// The property that holds a hit's score.
 pub const SCORE: &[u8] = b"__score";
 
-/// As in Redis, a SORTBY gives so many rows unless something says otherwise.
+/// As in Redis, a SORTBY gives this many rows unless something says otherwise.
 const SORTED_ROWS: usize = 10;
 
 const SAMPLE_MAX: usize = 1000;
 
-/// All expressions of a plan have at most so many bytes.
+/// All expressions of a plan have at most this many bytes.
 const EXPRESSION_BYTES_MAX: usize = 256 << 10;
 
 pub struct Plan {
@@ -60,7 +60,7 @@ pub enum PipelineStep {
 pub struct Formula(Expression, Vec<usize>);
 
 impl Formula {
-    /// Its value, if that can be computed with so much memory.
+    /// The formula's value, if that can be computed within `memory` bytes.
     pub async fn evaluate(
         &self,
         row: &[Value],
@@ -86,7 +86,7 @@ pub struct Column {
 enum Shown {
     Always,
     UnlessNull,
-    /// It has a map, whose names and values are shown instead, unless other columns have those names.
+    /// The column has a map, whose names and values are shown instead, unless other columns have those names.
     Spread,
 }
 
@@ -498,7 +498,7 @@ impl Planner<'_> {
     }
 }
 
-/// Its alias, or the name that Redis makes up.
+/// The reducer's alias, or the name that Redis makes up.
 fn reducer_name(reduce: &Reduce<'_>) -> Vec<u8> {
     let made_up = || {
         let args = Vec::from_iter(reduce.args.iter().map(|arg| property(arg))).join(&b',');

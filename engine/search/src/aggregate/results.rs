@@ -13,16 +13,16 @@ use crate::expression::{Value, number_text};
 #[derive(Default)]
 pub struct Results {
     pub columns: Vec<Column>,
-    /// Those that have not been replied yet.
+    /// The rows that have not been replied yet.
     pub rows: VecDeque<Row>,
     /// How many there would be without limits.
     pub total: usize,
-    /// That of the rows.
+    /// The memory of the rows.
     pub memory: usize,
 }
 
 impl Results {
-    /// Replies up to so many rows as FT.AGGREGATE does.
+    /// Replies up to `most` rows as FT.AGGREGATE does.
     pub async fn reply(&mut self, most: usize, out: &mut Output, pace: &mut Pace) {
         let count = most.min(self.rows.len());
         if !out.resp3 {

@@ -38,7 +38,7 @@ pub enum Origin {
 }
 
 impl Origin {
-    /// That of a field which a step uses without a LOAD. As in Redis, the text of a SORTABLE one is then normalised.
+    /// The origin of a field which a step uses without a LOAD. As in Redis, the text of a SORTABLE one is then normalised.
     pub fn of_unloaded(definition: &Definition, name: &[u8]) -> Origin {
         match definition.field_number(name) {
             Some(at)
@@ -50,7 +50,7 @@ impl Origin {
         }
     }
 
-    /// That of a field's first value.
+    /// The origin of a field's first value.
     pub fn of_field(definition: &Definition, name: &[u8]) -> Origin {
         let is_number = |at: &usize| {
             let field = &definition.fields[*at];

@@ -29,7 +29,7 @@ const STALLED: CommandError = CommandError::fixed(
     "OOM the index is incomplete, and cannot be built further while used memory > 'maxmemory'.",
 );
 
-/// A command that builds an index at once looks at the memory after so many units.
+/// A command that builds an index at once looks at the memory after this many units.
 const CHECKED_UNITS: usize = 1 << 14;
 
 /// `None` stands for an empty one.
@@ -60,12 +60,12 @@ fn find<'a>(d: &'a Data<'_>, name: &[u8]) -> Result<&'a Entry, CommandError> {
     entry.ok_or_else(|| quoting("No such index ", name, ""))
 }
 
-/// That of the index with this name or alias.
+/// The definition of the index with this name or alias.
 pub fn definition(d: &Data<'_>, name: &[u8]) -> Result<Rc<Definition>, CommandError> {
     find(d, name).map(|entry| Rc::clone(entry.definition()))
 }
 
-/// Goes on with the build of an index for about so many units; returns whether it is built. It fails if there is no memory
+/// Goes on with the build of an index for about `units` units; returns whether it is built. It fails if there is no memory
 /// for that, unless the command can wait for eviction.
 pub fn build(d: &mut Data<'_>, name: &[u8], units: usize) -> Result<bool, CommandError> {
     let entry = find(d, name)?;

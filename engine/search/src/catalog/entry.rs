@@ -15,32 +15,32 @@ use crate::index::SearchIndex;
 use crate::schema::Definition;
 use crate::vector::{DamagedGraph, GraphReader, VectorIndex};
 
-/// Above so many vectors that wait for their links, each write links one: a query compares with all of them.
+/// Above this many vectors that wait for their links, each write links one: a query compares with all of them.
 const UNLINKED_MAX: usize = 8192;
 
 pub struct Entry {
     pub name: Name,
     pub index: SearchIndex,
     scan: Option<Scan>,
-    /// It was created without a scan, so it may lack keys.
+    /// The index was created without a scan, so it may lack keys.
     is_partial: bool,
     graphs: Vec<SavedGraph>,
     /// Why the last saved graph could not be used.
     pub graph_error: Option<DamagedGraph>,
     /// The memory that the index does not count: its own, and that of `graphs`.
     own_bytes: usize,
-    /// Its memory, as the catalog has counted it.
+    /// The index's memory, as the catalog has counted it.
     accounted: usize,
-    /// It is among the catalog's busy ones.
+    /// The index is among the catalog's busy ones.
     is_queued: bool,
-    /// It has linked vectors in the background, so the data is loaded: until then, many of them may go again.
+    /// The index has linked vectors in the background, so the data is loaded: until then, many of them may go again.
     has_linked: bool,
     /// Queries so far.
     pub uses: Cell<u64>,
     /// While its keys are being deleted: how many were written since the last step of that.
     pub writes_since_deletion: Option<usize>,
-    /// When it was last used in any way, when last written, and when its expiry is looked at; 0 for at once. In monotonic
-    /// milliseconds.
+    /// When the index was last used in any way, when last written, and when its expiry is looked at; 0 for at once. In
+    /// monotonic milliseconds.
     pub used_ms: Cell<u64>,
     pub(super) written_ms: Option<u64>,
     pub(super) check_ms: u64,
@@ -102,7 +102,7 @@ impl Entry {
         self.index.definition()
     }
 
-    /// Whether it has all keys.
+    /// Whether the index has all keys.
     pub fn is_built(&self) -> bool {
         self.scan.is_none()
     }
@@ -156,7 +156,7 @@ impl Entry {
         self.scan.map(|scan| scan.position)
     }
 
-    /// Its scan has come to this position, or to its end.
+    /// Notes that the index's scan has come to this position, or to its end.
     pub(super) fn advance_scan(&mut self, next: Option<u64>) {
         self.scan = (self.scan.zip(next)).map(|(scan, position)| Scan { position, ..scan });
     }
@@ -190,7 +190,7 @@ impl Entry {
         !self.is_built() || !self.graphs.is_empty() || self.index.needs_upkeep()
     }
 
-    /// It is taken from the busy ones, to have its turn.
+    /// Notes that the index is taken from the busy ones, to have its turn.
     pub(super) fn dequeue(&mut self) {
         self.is_queued = false;
     }

@@ -41,14 +41,14 @@ const NAME_BYTES: usize = 64;
 
 pub const UNKNOWN_INDEX: CommandError = CommandError::fixed("Unknown index name");
 
-/// See the module's documentation.
+/// All indexes of a database, with their aliases.
 pub struct Catalog {
     hasher: Hasher,
     entries: BTreeMap<Name, Entry>,
     /// The name of the index for which each stands.
     aliases: BTreeMap<Name, Name>,
     prefixes: Prefixes,
-    /// Those with background work, in the order of their turns.
+    /// The indexes with background work, in the order of their turns.
     busy: VecDeque<Name>,
     /// Dropped ones that are being freed. Their memory still counts.
     dropped: Vec<Entry>,
@@ -56,7 +56,7 @@ pub struct Catalog {
     /// The memory of all this.
     bytes: usize,
     pub dictionaries: Dictionaries,
-    /// They are not saved.
+    /// The open cursors, which are not saved.
     pub cursors: Cursors,
     /// Counts only in a cluster.
     pub version: Version,
@@ -106,7 +106,7 @@ impl Catalog {
         self.aliases.iter()
     }
 
-    /// Whether it has no definition of any kind.
+    /// Whether the catalog has no definition of any kind.
     fn is_blank(&self) -> bool {
         self.entries.is_empty() && self.dictionaries.is_empty()
     }

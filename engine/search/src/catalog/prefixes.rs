@@ -44,7 +44,7 @@ impl Prefixes {
     }
 }
 
-/// Its prefixes that begin with no other one.
+/// The prefixes of a definition that begin with no other one.
 fn shortest(definition: &Definition) -> Vec<&[u8]> {
     let mut prefixes = Vec::from_iter(definition.prefixes.iter().map(|it| &it[..]));
     prefixes.sort_unstable();

@@ -12,7 +12,7 @@ use super::Catalog;
 use super::entry::put_covered;
 
 impl Catalog {
-    /// Scans keys for an index for about so many units; returns whether it has all.
+    /// Scans keys for an index for about `units` units; returns whether it has all.
     pub(super) fn scan(&mut self, name: &[u8], table: &Table, units: usize) -> bool {
         let Some(start) = self.entries[name].scan_position() else {
             return true;

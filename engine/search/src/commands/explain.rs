@@ -14,7 +14,7 @@ pub fn explain(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// The same, line by line.
+/// FT.EXPLAINCLI: the explanation of a query, line by line.
 pub fn explain_cli(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let text = explanation(d, args)?;
     let lines = text.split(|byte| *byte == b'\n');

@@ -13,7 +13,7 @@ use reprise_value::number::parse_f64;
 use super::{Handled, Value, time};
 use crate::text::lower_case;
 
-/// `matched_terms()` gives at most so many.
+/// `matched_terms()` gives at most this many terms.
 pub const MATCHED_TERMS_MAX: usize = 100;
 
 #[derive(Debug)]
@@ -27,7 +27,7 @@ pub struct Function {
 #[derive(Debug)]
 enum Body {
     Number(fn(f64) -> f64),
-    /// Of a Unix time.
+    /// A function of a Unix time.
     Time(fn(f64) -> Option<f64>),
     /// Takes constant time.
     Choice(fn(&[Value]) -> Option<Value>),

@@ -31,7 +31,7 @@ pub const KEY: &[u8] = b"__key";
 /// The property from which `matched_terms()` takes its list.
 pub const MATCHED_TERMS: &[u8] = b"matched_terms()";
 
-/// So many bytes an expression may read and write for one row.
+/// An expression may read and write this many bytes for one row.
 const HANDLED_BYTES_MAX: usize = 64 << 20;
 
 const TOO_MUCH_TEXT: CommandError =
@@ -55,7 +55,7 @@ enum Operation {
     Negate,
     Not,
     Binary(Operator),
-    /// With so many arguments.
+    /// A call, with the number of its arguments.
     Call(&'static Function, usize),
 }
 
@@ -83,7 +83,7 @@ enum Operator {
 /// Counts the bytes that one evaluation handles.
 struct Handled {
     bytes: usize,
-    /// What its memory allows.
+    /// The bytes that the evaluation's memory allows.
     allowed: usize,
 }
 
@@ -104,7 +104,8 @@ impl Expression {
         &self.properties
     }
 
-    /// Its value, and the units of work that were done. `property` gets an index into [`Expression::properties`].
+    /// The expression's value, and the units of work that were done. `property` gets an index into
+    /// [`Expression::properties`].
     pub fn evaluate<'v>(
         &self,
         property: impl Fn(usize) -> &'v Value,
@@ -112,7 +113,7 @@ impl Expression {
         self.evaluate_within(usize::MAX, property)
     }
 
-    /// The same, with at most about so much memory.
+    /// Like `evaluate`, within about `memory` bytes.
     pub fn evaluate_within<'v>(
         &self,
         memory: usize,
@@ -204,7 +205,7 @@ pub struct KeyFilter {
     expression: Expression,
 }
 
-/// It is also its text.
+/// A filter dereferences to its text.
 impl Deref for KeyFilter {
     type Target = [u8];
 
@@ -222,7 +223,7 @@ impl KeyFilter {
         })
     }
 
-    /// Whether it is true for a key, whose fields `field` finds by name.
+    /// Whether the filter is true for a key, whose fields `field` finds by name.
     pub fn accepts(&self, key: &[u8], field: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> bool {
         let values = Vec::from_iter(self.expression.properties.iter().map(|name| match &**name {
             KEY => Value::text(key),

@@ -25,7 +25,7 @@ const TOO_LONG: CommandError = CommandError::fixed("The expression is longer tha
 const TOO_DEEP: CommandError =
     CommandError::fixed("The expression is nested more than 128 levels deep");
 
-/// With their strengths. One that begins another comes after it.
+/// The operators, with their strengths. One that begins another comes after it.
 const OPERATORS: [(&str, Operator, u8); 14] = [
     ("||", Operator::Or, 1),
     ("&&", Operator::And, 2),
@@ -68,7 +68,7 @@ impl Expression {
 
 struct Parser<'a> {
     len: usize,
-    /// It never begins with a blank.
+    /// The text that is left, which never begins with a blank.
     rest: &'a [u8],
     parameters: Parameters<'a>,
     expression: Expression,

@@ -106,7 +106,7 @@ impl Value {
         }
     }
 
-    /// Its truth as a condition; null has none.
+    /// The value's truth as a condition; null has none.
     pub fn truth(&self) -> Option<bool> {
         match self {
             Value::Number(number) => Some(*number != 0.0),

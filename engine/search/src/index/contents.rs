@@ -20,7 +20,7 @@ use crate::text::{DERIVED, Language};
 /// Lengths are summed as integers, in such fractions, so that the sum does not depend on the order of the writes.
 const LENGTH_UNIT: f64 = 1.0 / 65536.0;
 
-/// See the module's documentation. A clone shares all pages, blocks and nodes.
+/// The documents of an index, and what finds them. A clone shares all pages, blocks and nodes.
 #[derive(Clone)]
 pub struct Contents {
     pub definition: Rc<Definition>,
@@ -31,7 +31,7 @@ pub struct Contents {
     /// The documents by the hashes of their keys.
     keys: OrderedMap<(u64, DocumentId), ()>,
     secret: (u64, u64),
-    /// All keys begin with so many equal bytes.
+    /// The number of equal bytes with which all keys begin.
     common_prefix: usize,
     pub(super) totals: Totals,
     /// The memory of `fields`.
@@ -195,7 +195,7 @@ impl Contents {
             + self.fields.len() * size_of::<FieldIndex>()
     }
 
-    /// That of the documents and their keys.
+    /// The memory of the documents and their keys.
     pub(super) fn table_memory(&self) -> usize {
         let keys = self.keys.len() * size_of::<(u64, DocumentId)>() * 3 / 2;
         keys + self.documents.memory() + self.totals.bytes as usize

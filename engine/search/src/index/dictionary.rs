@@ -12,10 +12,10 @@ use crate::text::Word;
 /// The number of a term in its dictionary, for as long as a document has it.
 pub type TermId = u32;
 
-/// A leaf of a tree has at most so many entries.
+/// A leaf of a tree has at most this many entries.
 pub(super) const LEAF_ENTRIES: usize = 32;
 
-/// See the module's documentation.
+/// The terms of an index's text, or the tags of one field, each with a number and its postings.
 #[derive(Clone, Default)]
 pub struct Dictionary {
     numbers: OrderedMap<Word, TermId>,
@@ -65,7 +65,7 @@ impl Dictionary {
         self.find(word).unwrap_or_else(|| self.add(word, None))
     }
 
-    /// The same for a word and its stem, which `stem` is asked for only if the word is new. So all documents that have
+    /// Like `intern`, for a word and its stem, which `stem` is asked for only if the word is new. So all documents that have
     /// the word must have had it stemmed alike.
     pub(super) fn intern_stemmed(
         &mut self,

@@ -14,7 +14,7 @@ use super::dictionary::TermId;
 #[derive(Clone)]
 pub struct Document {
     pub key: Rc<[u8]>,
-    /// Where these differ, they order two keys as [`key_order`](crate::query::key_order) does.
+    /// Where two keys differ in this number, it orders them as [`key_order`](crate::query::key_order) does.
     pub order: u64,
     /// For each field, up to the last that has one here. Vectors are only in their own index.
     pub(super) values: Option<Rc<[Stored]>>,
@@ -148,7 +148,7 @@ impl Stored {
         }
     }
 
-    /// Its words or tags.
+    /// The stored field's words or tags.
     pub fn items(&self) -> impl Iterator<Item = Item> {
         self.terms().into_iter().flat_map(Terms::items)
     }
@@ -226,7 +226,7 @@ impl Terms {
         })
     }
 
-    /// Its size in bytes, which is a measure of the time to read it.
+    /// The size of the terms in bytes, which is a measure of the time to read it.
     pub fn size(&self) -> usize {
         self.0.len()
     }

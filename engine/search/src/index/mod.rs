@@ -44,7 +44,7 @@ use crate::vector::VectorIndex;
 /// The number of a document in its index.
 pub type DocumentId = u32;
 
-/// See the module's documentation. Clones are cheap.
+/// One index: the keys that its definition covers, by the values of their fields. Clones are cheap.
 #[derive(Clone)]
 pub struct SearchIndex {
     contents: Rc<Contents>,
@@ -192,7 +192,7 @@ impl SearchIndex {
         self.each_vector_field(key, value, |index, id, leaf| index.defrag(id, leaf, mover));
     }
 
-    /// Also passes the leaf of the key's hash that has the field.
+    /// Calls `act` for each vector field of a key, with the leaf of the key's hash that has the field.
     fn each_vector_field(
         &mut self,
         key: &[u8],
@@ -232,7 +232,7 @@ impl SearchIndex {
         self.vectors.iter().any(|(_, index)| index.needs_upkeep())
     }
 
-    /// Does about so many units of background work; returns how many it has done.
+    /// Does about `units` units of background work; returns how many it has done.
     pub fn upkeep(&mut self, units: usize) -> usize {
         let mut used = 0;
         for (_, index) in &mut self.vectors {
@@ -268,7 +268,7 @@ impl SearchIndex {
         self.vectors.iter().map(|(_, index)| index.memory()).sum()
     }
 
-    /// Its heap memory, in a time that does not depend on the documents.
+    /// The index's heap memory, in a time that does not depend on the documents.
     pub fn memory(&self) -> usize {
         size_of::<Contents>() + self.definition_bytes + self.contents.memory() + self.vector_bytes()
     }

@@ -8,7 +8,7 @@ use reprise_value::ordered_map::OrderedMap;
 use super::DocumentId;
 use super::dictionary::LEAF_ENTRIES;
 
-/// See the module's documentation.
+/// The numbers of one field with their documents, in order.
 #[derive(Clone, Default)]
 pub struct Numbers(OrderedMap<(u64, DocumentId), ()>);
 

@@ -24,7 +24,7 @@ pub struct Posting {
 }
 
 impl Posting {
-    /// So many TEXT fields have a bit of their own. The others share the next.
+    /// This many TEXT fields have a bit of their own. The others share the next.
     pub const OWN_FIELDS: u32 = 10;
     const HAS_STEM: u32 = 1 << 11;
 
@@ -63,7 +63,7 @@ impl Posting {
     }
 }
 
-/// See the module's documentation.
+/// The documents that have a term, in the order of their numbers.
 #[derive(Clone, Default)]
 pub struct Postings {
     form: Form,
@@ -195,7 +195,7 @@ impl Postings {
         }
     }
 
-    /// It follows from the length alone, with the room that blocks have on average.
+    /// The memory, which follows from the length alone, with the room that blocks have on average.
     pub fn memory(&self) -> usize {
         match self.len() {
             0 | 1 => 0,

@@ -11,7 +11,7 @@ use reprise_value::ordered_map::OrderedMap;
 
 const PAGE: usize = 256;
 
-/// See the module's documentation.
+/// Items with small numbers, in pages that clones share.
 #[derive(Clone)]
 pub struct Slots<T> {
     pages: Vec<Rc<Page<T>>>,
@@ -73,7 +73,7 @@ impl<T: Clone> Slots<T> {
         page.slots[number as usize % PAGE].as_mut()
     }
 
-    /// The same, and moves the page if it is its first item.
+    /// Like `unshared`, and moves the page if this is its first item.
     #[expect(clippy::drain_collect, reason = "the new block is the purpose")]
     pub fn defrag(&mut self, number: u32, mover: &mut Mover<'_>) -> Option<&mut T> {
         let (page, at) = (

@@ -286,7 +286,7 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Keeps the documents for which `is_wanted` holds, which takes so many units, and gives them the score of a filter.
+    /// Keeps the documents for which `is_wanted` holds, which takes `units` of work, and gives them the score of a filter.
     async fn keep(
         &self,
         matches: &mut Vec<Match>,

@@ -200,7 +200,7 @@ impl<'a> Printer<'a> {
         self.put(&[b"}"]);
     }
 
-    /// They end the line.
+    /// Prints the attributes of a node, which end its line.
     fn attributes(&mut self, node: &Node) -> Outcome {
         let mut all =
             Vec::from_iter((node.weight != 1.0).then(|| format!(" $weight: {};", node.weight)));

@@ -6,7 +6,7 @@ use reprise_keyspace::data::pace::Pace;
 
 use crate::index::{DocumentId, gallop};
 
-/// So many matches are handled between two looks at the pace.
+/// This many matches are handled between two looks at the pace.
 pub(super) const CHUNK: usize = 256;
 
 /// A document that matches, with its score.
@@ -27,7 +27,7 @@ impl Lookup<'_> {
     }
 }
 
-/// Keeps the matches for which `keep` gives a score. Each takes so many quarters of a unit.
+/// Keeps the matches for which `keep` gives a score. Each takes `quarters` quarters of a unit.
 pub(super) async fn retain(
     matches: &mut Vec<Match>,
     quarters: usize,
@@ -85,7 +85,7 @@ pub(super) struct Union {
 }
 
 impl Union {
-    /// With a match for one in so many documents, a table of all is faster than sorting.
+    /// With a match for one in this many documents, a table of all is faster than sorting.
     const DENSE_FROM: usize = 32;
 
     pub fn new(end: usize, takes_max: bool) -> Union {

@@ -26,7 +26,7 @@ pub struct Plan<'a> {
     pub weight: f64,
     /// About how many documents it matches.
     pub estimate: usize,
-    /// How many it has matched, among those that it was asked about.
+    /// How many the node has matched, among those that it was asked about.
     pub matched: Cell<usize>,
 }
 
@@ -55,7 +55,7 @@ pub struct Term<'a> {
 pub struct List<'a> {
     pub id: TermId,
     pub postings: &'a Postings,
-    /// Where it counts.
+    /// The fields in which the list counts.
     pub fields: TextFields,
 }
 
@@ -201,7 +201,7 @@ impl<'a> Planner<'a> {
                 let estimate = children.iter().map(|it| it.estimate).min().unwrap_or(0);
                 Plan::of(PlanOperator::And(children, *proximity), estimate)
             }
-            // These need the candidates of others, so they come last.
+            // Negations and optional nodes need the candidates of others, so they come last.
             Kind::Not(_) => Plan::of(PlanOperator::Not(children.remove(0).into()), usize::MAX - 1),
             Kind::Optional(_) => Plan::of(
                 PlanOperator::Optional(children.remove(0).into()),

@@ -9,7 +9,7 @@ use super::tree::Proximity;
 use crate::index::{Document, Item, TermId};
 use crate::schema::{Definition, TextFields};
 
-/// So many positions are between two fields, and between two strings of an array.
+/// This many positions are between two fields, and between two strings of an array.
 const GAP: u64 = 100;
 
 /// Finds the positions of several parts of a query. A part is wherever any of its words is.

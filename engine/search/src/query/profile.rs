@@ -83,7 +83,7 @@ impl Profile {
     }
 }
 
-/// A map with so many further entries.
+/// Begins the map of a node, which gets `further` more entries.
 fn begin_node(out: &mut Output, kind: &str, matched: usize, further: usize) {
     out.map(2 + further);
     out.simple("Type");

@@ -11,7 +11,7 @@ use crate::schema::TextFields;
 use crate::text::{Language, Pattern, Word};
 use crate::vector::VectorQuery;
 
-/// See the module's documentation.
+/// A parsed query. It depends on the schema, but not on the documents.
 pub struct Query {
     /// With KNN, its filter.
     pub root: Node,
@@ -36,7 +36,7 @@ pub struct Nearest {
 
 pub struct Node {
     pub kind: Kind,
-    /// Its score is multiplied by this.
+    /// The node's score is multiplied by this.
     pub weight: f64,
 }
 
@@ -49,7 +49,7 @@ pub enum Kind {
         word: Word,
         fields: TextFields,
         is_verbatim: bool,
-        /// Whether it also stands for those that sound like it, in PHONETIC fields.
+        /// Whether the word also stands for those that sound like it, in PHONETIC fields.
         is_phonetic: bool,
     },
     Words(Pattern, TextFields),
@@ -115,7 +115,7 @@ impl From<Kind> for Node {
 }
 
 impl Node {
-    /// Its plain words in their order, also negated ones, each with the fields in which it is looked for.
+    /// The node's plain words in their order, also negated ones, each with the fields in which it is looked for.
     pub fn words(&self) -> Vec<(&[u8], TextFields)> {
         let (mut words, mut open) = (Vec::new(), alloc::vec![self]);
         while let Some(node) = open.pop() {

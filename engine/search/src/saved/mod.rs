@@ -63,7 +63,7 @@ pub fn definitions(catalog: &Catalog) -> impl Iterator<Item = Command> {
         .chain(catalog.dictionaries.commands())
 }
 
-/// The same, and its version.
+/// The commands that make the definitions of a database's catalog, and set its version.
 pub fn commands(store: &Store, db: usize) -> Vec<Command> {
     let Some(catalog) = store.index::<Catalog>(db) else {
         return Vec::new();

@@ -254,7 +254,7 @@ impl<'a> Input<'a> {
                     self.number()?;
                 }
             }
-            // Its graph serves the same queries as ours.
+            // This algorithm's graph serves the same queries as ours.
             Some(3) => {
                 words.add("HNSW");
                 (0..5).try_for_each(|_| self.number().map(drop))?;

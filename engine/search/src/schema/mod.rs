@@ -42,7 +42,7 @@ impl KeyType {
     }
 }
 
-/// See the module's documentation.
+/// What an index covers and how: all that FT.CREATE, FT.ALTER and FT.SYNUPDATE have said.
 #[derive(Clone, Debug, Default)]
 pub struct Definition {
     pub name: Box<[u8]>,
@@ -53,11 +53,11 @@ pub struct Definition {
     pub filter: Option<KeyFilter>,
     pub language: Language,
     pub language_field: Option<Locator>,
-    /// That of documents without a score of their own.
+    /// The score of documents without a score of their own.
     pub score: f64,
     pub score_field: Option<Locator>,
     pub payload_field: Option<Locator>,
-    /// After so many idle seconds the index is dropped.
+    /// After this many idle seconds the index is dropped.
     pub temporary_s: Option<u64>,
     /// SKIPINITIALSCAN.
     pub skips_initial_scan: bool,

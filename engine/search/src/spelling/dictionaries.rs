@@ -16,7 +16,7 @@ use crate::text::Word;
 /// Words as they were given. Clones are cheap.
 pub type Dictionary = OrderedMap<Word, ()>;
 
-/// Those of a database. None is empty.
+/// The dictionaries of a database. None is empty.
 #[derive(Clone, Default)]
 pub struct Dictionaries {
     all: BTreeMap<Box<[u8]>, Dictionary>,
@@ -89,7 +89,7 @@ impl Dictionaries {
 }
 
 fn name_bytes(name: &[u8]) -> usize {
-    /// Its entry, and the root of its tree.
+    /// A dictionary's entry, and the root of its tree.
     const DICTIONARY_BYTES: usize = 128;
     DICTIONARY_BYTES + size_class(name.len())
 }

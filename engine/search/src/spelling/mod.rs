@@ -74,7 +74,7 @@ pub fn merge(
 }
 
 struct Check {
-    /// Its root is replaced for each word whose documents are counted.
+    /// The query's root is replaced for each word whose documents are counted.
     query: Query,
     /// The words of the query, each once, with the fields in which it is looked for.
     words: Vec<(Word, TextFields)>,
@@ -90,7 +90,7 @@ struct Suggestions {
     documents: usize,
     /// For each word, the similar ones with the numbers of their documents. One that is correct is among its own.
     similar: Vec<BTreeMap<Word, usize>>,
-    /// Their number.
+    /// The number of words in `similar`.
     len: usize,
 }
 

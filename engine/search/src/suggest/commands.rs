@@ -14,7 +14,7 @@ use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments};
 
 const TEXT_BYTES_MAX: usize = 1024;
 
-/// TRIM drops the suggestions whose scores are so many times below the best.
+/// TRIM drops the suggestions whose scores are this many times below the best.
 const TRIM_FACTOR: f32 = 10.0;
 
 const INVALID_SCORE: CommandError = CommandError::fixed("ERR invalid score");

@@ -52,7 +52,7 @@ impl Suggestions {
         best
     }
 
-    /// Those that are not below a text.
+    /// The suggestions that are not below a text.
     fn from(&self, text: &[u8]) -> impl Iterator<Item = (&Name, &Suggestion)> + use<'_> {
         self.all.iter_from(&(text.into(), Rc::default()))
     }

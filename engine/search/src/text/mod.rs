@@ -25,7 +25,7 @@ pub const DERIVED: u8 = 0xff;
 pub struct Token {
     /// In lower case, and without the backslashes of escapes.
     pub word: Word,
-    /// Where it is in the text.
+    /// Where the word is in the text.
     pub span: Range<usize>,
 }
 

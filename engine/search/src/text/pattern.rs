@@ -13,7 +13,7 @@ pub enum Pattern {
     Infix(Word),
     /// `?` stands for a letter and `*` for any number of them, unless a backslash precedes it.
     Wildcard(Word),
-    /// At most so many letters are inserted, deleted or replaced.
+    /// A word, and how many letters may be inserted, deleted or replaced.
     Fuzzy(Word, u8),
 }
 

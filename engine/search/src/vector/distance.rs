@@ -11,7 +11,7 @@ use reprise_vector::{Metric, NearElement, Paged};
 
 use super::value::Vector;
 
-/// So many vectors go to a kernel together.
+/// This many vectors go to a kernel together.
 pub(super) const BATCH: usize = 32;
 
 /// Sums of 32-bit floats below this have lost digits to underflow.
@@ -60,7 +60,7 @@ impl Space {
         Space { distance, ..*self }
     }
 
-    /// The units of work of so many comparisons.
+    /// The units of work for this number of comparisons.
     pub fn units(&self, comparisons: usize) -> usize {
         comparisons * (2 + self.size() / 768)
     }

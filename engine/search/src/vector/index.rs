@@ -110,7 +110,7 @@ impl VectorIndex {
         self.unlinked() > 0
     }
 
-    /// Links vectors into the graph, until so many units are used or exceeded. Returns the units used.
+    /// Links vectors into the graph, until `units` units are used or exceeded. Returns the units used.
     pub fn upkeep(&mut self, units: usize) -> usize {
         let mut used = 0;
         while used < units && self.needs_upkeep() {

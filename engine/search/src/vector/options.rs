@@ -200,7 +200,7 @@ fn parse_algorithm(word: Option<&[u8]>) -> Result<(&'static str, Option<Hnsw>), 
     ))
 }
 
-/// A number of words, and so many words as names and values.
+/// A number of words, and that many words as names and values.
 fn parse_pairs<'a, 'w>(words: &'a [&'w [u8]]) -> Result<&'a [[&'w [u8]; 2]], String> {
     let bad = |why| format!("Bad arguments for vector similarity number of parameters: {why}");
     let Some((count, words)) = words.split_first() else {

@@ -55,7 +55,8 @@ impl VectorQuery {
             "HYBRID_POLICY" if value.eq_ignore_ascii_case(b"ADHOC_BF") => self.is_exact = true,
             "HYBRID_POLICY" if value.eq_ignore_ascii_case(b"BATCHES") => self.is_exact = false,
             "HYBRID_POLICY" => return Err(error("invalid hybrid policy was given")),
-            // These two let Redis do less. Here a filter applies inside one search, and each shard gives k hits.
+            // `BATCH_SIZE` and `SHARD_K_RATIO` let Redis do less. Here a filter applies inside one search, and each shard
+            // gives k hits.
             "BATCH_SIZE" => drop(integer(value, POSITIVE).map_err(|_| invalid())?),
             "SHARD_K_RATIO" if positive(value).is_ok_and(|ratio| ratio <= 1.0) => {}
             "SHARD_K_RATIO" => return Err(invalid()),

@@ -34,7 +34,7 @@ use super::value::Vector;
 
 const VERSION: u8 = 1;
 
-/// A chunk ends after the node with which it has so many bytes.
+/// A chunk ends after the node with which it has this many bytes.
 const CHUNK_BYTES: usize = 16 * 1024;
 
 /// Why a saved graph cannot be used. The index is whole without it, and builds another.
@@ -102,7 +102,7 @@ enum Stage {
     Reading,
     /// A second index is made of the first one's vectors and the graph.
     Restoring(Restoring),
-    /// It gets the changes: in each step all new ones, and some of so many older ones.
+    /// The new index gets the changes: in each step all new ones, and some of the older ones, which the number counts.
     CatchingUp(VectorIndex, usize),
     /// The index that was replaced.
     Freeing(VectorIndex),
@@ -143,8 +143,8 @@ impl GraphReader {
         Ok(())
     }
 
-    /// After the last chunk and the last key: does about so many units of the work that gives the graph to the index,
-    /// and returns whether that is done. The index may change between the steps.
+    /// After the last chunk and the last key: does about `units` units of the work that gives the graph to the index, and
+    /// returns whether that is done. The index may change between the steps.
     ///
     /// # Errors
     /// The graph is incomplete or inconsistent, or of a field with other options.
@@ -255,7 +255,7 @@ fn shape(options: &VectorOptions) -> u64 {
     xxhash_rust::xxh3::xxh3_64(format!("{component} {dim} {distance} {links}").as_bytes())
 }
 
-/// The vectors of `old` with the saved graph; `None` if so many of its nodes are gone that a new graph is better.
+/// The vectors of `old` with the saved graph; `None` if a new graph is better, because too many of its nodes are gone.
 async fn restore(
     saved: Saved,
     old: Rc<State>,

@@ -14,7 +14,7 @@ use super::index::{State, VectorIndex};
 use super::query::VectorQuery;
 use super::value::Vector;
 
-/// About so many vectors are compared for each one that a walk keeps in mind.
+/// About this many vectors are compared for each one that a walk keeps in mind.
 const COMPARED_PER_KEPT: u64 = 20;
 
 /// The least effort for a range: with less, a walk too often ends before it gets there.
@@ -26,7 +26,7 @@ const WIDER: usize = 4;
 /// A document that was found.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Neighbour {
-    /// Its number.
+    /// The document's number.
     pub doc: u32,
     /// The distance of its nearest vector from the query's.
     pub distance: f64,
@@ -35,7 +35,7 @@ pub struct Neighbour {
 /// The documents that a search may find.
 #[derive(Clone, Copy)]
 pub struct Candidates<'a> {
-    /// Those that match the query's filter, in ascending order; `None` if it has none.
+    /// The documents that match the query's filter, in ascending order; `None` if it has none.
     pub among: Option<&'a [u32]>,
     /// Whether a document exists for this client.
     pub accepts: &'a dyn Fn(u32) -> bool,

@@ -259,7 +259,7 @@ fn the_vector_of_a_hash_is_not_copied() {
     (0..64).for_each(|doc| bench.put_random(doc, 1));
     bench.index.upkeep(usize::MAX);
     assert!(bench.index.memory() < 64 * 240, "{}", bench.index.memory());
-    // The same vector again keeps its node.
+    // Writing the same vector again keeps its node.
     bench.put(5, bench.model[&5].clone());
     assert!(!bench.index.needs_upkeep());
 }

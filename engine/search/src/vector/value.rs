@@ -24,7 +24,7 @@ pub struct Vector {
     block: Rc<[u8]>,
     /// Where the vector begins in the block.
     start: u32,
-    /// Its document, once it is in an index.
+    /// The vector's document, once it is in an index.
     pub(super) doc: u32,
     inverse_length: f64,
 }

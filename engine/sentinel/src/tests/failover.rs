@@ -30,7 +30,7 @@ fn a_dead_primary_is_replaced_once() {
     }
 }
 
-/// It has the shortest pause between attempts, and each of its elections makes the others' begin anew.
+/// The sentinel has the shortest pause between attempts, and each of its elections makes the others' begin anew.
 #[test]
 fn a_sentinel_that_knows_no_replica_lets_others_lead() {
     let mut world = World::new(3, 2);
@@ -74,14 +74,16 @@ fn the_old_primary_returns_as_a_replica() {
     assert_eq!(primaries.count(), 1);
 }
 
-/// Its file could not be rewritten. The old primary must not be told to follow it: each would follow the other.
+/// The promoted server's file could not be rewritten. The old primary must not be told to follow it: each would follow the
+/// other.
 #[test]
 fn a_promoted_server_that_restarts_as_a_replica_gets_no_replicas() {
     let mut world = World::new(3, 2);
     world.run(5000);
     world.kill_server(0);
     world.until(10_000, |world| world.agree_on(1));
-    // So the restart comes after an INFO of the new primary, and before the one that would have the old one demoted.
+    // Wait so that the restart comes after an INFO of the new primary, and before the one that would have the old one
+    // demoted.
     world.run(3000);
     world.revive_server(0);
     world.run(8000);
@@ -355,7 +357,7 @@ fn a_leader_that_reconfigures_replicas_hears_of_a_failover_back() {
     assert!(world.servers[1..].iter().all(|s| s.primary.is_some()));
 }
 
-/// Its promotion would get a lower epoch than the configuration that it replaces.
+/// The earlier failover's promotion would get a lower epoch than the configuration that it replaces.
 #[test]
 fn a_failover_that_a_later_one_has_overtaken_is_given_up() {
     let mut world = failing_over();

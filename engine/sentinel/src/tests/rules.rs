@@ -49,7 +49,7 @@ impl Bench {
         }
     }
 
-    /// It has just begun a failover, in epoch 1, and not saved that yet.
+    /// A bench whose sentinel has just begun a failover, in epoch 1, and not saved that yet.
     fn standing(sentinels: usize) -> Bench {
         let mut bench = Bench::new(sentinels);
         bench.instance(bench.primary).down = true;
@@ -341,7 +341,7 @@ fn an_election_is_given_up_after_the_timeout() {
     assert_eq!(bench.pass(1), None);
 }
 
-/// It has been elected, and has asked its replica for INFO.
+/// A bench whose sentinel has been elected, and has asked its replica for INFO.
 fn elected() -> Bench {
     let mut bench = Bench::standing(1);
     bench.save();

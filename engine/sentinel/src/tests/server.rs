@@ -17,11 +17,11 @@ pub struct Server {
     pub offset: u64,
     pub priority: u64,
     pub running: bool,
-    /// It accepts connections but does not answer.
+    /// The server accepts connections but does not answer.
     pub frozen: bool,
     /// `CLIENT PAUSE` is in force.
     pub is_paused: bool,
-    /// It answers `FAILOVER` with an error.
+    /// The server answers `FAILOVER` with an error.
     pub refuses_failover: bool,
     /// How often it was promoted.
     pub promotions: usize,

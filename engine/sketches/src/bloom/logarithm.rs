@@ -11,7 +11,7 @@ struct Wide(f64, f64);
 
 const WIDE_LN_2: Wide = Wide(LN_2, 2.319_046_813_846_299_6e-17);
 
-/// For a positive, finite `x`.
+/// The natural logarithm of a positive, finite `x`.
 pub(super) fn ln(x: f64) -> f64 {
     let (m, exponent) = match libm::frexp(x) {
         (m, exponent) if m < FRAC_1_SQRT_2 => (2.0 * m, exponent - 1),

@@ -38,7 +38,8 @@ pub(super) struct Claimed {
 }
 
 impl Shape {
-    /// The smallest for so many items; if it `is_rounded`, the next with a power of two of bits. `None` if it is too large.
+    /// The smallest shape for `capacity` items; if it `is_rounded`, the next with a power of two of bits. `None` if it is too
+    /// large.
     pub fn new(capacity: u64, error_rate: f64, is_rounded: bool) -> Option<Shape> {
         if capacity == 0 || error_rate <= 0.0 {
             return None;

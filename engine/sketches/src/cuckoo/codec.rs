@@ -133,9 +133,9 @@ fn loader(version: u16) -> Box<dyn Loader> {
 struct CuckooLoader {
     has_settings: bool,
     cuckoo: Cuckoo,
-    /// Of sub-filters; 0 before the first fields.
+    /// The number of sub-filters; 0 before the first fields.
     count: u64,
-    /// Of the newest one, until they are complete.
+    /// The slots of the newest sub-filter, until they are complete.
     slots: Option<BytesLoader>,
 }
 

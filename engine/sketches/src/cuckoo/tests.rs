@@ -31,7 +31,7 @@ fn no_count_is_too_small_whatever_is_added_deleted_and_compacted() {
         let (mut cuckoo, mut counts) = (filter(buckets, size, expansion), [0; 150]);
         for round in 0..1500 {
             let n = random.below(150) as usize;
-            // It fills, and then empties.
+            // The filter fills, and then empties.
             if random.below(1500) >= round {
                 counts[n] += usize::from(add(&mut cuckoo, &item(n)).is_ok());
             } else if counts[n] > 0 {

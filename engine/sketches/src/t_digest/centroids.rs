@@ -27,7 +27,7 @@ impl Centroid {
         Centroid { mean, weight: 1.0 }
     }
 
-    /// For a `next` whose mean is not less.
+    /// Joins this centroid with a `next` whose mean is not less.
     #[inline]
     pub fn joined_with(self, next: Centroid) -> Centroid {
         let weight = self.weight + next.weight;
@@ -109,7 +109,7 @@ impl Centroids {
         (before, self.beginning_with(number))
     }
 
-    /// The same from one on whose observations are all below a rank.
+    /// Like `near_value`, from a centroid on whose observations are all below `rank`.
     pub fn near_rank(&self, rank: f64) -> (f64, impl Iterator<Item = Centroid>) {
         let (mut number, mut before) = (0, 0.0);
         while let [run, next, ..] = &self.runs[number..]
@@ -176,7 +176,7 @@ impl Centroids {
         self.runs.len()
     }
 
-    /// Frees so many runs; returns whether none is left.
+    /// Frees `budget` runs; returns whether none is left.
     pub fn free_step(&mut self, budget: usize) -> bool {
         self.runs.truncate(self.runs.len().saturating_sub(budget));
         self.runs.is_empty()
@@ -204,7 +204,7 @@ impl Centroids {
 #[derive(Default)]
 pub(super) struct Builder {
     runs: Vec<Run>,
-    /// Those of the last run.
+    /// The centroids of the last run.
     open: SmallVec<Centroid, 64>,
 }
 

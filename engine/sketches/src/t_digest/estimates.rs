@@ -53,7 +53,7 @@ impl TDigest {
         }
     }
 
-    /// For a value from the first mean on; `None` if it is only the last one's.
+    /// The weight below a value from the first mean on; `None` if it is only the last one's.
     fn weight_below(&self, value: f64) -> Option<f64> {
         let (mut before, mut centroids) = self.centroids.near_value(value);
         let (mut left, mut right) = (centroids.next()?, centroids.next()?);
@@ -99,7 +99,7 @@ impl TDigest {
         }
     }
 
-    /// For a rank from the middle of the first centroid on; `None` from that of the last.
+    /// The value at a rank from the middle of the first centroid on; `None` from that of the last.
     fn value_at(&self, rank: f64) -> Option<f64> {
         let (before, mut centroids) = self.centroids.near_rank(rank);
         let (mut left, mut right) = (centroids.next()?, centroids.next()?);
@@ -139,7 +139,7 @@ impl TDigest {
         }
     }
 
-    /// The observation with so many less ones, or in `reverse` greater ones. Beyond the last it is infinite.
+    /// The observation with `rank` smaller ones, or in `reverse` greater ones. Beyond the last it is infinite.
     pub fn by_rank(&self, rank: u64, reverse: bool) -> f64 {
         let (rank, total) = (rank as f64, self.weight);
         match reverse {

@@ -8,10 +8,10 @@ use core::iter::from_fn;
 
 use super::centroids::{Centroid, Centroids};
 
-/// Up to so many centroids get Redis's order: the capacity for a compression of 200.
+/// Up to this many centroids get Redis's order: the capacity for a compression of 200.
 const AS_IN_REDIS_MAX: usize = 1210;
 
-/// That sort takes quadratic time on equal means, so it is given up after so many comparisons for each centroid.
+/// Redis's sort takes quadratic time on equal means, so it is given up after this many comparisons for each centroid.
 const COMPARISONS_MAX: usize = 24;
 
 /// With a sorted batch. Of equal means, the old one is first.

@@ -61,7 +61,7 @@ impl Heap {
         let vacant = |len| repeat_n(Entry::default(), len).collect::<Rc<[Entry]>>();
         let mut pages = Vec::with_capacity(len.div_ceil(PAGE));
         if len >= PAGE {
-            // They are one page until they are written.
+            // The full pages share one allocation until they are written.
             pages.extend(repeat_n(vacant(PAGE), len / PAGE));
         }
         pages.extend((!len.is_multiple_of(PAGE)).then(|| vacant(len % PAGE)));
@@ -156,7 +156,7 @@ impl Heap {
         self.pages.len() + self.items
     }
 
-    /// Frees about so many items; returns whether nothing is left.
+    /// Frees about `budget` items; returns whether nothing is left.
     pub fn free_step(&mut self, budget: usize) -> bool {
         let left = self.pages.len().saturating_sub(budget.div_ceil(PAGE));
         self.pages.truncate(left);

@@ -43,7 +43,7 @@ pub struct Corrections {
 }
 
 impl Corrections {
-    /// For a command that has none.
+    /// The corrections of a command that has none.
     #[inline]
     pub fn none(d: &Data<'_>) -> Corrections {
         Corrections {
@@ -52,8 +52,8 @@ impl Corrections {
         }
     }
 
-    /// For a command with these additions. `None` if a rehearsal has begun: the handler must then
-    /// return without any effect, and is called again.
+    /// The corrections of a command with these additions. `None` if a rehearsal has begun: the handler must then return
+    /// without any effect, and is called again.
     pub fn of(
         d: &mut Data<'_>,
         args: &[&[u8]],

@@ -37,7 +37,7 @@ pub fn query(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     })
 }
 
-/// The header of a reply with so many entries.
+/// The header of a reply with `len` entries.
 pub fn begin_reply(out: &mut Output, shown: &Shown, len: usize) {
     match shown {
         Shown::Key => out.set(len),

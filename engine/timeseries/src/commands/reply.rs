@@ -57,7 +57,7 @@ pub fn entries(out: &mut Output, len: usize) {
     }
 }
 
-/// Begins one of these entries, with so many fields behind its name.
+/// Begins an entry after [`entries`], with `fields` fields behind its name.
 pub fn entry(out: &mut Output, name: &[u8], fields: usize) {
     if out.resp3 {
         out.bulk(name);

@@ -54,7 +54,7 @@ struct Chunk {
     /// `None` if it is not compressed.
     coder: Option<Gorilla>,
     samples_left: u64,
-    /// So many of its bits are in use; those that have arrived; and how many of them were decoded.
+    /// How many of the chunk's bits are in use. `bits` has those that have arrived, and `decoded` counts the decoded ones.
     len: u32,
     bits: BitWriter,
     decoded: u32,

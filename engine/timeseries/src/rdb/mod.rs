@@ -89,7 +89,7 @@ pub enum Field {
 }
 
 impl Field {
-    /// The same on every processor.
+    /// The field's bits, which are the same on every processor.
     pub fn bits(self) -> u64 {
         match self {
             Field::Unsigned(number) => number,

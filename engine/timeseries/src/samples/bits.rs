@@ -96,7 +96,7 @@ impl BitReader<'_> {
     }
 }
 
-/// A word with so many ones, up to 64.
+/// A word with `bits` ones, up to 64.
 #[inline]
 pub fn low_bits(bits: u32) -> u64 {
     u64::MAX.checked_shr(64 - bits).unwrap_or(0)

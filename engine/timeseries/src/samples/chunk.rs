@@ -78,7 +78,7 @@ impl OpenChunk {
         (self.coder.time(), chunk)
     }
 
-    /// Its samples, followed by one more.
+    /// The chunk's samples, followed by one more.
     pub fn view(&self, tail: Sample) -> Chunk<'_> {
         Chunk {
             first: if self.count > 0 {

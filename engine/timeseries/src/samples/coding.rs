@@ -61,7 +61,7 @@ impl Default for Form {
 }
 
 impl Coder {
-    /// For a chunk whose first sample has this time.
+    /// A coder for a chunk whose first sample has this time.
     pub fn new(time: u64) -> Coder {
         Coder {
             time,
@@ -176,7 +176,7 @@ impl Coder {
     }
 }
 
-/// The integer that gives exactly this value with so many decimals.
+/// The integer that gives exactly this value with `decimals` decimals.
 #[inline]
 fn scaled(value: f64, decimals: u8) -> Option<i64> {
     // With more digits, arbitrary doubles would often pass for decimals, and the changes of form cost more than they save.

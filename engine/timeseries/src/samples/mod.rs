@@ -27,7 +27,7 @@ use chunk::{ClosedChunk, OpenChunk};
 /// A chunk's share of the tree, whose nodes are half full.
 const TREE_ENTRY_BYTES: usize = 2 * size_of::<(u64, ClosedChunk)>();
 
-/// A leaf of the tree has about so many chunks.
+/// A leaf of the tree has about this many chunks.
 const LEAF_CHUNKS: usize = 32;
 
 /// A value at a time in milliseconds.
@@ -37,7 +37,7 @@ pub struct Sample {
     pub value: f64,
 }
 
-/// See the module's documentation.
+/// The samples of a series, in the order of their times.
 #[derive(Clone, Debug, Default)]
 pub struct Samples {
     closed: Option<Rc<Closed>>,
@@ -67,7 +67,7 @@ impl Samples {
         closed + self.open.len() + usize::from(self.last.is_some())
     }
 
-    /// The same for chunks.
+    /// The number of chunks, with those that are gone but not freed.
     pub fn stored_chunks(&self) -> usize {
         self.tree().map_or(0, OrderedMap::len) + usize::from(self.last.is_some())
     }
@@ -316,7 +316,7 @@ impl Samples {
         self.open.bits.memory() + self.closed.as_ref().map_or(0, closed)
     }
 
-    /// Frees about so many chunks; returns whether the rest can be dropped at once.
+    /// Frees about `chunks` chunks; returns whether the rest can be dropped at once.
     pub fn free_step(&mut self, chunks: usize) -> bool {
         let own = self.closed.as_mut().and_then(Rc::get_mut);
         own.is_none_or(|closed| closed.chunks.free_step(chunks / LEAF_CHUNKS))

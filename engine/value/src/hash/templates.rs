@@ -23,7 +23,7 @@ const MIN_BYTES: usize = 16;
 const MAX_BYTES: usize = 2048;
 const MAX_FIELDS: usize = 128;
 
-/// The templates, and the names that may become one. See the module's documentation.
+/// The templates, and the names that may become one.
 #[derive(Default)]
 pub struct Templates {
     /// Empty until the first hash is offered.

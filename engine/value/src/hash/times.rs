@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 /// The latest possible expiry, around the year 10889.
 pub const MAX_TIME_MS: u64 = (1 << 48) - 1;
 
-/// Expiry times of a hash's fields. See the module's documentation.
+/// Expiry times of a hash's fields.
 #[derive(Clone, Debug)]
 pub(super) struct Times {
     by_field: HashTable,

@@ -43,7 +43,7 @@ const RC_HEADER: usize = 16;
 /// In the array of sizes: the size is stored in the entry.
 const SIZE_IN_ENTRY: u8 = 255;
 
-/// A leaf. See the module's documentation.
+/// Some dozens of entries of a hash table, in one reference-counted allocation.
 #[derive(Clone)]
 pub(super) struct Leaf(Rc<[u8]>);
 

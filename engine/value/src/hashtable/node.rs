@@ -20,7 +20,7 @@ const SLOTS: u32 = 1 << SLOT_BITS;
 /// Two sibling nodes with at most this many children in total are merged.
 const MERGE_CHILDREN: usize = 16;
 
-/// A node. See the module's documentation.
+/// An inner node of a hash table, which maps ranges of hashes to its children.
 #[derive(Clone)]
 pub(super) struct Node {
     starts: Starts,

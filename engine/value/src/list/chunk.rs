@@ -25,7 +25,7 @@ const FRAME: usize = HEADER + 1;
 /// Buffers up to this size are never shrunk.
 const SMALL_BUFFER: usize = 256;
 
-/// A sequence of elements. See the module's documentation.
+/// A sequence of elements.
 #[derive(Clone, Default)]
 pub struct Chunk {
     buf: Vec<u8>,

@@ -16,13 +16,13 @@ use super::chunk::Chunk;
 use crate::element::{Element, Entry, decode, size_at};
 use crate::mover::Mover;
 
-/// A chunk is factored only if that saves one part in so many.
+/// A chunk is factored only if that saves its size divided by this.
 const MIN_GAIN: usize = 8;
 
 /// Smaller chunks are left as they are.
 const MIN_BYTES: usize = 48;
 
-/// See the module's documentation.
+/// A node whose elements' common prefix and suffix are stored once.
 #[derive(Clone, Debug)]
 pub struct Factored {
     bytes: Box<[u8]>,
@@ -34,7 +34,7 @@ pub struct Factored {
 }
 
 impl Factored {
-    /// The same elements, if they take notably less memory in this form.
+    /// Factors a chunk, if its elements then take notably less memory.
     pub(super) fn of(chunk: &Chunk) -> Option<Factored> {
         let count = u16::try_from(chunk.len()).ok()?;
         let listpack_bytes = chunk.listpack_bytes();

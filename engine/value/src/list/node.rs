@@ -21,7 +21,7 @@ const MIN_GAIN: usize = 8;
 /// Maximum preallocation for a new node: the largest node size that can be configured.
 const ROOM_MAX: usize = 64 << 10;
 
-/// A node. See the module's documentation.
+/// A node of a list.
 #[derive(Clone, Debug)]
 pub enum Node {
     /// A chunk of elements.

@@ -44,7 +44,7 @@ struct Totals {
     saved: usize,
 }
 
-/// The tree. See the module's documentation.
+/// The nodes of a long list, as a counted B-tree.
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
     root: Branch,
@@ -832,7 +832,7 @@ impl Tree {
 
     /// Factors the node that a new one at this end has pushed out of reach of both ends. A short queue never has one.
     pub fn factor_behind(&mut self, end: End) {
-        /// So many nodes at each end stay chunks.
+        /// This many nodes at each end stay chunks.
         const DEPTH: usize = 2;
         if self.totals.nodes > 2 * DEPTH {
             let loose = |node: &Node| matches!(node, Node::Packed(_));

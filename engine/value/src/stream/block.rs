@@ -34,7 +34,7 @@ pub struct Block {
 /// A stream entry.
 #[derive(Clone, Debug)]
 pub struct Item<'a> {
-    /// Its id.
+    /// The entry's id.
     pub id: StreamId,
     /// Number of fields.
     pub len: usize,
@@ -54,7 +54,7 @@ impl<'a> Item<'a> {
         self.flags & DELETED != 0
     }
 
-    /// Its fields and values.
+    /// The entry's fields and values.
     #[inline]
     pub fn pairs(&self) -> Pairs<'a> {
         Pairs {

@@ -331,7 +331,7 @@ impl Entries {
         count
     }
 
-    /// Whether trimming removes more than so many blocks. Takes time in proportion to those that it does remove.
+    /// Whether trimming removes more than `blocks` blocks. Takes time in proportion to those that it does remove.
     pub fn trims_more_than(&self, trim: &Trim, blocks: usize) -> bool {
         let mut length = self.length;
         let goes = |(base, block): &(&StreamId, &Rc<Block>)| {
@@ -345,7 +345,7 @@ impl Entries {
         self.blocks.len() > blocks && self.blocks.iter().take_while(goes).nth(blocks).is_some()
     }
 
-    /// A part of trimming that has `removed` so many entries: removes the first block if all of it goes, and returns whether
+    /// A part of trimming, after `removed` entries are gone: removes the first block if all of it goes, and returns whether
     /// it does. Leaves a rest of the limit, and the last block, to which an entry may be added before the trimming ends.
     pub fn trim_first_block(&mut self, trim: &Trim, removed: u64) -> bool {
         let limit = self.blocks.first().map_or(0, |(_, block)| block.live());
@@ -430,7 +430,7 @@ impl Entries {
             .flat_map(|(base, block)| live_ids(*base, block))
     }
 
-    /// The number of entries of a block and the ID of the next, if trimming that has `removed` so many goes beyond it.
+    /// The number of entries of a block and the ID of the next, if trimming, after `removed` entries, goes beyond it.
     pub(super) fn trims_beyond(
         &self,
         trim: &Trim,

@@ -54,7 +54,7 @@ pub struct Idempotency {
 struct Producer {
     /// The entry of each message.
     entries: OrderedMap<Name, StreamId>,
-    /// The same, oldest first.
+    /// The messages, oldest first.
     by_age: OrderedMap<(StreamId, Name), ()>,
 }
 

@@ -38,7 +38,7 @@ pub enum References {
 
 /// What trimming with [`References::Respect`] has done to a block.
 pub struct TrimmedBlock {
-    /// Its number of entries before.
+    /// The block's number of entries before trimming.
     pub had: u64,
     /// The entries that were removed.
     pub ids: Vec<StreamId>,
@@ -51,7 +51,7 @@ pub struct TrimmedBlock {
 pub struct Trimmed {
     /// Number of entries.
     pub count: u64,
-    /// Their ids, except with [`References::Keep`].
+    /// The ids of the removed entries, except with [`References::Keep`].
     pub ids: Vec<StreamId>,
 }
 
@@ -166,7 +166,7 @@ impl Stream {
         Trimmed { count, ids }
     }
 
-    /// A part of [`Stream::trim_acknowledged`] that has `removed` so many entries: one block, unless trimming may end in it.
+    /// A part of [`Stream::trim_acknowledged`] after `removed` entries are gone: one block, unless trimming may end in it.
     pub fn trim_acknowledged_block(
         &mut self,
         trim: &Trim,
@@ -231,7 +231,7 @@ impl Stream {
     }
 }
 
-/// Those of some entries that are pending in a group. If they are sorted, it takes the time of the shorter list.
+/// The `ids` that are pending in a group. If they are sorted, it takes the time of the shorter list.
 fn pending_among(group: &Group, ids: &[StreamId], is_sorted: bool) -> Vec<StreamId> {
     let pending = group.pending();
     if is_sorted && pending.len() < ids.len() {

@@ -11,7 +11,7 @@ const FANOUT: usize = 1 << BITS;
 /// Size of the reference counts before a chunk.
 const RC_HEADER: usize = 16;
 
-/// See the module's documentation. Unused places contain default items.
+/// A vector in chunks that clones share. Unused places contain default items.
 #[derive(Clone)]
 pub(super) struct Chunked<T> {
     root: Node<T>,

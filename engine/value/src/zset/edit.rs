@@ -292,7 +292,7 @@ impl Tree {
             return (self.insert_leaf(number, child, Leaf::default()), 0);
         }
         if at == 0 && (one || self.neighbour(number, true).is_none()) {
-            // The same for descending order: a new leaf before this one, so that no members move.
+            // Members arrive in descending order: add a leaf before this one, so that no members move.
             return (self.insert_leaf_before(number, score), 0);
         }
         let cut = leaf.middle();
@@ -569,7 +569,7 @@ impl Tree {
             }
             let level = first.level;
             let mut children = second.children.clone();
-            // It is no longer the first child of its node, so its bound matters now.
+            // The second node's first child is no longer a first child, so its bound matters now.
             children[0].bound = right.bound;
             for child in &children {
                 self.set_parent(level, child.number, left.number);

@@ -25,7 +25,7 @@ const MEAN_ENTRIES: usize = 64;
 /// Size of the reference counts before a segment.
 const RC_HEADER: usize = 16;
 
-/// The index. See the module's documentation.
+/// An index from a member's hash to the leaf that contains the member.
 #[derive(Clone, Default)]
 pub(super) struct Index {
     segments: Chunked<Segment>,

@@ -29,7 +29,7 @@ const RC_HEADER: usize = 16;
 /// Bytes per slot in the arrays.
 const SLOT: usize = 13;
 
-/// A leaf. See the module's documentation.
+/// Up to 64 members with their scores, in order, in one reference-counted allocation.
 #[derive(Clone, Default)]
 pub(super) struct Leaf(Option<Rc<[u8]>>);
 

@@ -61,7 +61,7 @@ fn score_at(pack: &Pack, pos: Pos) -> f64 {
     score_of(pack.get(pack.next(pos)))
 }
 
-/// The position so many pairs after `pos`.
+/// The position `pairs` pairs after `pos`.
 #[inline]
 fn skip(pack: &Pack, pos: Pos, pairs: usize) -> Pos {
     (0..pairs).fold(pos, |pos, _| pack.next(pack.next(pos)))

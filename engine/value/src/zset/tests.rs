@@ -266,7 +266,7 @@ proptest! {
         }
     }
 
-    /// The same for a pack that is long enough for searches to leap, with scores of both forms.
+    /// A sorted set also equals the model as a pack that is long enough for searches to leap, with scores of both forms.
     #[test]
     fn long_packs_behave_like_a_sorted_map(changes in prop::collection::vec((0u8..120, -160i16..160), 1..150), probe in any::<u16>()) {
         let limits = Limits { max_entries: 128, ..LIMITS };

@@ -29,7 +29,7 @@ pub(super) const FANOUT: usize = 64;
 /// No node or leaf.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// The tree. See the module's documentation.
+/// The large encoding of sorted sets: a counted B+tree, with an index of its members.
 #[derive(Clone)]
 pub struct Tree {
     pub(super) leaves: Chunked<Slot>,
@@ -224,7 +224,7 @@ impl Tree {
             + self.index.memory_bytes()
     }
 
-    /// Whether it is too large to stay in the processor's nearer caches.
+    /// Whether the tree is too large to stay in the processor's nearer caches.
     #[inline]
     pub(super) fn is_worth_prefetching(&self) -> bool {
         self.len >= 8192
@@ -361,7 +361,7 @@ impl Tree {
             let node = self.node(number);
             let later = &node.children[1..];
             if node.level == 0 && self.is_worth_prefetching() {
-                // Or each step of the search would wait for its own line.
+                // Without this, each step of the search would wait for its own line.
                 prefetch_lines(later.as_ptr(), size_of_val(later));
             }
             let mut at = later.partition_point(|child| child.bound < score);

@@ -10,11 +10,11 @@ use std::io::{self, Read, Seek, SeekFrom};
 /// Small, because what is left of a piece is copied at each place that cannot be read.
 const PIECE: usize = 4096;
 
-/// So many names of commands are counted, and so many of them shown.
+/// This many names of commands are counted, and `NAMES_SHOWN` of them shown.
 const NAMES_COUNTED: usize = 1000;
 const NAMES_SHOWN: usize = 6;
 
-/// So many bytes of a word are shown.
+/// This many bytes of a word are shown.
 const WORD_BYTES: usize = 40;
 
 /// The commands behind an offset.
@@ -68,7 +68,7 @@ impl Loss {
                 .to_string()
         };
         let name = shown(&words[0]).to_uppercase();
-        // These change no data.
+        // These commands change no data.
         if ["EXEC", "MULTI", "PING", "REPLCONF", "SELECT"].contains(&name.as_str()) {
             return;
         }

@@ -58,11 +58,11 @@ pub enum Blob {
 pub enum Head<'a> {
     /// The line is all of it.
     Scalar(Scalar<'a>),
-    /// So many bytes and a line end follow.
+    /// The given number of bytes and a line end follow.
     Blob(Blob, usize),
-    /// So many elements follow.
+    /// The given number of elements follow.
     Aggregate(Aggregate, usize),
-    /// `|`: so many elements follow, and then the one that they describe.
+    /// `|`: the given number of elements follow, and then the one that they describe.
     Attribute(usize),
 }
 

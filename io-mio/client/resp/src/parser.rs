@@ -21,7 +21,7 @@ pub fn parse<V: FromReply>(bytes: &[u8]) -> Result<Option<(V, usize)>, ProtocolE
 /// are announced. Attributes are dropped.
 #[derive(Debug)]
 pub struct Parser<V> {
-    /// So many of the unread bytes have no line end.
+    /// How many of the unread bytes are known to have no line end.
     searched: usize,
     open: Vec<Open<V>>,
 }

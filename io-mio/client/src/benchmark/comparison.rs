@@ -37,7 +37,7 @@ pub fn ratio(figure: Option<f64>, to: Option<f64>) -> Option<f64> {
     Some(figure? / to?).filter(|ratio| ratio.is_finite())
 }
 
-/// A Markdown table. So many columns are aligned to the left, the others to the right.
+/// A Markdown table. The first `left_columns` columns are aligned to the left, the others to the right.
 pub fn table(head: &[impl AsRef<str>], rows: &[Vec<String>], left_columns: usize) -> String {
     let mut table = Table::new();
     table.load_style(presets::ASCII_MARKDOWN);

@@ -5,7 +5,7 @@ use crate::connection::Connection;
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// A figure that stays the same for so long is taken as it is.
+/// A figure that stays the same for this long is taken as it is.
 const REFRESH_WAIT: Duration = Duration::from_millis(500);
 const PAUSE: Duration = Duration::from_millis(10);
 

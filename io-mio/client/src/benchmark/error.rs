@@ -35,7 +35,7 @@ pub enum Error {
         "Cluster node {0} replied with error:\n{1}\nFailed to fetch cluster configuration from {0}"
     )]
     NoCluster(Address, String),
-    /// Only so many primaries have slots.
+    /// Too few primaries have slots; this is their number.
     #[error("Invalid cluster: {0} node(s).")]
     TooFewNodes(usize),
     /// An error with one of two servers that are compared.

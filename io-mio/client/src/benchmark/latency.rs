@@ -43,7 +43,7 @@ impl Default for Measurement {
 }
 
 impl Measurement {
-    /// An empty one, for latencies with so many significant digits (at most 5).
+    /// An empty measurement, for latencies with `digits` significant digits (at most 5).
     pub fn new(digits: u8) -> Measurement {
         Measurement::with_resolution(LOWEST_US, digits)
     }

@@ -21,7 +21,7 @@ pub const READ_BYTES: usize = 64 << 10;
 /// The bytes of a connection.
 pub struct Link {
     stream: Stream,
-    /// So that connecting again needs no lookup.
+    /// The server's address, so that connecting again needs no lookup.
     peer: SockAddr,
     /// The socket takes no bytes: it is full, or still connecting.
     blocked: bool,

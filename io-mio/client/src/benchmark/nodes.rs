@@ -14,7 +14,7 @@ pub struct Node {
     pub id: String,
     /// Where clients connect.
     pub address: Address,
-    /// One for each of its slots.
+    /// A hash tag for each of the node's slots.
     pub tags: Vec<Tag>,
     /// `None` if it does not tell.
     pub persistence: Option<Persistence>,

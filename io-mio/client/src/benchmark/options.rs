@@ -98,14 +98,14 @@ pub struct Load {
     #[arg(short = 'n', value_name = "REQUESTS", default_value_t = 100_000)]
     #[arg(value_parser = value_parser!(u64).range(1..=i64::MAX as u64), overrides_with = "duration")]
     pub requests: u64,
-    /// Run each test for so long, instead of counting its requests
+    /// Run each test this long, instead of counting its requests
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub duration: Option<Duration>,
-    /// Before each test, run it for so long without measuring
+    /// Before each test, run it this long without measuring
     #[arg(long, value_name = "SECONDS", value_parser = |text: &str| or_zero(text).map(Duration::from_secs_f64))]
     pub warmup: Option<Duration>,
-    /// Make so many requests due each second, whatever the server does, and count latency from then [default: send as
-    /// soon as the replies are there]
+    /// Make this many requests due each second, whatever the server does, and count latency from then [default: send as soon
+    /// as the replies are there]
     #[arg(long, value_name = "REQUESTS", value_parser = positive)]
     rate: Option<f64>,
     /// valkey-benchmark's name for --rate; 0 is no limit
@@ -118,7 +118,7 @@ pub struct Load {
     /// 1 keeps the connections; 0 opens a new one for each request or pipeline
     #[arg(short = 'k', value_name = "0|1", default_value_t = 1)]
     pub keep_alive: u32,
-    /// Divide the connections among so many threads [default: 1, or one for each primary of a cluster]
+    /// Divide the connections among this many threads [default: 1, or one for each primary of a cluster]
     #[arg(long, value_name = "THREADS")]
     threads: Option<usize>,
     /// Spend as little time as possible on each request, as with --rate and --compare: more load, but figures that are
@@ -262,7 +262,7 @@ impl Load {
         self.rate.or(self.rps).filter(|&rate| rate > 0.0)
     }
 
-    /// The same load for the time of `--warmup`, if there is one.
+    /// This load for the time of `--warmup`, if there is one.
     pub fn for_warmup(&self) -> Option<Load> {
         let mut load = self.clone();
         load.duration = Some(self.warmup.filter(|time| !time.is_zero())?);

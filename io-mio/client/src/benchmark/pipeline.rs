@@ -11,7 +11,7 @@ use memchr::memmem;
 const NUMBER: &[u8] = b"__rand_int__";
 const TAG: &[u8] = b"{tag}";
 
-/// At most so many placeholders are filled for one write, because the socket may take only a part.
+/// At most this many placeholders are filled for one write, because the socket may take only a part.
 const PLACES_PER_WRITE: usize = 2_048;
 
 /// Requests that are sent together, with their placeholders.
@@ -83,7 +83,7 @@ struct Placeholder {
 }
 
 impl Pipeline {
-    /// A batch, so many times. Without a `keyspace` and outside a `cluster`, the placeholders are ordinary text.
+    /// A batch, repeated `times` times. Without a `keyspace` and outside a `cluster`, the placeholders are ordinary text.
     pub fn new(
         batch: &Batch,
         times: usize,
@@ -130,7 +130,7 @@ impl Pipeline {
         self.bytes.len()
     }
 
-    /// Whether its keys follow the slots of the node that they are sent to.
+    /// Whether the pipeline's keys follow the slots of the node that they are sent to.
     pub fn has_tags(&self) -> bool {
         self.places.iter().any(Placeholder::is_tag)
     }

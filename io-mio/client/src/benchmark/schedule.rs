@@ -12,7 +12,7 @@ use std::time::Duration;
 /// For so long after `--duration`, what was due before its end may still be sent and answered.
 const GRACE: Duration = Duration::from_secs(1);
 
-/// A long backlog is booked in at most so many groups.
+/// A long backlog is booked in at most this many groups.
 const BACKLOG_GROUPS: u64 = 1_000;
 
 /// Shared by the threads of a test.
@@ -62,7 +62,7 @@ impl Schedule {
         }
     }
 
-    /// The same pace, until [`Schedule::stop`].
+    /// This schedule's pace, until [`Schedule::stop`].
     pub fn endless(self) -> Schedule {
         Schedule {
             pipelines: u64::MAX,

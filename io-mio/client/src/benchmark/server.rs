@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Shared by all threads.
 pub struct Server {
-    /// How it was named.
+    /// How the server was named.
     pub target: Target,
     /// What the connections of a test begin with.
     pub greeting: Greeting,
@@ -30,7 +30,7 @@ pub struct Server {
 pub struct Greeting {
     /// The commands, encoded.
     pub bytes: Vec<u8>,
-    /// The same, word by word.
+    /// The commands, word by word.
     pub commands: Vec<Vec<Vec<u8>>>,
 }
 

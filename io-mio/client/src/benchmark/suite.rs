@@ -11,7 +11,7 @@ use std::os::unix::ffi::OsStrExt;
 /// A request that is sent many times.
 #[derive(Clone)]
 pub struct Test {
-    /// Its name in the results.
+    /// The test's name in the results.
     pub title: Vec<u8>,
     /// The request as it is sent, with its placeholders.
     pub batch: Batch,
@@ -39,7 +39,7 @@ pub struct BuiltIn {
 enum Command {
     Inline(&'static str),
     Words(&'static str),
-    /// A name, and arguments that follow it so many times.
+    /// A name, arguments that follow it, and how often they do.
     Repeated(&'static str, &'static str, usize),
 }
 
@@ -84,7 +84,7 @@ impl Suite {
         }
     }
 
-    /// But for the digits of the values' lengths.
+    /// The length of the longest request, without the digits of the values' lengths.
     fn longest_request(&self) -> usize {
         match self {
             Suite::Command(test) => test.batch.bytes.len(),
@@ -139,7 +139,8 @@ impl Arguments {
         }
     }
 
-    /// The same bytes as redis-benchmark's, so that they compress as well: six bits each from the C standard's `rand`.
+    /// A value with the bytes that redis-benchmark sends, so that they compress as well: six bits each from the C standard's
+    /// `rand`.
     fn next_value(&mut self) -> Vec<u8> {
         let next = |_| {
             self.generator = (self.generator.wrapping_mul(1_103_515_245)).wrapping_add(12_345);

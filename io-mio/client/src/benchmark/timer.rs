@@ -21,7 +21,7 @@ mod system {
     }
 
     impl Timer {
-        /// Its events have this token, and need no handling.
+        /// A timer whose events have this token, and need no handling.
         pub fn new(registry: &Registry, token: Token) -> io::Result<Timer> {
             let descriptor =
                 time::timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::CLOEXEC)?;
@@ -60,7 +60,7 @@ mod system {
     pub struct Timer;
 
     impl Timer {
-        /// It has no events.
+        /// A timer without events.
         pub fn new(_: &Registry, _: Token) -> io::Result<Timer> {
             Ok(Timer)
         }

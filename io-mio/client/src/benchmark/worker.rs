@@ -23,7 +23,7 @@ const TIMER: Token = Token(usize::MAX - 1);
 pub struct Job {
     /// When pipelines are due.
     pub schedule: Schedule,
-    /// How they are sent.
+    /// How the pipelines are sent.
     pub rhythm: Rhythm,
     /// Whether a connection sends more than one pipeline.
     pub keep_alive: bool,
@@ -53,12 +53,12 @@ pub struct Worker<'a> {
 
 #[derive(Clone, Copy)]
 enum State {
-    /// It has no turn, and what happens to its connection does not matter.
+    /// The client has no turn, and what happens to its connection does not matter.
     Resting,
     Connecting(Turn),
-    /// For its turn to be due; it has been free since this time.
+    /// Waits for its turn to be due; it has been free since this time.
     Waiting(Turn, Duration),
-    /// Its turn is sent with the next event of its socket.
+    /// The client's turn is sent with the next event of its socket.
     Ready(Turn),
     Busy(Flight),
 }
@@ -131,7 +131,7 @@ impl<'a> Worker<'a> {
         }
     }
 
-    /// What it has measured.
+    /// What the worker has measured.
     pub fn measurement(&self) -> &Measurement {
         &self.measurement
     }

@@ -26,7 +26,7 @@ pub enum Request {
 
 /// A checked command line.
 pub struct Invocation {
-    /// As they were given.
+    /// The options as they were given.
     pub options: Options,
     /// The command, or the arguments of a script or of the cluster manager.
     pub words: Vec<Word>,

@@ -57,7 +57,7 @@ impl Failure {
         matches!(self, Failure::Connection(error) if !matches!(error, connection::Error::Protocol(_)))
     }
 
-    /// The same failure, but one that ends a script.
+    /// Makes this failure one that ends a script.
     pub fn into_fatal(self) -> Failure {
         self.message().map_or(self, Failure::Message)
     }

@@ -103,7 +103,7 @@ pub struct SessionOptions {
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Commands", about = None, long_about = None)]
 pub struct CommandOptions {
-    /// Send the command so many times; -1 is for ever
+    /// Send the command this many times; -1 is for ever
     #[arg(short = 'r', value_name = "TIMES", default_value_t = 1)]
     pub repeat: i64,
     /// Pause after each command, each step of --scan, and 100 steps of other scans; the period of measurements
@@ -194,19 +194,19 @@ pub struct KeyOptions {
     /// Find the key of each type that takes the most memory
     #[arg(long)]
     pub memkeys: bool,
-    /// Like --memkeys, estimating from so many elements of a key; 0 is all
+    /// Like --memkeys, estimating from this many elements of a key; 0 is all
     #[arg(long, value_name = "N")]
     pub memkeys_samples: Option<u64>,
     /// Report both memory and lengths, with their distributions
     #[arg(long)]
     pub keystats: bool,
-    /// Like --keystats, estimating memory from so many elements of a key; 0 is all
+    /// Like --keystats, estimating memory from this many elements of a key; 0 is all
     #[arg(long, value_name = "N")]
     pub keystats_samples: Option<u64>,
     /// Find the most used keys; needs an LFU maxmemory-policy
     #[arg(long)]
     pub hotkeys: bool,
-    /// Like --hotkeys, listing so many keys instead of 16
+    /// Like --hotkeys, listing this many keys instead of 16
     #[arg(long, value_name = "N")]
     pub hotkeys_count: Option<usize>,
     /// Scan only the keys that match this glob
@@ -215,7 +215,7 @@ pub struct KeyOptions {
     /// Like --pattern, as a quoted string with escapes
     #[arg(long, value_name = "GLOB")]
     pub quoted_pattern: Option<OsString>,
-    /// Ask for about so many keys in each step
+    /// Ask for about this many keys in each step
     #[arg(long, value_name = "N", default_value_t = 10)]
     pub count: i64,
     /// Continue an interrupted --keystats here
@@ -245,10 +245,10 @@ pub struct MeasureOptions {
     /// Draw --latency-dist in shades of grey
     #[arg(long)]
     pub mono: bool,
-    /// Measure for so long how much this machine delays a busy program; needs no server
+    /// Measure, for this time, how much this machine delays a busy program; needs no server
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub intrinsic_latency: Option<Duration>,
-    /// Write and read up to so many keys (lru:N), a few of them often, and print the hit rate
+    /// Write and read up to this many keys (lru:N), a few of them often, and print the hit rate
     #[arg(long, value_name = "KEYS")]
     pub lru_test: Option<u64>,
 }
@@ -260,7 +260,7 @@ pub struct TransferOptions {
     /// Send stdin to the server as it is, and count the replies
     #[arg(long)]
     pub pipe: bool,
-    /// After the end of the input, fail if no reply comes for so long; 0 is never
+    /// After the end of the input, fail if no reply comes this long; 0 is never
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     pub pipe_timeout: u64,
     /// Save a snapshot of the server in this file; - is stdout

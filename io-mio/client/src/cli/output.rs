@@ -17,7 +17,7 @@ pub fn print(bytes: impl AsRef<[u8]>) -> Result {
     })
 }
 
-/// The same with a line end.
+/// Writes a line to stdout, at once.
 pub fn print_line(bytes: impl AsRef<[u8]>) -> Result {
     print([bytes.as_ref(), b"\n"].concat())
 }

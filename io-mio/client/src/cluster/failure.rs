@@ -28,7 +28,7 @@ pub enum Failure {
 }
 
 impl Failure {
-    /// For an error on the connection to this node.
+    /// The failure for an error on the connection to this node.
     pub fn of(node: &Endpoint, error: connection::Error) -> Failure {
         let node = node.clone();
         match error {
@@ -45,7 +45,7 @@ impl Failure {
         }
     }
 
-    /// Whether it is an error reply with this text in it.
+    /// Whether this is an error reply with this text in it.
     pub fn says(&self, text: &str) -> bool {
         matches!(self, Failure::Refused { reply, .. } if reply.contains(text))
     }

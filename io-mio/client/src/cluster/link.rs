@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 /// For commands that a working server answers at once.
 pub const REPLY_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A connection that was not used for so long, as during a question, is replaced: the server may have closed it.
+/// A connection that was not used for this long, as during a question, is replaced: the server may have closed it.
 const MAX_IDLE: Duration = Duration::from_secs(5);
 
-/// It connects when it is first used, and again after a failure. No command is sent twice.
+/// A link to a node. It connects when it is first used, and again after a failure. No command is sent twice.
 pub struct Link {
     pub endpoint: Endpoint,
     target: Target,
@@ -33,7 +33,7 @@ impl Link {
         }
     }
 
-    /// Its address and login.
+    /// The link's address and login.
     pub fn target(&self) -> &Target {
         &self.target
     }

@@ -10,7 +10,7 @@ use crate::target::Target;
 
 /// Nodes are referred to by their index.
 pub struct Cluster {
-    /// Those that answer. The first is the one that the user has named; the others are in its order.
+    /// The nodes that answer. The first is the one that the user has named; the others are in its order.
     pub nodes: Vec<Node>,
     /// How many primaries do not answer, or count as failed.
     pub unreachable_primaries: usize,

@@ -111,7 +111,7 @@ fn find_other_primary(cluster: &mut Cluster, replica: usize) -> Outcome {
 
 fn open_new_node(endpoint: &Endpoint, settings: &Target) -> Outcome<Node> {
     match Node::open_empty(endpoint, settings) {
-        // Its claims could outbid those of the owners, which would then delete their keys.
+        // The node's claims could outbid those of the owners, which would then delete their keys.
         Ok(node) if !node.slots.is_empty() => Err(Failure::Stdout(format!(
             "[ERR] Node {node} has slots already. CLUSTER RESET removes them."
         ))),

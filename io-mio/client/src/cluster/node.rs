@@ -12,10 +12,10 @@ use std::fmt;
 /// Commands in one round trip.
 const PIPELINE: usize = 2_048;
 
-/// It is shown as its address.
+/// A node of the cluster. It is shown as its address.
 pub struct Node {
     pub link: Link,
-    /// Its own line of `CLUSTER NODES`, when it was opened.
+    /// The node's own line of `CLUSTER NODES`, when it was opened.
     pub entry: Entry,
     /// The slots that it claims. Whoever moves one updates this.
     pub slots: Slots,
@@ -66,12 +66,12 @@ impl Node {
         !self.entry.is_replica()
     }
 
-    /// What it knows now.
+    /// What the node knows now.
     pub fn view(&self) -> Outcome<View> {
         view(&self.link)
     }
 
-    /// Whether it takes the cluster to be up.
+    /// Whether the node takes the cluster to be up.
     pub fn serves(&self) -> Outcome<bool> {
         Ok(info_field(&self.link.text("CLUSTER INFO")?, "cluster_state") == Some("ok"))
     }
@@ -144,13 +144,13 @@ impl Node {
         self.link.run(&line).map(drop)
     }
 
-    /// Its flags as they are shown.
+    /// The node's flags as they are shown.
     pub fn flags(&self) -> String {
         let flags = self.entry.flags.iter();
         super::console::commas(flags.filter(|flag| *flag != "myself"))
     }
 
-    /// Its role, ID and address on one line, and its slots on the next.
+    /// The node's role, ID and address on one line, and its slots on the next.
     pub fn summary(&self) -> String {
         let role = if self.is_primary() { "M" } else { "S" };
         let (slots, count) = (slots::text(&self.slots), self.slots.len());

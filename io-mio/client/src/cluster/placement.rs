@@ -17,9 +17,9 @@ pub struct Placement(Vec<Holding>);
 struct Holding {
     /// Another one after a restart, which may have lost keys.
     run_id: Option<String>,
-    /// Its role, slots and open slots, and its epoch, which shows a slot that has left and come back.
+    /// The primary's role, slots and open slots, and its epoch, which shows a slot that has left and come back.
     entry: Entry,
-    /// One that has failed leaves no other trace, but its target had copies of keys for a while.
+    /// A migration that has failed leaves no other trace, but its target had copies of keys for a while.
     migrations: Vec<String>,
     /// How many keys it has in each slot that it is giving away or does not own. Keys leave these without other change.
     leaving_keys: Vec<u64>,

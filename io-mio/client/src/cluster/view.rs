@@ -16,7 +16,7 @@ pub struct View {
     pub others: Vec<Entry>,
 }
 
-/// One of its lines.
+/// A line of the reply of `CLUSTER NODES`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Entry {
     pub id: String,

@@ -43,7 +43,7 @@ pub fn until(probe: impl FnMut() -> Outcome<Option<String>>) -> Outcome {
     until_within(LIMIT, probe)
 }
 
-/// The same with another limit.
+/// Like `until`, with another time limit.
 pub fn until_within(
     limit: Duration,
     mut probe: impl FnMut() -> Outcome<Option<String>>,
@@ -65,7 +65,7 @@ pub fn for_join(nodes: &[Node]) -> Outcome {
     until(|| join_obstacle(nodes))
 }
 
-/// The same, with a heading and a dot each second.
+/// Like `for_join`, with a heading and a dot each second.
 pub fn for_join_with_dots(nodes: &[Node]) -> Outcome {
     say!(Plain, "Waiting for the cluster to join");
     let (began, mut dots) = (Instant::now(), 0);

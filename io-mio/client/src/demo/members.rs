@@ -14,7 +14,7 @@ use tempfile::TempDir;
 /// How long a server that has ended stays away, so that one can see the group without it.
 const DOWNTIME: Duration = Duration::from_secs(5);
 
-/// So many ports are tried.
+/// This many ports are tried.
 const PORTS_TRIED: usize = 200;
 
 /// Cleans up if the demo is killed. It reads lines with the servers' process IDs, until the demo's end closes the pipe.
@@ -184,7 +184,7 @@ impl Drop for Members {
     fn drop(&mut self) {
         for member in &mut self.all {
             if let State::Running(child) = &mut member.state {
-                // Its data goes anyway.
+                // The server's data goes anyway.
                 let _ = child.kill();
                 let _ = child.wait();
             }

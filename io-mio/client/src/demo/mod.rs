@@ -32,7 +32,7 @@ struct Options {
     /// The servers take the first three free ports from this one
     #[arg(short, long, default_value_t = 7379, value_parser = clap::value_parser!(u16).range(1..))]
     port: u16,
-    /// Their web pages take the first three free ports from this one
+    /// The servers' web pages take the first three free ports from this one
     #[arg(long, value_name = "PORT", default_value_t = 8379, value_parser = clap::value_parser!(u16).range(1..))]
     http_port: u16,
 }

@@ -25,7 +25,7 @@ redis.register_function('discount', function(keys, args)
     return redis.call('SET', keys[1], math.floor(redis.call('GET', keys[1]) * (100 - args[1]) / 100))
 end)";
 
-/// So many commands are sent at once. On a slow machine, all of them would outlast `group-command-timeout`.
+/// This many commands are sent at once. On a slow machine, all of them would outlast `group-command-timeout`.
 const BATCH: usize = 50;
 
 /// Sends commands in batches, and none after a batch has failed.
@@ -53,7 +53,8 @@ impl Writer<'_> {
         }
     }
 
-    /// Also those after an error, so that no command is still to come when the caller tries again.
+    /// Reads all outstanding replies, also those after an error, so that no command is still to come when the caller tries
+    /// again.
     fn await_replies(&mut self) {
         for _ in 0..std::mem::take(&mut self.unanswered) {
             if let Err(error) = self.connection.result() {
@@ -126,7 +127,7 @@ fn customers(out: &mut Writer<'_>, random: &mut fastrand::Rng) {
     }
 }
 
-/// One for each minute of the last two hours.
+/// Writes an order for each minute of the last two hours.
 fn orders(out: &mut Writer<'_>, random: &mut fastrand::Rng) {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now_ms = now.unwrap_or_default().as_millis();

@@ -22,9 +22,9 @@ const HOPS: usize = 8;
 pub struct Tally {
     pub restored: u64,
     pub deleted: u64,
-    /// They were as wanted already.
+    /// Items that were as wanted already.
     pub done: u64,
-    /// They were written meanwhile.
+    /// Items that were written meanwhile.
     pub changed: u64,
     /// Of those that are restored: some of their elements were written meanwhile.
     pub partly: u64,

@@ -86,11 +86,11 @@ pub struct Selection {
     pub to_us: Option<u64>,
     /// The options that are times, and what they have meant.
     pub times: Vec<(&'static str, u64)>,
-    /// It says nothing of which.
+    /// The options say nothing of which changes are meant.
     pub is_empty: bool,
     pub has_client: bool,
     pub has_id: bool,
-    /// It is limited to database 0 without the user's saying so.
+    /// The selection is limited to database 0 without the user's saying so.
     pub assumes_db: bool,
 }
 
@@ -147,7 +147,7 @@ impl Selection {
         })
     }
 
-    /// Whether it means only the last change that matches.
+    /// Whether the selection means only the last change that matches.
     pub fn is_last(&self) -> bool {
         self.since_us.is_none() && self.to_us.is_none() && !self.has_id
     }

@@ -73,13 +73,13 @@ impl Plan {
         text(self.latest(), "undo")
     }
 
-    /// Whether its change is of a kind that clients send to all shards.
+    /// Whether the plan's change is of a kind that clients send to all shards.
     fn is_for_all_shards(&self) -> bool {
         text(self.latest(), "scope") != b"keys"
             || text(self.latest(), "command").starts_with(b"ft.drop")
     }
 
-    /// Whether its change is a part of the newest one, which is another shard's.
+    /// Whether the plan's change is a part of the newest one, which is another shard's.
     fn belongs_to(&self, newest: &Plan) -> bool {
         if !newest.undoes().is_empty() {
             return self.undoes() == newest.undoes();

@@ -31,7 +31,7 @@ pub struct Shard {
 }
 
 pub struct Servers {
-    /// Its address is the one that the user has named.
+    /// The server that the user has named.
     pub target: Target,
     /// In a cluster, in the order of their lowest slots.
     pub shards: Vec<Shard>,

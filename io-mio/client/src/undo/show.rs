@@ -16,10 +16,10 @@ use jiff::tz::TimeZone;
 const SHOWN: u64 = 10;
 pub const KEPT_SHOWN: u64 = 100;
 
-/// The same for the elements of a key: those that are undone, and those that are left alone.
+/// How many elements of a key are shown: those that are undone, and those that are left alone.
 const ELEMENTS_SHOWN: usize = 5;
 
-/// So many pages of a plan are searched for them.
+/// This many pages of a plan are searched for the items to show.
 const PAGES: usize = 20;
 
 const CHANGES_LISTED: usize = 20;
@@ -46,7 +46,7 @@ fn clock(unix_us: u64) -> String {
     time.strftime("%Y-%m-%d %H:%M:%S %Z").to_string()
 }
 
-/// The same, and how long ago that is.
+/// The local time, and how long ago that is.
 pub fn time(unix_us: u64, now_us: u64) -> String {
     let ago = match now_us.saturating_sub(unix_us) / 1_000_000 {
         seconds @ ..120 => format!("{seconds} s"),

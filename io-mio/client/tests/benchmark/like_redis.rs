@@ -1,4 +1,4 @@
-//! The same options give the same commands, data and output as with `redis-benchmark`.
+//! For equal options, commands, data and output equal those of `redis-benchmark`.
 
 use crate::tool::{all_calls, benchmark, original, shape, start};
 use reprise_tests::content::content;

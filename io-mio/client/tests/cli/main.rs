@@ -9,7 +9,7 @@ mod keyspace;
 mod measuring;
 mod mock;
 mod program;
-// These two need `setsid` of util-linux.
+// These modules two need `setsid` of util-linux.
 #[cfg(target_os = "linux")]
 mod prompt;
 #[cfg(target_os = "linux")]

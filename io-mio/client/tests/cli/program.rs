@@ -16,7 +16,7 @@ pub fn tool() -> Command {
     Command::new(reprise_tests::server::link("reprise-cli"))
 }
 
-/// The same without settings from the environment of the tests.
+/// Has a command run without settings from the environment of the tests.
 pub fn isolated(mut command: Command, home: &Path) -> Command {
     command.env_clear().env("HOME", home);
     command
@@ -96,7 +96,7 @@ impl Call {
         self.compare_with(|_| true)
     }
 
-    /// The same for the releases, as major and minor version, that behave as 8.0 does here.
+    /// Like `compare`, only with the releases, as major and minor version, that behave as 8.0 does here.
     #[track_caller]
     pub fn compare_with(&self, counts: impl Fn([u32; 2]) -> bool) -> Outcome {
         let ours = self.run();

@@ -16,7 +16,7 @@ fn the_plan_is_that_of_redis_cli_and_needs_a_yes() {
     let plan = cluster.run("create @all --cluster-replicas 1").succeeds();
     assert_eq!(slots(&cluster.nodes[0]), "");
     if let Some(real) = redis_cli() {
-        // It then exchanges replicas at random.
+        // redis-cli then exchanges replicas at random.
         let head = |run: &Run| run.out.split("M: ").next().unwrap().to_owned();
         let line = cluster.expand("create @all --cluster-replicas 1");
         assert_eq!(head(&plan), head(&Run::of(real, &line, "")));

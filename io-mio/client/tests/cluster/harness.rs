@@ -92,7 +92,7 @@ pub fn own_line(node: &Server) -> String {
     own.unwrap().into()
 }
 
-/// Its slots and its marks, as it lists them.
+/// The node's slots and its marks, as it lists them.
 pub fn slots(node: &Server) -> String {
     let line = own_line(node);
     line.split(' ').skip(8).collect::<Vec<_>>().join(" ")

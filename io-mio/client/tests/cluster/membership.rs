@@ -87,7 +87,7 @@ fn a_primary_with_keys_but_no_slots_is_not_removed() {
 fn waiting_ends_when_the_new_node_is_gone() {
     let mut cluster = Cluster::small();
     cluster.nodes.push(start_node(subject()));
-    // So that it cannot join: the node that it is to meet accepts no peers.
+    // The new node cannot join: the node that it is to meet accepts no peers.
     cluster.on(0, "CONFIG SET cluster-allowed-peers 127.0.0.2");
     let line = cluster.expand("--cluster add-node @3 @0 --cluster-slave");
     let mut program = tool();

@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// The size of a filter that is being filled, in words.
 const WORDS: usize = 4096;
 
-/// A filter keeps at least so many bits for each token. Then it is wrong for at most one in a hundred.
+/// A filter keeps at least this many bits for each token. Then it is wrong for at most one in a hundred.
 const TOKEN_BITS: usize = 12;
 
 /// Something that a segment mentions: the XXH3 of its bytes, with a seed for each kind.

@@ -27,24 +27,24 @@ pub(crate) const SEGMENT_BYTES: usize = if cfg!(test) { 2 << 10 } else { 256 << 
 
 /// What some change in a segment does. These are bits.
 pub(crate) mod has {
-    /// It is what a client has asked for.
+    /// The change is what a client has asked for.
     pub const REQUEST: u8 = 1;
-    /// It changes all keys of a database.
+    /// The change changes all keys of a database.
     pub const WHOLESALE: u8 = 1 << 1;
-    /// It changes functions, or the definitions of indexes.
+    /// The change changes functions, or the definitions of indexes.
     pub const DEFINITION: u8 = 1 << 2;
-    /// It writes a key that depends on another.
+    /// The change writes a key that depends on another.
     pub const SOURCE: u8 = 1 << 3;
-    /// It may link keys.
+    /// The change may link keys.
     pub const LINK: u8 = 1 << 4;
-    /// It is FLUSHALL or FLUSHDB.
+    /// The change is FLUSHALL or FLUSHDB.
     pub const FLUSH: u8 = 1 << 5;
 }
 
 /// Changes. The first can be decoded without those before it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ChangeSegment {
-    /// Where its blocks are, and the length of their content.
+    /// Where the segment's blocks are, and the length of their content.
     pub range: Range<u64>,
     pub len: u64,
     /// How many changes the file has before these, and how many these are.
@@ -64,7 +64,7 @@ pub(crate) struct ChangeSegment {
 /// A part of a snapshot. It may begin and end within a key.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct KeySegment {
-    /// Where its blocks are, and the length of their content.
+    /// Where the segment's blocks are, and the length of their content.
     pub range: Range<u64>,
     pub len: u64,
     /// The database that is selected at its beginning.
@@ -77,13 +77,13 @@ pub(crate) struct KeySegment {
 #[derive(Debug, Serialize, Deserialize)]
 enum Entry {
     Changes(ChangeSegment),
-    /// A snapshot begins, with the data after so many changes. One that is not complete yet was given up.
+    /// A snapshot begins, with the data after `after` changes. One that is not complete yet was given up.
     SnapshotBegin {
         after: u64,
     },
     Keys(KeySegment),
     SnapshotEnd,
-    /// After so many changes, the file with this number begins.
+    /// After `after` changes, the file with this number begins.
     Handover {
         after: u64,
         number: u64,
@@ -95,7 +95,7 @@ enum Entry {
 /// Where a file's calls end, if the file goes on without them.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct InputsEnd {
-    /// After so many changes.
+    /// The number of changes before the end.
     pub after: u64,
     /// The Unix time in microseconds.
     pub unix_us: u64,
@@ -104,7 +104,7 @@ pub(crate) struct InputsEnd {
 /// A complete snapshot.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Snapshot {
-    /// It has the data after so many changes.
+    /// The number of changes before the snapshot.
     pub after: u64,
     pub segments: Vec<KeySegment>,
 }

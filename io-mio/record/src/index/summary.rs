@@ -7,7 +7,7 @@ use reprise_engine::changes::wire::{Malformed, Reader};
 use reprise_engine::changes::{Author, Cause, Change, Decoder};
 use std::rc::Rc;
 
-/// So many authors, and so many names of commands and scripts, are remembered to be in the filter.
+/// This many authors, and `NAMES` names of commands and scripts, are remembered to be in the filter.
 const AUTHORS: usize = 256;
 const NAMES: usize = 8;
 
@@ -23,7 +23,7 @@ pub(super) struct Summary {
 }
 
 impl Summary {
-    /// An empty one that begins after so many changes, at this position.
+    /// An empty summary that begins after `before` changes, at this position.
     pub fn after(before: u64, position: u64) -> Summary {
         Summary {
             segment: ChangeSegment {

@@ -17,7 +17,7 @@ pub(crate) struct IndexedFile {
     file: File,
     encoder: Encoder,
     pub is_masked: bool,
-    /// Its size, and how much of that is its last snapshot.
+    /// The file's size, and how much of that is its last snapshot.
     pub bytes: u64,
     pub snapshot_bytes: u64,
     last_index: u64,
@@ -30,7 +30,7 @@ pub(crate) struct IndexedFile {
 struct Keys {
     segment: KeySegment,
     filter: Builder,
-    /// Its table, and where the last key in that begins.
+    /// The segment's table, and where the last key in that begins.
     starts: Vec<u8>,
     last_start: u64,
     /// The database that is selected.

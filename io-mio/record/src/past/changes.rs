@@ -18,15 +18,15 @@ const SPECIAL: &[u8] = b"*?[\\";
 /// Which changes are wanted. All that is given must hold.
 #[derive(Clone, Debug, Default)]
 pub struct Filter {
-    /// It writes such a key, or changes a whole database that may have one.
+    /// The change writes such a key, or changes a whole database that may have one.
     pub keys: Option<Keys>,
-    /// It writes in this database.
+    /// The change writes in this database.
     pub db: Option<usize>,
-    /// Its author has this address, host, name or user.
+    /// The change's author has this address, host, name or user.
     pub client: Option<Vec<u8>>,
-    /// Its author has this CLIENT ID.
+    /// The change's author has this CLIENT ID.
     pub client_id: Option<u64>,
-    /// Its author is this user.
+    /// The change's author is this user.
     pub user: Option<Vec<u8>>,
     /// This function, or the script with this SHA-1, has made it.
     pub function: Option<Vec<u8>>,
@@ -37,9 +37,9 @@ pub struct Filter {
 /// Some keys.
 #[derive(Clone, Debug)]
 pub enum Keys {
-    /// Those with these names.
+    /// The keys with these names.
     Names(HashSet<Vec<u8>>),
-    /// Those that match, and the one with exactly this name. If it has a wildcard, the index is of no use.
+    /// The keys that match, and the one with exactly this name. If it has a wildcard, the index is of no use.
     Pattern(Vec<u8>),
 }
 
@@ -54,11 +54,11 @@ pub enum Order {
 
 /// A change in a recording.
 pub struct RecordedChange<'a> {
-    /// Its number.
+    /// The change's number.
     pub id: EventId,
-    /// Its time, author and effects.
+    /// The change's time, author and effects.
     pub change: &'a Change<'a>,
-    /// It was recorded with `record-values no`.
+    /// The change was recorded with `record-values no`.
     pub is_masked: bool,
 }
 
@@ -69,7 +69,7 @@ pub enum Target<'a> {
     Key(Key<'a>),
     /// All keys and indexes of a database, by FLUSHDB or SWAPDB.
     Database(usize),
-    /// Those of all databases. If the change [replaces all data](Change::replaces_all), the functions, too.
+    /// The keys and indexes of all databases. If the change [replaces all data](Change::replaces_all), the functions, too.
     AllDatabases,
     /// The libraries of functions.
     Functions,
@@ -95,7 +95,7 @@ impl Keys {
         }
     }
 
-    /// Their names, if they can be listed.
+    /// The keys' names, if they can be listed.
     pub(crate) fn names(&self) -> Option<Vec<&[u8]>> {
         match self {
             Keys::Names(names) => Some(names.iter().map(Vec::as_slice).collect()),
@@ -106,7 +106,7 @@ impl Keys {
 }
 
 impl<'a> RecordedChange<'a> {
-    /// What it writes, each once.
+    /// What the change writes, each once.
     pub fn targets(&self) -> Vec<Target<'a>> {
         if self.change.replaces_all() {
             return vec![Target::AllDatabases];

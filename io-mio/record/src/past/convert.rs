@@ -31,7 +31,7 @@ pub(super) fn changes(past: &Past, span: &Span) -> Result<Indexed, Error> {
         .map_err(|e| failed(span, e))
 }
 
-/// The first data that a file's player has after so many changes.
+/// The first data that a file's player has after `from` changes.
 pub(super) fn snapshot(past: &Past, span: &Span, from: u64) -> Result<Indexed, Error> {
     let moment = play(past, span, Needs::Data, &mut |seen| match seen {
         Seen::Start(engine) => from > 0 || engine.is_none(),

@@ -14,9 +14,9 @@ use std::collections::{HashMap, HashSet};
 /// Whether a command is about to be applied, or has been.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
-    /// It is about to be applied.
+    /// The command is about to be applied.
     Before,
-    /// It has been applied.
+    /// The command has been applied.
     After,
 }
 

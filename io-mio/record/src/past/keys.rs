@@ -20,7 +20,7 @@ use std::ops::Range;
 const SHARE_BYTES: u64 = if cfg!(test) { 4 << 10 } else { 64 << 20 };
 const BATCH_BYTES: usize = if cfg!(test) { 1 << 10 } else { 2 << 20 };
 
-/// A share has at most one part in so many of the memory that is left: values take more there than in records.
+/// A share has at most the memory that is left divided by this: values take more there than in records.
 const SPARE_PARTS: u64 = 6;
 
 /// What a key takes besides.
@@ -29,7 +29,7 @@ const KEY_BYTES: u64 = 64;
 /// Shares consist of these.
 const BUCKETS: usize = 4096;
 
-/// The set of touched keys has so many bits for each change, within these bounds.
+/// The set of touched keys has this many bits for each change, within these bounds.
 const BITS_PER_CHANGE: u64 = 32;
 const BITS: Range<u64> = 1 << 16..1 << 28;
 

@@ -39,9 +39,9 @@ const PROBLEMS: usize = 100;
 /// A moment in a recording.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Point {
-    /// Its beginning.
+    /// The recording's beginning.
     Start,
-    /// Its end.
+    /// The recording's end.
     End,
     /// After all changes up to this time, in Unix microseconds. Within a [`Gap`], the end of what came before.
     Time(u64),
@@ -54,9 +54,9 @@ pub enum Point {
 /// A key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Key<'a> {
-    /// Its database.
+    /// The key's database.
     pub db: usize,
-    /// Its name.
+    /// The key's name.
     pub name: &'a [u8],
 }
 
@@ -65,9 +65,9 @@ pub struct Key<'a> {
 pub struct Gap {
     /// The beginning of the file after it.
     pub before: EventId,
-    /// When it begins at the earliest, in Unix microseconds.
+    /// When the gap begins at the earliest, in Unix microseconds.
     pub from_us: u64,
-    /// When it ends.
+    /// When the gap ends.
     pub until_us: u64,
 }
 
@@ -99,7 +99,7 @@ pub enum Error {
     Unreadable(String),
 }
 
-/// A point as the files have it: after so many changes in the span with this index.
+/// A point as the files have it: after a number of changes in the span with this index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct SpanPosition {
     span: usize,
@@ -183,7 +183,7 @@ impl Past {
         (self.meter)(0)
     }
 
-    /// To be called before so many bytes are allocated.
+    /// To be called before `bytes` bytes are allocated.
     ///
     /// # Errors
     /// They are not left.
@@ -279,7 +279,7 @@ impl Past {
         }
     }
 
-    /// Before each step of a call, which needs so many bytes.
+    /// Before each step of a call, which needs `bytes` bytes.
     fn check_step(&self, bytes: u64) -> Result<(), Error> {
         match self.is_cancelled.load(Ordering::Relaxed) {
             true => Err(Error::Cancelled),

@@ -16,7 +16,7 @@ use reprise_engine::rdb::record;
 use std::collections::HashSet;
 use std::ops::Range;
 
-/// The memory that is left is looked at whenever a scratch engine has grown by so many bytes.
+/// The memory that is left is looked at whenever a scratch engine has grown by this many bytes.
 const CHECKED_BYTES: u64 = 1 << 20;
 
 /// A change that concerns the selected keys is about to be applied, or has been.

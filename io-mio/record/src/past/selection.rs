@@ -28,21 +28,21 @@ type Group<'a> = Box<dyn Fn(&[u8]) -> bool + 'a>;
 #[derive(Default)]
 pub(super) struct Selection<'a> {
     names: HashMap<Vec<u8>, Position>,
-    /// Those of the names: as keys, and as dependent keys.
+    /// The tokens of the names: as keys, and as dependent keys.
     tokens: Vec<[Token; 2]>,
     /// All keys that begin so.
     prefixes: Vec<(Vec<u8>, Position)>,
     group: Option<(Group<'a>, Position)>,
     /// How all in the group begin.
     group_prefix: Vec<u8>,
-    /// It has the functions and the definitions of indexes.
+    /// The selection has the functions and the definitions of indexes.
     pub has_definitions: bool,
-    /// Its hashes are [thin](super::thin), with the values of these fields.
+    /// The selection's hashes are [thin](super::thin), with the values of these fields.
     pub fields: Option<Fields<'a>>,
 }
 
 impl<'a> Selection<'a> {
-    /// Those of some keys that pass a test.
+    /// Selects the `keys` that pass a test.
     pub fn of_group(
         keys: &'a Keys,
         test: impl Fn(&[u8]) -> bool + 'a,

@@ -10,7 +10,7 @@ use reprise_engine::changes::wire::Reader;
 use reprise_engine::rdb::record;
 use std::cell::OnceCell;
 
-/// The memory that is left is looked at whenever so many bytes have been loaded.
+/// The memory that is left is looked at whenever this many bytes have been loaded.
 const LOAD_BYTES: usize = 64 << 10;
 
 /// What a reader of a snapshot comes to.
@@ -48,7 +48,7 @@ impl Base {
         Ok(())
     }
 
-    /// The same for the next segment. False at the end of the snapshot.
+    /// Like `visit`, for the next segment. False at the end of the snapshot.
     pub fn visit_segment(
         &mut self,
         cursor: &mut Cursor,

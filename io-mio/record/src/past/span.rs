@@ -29,7 +29,7 @@ pub(super) struct Contents {
     /// The file's inode, length and time of modification.
     stamp: (u64, u64, SystemTime),
     reach_us: u64,
-    /// Its own index, from the second format on.
+    /// The file's own index, from the second format on.
     own: Option<Rc<Indexed>>,
     has_snapshot: bool,
     /// For the first format: its changes, up to the successor with this number.
@@ -110,7 +110,7 @@ impl Span {
         self.own.is_some()
     }
 
-    /// Whether it should begin with a snapshot, and that is not complete.
+    /// Whether the file should begin with a snapshot, and that is not complete.
     pub fn lacks_snapshot(&self) -> bool {
         matches!(self.header.content, Content::Changes { .. }) && !self.has_snapshot
     }
@@ -119,7 +119,7 @@ impl Span {
         self.has_snapshot || self.has_inputs()
     }
 
-    /// Why it cannot be read to its end.
+    /// Why the file cannot be read to its end.
     pub fn damage(&self) -> Option<String> {
         let error = self.own.as_ref()?.index.damage.as_ref()?;
         Some(self.unreadable(error).to_string())
@@ -131,7 +131,7 @@ impl Span {
         handovers.find(|(number, _)| Some(*number) == self.successor)
     }
 
-    /// Whether it has all changes up to the beginning of another.
+    /// Whether the file has all changes up to the beginning of another.
     pub fn leads_to(&self, next: &Span) -> bool {
         let is_whole = !self.is_indexed() || next.is_masked() || self.handover().is_some();
         self.successor == Some(next.number) && is_whole
@@ -219,7 +219,7 @@ impl Span {
         Ok(Log { past, span, blocks })
     }
 
-    /// The snapshot from which the data after so many changes follows. If the file has none, it is made by playing the file;
+    /// The snapshot from which the data after `after` changes follows. If the file has none, it is made by playing the file;
     /// that one may be of a few changes later.
     pub fn base(&self, past: &Past, after: u64) -> Result<Base, Error> {
         let replacements = self.replacements(past)?;

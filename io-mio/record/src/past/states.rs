@@ -10,7 +10,7 @@ use reprise_engine::store::ItemMeta;
 use reprise_engine::{Engine, Now};
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-/// A value that is written out is in memory so many more times at once. Below the second number that is not worth measuring.
+/// A value that is written out is in memory this many more times at once. Below `SMALL_BYTES` that is not worth measuring.
 const COPIES: u64 = 3;
 const SMALL_BYTES: u64 = 64 << 10;
 
@@ -47,7 +47,7 @@ impl State<'_> {
         Some(self.engine.entry(self.key.db, self.key.name)?.type_name())
     }
 
-    /// When it expires, in Unix milliseconds.
+    /// When the key expires, in Unix milliseconds.
     pub fn deadline_ms(&self) -> Option<u64> {
         self.engine.entry(self.key.db, self.key.name)?.deadline()
     }
@@ -61,7 +61,7 @@ impl State<'_> {
         self.check_memory_for_copies_of(entry.map_or(0, |it| it.memory() as u64))
     }
 
-    /// The same for a part of its value, of this size.
+    /// Checks that memory is left for some copies of a part of the value, which has `bytes` bytes.
     ///
     /// # Errors
     /// It is not.
@@ -72,7 +72,7 @@ impl State<'_> {
         }
     }
 
-    /// Its value for RESTORE, as MIGRATE sends it: a time series keeps its rules.
+    /// The key's value for RESTORE, as MIGRATE sends it: a time series keeps its rules.
     pub fn dump(&self) -> Option<Vec<u8>> {
         self.engine.payload(self.key.db, self.key.name)
     }
@@ -117,8 +117,8 @@ impl Past {
         self.visit_states(wanted, None, visit)
     }
 
-    /// The same in less memory: of a hash only these fields are sure to have their values, and a value of another type may be
-    /// wrong if it was made from those of a hash.
+    /// Like `states`, in less memory: of a hash only these fields are sure to have their values, and a value of another type
+    /// may be wrong if it was made from those of a hash.
     ///
     /// # Errors
     /// As for [`Past::states`].
@@ -235,7 +235,7 @@ impl Past {
     }
 }
 
-/// After so many changes, the caller's key with this index.
+/// A wanted state: the number of changes before it, its index among the caller's, and its key.
 type Request<'a> = (u64, usize, Key<'a>);
 
 /// The requests are in order. False if the visitor has stopped.

@@ -62,7 +62,7 @@ struct Record {
     db: usize,
     name: Vec<u8>,
     decoder: Decoder,
-    /// Its bytes so far, until it has turned out to be a large hash.
+    /// The record's bytes so far, until it has turned out to be a large hash.
     held: Vec<u8>,
     thin: Option<Encoder>,
     /// As [`Thinner::deadlines`], for its fields.
@@ -125,7 +125,7 @@ impl<'a> Thinner<'a> {
 }
 
 impl Record {
-    /// Appends some fields, after which so many are left.
+    /// Appends some fields, after which `left` are left.
     fn write(&mut self, fields: Fields<'_>, value: Value, left: u64, out: &mut Vec<u8>) {
         let pairs = match value {
             Value::Hash(pairs) => pairs,

@@ -220,7 +220,7 @@ impl Trace<'_> {
         Ok(engine.is_some())
     }
 
-    /// Those of the keys that a change may change, and whether it names each.
+    /// The wanted keys that a change may change, and whether it names each.
     fn candidates(&self, found: &RecordedChange<'_>, engine: &Engine) -> BTreeMap<Vec<u8>, bool> {
         let (mut names, mut takes_all) = (BTreeMap::new(), false);
         for effect in &found.change.effects {

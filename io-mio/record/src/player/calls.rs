@@ -82,11 +82,11 @@ struct Run<'a> {
     /// The calls that were made, and how many may be.
     made: u64,
     most: u64,
-    /// After so many calls, no change was half made.
+    /// The last number of calls after which no change was half made.
     whole_after: u64,
     /// The change log since then.
     log: Vec<u8>,
-    /// The same, if it has gone beyond the stop.
+    /// The change log since then, if it has gone beyond the stop.
     overshoot: Option<Vec<u8>>,
     is_over: bool,
     last: EventId,

@@ -110,7 +110,7 @@ pub struct Moment {
     pub now: Now,
     /// The last change.
     pub last: EventId,
-    /// Why it has ended there.
+    /// Why playing has ended there.
     pub end: End,
     /// When the engine was first seen to do something else than the recorded one, in Unix microseconds.
     pub differs_since_us: Option<u64>,
@@ -146,7 +146,7 @@ pub struct Error {
 /// What is wrong with a file.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error(transparent)]
     Read(#[from] ReadError),
     /// A block is whole, but not understood.
@@ -173,11 +173,11 @@ pub enum Failure {
 
 /// A file that can be played.
 pub struct Part {
-    /// Its number.
+    /// The file's number.
     pub number: u64,
-    /// Its path.
+    /// The file's path.
     pub path: PathBuf,
-    /// Its header.
+    /// The file's header.
     pub header: Header,
     /// The number of the file that continues it without a gap, if that can be played.
     pub successor: Option<u64>,
@@ -185,9 +185,9 @@ pub struct Part {
 
 /// The files of one server.
 pub struct Recording {
-    /// Their directory, or the single file.
+    /// The files' directory, or the single file.
     pub path: PathBuf,
-    /// Those that can be played, in order; at least one.
+    /// The files that can be played, in order; at least one.
     pub parts: Vec<Part>,
     /// The others.
     pub skipped: Vec<Error>,
@@ -364,7 +364,7 @@ impl Part {
         self.blocks().map_or(0, |blocks| blocks.reach_us)
     }
 
-    /// Where its inputs end, if it goes on without them.
+    /// Where the file's inputs end, if it goes on without them.
     pub(crate) fn inputs_end(&self) -> Option<InputsEnd> {
         Index::read(&mut self.blocks().ok()?).inputs_end
     }

@@ -16,7 +16,7 @@ use std::collections::{HashMap, VecDeque};
 pub(super) struct Sends(HashMap<ConnId, VecDeque<u32>>);
 
 impl Sends {
-    /// Those of a file, as far as it can be read.
+    /// The sends of a file, as far as it can be read.
     pub fn of(part: &Part) -> Result<Sends, Failure> {
         let (mut sends, mut reader) = (Sends::default(), CallReader::default());
         let mut blocks = part.blocks()?;
@@ -35,7 +35,7 @@ impl Sends {
         self.0.get_mut(&conn).and_then(VecDeque::pop_front);
     }
 
-    /// Whether one of the next sends ends after so many bytes. Earlier replies may still wait for the disk.
+    /// Whether one of the next sends ends after `bytes` bytes. Earlier replies may still wait for the disk.
     pub fn end_after(&self, conn: ConnId, bytes: u64) -> bool {
         let lens = self.0.get(&conn).into_iter().flatten();
         let mut ends = lens.scan(0, |sum, len| {

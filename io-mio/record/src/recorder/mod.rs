@@ -25,38 +25,38 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 use writer::{Fill, Halt, Job, Writer};
 
-/// What was recorded is passed on when it has so many bytes, or has waited for so long. Each turn of the writer's thread costs
-/// as much as some 10 KB, for waking it and for cold caches; and it should stay well below a millisecond, since without a free
-/// CPU it takes another thread's.
+/// What was recorded is passed on when it has this many bytes, or has waited for `LINGER_US`. Each turn of the writer's thread
+/// costs as much as some 10 KB, for waking it and for cold caches; and it should stay well below a millisecond, since without
+/// a free CPU it takes another thread's.
 const BLOCK_BYTES: usize = 256 << 10;
 const LINGER_US: u64 = 10_000;
 
-/// The snapshot pauses while so many bytes wait for the disk; with more than the second number, or than
-/// `maxmemory` has room for, recording stops.
+/// The snapshot pauses while this many bytes wait for the disk; with more than `BACKLOG_BYTES`, or than `maxmemory` has room
+/// for, recording stops.
 const SNAPSHOT_BACKLOG_BYTES: usize = 2 << 20;
 const BACKLOG_BYTES: usize = 128 << 20;
 
 /// How long a server that loads data waits for the disk before recording stops.
 const LOAD_PATIENCE: Duration = Duration::from_secs(2);
 
-/// A snapshot that the disk takes nothing of for so long is given up: saves and replicas wait for it.
+/// A snapshot that the disk takes nothing of for this long is given up: saves and replicas wait for it.
 const STALL_US: u64 = 10_000_000;
 
 /// How long after an error recording begins again.
 const RETRY_US: u64 = 10_000_000;
 
-/// A first file begins only if the disk has room for so many snapshots: its own, as much in changes, and that of its
-/// successor. And for so many bytes besides.
+/// A first file begins only if the disk has room for this many snapshots: its own, as much in changes, and that of its
+/// successor. It needs `BUDGET_BYTES_MIN` besides.
 const SNAPSHOTS_PER_BUDGET: u64 = 3;
 const BUDGET_BYTES_MIN: u64 = 256 << 10;
 
-/// How soon it is tried again if the disk is still busy with the last file.
+/// How soon recording is tried again if the disk is still busy with the last file.
 const BUSY_RETRY_US: u64 = 100_000;
 
 /// How often the current file is marked as complete up to now, old files are looked for, and INFO is told what the files have.
 pub(crate) const PRUNE_US: u64 = 1_000_000;
 
-/// So many other bytes count as one of a segment of changes, which a reader has to pick out of them.
+/// This many other bytes count as one of a segment of changes, which a reader has to pick out of them.
 const OTHER_BYTES: usize = 16;
 
 /// Why recording is paused.
@@ -67,7 +67,7 @@ const NO_ROOM: &str = "the rest of the disk is kept for the data's own files";
 struct OpenFile {
     number: u64,
     form: Form,
-    /// It has inputs, and no snapshot of the present data.
+    /// The file has inputs, and no snapshot of the present data.
     lacks_snapshot: bool,
 }
 
@@ -100,7 +100,7 @@ pub(crate) struct Recorder {
     flush_us: Option<u64>,
     /// The size of the segment of changes that is not complete.
     segment_bytes: usize,
-    /// Those who wait for a snapshot.
+    /// Whoever waits for a snapshot.
     waiting: Vec<Sender<()>>,
     limits: Limits,
     /// The log has said that these leave no room for `record-keep`.
@@ -160,7 +160,7 @@ impl Recorder {
         Ok((recorder, Some(CallWriter::default())))
     }
 
-    /// For a server that has passwords from its start. Of a sentinel, only the log is left to record.
+    /// Begins to record a server that has passwords from its start. Of a sentinel, only the log is left to record.
     fn begin_without_inputs(&mut self, config: &Config) {
         self.tell_end_of_inputs(config, "This server has passwords");
         if config.sentinel_mode {

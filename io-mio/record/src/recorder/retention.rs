@@ -12,7 +12,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// `record-max-size 0` allows so many bytes, or so many full files if that is more.
+/// `record-max-size 0` allows this many bytes, or `AUTO_FILES` full files if that is more.
 const AUTO_BYTES: u64 = 2 << 30;
 const AUTO_FILES: u64 = 4;
 
@@ -23,10 +23,10 @@ const FILES_PER_KEEP: u64 = 2;
 /// No limit makes a file full with fewer bytes.
 const FILE_BYTES_MIN: u64 = 16 << 10;
 
-/// A run whose changes end within so many microseconds of its start is short.
+/// A run whose changes end within this many microseconds of its start is short.
 const SHORT_RUN_US: u64 = 600_000_000;
 
-/// A file that ended so many microseconds ago is worth less than the values of a crash loop.
+/// A file that ended this many microseconds ago is worth less than the values of a crash loop.
 const STALE_US: u64 = 24 * 3600 * 1_000_000;
 
 /// The name under which a file is written that takes the place of another.
@@ -40,7 +40,7 @@ pub(super) struct Limits {
     most_bytes: Option<u64>,
     /// `most_bytes` grows with the files.
     is_size_automatic: bool,
-    /// A file is full with so many bytes besides its snapshot.
+    /// The size of changes, beside the snapshot, with which a file is full.
     pub file_bytes: u64,
 }
 
@@ -85,12 +85,12 @@ fn file_share(all_bytes: u64) -> u64 {
 #[derive(Clone, Copy, Debug)]
 struct Kept {
     bytes: u64,
-    /// When it begins, in Unix microseconds; `None` if it cannot be read.
+    /// When the file begins, in Unix microseconds; `None` if it cannot be read.
     began_us: Option<u64>,
     follows: Option<u64>,
     /// A client has changed something in it, or may have.
     has_requests: bool,
-    /// Its changes end soon after its beginning.
+    /// The file's changes end soon after its beginning.
     is_short: bool,
     /// Nearly all of it is snapshots and inputs, and it has no flush that they would undo.
     is_bulky: bool,
@@ -151,7 +151,7 @@ pub(super) struct Open {
 pub(super) struct Retention {
     dir: PathBuf,
     kept: BTreeMap<u64, Kept>,
-    /// Their size.
+    /// The total size of the files.
     bytes: u64,
     /// The size of their largest snapshot: after a FLUSHALL there must still be room for what was before it.
     snapshot_bytes: u64,
@@ -206,7 +206,7 @@ impl Retention {
         Ok(())
     }
 
-    /// Deletes files until so many bytes are gone, or all files. Returns how many are gone.
+    /// Deletes files until `bytes` bytes are gone, or all files. Returns how many are gone.
     pub fn free(&mut self, bytes: u64) -> io::Result<u64> {
         let before = self.bytes;
         while before - self.bytes < bytes

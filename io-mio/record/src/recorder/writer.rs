@@ -20,12 +20,12 @@ use std::time::{Duration, Instant};
 /// How long a process that ends waits for the thread.
 const FINISH_PATIENCE: Duration = Duration::from_secs(5);
 
-/// So many buffers are kept for use again, unless they are larger than this.
+/// This many buffers are kept for reuse, unless they are larger than `SPARE_BYTES`.
 const SPARE_BUFFERS: usize = 8;
 const SPARE_BYTES: usize = 2 << 20;
 
-/// The space of a deleted file is taken to be free for so long, in microseconds, even if the file system does not say so yet: a
-/// reader may still have the file open, and some file systems free space later.
+/// The space of a deleted file is taken to be free for this long, in microseconds, even if the file system does not say so yet:
+/// a reader may still have the file open, and some file systems free space later.
 const FREEING_US: u64 = 10_000_000;
 
 /// Why the thread has closed a file by itself.
@@ -78,7 +78,7 @@ impl Job {
 pub(super) enum Fill {
     Room,
     Full,
-    /// It has twice what it should.
+    /// The file has twice what it should.
     Overfull,
 }
 
@@ -179,7 +179,7 @@ impl Writer {
         self.spare.try_iter().for_each(drop);
     }
 
-    /// Waits until the [backlog](Writer::backlog_without_largest) has at most so many bytes. False if `patience` ends first.
+    /// Waits until the [backlog](Writer::backlog_without_largest) has at most `bytes` bytes. False if `patience` ends first.
     pub fn wait_for_backlog(&self, bytes: usize, patience: Duration) -> bool {
         let start = Instant::now();
         while self.backlog_without_largest() > bytes {
@@ -197,7 +197,7 @@ impl Writer {
         self.shared.backlog.load(Relaxed)
     }
 
-    /// The same without the largest job: one huge value does not show that the disk is slow.
+    /// The backlog without the largest job: one huge value does not show that the disk is slow.
     pub fn backlog_without_largest(&self) -> usize {
         self.backlog().saturating_sub(self.largest_job)
     }
@@ -278,7 +278,7 @@ struct Thread {
     /// With the Unix times at which they begin. A file leaves at its first error, so that it has no hole.
     open: BTreeMap<u64, (IndexedFile, u64)>,
     retention: Retention,
-    /// Those of the last [`Job::Prune`].
+    /// The limits of the last [`Job::Prune`].
     limits: (Limits, u64),
     demand: Demand,
     /// Bytes that were deleted and are not free yet, and the Unix time until which they count as free.
@@ -405,7 +405,7 @@ impl Thread {
         put(&self.shared.has_extent, &self.shared.extent, extent);
     }
 
-    /// Deletes old files so that the reserve stays free when so many bytes are written. If that is not enough, closes the open
+    /// Deletes old files so that the reserve stays free when `bytes` bytes are written. If that is not enough, closes the open
     /// files, which the next call may delete, too.
     fn make_room(&mut self, bytes: u64) {
         let Some(space) = Space::of(&self.dir) else {

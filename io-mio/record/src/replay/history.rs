@@ -28,12 +28,12 @@ pub(super) struct Filter {
 pub(super) struct Entry<'a> {
     pub id: EventId,
     pub change: &'a Change<'a>,
-    /// Its commands that are.
+    /// The change's commands that are of interest.
     pub effects: Vec<&'a Effect<'a>>,
     /// A single key's value before and after, as far as that is known.
     pub was: Option<String>,
     pub now: Option<String>,
-    /// What it has done to the keys that match a pattern.
+    /// What the change has done to the keys that match a pattern.
     matches: &'a [Difference],
 }
 
@@ -105,7 +105,7 @@ impl Filter {
         Ok(past.start_us())
     }
 
-    /// The same, with the file of each change. Returns where each file has ended.
+    /// Like `list`, with the file of each change. Returns where each file has ended.
     pub fn visit<'r>(
         &self,
         recording: &'r Recording,

@@ -203,7 +203,7 @@ fn await_reach(recording: &Recording, part: &Part, stop: Stop) -> u64 {
     }
 }
 
-/// For a time after the end of a file, and before the beginning of the next, if there is one.
+/// The error for a time after the end of a file, and before the beginning of the next, if there is one.
 fn gap(from_us: u64, next: Option<&Part>) -> Error {
     let from = words::time(from_us);
     let until = next.map(|it| format!(" until {}", words::time(it.header.now.unix_us)));

@@ -142,7 +142,7 @@ impl Prompt<'_> {
         Ok(writeln!(self.out, "{last}{}", self.position())?)
     }
 
-    /// The change so many after the last, or the last of all.
+    /// The change that is `count` after the last, or the last of all.
     fn later(&self, mut count: u64) -> Result<EventId, Error> {
         let mut id = self.moment.last;
         for part in self
@@ -167,7 +167,7 @@ impl Prompt<'_> {
         Ok(id)
     }
 
-    /// The change so many before the last, or the beginning.
+    /// The change that is `count` before the last, or the beginning.
     fn earlier(&self, mut count: u64) -> Result<EventId, Error> {
         let mut id = self.moment.last;
         for part in self

@@ -34,7 +34,7 @@ fn info(server: &mut Server, field: &str) -> u64 {
     value.unwrap().parse().unwrap()
 }
 
-/// Writes about so many kilobytes that cannot be compressed, to one key.
+/// Writes about `kilobytes` KiB that cannot be compressed, to one key.
 fn write(server: &mut Server, rng: &mut fastrand::Rng, kilobytes: usize) {
     let value = String::from_iter((0..kilobytes << 10).map(|_| rng.alphanumeric()));
     server.run(0, &format!("SET filler {value}"));

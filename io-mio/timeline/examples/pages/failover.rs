@@ -11,7 +11,7 @@ const N0_SUSPECTED_US: u64 = 23_000 * MS;
 const N3_PROMOTED_US: u64 = 24_100 * MS;
 const N1_DOWN_US: Range<u64> = 41_000 * MS..44_500 * MS;
 
-/// A run with about so many routine messages and operations.
+/// A run with about the given numbers of routine messages and operations.
 pub fn timeline(messages: u64, operations: u64) -> Timeline {
     let mut dice = Dice(7);
     let mut timeline = Timeline {

@@ -32,7 +32,7 @@ pub(super) fn adapt(x509: &mut Owned<sys::X509>) -> Option<()> {
     Some(())
 }
 
-/// For a certificate that the operator trusts.
+/// Adapts a certificate that the operator trusts.
 pub(super) fn adapt_trusted(x509: &mut Owned<sys::X509>) -> Option<()> {
     // In OpenSSL, a root needs no basic constraints if it has a key usage. That usage must still allow `keyCertSign`.
     // SAFETY: the certificate owns both names.
@@ -63,7 +63,7 @@ fn spell_out_trust(x509: &mut Owned<sys::X509>) -> Option<()> {
         sys::X509_trust_clear(x509);
         let lists_trusted = sys::i2d_X509_AUX(x509, null_mut()) != len;
         sys::X509_reject_clear(x509);
-        // Such a list overrides what the certificate itself says about its purposes.
+        // A list of trusted purposes overrides what the certificate itself says about its purposes.
         if lists_trusted && let Some(at) = extended_key_usage {
             sys::X509_EXTENSION_free(sys::X509_delete_ext(x509, at));
         }

@@ -16,7 +16,7 @@ pub enum Purpose {
 impl Purpose {
     pub const ALL: [Purpose; 2] = [Purpose::Client, Purpose::Server];
 
-    /// Its extended key usage.
+    /// The purpose's extended key usage.
     pub(super) fn usage(self) -> c_int {
         match self {
             Purpose::Client => sys::NID_client_auth,
@@ -43,7 +43,7 @@ unsafe impl Sync for Store {}
 pub struct Validation {
     /// From the peer to the last issuer that was found.
     pub chain: Vec<Certificate>,
-    /// One of the `X509_V_ERR_` codes, and the position in the chain that it is about.
+    /// The error as an `X509_V_ERR_` code, and the position in the chain that it is about.
     pub error: Option<(c_int, usize)>,
 }
 

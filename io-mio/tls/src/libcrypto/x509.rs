@@ -95,7 +95,7 @@ impl Certificate {
         Some(Certificate(copy))
     }
 
-    /// Whether its key is of the type with which `signed` was signed.
+    /// Whether the certificate's key is of the type with which `signed` was signed.
     fn has_key_type_for(&self, signed: &Certificate) -> bool {
         let (mut signer, none) = (0, null_mut());
         // SAFETY: the certificate owns its key. X509_get_signature_info skips the results whose pointers are null.
@@ -134,7 +134,7 @@ impl Certificate {
         self.time(sys::X509_get0_notAfter).unwrap_or(0)
     }
 
-    /// Its serial number, in hexadecimal.
+    /// The certificate's serial number, in hexadecimal.
     pub fn serial(&self) -> String {
         // SAFETY: the certificate owns the number.
         let bytes = unsafe { content(sys::X509_get0_serialNumber(self.as_ptr())) };
@@ -165,7 +165,7 @@ impl Certificate {
         !(self.alternative_names(&[sys::GEN_DNS, sys::GEN_IPADD])).is_empty()
     }
 
-    /// Whether it is for this host: by its alternative names or, if no domain is among them, by its common name.
+    /// Whether the certificate is for this host: by its alternative names or, if no domain is among them, by its common name.
     pub fn is_for_host(&self, host: &ServerName<'_>) -> bool {
         let host = host.to_str();
         let address = match host.parse() {
@@ -194,13 +194,13 @@ impl Certificate {
         unsafe { encode(|out| sys::i2d_X509(self.as_ptr(), out)).into() }
     }
 
-    /// Its subject, in DER.
+    /// The certificate's subject, in DER.
     pub(crate) fn subject(&self) -> Vec<u8> {
         // SAFETY: the certificate owns its subject.
         unsafe { encode(|out| sys::i2d_X509_NAME(sys::X509_get_subject_name(self.as_ptr()), out)) }
     }
 
-    /// Its SubjectPublicKeyInfo, in DER.
+    /// The certificate's SubjectPublicKeyInfo, in DER.
     pub(crate) fn public_key_info(&self) -> Vec<u8> {
         // SAFETY: the certificate owns its key.
         unsafe { encode(|out| sys::i2d_X509_PUBKEY(sys::X509_get_X509_PUBKEY(self.as_ptr()), out)) }
@@ -250,13 +250,14 @@ impl Certificate {
         unsafe { sys::X509_get_pathlen(self.as_ptr()).try_into().ok() }
     }
 
-    /// Whether its issuer has the same name as its subject.
+    /// Whether the certificate's issuer has the same name as its subject.
     pub(crate) fn is_self_issued(&self) -> bool {
         // SAFETY: the certificate is alive.
         unsafe { sys::X509_get_extension_flags(self.as_ptr()) & sys::EXFLAG_SI as u32 != 0 }
     }
 
-    /// Whether it is self-issued, and names no other key as its issuer's. As in OpenSSL, the signature is not checked.
+    /// Whether the certificate is self-issued, and names no other key as its issuer's. As in OpenSSL, the signature is not
+    /// checked.
     pub(crate) fn is_self_signed(&self) -> bool {
         // SAFETY: the certificate owns both identifiers.
         self.is_self_issued()

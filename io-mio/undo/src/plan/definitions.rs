@@ -21,7 +21,7 @@ type Name = (Kind, usize, Vec<u8>);
 /// A library's code, the command that makes an index or an alias, or the words of a dictionary.
 type All = BTreeMap<Name, Words>;
 
-/// One that the chosen changes have changed.
+/// A definition that the chosen changes have changed.
 struct Changed {
     wanted: Option<Words>,
     after: Option<Words>,
@@ -149,7 +149,7 @@ fn steps(name: &Name, wanted: Option<&Words>, now: &mut All, draft: &Draft<'_>) 
                     .map(|_| define("FT.CREATE", own, &expected, drop)),
             );
             steps.extend(wanted.map(|it| define("FT.CREATE", own, "none", it.clone())));
-            // Its aliases have gone with it.
+            // The index's aliases have gone with it.
             now.retain(|name, words| {
                 let is_its = (name.0, name.1) == (Kind::Alias, *db) && words.get(2) == Some(own);
                 if is_its && wanted.is_some() {

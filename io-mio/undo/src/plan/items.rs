@@ -17,13 +17,13 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::FileExt;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// A reply gets no further item once it has so many bytes.
+/// A reply gets no further item once it has this many bytes.
 const PAGE_BYTES: u64 = 1 << 20;
 
-/// A reply is in memory so many times on its way to the engine.
+/// A reply is in memory this many times on its way to the engine.
 const PAGE_COPIES: u64 = 3;
 
-/// The disk's free space is looked at once for so many bytes.
+/// The disk's free space is looked at once for this many bytes.
 const GRANT_BYTES: u64 = 64 << 10;
 
 /// The most elements that an item shows.
@@ -76,7 +76,7 @@ pub struct Item<'a> {
     pub action: Action,
     pub note: Option<String>,
     pub steps: Vec<Words>,
-    /// Its step may have EXACT.
+    /// The item's step may have EXACT.
     pub is_exact: bool,
     pub elements: Elements,
 }
@@ -88,7 +88,7 @@ pub struct Counts {
     pub keep: u64,
     pub expired: u64,
     pub unchanged: u64,
-    /// Of those that are restored or deleted: how many only as far as another client's write, and how many over one.
+    /// Of the keys that are restored or deleted: how many only as far as another client's write, and how many over one.
     pub partial: u64,
     pub overwritten: u64,
 }

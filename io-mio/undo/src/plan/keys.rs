@@ -27,7 +27,7 @@ type OwnedKey = (usize, Box<[u8]>);
 #[derive(Clone, Copy, Default, PartialEq)]
 struct Look {
     fingerprint: Fingerprint,
-    /// Of what the fingerprint leaves out, such as a stream's groups. It may differ although nothing else does.
+    /// A hash of what the fingerprint leaves out, such as a stream's groups. It may differ although nothing else does.
     details: u64,
     kind: &'static str,
     /// Writes on other keys may change it.

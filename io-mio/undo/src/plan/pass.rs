@@ -82,7 +82,7 @@ pub fn reach_of<'a>(change: &Change<'_>, effect: &Effect<'a>, key: Option<&[u8]>
 }
 
 impl Pass {
-    /// Of the keys that changes name, it keeps those of the share.
+    /// Goes through the changes. Of the keys that they name, it keeps those of the share.
     pub fn run(past: &Past, choice: &Choice<'_>, share: &mut Share) -> Result<Pass> {
         Pass::default().read(past, choice, share)
     }

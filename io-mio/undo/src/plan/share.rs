@@ -7,11 +7,11 @@ use reprise_record::past::{Error, Key, Past};
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// A share that needs more than this is halved, down to one part in so many of all keys. Further only if memory is short.
+/// A share that needs more than this is halved, down to one in `USUAL_PARTS` of all keys. Further only if memory is short.
 const USUAL_BYTES: u64 = 16 << 20;
 const USUAL_PARTS: u64 = 32;
 
-/// No share is smaller than one part in so many: a plan that needs more of them is better refused.
+/// No share is smaller than all keys divided by this: a plan that needs more of them is better refused.
 const PARTS_MAX: u64 = 1024;
 
 fn hash(key: Key<'_>) -> u64 {
@@ -22,7 +22,7 @@ fn hash(key: Key<'_>) -> u64 {
 pub struct Share {
     first: u64,
     last: u64,
-    /// What its keys need so far, and the most that they may.
+    /// What the share's keys need so far, and the most that they may.
     bytes: u64,
     bytes_max: u64,
 }
@@ -41,7 +41,7 @@ impl Share {
         (self.first..=self.last).contains(&hash(key))
     }
 
-    /// Counts a key that needs so many bytes. True if the share was halved: the caller drops the keys that it no longer has.
+    /// Counts a key that needs `bytes` bytes. True if the share was halved: the caller drops the keys that it no longer has.
     pub fn add(&mut self, bytes: usize) -> bool {
         self.bytes += bytes as u64;
         let width = self.last - self.first;

@@ -11,20 +11,20 @@ pub enum Event {
     Written(Write),
     /// The key may have changed without a trace. With a point, that is to be undone, too, and the key was right there.
     Gap(Option<Point>),
-    /// It has come from another node of the cluster.
+    /// The key has come from another node of the cluster.
     Arrived,
-    /// It has gone to another, by this change.
+    /// The key has gone to another node, by this change.
     Left(EventId),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ChangeToUndo {
     pub id: EventId,
-    /// It has left no key in the database.
+    /// The change has left no key in the database.
     pub is_flush: bool,
-    /// It came without an author from a cluster's former primary, and may be the key's arrival there.
+    /// The change came without an author from a cluster's former primary, and may be the key's arrival there.
     pub may_be_arrival: bool,
-    /// It adds to a number.
+    /// The change adds to a number.
     pub adds: bool,
 }
 
@@ -32,9 +32,9 @@ pub struct ChangeToUndo {
 pub struct Write {
     pub kind: WriteKind,
     pub unix_us: u64,
-    /// Its index in `Pass::authors`.
+    /// The index of the write's author in `Pass::authors`.
     pub author: u32,
-    /// It leaves the key's other elements as they are.
+    /// The write leaves the key's other elements as they are.
     pub is_by_element: bool,
 }
 
@@ -62,7 +62,7 @@ pub struct Track {
     has_arrived: bool,
     /// A chosen change has added to a number.
     pub has_increments: bool,
-    /// It has elements of chosen changes and of later writes, since nobody has replaced it after them.
+    /// The key has elements of chosen changes and of later writes, since nobody has replaced it after them.
     pub is_mixed: bool,
     /// A client has written it since the first chosen change; and before the last.
     has_client_write: bool,
@@ -105,7 +105,7 @@ impl Track {
             }
             // Back again: what it has been through meanwhile is not recorded here.
             Event::Arrived if self.left.take().is_some() => self.has_gap = true,
-            // Its earlier changes are another node's to undo.
+            // The key's earlier changes are another node's to undo.
             Event::Arrived => {
                 *self = Track::default();
                 self.has_arrived = true;

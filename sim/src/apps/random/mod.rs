@@ -28,7 +28,7 @@ const SEALED_PREFIX: &str = "{g0}sealed:";
 const BATCH: &str = "local at = 1 \
     while at <= #ARGV do redis.pcall(unpack(ARGV, at + 1, at + ARGV[at])) at = at + 1 + ARGV[at] end";
 
-/// See the module's documentation.
+/// A client that sends random commands over all types.
 #[derive(Debug)]
 pub(super) struct RandomClient {
     plan: AppPlan,

@@ -22,7 +22,7 @@ use crate::workload;
 use documents::{Document, Form, POINT, Query};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// About so many keys exist.
+/// About this many keys exist.
 const KEYS: usize = 24;
 
 /// Executes the query in `ARGV`, and reads all documents.
@@ -34,7 +34,7 @@ const SCAN: &str = "local scanned = {} \
     end \
     return {redis.call(unpack(ARGV)), scanned}";
 
-/// See the module's documentation.
+/// A client that checks that a query finds exactly the keys that match it.
 #[derive(Debug)]
 pub(super) struct SearchClient {
     form: Form,
@@ -54,7 +54,7 @@ pub(super) struct SearchClient {
     /// The keys that it may write again, as they were acknowledged. After a write that may still take effect, a key is in doubt.
     written: BTreeMap<String, Document>,
     in_doubt: BTreeSet<String>,
-    /// So many names of keys and indexes were used.
+    /// How many names of keys and indexes were used.
     names: u32,
     /// The last index that was acknowledged, and older ones that may exist.
     index: Option<String>,
@@ -71,7 +71,7 @@ enum Request {
     Write(String, Option<Document>, Vec<String>),
     Search(Query),
     SearchAndScan(Query),
-    /// Its reply does not matter.
+    /// A request whose reply does not matter.
     Other,
 }
 

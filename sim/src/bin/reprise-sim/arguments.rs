@@ -54,7 +54,7 @@ pub struct WorldArguments {
     /// Run the world of this scenario file, with a planted bug only if --plant names it.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["kind", "runs"])]
     pub scenario: Option<PathBuf>,
-    /// Cut a failing world down, in at most five minutes and so many runs, and save it as a scenario file.
+    /// Cut a failing world down, in at most five minutes and this many runs, and save it as a scenario file.
     #[arg(long, value_name = "RUNS", num_args = 0..=1, default_missing_value = "10000", conflicts_with = "runs")]
     pub shrink: Option<usize>,
     /// Where --shrink saves the file [default: in sim/scenarios/].
@@ -98,10 +98,10 @@ pub struct StoryArguments {
 
 #[derive(Args)]
 pub struct SwarmArguments {
-    /// Begin no world after so many seconds [default: 60, or no limit with --worlds].
+    /// Begin no world after this many seconds [default: 60, or no limit with --worlds].
     #[arg(long)]
     seconds: Option<u64>,
-    /// Stop after so many worlds.
+    /// Stop after this many worlds.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     pub worlds: Option<u64>,
     /// Number of threads [default: one for each processor].

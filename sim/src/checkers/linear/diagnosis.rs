@@ -76,7 +76,7 @@ fn loss(history: &History, term: usize) -> Option<Invariant> {
     })
 }
 
-/// The same operations, but with each command of the chosen ones as an operation of its own.
+/// The operations, with each command of the chosen ones as an operation of its own.
 fn split(ops: &[Op], is_chosen: impl Fn(&Op) -> bool) -> Vec<Op> {
     let mut parts = Vec::new();
     for op in ops {

@@ -19,7 +19,7 @@ struct PlaceableOp<'a> {
     transitions: Transitions<'a>,
     /// The latest time at which it can have been executed.
     due: Micros,
-    /// It was executed in this term, so the order must contain it.
+    /// The operation was executed in this term, so the order must contain it.
     must: bool,
     reads: bool,
     /// For each fork: whether the child may have lost it.
@@ -37,7 +37,7 @@ pub(super) struct Search<'g, 'a> {
     memo: HashMap<(Bits, u64), bool, FixedState>,
     budget: usize,
     max_starts: usize,
-    /// It has reached a limit, and proves nothing.
+    /// The search has reached a limit, and proves nothing.
     pub exhausted: bool,
     /// For each fork: the states with which its term may begin.
     pub fork_states: Vec<BTreeSet<State>>,
@@ -226,7 +226,7 @@ impl<'g, 'a> Search<'g, 'a> {
         without(&self.answered, done).map(|index| (index, &self.steps[index]))
     }
 
-    /// Those of them that can come next.
+    /// The open operations that can come next.
     fn next_steps<'s>(
         &'s self,
         done: &Bits,

@@ -25,7 +25,7 @@ impl Random {
         (self.next() >> 11) as f64 / (1u64 << 53) as f64
     }
 
-    /// So many hexadecimal digits.
+    /// A text of `len` hexadecimal digits.
     pub fn digits(&mut self, len: usize) -> String {
         let parts = (0..len.div_ceil(16)).map(|_| format!("{:016x}", self.next()));
         let mut text: String = parts.collect();

@@ -5,14 +5,14 @@ use crate::data::{collection, scatter};
 use redis::{Cmd, cmd};
 use std::io::Write;
 
-/// One key in so many is a large collection, with these sizes in turn.
+/// One key in this many is a large collection, with these sizes in turn.
 const LARGE_EVERY: u64 = 10_000;
 const LARGE_SIZES: [u64; 6] = [1000, 3000, 10_000, 1000, 100_000, 300];
 
-/// Times to live are between one and two times so many seconds.
+/// Times to live are between one and two times this many seconds.
 const TTL_S: u64 = 10 * 24 * 3600;
 
-/// Strings are cut from texts of so many bytes.
+/// Strings are cut from texts of this many bytes.
 const TEXT_BYTES: usize = 2 << 20;
 
 const FIELDS: [&str; 10] = [

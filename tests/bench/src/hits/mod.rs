@@ -46,7 +46,7 @@ struct Run {
     /// The mean number of its keys.
     keys: usize,
     maxmemory: u64,
-    /// Its estimates of the hit ratio, by [`PERCENTS`], if they were asked for.
+    /// The server's estimates of the hit ratio, by [`PERCENTS`], if they were asked for.
     estimates: Vec<f64>,
 }
 
@@ -143,9 +143,9 @@ impl Case<'_> {
     }
 }
 
-/// The hit ratio that the server estimates, for the `requests` of which it has missed so many.
+/// The hit ratio that the server estimates, for the `requests` that had these `misses`.
 fn estimate(conn: &mut Connection, percent: u64, requests: usize, misses: usize) -> Result<f64> {
-    // It takes in the last reads within 10 ms.
+    // The server takes in the last reads within 10 ms.
     thread::sleep(Duration::from_millis(50));
     let mut at = |percent| -> Result<f64> {
         let field = format!("hit_ratio_at_{percent}pct_memory");

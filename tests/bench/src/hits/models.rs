@@ -1,4 +1,5 @@
-//! Exact algorithms, to compare a server with. Each tells for each request whether a cache of so many keys misses it.
+//! Exact algorithms, to compare a server with. Each tells for each request whether a cache of a given number of keys misses
+//! it.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 

@@ -12,7 +12,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::mem;
 
-/// A batch ends when it has so many keys, or strings of so many bytes, or `PART_ELEMENTS`.
+/// A batch ends at this many keys, at `BATCH_BYTES` of strings, or at `PART_ELEMENTS`.
 pub const BATCH_KEYS: usize = 32;
 const BATCH_BYTES: usize = 64 << 10;
 
@@ -37,11 +37,11 @@ pub struct Batch<'a> {
 /// A key with its whole value.
 #[derive(Debug)]
 pub struct BatchKey<'a> {
-    /// Its name.
+    /// The key's name.
     pub name: &'a [u8],
-    /// Its expiry and use.
+    /// The key's expiry and use.
     pub meta: KeyMeta,
-    /// Its value.
+    /// The key's value.
     pub value: BatchValue<'a>,
 }
 
@@ -134,7 +134,7 @@ impl<'a> Source<'a> {
         read
     }
 
-    /// The same for a part of a collection that lacks `left` elements. The last part comes with its key, as an event.
+    /// Like `add_keys`, for a part of a collection that lacks `left` elements. The last part comes with its key, as an event.
     fn add_part(&mut self, kind: u8, left: &mut u64, batch: &mut Batch<'a>) -> Option<usize> {
         let after = left.checked_sub(PART_ELEMENTS as u64).filter(|n| *n > 0)?;
         batch.part = Some((self.elements(kind, PART_ELEMENTS)?, after));

@@ -61,7 +61,7 @@ impl Pending {
         &run[start..]
     }
 
-    /// The run to which a command of at most so many bytes is appended.
+    /// The run to which a command of at most `most` bytes is appended.
     #[inline]
     fn run_with_room(&mut self, db: usize, audience: Audience, most: usize) -> &mut Vec<u8> {
         let last = (self.runs.last())

@@ -474,7 +474,7 @@ fn search(d: &mut Data<'_>, args: &[&[u8]], command: Command, start: CentreSourc
     let result = if units <= write_units && d.keyspace.long.prepared.is_none() {
         at_once(build(set, &mut Pace::endless()))?
     } else {
-        // It is looked up and counted again.
+        // The key is looked up and counted again.
         d.stats.hits -= u64::from(found.is_some());
         let is_sorted_set = |value: &Object| ZSet::of(value).is_some();
         let built = long::build(

@@ -169,7 +169,7 @@ enum Kept {
 }
 
 impl Pattern<'_> {
-    /// The same without a reference to the request: the pattern of a key is added to `keys`.
+    /// This pattern without a reference to the request: the pattern of a key is added to `keys`.
     fn keep(self, keys: &mut Vec<KeyPattern>) -> Kept {
         match self {
             Pattern::Element => Kept::Element,

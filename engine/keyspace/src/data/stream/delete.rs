@@ -157,7 +157,7 @@ fn delete_each(
         for id in ids {
             out.int(delete(&mut deleted, stream, id));
         }
-        // These commands are older, and have the same effects together.
+        // Journal older commands, which together have the same effects.
         effects.nothing();
         journal_forgotten(effects, db, key.bytes, &deleted.forgotten);
         journal_ids(effects, db, &[b"XDEL", key.bytes], &deleted.entries);

@@ -321,7 +321,7 @@ fn has_entries_after(stream: &Stream, id: StreamId) -> bool {
     stream.entries.last_valid_id().is_some_and(|last| last > id)
 }
 
-/// The reply of XREAD: at most so many entries of each stream that come after its ID.
+/// The reply of XREAD: at most `most` entries of each stream that come after its ID.
 async fn reply_news(
     (keys, values, from): (&[&[u8]], &Values<'_>, &[StreamId]),
     most: usize,

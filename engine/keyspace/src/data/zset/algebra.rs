@@ -396,7 +396,7 @@ async fn difference<'a>(
     (hash_key, allowance): ((u64, u64), &mut Allowance),
     pace: &mut Pace,
 ) -> Result<Members<Entry<'a>>, CommandError> {
-    /// Adding a member to a table costs about as much as so many lookups.
+    /// Adding a member to a table costs about as much as this many lookups.
     const LOOKUPS_PER_INSERTION: usize = 4;
     let mut members = Members::new();
     let [(first, _), others @ ..] = &sources[..] else {

@@ -26,7 +26,7 @@ use crate::resp::write_command;
 use crate::value::number::ItoaBuffer;
 use crate::value::stream::{Group, Name, Pending, Stream, StreamId};
 
-/// See the module's documentation.
+/// The state of writing one stream as commands, in steps.
 pub struct StreamJob {
     /// The stream as it was when the job began.
     pub stream: Rc<Stream>,
@@ -40,7 +40,7 @@ pub struct StreamJob {
 enum Part {
     /// Looking for gaps among the pending entries of a group.
     PendingGaps(Name, Option<StreamId>),
-    /// The same among the messages of producers.
+    /// Looking for gaps among the messages of producers.
     MessageGaps(Option<Name>),
     /// The entries and gaps, beginning with this one.
     Entries(StreamId),
@@ -270,7 +270,8 @@ impl StreamJob {
         Part::Messages(Some(producer))
     }
 
-    /// Those before the first entry are trimmed: Redis cannot be told that nothing was deleted after an `XDEL`.
+    /// Writes the commands that delete some gaps. Those before the first entry are trimmed: Redis cannot be told that nothing
+    /// was deleted after an `XDEL`.
     fn delete_gaps(&mut self, out: &mut Vec<u8>, key: &[u8]) -> Part {
         let entries = &self.stream.entries;
         let first_entry = entries.iter().next().map(|entry| entry.id);

@@ -12,8 +12,8 @@ use crate::data_type::FlatForm;
 
 const LEVEL: i32 = 3;
 
-/// What zstd allocates beside a dictionary's content: tables to expand, and so many bytes for each of the content to
-/// compress. They are estimates, because eviction must not depend on the platform.
+/// What zstd allocates beside a dictionary's content: tables to expand, and `ENCODER_BYTES_PER_BYTE` for each byte of the
+/// content to compress. Both are estimates, because eviction must not depend on the platform.
 const DECODER_TABLES_BYTES: usize = 28 << 10;
 const ENCODER_BYTES_PER_BYTE: usize = 8;
 
@@ -48,7 +48,7 @@ impl Expander {
 pub struct Dictionary {
     /// The type of its values; `None` for strings.
     pub form: Option<&'static FlatForm>,
-    /// Its values are to be compressed anew.
+    /// The dictionary's values are to be compressed anew.
     pub(super) is_retired: Cell<bool>,
     pub(super) memory: usize,
     /// `None` if it is empty.
@@ -116,7 +116,7 @@ impl Encoder {
 pub struct Context(CCtx<'static>);
 
 impl Context {
-    /// Its frames leave out what the entry knows.
+    /// A context whose frames leave out what the entry knows.
     pub fn new() -> Context {
         let mut context = CCtx::create();
         for parameter in [

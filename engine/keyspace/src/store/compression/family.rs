@@ -11,22 +11,22 @@ use super::training::{HeldOut, Training};
 use super::work;
 use crate::data_type::FlatForm;
 
-/// A training is due after so many windows at the latest. A window has as many bytes as a training takes.
+/// The most windows between two trainings. A window has as many bytes as a training takes.
 const WINDOWS_MAX: u32 = 64;
 
-/// It is due earlier if the ratio of a window differs by one part in so many from what is expected.
+/// Train earlier if the ratio of a window differs from the expected ratio by more than that divided by this.
 const RETRAIN_DRIFT_DIVISOR: usize = 8;
 
-/// A new dictionary has to save one part in so many.
+/// A new dictionary has to save the compressed size divided by this.
 const MIN_GAIN_DIVISOR: usize = 20;
 
-/// Beyond so many old dictionaries, the one with the fewest values is retired.
+/// With more old dictionaries than this, the one with the fewest values is retired.
 const OLD_MAX: usize = 8;
 
-/// So is one that takes more than so many bytes for each of its values.
+/// Retire a dictionary that costs more bytes than this per value.
 const BYTES_PER_VALUE_MAX: usize = 256;
 
-/// After so many values in a row were not worth compressing, only one in so many is tried.
+/// After this many values in a row were not worth compressing, only one in `TRIED_AMONG` is tried.
 const FAILURES_MAX: u32 = 256;
 const TRIED_AMONG: u32 = 16;
 
@@ -74,10 +74,10 @@ impl Renewal {
     }
 }
 
-/// See the module's documentation.
+/// The dictionaries for the values of one type.
 pub struct Family {
     current: Encoder,
-    /// Those that still have values.
+    /// The earlier dictionaries that still have values.
     old: Vec<Rc<Dictionary>>,
     renewal: Renewal,
     /// Windows that must pass before a training. They double with each that was in vain.
@@ -89,7 +89,7 @@ pub struct Family {
 }
 
 impl Family {
-    /// Its first training takes `sample_bytes`; with `None` there is none.
+    /// A family whose first training takes `sample_bytes`; with `None` there is none.
     pub fn new(
         form: Option<&'static FlatForm>,
         expander: &Rc<Expander>,

@@ -8,11 +8,11 @@ use alloc::vec::Vec;
 
 const CELLS: usize = 8192;
 
-/// So many uses within so many seconds make a value hot.
+/// This many uses within `WINDOW_S` seconds make a value hot.
 const USES: u16 = 4;
 const WINDOW_S: u32 = 5;
 
-/// At most so many hot values wait to be expanded. Others will be found again.
+/// At most this many hot values wait to be expanded. Others will be found again.
 const HOT_MAX: usize = 256;
 
 #[derive(Clone, Copy, Default)]
@@ -22,7 +22,7 @@ struct Cell {
     until_s: u32,
 }
 
-/// See the module's documentation.
+/// Finds the compressed values that are read so often that they are better kept expanded.
 #[derive(Default)]
 pub struct Heat {
     cells: Vec<Cell>,

@@ -40,7 +40,7 @@ use steps::Sweep;
 /// Longer values are not compressed: that takes more than a millisecond, and cannot be done in steps when they are read.
 pub(super) const VALUE_BYTES_MAX: usize = 256 << 10;
 
-/// A command that uses many compressed values keeps the expanded copies of so many.
+/// A command that uses many compressed values keeps the expanded copies of at most this many.
 const COPIES_MAX: usize = 4;
 
 /// Units of work, of about a nanosecond.
@@ -67,7 +67,7 @@ struct Settings {
     is_on: bool,
     idle_s: u32,
     min_bytes: usize,
-    /// Where room is short, about so many bytes of the values that were used last stay expanded.
+    /// Where room is short, about this many bytes of the values that were used last stay expanded.
     spared_bytes: usize,
     /// Whether `maxmemory` has room for dictionaries.
     may_train: bool,
@@ -91,18 +91,18 @@ pub struct CompressionCounts {
 /// The compressed values that there are.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CompressedTotals {
-    /// Their number.
+    /// The number of values.
     pub values: usize,
-    /// Their length before compression.
+    /// The values' length before compression.
     pub original_bytes: usize,
-    /// Their length after it.
+    /// The values' length after compression.
     pub compressed_bytes: usize,
 }
 
 /// For INFO.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CompressionReport {
-    /// Of all databases.
+    /// The totals of all databases.
     pub totals: CompressedTotals,
     /// Places in the queues.
     pub waiting: usize,
@@ -191,7 +191,7 @@ pub(super) struct Compression {
     now_ms: u64,
     last_ticket: u8,
     codec: Option<Codec>,
-    /// That of the families, as it is included in the store's.
+    /// The memory of the families, as it is included in the store's.
     memory: usize,
     sweep: Sweep,
     /// The size of the values that have joined a queue since the last step, and whether that step left work over.

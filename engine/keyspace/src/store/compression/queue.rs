@@ -11,11 +11,11 @@ use smallvec::SmallVec;
 /// The memory of a place.
 const PLACE_BYTES: usize = size_of::<Waiting>();
 
-/// A batch has at most so many places, from at most so many milliseconds.
+/// A batch has at most this many places, which joined within `BATCH_MS`.
 const BATCH_MAX: usize = 256;
 const BATCH_MS: u64 = 500;
 
-/// So many places are taken at a time, and their entries prefetched together.
+/// This many places are taken at a time, and their entries prefetched together.
 pub const GROUP: usize = 8;
 
 /// A key's hash, with its entry's ticket in the lowest bits, which tables do not use.
@@ -36,7 +36,7 @@ impl Waiting {
 }
 
 struct Batch {
-    /// When its first and its last place were added, in monotonic milliseconds.
+    /// When the batch's first and its last place were added, in monotonic milliseconds.
     first_ms: u64,
     last_ms: u64,
     places: Vec<Waiting>,
@@ -45,7 +45,7 @@ struct Batch {
     value_bytes: usize,
 }
 
-/// See the module's documentation.
+/// The values of a database that wait to be compressed, oldest first.
 #[derive(Default)]
 pub struct Queue {
     batches: VecDeque<Batch>,

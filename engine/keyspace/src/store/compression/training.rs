@@ -14,14 +14,14 @@ use super::codec;
 const GRAM_BYTES: usize = 8;
 const SEGMENT_BYTES: usize = 512;
 
-/// Only so much of a value is a sample: a dictionary matters less for the rest.
+/// Only this much of a value is a sample: a dictionary matters less for the rest.
 const SAMPLE_BYTES_MAX: usize = 4096;
 
-/// The content is at most one part in so many of the samples, and at most so long.
+/// The content is at most the size of the samples divided by this, and at most `CONTENT_BYTES_MAX`.
 const SAMPLES_PER_CONTENT: usize = 8;
 const CONTENT_BYTES_MAX: usize = 64 << 10;
 
-/// One part in so many of the samples is held out, up to so many bytes.
+/// The size of the samples divided by this is held out, up to `HELD_OUT_BYTES_MAX`.
 const HELD_OUT_SHARE: usize = 4;
 const HELD_OUT_BYTES_MAX: usize = 48 << 10;
 
@@ -44,7 +44,7 @@ impl HeldOut {
     }
 }
 
-/// See the module's documentation.
+/// The choice of a dictionary's content from samples, in small steps.
 pub struct Training {
     wanted_bytes: usize,
     samples: Vec<u8>,
@@ -57,7 +57,7 @@ pub struct Training {
 }
 
 impl Training {
-    /// One that takes about so many bytes of samples.
+    /// A training that takes about `wanted_bytes` of samples.
     pub fn new(wanted_bytes: usize) -> Training {
         Training {
             wanted_bytes,
@@ -79,7 +79,7 @@ impl Training {
 
     pub fn add_sample(&mut self, value: &[u8]) {
         let sample = &value[..value.len().min(SAMPLE_BYTES_MAX)];
-        // They are spread evenly over the others.
+        // The held-out samples are spread evenly over the others.
         let most = (self.wanted_bytes / HELD_OUT_SHARE).min(HELD_OUT_BYTES_MAX);
         if self.held_out.len() * self.wanted_bytes <= self.samples.len() * most {
             self.held_out.bytes.extend_from_slice(sample);

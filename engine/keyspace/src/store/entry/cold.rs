@@ -20,7 +20,8 @@ use crate::store::compression::Dictionary;
 /// The slot of a cold value.
 pub(in crate::store) struct Cold {
     source: Rc<Dictionary>,
-    /// It is not accounted, and nothing depends on whether it is there: looking at a store does not change its run.
+    /// The expanded value. It is not accounted, and nothing depends on whether it is there: looking at a store does not
+    /// change its run.
     loaded: OnceCell<Box<OwnedValue>>,
 }
 
@@ -40,7 +41,7 @@ impl Cold {
 pub(in crate::store) struct Shape {
     /// The length of the string, or of the flat form.
     pub len: usize,
-    /// Whether it was an [`Object`]. It is loaded as it was.
+    /// Whether the value was an [`Object`]. It is loaded as it was.
     pub is_object: bool,
 }
 

@@ -48,7 +48,7 @@ pub trait Collection: Clone + Default {
     /// Wraps it in an object.
     fn into_object(self) -> Object;
 
-    /// Whether it has no elements; then its key must be deleted.
+    /// Whether the collection has no elements; then its key must be deleted.
     fn is_empty(&self) -> bool;
 }
 
@@ -136,7 +136,7 @@ impl Object {
         }
     }
 
-    /// Whether it is empty.
+    /// Whether the object is empty.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -155,7 +155,7 @@ impl Object {
         }
     }
 
-    /// Its memory if nothing in it were compressed: the time to read all of it depends on this.
+    /// The object's memory if nothing in it were compressed: the time to read all of it depends on this.
     pub(crate) fn content_bytes(&self) -> usize {
         match self {
             Object::List(list) => list.content_bytes(),

@@ -17,10 +17,10 @@ use node::{Change, Node};
 /// A time in Unix milliseconds, and the hash of a key.
 pub(super) type Expiry = (u64, u64);
 
-/// So many changes are made together. They take a microsecond or two.
+/// This many changes are made together. They take a microsecond or two.
 const BATCH: usize = 32;
 
-/// See the module's documentation.
+/// The index of expiry times: a set of (time, hash of the key), in that order.
 #[derive(Default)]
 pub(super) struct ExpiryIndex {
     /// In a cell because reading makes the changes that wait.
@@ -125,7 +125,7 @@ impl ExpiryIndex {
         self.iter_from((0, 0))
     }
 
-    /// Those that are not before `from`, the earliest first.
+    /// The expiries that are not before `from`, the earliest first.
     fn iter_from(&self, from: Expiry) -> impl Iterator<Item = Expiry> {
         let mut next_leaf = Some(pack(from));
         let leaves = iter::from_fn(move || {

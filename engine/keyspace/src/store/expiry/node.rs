@@ -19,7 +19,7 @@ const HEIGHT_MAX: usize = 15;
 /// What follows a node's items, so that a search need not know their number.
 const PADDING: u128 = u128::MAX;
 
-/// Nodes are prefetched so many changes ahead, not all at once: a processor drops prefetches for which it has no room.
+/// Nodes are prefetched this many changes ahead, not all at once: a processor drops prefetches for which it has no room.
 const AHEAD: usize = 3;
 
 /// An item that is to be added or removed.

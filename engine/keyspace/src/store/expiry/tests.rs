@@ -57,7 +57,7 @@ fn the_index_agrees_with_a_sorted_set() {
     let mut random = Random::new([3; 32], "test");
     for time in times {
         let (mut pair, mut step) = (Pair::default(), 0);
-        // Of eight steps, so many add a key: the tree grows to three levels, and shrinks to nothing.
+        // Of eight steps, `adding` add a key: the tree grows to three levels, and shrinks to nothing.
         for adding in [7, 4, 1, 0] {
             for _ in 0..2500 {
                 step += 1;

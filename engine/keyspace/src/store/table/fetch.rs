@@ -11,7 +11,7 @@ use super::{Hints, Located, Place, Table};
 use crate::store::{EntryRef, Object, ValueRef};
 use crate::value::hashtable::prefetch_lines;
 
-/// So many bytes of an entry are prefetched before its size is known. Key and value often extend beyond the first line.
+/// This many bytes of an entry are prefetched before its size is known. Key and value often extend beyond the first line.
 const ENTRY_BYTES: usize = 128;
 
 /// Most bytes of a long string that are prefetched. The processor follows a longer copy by itself.
@@ -128,7 +128,7 @@ struct Probe<'a> {
 }
 
 impl<'a> Probe<'a> {
-    /// The same search in the next bucket.
+    /// This search, continued in the next bucket.
     #[inline(always)]
     fn next(self) -> Self {
         let b = self.segment.after(usize::from(self.b));

@@ -10,7 +10,7 @@ use super::Place;
 /// Enough that few hashes of a batch take each other's room.
 const HINTS: usize = 512;
 
-/// See the module's documentation.
+/// Where the prefetch of a batch has seen its entries, so that lookups need not search again.
 pub(in crate::store) struct Hints(Box<[Cell<(u64, Place)>; HINTS]>);
 
 impl Default for Hints {

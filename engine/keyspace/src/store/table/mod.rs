@@ -71,7 +71,7 @@ pub struct Place {
     slot: u8,
 }
 
-/// The hash table, which owns its entries. See the module's documentation.
+/// The hash table, which owns its entries.
 pub struct Table {
     directories: Directories,
     segments: Vec<Segment>,

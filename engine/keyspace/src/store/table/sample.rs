@@ -14,7 +14,7 @@ use super::segment::{SLOTS, Segment, prefetch, untagged};
 use super::{Place, Table};
 use crate::random::Random;
 
-/// So many series are followed together: about as many cache misses as a processor overlaps.
+/// This many series are followed together: about as many cache misses as a processor overlaps.
 const SERIES: usize = 16;
 
 /// Most words that one prefetch covers. That takes a few microseconds.

@@ -312,7 +312,7 @@ fn unsynced_change() -> Case {
     }
 }
 
-/// The same, from one member to three.
+/// The group grows from one member to three.
 fn growth() -> Case {
     Case {
         founders: &[A],

@@ -34,7 +34,7 @@ pub struct Commit {
     pub position: Position,
     pub lineage: (Id, u64),
     pub is_write: bool,
-    /// Those of the rosters at that time.
+    /// The members of the rosters at the time of the commit.
     members: Names,
     /// The faults have gone beyond what a group can bear: at some moment none of these members had it.
     pub is_excused: bool,
@@ -117,7 +117,7 @@ impl History {
 }
 
 impl Server {
-    /// Whether it answers reads alone.
+    /// Whether the server answers reads alone.
     pub fn serves(&self) -> bool {
         self.voter.has_lease(|id| self.tally.grants.has(id))
     }

@@ -40,7 +40,7 @@ struct Case {
     servers: usize,
     founders: Servers,
     witnesses: Servers,
-    /// They begin with `Policy::Lazy`.
+    /// The servers that begin with `Policy::Lazy`.
     lazy: Servers,
     /// Syncing their data, or saving their record, is a step of its own. The others do it at once.
     slow_syncs: Servers,

@@ -29,22 +29,22 @@ pub struct Names(u16);
 /// What a candidate or a leader has heard in its term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Hash)]
 pub struct Tally {
-    /// Their votes were counted as intact, and no later ballot takes that back.
+    /// The members whose votes were counted as intact. No later ballot takes that back.
     pub intact_votes: Names,
     /// What each name has acknowledged; 0 if that is committed.
     pub held: [u8; NAMES],
-    /// Their leases still run.
+    /// The members whose leases still run.
     pub grants: Names,
 }
 
 /// What a restart does to a server's files.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Fault {
-    /// They stay as they are, synced or not.
+    /// The files stay as they are, synced or not.
     Kill,
     /// What is not synced is gone.
     PowerLoss,
-    /// The same, but the record that was being saved has arrived.
+    /// Like `PowerLoss`, but the record that was being saved has arrived.
     PowerLossAfterSave,
     Wipe,
     LoseData,
@@ -52,7 +52,7 @@ pub enum Fault {
     /// The data of a server at rest is replaced by a copy from before its last change of term or members. After an
     /// orderly stop it is one that only lacks the last mark.
     RollBack,
-    /// It starts with the other value of `group-witness`.
+    /// The server starts with the other value of `group-witness`.
     ChangeKind,
 }
 
@@ -130,7 +130,7 @@ impl Names {
 }
 
 impl Fault {
-    /// Whether it takes what was durable.
+    /// Whether the fault takes what was durable.
     pub fn destroys(self) -> bool {
         !matches!(
             self,
@@ -163,7 +163,7 @@ impl Server {
         }
     }
 
-    /// Whether its disk has nothing left to do.
+    /// Whether the server's disk has nothing left to do.
     pub fn is_at_rest(&self) -> bool {
         self.saving.is_none() && self.data == self.synced
     }

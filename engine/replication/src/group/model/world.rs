@@ -36,9 +36,9 @@ pub struct Action(pub usize, pub Transition);
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Transition {
-    /// For a term after this number and its own; without data, as a founder.
+    /// Stands for a term after this number and its own; without data, as a founder.
     Stand(u64),
-    /// For a new generation.
+    /// Stands for a new generation.
     Recover,
     /// On the ballot that has this term and role.
     Vote(Term, Role),
@@ -56,7 +56,7 @@ pub enum Transition {
     Save,
     SwitchPolicy,
     BeginStop,
-    /// Its leases run out, first at their holders.
+    /// The server's leases run out, first at their holders.
     Unbind,
     Restart(Fault),
 }

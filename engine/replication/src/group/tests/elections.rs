@@ -25,7 +25,7 @@ fn a_member_stands_only_while_a_majority_without_newer_data_supports_it() {
     bench.other(C).supports = Some(A);
     bench.turn();
     assert_eq!(role(&mut bench), (Role::Candidate, 2));
-    // It goes on, although another would be a better choice now.
+    // The candidate goes on, although another would be a better choice now.
     bench.other(B).can_win = true;
     bench.turn();
     assert_eq!(role(&mut bench), (Role::Candidate, 2));

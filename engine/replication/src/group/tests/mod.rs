@@ -188,7 +188,7 @@ impl Bench {
         self.turn();
     }
 
-    /// These members have A's whole journal.
+    /// Has `members` acknowledge A's whole journal.
     fn acknowledge(&mut self, members: &[Id]) {
         for &member in members {
             let report = Report {

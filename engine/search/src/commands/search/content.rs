@@ -19,7 +19,7 @@ pub(super) type Fields = Vec<(Vec<u8>, Vec<u8>)>;
 
 /// As in Redis, distances come first, and then the field of SORTBY.
 pub(super) struct Content {
-    /// With their names.
+    /// The columns, with their names.
     columns: Vec<(Box<[u8]>, Column)>,
     /// Without RETURN, all other fields follow.
     has_rest: bool,
@@ -69,12 +69,12 @@ impl Content {
         }))
     }
 
-    /// Whether it needs the values of the keys.
+    /// Whether the content needs the values of the keys.
     pub fn reads_keys(&self) -> bool {
         self.has_rest || (self.columns.iter()).any(|it| matches!(it.1, Column::Value(_)))
     }
 
-    /// Whether it needs the query's terms.
+    /// Whether the content needs the query's terms.
     pub fn has_marks(&self) -> bool {
         !self.highlighting.is_empty()
     }

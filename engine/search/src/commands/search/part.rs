@@ -148,7 +148,7 @@ impl Writer {
     }
 }
 
-/// Its methods give `None` for what no shard writes.
+/// Reads a shard's part. The methods give `None` for what no shard writes.
 struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {

@@ -17,7 +17,7 @@ use crate::source::Source;
 use crate::text::Word;
 use crate::words::quoting;
 
-/// So many hits are compared between two looks at the pace.
+/// This many hits are compared between two looks at the pace.
 const CHUNK: usize = 256;
 
 /// What hits are ordered by.

@@ -15,7 +15,7 @@ use super::rank::SortKey;
 pub(super) struct Row {
     pub key: Rc<[u8]>,
     pub score: f64,
-    /// That of KNN.
+    /// The distance that KNN has found.
     pub distance: Option<f64>,
     pub sort_key: SortKey,
     pub payload: Option<Vec<u8>>,
@@ -98,7 +98,7 @@ impl Row {
     }
 }
 
-/// The whole reply, around so many rows.
+/// The whole reply, around `len` rows.
 pub(super) fn reply(out: &mut Output, page: Page, total: usize, (len, rows): (usize, Output)) {
     if !out.resp3 {
         out.array(1 + len * values_of_row(page));

@@ -48,7 +48,7 @@ impl<'a> Parser<'a> {
         self.take_here(sign)
     }
 
-    /// The same if nothing precedes them.
+    /// Skips these bytes if they are next, with nothing before them.
     pub(super) fn take_here(&mut self, sign: &[u8]) -> bool {
         let is_next = self.rest().starts_with(sign);
         self.at += if is_next { sign.len() } else { 0 };
@@ -177,7 +177,7 @@ impl<'a> Parser<'a> {
         self.error_at(self.at, "Syntax error")
     }
 
-    /// It shows the word at this offset, or else the last one before it.
+    /// An error that shows the word at this offset, or else the last one before it.
     pub(super) fn error_at(&self, offset: usize, what: &str) -> CommandError {
         let (before, rest) = self.text.split_at(offset);
         let rest = rest.strip_prefix(b"@").unwrap_or(rest);

@@ -48,7 +48,7 @@ pub enum Format {
 }
 
 impl Format {
-    /// Whether it is meant for people rather than programs.
+    /// Whether the format is meant for people rather than programs.
     pub fn is_for_people(self) -> bool {
         matches!(self, Format::Standard | Format::Table)
     }

@@ -77,7 +77,7 @@ impl NameLengths {
         self.longest = self.longest.max(length);
     }
 
-    /// A table of how many names are at most so long.
+    /// A table of how many names have at most each length.
     pub fn lines(&self) -> Vec<String> {
         let mut lines = vec![
             "Key name length Percentile Total keys".into(),

@@ -21,7 +21,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// For a database with so many keys.
+    /// For a database with `total` keys.
     pub fn new(total: u64) -> Progress {
         Progress {
             sampled: 0,

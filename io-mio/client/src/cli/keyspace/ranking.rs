@@ -7,7 +7,7 @@ pub struct Ranking {
 }
 
 impl Ranking {
-    /// A ranking that keeps so many entries.
+    /// A ranking that keeps `places` entries.
     pub fn new(places: usize) -> Ranking {
         let entries = Vec::new();
         Ranking { places, entries }
@@ -18,7 +18,7 @@ impl Ranking {
         self.places
     }
 
-    /// Its entries.
+    /// The ranking's entries.
     pub fn entries(&self) -> &[(u64, String)] {
         &self.entries
     }

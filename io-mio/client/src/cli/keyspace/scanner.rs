@@ -9,7 +9,7 @@ use crate::connection::{Connection, Error};
 use crate::resp::Value;
 use std::time::Duration;
 
-/// A survey pauses for `-i` after so many steps.
+/// A survey pauses for `-i` after this many steps.
 pub const SURVEY_STEPS_PER_PAUSE: u64 = 100;
 
 /// See the module.

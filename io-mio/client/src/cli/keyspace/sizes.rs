@@ -16,7 +16,7 @@ const TYPES: [(&str, &str, &str); 6] = [
     ("zset", "ZCARD", "members"),
 ];
 
-/// The same for types that are reported only if they occur.
+/// Like `TYPES`, for types that are reported only if they occur.
 const FURTHER_TYPES: [(&str, &str, &str); 1] = [("array", "ARCOUNT", "entries")];
 
 fn length_of(kind: &str) -> Option<(&'static str, &'static str)> {
@@ -27,9 +27,9 @@ fn length_of(kind: &str) -> Option<(&'static str, &'static str)> {
 /// What the size of a key is.
 #[derive(Clone, Copy)]
 pub enum Measure {
-    /// Its elements, or the bytes of a string.
+    /// The key's elements, or the bytes of a string.
     Length,
-    /// Its memory, estimated from so many elements or from the server's default number.
+    /// The key's memory, estimated from the given number of elements or from the server's default number.
     Memory(Option<u64>),
 }
 
@@ -57,13 +57,13 @@ impl Measure {
 
 /// A key that exists.
 pub struct Key {
-    /// Its name.
+    /// The key's name.
     pub name: Word,
-    /// Its type.
+    /// The key's type.
     pub kind: String,
 }
 
-/// Those of the keys that still exist, with their types.
+/// The keys that still exist, with their types.
 pub fn ask_types(connection: &mut Connection, names: Vec<Word>) -> Result<Vec<Key>> {
     for name in &names {
         connection.send(&[b"TYPE" as &[u8], &name[..]]);
@@ -112,7 +112,7 @@ pub struct Total {
     pub kind: String,
     /// How many keys have it.
     pub keys: u64,
-    /// Their sizes together.
+    /// The total size of those keys.
     pub size: u64,
     /// The first of its biggest keys, with its size, unless that is 0.
     pub biggest: Option<(Word, u64)>,

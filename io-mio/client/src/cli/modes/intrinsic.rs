@@ -6,7 +6,7 @@ use crate::cli::output::print_line;
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
-/// Times a small, constant piece of work again and again, for so long or until Ctrl-C.
+/// Times a small, constant piece of work again and again, for `duration` or until Ctrl-C.
 pub fn run(duration: Duration) -> Result {
     let interrupt = Interrupt::catch()?;
     let (start, mut runs, mut worst_us) = (Instant::now(), 0_u64, 0);

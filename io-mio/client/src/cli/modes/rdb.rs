@@ -82,7 +82,7 @@ fn download(
 struct Destination {
     file: File,
     path: PathBuf,
-    /// Its name until it is complete; removed on drop. `None` if it is written in place.
+    /// The file's name until it is complete; removed on drop. `None` if it is written in place.
     temporary: Option<PathBuf>,
 }
 

@@ -26,9 +26,9 @@ const SILENCE: Duration = Duration::from_secs(60);
 
 /// How the end of a snapshot is known.
 pub enum Extent {
-    /// It has so many bytes.
+    /// The snapshot has this many bytes.
     Length(u64),
-    /// These bytes follow it.
+    /// These bytes follow the snapshot.
     Mark(Vec<u8>),
 }
 
@@ -88,7 +88,7 @@ impl<'a> Transfer<'a> {
     /// Passes the bytes of the snapshot to `write`, and returns their number.
     pub fn copy(&mut self, extent: &Extent, mut write: impl FnMut(&[u8]) -> Result) -> Result<u64> {
         let (mut buffer, mut copied) = (vec![0; READ_BYTES], 0);
-        // So many bytes at the start of the buffer are held back, because they may be the mark.
+        // The number of bytes at the start of the buffer that are held back, because they may be the mark.
         let mut held = 0;
         loop {
             let (room, to_hold) = match extent {

@@ -19,18 +19,18 @@ pub struct Docs(Vec<Entry>);
 pub struct Entry {
     /// One or two words, in upper case.
     pub name: Vec<String>,
-    /// What it does.
+    /// What the command does.
     pub summary: String,
     /// The version that introduced it; may be empty.
     pub since: String,
-    /// Such as `list`.
+    /// The command's group, such as `list`.
     pub group: String,
     /// What follows the name.
     pub arguments: Vec<Argument>,
 }
 
 impl Entry {
-    /// Whether these are the first words of its name.
+    /// Whether these are the first words of the command's name.
     pub fn begins_with(&self, words: &[Word]) -> bool {
         let mut pairs = words.iter().zip(&self.name);
         words.len() <= self.name.len() && pairs.all(|(word, part)| words::is(word, part))

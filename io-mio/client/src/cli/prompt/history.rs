@@ -21,7 +21,7 @@ impl HistoryFile {
         HistoryFile(path)
     }
 
-    /// Its last lines.
+    /// The file's last lines.
     pub fn load(&self) -> Vec<String> {
         let bytes = fs::read(&self.0).unwrap_or_default();
         let text = String::from_utf8_lossy(&bytes);

@@ -15,7 +15,7 @@ use std::io;
 use std::time::Duration;
 
 const NOTICE: &str = "Reading messages... (press Ctrl-C to quit or any key to type command)\r";
-/// After so many messages in a row, the input gets its turn.
+/// After this many messages in a row, the input gets its turn.
 const BATCH: usize = 100;
 
 /// Returns when there is input, or no subscription.

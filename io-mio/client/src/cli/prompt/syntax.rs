@@ -37,7 +37,7 @@ enum Count {
     AtMostOnce,
     AtLeastOnce,
     Any,
-    /// It has occurred, and may again.
+    /// The argument has occurred, and may again.
     Again,
 }
 
@@ -119,7 +119,7 @@ impl Argument {
         }
     }
 
-    /// Its further occurrences, if it may have any.
+    /// The argument's further occurrences, if it may have any.
     fn repetition(&self) -> Option<Argument> {
         (!matches!(self.count, Count::Once | Count::AtMostOnce)).then(|| Argument {
             keyword: self.keyword.clone().filter(|_| self.repeats_keyword),

@@ -22,12 +22,12 @@ use redirection::Redirection;
 use std::io;
 use std::time::Duration;
 
-/// Nodes that disagree about a slot may send a client back and forth; it gives up after so many redirections.
+/// Nodes that disagree about a slot may send a client back and forth; it gives up after this many redirections.
 const MAX_REDIRECTIONS: u32 = 16;
 /// From the third redirection on, the nodes get this much more time to agree before each further one.
 const REDIRECTION_PAUSE: Duration = Duration::from_millis(10);
 
-/// These are answered by one message for each argument, and by nothing else.
+/// The commands that are answered by one message for each argument, and by nothing else.
 const SUBSCRIPTION_COMMANDS: &[&str] = &[
     "psubscribe",
     "punsubscribe",
@@ -88,7 +88,7 @@ impl Session {
         self.debugger.phase == Phase::Active
     }
 
-    /// Runs a command so many times, or for ever if that is negative.
+    /// Runs a command `times` times, or for ever if that is negative.
     pub fn run(&mut self, command: &[Word], times: i64) -> Result {
         for _ in 0..u64::try_from(times).unwrap_or(u64::MAX) {
             if let Some(failure) = self.link.connection().err() {

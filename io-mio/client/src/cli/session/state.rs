@@ -8,7 +8,7 @@ use crate::resp::Value;
 pub struct Login {
     /// `None` for the default user.
     pub user: Option<Word>,
-    /// Its password.
+    /// The user's password.
     pub password: Word,
 }
 

@@ -46,7 +46,7 @@ pub fn ask(link: &Link, args: &[&[u8]]) -> Outcome<Value> {
 
 fn content(link: &Link, key: &[u8]) -> Outcome<Option<Content>> {
     match read(link, key) {
-        // So answers a node that is migrating the slot and does not have the key.
+        // This is the answer of a node that is migrating the slot and does not have the key.
         Err(failure) if failure.says("ASK ") => Ok(None),
         other => other,
     }

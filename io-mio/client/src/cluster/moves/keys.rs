@@ -18,7 +18,7 @@ type Key = Vec<u8>;
 /// The parts of a `MIGRATE` that are the same for many keys.
 pub struct Migrate<'a> {
     pub destination: &'a Endpoint,
-    /// Its user and password are those for the destination.
+    /// A target whose user and password are those for the destination.
     pub login: &'a Target,
     pub db: u32,
     pub timeout: Duration,

@@ -14,7 +14,7 @@ const REFUSALS: [&str; 3] = ["NOAUTH", "WRONGPASS", "NOPERM"];
 /// How a migration has ended, unless it has failed.
 pub enum Ending {
     Moved,
-    /// It could not begin, for this reason.
+    /// The migration could not begin, for this reason.
     NotPermitted(String),
 }
 
@@ -66,7 +66,7 @@ pub fn migration_names(node: &Node) -> Outcome<Vec<String>> {
 
 fn reports_if_kept(node: &Node) -> Outcome<Vec<Report>> {
     match reports(node) {
-        // It does not know the command.
+        // The node does not know the command.
         Err(Failure::Refused { .. }) => Ok(Vec::new()),
         other => other,
     }

@@ -9,7 +9,7 @@ pub struct Holding {
     pub weight: f32,
 }
 
-/// So many slots go from one primary to another.
+/// A number of slots that go from one primary to another.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Transfer {
     pub source: usize,

@@ -21,8 +21,8 @@ pub struct Crowding {
     pub with_sibling: usize,
 }
 
-/// A first layout for nodes on these hosts: primaries on as many hosts as possible, each with so many replicas. Nodes
-/// that remain are further replicas. There must be nodes for 1 to 16,384 shards.
+/// A first layout for nodes on these hosts: primaries on as many hosts as possible, each with `replicas` replicas. Nodes that
+/// remain are further replicas. There must be nodes for 1 to 16,384 shards.
 pub fn draft(hosts: &[&str], replicas: usize) -> Vec<Shard> {
     let mut primaries = alternate_hosts(hosts);
     let mut spare = primaries.split_off(hosts.len() / (replicas + 1));

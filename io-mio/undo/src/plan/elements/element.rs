@@ -24,9 +24,9 @@ pub struct Write<'a> {
     pub before: Option<Content>,
     pub after: Option<Content>,
     pub writer: &'a Writer,
-    /// It adds to a number.
+    /// The write adds to a number.
     pub adds: bool,
-    /// It counts even if it has left the element as it was.
+    /// The write counts even if it has left the element as it was.
     pub is_certain: bool,
 }
 
@@ -35,7 +35,7 @@ pub struct Write<'a> {
 pub enum Obstacle {
     /// The author with this number has written it since.
     Written(u32),
-    /// It has changed where the recording has a gap.
+    /// The element has changed where the recording has a gap.
     Untraced,
 }
 
@@ -203,7 +203,7 @@ impl Element {
             } => match (&mut self.goal, receipt) {
                 (Goal::Less(it), Some(receipt)) => it.steps.push((*receipt, covered_by.clone())),
                 _ => {
-                    // It may have undone the chosen changes, or the write that was in the way.
+                    // The write may have undone the chosen changes, or the write that was in the way.
                     self.stop_counting(before);
                     let is_clear = digest == self.unobstructed || self.wanted(after) == write.after;
                     self.obstacle = (!is_clear).then_some(Obstacle::Written(*author));

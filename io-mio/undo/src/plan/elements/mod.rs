@@ -26,7 +26,7 @@ use story::{Command, Meter, Story};
 /// Keys whose elements take more memory than this together are divided.
 const BATCH_BYTES: usize = 16 << 20;
 
-/// The memory that is left is looked at whenever so many bytes were taken.
+/// The memory that is left is looked at whenever this many bytes were taken.
 const CHECKED_BYTES: usize = 256 << 10;
 
 type Tracked<'a> = (Key<'a>, &'a Track);
@@ -87,7 +87,7 @@ struct Planner<'a> {
     authors: Authors,
 }
 
-/// Fails once a batch of so many keys has taken too much.
+/// Fails once a batch of `keys` keys has taken too much.
 fn meter(past: &Past, keys: usize) -> impl FnMut(usize) -> Result {
     let (mut bytes, mut checked_bytes) = (0, 0);
     move |more| {

@@ -8,7 +8,7 @@ use crate::plan::items::{Action, ELEMENTS_SHOWN, Elements, ShownElement, Words};
 use reprise_engine::undo::elements::{Amount, Content, Place, Shape, View};
 use reprise_engine::value::number::parse_i64;
 
-/// A step gets no further element once it has so many, or so many bytes: other clients wait while it runs.
+/// A step gets no further element once it has this many, or has reached its limit of bytes: other clients wait while it runs.
 const STEP_ELEMENTS: usize = 500;
 const STEP_BYTES: usize = 256 << 10;
 
@@ -45,7 +45,7 @@ impl Difference {
         })
     }
 
-    /// Its five words in a step.
+    /// The difference's five words in a step.
     fn words(self) -> [Vec<u8>; 5] {
         let expected = format!("{:x}", Content::digest(self.now.as_ref()));
         let deadline = self.wanted.as_ref().map_or(0, |it| it.deadline_ms);
@@ -129,7 +129,7 @@ impl Outcome {
         note(self.kept.first()?, authors)
     }
 
-    /// Those that are left alone get up to half of the room.
+    /// The elements that are left alone get up to half of the room.
     pub fn preview(&self, authors: &[String]) -> Elements {
         let kept = self
             .kept

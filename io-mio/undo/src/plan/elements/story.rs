@@ -24,7 +24,7 @@ pub type Meter<'a> = &'a mut dyn FnMut(usize) -> Result;
 pub struct Story {
     /// The key's type, once it was seen.
     pub shape: Option<Shape>,
-    /// It cannot be undone by element: it has had two types or one without a shape, or it was evicted.
+    /// The key cannot be undone by element: it has had two types or one without a shape, or it was evicted.
     pub is_unfit: bool,
     /// No path among them is within another.
     pub elements: BTreeMap<Name, Element>,

@@ -126,7 +126,7 @@ pub fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// Whether XREADGROUP may deliver so many entries that it has to be drafted, and can be: no stream is named twice.
+/// Whether XREADGROUP may deliver enough entries that it has to be drafted, and can be: no stream is named twice.
 fn is_long(
     d: &Data<'_>,
     r: &Request<'_, '_>,
