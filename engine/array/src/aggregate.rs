@@ -11,7 +11,7 @@ use reprise_value::number::parse_i64;
 
 use crate::codec::as_float;
 use crate::read::{Work, reply};
-use crate::words::{self, wrong_arity};
+use crate::words;
 
 /// Units of work to parse a number and add it.
 const PARSED: usize = 10;
@@ -58,7 +58,7 @@ impl Operation {
         };
         match rest {
             [] => Ok(operation),
-            _ => Err(wrong_arity("arop")),
+            _ => Err(CommandError::wrong_arity("arop")),
         }
     }
 

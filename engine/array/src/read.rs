@@ -11,7 +11,7 @@ use reprise_keyspace::data::pace::{Pace, at_once};
 use reprise_value::number::parse_i64;
 
 use crate::array::{Array, INDEX_MAX, Span};
-use crate::words::{self, index, unsigned, wrong_arity};
+use crate::words::{self, index, unsigned};
 
 /// Units of work to reply an element.
 pub(crate) const REPLIED: usize = 4;
@@ -161,7 +161,7 @@ pub(crate) fn arscan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         [] => usize::MAX,
         [word, limit] if word.eq_ignore_ascii_case(b"limit") => words::limit(limit)?,
         [_, _] => return Err(CommandError::SYNTAX),
-        _ => return Err(wrong_arity("arscan")),
+        _ => return Err(CommandError::wrong_arity("arscan")),
     };
     let work = Work::of(span.len().min(limit as u64), 2 * REPLIED);
     reply(d, args[1], work, async move |array, out, pace| {
@@ -189,7 +189,7 @@ pub(crate) fn arlastitems(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         [] => false,
         [word] if word.eq_ignore_ascii_case(b"rev") => true,
         [_] => return Err(CommandError::SYNTAX),
-        _ => return Err(wrong_arity("arlastitems")),
+        _ => return Err(CommandError::wrong_arity("arlastitems")),
     };
     let work = Work::of(count, REPLIED);
     reply(d, args[1], work, async move |array, out, pace| {

@@ -42,12 +42,6 @@ pub(crate) fn limit(word: &[u8]) -> Result<usize, CommandError> {
     }
 }
 
-pub(crate) fn wrong_arity(command: &str) -> CommandError {
-    CommandError::text(format!(
-        "ERR wrong number of arguments for '{command}' command"
-    ))
-}
-
 /// Replies an integer; beyond the range of a signed one a big number, which in RESP2 is a string.
 pub(crate) fn unsigned(out: &mut Output, number: u64) {
     match i64::try_from(number) {

@@ -15,7 +15,7 @@ use reprise_value::number::parse_i64;
 use crate::array::{Array, Span};
 use crate::leaf::Element;
 use crate::tree::Builder;
-use crate::words::{self, index, unsigned, wrong_arity};
+use crate::words::{self, index, unsigned};
 
 /// Units of work to move an element to its place in a resized ring.
 const MOVED: usize = 3;
@@ -32,7 +32,7 @@ pub(crate) fn arset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `ARMSET key index value [index value ...]`.
 pub(crate) fn armset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (pairs, []) = args[2..].as_chunks() else {
-        return Err(wrong_arity("armset"));
+        return Err(CommandError::wrong_arity("armset"));
     };
     let elements = pairs.iter().map(|[at, value]| Ok((index(at)?, *value)));
     let elements: Vec<_> = elements.collect::<Result<_, CommandError>>()?;
@@ -177,7 +177,7 @@ pub(crate) fn ardel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `ARDELRANGE key start end [start end ...]`.
 pub(crate) fn ardelrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (pairs, []) = args[2..].as_chunks() else {
-        return Err(wrong_arity("ardelrange"));
+        return Err(CommandError::wrong_arity("ardelrange"));
     };
     let spans = pairs.iter().map(|[start, end]| words::span(start, end));
     let spans = spans.collect::<Result<_, _>>()?;

@@ -6,13 +6,13 @@
 
 use reprise_base::acl::{KeyRights, READ, WRITE};
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::is;
 use reprise_keyspace::module::ModuleCommand;
 use reprise_keyspace::module::definitions::Refusal;
 use reprise_keyspace::store::Store;
 
 use crate::catalog::Catalog;
 use crate::schema::Definition;
-use crate::words::is;
 
 const NO_INDEX: CommandError = CommandError::fixed(
     "NOPERM User does not have the required permissions to query the index: it must be able to read all keys with its prefixes",

@@ -2,6 +2,7 @@
 
 use reprise_base::resp::shown;
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::is;
 use reprise_value::number::{parse_f64, parse_i64};
 
 /// The words that have not been read yet. Where a method takes `option`, that is the name which its error shows.
@@ -64,10 +65,6 @@ impl<'a> Iterator for Words<'a> {
         self.0 = rest;
         Some(first)
     }
-}
-
-pub fn is(word: &[u8], keyword: &str) -> bool {
-    word.eq_ignore_ascii_case(keyword.as_bytes())
 }
 
 pub fn bad_arguments(option: &str, why: &str) -> CommandError {

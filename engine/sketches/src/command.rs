@@ -1,7 +1,6 @@
 //! The arguments, lookups and replies that the commands of several sketches have.
 
 use alloc::format;
-use alloc::string::String;
 
 use reprise_base::data_type::ShowElement;
 use reprise_base::resp::Output;
@@ -10,24 +9,6 @@ use reprise_keyspace::data::context::{Data, Overdue};
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::store::Collection;
 use reprise_value::number::parse_i64;
-
-/// The error for a wrong number of arguments that the command table does not notice.
-pub(crate) fn wrong_arity(args: &[&[u8]]) -> CommandError {
-    let name = String::from_utf8_lossy(args[0]).to_ascii_lowercase();
-    CommandError::text(format!(
-        "ERR wrong number of arguments for '{name}' command"
-    ))
-}
-
-pub(crate) fn is(word: &[u8], name: &str) -> bool {
-    word.eq_ignore_ascii_case(name.as_bytes())
-}
-
-/// The words after an option. As in Redis, it may be anywhere among the words, and unknown ones do not matter.
-pub(crate) fn after<'a, 'b>(words: &'a [&'b [u8]], option: &str) -> Option<&'a [&'b [u8]]> {
-    let at = words.iter().position(|word| is(word, option))?;
-    Some(&words[at + 1..])
-}
 
 /// An integer that is not negative.
 pub(crate) fn natural(word: &[u8]) -> Option<u64> {

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use crate::value::StoredSet;
-use crate::words::{is, reply_text, similarity, wrong_arity};
+use crate::words::{reply_text, similarity};
 use reprise_base::random::Random;
 use reprise_base::resp::Output;
 use reprise_keyspace::data::collection::{self, Reading, read};
@@ -11,6 +11,7 @@ use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::draw::{self, Draw, repeated_draws};
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
+use reprise_keyspace::data::options::is;
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
 use reprise_keyspace::data::string::integer;
 use reprise_vector::{Code, Name, Quantisation, VectorSet};
@@ -136,7 +137,7 @@ pub(crate) fn vlinks(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let with_scores = match &args[3..] {
         [] => false,
         [word] if is(word, "withscores") => true,
-        _ => return Err(wrong_arity("VLINKS")),
+        _ => return Err(CommandError::wrong_arity("VLINKS")),
     };
     let Some((set, element, out)) = look_up(d, args[1], args[2])? else {
         return Ok(());
@@ -166,7 +167,7 @@ pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let count = match &args[2..] {
         [] => None,
         [count] => Some(integer(count).map_err(|_| not_integer)?),
-        _ => return Err(wrong_arity("VRANDMEMBER")),
+        _ => return Err(CommandError::wrong_arity("VRANDMEMBER")),
     };
     if count == Some(0) {
         d.out.array(0);
@@ -262,7 +263,7 @@ pub(crate) fn vrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let count = match &args[4..] {
         [] => -1,
         [count] => integer(count).map_err(|_| CommandError::fixed("ERR invalid COUNT value"))?,
-        _ => return Err(wrong_arity("VRANGE")),
+        _ => return Err(CommandError::wrong_arity("VRANGE")),
     };
     let count = usize::try_from(count).unwrap_or(usize::MAX);
     let start = bound(args[2], b"-", "ERR invalid start range format");

@@ -2,7 +2,7 @@
 
 use crate::value::StoredSet;
 use crate::words::{
-    MAX_EFFORT, is, parse_vector, positive, reply_text, similarity, wrong_dimension, wrong_input,
+    MAX_EFFORT, parse_vector, positive, reply_text, similarity, wrong_dimension, wrong_input,
 };
 use alloc::vec::Vec;
 use reprise_base::resp::Output;
@@ -10,6 +10,7 @@ use reprise_keyspace::data::collection::{Reading, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
+use reprise_keyspace::data::options::is;
 use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
 use reprise_value::number::parse_f64;
 use reprise_vector::{Filter, NearElement, Search, Searching, VectorSet};

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use reprise_base::resp::Output;
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::is;
 use reprise_keyspace::data::string::integer;
 use reprise_value::number::parse_f64;
 use reprise_vector::{MAX_DIM, VectorSet};
@@ -14,17 +15,6 @@ pub(crate) const INVALID_VECTOR: CommandError =
 
 /// The largest effort of a search that a client can ask for (EF).
 pub(crate) const MAX_EFFORT: u64 = 1_000_000;
-
-/// The error for a wrong number of arguments that the command table does not notice.
-pub(crate) fn wrong_arity(command: &str) -> CommandError {
-    CommandError::text(format!(
-        "ERR wrong number of arguments for '{command}' command"
-    ))
-}
-
-pub(crate) fn is(word: &[u8], name: &str) -> bool {
-    word.eq_ignore_ascii_case(name.as_bytes())
-}
 
 /// An integer option between 1 and `most`.
 pub(crate) fn positive(word: &[u8], most: u64) -> Option<usize> {

@@ -4,12 +4,12 @@
 
 use crate::value::StoredSet;
 use crate::words::{
-    INVALID_VECTOR, MAX_EFFORT, is, parse_vector, positive, wrong_arity, wrong_dimension,
-    wrong_input,
+    INVALID_VECTOR, MAX_EFFORT, parse_vector, positive, wrong_dimension, wrong_input,
 };
 use reprise_keyspace::data::collection::{edit, find, of};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::is;
 use reprise_vector::{Change, M, MAX_DIM, Projection, Quantisation, Shape, VectorSet};
 
 /// How many near elements are considered as links of a new one, unless EF says otherwise.
@@ -107,7 +107,7 @@ pub(crate) fn vadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Err(INVALID_VECTOR);
     }
     let [name, rest @ ..] = rest else {
-        return Err(wrong_arity("VADD"));
+        return Err(CommandError::wrong_arity("VADD"));
     };
     let o = Options::parse(rest)?;
     let key = d.first_key(args[1]);

@@ -42,6 +42,12 @@ impl CommandError {
         CommandError(Cow::Owned(text.into()))
     }
 
+    /// The reply to a command with a wrong number of arguments.
+    pub fn wrong_arity(command: impl AsRef<[u8]>) -> CommandError {
+        let before = b"ERR wrong number of arguments for '";
+        CommandError::showing(&[before, command.as_ref(), b"' command"])
+    }
+
     /// The reply to an unknown subcommand, or one with a wrong number of arguments; `command` is in upper case.
     pub fn subcommand(command: &str, subcommand: &[u8]) -> CommandError {
         CommandError::showing(&[

@@ -4,10 +4,11 @@ use alloc::vec::Vec;
 
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::wrong_arity;
 
 use super::call::{Call, Rules};
 use super::editor::{Located, Plan};
-use super::errors::{FORMAT_IN_RESP2, NO_ARRAY, REPLY_FORMAT, TOO_DEEP, integer, wrong_arity};
+use super::errors::{FORMAT_IN_RESP2, NO_ARRAY, REPLY_FORMAT, TOO_DEEP, integer};
 use super::reply::{self, Format};
 use super::run;
 use super::targets::{Order, change_each};

@@ -2,10 +2,10 @@
 
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::wrong_arity;
 
 use super::call::Call;
 use super::editor::{Change, Editor, Located, Plan, Spelling, other_bytes};
-use super::errors::wrong_arity;
 use super::run;
 use super::targets::{Order, Targets, change_targets};
 use crate::path::is_root;

@@ -27,11 +27,6 @@ pub(super) fn expected(kind: &str) -> CommandError {
     ))
 }
 
-pub(super) fn wrong_arity(args: &[&[u8]]) -> CommandError {
-    let name = args[0].to_ascii_lowercase();
-    CommandError::showing(&[b"ERR wrong number of arguments for '", &name, b"' command"])
-}
-
 pub(super) fn integer(word: &[u8]) -> Result<i64, CommandError> {
     reprise_value::number::parse_i64(word).ok_or(CommandError::fixed("Couldn't parse as integer"))
 }

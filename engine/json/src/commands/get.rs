@@ -6,11 +6,12 @@ use alloc::vec::Vec;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::keys::ParsedKeys;
+use reprise_keyspace::data::options::wrong_arity;
 use reprise_keyspace::store::Place;
 use smallvec::SmallVec;
 
 use super::call::{Call, Slot};
-use super::errors::{FORMAT_IN_RESP2, NO_PATH, REPLY_FORMAT, wrong_arity};
+use super::errors::{FORMAT_IN_RESP2, NO_PATH, REPLY_FORMAT};
 use super::reply::{Format, Nesting, Shown};
 use super::run;
 use crate::format::print::{self, ShortText, Sink, Style};

@@ -6,10 +6,11 @@
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::keys::ParsedKeys;
+use reprise_keyspace::data::options::wrong_arity;
 use smallvec::SmallVec;
 
 use super::call::Call;
-use super::errors::{NO_ARRAY, NO_KEY, NO_OBJECT, NO_PATH, expected, integer, wrong_arity};
+use super::errors::{NO_ARRAY, NO_KEY, NO_OBJECT, NO_PATH, expected, integer};
 use super::run;
 use crate::path::{Numbers, are_equal, is_legacy};
 use crate::value::{Kind, Number, Value, View};

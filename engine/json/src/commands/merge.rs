@@ -4,11 +4,12 @@ use alloc::boxed::Box;
 
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::wrong_arity;
 use reprise_keyspace::data::pace::LOOKUP;
 
 use super::call::Call;
 use super::editor::{Editor, Plan, Spelling, other_bytes};
-use super::errors::{TOO_DEEP, wrong_arity};
+use super::errors::TOO_DEEP;
 use super::run;
 use super::set::{Destination, Options, check_format};
 use super::targets::is_number_element;

@@ -7,13 +7,14 @@ use reprise_base::config::NotifyEvents;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::keyspace::deletion;
+use reprise_keyspace::data::options::wrong_arity;
 use reprise_keyspace::data::string_options::{TimeUnit, parse_deadline};
 use reprise_keyspace::store::Key;
 use reprise_value::number::ItoaBuffer;
 
 use super::call::Call;
 use super::editor::{Change, Editor, Plan, Spelled, Spelling};
-use super::errors::{NOT_AT_ROOT, TOO_DEEP, wrong_arity};
+use super::errors::{NOT_AT_ROOT, TOO_DEEP};
 use super::run;
 use super::targets::Targets;
 use crate::Document;

@@ -90,9 +90,7 @@ pub fn delex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         [_, _] => None,
         [_, _, name, arg] => Some((*name, *arg)),
         _ => {
-            return Err(CommandError::fixed(
-                "ERR wrong number of arguments for 'delex' command",
-            ));
+            return Err(CommandError::wrong_arity("delex"));
         }
     };
     let key = d.first_key(args[1]);

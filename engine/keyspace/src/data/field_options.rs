@@ -288,9 +288,7 @@ impl<'a, 'b> ExOptions<'a, 'b> {
                     too_few,
                 )?;
             } else {
-                return Err(CommandError::text(format!(
-                    "ERR wrong number of arguments for '{command}' command"
-                )));
+                return Err(CommandError::wrong_arity(command));
             }
         }
         if o.fields.is_empty() {

@@ -74,9 +74,7 @@ pub(crate) fn reply(out: &mut Output, entry: Entry<'_>) {
 /// Sets all field-value pairs of the arguments; returns the number of new fields.
 fn set_all(d: &mut Data<'_>, args: &[&[u8]], command: &str) -> Result<usize, CommandError> {
     if args.len() % 2 == 1 {
-        return Err(CommandError::text(alloc::format!(
-            "ERR wrong number of arguments for '{command}' command"
-        )));
+        return Err(CommandError::wrong_arity(command));
     }
     let key = d.first_key(args[1]);
     let found = find::<Hash>(d, key)?;

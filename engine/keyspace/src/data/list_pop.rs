@@ -93,10 +93,7 @@ fn pop(d: &mut Data<'_>, args: &[&[u8]], end: End) -> Outcome {
             "ERR value is out of range, must be positive",
         )?),
         _ => {
-            return Err(CommandError::text(alloc::format!(
-                "ERR wrong number of arguments for '{}' command",
-                end.pop_event()
-            )));
+            return Err(CommandError::wrong_arity(end.pop_event()));
         }
     };
     let key = d.first_key(args[1]);

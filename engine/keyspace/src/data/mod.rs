@@ -34,6 +34,7 @@ pub mod list_search;
 pub mod long;
 pub mod lookups;
 pub mod object;
+pub mod options;
 pub mod pace;
 pub mod restart;
 pub mod scan;

@@ -1,7 +1,6 @@
 //! String commands.
 
 use alloc::collections::BTreeSet;
-use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -314,9 +313,7 @@ pub fn msetnx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 fn pairs(args: &[&[u8]], command: &str) -> Outcome {
     if args.len().is_multiple_of(2) {
-        return Err(CommandError::text(format!(
-            "ERR wrong number of arguments for '{command}' command"
-        )));
+        return Err(CommandError::wrong_arity(command));
     }
     Ok(())
 }

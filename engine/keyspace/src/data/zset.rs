@@ -394,9 +394,7 @@ fn rank(d: &mut Data<'_>, args: &[&[u8]], back: bool) -> Outcome {
         [_] => return Err(CommandError::SYNTAX),
         _ => {
             let name = if back { "zrevrank" } else { "zrank" };
-            return Err(CommandError::text(alloc::format!(
-                "ERR wrong number of arguments for '{name}' command"
-            )));
+            return Err(CommandError::wrong_arity(name));
         }
     };
     let Reading { value, out, .. } = read::<ZSet>(d, args[1])?;

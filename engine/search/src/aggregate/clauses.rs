@@ -4,8 +4,9 @@
 use alloc::vec::Vec;
 
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::is;
 
-use crate::words::{Words, bad_arguments, is};
+use crate::words::{Words, bad_arguments};
 
 const CLAUSES_MAX: usize = 256;
 

@@ -5,12 +5,13 @@ use alloc::format;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long::{self, Views};
+use reprise_keyspace::data::options::is;
 
 use super::cursors::{Lease, Limits, Owner, Reading};
 use super::held::HELD_BYTES_MAX;
 use crate::catalog;
 use crate::schema::Definition;
-use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, is};
+use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments};
 
 /// Cursors may take one in so many bytes of `maxmemory`: a reader must not get all keys evicted.
 const SHARE_OF_MAXMEMORY: u64 = 4;

@@ -30,6 +30,7 @@ use reprise_base::resp::Output;
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::is;
 use reprise_keyspace::data::pace::Pace;
 use reprise_keyspace::module::query::{Finder, Reply};
 
@@ -47,7 +48,7 @@ use rows::{Origin, Rows, set_measures};
 use crate::catalog;
 use crate::query::{Hits, Match, Query, Request, Scorer, View};
 use crate::schema::Definition;
-use crate::words::{Words, is};
+use crate::words::Words;
 
 /// `FT.AGGREGATE index query …` <https://redis.io/commands/ft.aggregate/>
 pub fn aggregate(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {

@@ -5,9 +5,10 @@ use alloc::vec::Vec;
 use reprise_base::config::BuiltInModule;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::is;
 use reprise_value::glob::glob_match;
 
-use crate::words::{is, quoting};
+use crate::words::quoting;
 
 /// `FT.CONFIG GET|HELP option`. <https://redis.io/commands/ft.config-get/>
 pub fn config(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {

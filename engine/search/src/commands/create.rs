@@ -9,6 +9,7 @@ use reprise_base::acl::READ;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long::Work;
+use reprise_keyspace::data::options::is;
 use reprise_keyspace::data::pace::LOOKUP;
 use reprise_keyspace::module::query::Scope;
 use reprise_keyspace::store::Store;
@@ -16,7 +17,7 @@ use reprise_keyspace::store::Store;
 use crate::catalog::{self, Catalog, Entry, UNKNOWN_INDEX};
 use crate::rights;
 use crate::schema::Definition;
-use crate::words::{Words, is};
+use crate::words::Words;
 
 /// With these words, clients know it from FT.DROPINDEX.
 const UNKNOWN_TO_DROP: CommandError = CommandError::fixed("Unknown Index name");

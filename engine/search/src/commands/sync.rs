@@ -17,6 +17,7 @@ use reprise_base::resp::write_command;
 use reprise_keyspace::command_spec::Properties;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::is;
 use reprise_keyspace::module::definitions::{Command, Version};
 use reprise_keyspace::module::query::Scope;
 use reprise_keyspace::store::Store;
@@ -24,7 +25,6 @@ use reprise_keyspace::store::Store;
 use super::create::{deletes_keys, public_name};
 use crate::catalog::{self, Catalog};
 use crate::saved;
-use crate::words::is;
 
 const NAME: &[u8] = b"FT._SYNC";
 

@@ -1,7 +1,7 @@
 //! The scorers. A score is the sum of those of the terms, times what the document as a whole contributes.
 
 use crate::index::{Contents, Document};
-use crate::words::is;
+use reprise_keyspace::data::options::is;
 
 /// BM25's saturation of frequencies, and how much the length of a document counts.
 pub(super) const K1: f64 = 1.2;

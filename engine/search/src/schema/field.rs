@@ -4,12 +4,13 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::is;
 
 use super::parse::number_word;
 use super::{KeyType, TextFields};
 use crate::source::Locator;
 use crate::vector::VectorOptions;
-use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, is, quoting};
+use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, quoting};
 
 /// Sums of weights must fit a float of 32 bits.
 const WEIGHT_MAX: f64 = 1e9;

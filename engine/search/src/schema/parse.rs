@@ -4,13 +4,14 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::is;
 use reprise_value::number::write_f64;
 
 use super::{Definition, FIELDS_MAX, Field, KeyType};
 use crate::expression::KeyFilter;
 use crate::source::Locator;
 use crate::text::{Language, StopWords};
-use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, is, quoting};
+use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, quoting};
 
 /// Each write compares its key with the prefixes.
 const PREFIXES_MAX: usize = 1 << 16;

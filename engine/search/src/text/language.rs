@@ -2,9 +2,10 @@
 
 use frostem::{Algorithm, Stemmer};
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::is;
 
 use super::Word;
-use crate::words::{is, quoting};
+use crate::words::quoting;
 
 /// A language with a Snowball stemmer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

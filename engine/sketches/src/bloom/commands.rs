@@ -9,11 +9,12 @@ use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::collection::{find, of, put, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::{after, is, wrong_arity};
 use reprise_keyspace::store::{Key, Place};
 use reprise_value::number::{parse_f64, parse_i64};
 
 use super::{AddError, Bloom, HASHES_OF_64_BITS, NONSCALING, Settings};
-use crate::command::{after, existing, is, natural, reply_figures, was_accepted, wrong_arity};
+use crate::command::{existing, natural, reply_figures, was_accepted};
 use crate::filter::{self, CAPACITY_MAX, EXPANSION_MAX, Filter, NOT_FOUND, TOO_LARGE};
 use crate::sub_filters::Refusal;
 

@@ -8,12 +8,13 @@ use reprise_keyspace::data::collection::{edit, edit_and_reply, find, put};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
+use reprise_keyspace::data::options::{is, wrong_arity};
 use reprise_keyspace::store::Collection;
 use reprise_value::number::{parse_f64, parse_i64};
 use smallvec::SmallVec;
 
 use super::CountMin;
-use crate::command::{existing, inspect, is, natural, reply_figures, wrong_arity};
+use crate::command::{existing, inspect, natural, reply_figures};
 
 const MISSING: CommandError = CommandError::fixed("CMS: key does not exist");
 

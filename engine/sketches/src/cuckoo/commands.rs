@@ -9,12 +9,13 @@ use reprise_keyspace::data::collection::{find, of, put};
 use reprise_keyspace::data::context::{Data, Overdue};
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
+use reprise_keyspace::data::options::{after, wrong_arity};
 use reprise_keyspace::store::{Key, Place};
 use reprise_value::number::parse_i64;
 
 use super::codec::HEADER_BYTES;
 use super::{AddError, BUCKET_SIZE_MAX, Cuckoo, Extent, ITERATIONS_MAX, Probe, Settings};
-use crate::command::{after, existing, natural, reply_figures, was_accepted, wrong_arity};
+use crate::command::{existing, natural, reply_figures, was_accepted};
 use crate::filter::{self, CAPACITY_MAX, EXISTS, EXPANSION_MAX, Filter, NOT_FOUND, TOO_LARGE};
 use crate::sub_filters::Refusal;
 

@@ -7,12 +7,13 @@ use reprise_keyspace::data::collection::{edit, find, of, put};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
+use reprise_keyspace::data::options::{after, wrong_arity};
 use reprise_keyspace::store::Collection;
 use reprise_value::number::{parse_f64, parse_i64};
 use smallvec::SmallVec;
 
 use super::TDigest;
-use crate::command::{after, existing, inspect, reply_figures, wrong_arity};
+use crate::command::{existing, inspect, reply_figures};
 
 macro_rules! error {
     ($text:literal) => {

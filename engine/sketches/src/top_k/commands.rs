@@ -9,11 +9,12 @@ use reprise_keyspace::data::collection::{edit_and_reply, find, put};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
+use reprise_keyspace::data::options::wrong_arity;
 use reprise_value::number::parse_f64;
 
 use super::heap::Entry;
 use super::{TopK, is_valid_decay};
-use crate::command::{existing, natural, reply_figures, wrong_arity};
+use crate::command::{existing, natural, reply_figures};
 
 const MISSING: CommandError = CommandError::fixed("TopK: key does not exist");
 

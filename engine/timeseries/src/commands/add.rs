@@ -6,12 +6,13 @@ use reprise_base::config::{DuplicatePolicy, NotifyEvents};
 use reprise_keyspace::data::collection::{edit, of};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::wrong_arity;
 use reprise_keyspace::store::{Key, Place};
 use reprise_value::number::{ItoaBuffer, parse_f64, parse_i64};
 
 use super::corrections::{Addition, Corrections, append};
 use super::create::{Options, create_with_policy, parse_policy};
-use super::words::{Words, error, wrong_arity};
+use super::words::{Words, error};
 use super::{WRONG_TYPE, links, notify, peek, series_at};
 use crate::aggregator::canonical;
 use crate::number::parse_value;
@@ -197,7 +198,7 @@ pub fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `TS.MADD key timestamp value [key timestamp value …]`. <https://redis.io/commands/ts.madd/>
 pub fn madd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (triples, []) = args[1..].as_chunks::<3>() else {
-        return Err(wrong_arity(args[0]));
+        return Err(wrong_arity(args));
     };
     let Some(mut corrections) = Corrections::of(d, args, additions(d, triples)) else {
         return Ok(());

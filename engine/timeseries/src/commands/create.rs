@@ -11,11 +11,12 @@ use reprise_base::config::{CompactionRule, Config, DuplicatePolicy, SeriesEncodi
 use reprise_keyspace::data::collection::{edit, put};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::is;
 use reprise_keyspace::store::Key;
 use reprise_value::number::{ItoaBuffer, parse_f64, parse_i64, write_f64};
 use reprise_value::slot::slot_of;
 
-use super::words::{Words, error, is};
+use super::words::{Words, error};
 use super::{find_to_write, notify};
 use crate::aggregator::Aggregator;
 use crate::buckets::Buckets;

@@ -5,9 +5,10 @@ use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::{is, wrong_arity};
 use reprise_value::number::{parse_f64, parse_i64};
 
-use super::words::{Words, error, is, parse_time, wrong_arity};
+use super::words::{Words, error, parse_time};
 use crate::aggregator::Aggregator;
 use crate::buckets::Buckets;
 use crate::filter::Filter;
@@ -63,7 +64,7 @@ impl Query {
         let filter = words.after("FILTER");
         words.options = &words.options[..words.position("FILTER").unwrap_or(words.options.len())];
         let (labels, (filter, shown)) = if is_mget {
-            let filter = filter.ok_or_else(|| wrong_arity(args[0]))?;
+            let filter = filter.ok_or_else(|| wrong_arity(args))?;
             (
                 parse_labels(words)?,
                 (Filter::parse(filter)?, Shown::LastSample),
@@ -97,7 +98,7 @@ fn parse_grouping(words: Words<'_>, range: Range) -> Result<(Filter, Shown), Com
     let (label, reducer) = match *grouping {
         [] => return Ok((filter, Shown::Range(range))),
         [_, label, word, reducer] if is(word, "REDUCE") => (label, Aggregator::named(reducer)),
-        _ => return Err(wrong_arity(words.command)),
+        _ => return Err(wrong_arity(words.args)),
     };
     let needs_order =
         |it: &Aggregator| matches!(it, Aggregator::First | Aggregator::Last | Aggregator::Twa);

@@ -5,12 +5,13 @@ use reprise_base::resp::Output;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::Outcome;
 use reprise_keyspace::data::long;
+use reprise_keyspace::data::options::{is, wrong_arity};
 use reprise_keyspace::data::pace::{LOOKUP, Pace, at_once};
 use reprise_keyspace::store::{Collection, Place};
 
 use super::links::{latest_of, live_rules, live_source};
 use super::range_options::{ShownLabels, parse_range};
-use super::words::{Words, error, is, wrong_arity};
+use super::words::{Words, error};
 use super::{find_to_read, peek, reply, series_at};
 use crate::range::Reader;
 use crate::samples::{Chunk, Sample};
@@ -26,7 +27,7 @@ fn latest(d: &Data<'_>, args: &[&[u8]], place: Place) -> Option<Sample> {
 /// `TS.GET key [LATEST]`. <https://redis.io/commands/ts.get/>
 pub fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if args.len() > 3 {
-        return Err(wrong_arity(args[0]));
+        return Err(wrong_arity(args));
     }
     let place = find_to_read(d, d.first_key(args[1]))?;
     let latest = match args.get(2) {
@@ -83,7 +84,7 @@ fn read_range(d: &mut Data<'_>, args: &[&[u8]], reverse: bool) -> Outcome {
 /// `TS.INFO key [DEBUG]`. <https://redis.io/commands/ts.info/>
 pub fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if args.len() > 3 {
-        return Err(wrong_arity(args[0]));
+        return Err(wrong_arity(args));
     }
     let (key, lists_chunks) = (args[1], Words::new(args, 2).has("DEBUG"));
     let (place, mut out) = (find_to_read(d, d.first_key(key))?, d.out.blank());

@@ -2,10 +2,11 @@
 
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::Outcome;
+use reprise_keyspace::data::options::wrong_arity;
 
 use super::links::{change, cut_dead_links, live_rules, live_source, look_up_linked};
 use super::range_options::parse_aggregators;
-use super::words::{Words, error, parse_time, wrong_arity};
+use super::words::{Words, error, parse_time};
 use super::{find_to_write, notify, series_at};
 use crate::buckets::Buckets;
 use crate::rule::Rule;
@@ -14,7 +15,7 @@ use crate::rule::Rule;
 pub fn createrule(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let words = Words::new(args, 3).after("AGGREGATION");
     let words = words.filter(|_| (6..=7).contains(&args.len()));
-    let (aggregators, duration) = parse_aggregators(words.ok_or_else(|| wrong_arity(args[0]))?)?;
+    let (aggregators, duration) = parse_aggregators(words.ok_or_else(|| wrong_arity(args))?)?;
     let alignment = args.get(6).map_or(Some(0), |word| parse_time(word));
     let alignment = alignment.ok_or(error!("Couldn't parse alignTimestamp"))?;
     let [aggregator] = aggregators[..] else {

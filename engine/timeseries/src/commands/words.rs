@@ -2,6 +2,7 @@
 //! client libraries put some behind the labels.
 
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::{after, is, wrong_arity};
 use reprise_value::number::parse_i64;
 
 /// An error of the module, with its prefix.
@@ -15,8 +16,8 @@ pub(super) use error;
 /// The words in which options are searched.
 #[derive(Clone, Copy)]
 pub struct Words<'a> {
-    /// The command's name.
-    pub command: &'a [u8],
+    /// The whole command.
+    pub args: &'a [&'a [u8]],
     pub options: &'a [&'a [u8]],
 }
 
@@ -24,7 +25,7 @@ impl<'a> Words<'a> {
     /// The options begin at `args[first]`.
     pub fn new(args: &'a [&'a [u8]], first: usize) -> Words<'a> {
         Words {
-            command: args[0],
+            args,
             options: &args[first..],
         }
     }
@@ -41,7 +42,7 @@ impl<'a> Words<'a> {
     /// All words behind a keyword.
     #[inline]
     pub fn after(self, keyword: &str) -> Option<&'a [&'a [u8]]> {
-        Some(&self.options[self.position(keyword)? + 1..])
+        after(self.options, keyword)
     }
 
     /// The word behind a keyword.
@@ -49,11 +50,7 @@ impl<'a> Words<'a> {
     /// # Errors
     /// The keyword is the last word.
     pub fn value(self, keyword: &str) -> Result<Option<&'a [u8]>, CommandError> {
-        let value = |rest: &[&'a [u8]]| {
-            rest.first()
-                .copied()
-                .ok_or_else(|| wrong_arity(self.command))
-        };
+        let value = |rest: &[&'a [u8]]| rest.first().copied().ok_or_else(|| wrong_arity(self.args));
         self.after(keyword).map(value).transpose()
     }
 
@@ -68,17 +65,7 @@ impl<'a> Words<'a> {
     }
 }
 
-#[inline]
-pub fn is(word: &[u8], keyword: &str) -> bool {
-    word.eq_ignore_ascii_case(keyword.as_bytes())
-}
-
 /// A time in milliseconds.
 pub fn parse_time(word: &[u8]) -> Option<u64> {
     parse_i64(word)?.try_into().ok()
-}
-
-pub fn wrong_arity(command: &[u8]) -> CommandError {
-    let name = command.to_ascii_lowercase();
-    CommandError::showing(&[b"ERR wrong number of arguments for '", &name, b"' command"])
 }

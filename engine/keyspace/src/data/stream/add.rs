@@ -375,9 +375,7 @@ pub fn xadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let o = parse(d, args, true)?;
     let pairs = args.get(o.id_at + 1..).unwrap_or_default();
     if pairs.is_empty() || pairs.len() % 2 == 1 {
-        return Err(CommandError::fixed(
-            "ERR wrong number of arguments for 'xadd' command",
-        ));
+        return Err(CommandError::wrong_arity("xadd"));
     }
     if o.id == NewId::Explicit(StreamId::MIN) {
         return Err(CommandError::fixed(

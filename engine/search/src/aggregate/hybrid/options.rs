@@ -11,6 +11,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::is;
 use reprise_value::number::parse_i64;
 
 use super::{FUSED, Fusion, Hybrid};
@@ -21,7 +22,7 @@ use crate::expression::KEY;
 use crate::query::{Kind, Nearest, Query, Request};
 use crate::schema::{Definition, FieldKind};
 use crate::vector::{VectorOptions, VectorQuery};
-use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, is, quoting};
+use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, quoting};
 
 const DEFAULT_NEIGHBOURS: usize = 10;
 const DEFAULT_WINDOW: usize = 20;

@@ -4,11 +4,12 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::is;
 
 use crate::highlight::Highlighting;
 use crate::query::{Kind, Query, Range, Request, circle};
 use crate::schema::Definition;
-use crate::words::{Words, bad_arguments, is, quoting};
+use crate::words::{Words, bad_arguments, quoting};
 
 /// The most FILTER and GEOFILTER options, in all.
 const FILTERS_MAX: usize = 64;

@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::is;
 use reprise_value::geohash::{Area, Form};
 use reprise_value::number::parse_f64;
 
@@ -14,7 +15,7 @@ use crate::index::position;
 use crate::query::tree::{Kind, Node, Range};
 use crate::schema::{Field, FieldKind};
 use crate::text::{Pattern, Word, lower_case, word_len};
-use crate::words::{is, quoting};
+use crate::words::quoting;
 
 /// A field as a query names it.
 #[derive(Clone, Copy)]

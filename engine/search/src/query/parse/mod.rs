@@ -25,6 +25,7 @@ use alloc::vec::Vec;
 
 use reprise_base::resp::shown;
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::is;
 use reprise_value::number::{parse_f64, parse_i64};
 
 pub use clauses::circle;
@@ -33,7 +34,7 @@ pub(super) use clauses::unit_name;
 use super::request::{Request, slop};
 use super::tree::{Kind, Nearest, Node, Proximity, Query};
 use crate::schema::{Definition, TextFields};
-use crate::words::{is, quoting};
+use crate::words::quoting;
 
 /// The longest query, in bytes.
 pub const TEXT_MAX: usize = 1 << 20;

@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::options::is;
 
 use super::{Parsed, Parser, joined};
 use crate::query::tree::{Kind, Node, Proximity};
@@ -55,8 +56,7 @@ impl<'a> Parser<'a> {
 
     fn take_ismissing(&mut self) -> bool {
         let (word, after) = self.rest().split_at(word_len(self.rest()));
-        let is_next =
-            crate::words::is(word, "ismissing") && after.trim_ascii_start().starts_with(b"(");
+        let is_next = is(word, "ismissing") && after.trim_ascii_start().starts_with(b"(");
         self.at += if is_next { word.len() } else { 0 };
         is_next
     }

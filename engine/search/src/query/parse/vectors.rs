@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::options::is;
 use reprise_value::number::parse_i64;
 
 use super::clauses::Named;
@@ -11,7 +12,7 @@ use super::{Parsed, Parser};
 use crate::query::tree::{Kind, Nearest};
 use crate::schema::FieldKind;
 use crate::vector::VectorQuery;
-use crate::words::{is, quoting};
+use crate::words::quoting;
 
 /// The most distances that a hit may have.
 const YIELDS_MAX: usize = 64;
