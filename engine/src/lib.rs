@@ -38,6 +38,7 @@ pub mod commands;
 mod data_tests;
 mod engine;
 pub mod executor;
+mod face;
 mod features;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
@@ -48,7 +49,7 @@ pub mod registry;
 mod testing;
 
 pub use reprise_base::{acl, journal, memcached};
-use reprise_base::{certificates, face, history, random, saver};
+use reprise_base::{certificates, history, random, saver};
 pub use reprise_base::{changes, config, rdb, resp};
 pub use reprise_cluster as cluster;
 pub use reprise_keyspace::{client, data, snapshot, store};

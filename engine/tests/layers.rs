@@ -9,6 +9,7 @@ use std::path::Path;
 
 /// From the lowest to the highest; parts of one line do not import each other. See [`part`].
 const LAYERS: &[&[&str]] = &[
+    &["face"],
     &["registry", "state"],
     &["executor"],
     &["handle"],

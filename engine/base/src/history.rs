@@ -1,5 +1,5 @@
 //! The questions of HISTORY and UNDO. The engine has no files, so it hands them to the runtime as
-//! [`Effect::History`](crate::Effect::History).
+//! `Effect::History`.
 
 mod rights;
 
@@ -14,7 +14,7 @@ pub use rights::Rights;
 #[derive(Clone, Debug)]
 #[must_use]
 pub enum Task {
-    /// Answer with [`Input::Answer`](crate::Input::Answer).
+    /// Answer with `Input::Answer`.
     Ask(Box<Question>),
     /// The client with this id no longer waits for its answer.
     Cancel(u64),
