@@ -21,7 +21,7 @@ use core::net::{Ipv4Addr, SocketAddr};
 use crate::acl::Acl;
 use crate::cluster::ledger::Ledger;
 use crate::cluster::{bus, conf};
-use crate::config::Config;
+use crate::config::{Config, DataConfig};
 use crate::persistence::aof_reader::{CommandReader, Next};
 use crate::persistence::manifest::Manifest;
 use crate::rdb::dump::{DumpError, Part, Unpacking};
@@ -353,8 +353,11 @@ struct World {
 impl World {
     fn new() -> World {
         let config = Config {
-            // No value that would be refused elsewhere for want of memory.
-            proto_max_bulk_len: 1 << 20,
+            data: DataConfig {
+                // No value that would be refused elsewhere for want of memory.
+                proto_max_bulk_len: 1 << 20,
+                ..DataConfig::default()
+            },
             ..Config::default()
         };
         let mut world = World {

@@ -50,8 +50,9 @@ mod testing;
 
 pub use reprise_base::{acl, journal, memcached};
 use reprise_base::{certificates, history, random, saver};
-pub use reprise_base::{changes, config, rdb, resp};
+pub use reprise_base::{changes, rdb, resp};
 pub use reprise_cluster as cluster;
+pub use reprise_config as config;
 pub use reprise_keyspace::{client, data, snapshot, store};
 pub use reprise_persistence as persistence;
 pub use reprise_replication as replication;

@@ -10,7 +10,7 @@ fn sources(dir: &Path, text: &mut String) {
         let path = entry.expect("an entry").path();
         if path.is_dir() {
             sources(&path, text);
-        } else if !path.ends_with("config/table.rs") && path.extension().is_some_and(|e| e == "rs")
+        } else if !dir.ends_with("config/src/table") && path.extension().is_some_and(|e| e == "rs")
         {
             text.push_str(&fs::read_to_string(&path).expect("a source"));
         }

@@ -1,4 +1,4 @@
-//! What all parts of Reprise's engine build on: protocols, directives, file formats.
+//! What all parts of Reprise's engine build on: protocols, users, file formats.
 //!
 //! The runtime and the tools reach this crate through `reprise-engine`.
 #![no_std]

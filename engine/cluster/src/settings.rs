@@ -3,7 +3,7 @@
 use super::ClientAddress;
 use alloc::string::String;
 use alloc::vec::Vec;
-use reprise_base::config::Networks;
+use reprise_config::Networks;
 
 /// Each setting is named after its directive (`cluster-…` unless noted otherwise).
 #[derive(Clone, Debug, PartialEq, Eq)]

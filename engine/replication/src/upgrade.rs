@@ -7,7 +7,7 @@
 use super::Context;
 use alloc::format;
 use alloc::string::String;
-use reprise_base::config::Config;
+use reprise_config::Config;
 
 /// How the primary of such a group answers a replica's `REPLCONF version`.
 pub(super) const OLD_GROUP_OFFER: &[u8] = b"+OK group";

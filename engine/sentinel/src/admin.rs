@@ -8,9 +8,9 @@ use super::{Address, Refused, Sentinel, Simulated};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use reprise_base::config::LONGEST_MS;
 use reprise_base::resp::is_one_line;
 use reprise_base::{LogLevel, Now};
+use reprise_config::LONGEST_MS;
 use reprise_value::glob::glob_match;
 use reprise_value::number::parse_i64;
 

@@ -20,12 +20,12 @@ use super::{Options, Sentinel, is_id};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use reprise_base::config::file::FileError;
-use reprise_base::config::rewrite::OptionLine;
-use reprise_base::config::sentinel_lines::OWN_OPTIONS;
-use reprise_base::config::{Config, SentinelLine};
 use reprise_base::resp::word;
 use reprise_base::{LogLevel, Now};
+use reprise_config::file::FileError;
+use reprise_config::rewrite::OptionLine;
+use reprise_config::sentinel_lines::OWN_OPTIONS;
+use reprise_config::{Config, SentinelLine};
 use reprise_value::number::parse_i64;
 
 /// A line for the file.

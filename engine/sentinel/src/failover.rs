@@ -14,8 +14,8 @@ use super::links::Question;
 use super::{Refused, Sentinel};
 use alloc::format;
 use core::cmp::Reverse;
-use reprise_base::config::LONGEST_MS;
 use reprise_base::{LogLevel, Now};
+use reprise_config::LONGEST_MS;
 
 /// Why a failover is done, which decides what it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

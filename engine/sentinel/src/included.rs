@@ -6,9 +6,9 @@ use super::conf::Line;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::ToString;
 use alloc::vec::Vec;
-use reprise_base::config::SentinelLine;
-use reprise_base::config::sentinel_lines::Subject;
 use reprise_base::resp::{split_words, word};
+use reprise_config::SentinelLine;
+use reprise_config::sentinel_lines::Subject;
 
 /// Of all `lines` of a sentinel, those for a main file whose included files have the lines `included`.
 pub fn beside_included(lines: Vec<Line>, included: &[SentinelLine]) -> Vec<Line> {

@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::Engine;
-use crate::config::{Config, ProtectedAction};
+use crate::config::{Config, DataConfig, ProtectedAction};
 use crate::face::Input;
 use crate::testing::{after_ms, compare, engine, engine_with, run_and_journal, run_at};
 
@@ -272,7 +272,10 @@ fn expired_fields_are_hidden_then_deleted() {
 fn field_expiry_survives_copies_and_reloads() {
     let mut e = engine_with(Config {
         enable_debug_command: ProtectedAction::Yes,
-        hash_max_listpack_entries: 8,
+        data: DataConfig {
+            hash_max_listpack_entries: 8,
+            ..DataConfig::default()
+        },
         ..Config::default()
     });
     for field in 0..20 {

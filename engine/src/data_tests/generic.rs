@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use crate::Engine;
 use crate::client::alert;
-use crate::config::Config;
+use crate::config::{Config, DataConfig};
 use crate::face::{Input, Now};
 use crate::testing::*;
 
@@ -256,8 +256,11 @@ fn randomkey_returns_no_expired_keys() {
 
 fn small_hashes() -> Engine {
     engine_with(Config {
-        hash_max_listpack_entries: 4,
-        hash_max_listpack_value: 8,
+        data: DataConfig {
+            hash_max_listpack_entries: 4,
+            hash_max_listpack_value: 8,
+            ..DataConfig::default()
+        },
         ..Config::default()
     })
 }
@@ -431,7 +434,10 @@ fn inspecting_a_key_keeps_its_idle_time() {
 #[test]
 fn cluster_mode_has_one_database() {
     let mut e = engine_with(Config {
-        cluster_enabled: true,
+        data: DataConfig {
+            cluster_enabled: true,
+            ..DataConfig::default()
+        },
         ..Config::default()
     });
     run(&mut e, "CLUSTER ADDSLOTSRANGE 0 16383");

@@ -6,13 +6,16 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::Engine;
-use crate::config::{Config, ProtectedAction};
+use crate::config::{Config, DataConfig, ProtectedAction};
 use crate::testing::*;
 
 fn engine_with_step(long_command_step: u32) -> Engine {
     engine_with(Config {
         enable_debug_command: ProtectedAction::Yes,
-        long_command_step,
+        data: DataConfig {
+            long_command_step,
+            ..DataConfig::default()
+        },
         ..Config::default()
     })
 }

@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::Engine;
-use crate::config::{Config, ProtectedAction};
+use crate::config::{Config, DataConfig, ProtectedAction};
 use crate::testing::{NOW, engine, engine_with, run, run_and_journal};
 
 fn effects(engine: &mut Engine, command: &str) -> Vec<String> {
@@ -82,7 +82,10 @@ fn sets_of_all_encodings_survive_a_reload() {
 #[test]
 fn without_listpacks_sets_have_the_encodings_of_redis_7_0() {
     let mut e = engine_with(Config {
-        set_max_listpack_entries: 0,
+        data: DataConfig {
+            set_max_listpack_entries: 0,
+            ..DataConfig::default()
+        },
         ..Config::default()
     });
     run(&mut e, "SADD s a");

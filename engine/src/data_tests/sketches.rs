@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use crate::Engine;
 use crate::client::Session;
-use crate::config::{Config, ProtectedAction};
+use crate::config::{Config, DataConfig, ProtectedAction};
 use crate::executor::execute;
 use crate::executor::request::Request;
 use crate::resp::split_words;
@@ -15,7 +15,10 @@ use crate::testing::*;
 fn open_engine() -> Engine {
     engine_with(Config {
         enable_debug_command: ProtectedAction::Yes,
-        long_command_step: 1000,
+        data: DataConfig {
+            long_command_step: 1000,
+            ..DataConfig::default()
+        },
         ..Config::default()
     })
 }

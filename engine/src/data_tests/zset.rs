@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::Engine;
-use crate::config::{Config, ProtectedAction};
+use crate::config::{Config, DataConfig, ProtectedAction};
 use crate::testing::*;
 
 #[test]
@@ -20,9 +20,12 @@ fn polygons_and_scans_without_scores_match_valkey() {
 
 fn small_sets() -> Engine {
     engine_with(Config {
-        zset_max_listpack_entries: 4,
-        zset_max_listpack_value: 8,
         enable_debug_command: ProtectedAction::Yes,
+        data: DataConfig {
+            zset_max_listpack_entries: 4,
+            zset_max_listpack_value: 8,
+            ..DataConfig::default()
+        },
         ..Config::default()
     })
 }

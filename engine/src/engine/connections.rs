@@ -4,7 +4,8 @@ use alloc::boxed::Box;
 use alloc::string::String;
 
 use super::Engine;
-use crate::client::{Blocked, Pending, Session, alert, limits};
+use crate::client::{Blocked, Pending, Session, alert};
+use crate::engine::admission;
 use crate::face::{Address, ConnId, Effect, Listener, Now};
 use crate::features::forwarding::state::relays::BATCH_BYTES;
 use crate::features::memcached;
@@ -222,7 +223,7 @@ impl Engine {
     ) {
         let state = &mut self.state;
         let bus = state.cluster.as_ref().map_or(0, |c| c.connections());
-        let refusal = limits::refusal(
+        let refusal = admission::refusal(
             &state.config,
             state.acl.is_open() && !self.group.hellos.leads_to(&peer),
             &peer,
@@ -230,7 +231,7 @@ impl Engine {
             bus,
         );
         let id = state.sessions.clients.take_id();
-        let needs_password = limits::needs_password(&state.config, listener, &local);
+        let needs_password = admission::needs_password(&state.config, listener, &local);
         let mut session = Session::new(id, conn, listener, peer, local, now);
         session.needs_password = needs_password;
         match refusal {

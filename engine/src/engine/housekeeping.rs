@@ -101,7 +101,9 @@ impl Engine {
                 continue;
             };
             // (A replica is silent while it waits for its snapshot to begin, or for an election.)
-            if limits::idle(session, &state.config, now) && !state.replication.is_server(conn) {
+            if limits::idle(session, state.config.timeout, now)
+                && !state.replication.is_server(conn)
+            {
                 state.sessions.clients.doom(conn);
                 state.log(LogLevel::Verbose, "Closing idle client");
             } else if limits::overrun(session, &state.config, now) {

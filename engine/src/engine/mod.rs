@@ -1,5 +1,6 @@
 //! The engine: owns all modules' state and routes each event to one of them.
 
+pub(crate) mod admission;
 mod connections;
 pub(crate) mod disk;
 mod housekeeping;

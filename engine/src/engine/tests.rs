@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use super::Engine;
-use crate::config::{Config, ProtectedAction};
+use crate::config::{Config, DataConfig, ProtectedAction};
 use crate::face::{DiskReply, Effect, Input, Now};
 use crate::features::persistence::driver::key_delay::KeyDelay;
 use crate::store::Object;
@@ -51,7 +51,10 @@ fn turns_stay_short_with_a_fast_replica() {
     let mut engine = engine_with(Config {
         enable_debug_command: ProtectedAction::Yes,
         repl_diskless_sync_delay: 0,
-        rdbcompression: false,
+        data: DataConfig {
+            rdbcompression: false,
+            ..DataConfig::default()
+        },
         ..Config::default()
     });
     run(&mut engine, "DEBUG POPULATE 20000 key 100");

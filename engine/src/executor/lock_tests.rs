@@ -6,14 +6,17 @@ use alloc::vec::Vec;
 
 use crate::Engine;
 use crate::client::Blocked;
-use crate::config::Config;
+use crate::config::{Config, DataConfig};
 use crate::face::{Address, ConnId, Effect, Input};
 use crate::testing::*;
 
 /// An engine with the keys `a` and `b`, two sets whose union takes many steps, and `N` further clients.
 fn server<const N: usize>() -> (Engine, [ConnId; N]) {
     let mut e = engine_with(Config {
-        long_command_step: 10,
+        data: DataConfig {
+            long_command_step: 10,
+            ..DataConfig::default()
+        },
         ..Config::default()
     });
     run(&mut e, "MSET a v b v");

@@ -1,7 +1,7 @@
 //! Values of any origin: bytes as RESTORE takes them, and then commands on the key.
 
 use super::World;
-use crate::config::Config;
+use crate::config::{Config, DataConfig};
 use crate::rdb::{self, Value};
 use crate::registry::{MODULE_TYPES, ModuleType, TYPES};
 use crate::resp::write_command;
@@ -269,7 +269,10 @@ fn call(world: &mut World, conn: ConnId, now: Now, words: &[&[u8]]) {
 /// Restores `payload`, which holds `value`, and sends the commands. Half of the inputs go in short steps.
 fn run(payload: &[u8], value: Value, commands: &[&str]) {
     let config = Config {
-        long_command_step: payload.len() as u32 % 2 * 8,
+        data: DataConfig {
+            long_command_step: payload.len() as u32 % 2 * 8,
+            ..DataConfig::default()
+        },
         ..Config::default()
     };
     let mut now = Now {

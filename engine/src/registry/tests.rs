@@ -10,7 +10,7 @@ use reprise_base::data_type::{AnyValue, Format};
 use super::{MODULE_TYPES, MODULES, Module, ModuleType, TYPES};
 use crate::Engine;
 use crate::commands::docs;
-use crate::config::{Config, ProtectedAction};
+use crate::config::{Config, DataConfig, ProtectedAction};
 use crate::data::long::Views;
 use crate::executor::table::flag;
 use crate::features::replication::driver::incoming::IncomingSnapshot;
@@ -49,7 +49,10 @@ fn every_type_does_every_job() {
 fn engine() -> Engine {
     engine_with(Config {
         enable_debug_command: ProtectedAction::Yes,
-        long_command_step: 1000,
+        data: DataConfig {
+            long_command_step: 1000,
+            ..DataConfig::default()
+        },
         ..Config::default()
     })
 }

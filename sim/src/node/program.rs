@@ -1,8 +1,8 @@
 //! What a node runs, and with which configuration.
 
 use crate::toy::ToyBug;
-use reprise_engine::config::Config;
 use reprise_engine::config::file::Loader;
+use reprise_engine::config::{Config, DataConfig};
 
 /// The configuration file, in worlds in which servers rewrite it.
 pub const CONFIG_FILE: &str = "reprise.conf";
@@ -43,8 +43,11 @@ impl Program {
     pub(super) fn config(&self, file: Option<&[u8]>, chance: u8) -> Config {
         let defaults = Config {
             sentinel_mode: matches!(self, Program::Sentinel(_)),
-            // The values of a world are small: in some processes, commands on them go on in steps all the same.
-            long_command_step: [8192, 8192, 1, 12][usize::from(chance % 4)],
+            data: DataConfig {
+                // The values of a world are small: in some processes, commands on them go on in steps all the same.
+                long_command_step: [8192, 8192, 1, 12][usize::from(chance % 4)],
+                ..DataConfig::default()
+            },
             ..Config::default()
         };
         match (file, self) {

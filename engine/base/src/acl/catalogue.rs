@@ -153,11 +153,13 @@ impl Catalogue {
         self
     }
 
-    pub(crate) fn hides_any(&self) -> bool {
+    /// Whether some commands are hidden.
+    pub fn hides_any(&self) -> bool {
         self.hidden > 0
     }
 
-    pub(crate) fn reveal(&mut self) {
+    /// Shows the hidden commands.
+    pub fn reveal(&mut self) {
         self.hidden = 0;
     }
 

@@ -1,366 +1,183 @@
-//! Configuration directives: one table with name, type, default, bounds, and whether CONFIG SET may change them.
+//! The part of the configuration that the keyspace and the data types read.
 //!
-//! [`Config`] is a plain struct with one typed field per directive. Access by name: [`Config::get`] (CONFIG GET),
-//! [`Config::set_many`] (CONFIG SET), [`file::Loader`] (configuration file and command line) and [`rewrite::rewrite`]
-//! (CONFIG REWRITE). Names, values and error messages are those of Redis 8.8.
+//! The table of directives is in `reprise-config`, on which they do not depend. So only a new field of [`DataConfig`]
+//! compiles them again.
 
-mod checks;
 mod choices;
-mod comments;
-mod data_types;
-mod described;
-pub mod file;
-mod group;
-mod included;
-mod memory_share;
-mod modules;
-mod networks;
-mod period;
-mod portable;
-pub mod rewrite;
-mod seeds;
-pub mod sentinel_lines;
-mod setting;
-mod shutdown;
-mod slot_stats;
-mod special;
-mod suggestion;
-mod table;
-#[cfg(test)]
-mod tests;
-mod without_effect;
+mod notify;
 
-pub use choices::*;
-pub use data_types::{CompactionPolicy, CompactionRule, ErrorRate, ValueDifference};
-pub use described::Described;
-pub use file::SentinelLine;
-pub use group::{Endpoint, GroupAddresses, MAX_GROUP_MEMBERS};
-pub use included::Included;
-pub use modules::BuiltInModule;
-pub use networks::Networks;
-pub use period::Period;
-pub use seeds::Seeds;
-pub use setting::parse_memory;
-pub use shutdown::ShutdownFlags;
-pub use slot_stats::SlotStatsEnabled;
-pub use special::*;
-pub use table::{Config, Directive};
-pub use without_effect::WITHOUT_EFFECT;
-
-use crate::resp::error_text;
-use crate::value::glob::glob_match;
-use alloc::borrow::Cow;
+use alloc::string::String;
 use alloc::vec::Vec;
-use setting::{Origin, Reason, Rewritten};
-use table::{
-    APPLIED_BY_RUNTIME, DENY_LOADING, DIRECTIVES, HIDDEN, IMMUTABLE, MULTI, PROTECTED, SENSITIVE,
-    UNLISTED, UNLISTED_ALIAS, VOLATILE,
-};
 
-/// A longer timeout or period counts as this one, of 35 years: so its multiples, and their sums with times, do not overflow.
-pub const LONGEST_MS: u64 = 1 << 40;
+pub use choices::{DuplicatePolicy, MaxmemoryPolicy, RdbCompatibility, SeriesEncoding};
+pub use notify::NotifyEvents;
 
-/// The circumstances of a CONFIG SET.
+macro_rules! data_config {
+    ($($(#[$doc:meta])* $field:ident: $ty:ty = $default:expr,)*) => {
+        /// The values of the directives that commands on data read. The table of directives says what each means.
+        #[derive(Clone, Debug, PartialEq)]
+        pub struct DataConfig {
+            $(#[doc = concat!("`", stringify!($field), "`.")] $(#[$doc])* pub $field: $ty,)*
+        }
+
+        impl Default for DataConfig {
+            fn default() -> DataConfig {
+                DataConfig { $($field: $default,)* }
+            }
+        }
+    };
+}
+
+data_config! {
+    databases: u32 = 16,
+    memcached_max_item_size: u64 = 1 << 20,
+    client_output_buffer_limit: OutputLimits = OutputLimits::default(),
+    proto_max_bulk_len: u64 = 512 << 20,
+    maxmemory: u64 = 0,
+    maxmemory_policy: MaxmemoryPolicy = MaxmemoryPolicy::NoEviction,
+    import_mode: bool = false,
+    maxmemory_samples: u32 = 5,
+    lfu_log_factor: u32 = 10,
+    lfu_decay_time: u32 = 1,
+    long_command_step: u32 = 8192,
+    lazyfree_lazy_eviction: bool = false,
+    lazyfree_lazy_expire: bool = false,
+    lazyfree_lazy_server_del: bool = false,
+    lazyfree_lazy_user_del: bool = false,
+    value_compression: bool = false,
+    value_compression_idle_time: u32 = 10,
+    value_compression_min_size: u64 = 128,
+    hash_max_listpack_entries: u64 = 512,
+    hash_max_listpack_value: u64 = 64,
+    list_max_listpack_size: i32 = -2,
+    list_compress_depth: u32 = 0,
+    set_max_intset_entries: u64 = 512,
+    set_max_listpack_entries: u64 = 128,
+    set_max_listpack_value: u64 = 64,
+    zset_max_listpack_entries: u64 = 128,
+    zset_max_listpack_value: u64 = 64,
+    hll_sparse_max_bytes: u64 = 3000,
+    stream_node_max_bytes: u64 = 4096,
+    stream_node_max_entries: u64 = 100,
+    array_slice_size: u32 = 4096,
+    array_sparse_kmax: u32 = 10,
+    stream_idmp_duration: u64 = 100,
+    stream_idmp_maxsize: u64 = 100,
+    json_max_document_size: u64 = 0,
+    json_max_path_limit: u32 = 128,
+    bf_error_rate: ErrorRate = ErrorRate(0.01),
+    bf_initial_size: u64 = 100,
+    bf_expansion_factor: u32 = 2,
+    cf_bucket_size: u32 = 2,
+    cf_initial_size: u64 = 1024,
+    cf_max_iterations: u32 = 20,
+    cf_expansion_factor: u32 = 1,
+    cf_max_expansions: u32 = 32,
+    ts_compaction_policy: CompactionPolicy = CompactionPolicy::default(),
+    ts_retention_policy: u64 = 0,
+    ts_duplicate_policy: DuplicatePolicy = DuplicatePolicy::Block,
+    ts_chunk_size_bytes: u32 = 4096,
+    ts_encoding: SeriesEncoding = SeriesEncoding::Compressed,
+    ts_ignore_max_time_diff: u64 = 0,
+    ts_ignore_max_val_diff: ValueDifference = ValueDifference(0.0),
+    search_timeout: u64 = 0,
+    search_default_dialect: u32 = 1,
+    search_default_scorer: String = "BM25STD".into(),
+    search_bm25std_tanh_factor: u64 = 4,
+    search_max_search_results: u64 = 1_000_000,
+    search_max_aggregate_results: u64 = 1 << 31,
+    search_max_aggregate_groups: u64 = 1_000_000,
+    search_cursor_max_idle: u64 = 300_000,
+    search_index_cursor_limit: u64 = 128,
+    rdbcompression: bool = true,
+    rdb_compatibility: RdbCompatibility = RdbCompatibility::Redis,
+    cluster_enabled: bool = false,
+    notify_keyspace_events: NotifyEvents = NotifyEvents::default(),
+    /// Whether RESTORE accepts payloads with wrong checksums (DEBUG SET-SKIP-CHECKSUM-VALIDATION).
+    skip_checksums: bool = false,
+    /// List elements of this many bytes or more get a node of their own. 0: only those too large for a listpack
+    /// (DEBUG QUICKLIST-PACKED-THRESHOLD).
+    quicklist_packed_threshold: u64 = 0,
+}
+
+impl DataConfig {
+    /// Whether `maxmemory-policy` is `allkeys-adaptive` or `volatile-adaptive`.
+    #[inline]
+    pub fn evicts_adaptively(&self) -> bool {
+        use MaxmemoryPolicy::{AllkeysAdaptive, VolatileAdaptive};
+        matches!(self.maxmemory_policy, AllkeysAdaptive | VolatileAdaptive)
+    }
+}
+
+/// Limits of the output buffer for one class of clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Access {
-    /// The client may set protected directives (see [`Config::protected_configs_allowed`]).
-    pub protected: bool,
-    /// A dataset is being loaded.
-    pub loading: bool,
+pub struct OutputLimit {
+    /// At this many bytes the client is disconnected immediately; 0: no limit.
+    pub hard_bytes: u64,
+    /// At this many bytes for `soft_seconds` the client is disconnected; 0: no limit.
+    pub soft_bytes: u64,
+    /// Seconds without interruption above `soft_bytes`.
+    pub soft_seconds: u64,
 }
 
-/// Why CONFIG SET failed. Names are spelled as in the command or in the table.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ConfigError {
-    /// The directive cannot be changed during loading.
-    Loading,
-    /// A value was refused; nothing was changed.
-    Refused {
-        /// The directive.
-        name: Vec<u8>,
-        /// The reason.
-        reason: Cow<'static, str>,
-    },
-    /// There is no such directive.
-    Unknown(Vec<u8>),
+/// `client-output-buffer-limit`: the limits per client class.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OutputLimits {
+    /// Ordinary clients.
+    pub normal: OutputLimit,
+    /// Replicas.
+    pub replica: OutputLimit,
+    /// Clients with a subscription to channels or patterns.
+    pub pubsub: OutputLimit,
 }
 
-impl ConfigError {
-    /// The error reply, including its code.
-    pub fn reply(&self) -> Vec<u8> {
-        match self {
-            ConfigError::Loading => b"LOADING Redis is loading the dataset in memory".to_vec(),
-            ConfigError::Refused { name, reason } => error_text(&[
-                b"ERR CONFIG SET failed (possibly related to argument '",
-                name,
-                b"') - ",
-                reason.as_bytes(),
-            ]),
-            ConfigError::Unknown(name) => error_text(&[
-                b"ERR Unknown option or number of arguments for CONFIG SET - '",
-                name,
-                b"'",
-            ]),
-        }
-    }
-}
-
-impl Directive {
-    /// All directives.
-    pub fn all() -> &'static [Directive] {
-        DIRECTIVES
-    }
-
-    /// Finds a directive by name or alias, in any case.
-    pub fn find(name: &[u8]) -> Option<&'static Directive> {
-        DIRECTIVES.iter().find(|d| {
-            d.name.as_bytes().eq_ignore_ascii_case(name)
-                || (!d.alias.is_empty() && d.alias.as_bytes().eq_ignore_ascii_case(name))
-        })
-    }
-
-    /// The spelling that matches `typed`: name or alias.
-    fn spelled(&self, typed: &[u8]) -> &'static str {
-        if self.alias.as_bytes().eq_ignore_ascii_case(typed) {
-            self.alias
-        } else {
-            self.name
-        }
-    }
-
-    /// Whether its value is a secret that must not appear in logs or MONITOR.
-    pub fn is_sensitive(&self) -> bool {
-        self.traits & SENSITIVE != 0
-    }
-
-    /// Whether the runtime applies it and may fail (for example, a port in use).
-    pub fn is_outside(&self) -> bool {
-        self.traits & APPLIED_BY_RUNTIME != 0
-    }
-
-    /// Whether CONFIG SET always refuses it.
-    pub fn is_immutable(&self) -> bool {
-        self.traits & IMMUTABLE != 0
-    }
-
-    /// Whether CONFIG SET refuses it during loading.
-    pub fn is_fixed_while_loading(&self) -> bool {
-        self.traits & DENY_LOADING != 0
-    }
-
-    /// Whether setting it to the same value has an effect, for example because a file that it names has changed.
-    pub fn is_volatile(&self) -> bool {
-        self.traits & VOLATILE != 0
-    }
-
-    /// Whether both configurations have the same value for it.
-    pub fn is_same(&self, one: &Config, other: &Config) -> bool {
-        self.value(one) == self.value(other)
-    }
-
-    fn has(&self, traits: u16) -> bool {
-        self.traits & traits != 0
-    }
-
-    /// The value as CONFIG SET takes it.
-    fn value(&self, config: &Config) -> Vec<u8> {
-        memory_share::value(config, self.name)
-            .unwrap_or_else(|| (self.of)(config).value(&self.rule))
-    }
-
-    /// The value as CONFIG GET shows it.
-    fn shown(&self, config: &Config) -> Vec<u8> {
-        match self.name {
-            memory_share::NAME => (self.of)(config).value(&self.rule),
-            _ => self.value(config),
-        }
-    }
-
-    /// The value as CONFIG REWRITE writes it; `default` is the default as CONFIG GET shows it.
-    fn rewritten(&self, config: &Config, default: &[u8]) -> Rewritten {
-        match memory_share::value(config, self.name) {
-            Some(value) => Rewritten::one(value.clone(), value != default),
-            None => (self.of)(config).rewritten(&self.rule, default),
-        }
-    }
-
-    /// Sets a value given as in CONFIG SET.
-    fn replace(&self, config: &mut Config, value: &[u8]) -> Result<(), Reason> {
-        let words: Vec<&[u8]> = match (self.has(MULTI), value.is_empty()) {
-            (true, true) => Vec::new(),
-            (true, false) => value.split(|&b| b == b' ').collect(),
-            (false, _) => Vec::from([value]),
+impl Default for OutputLimits {
+    fn default() -> Self {
+        let limit = |hard_mb: u64, soft_mb: u64| OutputLimit {
+            hard_bytes: hard_mb << 20,
+            soft_bytes: soft_mb << 20,
+            soft_seconds: 60,
         };
-        self.set(config, &words, Origin::Replace)
-    }
-
-    fn set(&self, config: &mut Config, args: &[&[u8]], origin: Origin) -> Result<(), Reason> {
-        if memory_share::set(config, self.name, args)? {
-            return Ok(());
-        }
-        let outcome = (self.of_mut)(config).set(args, &self.rule, origin);
-        outcome.map_err(|reason| self.reworded(config, args, reason))
-    }
-}
-
-impl Config {
-    /// CONFIG GET: names and values that match any of `patterns`, each name once. A pattern without `*`, `?` and `[` is
-    /// an exact name and returned as written; hidden directives match only this way. Directives unknown to Redis 8.8
-    /// are listed only by patterns that match none of its own, so clients get the result that they expect.
-    pub fn get(&self, patterns: &[&[u8]]) -> Vec<(Vec<u8>, Vec<u8>)> {
-        let mut found: Vec<(Vec<u8>, Vec<u8>)> = Vec::new();
-        for pattern in patterns {
-            if !pattern.iter().any(|b| b"*?[".contains(b)) {
-                if let Some(directive) = Directive::find(pattern)
-                    && !found
-                        .iter()
-                        .any(|(name, _)| name.eq_ignore_ascii_case(pattern))
-                {
-                    found.push((pattern.to_vec(), directive.shown(self)));
-                }
-                continue;
-            }
-            let matching = |later: bool| {
-                let names = DIRECTIVES.iter().filter(|d| !d.has(HIDDEN)).flat_map(|d| {
-                    let later_name = (d.name, d.has(UNLISTED));
-                    let later_alias = (d.alias, d.has(UNLISTED | UNLISTED_ALIAS));
-                    [later_name, later_alias].map(|(name, later)| (d, name.as_bytes(), later))
-                });
-                names.filter(move |&(_, name, is_later)| {
-                    is_later == later && !name.is_empty() && glob_match(pattern, name, true)
-                })
-            };
-            let later = matching(false).next().is_none();
-            for (directive, name, _) in matching(later) {
-                if !found.iter().any(|(n, _)| n.eq_ignore_ascii_case(name)) {
-                    found.push((name.to_vec(), directive.shown(self)));
-                }
-            }
-        }
-        found
-    }
-
-    /// Sets all pairs of name and value, or none. Returns the names (not aliases) of the changed directives.
-    pub fn set_many(
-        &mut self,
-        pairs: &[(&[u8], &[u8])],
-        access: Access,
-    ) -> Result<Vec<&'static str>, ConfigError> {
-        let directives = settable(pairs, access)?;
-        let mut wanted = self.clone();
-        for (directive, (typed, value)) in directives.iter().zip(pairs) {
-            directive
-                .replace(&mut wanted, value)
-                .map_err(|reason| ConfigError::Refused {
-                    name: directive.spelled(typed).into(),
-                    reason,
-                })?;
-        }
-        for directive in &directives {
-            if let Some(reason) = directive.conflict_when_set(&wanted) {
-                let name = directive.name.into();
-                return Err(ConfigError::Refused { name, reason });
-            }
-        }
-        wanted.clamp();
-        wanted.raise_to_minimum(&directives);
-        if let Some((name, reason)) = wanted.refusal_by_group(self) {
-            let (name, reason) = (name.into(), reason.into());
-            return Err(ConfigError::Refused { name, reason });
-        }
-        let mut changed: Vec<&'static str> = Vec::new();
-        let names = Vec::from_iter(directives.iter().map(|directive| directive.name));
-        if wanted.apply_joining_defaults(self, &names) {
-            changed.push("appendfsync");
-        }
-        for directive in directives {
-            let differs =
-                directive.has(VOLATILE) || directive.value(self) != directive.value(&wanted);
-            if differs && !changed.contains(&directive.name) {
-                changed.push(directive.name);
-            }
-        }
-        *self = wanted;
-        Ok(changed)
-    }
-
-    /// Restores the values that the named directives had in `before`.
-    pub fn restore(&mut self, before: &Config, names: &[&'static str]) {
-        for directive in names
-            .iter()
-            .filter_map(|name| Directive::find(name.as_bytes()))
-        {
-            // The empty value of this directive, for no primary, cannot be set.
-            if directive.name == "replicaof" {
-                self.replicaof = before.replicaof.clone();
-                continue;
-            }
-            let restored = directive.replace(self, &directive.value(before));
-            debug_assert!(restored.is_ok(), "a value that was there is allowed");
-        }
-    }
-
-    /// Whether a client may set protected directives; `local`: it connects from this host.
-    pub fn protected_configs_allowed(&self, local: bool) -> bool {
-        self.enable_protected_configs.allows(local)
-    }
-
-    /// Raises values that CONFIG SET accepts, but which would make no sense, as Redis does.
-    fn raise_to_minimum(&mut self, changed: &[&'static Directive]) {
-        let is_set = |name| changed.iter().any(|directive| directive.name == name);
-        if is_set("repl-backlog-size") {
-            self.repl_backlog_size = self.repl_backlog_size.max(16 << 10);
-        }
-        if is_set("watchdog-period") && self.watchdog_period > 0 {
-            self.watchdog_period = self.watchdog_period.max(200);
-        }
-    }
-
-    /// As in Redis, `hz` accepts any value but is limited to 1–500.
-    fn clamp(&mut self) {
-        self.hz = self.hz.clamp(1, 500);
-    }
-}
-
-impl ProtectedAction {
-    /// Whether a client may use the protected feature; `local`: it connects from this host.
-    pub fn allows(self, local: bool) -> bool {
-        match self {
-            ProtectedAction::No => false,
-            ProtectedAction::Yes => true,
-            ProtectedAction::Local => local,
+        OutputLimits {
+            normal: OutputLimit::default(),
+            replica: limit(256, 64),
+            pubsub: limit(32, 8),
         }
     }
 }
 
-/// The directives named by `pairs`, if all of them may be set.
-fn settable(
-    pairs: &[(&[u8], &[u8])],
-    access: Access,
-) -> Result<Vec<&'static Directive>, ConfigError> {
-    let mut directives: Vec<&'static Directive> = Vec::new();
-    for (name, _) in pairs {
-        let refused = |reason: &'static str| ConfigError::Refused {
-            name: name.to_vec(),
-            reason: reason.into(),
-        };
-        let directive = Directive::find(name).ok_or_else(|| ConfigError::Unknown(name.to_vec()))?;
-        if directive.has(IMMUTABLE) {
-            return Err(refused("can't set immutable config"));
-        }
-        if directive.has(PROTECTED) && !access.protected {
-            return Err(refused("can't set protected config"));
-        }
-        if directive.has(DENY_LOADING) && access.loading {
-            return Err(ConfigError::Loading);
-        }
-        // As in Redis, a name and its alias do not count as duplicates; the later value wins.
-        let spelled = directive.spelled(name);
-        let same = |(d, (n, _)): (&&'static Directive, &(&[u8], &[u8]))| d.spelled(n) == spelled;
-        if directives.iter().zip(pairs).any(same) {
-            return Err(refused("duplicate parameter"));
-        }
-        directives.push(directive);
-    }
-    Ok(directives)
+/// `bf-error-rate`: above 0, and at most [`ErrorRate::MAX`].
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct ErrorRate(pub f64);
+
+impl ErrorRate {
+    /// A higher rate counts as this one.
+    pub const MAX: f64 = 0.25;
+}
+
+/// `ts-ignore-max-val-diff`: finite, and not negative.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct ValueDifference(pub f64);
+
+/// `ts-compaction-policy`: the rules of a series that a sample creates.
+///
+/// ```text
+/// policy   := rule (';' rule)*
+/// rule     := aggregator ':' bucket ':' retention [':' alignment]
+/// duration := digits ('m' | 's' | 'M' | 'h' | 'd') | '0'
+/// ```
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CompactionPolicy(pub Vec<CompactionRule>);
+
+/// A rule of a [`CompactionPolicy`]. Its durations fit an `i64`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CompactionRule {
+    /// The aggregator's name, in lower case.
+    pub aggregator: &'static str,
+    /// The length of a bucket, above 0.
+    pub bucket_ms: u64,
+    /// The retention of the target; 0 for ever.
+    pub retention_ms: u64,
+    /// A time at which a bucket begins.
+    pub alignment_ms: u64,
 }

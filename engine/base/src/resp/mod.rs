@@ -25,5 +25,4 @@ pub use reply::{InvalidReply, RawReply, ReplyFramer, ReplyHead};
 pub use request::word_positions;
 pub use request::{write_command, write_header, write_word};
 pub use user_data::{unmarked, user_data, user_error};
-pub(crate) use words::split_words_until;
-pub use words::{quote, split_words, word};
+pub use words::{quote, split_words, split_words_until, word};

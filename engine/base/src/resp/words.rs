@@ -20,7 +20,7 @@ pub fn split_words(line: &[u8]) -> Option<Vec<Vec<u8>>> {
 
 /// Like [`split_words`], but asks `ends` before each word, with the words so far and the rest of the line. Also
 /// returns the rest that was not split.
-pub(crate) fn split_words_until(
+pub fn split_words_until(
     line: &[u8],
     ends: impl Fn(&[Vec<u8>], &[u8]) -> bool,
 ) -> Option<(Vec<Vec<u8>>, &[u8])> {

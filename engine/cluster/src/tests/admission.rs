@@ -7,7 +7,7 @@ use crate::admission::AdmissionStage;
 use crate::bus::{Body, Extension};
 use crate::proof::{Challenges, Statement};
 use alloc::{format, vec};
-use reprise_base::config::Networks;
+use reprise_config::Networks;
 
 fn set_password(world: &mut World, host: usize, password: &str) {
     let keys = Some(vec![Key(password.into())]);

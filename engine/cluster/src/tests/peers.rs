@@ -3,7 +3,7 @@
 use super::disk::Disk;
 use super::world::{TIMEOUT, World};
 use super::*;
-use reprise_base::config::Networks;
+use reprise_config::Networks;
 
 const MEET: &[u8] = include_bytes!("../bus/golden/meet.bin");
 const PING: &[u8] = include_bytes!("../bus/golden/ping.bin");

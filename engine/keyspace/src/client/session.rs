@@ -10,7 +10,6 @@ use super::tracking;
 use super::watch::Watched;
 use super::weights::Weight;
 use crate::acl::{Acl, LimitedUser, UserId};
-use crate::config::Config;
 use crate::face::{Address, ConnId, Listener, Now};
 use crate::resp::{Arg, Output, Partial};
 use crate::value::hashtable::prefetch_lines;
@@ -109,8 +108,8 @@ pub struct WaitCondition {
 
 impl WaitCondition {
     /// The error if it waits for the local append-only file, and that is disabled.
-    pub fn error(&self, config: &Config) -> Option<&'static str> {
-        (self.on_disk == Some(true) && !config.appendonly).then_some(
+    pub fn error(&self, appendonly: bool) -> Option<&'static str> {
+        (self.on_disk == Some(true) && !appendonly).then_some(
             "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
         )
     }
@@ -194,7 +193,7 @@ pub struct Session {
     pub user: UserId,
     /// Whether it has authenticated, or did not have to.
     pub authenticated: bool,
-    /// Whether it may only be a user whose password it knows: see [`super::limits::needs_password`].
+    /// Whether it may only be a user whose password it knows: see `needs_password` in the engine.
     pub needs_password: bool,
     /// The transaction state between MULTI and EXEC.
     pub multi: Option<Box<Multi>>,

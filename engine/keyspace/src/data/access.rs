@@ -13,7 +13,7 @@
 //! policy the idle time begins again after 24 days, and the key's [`Standing`] drops by one.
 
 use super::context::Data;
-use crate::config::{Config, MaxmemoryPolicy};
+use crate::config::{DataConfig, MaxmemoryPolicy};
 use crate::face::Now;
 use crate::random::Random;
 use crate::store::{Place, Store};
@@ -95,13 +95,13 @@ pub fn idle_mask(store: &Store) -> u32 {
 
 /// Whether the access field after a use depends on the one before.
 #[inline]
-pub(crate) fn counts_uses(config: &Config) -> bool {
+pub(crate) fn counts_uses(config: &DataConfig) -> bool {
     is_lfu(config) || config.evicts_adaptively()
 }
 
 /// Whether `maxmemory-policy` is an LFU policy, so that entries keep a use counter.
 #[inline]
-pub fn is_lfu(config: &Config) -> bool {
+pub fn is_lfu(config: &DataConfig) -> bool {
     use MaxmemoryPolicy::{AllkeysLfu, VolatileLfu};
     matches!(config.maxmemory_policy, AllkeysLfu | VolatileLfu)
 }
@@ -116,7 +116,7 @@ pub fn counted(now: Now, counter: Option<u32>) -> u32 {
 }
 
 /// The access field of an entry that was loaded from a file or received from another server.
-pub fn loaded(config: &Config, now: Now, idle_s: Option<u64>, frequency: Option<u8>) -> u32 {
+pub fn loaded(config: &DataConfig, now: Now, idle_s: Option<u64>, frequency: Option<u8>) -> u32 {
     if is_lfu(config) {
         counted(now, frequency.map(u32::from))
     } else if config.evicts_adaptively() {
@@ -141,7 +141,7 @@ pub fn idle_s(now: Now, access: u32) -> u32 {
 
 /// The access field after one more use.
 #[inline(never)]
-fn after_use(config: &Config, random: &mut Random, now: Now, access: u32) -> u32 {
+fn after_use(config: &DataConfig, random: &mut Random, now: Now, access: u32) -> u32 {
     let counter = frequency(config.lfu_decay_time, now, access);
     let base = f64::from(counter.saturating_sub(INITIAL_COUNTER));
     let chance = 1.0 / (base * f64::from(config.lfu_log_factor) + 1.0);
@@ -201,7 +201,7 @@ mod tests {
 
     #[test]
     fn lfu_counter_decays_with_time_and_grows_logarithmically() {
-        let mut config = Config::default();
+        let mut config = DataConfig::default();
         let access = counted(at_minute(65_535), Some(20));
         assert_eq!(
             frequency(config.lfu_decay_time, at_minute(65_535), access),

@@ -6,7 +6,7 @@ use super::keyspace::{DeletionCause, Keyspace};
 use super::stats::Stats;
 use crate::acl::{KeyRights, LimitedUser};
 use crate::client::Waiting;
-use crate::config::{Config, NotifyEvents};
+use crate::config::{DataConfig, NotifyEvents};
 use crate::face::Now;
 use crate::resp::Output;
 use crate::store::{EntryRef, Key, Object, Place, Use, ValueRef};
@@ -50,7 +50,7 @@ pub struct Data<'a> {
     /// The dataset, and all that is notified of its changes.
     pub keyspace: &'a mut Keyspace,
     /// The configuration.
-    pub config: &'a Config,
+    pub config: &'a DataConfig,
     /// Counters.
     pub stats: &'a mut Stats,
     /// What the command does with expired keys.

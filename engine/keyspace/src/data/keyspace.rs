@@ -11,7 +11,7 @@ use super::long::Handover;
 use super::stats::Stats;
 use crate::changes::Cause;
 use crate::client::{KeyEvents, Watches};
-use crate::config::{Config, NotifyEvents};
+use crate::config::{DataConfig, NotifyEvents};
 use crate::data_type::Types;
 use crate::face::Now;
 use crate::journal::Journal;
@@ -93,7 +93,7 @@ impl DeletionCause {
         }
     }
 
-    fn verb(self, config: &Config) -> &'static [u8] {
+    fn verb(self, config: &DataConfig) -> &'static [u8] {
         deletion(match self {
             DeletionCause::Expired => config.lazyfree_lazy_expire,
             DeletionCause::Evicted => config.lazyfree_lazy_eviction,
@@ -223,7 +223,7 @@ impl Keyspace {
     /// Deletes a key while a command runs; the deletion is journalled before the command's own effects.
     pub fn remove(
         &mut self,
-        counted: (&Config, &mut Stats),
+        counted: (&DataConfig, &mut Stats),
         db: usize,
         key: Key<'_>,
         place: Place,
@@ -239,7 +239,7 @@ impl Keyspace {
     /// Deletes a key between commands.
     pub fn remove_between_commands(
         &mut self,
-        counted: (&Config, &mut Stats),
+        counted: (&DataConfig, &mut Stats),
         db: usize,
         key: Key<'_>,
         place: Place,
@@ -257,7 +257,7 @@ impl Keyspace {
     /// Deletes up to `most` expired keys of a database; returns their number.
     pub fn expire_due(
         &mut self,
-        (config, stats): (&Config, &mut Stats),
+        (config, stats): (&DataConfig, &mut Stats),
         db: usize,
         now: Now,
         most: usize,
@@ -295,7 +295,7 @@ struct Observers<'a> {
 impl Observers<'_> {
     fn notify(
         &mut self,
-        (config, stats): (&Config, &mut Stats),
+        (config, stats): (&DataConfig, &mut Stats),
         db: usize,
         key: &[u8],
         cause: DeletionCause,
@@ -312,7 +312,7 @@ impl Observers<'_> {
     /// Like `notify`, and journals the deletion on its own.
     fn notify_and_journal(
         &mut self,
-        counted: (&Config, &mut Stats),
+        counted: (&DataConfig, &mut Stats),
         db: usize,
         key: &[u8],
         cause: DeletionCause,

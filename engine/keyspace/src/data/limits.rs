@@ -1,12 +1,12 @@
 //! The configured sizes up to which values keep their compact encodings.
 
-use crate::config::Config;
+use crate::config::DataConfig;
 use crate::store::Store;
 use crate::value::hash::Limits;
 use crate::value::list as list_value;
 
 /// Limits of a hash's compact encoding.
-pub fn hash_limits(config: &Config, store: &Store) -> Limits {
+pub fn hash_limits(config: &DataConfig, store: &Store) -> Limits {
     Limits {
         max_entries: config.hash_max_listpack_entries as usize,
         max_value: config.hash_max_listpack_value as usize,
@@ -15,7 +15,7 @@ pub fn hash_limits(config: &Config, store: &Store) -> Limits {
 }
 
 /// Limits of a sorted set's compact encoding.
-pub fn zset_limits(config: &Config, store: &Store) -> Limits {
+pub fn zset_limits(config: &DataConfig, store: &Store) -> Limits {
     Limits {
         max_entries: config.zset_max_listpack_entries as usize,
         max_value: config.zset_max_listpack_value as usize,
@@ -24,7 +24,7 @@ pub fn zset_limits(config: &Config, store: &Store) -> Limits {
 }
 
 /// Sizes of a list's nodes, and their compression.
-pub fn list_limits(config: &Config) -> list_value::Limits {
+pub fn list_limits(config: &DataConfig) -> list_value::Limits {
     let limits = list_value::Limits {
         fill: config.list_max_listpack_size,
         compress_depth: config.list_compress_depth as usize,

@@ -13,7 +13,7 @@ use super::long;
 use super::pace::{BYTES_PER_UNIT, LOOKUP};
 use super::scan::scan_collection;
 use super::texts::Texts;
-use crate::config::{Config, NotifyEvents};
+use crate::config::{DataConfig, NotifyEvents};
 use crate::resp::Output;
 use crate::store::{Key, Place, Store};
 use crate::value::hashtable::fetch;
@@ -25,7 +25,7 @@ use crate::value::set::{Limits, Set};
 pub(crate) const BATCH: usize = 16;
 
 /// The configured limits of a set's compact encodings.
-pub fn limits(config: &Config, store: &Store) -> Limits {
+pub fn limits(config: &DataConfig, store: &Store) -> Limits {
     Limits {
         max_intset: config.set_max_intset_entries as usize,
         max_listpack: config.set_max_listpack_entries as usize,

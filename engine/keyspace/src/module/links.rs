@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use crate::config::Config;
+use crate::config::DataConfig;
 use crate::data::context::Data;
 use crate::store::{Key, Store};
 
@@ -17,10 +17,10 @@ pub struct Links {
     pub after_rename: fn(&mut Data<'_>, from: &[u8], to: Key<'_>),
 }
 
-type OfKey = fn(&Store, &Config, db: usize, key: &[u8]) -> Vec<Vec<u8>>;
+type OfKey = fn(&Store, &DataConfig, db: usize, key: &[u8]) -> Vec<Vec<u8>>;
 
 /// What [`Links::of_key`] says in all modules.
-pub fn linked_keys(store: &Store, config: &Config, db: usize, key: &[u8]) -> Vec<Vec<u8>> {
+pub fn linked_keys(store: &Store, config: &DataConfig, db: usize, key: &[u8]) -> Vec<Vec<u8>> {
     let keys = all_links(store).flat_map(|links| (links.of_key)(store, config, db, key));
     keys.collect()
 }

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use smallvec::SmallVec;
 
-use crate::config::Config;
+use crate::config::DataConfig;
 use crate::data::limits::{hash_limits, list_limits, zset_limits};
 use crate::data::string::encoded;
 use crate::data::{access, set};
@@ -58,7 +58,7 @@ pub struct Limits {
 
 impl Limits {
     /// The limits for this store, or one with the same hash function.
-    pub fn new(config: &Config, store: &Store) -> Limits {
+    pub fn new(config: &DataConfig, store: &Store) -> Limits {
         Limits {
             hash: hash_limits(config, store),
             set: set::limits(config, store),

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use crate::config::{Config, RdbCompatibility};
+use crate::config::{DataConfig, RdbCompatibility};
 use crate::data::context::Data;
 use crate::data::error::Outcome;
 use crate::data::long;
@@ -15,7 +15,7 @@ use crate::rdb::{self, StreamPosition, TextPosition, ValueView};
 use crate::store::{EntryRef, INLINE_MAX, Object, ValueRef};
 
 /// Whose format a hash with expiring fields gets.
-fn reader(config: &Config) -> rdb::Origin {
+fn reader(config: &DataConfig) -> rdb::Origin {
     match config.rdb_compatibility {
         RdbCompatibility::Redis => rdb::Origin::Redis,
         RdbCompatibility::Valkey => rdb::Origin::Valkey,
@@ -23,11 +23,11 @@ fn reader(config: &Config) -> rdb::Origin {
 }
 
 /// The serialized value of a key that moves to another server: see [`rdb::dump`].
-pub fn payload(entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
+pub fn payload(entry: EntryRef<'_>, config: &DataConfig) -> Vec<u8> {
     payload_for(Purpose::Keep, entry, config)
 }
 
-fn payload_for(purpose: Purpose, entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
+fn payload_for(purpose: Purpose, entry: EntryRef<'_>, config: &DataConfig) -> Vec<u8> {
     let compress = config.rdbcompression;
     entry.read(|value| match value {
         ValueRef::Inline(bytes) => rdb::dump::dump(ValueView::Str(bytes), compress),
@@ -99,7 +99,7 @@ pub fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// The shape of a value that can be dumped element by element.
-fn shape_of<'a>(value: &'a Object, config: &Config) -> Option<Shape<'a>> {
+fn shape_of<'a>(value: &'a Object, config: &DataConfig) -> Option<Shape<'a>> {
     match value {
         Object::Str(text) if text.len() > INLINE_MAX => Some(Shape::Text),
         Object::Hash(hash) if hash.as_table().is_some() => Some(match hash.next_time() {

@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use super::dataset;
 use super::dataset::Limits;
-use crate::config::Config;
+use crate::config::DataConfig;
 use crate::rdb;
 use crate::store::{Hasher, OwnedValue, Store};
 
@@ -31,7 +31,7 @@ impl Examiner {
     pub fn new() -> Examiner {
         let store = Store::new(1, Hasher::new((0, 0), false));
         Examiner {
-            limits: Limits::new(&Config::default(), &store),
+            limits: Limits::new(&DataConfig::default(), &store),
         }
     }
 

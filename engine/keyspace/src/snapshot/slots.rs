@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 
 use super::dump;
 use super::rebuild::{JobValue, write_pexpireat, write_select};
-use crate::config::Config;
+use crate::config::DataConfig;
 use crate::resp::write_command;
 use crate::store::{EntryRef, Object, SLOT_SHIFT, Store, ValueRef};
 use crate::value::number::ItoaBuffer;
@@ -69,7 +69,7 @@ impl Queue {
     }
 
     /// Writes a key that the target does not have.
-    fn write_key(&mut self, db: usize, entry: EntryRef<'_>, config: &Config) {
+    fn write_key(&mut self, db: usize, entry: EntryRef<'_>, config: &DataConfig) {
         let (key, deadline) = (entry.key(), entry.deadline());
         let at = ItoaBuffer::new(deadline.unwrap_or(0) as i64);
         let set = |out: &mut Vec<u8>, value: &[u8]| {
@@ -135,7 +135,7 @@ impl SlotCopy {
     }
 
     /// Writes the stale keys anew: all at once, or commands on two of them would make the first stale again.
-    fn write_stale(&mut self, store: &Store, config: &Config) {
+    fn write_stale(&mut self, store: &Store, config: &DataConfig) {
         for (db, key) in core::mem::take(&mut self.stale) {
             (self.queue).write(db, |out| write_command(out, &[b"UNLINK", &key]));
             if let Some(place) = store.find(db, store.hasher().key(&key)) {
@@ -160,7 +160,7 @@ impl SlotCopy {
 
     /// Takes the next commands: about so many bytes, or fewer if that is as much work or makes the copy complete. All
     /// commands up to the journal's end must have been handled.
-    pub fn take(&mut self, store: &mut Store, config: &Config, bytes: usize) -> Vec<u8> {
+    pub fn take(&mut self, store: &mut Store, config: &DataConfig, bytes: usize) -> Vec<u8> {
         let (mut out, mut searches) = (Vec::new(), 0);
         while out.len() + searches * SEARCH_BYTES < bytes && !self.is_complete(store) {
             let before = out.len();
@@ -187,7 +187,7 @@ impl SlotCopy {
     }
 
     /// Writes the keys of the next bucket.
-    fn walk(&mut self, store: &Store, config: &Config) {
+    fn walk(&mut self, store: &Store, config: &DataConfig) {
         let (db, position) = self.next;
         let has_keys = |slot: &u16| self.slots.contains(*slot) && store.slot_size_in(db, *slot) > 0;
         let slot = ((position >> SLOT_SHIFT) as u16..SLOTS).find(has_keys);

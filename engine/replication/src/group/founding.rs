@@ -8,8 +8,8 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::cmp::Reverse;
-use reprise_base::config::Endpoint;
 use reprise_base::random::Random;
+use reprise_config::Endpoint;
 
 /// A group that can be founded.
 #[derive(Debug)]

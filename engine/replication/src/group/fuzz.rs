@@ -9,8 +9,8 @@ use crate::{Replication, Settings};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::Now;
-use reprise_base::config::Endpoint;
 use reprise_base::journal::Journal;
+use reprise_config::Endpoint;
 
 /// The time between two lines, in microseconds.
 const STEP_US: u64 = 150_000;

@@ -11,7 +11,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::Now;
-use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
+use reprise_config::{Endpoint, MAX_GROUP_MEMBERS};
 
 /// How many timeouts the leader waits after a failed handover before it begins another by itself.
 const HANDOVER_PAUSE: u64 = 10;

@@ -19,8 +19,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::Now;
-use reprise_base::config::Endpoint;
 use reprise_base::random::Random;
+use reprise_config::Endpoint;
 
 /// What the server around a member is like now.
 #[derive(Clone, Copy, Debug)]

@@ -10,7 +10,7 @@ use crate::Context;
 use crate::primary::Serving;
 use alloc::format;
 use alloc::string::String;
-use reprise_base::config::Endpoint;
+use reprise_config::Endpoint;
 
 /// The error for what only a leader can do. Nothing was done.
 pub const NOT_LEADER: &str = "TRYAGAIN This server does not lead its group now";

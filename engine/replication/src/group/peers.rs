@@ -3,7 +3,7 @@
 use super::stamp::Id;
 use super::status::Status;
 use alloc::collections::BTreeMap;
-use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
+use reprise_config::{Endpoint, MAX_GROUP_MEMBERS};
 
 /// The most servers that are remembered. Beyond that, the one that has been silent for the longest is forgotten.
 const MAX_PEERS: usize = 4 * MAX_GROUP_MEMBERS;

@@ -4,7 +4,7 @@ use super::peers::Peers;
 use super::seats::{Seat, Seats};
 use super::stamp::{Id, Roster};
 use alloc::vec::Vec;
-use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
+use reprise_config::{Endpoint, MAX_GROUP_MEMBERS};
 
 /// What a leader knows of the others.
 pub struct Attendance<'a> {

@@ -11,7 +11,7 @@ use super::stamp::{Id, Malformed, number};
 use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
-use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
+use reprise_config::{Endpoint, MAX_GROUP_MEMBERS};
 
 /// A shard has seats for its witnesses besides those for its nodes.
 const MAX_SEATS: usize = 2 * MAX_GROUP_MEMBERS;

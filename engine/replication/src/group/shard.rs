@@ -16,7 +16,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::Now;
-use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
+use reprise_config::{Endpoint, MAX_GROUP_MEMBERS};
 
 /// A node's shard, as its map of the cluster has it. Nodes are named as by [`Endpoint::of_node`].
 #[derive(Clone, Debug, PartialEq, Eq)]

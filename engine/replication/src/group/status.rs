@@ -8,7 +8,7 @@ use crate::ReplId;
 use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
-use reprise_base::config::Endpoint;
+use reprise_config::Endpoint;
 
 /// Only the ballot and the lease matter for safety. The rest decides who tries to lead.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,7 +8,7 @@ use super::voter::Role;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::Now;
-use reprise_base::config::Endpoint;
+use reprise_config::Endpoint;
 
 /// A group as one of its servers sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

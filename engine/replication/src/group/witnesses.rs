@@ -14,7 +14,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::Write;
 use reprise_base::Now;
-use reprise_base::config::Endpoint;
+use reprise_config::Endpoint;
 
 /// The most witnesses that a node keeps. Beyond that, the one that has not been called for the longest is dropped. A node is asked by about four shards.
 const MAX_WITNESSES: usize = 64;

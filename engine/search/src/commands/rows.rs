@@ -52,7 +52,7 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.alter" -5 [WRITE DENYOOM] [WRITE "search"] [] [DEFINES] create::alter
         => "FT.ALTER" "1.0.0" "O(N) with N keys, in the background." "Adds fields to an index."
         "index=string [SKIPINITIALSCAN] SCHEMA ADD field [field ...]";
-    "ft.config" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN "search"] [] [CONFIGURES BOUND_TO_NODE] config::config
+    "ft.config" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN "search"] [] [CONFIGURES BOUND_TO_NODE] config::check
         => "FT.CONFIG" "1.0.0" "O(1)" "Reads or changes the directives of search."
         "<action: GET | HELP | SET> option [value]" deprecated "8.0.0" "`CONFIG GET` and `CONFIG SET`";
     "ft.create" -3 [WRITE DENYOOM] [WRITE "search"] [] [DEFINES] create::create

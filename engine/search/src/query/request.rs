@@ -2,7 +2,7 @@
 
 use alloc::collections::BTreeMap;
 
-use reprise_base::config::Config;
+use reprise_base::config::DataConfig;
 use reprise_keyspace::data::error::CommandError;
 use reprise_value::number::parse_i64;
 
@@ -35,7 +35,7 @@ pub struct Request<'a> {
 
 impl<'a> Request<'a> {
     /// Without any options, and with the defaults of the configuration.
-    pub fn new(text: &'a [u8], config: &Config) -> Request<'a> {
+    pub fn new(text: &'a [u8], config: &DataConfig) -> Request<'a> {
         Request {
             dialect: config.search_default_dialect as u8,
             default_scorer: Scorer::named(config.search_default_scorer.as_bytes())

@@ -5,8 +5,8 @@ use super::world::World;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::Now;
-use reprise_base::config::rewrite::rewrite_with_state;
-use reprise_base::config::{Config, SentinelLine, file::Loader};
+use reprise_config::rewrite::rewrite_with_state;
+use reprise_config::{Config, SentinelLine, file::Loader};
 
 fn load(text: &str) -> Config {
     let mut loader = Loader::new(Config {

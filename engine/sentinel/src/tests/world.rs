@@ -5,8 +5,8 @@ use super::server::{self, Effect, Server, words};
 use alloc::collections::BTreeSet;
 use alloc::string::ToString;
 use bytes::Bytes;
-use reprise_base::config::SentinelLine;
 use reprise_base::resp::split_words;
+use reprise_config::SentinelLine;
 
 /// `down-after-milliseconds` and `failover-timeout` of the group.
 pub const DOWN_AFTER: u64 = 1000;

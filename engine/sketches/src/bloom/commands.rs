@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use reprise_base::config::{Config, ErrorRate};
+use reprise_base::config::{DataConfig, ErrorRate};
 use reprise_base::resp::Output;
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::collection::{find, of, put, read};
@@ -21,7 +21,7 @@ use crate::sub_filters::Refusal;
 const BAD_DATA: CommandError = CommandError::fixed("ERR received bad data");
 
 impl Settings {
-    fn of(config: &Config) -> Settings {
+    fn of(config: &DataConfig) -> Settings {
         Settings {
             capacity: config.bf_initial_size,
             error_rate: config.bf_error_rate.0,

@@ -3,7 +3,7 @@
 use alloc::format;
 use core::ops::RangeInclusive;
 
-use reprise_base::config::Config;
+use reprise_base::config::DataConfig;
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::collection::{find, of, put};
 use reprise_keyspace::data::context::{Data, Overdue};
@@ -32,7 +32,7 @@ struct Request {
 }
 
 impl Request {
-    fn of(config: &Config) -> Request {
+    fn of(config: &DataConfig) -> Request {
         Request {
             capacity: config.cf_initial_size,
             bucket_size: config.cf_bucket_size.into(),

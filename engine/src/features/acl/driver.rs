@@ -11,8 +11,9 @@ use bytes::Bytes;
 use super::commands::{all_channels, warn_of_first_arg_rules};
 use super::{permission, revocation};
 use crate::acl::{Acl, DEFAULT, PASSWORD_CONFLICT, User, UserId};
-use crate::client::{Pending, alert, limits};
+use crate::client::{Pending, alert};
 use crate::engine::Engine;
+use crate::engine::admission;
 use crate::engine::disk::DiskOwner;
 use crate::executor::state::sessions::Answer;
 use crate::face::{
@@ -480,7 +481,7 @@ impl Engine {
                 continue;
             };
             permission::begin(&state.acl, session);
-            if let Some(error) = limits::exposure(&state.config, open, &session.peer) {
+            if let Some(error) = admission::exposure(&state.config, open, &session.peer) {
                 match session.is(alert::MEMCACHED) {
                     true => crate::features::memcached::refuse_connection(&mut session.out, error),
                     false => session.out.error(error),

@@ -51,7 +51,7 @@ pub(crate) fn delete_all(
         for name in keys_in(&keyspace.store, db, slots, usize::MAX) {
             let key = keyspace.store.hasher().key(&name);
             if let Some(place) = keyspace.store.find(db, key) {
-                let counted = (config, &mut *stats);
+                let counted = (&config.data, &mut *stats);
                 keyspace.remove(counted, db, key, place, DeletionCause::Moved);
                 keyspace.effects.dirty += 1;
             }
@@ -75,7 +75,7 @@ pub(crate) fn delete_some(
     for name in &names {
         let key = keyspace.store.hasher().key(name);
         if let Some(place) = keyspace.store.find(db, key) {
-            let counted = (config, &mut *stats);
+            let counted = (&config.data, &mut *stats);
             keyspace.remove_between_commands(counted, db, key, place, DeletionCause::Moved);
         }
     }

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::Engine;
-use crate::config::Config;
+use crate::config::{Config, DataConfig};
 use crate::face::{Address, ConnId, Input, Listener, Now};
 use crate::testing::{NOW, after_ms, engine, engine_with, run, run_at};
 
@@ -101,7 +101,10 @@ fn a_hyperloglog_keeps_its_version_until_pfadd_changes_it() {
 #[test]
 fn an_item_that_is_copied_for_an_edit_without_effect_keeps_its_flags() {
     let e = &mut connect(engine_with(Config {
-        long_command_step: 10,
+        data: DataConfig {
+            long_command_step: 10,
+            ..DataConfig::default()
+        },
         ..Config::default()
     }));
     ask(e, &format!("ms k 99000 F3|{}|", "x".repeat(99_000)));
@@ -124,7 +127,10 @@ fn a_string_of_redis_has_a_version_that_changes_with_it() {
 #[test]
 fn a_value_that_is_too_large_is_skipped_in_any_pieces() {
     let config = Config {
-        memcached_max_item_size: 1024,
+        data: DataConfig {
+            memcached_max_item_size: 1024,
+            ..DataConfig::default()
+        },
         ..Config::default()
     };
     let text = format!(
@@ -351,7 +357,10 @@ fn a_list_waits_for_its_reader() {
 #[test]
 fn binary_requests_may_come_in_any_pieces() {
     let config = Config {
-        memcached_max_item_size: 1024,
+        data: DataConfig {
+            memcached_max_item_size: 1024,
+            ..DataConfig::default()
+        },
         ..Config::default()
     };
     let set = |key: &[u8; 1], value: &[u8]| {

@@ -266,7 +266,7 @@ pub(crate) fn evict(cx: &mut Eviction<'_>, now: Now, most: usize, owed: u64) -> 
             bytes: &victim.key,
             hash: victim.hash,
         };
-        let (counted, cause) = ((cx.config, &mut *cx.stats), DeletionCause::Evicted);
+        let (counted, cause) = ((&cx.config.data, &mut *cx.stats), DeletionCause::Evicted);
         (cx.keyspace).remove_between_commands(counted, victim.db, key, victim.place, cause);
         cx.pool.spare_key = victim.key;
     }

@@ -367,7 +367,7 @@ pub(crate) fn waitaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         replicas,
         on_disk: Some(local),
     };
-    if let Some(error) = condition.error(&s.state.config) {
+    if let Some(error) = condition.error(s.state.config.appendonly) {
         return Err(CommandError::fixed(error));
     }
     wait_for(s, condition, until_us)

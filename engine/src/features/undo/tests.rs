@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use super::state::elements::Content;
 use super::state::{Fingerprint, Guards};
 use crate::Engine;
-use crate::config::Config;
+use crate::config::{Config, DataConfig};
 use crate::face::{Effect, Input, Report};
 use crate::history::{Question, Task};
 use crate::snapshot::dump;
@@ -208,7 +208,10 @@ fn expiry_is_no_write_and_what_would_have_expired_stays_gone() {
 #[test]
 fn a_large_value_is_restored_in_steps() {
     let engine = &mut engine_with(Config {
-        long_command_step: 8,
+        data: DataConfig {
+            long_command_step: 8,
+            ..DataConfig::default()
+        },
         ..Config::default()
     });
     (0..600).for_each(|n| drop(run(engine, &format!("SADD k member-{n}"))));

@@ -7,7 +7,7 @@ use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
-use reprise_base::config::{CompactionRule, Config, DuplicatePolicy, SeriesEncoding};
+use reprise_base::config::{CompactionRule, DataConfig, DuplicatePolicy, SeriesEncoding};
 use reprise_keyspace::data::collection::{edit, put};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
@@ -65,7 +65,7 @@ impl Options {
     }
 
     /// A series with these settings, and the others from the directives.
-    pub fn into_series(self, config: &Config) -> Series {
+    pub fn into_series(self, config: &DataConfig) -> Series {
         let mut series = default_series(config);
         (series.retention, series.encoding) = (config.ts_retention_policy, self.encoding);
         series.set_ignore(Ignore {
@@ -90,7 +90,7 @@ impl Options {
 }
 
 /// With the directives that hold for every new series.
-fn default_series(config: &Config) -> Series {
+fn default_series(config: &DataConfig) -> Series {
     let mut series = Series::default();
     series.chunk_bytes = config.ts_chunk_size_bytes;
     series.duplicate_policy = Some(config.ts_duplicate_policy);
@@ -203,7 +203,7 @@ pub fn create_with_policy(d: &mut Data<'_>, key: Key<'_>, mut series: Series) {
 
 /// The keys that `ts-compaction-policy` gives a new series, each with its rule. In a cluster, only those of its own slot.
 pub fn destinations<'a>(
-    config: &'a Config,
+    config: &'a DataConfig,
     key: &'a [u8],
 ) -> impl Iterator<Item = (Vec<u8>, &'a CompactionRule)> {
     let named = config.ts_compaction_policy.0.iter().map(move |rule| {
@@ -217,7 +217,7 @@ pub fn destinations<'a>(
 }
 
 fn destination_of(
-    config: &Config,
+    config: &DataConfig,
     (key, source): (&[u8], &Series),
     rule: &CompactionRule,
 ) -> Series {

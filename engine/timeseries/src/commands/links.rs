@@ -6,7 +6,7 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::config::{Config, DuplicatePolicy};
+use reprise_base::config::{DataConfig, DuplicatePolicy};
 use reprise_keyspace::data::collection::{edit, of};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::module::links::Links;
@@ -23,7 +23,7 @@ pub const LINKS: Links = Links {
     after_rename,
 };
 
-fn of_key(store: &Store, config: &Config, db: usize, key: &[u8]) -> Vec<Vec<u8>> {
+fn of_key(store: &Store, config: &DataConfig, db: usize, key: &[u8]) -> Vec<Vec<u8>> {
     let Some((_, entry)) = store.find_entry(db, store.hasher().key(key)) else {
         return create::destinations(config, key)
             .map(|(name, _)| name)

@@ -5,7 +5,7 @@ use super::{seal, words};
 use crate::grammar::Grammar;
 use crate::resp::{self, Reply};
 use crate::rng::Rng;
-use reprise_engine::config::Config;
+use reprise_engine::config::{Config, DataConfig};
 use reprise_engine::executor::table::{Index, flag};
 use reprise_engine::{
     Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine, Input,
@@ -40,7 +40,10 @@ struct Server(Engine);
 impl Server {
     fn new() -> Server {
         let config = Config {
-            long_command_step: 0,
+            data: DataConfig {
+                long_command_step: 0,
+                ..DataConfig::default()
+            },
             ..Config::default()
         };
         let mut engine = Engine::new(config, [0; 32], now());

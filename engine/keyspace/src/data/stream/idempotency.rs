@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 
 use super::{edit, strict_id};
-use crate::config::Config;
+use crate::config::DataConfig;
 use crate::data::collection;
 use crate::data::collection::find;
 use crate::data::context::Data;
@@ -13,12 +13,12 @@ use crate::store::Place;
 use crate::value::stream::{Idempotency, MessageKey, Stream};
 
 /// The state of a stream that has not remembered anything yet.
-pub(super) fn unused(config: &Config) -> Idempotency {
+pub(super) fn unused(config: &DataConfig) -> Idempotency {
     Idempotency::new(config.stream_idmp_duration, config.stream_idmp_maxsize)
 }
 
 /// What a stream remembers.
-pub(super) fn of<'s>(stream: &'s mut Stream, config: &Config) -> &'s mut Idempotency {
+pub(super) fn of<'s>(stream: &'s mut Stream, config: &DataConfig) -> &'s mut Idempotency {
     let idempotency = &mut stream.idempotency;
     idempotency.get_or_insert_with(|| Box::new(unused(config)))
 }

@@ -17,7 +17,7 @@ use super::effects::Effects;
 use super::error::{CommandError, Outcome};
 use super::long;
 use super::pace::{Pace, at_once};
-use crate::config::Config;
+use crate::config::DataConfig;
 use crate::data::collection::edit_and_reply;
 use crate::resp::Output;
 use crate::store::{Key, Place, Signal};
@@ -30,7 +30,7 @@ const INVALID_ID: CommandError =
     CommandError::fixed("ERR Invalid stream ID specified as stream command argument");
 
 /// The configured size limits of a stream's nodes.
-fn limits(config: &Config) -> Limits {
+fn limits(config: &DataConfig) -> Limits {
     Limits {
         max_bytes: config.stream_node_max_bytes,
         max_entries: config.stream_node_max_entries,

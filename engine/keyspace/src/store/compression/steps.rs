@@ -16,7 +16,7 @@ use super::family::Family;
 use super::heat::Heat;
 use super::queue::Waiting;
 use super::{Codec, CompressedTotals, Compression, Settings, work};
-use crate::config::{Config, MaxmemoryPolicy};
+use crate::config::{DataConfig, MaxmemoryPolicy};
 use crate::data_type::FlatForm;
 use crate::face::Now;
 use crate::store::entry::{Cold, Entry, EntryRef, Object, Shape, ValueRef};
@@ -184,7 +184,7 @@ impl Compression {
 
 impl Store {
     /// Gives compression its settings and the time. To be called before its steps.
-    pub fn prepare_compression(&mut self, config: &Config, now: Now) {
+    pub fn prepare_compression(&mut self, config: &DataConfig, now: Now) {
         self.unload();
         let settings = Settings {
             is_on: config.value_compression,
@@ -255,7 +255,7 @@ impl Store {
     }
 
     /// Compresses what a step of loading has added: the data may not fit into memory otherwise.
-    pub fn compress_loaded(&mut self, config: &Config, now: Now) {
+    pub fn compress_loaded(&mut self, config: &DataConfig, now: Now) {
         if !config.value_compression {
             return;
         }

@@ -10,7 +10,7 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::config::Config;
+use reprise_base::config::DataConfig;
 use reprise_base::resp::Output;
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::context::Data;
@@ -60,7 +60,7 @@ impl Search {
     pub fn parse(
         words: &[&[u8]],
         definition: &Definition,
-        config: &Config,
+        config: &DataConfig,
     ) -> Result<Search, CommandError> {
         let options = Options::parse(words, Request::new(words[0], config))?;
         options.check_limit(config.search_max_search_results)?;

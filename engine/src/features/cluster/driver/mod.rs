@@ -8,12 +8,13 @@ use alloc::vec::Vec;
 
 use super::slot_ledger;
 use crate::changes::Cause;
-use crate::client::{Scope, limits};
+use crate::client::Scope;
 use crate::cluster::{
     Action, ClientAddress, Cluster, Decision, EndpointType, Settings, View, slot_of,
 };
 use crate::config::{self, Config};
 use crate::engine::Engine;
+use crate::engine::admission;
 use crate::engine::disk::DiskOwner;
 use crate::executor::handle::Executor;
 use crate::executor::server_state::Conditions;
@@ -138,7 +139,7 @@ impl Engine {
         }
         self.update_bus_keys(now);
         let state = &self.state;
-        let is_exposed = limits::exposure(&state.config, state.acl.is_open(), peer).is_some();
+        let is_exposed = admission::exposure(&state.config, state.acl.is_open(), peer).is_some();
         let mut is_refused = false;
         self.links.add(conn, LinkKind::Bus);
         self.with_cluster(now, |cluster| {

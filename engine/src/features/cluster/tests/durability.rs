@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::{Disk, Server};
-use crate::config::{AppendFsync, Config};
+use crate::config::{AppendFsync, Config, DataConfig};
 use crate::resp::{self, write_command};
 use crate::testing::{conn, join, shown};
 
@@ -17,9 +17,12 @@ const REPLICA: &str = "\
 
 fn replica() -> Server {
     let config = Config {
-        cluster_enabled: true,
         port: 21790,
         appendonly: true,
+        data: DataConfig {
+            cluster_enabled: true,
+            ..DataConfig::default()
+        },
         ..Config::default()
     };
     Server::with_conf(config, REPLICA)
@@ -154,10 +157,13 @@ fn an_owner_opens_and_closes_a_slot_durably_with_appendfsync_always() {
             (AppendFsync::Always, Disk::FullForNodesConf, failed),
         ] {
             let config = Config {
-                cluster_enabled: true,
                 port: 21790,
                 appendonly: true,
                 appendfsync: policy,
+                data: DataConfig {
+                    cluster_enabled: true,
+                    ..DataConfig::default()
+                },
                 ..Config::default()
             };
             let mut server = Server::with_conf(config, NEIGHBOURS);
@@ -176,8 +182,11 @@ fn an_owner_opens_and_closes_a_slot_durably_with_appendfsync_always() {
 #[test]
 fn setslot_reports_a_failed_save_that_it_has_waited_for() {
     let config = Config {
-        cluster_enabled: true,
         port: 21790,
+        data: DataConfig {
+            cluster_enabled: true,
+            ..DataConfig::default()
+        },
         ..Config::default()
     };
     let mut server = Server::with_conf(config, NEIGHBOURS);
@@ -204,8 +213,11 @@ fn emptied_primary_accepts_setslot() {
         2222222222222222222222222222222222222222 127.0.0.1:21790@31790 myself,master - 0 0 2 connected 0\n\
         vars currentEpoch 2 lastVoteEpoch 0\n";
     let config = Config {
-        cluster_enabled: true,
         port: 21790,
+        data: DataConfig {
+            cluster_enabled: true,
+            ..DataConfig::default()
+        },
         ..Config::default()
     };
     let mut server = Server::with_conf(config, LAST);
@@ -225,8 +237,11 @@ fn emptied_primary_accepts_setslot() {
 #[test]
 fn blocked_clients_are_redirected_once_the_slot_has_moved() {
     let config = Config {
-        cluster_enabled: true,
         port: 21790,
+        data: DataConfig {
+            cluster_enabled: true,
+            ..DataConfig::default()
+        },
         ..Config::default()
     };
     let mut server = Server::with_conf(config, NEIGHBOURS);

@@ -10,7 +10,7 @@ pub(crate) mod split_shards;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::config::Config;
+use crate::config::{Config, DataConfig};
 use crate::face::{
     Address, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Input, Listener, Now, OpId,
     OpenMode,
@@ -76,8 +76,11 @@ impl Server {
 
     fn cluster() -> Server {
         Server::new(Config {
-            cluster_enabled: true,
             port: 21790,
+            data: DataConfig {
+                cluster_enabled: true,
+                ..DataConfig::default()
+            },
             ..Config::default()
         })
     }

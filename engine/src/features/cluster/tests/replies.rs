@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::Server;
 use crate::cluster::{SLOTS, slot_of};
-use crate::config::{Config, SlotStatsEnabled};
+use crate::config::{Config, DataConfig, SlotStatsEnabled};
 use crate::testing::conn;
 use crate::value::slot::hash_tag;
 
@@ -62,9 +62,12 @@ fn replies_match_redis() {
 #[test]
 fn slot_stats_match_valkey() {
     let mut server = Server::new(Config {
-        cluster_enabled: true,
         cluster_require_full_coverage: false,
         port: 21790,
+        data: DataConfig {
+            cluster_enabled: true,
+            ..DataConfig::default()
+        },
         ..Config::default()
     });
     server.run("CLUSTER ADDSLOTSRANGE 860 870 5061 5061 12182 12182");
@@ -141,7 +144,6 @@ fn slot_stats_match_valkey() {
 /// A server with all slots and this many databases, and `cluster-slot-stats-enabled`.
 fn with_databases(cluster_databases: u32) -> Server {
     let mut server = Server::new(Config {
-        cluster_enabled: true,
         cluster_databases,
         cluster_require_full_coverage: false,
         cluster_slot_stats_enabled: SlotStatsEnabled {
@@ -150,6 +152,10 @@ fn with_databases(cluster_databases: u32) -> Server {
             mem: true,
         },
         port: 21790,
+        data: DataConfig {
+            cluster_enabled: true,
+            ..DataConfig::default()
+        },
         ..Config::default()
     });
     server.run("CLUSTER ADDSLOTSRANGE 0 16383");

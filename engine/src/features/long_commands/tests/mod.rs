@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use proptest::prelude::*;
 
 use crate::Engine;
-use crate::config::{Config, ProtectedAction};
+use crate::config::{Config, DataConfig, ProtectedAction};
 use crate::face::{ConnId, Input};
 use crate::rdb;
 use crate::rdb::dump::DumpError;
@@ -22,11 +22,14 @@ use crate::testing::*;
 /// An engine with steps of so many units, and values of each type that have so many elements.
 fn filled(step: u32, len: usize) -> Engine {
     let mut e = engine_with(Config {
-        long_command_step: step,
-        hash_max_listpack_entries: 128,
-        list_max_listpack_size: 8,
-        stream_node_max_entries: 4,
         enable_debug_command: ProtectedAction::Yes,
+        data: DataConfig {
+            long_command_step: step,
+            hash_max_listpack_entries: 128,
+            list_max_listpack_size: 8,
+            stream_node_max_entries: 4,
+            ..DataConfig::default()
+        },
         ..Config::default()
     });
     let script = format!(
@@ -573,7 +576,10 @@ fn what_is_found_early_in_a_long_list_takes_no_steps() {
 fn a_list_that_takes_little_memory_is_still_read_in_steps() {
     for depth in [0, 1] {
         let mut e = engine_with(Config {
-            list_compress_depth: depth,
+            data: DataConfig {
+                list_compress_depth: depth,
+                ..DataConfig::default()
+            },
             ..Config::default()
         });
         let fill = "for i = 1, 1000 do redis.call('rpush', 'l', string.rep('x', 1000) .. i) end";

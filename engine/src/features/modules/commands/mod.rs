@@ -9,7 +9,7 @@ use core::fmt::{self, Write};
 use reprise_base::data_type::Format;
 
 use crate::client::limits::is_local;
-use crate::config::{Access, BuiltInModule};
+use crate::config::{Access, BuiltInModule, Config};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::executor::server_state::Server;
@@ -17,6 +17,7 @@ use crate::face::LogLevel;
 use crate::features::config::commands as config;
 use crate::registry::{self, MODULES, Module};
 use crate::resp::Output;
+use crate::value::glob::glob_match;
 
 /// Those that are modules in Redis, too. A type with an RDB type of its own is a part of its core.
 fn listed() -> impl Iterator<Item = &'static Module> {
@@ -144,10 +145,13 @@ fn configure<'a>(
 pub(crate) fn configure_by_command(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (_, command) = s.state.index.find_original(args[0]).expect("it is running");
     let (module, own) = registry::find_command(command.name).expect("it is a module's");
-    if !args[1].eq_ignore_ascii_case(b"set") {
-        return (own.handler)(&mut s.state.data(s.session, s.now, None), args);
-    }
     let module = BuiltInModule::at(module.name.as_bytes()).expect("it has directives");
+    if !args[1].eq_ignore_ascii_case(b"set") {
+        (own.handler)(&mut s.state.data(s.session, s.now, None), args)?;
+        let helps = args[1].eq_ignore_ascii_case(b"help");
+        reply_arguments(module, &s.state.config, args[2], helps, &mut s.session.out);
+        return Ok(());
+    }
     let directives = module.directives(&args[2..]);
     let directives =
         directives.map_err(|why| CommandError::text(format!("Invalid option: {why}")))?;
@@ -161,6 +165,42 @@ pub(crate) fn configure_by_command(s: &mut Server<'_>, args: &[&[u8]]) -> Outcom
     config::apply_changes(s.state, Some(&mut *s.session), changed, None);
     s.session.out.ok();
     Ok(())
+}
+
+/// Replies the arguments of a module that match a pattern, each with the value of its directive.
+fn reply_arguments(
+    module: &BuiltInModule,
+    config: &Config,
+    pattern: &[u8],
+    helps: bool,
+    out: &mut Output,
+) {
+    let matches = |(name, _): &(&str, &str)| glob_match(pattern, name.as_bytes(), true);
+    let options = Vec::from_iter(module.arguments().filter(matches));
+    match out.resp3 {
+        true => out.map(options.len()),
+        false => out.array(options.len()),
+    }
+    for (name, directive) in options {
+        let (_, value) = config.get(&[directive.as_bytes()]).remove(0);
+        if !out.resp3 {
+            out.array(if helps { 5 } else { 2 });
+        }
+        out.simple(name);
+        if helps {
+            if out.resp3 {
+                out.map(2);
+            }
+            out.simple("Description");
+            out.simple(&format!("The directive {directive}"));
+            out.simple("Value");
+        }
+        out.bulk(match &value[..] {
+            b"yes" => b"true",
+            b"no" => b"false",
+            value => value,
+        });
+    }
 }
 
 fn failed(s: &mut Server<'_>, path: &[u8], why: &str) -> CommandError {

@@ -271,7 +271,7 @@ impl Engine {
             );
             let is_over =
                 wish.is_met(reached) || until_us.is_some_and(|until| now.mono_us >= until);
-            let answer = match wish.error(&state.config) {
+            let answer = match wish.error(state.config.appendonly) {
                 // WAITAOF needs the append-only file, which has been turned off.
                 Some(error) => Answer::Error(error.as_bytes()),
                 None if is_over => Answer::With(&|out| wish.answer(reached, out)),

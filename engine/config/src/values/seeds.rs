@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::setting::{Origin, Reason, Rewritten, Rule, Setting};
 use super::special::joined;
-use crate::resp::is_host;
+use reprise_base::resp::is_host;
 
 /// Addresses of the form `host:port` or `host:port@bus-port`, as they were written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,22 +1,13 @@
 //! What included files set. CONFIG REWRITE changes only the main file: unchanged values stay in the included files;
 //! changed ones must be written after the `include` line to take effect.
 
-use super::setting::{Origin, Reason};
-use super::{Config, Dir, Directive};
+use crate::values::setting::{Origin, Reason};
+use crate::{Dir, Directive, Included};
 use alloc::vec::Vec;
-
-/// What included files set.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Included {
-    /// The configuration that the included files alone would give.
-    pub config: Config,
-    /// Names of the directives that they set.
-    pub names: Vec<&'static str>,
-}
 
 impl Included {
     /// Applies a directive of an included file; `dir` is the resulting working directory.
-    pub(super) fn set(
+    pub(crate) fn set(
         &mut self,
         directive: &Directive,
         words: &[&[u8]],
@@ -39,7 +30,7 @@ impl Included {
     }
 
     /// Applies a `user` line, given as the words after `user`.
-    pub(super) fn declare_user(&mut self, words: &[Vec<u8>]) {
+    pub(crate) fn declare_user(&mut self, words: &[Vec<u8>]) {
         let users = &mut self.config.users;
         users.retain(|known| known.first() != words.first());
         users.push(words.to_vec());

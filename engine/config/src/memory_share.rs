@@ -3,12 +3,12 @@
 //! [`Config::maxmemory`] always has bytes, and so has CONFIG GET, whose reply clients parse as an integer. Files and
 //! recordings have the share, which may mean other bytes at the next start.
 
-use super::Config;
-use super::setting::{Reason, strict_integer};
+use crate::Config;
+use crate::values::setting::{Reason, strict_integer};
 use alloc::format;
 use alloc::vec::Vec;
 
-pub(super) const NAME: &str = "maxmemory";
+pub(crate) const NAME: &str = "maxmemory";
 
 impl Config {
     /// Sets the memory that is available to the process, and `maxmemory` if that is a share of it.
@@ -21,13 +21,13 @@ impl Config {
 }
 
 /// The value of a directive, if it is `maxmemory` and a share.
-pub(super) fn value(config: &Config, name: &str) -> Option<Vec<u8>> {
+pub(crate) fn value(config: &Config, name: &str) -> Option<Vec<u8>> {
     let percent = config.maxmemory_percent.filter(|_| name == NAME)?;
     Some(format!("{percent}%").into_bytes())
 }
 
 /// Sets the share, if the directive is `maxmemory`. False if the value is none, and still has to be set.
-pub(super) fn set(config: &mut Config, name: &str, args: &[&[u8]]) -> Result<bool, Reason> {
+pub(crate) fn set(config: &mut Config, name: &str, args: &[&[u8]]) -> Result<bool, Reason> {
     if name != NAME {
         return Ok(false);
     }
@@ -46,8 +46,8 @@ pub(super) fn set(config: &mut Config, name: &str, args: &[&[u8]]) -> Result<boo
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Access, file::Loader, rewrite::rewrite};
     use super::*;
+    use crate::{Access, file::Loader, rewrite::rewrite};
     use alloc::string::String;
 
     fn with_available(bytes: u64) -> Config {

@@ -1,7 +1,7 @@
 //! A configuration in a form that can be stored: directives by their names, with the values of CONFIG GET.
 
-use super::table::DIRECTIVES;
-use super::{Config, Directive, Included, SentinelLine};
+use crate::table::DIRECTIVES;
+use crate::{Config, DataConfig, Directive, Included, SentinelLine};
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -58,14 +58,17 @@ impl<'de> Deserialize<'de> for Config {
         let portable = Portable::deserialize(deserializer)?;
         let mut config = Config {
             config_file: portable.config_file,
-            skip_checksums: portable.skip_checksums,
-            quicklist_packed_threshold: portable.quicklist_packed_threshold,
             executable: portable.executable,
             os: portable.os,
             users: portable.users,
             renamed_commands: portable.renamed_commands,
             sentinel_mode: portable.sentinel_mode,
             sentinel: portable.sentinel,
+            data: DataConfig {
+                skip_checksums: portable.skip_checksums,
+                quicklist_packed_threshold: portable.quicklist_packed_threshold,
+                ..DataConfig::default()
+            },
             ..Config::default()
         };
         for (name, value) in &portable.directives {
@@ -99,9 +102,12 @@ impl Config {
             "zset-",
         ];
         let mut config = Config {
-            databases: match self.cluster_enabled {
-                true => self.cluster_databases,
-                false => self.databases,
+            data: DataConfig {
+                databases: match self.cluster_enabled {
+                    true => self.cluster_databases,
+                    false => self.databases,
+                },
+                ..DataConfig::default()
             },
             ..Config::default()
         };

@@ -10,19 +10,20 @@
 //! the files: an `include` line returns an [`AfterLine`]; the caller passes that file's lines to the same [`Loader`] between
 //! [`Loader::begin_include`] and [`Loader::end_include`], then continues with the next line.
 
-use super::comments::{split_line, without_quoted_comment};
-use super::setting::{Origin, Reason};
-use super::table::MULTI;
-use super::{Config, Directive, Included, modules, sentinel_lines, suggestion};
-use crate::acl::{self, Catalogue};
-use crate::resp::{quote, split_words, wide_encoding};
+use crate::comments::{split_line, without_quoted_comment};
+use crate::sentinel_lines::{SentinelLine, Source};
+use crate::table::MULTI;
+use crate::values::setting::{Origin, Reason};
+use crate::{Config, Directive, Included, modules, sentinel_lines, suggestion};
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use reprise_base::acl::{self, Catalogue};
+use reprise_base::resp::{quote, split_words, wide_encoding};
 
-pub use crate::resp::lines;
+pub use reprise_base::resp::lines;
 
 /// Why a configuration was refused. Its `Display` has the layout that Redis prints to standard error.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,17 +58,6 @@ impl core::fmt::Display for FileError {
 
 impl core::error::Error for FileError {}
 
-/// A `sentinel` line, which only `sentinel` understands.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct SentinelLine {
-    /// The line number, from 1.
-    pub number: usize,
-    /// The whole line.
-    pub text: String,
-    /// The words after `sentinel`.
-    pub words: Vec<Vec<u8>>,
-}
-
 impl SentinelLine {
     /// An error in this line.
     pub fn error(&self, reason: &str) -> FileError {
@@ -86,23 +76,6 @@ pub enum AfterLine {
     Next,
     /// Load the files that match this path or glob pattern, then continue.
     Include(String),
-}
-
-/// Where a line comes from. A source may declare again what a greater one has declared.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Source {
-    /// Include depth: 0 for the main file and the command line.
-    depth: usize,
-    /// False for the command line.
-    is_file: bool,
-}
-
-impl Source {
-    /// The file that CONFIG REWRITE writes.
-    pub const MAIN: Source = Source {
-        depth: 0,
-        is_file: true,
-    };
 }
 
 /// Builds a configuration from lines.
@@ -532,7 +505,7 @@ impl CommandLine {
 }
 
 /// Trims blanks. Form feeds stay, since a value may end with one.
-pub(super) fn trimmed(mut line: &[u8]) -> &[u8] {
+pub(crate) fn trimmed(mut line: &[u8]) -> &[u8] {
     while let [b' ' | b'\t' | b'\r' | b'\n', rest @ ..] = line {
         line = rest;
     }

@@ -1,13 +1,13 @@
 //! "Did you mean …?": the known directive closest to an unknown name.
 
-use super::table::DIRECTIVES;
-use crate::value::edit_distance::edits;
+use crate::table::DIRECTIVES;
+use reprise_value::edit_distance::edits;
 
 /// Names that only configuration files can contain.
 const FILE_ONLY: [&str; 3] = ["include", "rename-command", "user"];
 
 /// The known name within one or two typing errors of this one, if any.
-pub(super) fn directive(name: &[u8]) -> Option<&'static str> {
+pub(crate) fn directive(name: &[u8]) -> Option<&'static str> {
     let name = name.to_ascii_lowercase();
     // Two errors in a short name would match unrelated names.
     let max_distance = match name.len() {

@@ -1,8 +1,8 @@
 //! Directives that are accepted and shown but have no effect here, with the reason. Those set to a value other than the
 //! default are logged at startup ([`Config::idle`]).
 
-use super::table::DIRECTIVES;
-use super::{Config, Directive};
+use crate::table::DIRECTIVES;
+use crate::{Config, Directive};
 
 const NO_FORK: &str = "there are no child processes";
 const NO_SLICES: &str = "arrays are trees, and only ARINFO speaks of slices";

@@ -22,15 +22,6 @@ impl SlotStatsEnabled {
     }
 }
 
-impl super::Config {
-    /// Whether what each command uses is counted for its slot.
-    #[inline]
-    pub fn measures_slots(&self) -> bool {
-        self.cluster_slot_stats_enabled.measures()
-            || self.cluster_rebalance == super::ClusterRebalance::Load
-    }
-}
-
 impl Setting for SlotStatsEnabled {
     fn set(&mut self, args: &[&[u8]], _: &Rule, _: Origin) -> Result<(), Reason> {
         let must = || must_be_one_of(["no", "yes", "cpu", "net", "mem"].into_iter());

@@ -67,7 +67,7 @@ impl Setting for ShutdownFlags {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Config, Directive, rewrite::rewrite};
+    use crate::{Config, Directive, rewrite::rewrite};
 
     #[test]
     fn the_words_of_valkey_are_shown_and_rewritten() {

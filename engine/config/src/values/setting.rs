@@ -3,23 +3,22 @@
 //! Every value type implements [`Setting`]. Bounds, unit and extra checks, which differ between directives of one type,
 //! are in a [`Rule`]. Error messages are Redis's.
 
-use super::described;
-use crate::resp::{is_one_line, quote};
 use alloc::borrow::Cow;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec;
 use alloc::vec::Vec;
+use reprise_base::resp::{is_one_line, quote};
 
 /// Why a value was refused: Redis's error message.
 pub type Reason = Cow<'static, str>;
 
 /// A check of a value's text beyond type and bounds.
-pub(super) type Check = fn(&[u8]) -> Result<(), Reason>;
+pub(crate) type Check = fn(&[u8]) -> Result<(), Reason>;
 
 /// Where a value comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Origin {
+pub(crate) enum Origin {
     /// CONFIG SET, or the first line of a file for this directive: replaces the old value.
     Replace,
     /// A further line of the same file: adds to the value where the directive is repeatable (`save`).
@@ -28,7 +27,7 @@ pub(super) enum Origin {
 
 /// How a number is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Unit {
+pub(crate) enum Unit {
     Plain,
     /// Or `auto`, stored as 0, which is outside of the bounds.
     PlainOrAuto,
@@ -41,7 +40,7 @@ pub(super) enum Unit {
 
 /// Constraints on a value beyond its type.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Rule {
+pub(crate) struct Rule {
     pub min: i128,
     pub max: i128,
     pub unit: Unit,
@@ -98,7 +97,7 @@ impl Rule {
 
 /// How CONFIG REWRITE writes a directive.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Rewritten {
+pub(crate) enum Rewritten {
     /// Not at all: its old lines are blanked.
     Absent,
     /// As these values, one line each.
@@ -107,7 +106,7 @@ pub(super) enum Rewritten {
 
 /// One line of a rewritten directive, without its name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct RewrittenLine {
+pub(crate) struct RewrittenLine {
     pub value: Vec<u8>,
     /// Whether it is appended if the old file has no such line; otherwise it only replaces one.
     pub forced: bool,
@@ -120,7 +119,7 @@ impl Rewritten {
 }
 
 /// A value of one directive.
-pub(super) trait Setting {
+pub(crate) trait Setting {
     /// Parses and stores a value. An error may leave a partial value, so callers work on a copy.
     fn set(&mut self, args: &[&[u8]], rule: &Rule, origin: Origin) -> Result<(), Reason>;
 
@@ -141,7 +140,7 @@ pub(super) trait Setting {
 }
 
 /// The argument, if there is exactly one.
-pub(super) fn single<'a>(args: &[&'a [u8]]) -> Result<&'a [u8], Reason> {
+pub(crate) fn single<'a>(args: &[&'a [u8]]) -> Result<&'a [u8], Reason> {
     match args {
         [one] => Ok(one),
         _ => Err("wrong number of arguments".into()),
@@ -149,7 +148,7 @@ pub(super) fn single<'a>(args: &[&'a [u8]]) -> Result<&'a [u8], Reason> {
 }
 
 /// UTF-8 text without line breaks or control characters, safe in a file, the log and INFO.
-pub(super) fn single_line(text: &[u8]) -> Result<&str, Reason> {
+pub(crate) fn single_line(text: &[u8]) -> Result<&str, Reason> {
     let text = core::str::from_utf8(text).map_err(|_| "argument must be valid UTF-8")?;
     match is_one_line(text) {
         true => Ok(text),
@@ -189,12 +188,12 @@ impl Setting for bool {
     }
 
     fn accepted(&self, _: &Rule) -> String {
-        described::words(["yes", "no"])
+        quoted_words(["yes", "no"])
     }
 }
 
 /// An integer in canonical form: no blanks, plus sign or leading zeros.
-pub(super) fn strict_integer(text: &[u8]) -> Option<i128> {
+pub(crate) fn strict_integer(text: &[u8]) -> Option<i128> {
     let digits = text.strip_prefix(b"-").unwrap_or(text);
     let plain = match digits {
         [b'0'] => digits.len() == text.len(),
@@ -212,7 +211,7 @@ pub(super) fn strict_integer(text: &[u8]) -> Option<i128> {
 
 /// An integer as C's `strtoll` accepts it if it must consume the whole text: leading blanks, a sign and leading zeros
 /// are allowed, and an empty text is zero.
-pub(super) fn lenient_integer(text: &[u8]) -> Option<i64> {
+pub(crate) fn lenient_integer(text: &[u8]) -> Option<i64> {
     let text = text.trim_ascii_start();
     if text.is_empty() {
         return Some(0);
@@ -245,7 +244,7 @@ pub fn parse_memory(text: &[u8]) -> Option<u64> {
 }
 
 /// Formats bytes in the largest unit that divides them.
-pub(super) fn format_memory(bytes: i128) -> String {
+pub(crate) fn format_memory(bytes: i128) -> String {
     const UNITS: [(i128, &str); 3] = [(1 << 30, "gb"), (1 << 20, "mb"), (1 << 10, "kb")];
     match UNITS
         .iter()
@@ -335,7 +334,7 @@ macro_rules! integers {
             }
 
             fn accepted(&self, rule: &Rule) -> String {
-                described::numbers(rule)
+                allowed_numbers(rule)
             }
 
             fn rewritten(&self, rule: &Rule, default: &[u8]) -> Rewritten {
@@ -397,6 +396,33 @@ fn rewritten_text(text: &[u8], rule: &Rule, default: &[u8]) -> Rewritten {
     let mut quoted = Vec::new();
     quote(&mut quoted, text);
     Rewritten::one(quoted, text != default)
+}
+
+/// A choice of words.
+pub(crate) fn quoted_words(words: impl IntoIterator<Item = &'static str>) -> String {
+    let quoted: Vec<String> = words.into_iter().map(|word| format!("`{word}`")).collect();
+    quoted.join(", ")
+}
+
+/// The numbers that a rule allows. A bound that is only the limit of an integer type is left out.
+fn allowed_numbers(rule: &Rule) -> String {
+    let range = |show: fn(i128) -> String| {
+        let has_min = rule.min > i32::MIN.into();
+        let has_max = rule.max < i32::MAX.into() || (rule.max as u128).is_power_of_two();
+        match (has_min, has_max) {
+            (_, true) => format!("{} to {}", show(rule.min), show(rule.max)),
+            (true, false) => format!("{} or more", show(rule.min)),
+            (false, false) => "an integer".to_string(),
+        }
+    };
+    match rule.unit {
+        Unit::Plain => range(|n| n.to_string()),
+        Unit::PlainOrAuto => format!("{}, `auto`", range(|n| n.to_string())),
+        Unit::Memory if rule.min <= 1 && rule.max >= i64::MAX.into() => "a size".to_string(),
+        Unit::Memory => format!("a size, {}", range(format_memory)),
+        Unit::MemoryOrPercent => format!("a size, or up to `{}%`", -rule.min),
+        Unit::Octal => format!("octal, {}", range(|n| format!("{n:o}"))),
+    }
 }
 
 #[cfg(test)]

@@ -1,137 +1,11 @@
-//! `group` and `group-shards`: the addresses of a group's members, and what these directives ask of the others.
+//! What `group` and `group-shards` ask of the other directives.
 
-use alloc::string::{String, ToString};
-use alloc::vec::Vec;
-use core::fmt;
-use core::str::FromStr;
-
-use super::setting::{Origin, Reason, Rewritten, Rule, Setting};
-use super::special::joined;
-use super::{AppendFsync, Config};
-
-/// A group has at most so many members.
-pub const MAX_GROUP_MEMBERS: usize = 15;
-
-const MAX_HOST_BYTES: usize = 253;
-
-const WITNESS: &str = "witness-";
-
-/// Where a server listens for clients: `host:port`, or `[address]:port` for IPv6.
-///
-/// A cluster keeps track of addresses itself. There it is the name of a node, or `witness-` and that name for the witness
-/// that the node keeps for another shard.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Endpoint {
-    /// A name in lower case, or an address without brackets.
-    pub host: String,
-    /// 0 only for a node of a cluster.
-    pub port: u16,
-}
-
-impl Endpoint {
-    /// That of the node with this name, or of its witness.
-    pub fn of_node(name: &str, is_witness: bool) -> Endpoint {
-        let host = [if is_witness { WITNESS } else { "" }, name].concat();
-        Endpoint { host, port: 0 }
-    }
-
-    /// The name of the node, if it is one of a cluster.
-    pub fn node(&self) -> Option<&str> {
-        (self.port == 0).then(|| self.host.strip_prefix(WITNESS).unwrap_or(&self.host))
-    }
-
-    /// Whether it is that of a node's witness.
-    pub fn is_witness(&self) -> bool {
-        self.port == 0 && self.host.starts_with(WITNESS)
-    }
-}
-
-const INVALID: &str = "an address looks like 10.0.0.1:6379, db1:6379 or [fd00::1]:6379";
-
-impl FromStr for Endpoint {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Endpoint, &'static str> {
-        let name = text.strip_prefix(WITNESS).unwrap_or(text);
-        if name.len() == 40 && name.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-            return Ok(Endpoint::of_node(name, name != text));
-        }
-        let (host, port) = text.rsplit_once(':').ok_or(INVALID)?;
-        let port = port.parse().ok().filter(|port| *port != 0).ok_or(INVALID)?;
-        let in_brackets = host.strip_prefix('[').and_then(|ip| ip.strip_suffix(']'));
-        let is_allowed = |byte: u8| {
-            byte.is_ascii_alphanumeric()
-                || b".-_".contains(&byte)
-                || in_brackets.is_some() && b":%".contains(&byte)
-        };
-        let host = in_brackets.unwrap_or(host).to_ascii_lowercase();
-        let is_valid = (1..=MAX_HOST_BYTES).contains(&host.len())
-            && host.bytes().all(is_allowed)
-            && host.contains(':') == in_brackets.is_some();
-        is_valid.then_some(Endpoint { host, port }).ok_or(INVALID)
-    }
-}
-
-impl fmt::Display for Endpoint {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.host.contains(':') {
-            _ if self.port == 0 => f.write_str(&self.host),
-            true => write!(f, "[{}]:{}", self.host, self.port),
-            false => write!(f, "{}:{}", self.host, self.port),
-        }
-    }
-}
-
-/// The value of `group`: different addresses, in the order in which they were written, between spaces or commas.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct GroupAddresses(Vec<Endpoint>);
-
-impl GroupAddresses {
-    /// Empty if this server is in no group.
-    pub fn endpoints(&self) -> &[Endpoint] {
-        &self.0
-    }
-}
-
-impl Setting for GroupAddresses {
-    fn set(&mut self, args: &[&[u8]], _: &Rule, _: Origin) -> Result<(), Reason> {
-        let mut endpoints = Vec::new();
-        let words = args.iter().flat_map(|arg| arg.split(|&byte| byte == b','));
-        for word in words.filter(|word| !word.is_empty()) {
-            let endpoint: Endpoint = String::from_utf8_lossy(word).parse()?;
-            if endpoint.node().is_some() {
-                return Err(INVALID.into());
-            }
-            if endpoints.contains(&endpoint) {
-                return Err(alloc::format!("{endpoint} is named twice").into());
-            }
-            if endpoints.len() == MAX_GROUP_MEMBERS {
-                return Err(
-                    alloc::format!("a group has at most {MAX_GROUP_MEMBERS} members").into(),
-                );
-            }
-            endpoints.push(endpoint);
-        }
-        self.0 = endpoints;
-        Ok(())
-    }
-
-    fn value(&self, _: &Rule) -> Vec<u8> {
-        joined(self.0.iter().map(ToString::to_string))
-    }
-
-    fn rewritten(&self, rule: &Rule, _: &[u8]) -> Rewritten {
-        match self.value(rule) {
-            empty if empty.is_empty() => Rewritten::Absent,
-            value => Rewritten::one(value, true),
-        }
-    }
-}
+use crate::{AppendFsync, Config};
 
 impl Config {
     /// Whether `group` is set.
     pub fn declares_group(&self) -> bool {
-        !self.group.0.is_empty()
+        !self.group.endpoints().is_empty()
     }
 
     /// Whether this server is to be a member of a group: by `group`, or by `group-shards`.
@@ -158,7 +32,7 @@ impl Config {
 
     /// Sets the defaults that depend on which directives are `named`. A server whose configuration says nothing of
     /// persistence keeps an append-only file. So does a member of a group, which also syncs each write.
-    pub(super) fn apply_group_defaults(&mut self, named: &[&str]) {
+    pub(crate) fn apply_group_defaults(&mut self, named: &[&str]) {
         let needs_log = self.is_group_member() || !named.contains(&"save") && !self.sentinel_mode;
         self.appendonly |= needs_log && !named.contains(&"appendonly");
         if self.is_group_member() && !named.contains(&"appendfsync") {
@@ -174,7 +48,7 @@ impl Config {
 
     /// Completes a CONFIG SET of `names`: a server that joins a group syncs each write, as after a start, unless its
     /// operator has chosen otherwise. Returns whether that has changed `appendfsync`.
-    pub(super) fn apply_joining_defaults(&mut self, before: &Config, names: &[&str]) -> bool {
+    pub(crate) fn apply_joining_defaults(&mut self, before: &Config, names: &[&str]) -> bool {
         let is_everysec = self.appendfsync == AppendFsync::EverySec;
         if names.contains(&"appendfsync") {
             self.is_everysec_chosen = is_everysec;
@@ -201,7 +75,7 @@ impl Config {
     }
 
     /// What keeps a server with this configuration from being a member of a group.
-    pub(super) fn group_conflict(&self) -> Option<&'static str> {
+    pub(crate) fn group_conflict(&self) -> Option<&'static str> {
         if !self.is_group_member() {
             None
         } else if self.declares_group() && self.cluster_enabled {
@@ -225,8 +99,12 @@ impl Config {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::file::Loader;
-    use crate::config::rewrite::rewrite;
+    use crate::Endpoint;
+    use crate::file::Loader;
+    use crate::rewrite::rewrite;
+    use crate::values::setting::Reason;
+    use alloc::string::ToString;
+    use alloc::vec::Vec;
 
     fn load(lines: &[&str]) -> Result<Config, Reason> {
         let mut loader = Loader::default();

@@ -1,7 +1,7 @@
 //! `loadmodule` and MODULE LOAD. No library is ever opened: the name of its file says which module is meant.
 
-use super::Config;
-use super::setting::Reason;
+use crate::Config;
+use crate::values::setting::Reason;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -209,7 +209,7 @@ impl BuiltInModule {
 }
 
 /// The directives that the words after `loadmodule` stand for.
-pub(super) fn directives_of(words: &[Vec<u8>]) -> Result<Vec<(&'static str, &[u8])>, Reason> {
+pub(crate) fn directives_of(words: &[Vec<u8>]) -> Result<Vec<(&'static str, &[u8])>, Reason> {
     let (path, arguments) = words.split_first().ok_or("wrong number of arguments")?;
     let module = BuiltInModule::at(path).map_err(|why| {
         format!("{why}. Without this line it starts, without the module's commands")
@@ -219,7 +219,7 @@ pub(super) fn directives_of(words: &[Vec<u8>]) -> Result<Vec<(&'static str, &[u8
 
 impl Config {
     /// Whether an argument on a `loadmodule` line stands for this directive.
-    pub(super) fn is_module_argument(&self, directive: &str) -> bool {
+    pub(crate) fn is_module_argument(&self, directive: &str) -> bool {
         let lines = self.modules.iter().flat_map(|words| directives_of(words));
         lines.flatten().any(|(name, _)| name == directive)
     }

@@ -3,10 +3,37 @@
 //! A sentinel writes only its main file. What that says of a primary and its group is newer than the `sentinel monitor`
 //! of an included file or of the command line, which may name the primary of several failovers ago.
 
-use super::SentinelLine;
-use super::file::Source;
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
 use alloc::vec::Vec;
+
+/// A `sentinel` line, which only `sentinel` understands.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct SentinelLine {
+    /// The line number, from 1.
+    pub number: usize,
+    /// The whole line.
+    pub text: String,
+    /// The words after `sentinel`.
+    pub words: Vec<Vec<u8>>,
+}
+
+/// Where a line comes from. A source may declare again what a greater one has declared.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Source {
+    /// Include depth: 0 for the main file and the command line.
+    pub depth: usize,
+    /// False for the command line.
+    pub is_file: bool,
+}
+
+impl Source {
+    /// The file that CONFIG REWRITE writes.
+    pub const MAIN: Source = Source {
+        depth: 0,
+        is_file: true,
+    };
+}
 
 /// Options of the sentinel itself. All others begin with the name of a group.
 pub const OWN_OPTIONS: &[&str] = &[
@@ -54,7 +81,7 @@ impl Subject {
 }
 
 /// An option under the name that Redis writes.
-pub(super) fn canonical(option: &[u8]) -> Vec<u8> {
+pub(crate) fn canonical(option: &[u8]) -> Vec<u8> {
     match option.to_ascii_lowercase().as_slice() {
         b"known-slave" => b"known-replica".to_vec(),
         b"primary-reboot-down-after-period" => b"master-reboot-down-after-period".to_vec(),
@@ -63,7 +90,7 @@ pub(super) fn canonical(option: &[u8]) -> Vec<u8> {
 }
 
 /// How many words an option needs.
-pub(super) fn arity(option: &[u8]) -> usize {
+pub(crate) fn arity(option: &[u8]) -> usize {
     match canonical(option).as_slice() {
         b"monitor" => 4,
         b"known-replica" | b"known-sentinel" | b"rename-command" => 3,
@@ -73,7 +100,7 @@ pub(super) fn arity(option: &[u8]) -> usize {
 }
 
 /// The lines that count, of those that were read from these sources.
-pub(super) fn merge(lines: Vec<SentinelLine>, sources: &[Source]) -> Vec<SentinelLine> {
+pub(crate) fn merge(lines: Vec<SentinelLine>, sources: &[Source]) -> Vec<SentinelLine> {
     let subjects = lines.iter().map(|line| Subject::of(&line.words));
     let read: Vec<(Subject, Source)> = subjects.zip(sources.iter().copied()).collect();
     let saved_groups: BTreeSet<_> = (read.iter())

@@ -3,12 +3,12 @@
 //! Redis has none, but people write them. A comment begins with a word that starts with an unquoted `#`, where the
 //! directive needs no further value. So `requirepass #x` sets a password, and no file that Redis reads changes its meaning.
 
-use super::sentinel_lines;
-use crate::resp::split_words_until;
+use crate::sentinel_lines;
 use alloc::vec::Vec;
+use reprise_base::resp::split_words_until;
 
 /// The words of a line, and its comment. `None` if the quotes before the comment are unbalanced.
-pub(super) fn split_line(line: &[u8]) -> Option<(Vec<Vec<u8>>, &[u8])> {
+pub(crate) fn split_line(line: &[u8]) -> Option<(Vec<Vec<u8>>, &[u8])> {
     split_words_until(line, begins_comment)
 }
 
@@ -27,7 +27,7 @@ fn begins_comment(words: &[Vec<u8>], rest: &[u8]) -> bool {
 
 /// Drops a comment whose `#` is in quotes, as all values of the command line are: Compose passes on the comments
 /// within a folded `command`.
-pub(super) fn without_quoted_comment(values: &[Vec<u8>]) -> Vec<&[u8]> {
+pub(crate) fn without_quoted_comment(values: &[Vec<u8>]) -> Vec<&[u8]> {
     let is_value = |(n, word): &(usize, &Vec<u8>)| *n == 0 || !word.starts_with(b"#");
     let kept = values.iter().enumerate().take_while(is_value);
     kept.map(|(_, word)| word.as_slice()).collect()

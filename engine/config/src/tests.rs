@@ -1,8 +1,8 @@
 //! The table compared with answers of a real Redis; CONFIG SET, files and rewriting.
 
-use super::file::{AfterLine, CommandLine, Loader, lines};
-use super::rewrite::rewrite;
 use super::*;
+use crate::file::{AfterLine, CommandLine, Loader, lines};
+use crate::rewrite::rewrite;
 use alloc::format;
 use alloc::string::{String, ToString};
 use proptest::prelude::*;
@@ -103,10 +103,12 @@ fn every_default_and_bound_is_valid() {
         for end in [directive.rule.min, directive.rule.max] {
             if end != i128::MIN && end != i128::MAX {
                 let mut text = match directive.rule.unit {
-                    setting::Unit::Octal => format!("{end:o}"),
+                    values::setting::Unit::Octal => format!("{end:o}"),
                     _ => end.to_string(),
                 };
-                if let (setting::Unit::MemoryOrPercent, true) = (directive.rule.unit, end < 0) {
+                if let (values::setting::Unit::MemoryOrPercent, true) =
+                    (directive.rule.unit, end < 0)
+                {
                     text = format!("{}%", -end);
                 }
                 // In Redis plain numbers are 64-bit signed, whatever their type.
@@ -540,7 +542,7 @@ fn accepted_values_survive_a_rewrite() {
             let value = String::from_utf8(directive.value(&config)).unwrap();
             let is_secret = directive.is_sensitive();
             assert!(
-                is_secret || crate::resp::is_one_line(&value),
+                is_secret || reprise_base::resp::is_one_line(&value),
                 "{directive:?} {text:?}"
             );
             let file = rewrite(b"", &config, None, false);

@@ -1,14 +1,14 @@
 //! Checks of single values beyond type and bounds.
 
 use super::setting::Reason;
-use crate::resp::{is_host, is_node_address};
 use core::net::{Ipv4Addr, Ipv6Addr};
+use reprise_base::resp::{is_host, is_node_address};
 
 fn is_base_name(text: &[u8]) -> bool {
     !text.contains(&b'/') && !text.contains(&b'\\')
 }
 
-pub(super) fn dbfilename(text: &[u8]) -> Result<(), Reason> {
+pub(crate) fn dbfilename(text: &[u8]) -> Result<(), Reason> {
     if is_base_name(text) {
         Ok(())
     } else {
@@ -16,7 +16,7 @@ pub(super) fn dbfilename(text: &[u8]) -> Result<(), Reason> {
     }
 }
 
-pub(super) fn appendfilename(text: &[u8]) -> Result<(), Reason> {
+pub(crate) fn appendfilename(text: &[u8]) -> Result<(), Reason> {
     if text.is_empty() {
         Err("appendfilename can't be empty".into())
     } else if !is_base_name(text) {
@@ -26,7 +26,7 @@ pub(super) fn appendfilename(text: &[u8]) -> Result<(), Reason> {
     }
 }
 
-pub(super) fn appenddirname(text: &[u8]) -> Result<(), Reason> {
+pub(crate) fn appenddirname(text: &[u8]) -> Result<(), Reason> {
     if text.is_empty() {
         Err("appenddirname can't be empty".into())
     } else if !is_base_name(text) {
@@ -37,7 +37,7 @@ pub(super) fn appenddirname(text: &[u8]) -> Result<(), Reason> {
 }
 
 /// `replica-announce-ip`: an address that others are told to connect to.
-pub(super) fn announced_ip(text: &[u8]) -> Result<(), Reason> {
+pub(crate) fn announced_ip(text: &[u8]) -> Result<(), Reason> {
     match is_host(text) {
         true => Ok(()),
         false => Err("argument must be an address or a host name".into()),
@@ -45,7 +45,7 @@ pub(super) fn announced_ip(text: &[u8]) -> Result<(), Reason> {
 }
 
 /// `cluster-announce-ip`: an address that is sent over the cluster bus and written to `nodes.conf`.
-pub(super) fn announced_node_ip(text: &[u8]) -> Result<(), Reason> {
+pub(crate) fn announced_node_ip(text: &[u8]) -> Result<(), Reason> {
     match is_node_address(text) {
         true => Ok(()),
         false => Err("argument must be an address or a host name".into()),
@@ -53,21 +53,21 @@ pub(super) fn announced_node_ip(text: &[u8]) -> Result<(), Reason> {
 }
 
 /// `group-name`: clients split Sentinel's messages at spaces.
-pub(super) fn group_name(text: &[u8]) -> Result<(), Reason> {
+pub(crate) fn group_name(text: &[u8]) -> Result<(), Reason> {
     match !text.is_empty() && !text.contains(&b' ') {
         true => Ok(()),
         false => Err("argument must be one word".into()),
     }
 }
 
-pub(super) fn ipv4(text: &[u8]) -> Result<(), Reason> {
+pub(crate) fn ipv4(text: &[u8]) -> Result<(), Reason> {
     match parsed::<Ipv4Addr>(text) || text.is_empty() {
         true => Ok(()),
         false => Err("Invalid IPv4 address".into()),
     }
 }
 
-pub(super) fn ipv6(text: &[u8]) -> Result<(), Reason> {
+pub(crate) fn ipv6(text: &[u8]) -> Result<(), Reason> {
     match parsed::<Ipv6Addr>(text) || text.is_empty() {
         true => Ok(()),
         false => Err("Invalid IPv6 address".into()),
@@ -78,7 +78,7 @@ fn parsed<T: core::str::FromStr>(text: &[u8]) -> bool {
     core::str::from_utf8(text).is_ok_and(|text| text.parse::<T>().is_ok())
 }
 
-pub(super) fn announced_hostname(text: &[u8]) -> Result<(), Reason> {
+pub(crate) fn announced_hostname(text: &[u8]) -> Result<(), Reason> {
     const LIMIT: usize = 256;
     if text.len() >= LIMIT {
         Err("Hostnames must be less than 256 characters".into())
@@ -93,7 +93,7 @@ pub(super) fn announced_hostname(text: &[u8]) -> Result<(), Reason> {
 }
 
 /// A template in which `{{` is a literal brace and `{name}` a variable. The result must not be blank.
-pub(super) fn proc_title_template(text: &[u8]) -> Result<(), Reason> {
+pub(crate) fn proc_title_template(text: &[u8]) -> Result<(), Reason> {
     const VARIABLES: [&[u8]; 7] = [
         b"title",
         b"listen-addr",
