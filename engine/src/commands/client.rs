@@ -10,7 +10,7 @@ use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::data::waiting::timeout_milliseconds;
 use crate::executor::blocking;
-use crate::executor::describe::{LINE, write_line};
+use crate::executor::describe::{ClientFacts, LINE};
 use crate::executor::server_state::Server;
 use crate::executor::state::requests::Pause;
 use crate::executor::state::sessions::Answer;
@@ -40,7 +40,7 @@ pub(crate) fn id(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     s.session.word_bytes = args.iter().map(|word| word.len()).sum();
     let mut line = Vec::with_capacity(LINE);
-    write_line(&mut line, s.state, s.session, s.now);
+    ClientFacts!(s.state).write_line(&mut line, s.session, s.now);
     line.push(b'\n');
     s.session.word_bytes = 0;
     s.session.out.verbatim(&line);
@@ -57,11 +57,13 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 fn lines(s: &Server<'_>, args: &[&[u8]]) -> Result<Vec<u8>, CommandError> {
-    let filter = Filter::parse(s.state, &args[2..], false)?;
+    let filter = Filter::parse(&ClientFacts!(s.state), &args[2..], false)?;
     let own = s.session.id;
     let mut chosen: Vec<&Session> = all_clients(s)
         .into_iter()
-        .filter(|c| !(filter.skip_self && c.id == own) && filter.matches(s.state, c, s.now))
+        .filter(|c| {
+            !(filter.skip_self && c.id == own) && filter.matches(&ClientFacts!(s.state), c, s.now)
+        })
         .collect();
     if let ids @ [_, ..] = filter.ids() {
         // In the order of the arguments, and as often.
@@ -71,7 +73,7 @@ fn lines(s: &Server<'_>, args: &[&[u8]]) -> Result<Vec<u8>, CommandError> {
     }
     let mut text = Vec::with_capacity(chosen.len() * LINE);
     for client in chosen {
-        write_line(&mut text, s.state, client, s.now);
+        ClientFacts!(s.state).write_line(&mut text, client, s.now);
         text.push(b'\n');
     }
     Ok(text)
@@ -129,12 +131,14 @@ pub(crate) fn kill(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let filter = if old_form {
         Filter::by_address(args[2])
     } else {
-        Filter::parse(s.state, &args[2..], true)?
+        Filter::parse(&ClientFacts!(s.state), &args[2..], true)?
     };
     let own = s.session.id;
     let condemned: Vec<(u64, ConnId)> = all_clients(s)
         .into_iter()
-        .filter(|c| filter.matches(s.state, c, s.now) && !(filter.skip_self && c.id == own))
+        .filter(|c| {
+            filter.matches(&ClientFacts!(s.state), c, s.now) && !(filter.skip_self && c.id == own)
+        })
         .map(|c| (c.id, c.conn))
         .collect();
     let count = condemned.len() as i64;

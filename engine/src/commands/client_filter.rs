@@ -6,8 +6,7 @@ use alloc::vec::Vec;
 use crate::acl::UserId;
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
-use crate::executor::describe::{address, capabilities, write_flags};
-use crate::executor::server_state::ServerState;
+use crate::executor::describe::{ClientFacts, address, capabilities};
 use crate::face::{Address, Now};
 use crate::value::number::parse_i64;
 
@@ -78,7 +77,7 @@ struct Properties<'a> {
 
 impl Properties<'_> {
     /// For each property that is set, whether the client has it.
-    fn compare(&self, state: &ServerState, client: &Session) -> impl Iterator<Item = bool> {
+    fn compare(&self, cx: &ClientFacts<'_>, client: &Session) -> impl Iterator<Item = bool> {
         let is = |wanted: Option<&[u8]>, text: &dyn Fn() -> Vec<u8>| wanted.map(|w| *w == text());
         // (An empty name is none, which nobody can ask for.)
         let named = |wanted: Option<&[u8]>, name: &[u8]| wanted.map(|w| !w.is_empty() && w == name);
@@ -89,7 +88,7 @@ impl Properties<'_> {
         };
         let flags = || {
             let mut letters = Vec::new();
-            write_flags(&mut letters, state, client);
+            cx.write_flags(&mut letters, client);
             letters
         };
         let ip = || match &client.peer {
@@ -143,7 +142,7 @@ impl<'a> Filter<'a> {
     /// # Errors
     /// An option or its value is invalid.
     pub fn parse(
-        state: &ServerState,
+        cx: &ClientFacts<'_>,
         args: &[&'a [u8]],
         kills: bool,
     ) -> Result<Filter<'a>, CommandError> {
@@ -155,7 +154,7 @@ impl<'a> Filter<'a> {
         let mut after_ids = false;
         while let [option, more @ ..] = rest {
             let option = option.to_ascii_lowercase();
-            let is_option = filter.parse_option(state, &option, more, kills)?;
+            let is_option = filter.parse_option(cx, &option, more, kills)?;
             rest = match is_option {
                 Some(rest) => rest,
                 None if after_ids && !kills => return Err(INVALID_ID),
@@ -170,7 +169,7 @@ impl<'a> Filter<'a> {
     /// no value.
     fn parse_option<'b>(
         &mut self,
-        state: &ServerState,
+        cx: &ClientFacts<'_>,
         option: &[u8],
         words: &'b [&'a [u8]],
         kills: bool,
@@ -191,7 +190,7 @@ impl<'a> Filter<'a> {
                 if name == b"id" {
                     return parse_ids(&mut properties.ids, words, kills).map(Some);
                 }
-                if !properties.parse(state, name, option, value)? {
+                if !properties.parse(cx, name, option, value)? {
                     return Ok(None);
                 }
             }
@@ -200,12 +199,12 @@ impl<'a> Filter<'a> {
     }
 
     /// Whether a client is selected, apart from [`Filter::skip_self`].
-    pub fn matches(&self, state: &ServerState, client: &Session, now: Now) -> bool {
+    pub fn matches(&self, cx: &ClientFacts<'_>, client: &Session, now: Now) -> bool {
         let seconds = |since_ms: u64| (now.mono_ms().saturating_sub(since_ms) / 1000) as i64;
         seconds(client.since_ms) >= self.max_age_s
             && seconds(client.active_ms) >= self.idle_s
-            && self.has.compare(state, client).all(|has| has)
-            && !self.lacks.compare(state, client).any(|has| has)
+            && self.has.compare(cx, client).all(|has| has)
+            && !self.lacks.compare(cx, client).any(|has| has)
     }
 
     /// The IDs that were asked for, in this order; empty if any will do.
@@ -280,7 +279,7 @@ impl<'a> Properties<'a> {
     /// property.
     fn parse(
         &mut self,
-        state: &ServerState,
+        cx: &ClientFacts<'_>,
         name: &[u8],
         option: &[u8],
         value: &'a [u8],
@@ -288,7 +287,7 @@ impl<'a> Properties<'a> {
         match name {
             b"addr" => self.addr = Some(value),
             b"capa" => self.capa = Some(letters(value, CAPABILITIES, b"capa", option)?),
-            b"db" => self.db = Some(database(state, value, option)?),
+            b"db" => self.db = Some(database(cx, value, option)?),
             b"flags" => self.flags = Some(letters(value, FLAGS, b"flags", option)?),
             b"ip" => self.ip = Some(value),
             b"laddr" => self.laddr = Some(value),
@@ -297,7 +296,7 @@ impl<'a> Properties<'a> {
             b"name" => self.name = Some(value),
             b"type" => self.class = Some(Class::parse(value)?),
             b"user" => {
-                let user = state.acl.find(value);
+                let user = cx.acl.find(value);
                 self.user =
                     Some(user.ok_or_else(|| {
                         CommandError::showing(&[b"ERR No such user '", value, b"'"])
@@ -309,9 +308,9 @@ impl<'a> Properties<'a> {
     }
 }
 
-fn database(state: &ServerState, value: &[u8], option: &[u8]) -> Result<usize, CommandError> {
+fn database(cx: &ClientFacts<'_>, value: &[u8], option: &[u8]) -> Result<usize, CommandError> {
     let db = parse_i64(value).ok_or_else(|| not_an_integer(&option.to_ascii_uppercase()))?;
-    let count = state.keyspace.store.databases().len();
+    let count = cx.keyspace.store.databases().len();
     let db = usize::try_from(db).ok().filter(|&db| db < count);
     db.ok_or_else(|| {
         CommandError::text(alloc::format!(

@@ -158,7 +158,7 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         ));
     }
     execute::discard(s.state, s.session);
-    crate::features::pubsub::forget(s.state, s.session);
+    crate::features::pubsub::forget(&mut s.state.sessions, &mut s.state.keyspace, s.session);
     crate::features::monitoring::monitor::forget(&mut s.state.sessions, s.session);
     crate::features::tracking::forget(&mut s.state.keyspace.watches.tracking, s.session);
     let session = &mut *s.session;

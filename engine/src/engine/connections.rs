@@ -8,6 +8,7 @@ use crate::client::{Blocked, Pending, Session, alert};
 use crate::engine::admission;
 use crate::face::{Address, ConnId, Effect, Listener, Now};
 use crate::features::forwarding::state::relays::BATCH_BYTES;
+use crate::features::long_commands::LongWork;
 use crate::features::memcached;
 use crate::features::peers::driver::links::LinkKind;
 
@@ -271,14 +272,18 @@ impl Engine {
     pub(crate) fn release_session(&mut self, mut session: Box<Session>) {
         crate::executor::execute::discard(&mut self.state, &mut session);
         (self.state.sessions).cancel_wait(&mut self.state.keyspace.watches.waits, &mut session);
-        crate::features::long_commands::forget(&mut self.state, session.conn);
+        crate::features::long_commands::forget(&mut LongWork!(self.state), session.conn);
         crate::features::forwarding::forget(
             &mut self.state.forwarding,
             &mut self.state.calls,
             session.conn,
         );
         (self.state.undo).forget(&mut self.state.keyspace, session.id);
-        crate::features::pubsub::forget(&mut self.state, &mut session);
+        crate::features::pubsub::forget(
+            &mut self.state.sessions,
+            &mut self.state.keyspace,
+            &mut session,
+        );
         crate::features::monitoring::monitor::forget(&mut self.state.sessions, &mut session);
         crate::features::tracking::forget(&mut self.state.keyspace.watches.tracking, &mut session);
     }

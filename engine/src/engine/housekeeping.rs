@@ -6,7 +6,7 @@ use crate::client::limits;
 use crate::config::OutputLimit;
 use crate::executor::handle::Executor;
 use crate::face::{LogLevel, Now};
-use crate::features::memory::client_memory;
+use crate::features::memory::client_memory::Closing;
 
 /// Time between two rounds of housekeeping, in microseconds.
 pub(super) const HOUSEKEEPING_PERIOD_US: u64 = 100_000;
@@ -25,12 +25,12 @@ impl Engine {
         if self.state.debug.pause_housekeeping {
             self.next_round_us = now.mono_us + HOUSEKEEPING_PERIOD_US;
             self.upkeep
-                .schedule(now, &self.state, HOUSEKEEPING_PERIOD_US);
+                .schedule(now, &self.state.stats, HOUSEKEEPING_PERIOD_US);
             return;
         }
         let round = now.mono_us >= self.next_round_us;
         // (Both at once, so that an idle server wakes up only ten times a second.)
-        if round || now.mono_us >= self.upkeep.due_us(&self.state) {
+        if round || now.mono_us >= self.upkeep.due_us(&self.state.stats) {
             self.upkeep(now);
         }
         if round {
@@ -40,7 +40,8 @@ impl Engine {
 
     /// When [`Engine::housekeeping`] is due next, in monotonic microseconds.
     pub(super) fn next_housekeeping_us(&self) -> u64 {
-        self.next_round_us.min(self.upkeep.due_us(&self.state))
+        self.next_round_us
+            .min(self.upkeep.due_us(&self.state.stats))
     }
 
     fn housekeeping_round(&mut self, now: Now) {
@@ -107,7 +108,7 @@ impl Engine {
                 state.sessions.clients.doom(conn);
                 state.log(LogLevel::Verbose, "Closing idle client");
             } else if limits::overrun(session, &state.config, now) {
-                client_memory::close_for_output(state, conn, now);
+                Closing!(state).close_for_output(conn, now);
             }
         }
     }

@@ -18,6 +18,7 @@ use crate::client::alert;
 use crate::config::Config;
 use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
+use crate::executor::delivery::Delivery;
 use crate::executor::handle::Executor;
 use crate::executor::server_state::{
     Conditions, Debug, Logs, Pauses, PendingWork, Process, Running, ServerState, Suspended,
@@ -26,13 +27,16 @@ use crate::executor::state::requests::DeferredRequest;
 use crate::executor::state::sessions::Sessions;
 use crate::executor::table::Index;
 use crate::face::{ConnId, Effect, Input, Listener, MemoryReport, Now, Report, ThreadsReport};
+use crate::features::acl::driver as users;
 use crate::features::acl::driver::AclFile;
-use crate::features::acl::{driver as users, permission};
+use crate::features::acl::permission::Audit;
 use crate::features::cluster::driver as clustering;
 use crate::features::config::driver::ConfigDriver;
 use crate::features::group::driver::GroupDriver;
+use crate::features::memory::client_memory::Closing;
 use crate::features::memory::evict::Eviction;
 use crate::features::memory::state::eviction::Pool;
+use crate::features::monitoring::commands::info;
 use crate::features::monitoring::driver::UpkeepWork;
 use crate::features::peers::driver::links::Links;
 use crate::features::persistence::driver as persist;
@@ -223,7 +227,7 @@ impl Engine {
 
     /// The engine's state for a crash report: INFO, the clients, the last command.
     pub fn crash_report(&self) -> String {
-        crate::commands::crash_report(&self.state, self.now)
+        info::crash_report(&self.state, self.now)
     }
 
     /// The name of the last command, which may still be running.
@@ -274,7 +278,12 @@ impl Engine {
                 local,
             } => self.accepted(now, conn, listener, peer, local),
             Input::Certificate { conn, names } => {
-                permission::authenticate_by_certificate(&mut self.state, now, conn, &names);
+                Audit!(self.state).authenticate_by_certificate(
+                    &mut self.state.sessions.clients,
+                    now,
+                    conn,
+                    &names,
+                );
             }
             Input::Connected { conn, local, peer } => self.connected(now, conn, &peer, &local),
             Input::Closed { conn, reason } => self.closed(now, conn, &reason),
@@ -338,7 +347,7 @@ impl Engine {
             return;
         }
         let now = self.now;
-        crate::features::memory::client_memory::enforce(&mut self.state, None, now);
+        Closing!(self.state).enforce_memory_limit(None, now);
         self.close_marked_clients(now);
         let starting = self.starting();
         let replication = &mut self.state.replication;
@@ -355,7 +364,11 @@ impl Engine {
         if self.can_resume_stream() {
             self.apply_stream(now, &[]);
         }
-        crate::features::long_commands::inner::drop_prepared(&mut self.state);
+        crate::features::long_commands::inner::drop_prepared(
+            &mut self.state.long,
+            &mut self.state.keyspace,
+            &self.state.suspended,
+        );
         if self
             .state
             .pauses
@@ -425,12 +438,12 @@ impl Engine {
         if !self.state.suspended.owns_data() {
             crate::executor::blocking::serve(&mut self.state, now);
         }
-        crate::features::pubsub::publish_events(&mut self.state, None, now);
+        crate::features::pubsub::publish_events(&mut Delivery!(self.state), None, now);
         self.state.logs.add_waiting(&self.state.config);
         if self.state.keyspace.watches.tracking.is_on() {
-            crate::features::tracking::broadcast(&mut self.state, now);
+            crate::features::tracking::broadcast(&mut Delivery!(self.state), now);
         }
-        crate::features::memory::client_memory::enforce(&mut self.state, None, now);
+        Closing!(self.state).enforce_memory_limit(None, now);
         self.close_marked_clients(now);
         self.update_backpressure();
         self.state.update_conditions();

@@ -1,7 +1,7 @@
 //! Work that accumulates while the server runs: expired keys and fields, data above `maxmemory`, memory to be freed,
 //! keys of slots that moved away, keys above `tracking-table-max-keys`, indexes to be built, values to be compressed.
 //!
-//! It is done here, between commands, in steps that are short enough for clients not to notice, and fast enough to
+//! That work is done between commands, in steps that are short enough for clients not to notice, and fast enough to
 //! keep up with any load. The engine has no clock, so a step is measured in items: a key deleted or a few kilobytes
 //! freed, which take well below a microsecond each. Their number depends on what clients did since the last step, and
 //! on how long steps have left work over:
@@ -16,9 +16,12 @@
 //! field expires.
 
 use super::Engine;
+use crate::data::keyspace::Keyspace;
+use crate::data::stats::Stats;
 use crate::executor::field_upkeep::expire_fields;
+use crate::executor::gates;
 use crate::executor::handle::Executor;
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::server_state::Conditions;
 use crate::face::Now;
 use crate::features::memory::evict::{Eviction, Room};
 use crate::features::memory::{compression, evict};
@@ -26,8 +29,8 @@ use crate::features::modules::indexes;
 use crate::features::monitoring::driver::UpkeepWork;
 use crate::features::replication::own_keys;
 use crate::features::replication::own_keys::OwnExpiry;
+use crate::features::slot_moves;
 use crate::features::slot_moves::Context;
-use crate::features::{slot_moves, tracking};
 
 /// The base number of items per step: at first, and after steps have left work over for long.
 const BASE_ITEMS_MIN: u64 = 256;
@@ -36,13 +39,13 @@ const BASE_ITEMS_MAX: u64 = 4096;
 /// Most items per step. Only reached when clients' own commands take long.
 const ITEMS_MAX: u64 = 1 << 15;
 
-/// The base grows by [`BASE_ITEMS_MIN`] for each so many microseconds that work has been left over.
+/// The base grows by [`BASE_ITEMS_MIN`] each time that work has been left over for this long.
 const GROWS_EVERY_US: u64 = 4000;
 
-/// Evicting a key takes as long as so many other items, since candidates have to be sampled.
+/// Evicting a key counts as this many items, since candidates have to be sampled.
 const ITEMS_PER_EVICTION: usize = 4;
 
-/// An item takes as long as so many units of a long command.
+/// How many units of a long command take as long as one item.
 const UNITS_PER_ITEM: usize = 16;
 
 /// Time until the next step when nothing is left over: if keys expire all the time, if clients are active (they may
@@ -70,39 +73,46 @@ pub(super) struct Upkeep {
 
 impl Upkeep {
     /// When the next step is due, in monotonic microseconds.
-    pub fn due_us(&self, state: &ServerState) -> u64 {
-        match state.stats.processed == self.commands {
+    pub fn due_us(&self, stats: &Stats) -> u64 {
+        match stats.processed == self.commands {
             true => self.next_us,
             false => self.next_us.min(self.last_us + BUSY_US),
         }
     }
 
     /// Schedules the next step after `pause_us`.
-    pub fn schedule(&mut self, now: Now, state: &ServerState, pause_us: u64) {
-        self.commands = state.stats.processed;
+    pub fn schedule(&mut self, now: Now, stats: &Stats, pause_us: u64) {
+        self.commands = stats.processed;
         self.last_us = now.mono_us;
         self.next_us = now.mono_us + pause_us;
     }
 
     /// The number of items for the step that begins.
-    fn items(&self, now: Now, state: &ServerState) -> usize {
-        let commands = state.stats.processed.saturating_sub(self.commands);
-        let brought = state.keyspace.capped_changes.saturating_sub(self.brought);
+    fn items(&self, now: Now, stats: &Stats, keyspace: &Keyspace) -> usize {
+        let commands = stats.processed.saturating_sub(self.commands);
+        let brought = keyspace.capped_changes.saturating_sub(self.brought);
         let behind_us = (self.behind_since_us).map_or(0, |since| now.mono_us.saturating_sub(since));
         items(commands.max(brought), behind_us)
     }
 
     /// Ends a step. `left_over`: there is more to do now; `next_ms`: time until the next key or field expires.
-    fn end(&mut self, now: Now, state: &ServerState, left_over: bool, next_ms: Option<u64>) {
-        self.brought = state.keyspace.capped_changes;
+    fn end(
+        &mut self,
+        now: Now,
+        stats: &Stats,
+        keyspace: &Keyspace,
+        left_over: bool,
+        next_ms: Option<u64>,
+    ) {
+        self.brought = keyspace.capped_changes;
         if left_over {
             self.behind_since_us.get_or_insert(now.mono_us);
             // (Not at once: several inputs of one turn shall cause only one step.)
-            self.schedule(now, state, 1);
+            self.schedule(now, stats, 1);
         } else {
             self.behind_since_us = None;
             let next_us = next_ms.map_or(IDLE_US, |ms| ms.saturating_mul(1000));
-            self.schedule(now, state, next_us.clamp(SOON_US, IDLE_US));
+            self.schedule(now, stats, next_us.clamp(SOON_US, IDLE_US));
         }
     }
 }
@@ -116,7 +126,8 @@ fn items(done: u64, behind_us: u64) -> usize {
 impl Engine {
     /// Runs a step.
     pub(crate) fn upkeep(&mut self, now: Now) {
-        let items = self.upkeep.items(now, &self.state);
+        let (stats, keyspace) = (&self.state.stats, &self.state.keyspace);
+        let items = self.upkeep.items(now, stats, keyspace);
         evict::observe(&mut Eviction!(self.state), now, items);
         let stats = &self.state.stats;
         let before = (stats.expired, stats.expired_fields, stats.evicted);
@@ -130,7 +141,7 @@ impl Engine {
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
             | self.keep_up_indexes(now, items)
             | self.compress_values(now)
-            | tracking::upkeep(&mut self.state, now, items)
+            | self.trim_tracking_table(now, items)
             | !self.state.keyspace.store.free_some(items);
         let stats = &mut self.state.stats;
         let (keys, fields) = (stats.expired - before.0, stats.expired_fields - before.1);
@@ -142,7 +153,8 @@ impl Engine {
         };
         let next = (self.state.keyspace.store.next_deadline()).filter(|_| self.expires());
         let next_ms = next.map(|at| (at + 1).saturating_sub(now.unix_ms()));
-        self.upkeep.end(now, &self.state, left_over, next_ms);
+        let (stats, keyspace) = (&self.state.stats, &self.state.keyspace);
+        self.upkeep.end(now, stats, keyspace, left_over, next_ms);
     }
 
     /// True if the next step is due at once. Never beside a snapshot: its steps, one in a turn, are far shorter.
@@ -166,6 +178,16 @@ impl Engine {
         compression::upkeep(&mut Eviction!(self.state), now) && !gives_way
     }
 
+    /// Removes keys if the tracking table is too large, and frees up to `most` entries that were dropped all at once. True if
+    /// there are more.
+    fn trim_tracking_table(&mut self, now: Now, most: usize) -> bool {
+        let state = &mut self.state;
+        if (state.keyspace.watches.tracking).exceeds(state.config.tracking_table_max_keys) {
+            gates::limit_tracking(state, None, now);
+        }
+        !state.keyspace.watches.tracking.free_some(most) || state.is(Conditions::TRACKING_FULL)
+    }
+
     /// Evicts up to `most` keys while the data exceeds `maxmemory`; true if more must be evicted.
     pub(crate) fn evict_some(&mut self, now: Now, most: usize) -> bool {
         let state = &mut self.state;
@@ -185,12 +207,8 @@ impl Engine {
         if !self.expires() {
             return false;
         }
-        let ServerState {
-            config,
-            stats,
-            keyspace,
-            ..
-        } = &mut self.state;
+        let state = &mut self.state;
+        let (config, stats, keyspace) = (&state.config, &mut state.stats, &mut state.keyspace);
         let mut left = most;
         for db in 0..keyspace.store.databases().len() {
             left -= keyspace.expire_due((config, stats), db, now, left);
@@ -210,7 +228,10 @@ impl Engine {
                     return true;
                 }
                 let state = &mut self.state;
-                left -= expire_fields(state, now, db, &key, place, left).clamp(1, left);
+                let (config, stats, keyspace) =
+                    (&state.config, &mut state.stats, &mut state.keyspace);
+                left -= expire_fields(keyspace, config, stats, now, (db, &key, place), left)
+                    .clamp(1, left);
             }
         }
         false

@@ -169,7 +169,7 @@ fn check_again(
     request: &Request<'_>,
 ) -> Verdict {
     if session.is(alert::LIMITED)
-        && let Some(error) = revocation::refuse_switched_off(state, session, command)
+        && let Some(error) = revocation::refuse_switched_off(&state.acl, session, command)
     {
         return Verdict::Refuse(error);
     }

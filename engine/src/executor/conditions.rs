@@ -1,8 +1,5 @@
 //! Server-wide conditions as bits: if none is set, a command needs a single comparison to skip all checks.
 
-use super::server_state::ServerState;
-use crate::config::AppendFsync;
-
 bitflags::bitflags! {
     /// Conditions that commands may have to respect. Usually none is set.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,87 +55,5 @@ bitflags::bitflags! {
         const BACKPRESSURE = 1 << 23;
         /// This server is a sentinel.
         const SENTINEL = 1 << 25;
-    }
-}
-
-impl ServerState {
-    /// Whether one of these conditions holds.
-    #[inline]
-    pub fn is(&self, condition: Conditions) -> bool {
-        self.conditions.intersects(condition)
-    }
-
-    /// Whether replies wait for other servers while this one is a primary.
-    #[inline]
-    pub(crate) fn replies_need_replicas(&self) -> bool {
-        self.config.min_replicas_to_ack > 0 || self.replication.group().is_active()
-    }
-
-    /// Sets or clears a condition.
-    pub fn set(&mut self, condition: Conditions, on: bool) {
-        self.conditions.set(condition, on);
-    }
-
-    /// Updates the conditions that follow from other state. Called after each turn; call it earlier if the next
-    /// command of the same turn must see a change.
-    pub fn update_conditions(&mut self) {
-        let waits_for_files = self.conditions & (Conditions::NO_BASE | Conditions::UNSAVED);
-        let was_replica = self.is(Conditions::REPLICA);
-        for (condition, holds) in self.derived_conditions() {
-            self.set(condition, holds);
-        }
-        if was_replica && !self.is(Conditions::REPLICA | Conditions::LOADING) {
-            // Writes may come from now on. Whether the journal has a reader is known only at the end of the turn.
-            self.keyspace.effects.wanted = true;
-        }
-        if !self.conditions.contains(waits_for_files) {
-            self.retry_waiting_commands();
-        }
-    }
-
-    /// The conditions that follow from other state, and whether each holds now.
-    pub(super) fn derived_conditions(&self) -> [(Conditions, bool); 16] {
-        let (config, replication) = (&self.config, &self.replication);
-        let tracking = &self.keyspace.watches.tracking;
-        let strict = config.appendonly && config.appendfsync == AppendFsync::Always;
-        let follows = replication.following();
-        let disk_fails = self.persistence.write_gate().is_some();
-        let has_no_base = self.persistence.writes_first_base() && self.persistence.was_rebased();
-        [
-            (Conditions::CLUSTER, config.cluster_enabled),
-            (
-                Conditions::MAXMEMORY,
-                config.maxmemory > 0 || self.pool.has_refusals(),
-            ),
-            (
-                Conditions::MIN_REPLICAS,
-                config.min_replicas_to_write > 0 || config.min_replicas_to_ack > 0,
-            ),
-            (
-                Conditions::ACKNOWLEDGED,
-                self.replies_need_replicas() && !follows,
-            ),
-            (
-                Conditions::COMPATIBILITY,
-                config.cluster_compatibility_sample_ratio > 0 && !config.cluster_enabled,
-            ),
-            (Conditions::IMPORT, config.import_mode),
-            (Conditions::APPEND_ONLY, config.appendonly),
-            (Conditions::STRICT, strict),
-            (Conditions::REPLICA, follows),
-            (Conditions::AWAITS_DATA, replication.loads_without_data()),
-            (Conditions::STALE, follows && !replication.link_up()),
-            (Conditions::DISK_ERROR, disk_fails),
-            (Conditions::NO_BASE, has_no_base && !follows && !disk_fails),
-            (
-                Conditions::UNSAVED,
-                replication.is_unsaved() && !self.persistence.fails_to_save(),
-            ),
-            (Conditions::LOCKS, self.locks.needs_gate()),
-            (
-                Conditions::TRACKING_FULL,
-                tracking.exceeds(config.tracking_table_max_keys),
-            ),
-        ]
     }
 }

@@ -2,9 +2,12 @@
 
 use alloc::boxed::Box;
 
+use super::delivery::Delivery;
 use super::gates::Verdict;
+use super::propagated::Divergence;
 use super::replies::{after_reply, finish_refusal};
 use super::request::{find, wrong_arity};
+use super::selection::MissingDb;
 use super::server_state::{Conditions, Server, ServerState};
 use super::state::transaction::Transaction;
 use super::table::{Command, Handler, Properties, flag};
@@ -17,10 +20,14 @@ use crate::data::long::Work;
 use crate::data::stats::Stats;
 use crate::data::waiting::keep;
 use crate::face::Now;
+use crate::features::long_commands::LongWork;
+use crate::features::memory::client_memory::Closing;
 use crate::features::memory::evict::Eviction;
-use crate::features::memory::{evict, reply_limit, unread_replies};
+use crate::features::memory::unread_replies::LargeReads;
+use crate::features::memory::{evict, reply_limit};
 use crate::features::monitoring::monitor;
 use crate::features::recording::authors;
+use crate::features::recording::authors::Authors;
 use crate::features::replication::own_keys;
 use crate::features::{long_commands, tracking, undo};
 use crate::replication::to_acknowledge;
@@ -79,7 +86,7 @@ pub(crate) fn after_request(
     if state.keyspace.watches.tracking.is_on() {
         tracking::end_caching(session, request.command.map(|(_, command)| command));
         if state.keyspace.watches.tracking.any_due() {
-            tracking::deliver(state, Some(session), now);
+            tracking::deliver(&mut Delivery!(state), Some(session), now);
         }
     }
 }
@@ -120,10 +127,18 @@ fn process_one(
         Ok(found) => found,
         Err(error) => {
             if request.command.is_none() && super::http::is_http_request(request.args[0]) {
-                super::http::close_http(state, session, now);
+                super::http::close_http(
+                    &mut state.process,
+                    &mut state.pending,
+                    &state.config,
+                    session,
+                    now,
+                );
                 return Gated::Stopped;
             }
-            let named = request.command.and_then(|_| find(state, request.args));
+            let named = request
+                .command
+                .and_then(|_| find(&state.index, request.args));
             session.last_command = named.map(|(number, _)| number as u16);
             reject(state, session, start, named, error);
             return Gated::Stopped;
@@ -135,7 +150,7 @@ fn process_one(
         verdict => return stop(state, session, (number, command), start, verdict),
     }
     if session.is(alert::MULTI) && !command.is(flag::UNQUEUED) {
-        let flags = request::effective_flags(state, command, request.args);
+        let flags = request::effective_flags(&state.scripts, command, request.args);
         queue(session, number, flags, &request);
     } else if session.is(alert::MULTI) && begin_exec(state, session, now, &request, start) {
         return Gated::Passed;
@@ -211,11 +226,11 @@ pub fn end_exec(state: &mut ServerState, session: &mut Session, now: Now, ended:
     crate::features::replication::demotion::after_transaction(state, session, now);
     count(&mut state.stats, session, number);
     if !state.sessions.monitors.is_empty() {
-        monitor::show(state, session, since, command, &[&word]);
+        monitor::show(&mut Closing!(state), session, since, command, &[&word]);
     }
     // (Commands that were blocked on keys see the current time.)
     after_command(state, session, now, start);
-    crate::features::config::confirmation::end_exec(state, session, start);
+    crate::features::config::confirmation::end_exec(&state.pending, session, start);
     session.set(alert::ASKING, false);
     if state.keyspace.watches.tracking.is_on() {
         tracking::end_caching(session, Some(command));
@@ -255,7 +270,7 @@ pub fn reject(
     command: Option<(usize, &'static Command)>,
     error: CommandError,
 ) {
-    propagated::note_error(state, session, command.map(|(_, command)| command), &error);
+    Divergence!(state).note_error(session, command.map(|(_, command)| command), &error);
     if let Some(multi) = &mut session.multi {
         multi.aborted = true;
     }
@@ -286,6 +301,24 @@ pub fn reject(
         session.out.hold(start, offset);
         state.sessions.clients.hold(session.conn, offset);
     }
+}
+
+/// Refuses a command of a primary or a file if it is for a database that this server lacks. True if it did.
+#[inline]
+pub(crate) fn reject_for_missing_db(
+    state: &mut ServerState,
+    session: &mut Session,
+    missing: &mut MissingDb,
+    request: Request<'_>,
+) -> bool {
+    let is_from_primary =
+        || propagated::is_from_primary(&state.replication, state.cluster.as_deref());
+    let Some(error) = missing.refusal(&state.keyspace.store, request, is_from_primary) else {
+        return false;
+    };
+    let start = session.out.position();
+    reject(state, session, start, request.command, error);
+    true
 }
 
 /// Discards a transaction, and unwatches all keys.
@@ -325,8 +358,8 @@ pub fn call(
     let start = session.out.position();
     execute(state, session, now, number, command, request);
     if state.keyspace.long.begun.is_some()
-        && !(unread_replies::admit_long_read(state, session, now, (number, start))
-            && long_commands::begin(state, session, number, request.args))
+        && !(LargeReads!(state).admit(session, now, (number, start))
+            && long_commands::begin(&mut LongWork!(state), session, number, request.args))
     {
         return;
     }
@@ -348,7 +381,7 @@ fn after_call(
         None => count(&mut state.stats, session, number),
     }
     if !state.sessions.monitors.is_empty() && !session.is(alert::TRUSTED) {
-        monitor::show(state, session, now, command, args);
+        monitor::show(&mut Closing!(state), session, now, command, args);
     }
 }
 
@@ -379,7 +412,7 @@ pub(crate) fn call_in_place(
     );
     count(&mut state.stats, session, number);
     if !state.sessions.monitors.is_empty() {
-        monitor::show(state, session, now, command, request.args);
+        monitor::show(&mut Closing!(state), session, now, command, request.args);
     }
 }
 
@@ -482,8 +515,13 @@ fn with_effects(
     let called = (number, command);
     after_handler(state, session, now, called, request, (start, db), outcome);
     if tracks {
-        state.keyspace.watches.tracking.set_current(before);
-        tracking::remember(state, session, command, request.args);
+        let table = &mut state.keyspace.watches.tracking;
+        table.set_current(before);
+        if tracking::remember(table, session, command, request.args)
+            && table.exceeds(state.config.tracking_table_max_keys)
+        {
+            state.update_conditions();
+        }
     }
 }
 
@@ -502,7 +540,7 @@ fn after_handler(
         session.out.truncate(start);
         if !waits_for_eviction(state, session, now, command, &error) {
             state.stats.commands[number].failed += 1;
-            propagated::note_error(state, session, Some(command), &error);
+            Divergence!(state).note_error(session, Some(command), &error);
             state.stats.error(&error.0);
             session.out.error(&error.0);
         }
@@ -510,13 +548,19 @@ fn after_handler(
     undo::state::deliver_notices(&mut state.keyspace, db, request.args);
     state.keyspace.store.unload();
     if state.keyspace.effects.bylines.is_some() {
-        authors::before_end(state, session, command.name, command.may_write());
+        authors::before_end(
+            &mut state.keyspace,
+            &state.acl,
+            session,
+            command.name,
+            command.may_write(),
+        );
     }
     (state.keyspace).end_command(db, command.may_write(), request.args, request.raw);
     // (Also for reads: a WAIT after them waits until replicas have what they returned.)
     session.last_offset = state.keyspace.journal.end();
     if state.keyspace.effects.log.is_some() {
-        authors::after_command(state, session, now, command);
+        Authors!(state).sign_command(session, now, command);
     }
     // (Only commands with the WRITE flag: the commands of a script call this function themselves.)
     if command.flags & flag::WRITE != 0

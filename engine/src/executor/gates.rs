@@ -3,22 +3,24 @@
 //! Each is behind a bit of the session or the server. Those that are set in production (users, cluster mode, `maxmemory`) are
 //! checked in line; the others cost one comparison together.
 
-use smallvec::SmallVec;
-
+use super::delivery::Delivery;
+use super::locks::LockGate;
+use super::request;
 use super::request::Request;
 use super::server_state::{Conditions, ServerState};
 use super::table::{Command, Properties, flag};
-use super::{locks, request};
 use crate::acl::Context;
 use crate::client::{Holder, Session, Until, alert};
 use crate::data::error::CommandError;
 use crate::face::Now;
 use crate::features::acl::permission;
+use crate::features::acl::permission::Audit;
 use crate::features::cluster::compatibility::Sampling;
 use crate::features::cluster::{compatibility, redirect};
 use crate::features::group::{gate as leader_gate, rest};
 use crate::features::long_commands::interleaving;
-use crate::features::memory::evict::Eviction;
+use crate::features::long_commands::interleaving::InterleavingGate;
+use crate::features::memory::evict::{Eviction, MemoryUse};
 use crate::features::memory::{evict, unread_replies};
 use crate::features::replication::gate as replica_gate;
 use crate::features::replication::gate::Acknowledging;
@@ -77,7 +79,7 @@ pub fn check(
             false => Context::TopLevel,
         };
         let named = (number, command);
-        let verdict = permission::check(state, session, now, named, request.args, context, None);
+        let verdict = Audit!(state).check(session, now, named, request.args, context, None);
         if let Err(denied) = verdict {
             return Refuse(permission::refusal(
                 &state.acl,
@@ -89,7 +91,9 @@ pub fn check(
     }
     if !session.is(alert::TRUSTED) {
         // (Also before a request is forwarded: its reply will wait here.)
-        if state.is(Conditions::MAXMEMORY) && unread_replies::must_read_first(state, session) {
+        if state.is(Conditions::MAXMEMORY)
+            && unread_replies::must_read_first(&MemoryUse!(state), session)
+        {
             return Later(Until::OwnRepliesRead);
         }
         if state.is(Conditions::COMPATIBILITY
@@ -111,7 +115,7 @@ pub fn check(
         if state.is(Conditions::MAXMEMORY) {
             let fits = evict::make_room(&mut Eviction!(state), now);
             if state.keyspace.watches.tracking.any_due() {
-                tracking::deliver(state, Some(session), now);
+                tracking::deliver(&mut Delivery!(state), Some(session), now);
             }
             if !fits && needs_room(state, session, command, request) {
                 return refuse("OOM command not allowed when used memory > 'maxmemory'.");
@@ -135,7 +139,14 @@ fn check_session(
     request: &Request<'_>,
 ) -> Option<Verdict> {
     if let Some(interleaving) = &state.suspended.interleaving
-        && !interleaving::admits(interleaving, state, session, now, command, request.args)
+        && !interleaving::admits(
+            interleaving,
+            &InterleavingGate!(state),
+            session,
+            now,
+            command,
+            request.args,
+        )
     {
         session.is_held_up = true;
         return Some(Later(Until::Unlocked(Holder::Interleaving)));
@@ -196,7 +207,7 @@ fn needs_room(
     command: &'static Command,
     request: &Request<'_>,
 ) -> bool {
-    request::effective_flags(state, command, request.args) & flag::DENYOOM != 0
+    request::effective_flags(&state.scripts, command, request.args) & flag::DENYOOM != 0
         || command.is(flag::EXEC) && queued(session) & flag::DENYOOM != 0
 }
 
@@ -209,7 +220,7 @@ fn check_server(
     command: &'static Command,
     request: &Request<'_>,
 ) -> Verdict {
-    let own = request::effective_flags(state, command, request.args);
+    let own = request::effective_flags(&state.scripts, command, request.args);
     let is = |flags: u32| own & flags != 0;
     let trusted = session.is(alert::TRUSTED);
     if state.is(Conditions::SENTINEL)
@@ -218,7 +229,7 @@ fn check_server(
         return refuse(sentinel_gate::DENIED);
     }
     if state.is(Conditions::TRACKING_FULL) && !trusted {
-        tracking::limit(state, Some(session), now);
+        limit_tracking(state, Some(session), now);
     }
     let exec = command.is(flag::EXEC);
     let any = |flags: u32| is(flags) || (exec && queued(session) & flags != 0);
@@ -287,7 +298,7 @@ fn check_server(
         if all
             || writes
             || waits((command, own))
-            || exec && queued_commands(state, session).any(waits)
+            || exec && request::queued_commands(&state.index, &state.scripts, session).any(waits)
         {
             return Later(Until::StateChanges);
         }
@@ -297,7 +308,9 @@ fn check_server(
         && !trusted
         && !is(flag::PUBSUB)
         && (any(CHANGES)
-            || exec && queued_commands(state, session).any(|(_, flags)| flags & CHANGES != 0))
+            || exec
+                && request::queued_commands(&state.index, &state.scripts, session)
+                    .any(|(_, flags)| flags & CHANGES != 0))
     {
         return Later(Until::StateChanges);
     }
@@ -319,7 +332,7 @@ fn check_server(
     }
     if state.is(Conditions::LOCKS)
         && !trusted
-        && let Some(until) = locks::obstacle(state, session, command, own, request)
+        && let Some(until) = LockGate!(state).obstacle(session, command, own, request)
     {
         // (A MIGRATE depends on another server, so waiting for one does not count as this server's own work.)
         session.is_held_up |= matches!(
@@ -344,6 +357,15 @@ fn check_server(
     Pass
 }
 
+/// Removes keys from the tracking table if it is too large, and invalidates them.
+#[cold]
+pub(crate) fn limit_tracking(state: &mut ServerState, current: Option<&mut Session>, now: Now) {
+    let most = state.config.tracking_table_max_keys;
+    state.keyspace.watches.tracking.drop_excess(most);
+    state.update_conditions();
+    tracking::deliver(&mut Delivery!(state), current, now);
+}
+
 /// Whether a request makes a replica a primary.
 fn promotes(command: &Command, args: &[&[u8]]) -> bool {
     let has = |at: usize, word: &[u8]| args.get(at).is_some_and(|it| it.eq_ignore_ascii_case(word));
@@ -353,7 +375,7 @@ fn promotes(command: &Command, args: &[&[u8]]) -> bool {
 }
 
 fn queues_promotion(state: &ServerState, session: &Session) -> bool {
-    queued_requests(state, session).any(|(command, args)| promotes(command, &args))
+    request::queued_requests(&state.index, session).any(|(command, args)| promotes(command, &args))
 }
 
 /// Whether a write is refused for lack of replicas.
@@ -374,29 +396,6 @@ fn is_paused(state: &ServerState, command: &Command, flags: u32) -> bool {
         command.has(Properties::ASSIGNS_SLOT) && (!is_by_client || state.replies_need_replicas());
     let is_journalled = command.has(Properties::CHANGES_SCRIPTS) && state.config.declares_group();
     opens_slot || is_journalled || flags & (flag::WRITE | flag::MAY_REPLICATE) != 0
-}
-
-/// The commands of a session's transaction, with their effective flags now: a function may have been replaced.
-pub(crate) fn queued_commands(
-    state: &ServerState,
-    session: &Session,
-) -> impl Iterator<Item = (&'static Command, u32)> {
-    queued_requests(state, session)
-        .map(|(command, args)| (command, request::effective_flags(state, command, &args)))
-}
-
-fn queued_requests<'a>(
-    state: &ServerState,
-    session: &'a Session,
-) -> impl Iterator<Item = (&'static Command, SmallVec<&'a [u8], 8>)> {
-    let queue = session.multi.iter().flat_map(|multi| &multi.queue);
-    queue.map(|queued| {
-        let args = queued.args.iter().map(|arg| arg.of(&queued.request));
-        (
-            state.index.all()[usize::from(queued.number)],
-            args.collect(),
-        )
-    })
 }
 
 fn queued(session: &Session) -> u32 {

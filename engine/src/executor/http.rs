@@ -1,7 +1,8 @@
 //! HTTP requests, which a web page can make a browser send to us: their connections are closed.
 
-use super::server_state::ServerState;
+use super::server_state::{PendingWork, Process};
 use crate::client::{Session, alert};
+use crate::config::Config;
 use crate::face::{LogLevel, Now};
 
 /// Whether the first word of a request is one that HTTP clients send.
@@ -11,15 +12,21 @@ pub(crate) fn is_http_request(name: &[u8]) -> bool {
 
 /// Closes the connection of an HTTP client; logs a warning, at most once a minute.
 #[cold]
-pub(crate) fn close_http(state: &mut ServerState, session: &mut Session, now: Now) {
+pub(crate) fn close_http(
+    process: &mut Process,
+    pending: &mut PendingWork,
+    config: &Config,
+    session: &mut Session,
+    now: Now,
+) {
     let now_ms = now.mono_ms();
-    if state
-        .process
+    if process
         .warned_of_http_ms
         .is_none_or(|then| now_ms - then > 60_000)
     {
-        state.process.warned_of_http_ms = Some(now_ms);
-        state.log(
+        process.warned_of_http_ms = Some(now_ms);
+        pending.log(
+            config,
             LogLevel::Warning,
             "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Redis. \
              This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your Redis \

@@ -22,9 +22,15 @@ pub(crate) fn check(state: &ServerState) {
     state.forwarding.invariants();
     state.pool.hit_ratios.invariants();
     sessions.check_queues();
-    super::locks::invariants(state);
+    super::locks::invariants(&state.locks, &state.long, &state.sessions, &state.suspended);
     check_roles(state);
-    crate::features::long_commands::invariants(state);
+    crate::features::long_commands::invariants(
+        &state.keyspace,
+        &state.locks,
+        &state.long,
+        &state.sessions,
+        &state.suspended,
+    );
     for (condition, holds) in state.derived_conditions() {
         assert_eq!(state.is(condition), holds, "condition {condition:?}");
     }

@@ -9,6 +9,7 @@ pub(crate) mod blocking;
 #[cfg(test)]
 mod blocking_tests;
 pub(crate) mod conditions;
+pub(crate) mod delivery;
 pub(crate) mod describe;
 pub(crate) mod execute;
 pub(crate) mod field_upkeep;

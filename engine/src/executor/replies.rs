@@ -3,6 +3,8 @@
 use alloc::boxed::Box;
 use alloc::format;
 
+use super::delivery::Delivery;
+use super::describe::ClientFacts;
 use super::server_state::{Conditions, ServerState};
 use super::table::{Properties, flag};
 use crate::client::{Blocked, ReplyWait, Session, alert};
@@ -19,10 +21,10 @@ use crate::replication::to_acknowledge;
 pub(crate) fn after_reply(state: &mut ServerState, session: &mut Session, now: Now, start: u64) {
     finish_reply(state, session, start);
     if !state.keyspace.events.is_empty() {
-        pubsub::publish_events(state, Some(session), now);
+        pubsub::publish_events(&mut Delivery!(state), Some(session), now);
     }
     if state.keyspace.watches.tracking.any_due() {
-        tracking::deliver(state, Some(session), now);
+        tracking::deliver(&mut Delivery!(state), Some(session), now);
     }
 }
 
@@ -31,7 +33,7 @@ pub(crate) fn after_reply(state: &mut ServerState, session: &mut Session, now: N
 #[inline]
 pub(crate) fn after_nested(state: &mut ServerState, now: Now) {
     if !state.keyspace.events.is_empty() {
-        pubsub::publish_events(state, None, now);
+        pubsub::publish_events(&mut Delivery!(state), None, now);
     }
 }
 
@@ -165,7 +167,7 @@ pub fn cut_talking_replica(state: &mut ServerState, session: &mut Session, now: 
         .last_command
         .and_then(|number| state.index.all().get(usize::from(number)));
     let command = command.map_or("<unknown>", |c| c.name);
-    let client = super::describe::describe(state, session, now);
+    let client = ClientFacts!(state).describe(session, now);
     state.log(
         LogLevel::Warning,
         format!("Replica generated a reply to command '{command}', disconnecting it: {client}"),

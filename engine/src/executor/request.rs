@@ -1,11 +1,14 @@
 //! A request, the command that it names, and the flags that hold for it.
 
+use smallvec::SmallVec;
+
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::server_state::ServerState;
-use super::table::{Command, Properties, flag};
+use super::table::{Command, Index, Properties, flag};
+use crate::client::Session;
 use crate::data::error::CommandError;
+use crate::features::scripting::state::Scripts;
 use crate::resp::{Arg, shown};
 use crate::script;
 
@@ -126,13 +129,13 @@ pub(crate) fn wrong_arity(command: &Command) -> CommandError {
 }
 
 /// Finds a command or subcommand; `None` if either is unknown. A container without a subcommand is found, too.
-pub(crate) fn find(state: &ServerState, args: &[&[u8]]) -> Option<(usize, &'static Command)> {
-    let (number, command) = state.index.find(args[0])?;
+pub(crate) fn find(index: &Index, args: &[&[u8]]) -> Option<(usize, &'static Command)> {
+    let (number, command) = index.find(args[0])?;
     if command.subcommands.is_empty() || args.len() < 2 {
         return Some((number, command));
     }
     let sub = command.subcommand(args[1])?;
-    Some((state.index.number(sub), sub))
+    Some((index.number(sub), sub))
 }
 
 /// The error for an unknown command.
@@ -158,24 +161,19 @@ pub fn unknown_command(args: &[&[u8]]) -> CommandError {
 
 /// The flags of a command for the gates; for a script, those that the script declares.
 #[inline]
-pub(crate) fn effective_flags(
-    state: &ServerState,
-    command: &'static Command,
-    args: &[&[u8]],
-) -> u32 {
+pub(crate) fn effective_flags(scripts: &Scripts, command: &'static Command, args: &[&[u8]]) -> u32 {
     match command.is(flag::SCRIPT) {
-        true => flags_of_script(state, command, args),
+        true => flags_of_script(scripts, command, args),
         false => command.flags,
     }
 }
 
-fn flags_of_script(state: &ServerState, command: &'static Command, args: &[&[u8]]) -> u32 {
+fn flags_of_script(scripts: &Scripts, command: &'static Command, args: &[&[u8]]) -> u32 {
     let declared = match args.get(1) {
         Some(sha) if command.has(Properties::SCRIPT_BY_DIGEST) => script::sha_of(sha)
-            .and_then(|sha| state.scripts.cache.get(&sha))
+            .and_then(|sha| scripts.cache.get(&sha))
             .map(|script| script.flags),
-        Some(name) if command.has(Properties::SCRIPT_BY_NAME) => state
-            .scripts
+        Some(name) if command.has(Properties::SCRIPT_BY_NAME) => scripts
             .libraries
             .function(name)
             .map(|function| function.flags),
@@ -200,4 +198,26 @@ fn flags_of_script(state: &ServerState, command: &'static Command, args: &[&[u8]
         }
         _ => command.flags,
     }
+}
+
+/// The commands of a session's transaction, with their effective flags now: a function may have been replaced.
+pub(crate) fn queued_commands(
+    index: &Index,
+    scripts: &Scripts,
+    session: &Session,
+) -> impl Iterator<Item = (&'static Command, u32)> {
+    queued_requests(index, session)
+        .map(|(command, args)| (command, effective_flags(scripts, command, &args)))
+}
+
+/// The commands of a session's transaction, with their words.
+pub(super) fn queued_requests<'a>(
+    index: &Index,
+    session: &'a Session,
+) -> impl Iterator<Item = (&'static Command, SmallVec<&'a [u8], 8>)> {
+    let queue = session.multi.iter().flat_map(|multi| &multi.queue);
+    queue.map(|queued| {
+        let args = queued.args.iter().map(|arg| arg.of(&queued.request));
+        (index.all()[usize::from(queued.number)], args.collect())
+    })
 }

@@ -3,13 +3,10 @@
 
 use alloc::format;
 
-use super::execute;
-use super::propagated::is_from_primary;
 use super::request::Request;
-use super::server_state::ServerState;
 use super::table::{Handler, Properties, flag};
-use crate::client::Session;
 use crate::data::error::CommandError;
+use crate::store::Store;
 use crate::value::number::parse_i64;
 
 /// The database that a primary's commands have selected, if it does not exist here.
@@ -17,43 +14,36 @@ use crate::value::number::parse_i64;
 pub(crate) struct MissingDb(Option<u32>);
 
 impl MissingDb {
-    /// The commands that follow are for this database.
-    pub fn of(state: &ServerState, db: u32) -> MissingDb {
-        MissingDb(Some(db).filter(|db| *db as usize >= state.keyspace.store.databases().len()))
+    /// The state after the primary has selected the database `db`.
+    pub fn of(store: &Store, db: u32) -> MissingDb {
+        MissingDb(Some(db).filter(|db| *db as usize >= store.databases().len()))
     }
 
-    /// Its number.
+    /// The number of the missing database.
     pub fn number(self) -> Option<u32> {
         self.0
     }
 
-    /// Call it before each command. True if that was refused here, because it is for the missing database.
+    /// The error for a command that would use the missing database. Call it before each command, since it notes SELECT.
     #[inline]
-    pub fn refuses(
+    pub fn refusal(
         &mut self,
-        state: &mut ServerState,
-        session: &mut Session,
+        store: &Store,
         request: Request<'_>,
-    ) -> bool {
-        let Some((_, command)) = request.command else {
-            return false;
-        };
+        is_from_primary: impl FnOnce() -> bool,
+    ) -> Option<CommandError> {
+        let (_, command) = request.command?;
         if let [_, db] = request.args
             && command.is(flag::SELECT)
         {
             let db = parse_i64(db).and_then(|db| u32::try_from(db).ok());
-            if let Some(db) = db.filter(|_| is_from_primary(state)) {
-                *self = MissingDb::of(state, db);
+            if let Some(db) = db.filter(|_| is_from_primary()) {
+                *self = MissingDb::of(store, db);
             }
         }
-        let Some(db) = self.0 else { return false };
+        let db = self.0?;
         let uses_it = matches!(command.handler, Handler::Data(_))
             && !command.has(Properties::SWAPS_DATABASES);
-        if uses_it {
-            let error = CommandError::text(format!("ERR There is no DB {db} here"));
-            let start = session.out.position();
-            execute::reject(state, session, start, request.command, error);
-        }
-        uses_it
+        uses_it.then(|| CommandError::text(format!("ERR There is no DB {db} here")))
     }
 }

@@ -11,9 +11,9 @@ use super::state::key_locks::KeyLocks;
 use super::state::requests::{DeferredRequest, Pause, PendingConfigChange};
 use super::table::{Index, flag};
 use crate::acl::Acl;
-use crate::client::{Blocked, Pending, Session, Until, Waiting, alert};
+use crate::client::{Pending, Session, Until, Waiting, alert};
 use crate::cluster::{Cluster, View};
-use crate::config::{Config, NotifyEvents};
+use crate::config::{AppendFsync, Config, NotifyEvents};
 use crate::data::context::{Data, Overdue};
 use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
@@ -183,20 +183,6 @@ pub struct Debug {
 }
 
 impl ServerState {
-    /// Whether a client has got a part of a reply that is not complete yet, since its command is running or suspended:
-    /// messages for it have to wait.
-    pub fn is_replying(&self, conn: ConnId) -> bool {
-        let transaction = self.suspended.transaction.as_ref();
-        // (The session of a running command is taken out.)
-        transaction.is_some_and(|transaction| transaction.conn == conn)
-            || (self.sessions.clients.get(conn)).is_none_or(|session| {
-                matches!(
-                    session.blocked.as_deref(),
-                    Some(Blocked::Script | Blocked::Steps)
-                )
-            })
-    }
-
     /// Lets all clients with buffered requests continue.
     pub fn resume_all(&mut self) {
         for conn in self.sessions.clients.conns() {
@@ -209,11 +195,6 @@ impl ServerState {
     /// Writes a line to the log.
     pub fn log(&mut self, level: LogLevel, text: impl Into<String>) {
         self.pending.log(&self.config, level, text);
-    }
-
-    /// Whether this server follows a primary, or is a node of a cluster that will when its files are loaded.
-    pub(crate) fn is_or_starts_as_replica(&self) -> bool {
-        self.replication.following() || self.cluster.as_ref().is_some_and(|c| c.is_replica())
     }
 
     /// The state of the server that the cluster needs to know.
@@ -383,6 +364,88 @@ impl ServerState {
     pub(crate) fn is_in_foreground_save(&self) -> bool {
         self.persistence.saving_in_foreground()
             || self.pending.requests.contains(&DeferredRequest::Save)
+    }
+}
+
+impl ServerState {
+    /// Whether one of these conditions holds.
+    #[inline]
+    pub fn is(&self, condition: Conditions) -> bool {
+        self.conditions.intersects(condition)
+    }
+
+    /// Whether replies wait for other servers while this one is a primary.
+    #[inline]
+    pub(crate) fn replies_need_replicas(&self) -> bool {
+        self.config.min_replicas_to_ack > 0 || self.replication.group().is_active()
+    }
+
+    /// Sets or clears a condition.
+    pub fn set(&mut self, condition: Conditions, on: bool) {
+        self.conditions.set(condition, on);
+    }
+
+    /// Updates the conditions that follow from other state. Called after each turn; call it earlier if the next
+    /// command of the same turn must see a change.
+    pub fn update_conditions(&mut self) {
+        let waits_for_files = self.conditions & (Conditions::NO_BASE | Conditions::UNSAVED);
+        let was_replica = self.is(Conditions::REPLICA);
+        for (condition, holds) in self.derived_conditions() {
+            self.set(condition, holds);
+        }
+        if was_replica && !self.is(Conditions::REPLICA | Conditions::LOADING) {
+            // Writes may come from now on. Whether the journal has a reader is known only at the end of the turn.
+            self.keyspace.effects.wanted = true;
+        }
+        if !self.conditions.contains(waits_for_files) {
+            self.retry_waiting_commands();
+        }
+    }
+
+    /// The conditions that follow from other state, and whether each holds now.
+    pub(super) fn derived_conditions(&self) -> [(Conditions, bool); 16] {
+        let (config, replication) = (&self.config, &self.replication);
+        let tracking = &self.keyspace.watches.tracking;
+        let strict = config.appendonly && config.appendfsync == AppendFsync::Always;
+        let follows = replication.following();
+        let disk_fails = self.persistence.write_gate().is_some();
+        let has_no_base = self.persistence.writes_first_base() && self.persistence.was_rebased();
+        [
+            (Conditions::CLUSTER, config.cluster_enabled),
+            (
+                Conditions::MAXMEMORY,
+                config.maxmemory > 0 || self.pool.has_refusals(),
+            ),
+            (
+                Conditions::MIN_REPLICAS,
+                config.min_replicas_to_write > 0 || config.min_replicas_to_ack > 0,
+            ),
+            (
+                Conditions::ACKNOWLEDGED,
+                self.replies_need_replicas() && !follows,
+            ),
+            (
+                Conditions::COMPATIBILITY,
+                config.cluster_compatibility_sample_ratio > 0 && !config.cluster_enabled,
+            ),
+            (Conditions::IMPORT, config.import_mode),
+            (Conditions::APPEND_ONLY, config.appendonly),
+            (Conditions::STRICT, strict),
+            (Conditions::REPLICA, follows),
+            (Conditions::AWAITS_DATA, replication.loads_without_data()),
+            (Conditions::STALE, follows && !replication.link_up()),
+            (Conditions::DISK_ERROR, disk_fails),
+            (Conditions::NO_BASE, has_no_base && !follows && !disk_fails),
+            (
+                Conditions::UNSAVED,
+                replication.is_unsaved() && !self.persistence.fails_to_save(),
+            ),
+            (Conditions::LOCKS, self.locks.needs_gate()),
+            (
+                Conditions::TRACKING_FULL,
+                tracking.exceeds(config.tracking_table_max_keys),
+            ),
+        ]
     }
 }
 

@@ -15,11 +15,13 @@ use crate::data::allowance::NO_MEMORY;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Allowed;
 use crate::face::Now;
+use crate::features::acl::permission::{Audit, Permissions};
 use crate::features::acl::{permission, revocation};
 use crate::features::cluster::slot_ledger;
-use crate::features::long_commands::inner;
 use crate::features::long_commands::state::{Begun, KeptRequest};
+use crate::features::long_commands::{LongWork, inner};
 use crate::features::memory::{evict, reply_limit, unread_replies};
+use crate::features::recording::authors::Authors;
 
 /// `MULTI`. <https://redis.io/commands/multi/>
 pub(crate) fn multi(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
@@ -156,7 +158,7 @@ pub(crate) fn postpone(transaction: Transaction, state: &mut ServerState, sessio
     take_back(state, session, transaction.multi, transaction.db);
     if let Some(write) = transaction.write {
         let request = KeptRequest::new(transaction.exec, &[&transaction.word]);
-        inner::prepare(state, session, request, *write);
+        inner::prepare(&mut LongWork!(state), session, request, *write);
     }
 }
 
@@ -173,7 +175,12 @@ pub(crate) fn end(
             true => output_bytes_max(&mut transaction, state),
             false => u64::MAX,
         };
-        inner::reply_later(state, session, transaction.reads.into_iter(), bytes_max);
+        inner::reply_later(
+            &mut LongWork!(state),
+            session,
+            transaction.reads.into_iter(),
+            bytes_max,
+        );
     }
     match state.sessions.monitors.is_empty() {
         true => Box::default(),
@@ -264,7 +271,7 @@ fn take_queued(state: &mut ServerState, session: &mut Session) -> Box<Multi> {
 /// does not reveal whether it has changed; WATCH then reports the error.
 fn must_abort(state: &ServerState, session: &Session, now: Now) -> bool {
     let hidden = session.is(alert::LIMITED) && !session.watched.is_empty();
-    if hidden && !revocation::may_read_watched_keys(state, session) {
+    if hidden && !revocation::may_read_watched_keys(&Permissions!(state), session) {
         return true;
     }
     // Forwarding has ended since WATCH, as with ASKING. Only that other connection could tell of a change.
@@ -354,7 +361,7 @@ fn execute_queued(
             };
             if session.is(alert::LIMITED) {
                 let (named, multi) = ((number, command), Context::Multi);
-                let verdict = permission::check(state, session, now, named, args, multi, None);
+                let verdict = Audit!(state).check(session, now, named, args, multi, None);
                 if let Err(denied) = verdict {
                     let error = permission::late_refusal(denied);
                     state.stats.error(&error.0);
@@ -369,7 +376,7 @@ fn execute_queued(
                 true => allowed,
                 false => Allowed::default(),
             };
-            inner::before(state, session.db, args, own);
+            inner::before(&mut state.long, &mut state.keyspace, session.db, args, own);
             execute::call(state, session, now, number, command, &request);
             let begun = inner::after(&mut state.keyspace, number, args);
             replies::after_nested(state, now);
@@ -401,7 +408,7 @@ pub(crate) fn depends_on_data(session: &mut Session) {
 
 /// Journals the transaction's writes.
 fn close(state: &mut ServerState, session: &mut Session) {
-    crate::features::recording::authors::close(state, session, "exec");
+    Authors!(state).close_effects(session, "exec");
     session.last_offset = state.keyspace.journal.end();
     // EXEC itself has changed nothing.
     state.keyspace.effects.begin();

@@ -14,7 +14,7 @@ use crate::config::MemcachedProtocol;
 use crate::executor::table::{Command, Index, Shape};
 use crate::face::ConnId;
 use crate::features::acl::login;
-use crate::features::memory::client_memory;
+use crate::features::memory::client_memory::Closing;
 use crate::memcached::{self, Dialect, Frame};
 use crate::resp::{Arg, Decoded, Limits, Partial, ProtocolError, decode};
 use crate::store::{Key, Located, Object, Store, Table, same_key};
@@ -195,12 +195,12 @@ impl Turn<'_> {
                 }
                 kept.extend_from_slice(bytes);
                 if kept.len() as u64 > state.config.client_query_buffer_limit {
-                    client_memory::close_for_query(state, conn, &kept, now);
+                    Closing!(state).close_for_query(conn, &kept, now);
                     continue;
                 }
                 if login::is_flood(&state.acl, session, &kept) {
                     // (Its first bytes are not logged: they may be a mistyped password.)
-                    client_memory::close_for_query(state, conn, b"", now);
+                    Closing!(state).close_for_query(conn, b"", now);
                     continue;
                 }
                 let source = Source::kept(session, kept);

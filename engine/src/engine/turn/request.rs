@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::batch::{Batch, BatchedRequest, Origin, RequestKind};
-use super::timing::{self, LongPart, Running};
+use super::timing::{self, LongPart, Running, Timing};
 use super::{ADOPT_MIN_BYTES, Precision, StepClock, Turn};
 use crate::client::{Blocked, ReplyMode, Session, alert, limits};
 use crate::executor::execute::{self, Gated};
@@ -14,7 +14,7 @@ use crate::executor::request::{Request, with_words};
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::Now;
 use crate::features::memcached::Rest;
-use crate::features::memory::client_memory;
+use crate::features::memory::client_memory::Closing;
 use crate::features::monitoring::logs::is_large;
 use crate::features::scripting::debugging;
 use crate::features::{forwarding, memcached};
@@ -40,7 +40,7 @@ impl Turn<'_> {
         let all = source.origin.bytes(self.reads);
         let (before, next_step, unblocks) = loop {
             if state.config.maxmemory_clients != 0 && !session.is(alert::CLOSING) {
-                client_memory::enforce(state, Some(&mut session), now);
+                Closing!(state).enforce_memory_limit(Some(&mut session), now);
             }
             // Another client's command may have closed it, too.
             if session.is(alert::CLOSING) {
@@ -74,7 +74,7 @@ impl Turn<'_> {
                 if state.logs.want(&state.config, micros) {
                     break (before, Some(then), unblocks);
                 }
-                timing::add_time(state, number, micros);
+                Timing!(state).add(number, micros);
             }
             source.done = item.start + item.len;
             session.note_executed(item.len);
@@ -183,7 +183,7 @@ impl Turn<'_> {
             return state.sessions.clients.put_with_output(session);
         }
         state.sessions.clients.put(session);
-        client_memory::close_for_output(state, conn, now);
+        Closing!(state).close_for_output(conn, now);
         source.halted = true;
         state.sessions.clients.queue_output(conn);
     }
@@ -199,7 +199,7 @@ fn leaves_nothing(state: &ServerState, session: &Session) -> bool {
         && state.pending.requests.is_empty()
         && state.debug.stall_us == 0
         && !state.debug.reloading
-        && !timing::counts_slots(state)
+        && !timing::counts_slots(&state.config, state.conditions)
 }
 
 /// How exact the time between two requests has to be.

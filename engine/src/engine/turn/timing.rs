@@ -6,12 +6,14 @@ use super::Turn;
 use super::batch::RequestKind;
 use crate::client::Blocked;
 use crate::cluster::slot_of;
-use crate::executor::handle::Executor;
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::config::Config;
+use crate::data::stats::Stats;
+use crate::executor::server_state;
+use crate::executor::server_state::Conditions;
+use crate::executor::state::view::view;
 use crate::face::{ConnId, Now};
 use crate::features::long_commands::steps;
 use crate::features::monitoring::logs::Ended;
-use crate::features::scripting;
 use crate::resp::{Arg, split_words};
 
 /// A command that was executed, and whose time is measured.
@@ -19,15 +21,15 @@ use crate::resp::{Arg, split_words};
 pub(super) struct Running {
     pub number: u16,
     pub since_us: u64,
-    /// Its index in the batch; `None` if it was queued in the current transaction.
+    /// The request's index in the batch; `None` if it was queued in the current transaction.
     pub at: Option<usize>,
     /// The size of its reply.
     pub reply_bytes: u64,
     /// The request or its reply is large enough for COMMANDLOG.
     pub large: bool,
-    /// It is blocked on keys.
+    /// The command is blocked on keys.
     pub waits: bool,
-    /// It is blocked on keys, or goes on in steps: its time is counted when it ends.
+    /// The command is blocked on keys, or goes on in steps: its time is counted when it ends.
     pub goes_on: bool,
 }
 
@@ -39,18 +41,30 @@ pub(super) enum LongPart {
     Step,
 }
 
-/// Adds the time of a command that has ended to its statistics, and to those of the commands that it has called.
-#[inline(always)]
-pub(super) fn add_time(state: &mut ServerState, number: u16, micros: u64) {
-    scripting::count_step_time(&mut Executor::of(state), micros);
-    let stats = &mut state.stats.commands[usize::from(number)];
-    stats.add_time(micros, state.config.latency_tracking);
+view! {
+    /// Where the times of commands are counted.
+    pub(super) struct Timing {
+        reads { config: Config }
+        writes { running: server_state::Running, stats: Stats }
+    }
+}
+
+impl Timing<'_> {
+    /// Adds the time of a command that has ended to its statistics, and to those of the commands that it has called.
+    #[inline(always)]
+    pub(super) fn add(&mut self, number: u16, micros: u64) {
+        let tracking = self.config.latency_tracking;
+        if !self.running.nested.is_empty() {
+            self.running.nested.settle(self.stats, micros, tracking);
+        }
+        self.stats.commands[usize::from(number)].add_time(micros, tracking);
+    }
 }
 
 /// Whether commands are also counted for the slot of their keys.
 #[inline(always)]
-pub(super) fn counts_slots(state: &ServerState) -> bool {
-    state.is(Conditions::CLUSTER) && state.config.measures_slots()
+pub(super) fn counts_slots(config: &Config, conditions: Conditions) -> bool {
+    conditions.intersects(Conditions::CLUSTER) && config.measures_slots()
 }
 
 impl Turn<'_> {
@@ -79,8 +93,8 @@ impl Turn<'_> {
             }
             return;
         }
-        add_time(state, running.number, micros);
-        if counts_slots(state) {
+        Timing!(state).add(running.number, micros);
+        if counts_slots(&state.config, state.conditions) {
             self.count_for_slot(&running, micros);
         }
         let state = &self.engine.state;

@@ -6,7 +6,8 @@ use crate::client::{alert, limits};
 use crate::executor::{execute, transaction};
 use crate::face::Now;
 use crate::features::group::rest;
-use crate::features::memory::client_memory;
+use crate::features::long_commands::interleaving::Interleaver;
+use crate::features::memory::client_memory::Closing;
 use crate::features::monitoring::logs::is_large;
 use crate::features::{long_commands, migrate};
 
@@ -89,7 +90,7 @@ impl Turn<'_> {
             }
             state.suspended.transaction = Some(transaction);
             if let Some(write) = write {
-                long_commands::interleaving::begin(state, now, conn, *write);
+                long_commands::interleaving::begin(&mut Interleaver!(state), now, conn, *write);
             }
             return;
         }
@@ -114,7 +115,7 @@ impl Turn<'_> {
                 session.is_held_up = true;
                 state.sessions.clients.put(session);
                 if overrun {
-                    client_memory::close_for_output(state, conn, now);
+                    Closing!(state).close_for_output(conn, now);
                 }
                 state.sessions.clients.queue_output(conn);
                 state.sessions.clients.resume(conn);

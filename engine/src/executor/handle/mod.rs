@@ -13,11 +13,12 @@ use core::marker::PhantomData;
 
 use super::execute::Gated;
 use super::gates::{self, Verdict};
+use super::locks::Locking;
 use super::request::Request;
 use super::server_state::{Conditions, Process, ServerState};
 use super::state::sessions::Sessions;
 use super::table::{Command, Index};
-use super::{execute, http, locks, replies};
+use super::{execute, http, replies};
 use crate::acl::{self, Acl, Denied};
 use crate::client::{Holder, Session};
 use crate::cluster::Cluster;
@@ -26,7 +27,7 @@ use crate::data::context::Data;
 use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
 use crate::face::{ConnId, LogLevel, Now};
-use crate::features::acl::permission;
+use crate::features::acl::permission::{Audit, Permissions};
 use crate::features::key_import::state::KeyImport;
 use crate::features::memcached::state as memcached;
 use crate::features::memory::evict;
@@ -34,7 +35,7 @@ use crate::features::memory::evict::Eviction;
 use crate::features::migrate::state::Transfers;
 use crate::features::peers::state::caller::Caller;
 use crate::features::peers::state::calls::Calls;
-use crate::features::recording::authors;
+use crate::features::recording::authors::Authors;
 use crate::features::scripting::state::Scripts;
 use crate::features::slot_moves::state::Moves;
 
@@ -162,7 +163,7 @@ impl<Own> Executor<'_, Own> {
         command: Numbered,
         args: &[&[u8]],
     ) -> Result<(), Denied> {
-        permission::verdict(self.0, (session.user, session.db), command, args)
+        Permissions!(self.0).check(session, command, args)
     }
 
     /// See [`evict::make_room`].
@@ -206,14 +207,14 @@ impl<Own> Executor<'_, Own> {
         self.0.data(session, now, None)
     }
 
-    /// See [`authors::close`].
+    /// See [`Authors::close_effects`].
     pub fn close_effects(&mut self, session: &Session, command: &str) {
-        authors::close(self.0, session, command);
+        Authors!(self.0).close_effects(session, command);
     }
 
-    /// See [`authors::end_late`].
+    /// See [`Authors::end_late_effects`].
     pub fn end_late_effects(&mut self, session: &Session, command: &str, db: usize) {
-        authors::end_late(self.0, session, command, db);
+        Authors!(self.0).end_late_effects(session, command, db);
     }
 
     /// Answers and unblocks a session that was taken out. As after any write, the reply may wait for the disk and for
@@ -232,7 +233,7 @@ impl Executor<'_, memcached::State> {
         &self.0.process
     }
 
-    /// See [`permission::check`].
+    /// See [`Audit::check`].
     pub fn check_permission(
         &mut self,
         session: &Session,
@@ -241,7 +242,7 @@ impl Executor<'_, memcached::State> {
         args: &[&[u8]],
     ) -> Result<(), Denied> {
         let context = acl::Context::TopLevel;
-        permission::check(self.0, session, now, command, args, context, None)
+        Audit!(self.0).check(session, now, command, args, context, None)
     }
 
     /// See [`execute::call_in_place`].
@@ -257,7 +258,13 @@ impl Executor<'_, memcached::State> {
 
     /// See [`http::close_http`].
     pub fn close_http(&mut self, session: &mut Session, now: Now) {
-        http::close_http(self.0, session, now);
+        http::close_http(
+            &mut self.0.process,
+            &mut self.0.pending,
+            &self.0.config,
+            session,
+            now,
+        );
     }
 }
 
@@ -265,12 +272,12 @@ impl Executor<'_, memcached::State> {
 impl Executor<'_, Transfers> {
     /// Locks the keys of this client's transfer, or with `None` of a transaction's or script's.
     pub(crate) fn lock_keys(&mut self, client: Option<ConnId>, db: usize, keys: &[Vec<u8>]) {
-        locks::lock(self.0, Holder::Transfer(client), db, keys);
+        Locking!(self.0).lock(Holder::Transfer(client), db, keys);
     }
 
     /// Releases the keys of a transfer, and wakes the requests that wait for them.
     pub(crate) fn release_keys(&mut self, client: Option<ConnId>) {
-        locks::release(self.0, Holder::Transfer(client));
+        Locking!(self.0).release(Holder::Transfer(client));
     }
 
     /// Whether no command is executed, since files are read again.

@@ -8,17 +8,19 @@ use crate::acl::{self, Denied};
 use crate::client::Session;
 use crate::data::error::CommandError;
 use crate::data::long::Allowed;
+use crate::executor::delivery::Delivery;
+use crate::executor::describe::ClientFacts;
 use crate::executor::request::{self, Request};
-use crate::executor::server_state::ServerState;
 use crate::executor::state::suspended::Suspended;
 use crate::executor::table::Command;
-use crate::executor::{blocking, describe, execute, replies};
+use crate::executor::{blocking, execute, replies};
 use crate::face::{ConnId, Now};
-use crate::features::acl::permission;
+use crate::features::acl::permission::Audit;
 use crate::features::cluster::compatibility::Sampling;
 use crate::features::cluster::{compatibility, redirect};
+use crate::features::long_commands::interleaving::Interleaver;
 use crate::features::long_commands::state::{Begun, KeptRequest};
-use crate::features::long_commands::{inner, interleaving, used_keys};
+use crate::features::long_commands::{LongWork, inner, interleaving, used_keys};
 use crate::features::migrate::state::Transfers;
 use crate::features::monitoring::logs::Ended;
 use crate::features::monitoring::state::nested::Nested;
@@ -51,9 +53,9 @@ impl Executor<'_, Scripts> {
         Executor::of(self.0)
     }
 
-    /// See [`describe::client_line`].
+    /// See [`ClientFacts::client_line`].
     pub fn client_line(&self, session: &Session, now: Now) -> String {
-        describe::client_line(self.0, session, now)
+        ClientFacts!(self.0).client_line(session, now)
     }
 }
 
@@ -62,10 +64,10 @@ impl Executor<'_, Scripts> {
     /// See [`request::find`].
     #[inline]
     pub fn find(&self, args: &[&[u8]]) -> Option<Numbered> {
-        request::find(self.0, args)
+        request::find(&self.0.index, args)
     }
 
-    /// See [`permission::check`]. `caller` is the session of the script's client, while that is taken out.
+    /// See [`Audit::check`]. `caller` is the session of the script's client, while that is taken out.
     #[inline]
     pub fn check_permission(
         &mut self,
@@ -75,13 +77,13 @@ impl Executor<'_, Scripts> {
         args: &[&[u8]],
     ) -> Result<(), Denied> {
         let (session, start) = (&running.session, running.start);
-        let client =
-            |state: &ServerState| match caller.or(state.sessions.clients.get(running.caller)) {
-                Some(caller) => describe::client_line(state, caller, start),
-                None => running.client.clone(),
-            };
+        let clients = &self.0.sessions.clients;
+        let client = |facts: &ClientFacts<'_>| match caller.or(clients.get(running.caller)) {
+            Some(caller) => facts.client_line(caller, start),
+            None => running.client.clone(),
+        };
         let lua = acl::Context::Lua;
-        permission::check(self.0, session, start, command, args, lua, Some(&client))
+        Audit!(self.0).check(session, start, command, args, lua, Some(&client))
     }
 
     /// See [`compatibility::sample`].
@@ -133,7 +135,13 @@ impl Executor<'_, Scripts> {
             first_hash: used_keys::add_command(used, state.keyspace.store.hasher(), command, args),
         };
         let session = &mut running.session;
-        inner::before(state, session.db, args, allowed);
+        inner::before(
+            &mut state.long,
+            &mut state.keyspace,
+            session.db,
+            args,
+            allowed,
+        );
         execute::call(state, session, running.start, number, command, &request);
         let begun = inner::after(&mut state.keyspace, number, args)?;
         match begun.is_write() {
@@ -151,12 +159,12 @@ impl Executor<'_, Scripts> {
 
     /// See [`interleaving::begin`].
     pub fn interleave(&mut self, now: Now, caller: ConnId, begun: Begun) {
-        interleaving::begin(self.0, now, caller, begun);
+        interleaving::begin(&mut Interleaver!(self.0), now, caller, begun);
     }
 
     /// See [`inner::prepare`].
     pub fn prepare_write(&mut self, session: &mut Session, request: KeptRequest, write: Begun) {
-        inner::prepare(self.0, session, request, write);
+        inner::prepare(&mut LongWork!(self.0), session, request, write);
     }
 
     /// See [`replies::complete_write`].
@@ -167,10 +175,10 @@ impl Executor<'_, Scripts> {
     /// After a script that was suspended: tells subscribers, caches and blocked clients what it has changed.
     pub fn announce_changes(&mut self, now: Now) {
         if !self.0.keyspace.events.is_empty() {
-            pubsub::publish_events(self.0, None, now);
+            pubsub::publish_events(&mut Delivery!(self.0), None, now);
         }
         if self.0.keyspace.watches.tracking.any_due() {
-            tracking::deliver(self.0, None, now);
+            tracking::deliver(&mut Delivery!(self.0), None, now);
         }
         if self.0.keyspace.watches.waits.any_ready() {
             blocking::serve(self.0, now);

@@ -13,9 +13,11 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::client::{Blocked, Channels, Clients, Pending, Session, Until, WaitCondition, Waits};
+use crate::client::{
+    Blocked, Census, Channels, Clients, Pending, Session, Until, WaitCondition, Waits,
+};
 use crate::data::stats::Stats;
-use crate::face::ConnId;
+use crate::face::{ConnId, Now};
 use crate::resp::Output;
 
 /// All client sessions, and which of them are blocked, monitor or subscribe.
@@ -225,6 +227,15 @@ impl Sessions {
 
 /// The end of any wait.
 impl Sessions {
+    /// Totals over all sessions: those in the table, the one whose command runs, and the link to our primary.
+    pub(crate) fn census(&self, asking: Option<&Session>, now: Now) -> Census {
+        let mut census = self.clients.census(now);
+        for session in [asking, self.primary.as_deref()].into_iter().flatten() {
+            census.add(session, now);
+        }
+        census
+    }
+
     /// Unblocks a session, which goes on with its buffered requests. If it is blocked on keys, the caller has taken it out of
     /// [`Waits`].
     pub(crate) fn unblock(&mut self, conn: ConnId) {

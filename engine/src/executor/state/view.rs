@@ -9,9 +9,11 @@
 //!     }
 //! }
 //!
-//! fn close(cx: &mut Closing<'_>, conn: ConnId) { … }
+//! impl Closing<'_> {
+//!     fn close(&mut self, conn: ConnId) { … }
+//! }
 //!
-//! close(&mut Closing!(state), conn);
+//! Closing!(state).close(conn);
 //! ```
 //!
 //! `Closing!(x)` borrows those fields from anything that has them by these names: the whole state, or a wider view. It is a
@@ -25,20 +27,20 @@ macro_rules! view {
     (
         $(#[$attribute:meta])*
         $visibility:vis struct $name:ident {
-            reads { $($read:ident: $read_type:ty),* $(,)? }
+            $(reads { $($read:ident: $read_type:ty),* $(,)? })?
             $(writes { $($written:ident: $written_type:ty),* $(,)? })?
         }
     ) => {
         $(#[$attribute])*
         $visibility struct $name<'a> {
-            $($visibility $read: &'a $read_type,)*
+            $($($visibility $read: &'a $read_type,)*)?
             $($($visibility $written: &'a mut $written_type,)*)?
         }
 
         macro_rules! borrow_fields {
             ($owner:expr) => {
                 $name {
-                    $($read: &$owner.$read,)*
+                    $($($read: &$owner.$read,)*)?
                     $($($written: &mut $owner.$written,)*)?
                 }
             };

@@ -2,15 +2,16 @@
 
 use alloc::vec::Vec;
 
+use super::permission::{AllSessions, Permissions};
 use super::{permission, revocation};
-use crate::acl::{DEFAULT, Denied, Selector, has_spaces};
+use crate::acl::{Acl, DEFAULT, Denied, Selector, has_spaces};
 use crate::client::{Pending, alert};
 use crate::config::{AclPubsubDefault, Config};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::executor::request;
-use crate::executor::server_state::{Server, ServerState};
+use crate::executor::server_state::{PendingWork, Server};
 use crate::executor::state::requests::DeferredRequest;
 use crate::face::LogLevel;
 use crate::registry::CATEGORIES;
@@ -26,17 +27,19 @@ pub(crate) fn all_channels(config: &Config) -> bool {
 
 /// Logs a warning for each rule that allows a command only with a certain first argument, which is deprecated.
 pub(crate) fn warn_of_first_arg_rules<'a>(
-    state: &mut ServerState,
+    acl: &Acl,
+    config: &Config,
+    pending: &mut PendingWork,
     rules: impl Iterator<Item = &'a [u8]>,
 ) {
     for rule in rules.filter(|rule| !rule.is_empty()) {
-        if state.acl.catalogue().is_first_arg(rule) {
+        if acl.catalogue().is_first_arg(rule) {
             let text = alloc::format!(
                 "Deprecation warning: Allowing a first arg of an otherwise blocked command is a misuse of ACL and may \
                  get disabled in the future (offender: {})",
                 crate::resp::user_data(rule)
             );
-            state.log(LogLevel::Warning, text);
+            pending.log(config, LogLevel::Warning, text);
         }
     }
 }
@@ -54,14 +57,25 @@ pub(crate) fn setuser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let wanted_authentication = acl.wants_authentication();
     let change = (acl.set(name, rules)).map_err(|why| CommandError::showing(&[b"ERR ", &why]))?;
     let open = acl.wants_authentication() == wanted_authentication;
-    warn_of_first_arg_rules(s.state, rules.iter().copied());
+    warn_of_first_arg_rules(
+        &s.state.acl,
+        &s.state.config,
+        &mut s.state.pending,
+        rules.iter().copied(),
+    );
     if let (Some(before), Some(after)) = (change.before, s.state.acl.user(change.user)) {
         let settled = before.is_all_powerful() == after.is_all_powerful()
             && before.is_enabled() == after.is_enabled();
         if !settled || !open {
-            permission::settle_all(s.state, Some(s.session));
+            AllSessions!(s.state).update_permissions(Some(s.session));
         }
-        revocation::after_change(s.state, Some(s.session), change.user, &before);
+        revocation::after_change(
+            &Permissions!(s.state),
+            &mut s.state.sessions,
+            Some(s.session),
+            change.user,
+            &before,
+        );
     }
     s.session.out.ok();
     Ok(())
@@ -78,7 +92,7 @@ pub(crate) fn deluser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let gone: Vec<_> = (names.iter())
         .filter_map(|name| s.state.acl.remove(name))
         .collect();
-    revocation::after_removal(s.state, Some(s.session), &gone);
+    revocation::after_removal(&mut AllSessions!(s.state), Some(s.session), &gone);
     s.session.out.int(gone.len() as i64);
     Ok(())
 }
@@ -178,17 +192,17 @@ pub(crate) fn dryrun(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         s.state.acl.find(name).ok_or_else(|| {
             CommandError::showing(&[b"ERR User '", c_string(name), b"' not found"])
         })?;
-    let (number, command) = request::find(s.state, words).ok_or_else(|| {
+    let (number, command) = request::find(&s.state.index, words).ok_or_else(|| {
         let name = c_string(words[0]);
         CommandError::showing(&[b"ERR Command '", name, b"' not found"])
     })?;
     if !command.arity_ok(words.len()) {
         return Err(request::wrong_arity(command));
     }
-    let verdict = permission::verdict(s.state, (user, s.session.db), (number, command), words);
+    let verdict = Permissions!(s.state).verdict((user, s.session.db), (number, command), words);
     let (acl, db) = (&s.state.acl, s.session.db);
     let limited = crate::acl::LimitedUser { acl, id: user };
-    let foreign = permission::definitions_refusal(s.state, (limited, db), command, words);
+    let foreign = permission::definitions_refusal(&s.state.keyspace, (limited, db), command, words);
     let out = &mut s.session.out;
     let word = |at: usize| c_string(words.get(at).copied().unwrap_or_default());
     let no = &[b"User ", c_string(name), b" has no permissions to "].concat()[..];

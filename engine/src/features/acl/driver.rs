@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::commands::{all_channels, warn_of_first_arg_rules};
+use super::permission::{AllSessions, Permissions};
 use super::{permission, revocation};
 use crate::acl::{Acl, DEFAULT, PASSWORD_CONFLICT, User, UserId};
 use crate::client::{Pending, alert};
@@ -98,7 +99,12 @@ impl Engine {
         // The loader of the configuration has refused a conflict.
         let _ = acl.require_password(&state.config.requirepass);
         let users = state.config.users.clone();
-        warn_of_first_arg_rules(state, users.iter().flatten().map(Vec::as_slice));
+        warn_of_first_arg_rules(
+            &state.acl,
+            &state.config,
+            &mut state.pending,
+            users.iter().flatten().map(Vec::as_slice),
+        );
         match declared {
             Ok(notes) => notes
                 .into_iter()
@@ -148,10 +154,10 @@ impl Engine {
         }
         let before = copy_users(&core::mem::replace(&mut state.acl, edited));
         for (id, before) in &before {
-            revocation::after_change(state, None, *id, before);
+            revocation::after_change(&Permissions!(state), &mut state.sessions, None, *id, before);
         }
-        revocation::after_removal(state, None, &edits.gone);
-        permission::settle_all(state, None);
+        revocation::after_removal(&mut AllSessions!(state), None, &edits.gone);
+        AllSessions!(state).update_permissions(None);
         if !edits.names.is_empty() {
             let names = user_data(Vec::from_iter(edits.names).join(&b", "[..]));
             state.log(LogLevel::Notice, format!("Users reloaded: {names}"));
@@ -164,7 +170,7 @@ impl Engine {
         let state = &mut self.state;
         if is_password_edited {
             state.acl.set_default_password(&state.config.requirepass);
-            permission::settle_all(state, None);
+            AllSessions!(state).update_permissions(None);
         }
     }
 
@@ -253,7 +259,13 @@ impl Engine {
             _ => None,
         };
         for (id, before) in &before {
-            revocation::after_change(state, asking.as_deref_mut(), *id, before);
+            revocation::after_change(
+                &Permissions!(state),
+                &mut state.sessions,
+                asking.as_deref_mut(),
+                *id,
+                before,
+            );
         }
         if let Some(asking) = asking {
             state.sessions.clients.put(asking);
@@ -424,11 +436,11 @@ impl Engine {
             (Some(Job::Load(conn)), Ok(gone)) => {
                 // Answer the client before its connection is closed, in case its own user was removed.
                 let mut asking = state.sessions.clients.take(conn);
-                revocation::after_removal(state, asking.as_deref_mut(), &gone);
+                revocation::after_removal(&mut AllSessions!(state), asking.as_deref_mut(), &gone);
                 asking
                     .into_iter()
                     .for_each(|s| state.sessions.clients.put(s));
-                permission::settle_all(state, None);
+                AllSessions!(state).update_permissions(None);
                 self.answer_acl_client(conn, None);
             }
             (Some(Job::Load(conn) | Job::Revoke(conn)), Err(why)) => {

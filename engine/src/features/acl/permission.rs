@@ -10,15 +10,57 @@ use super::database_use::databases;
 use crate::acl::{
     self, Acl, ChannelUse, Context, Denied, Entry, KeyUse, Question, Reason, User, UserId,
 };
-use crate::client::{Session, alert};
-use crate::config::TlsAuthClientsUser;
+use crate::client::{Clients, Session, alert};
+use crate::config::{Config, TlsAuthClientsUser};
 use crate::data::comparison::Comparison;
 use crate::data::error::CommandError;
-use crate::executor::server_state::{Server, ServerState};
-use crate::executor::table::{Command, Properties, Uses, access, flag, key};
+use crate::data::keyspace::Keyspace;
+use crate::data::stats::Stats;
+use crate::executor::describe::ClientFacts;
+use crate::executor::server_state::{Process, Server};
+use crate::executor::state::sessions::Sessions;
+use crate::executor::state::suspended::Suspended;
+use crate::executor::state::view::view;
+use crate::executor::table::{Command, Index, Properties, Uses, access, flag, key};
 use crate::face::{CertificateNames, ConnId, Now};
+use crate::features::monitoring::state::logs::Logs;
+use crate::features::scripting::state::Scripts;
 use crate::registry;
+use crate::replication::Replication;
 use crate::resp::c_string;
+
+view! {
+    /// What decides whether a user may execute a command.
+    pub(crate) struct Permissions {
+        reads { acl: Acl, index: Index, keyspace: Keyspace }
+    }
+}
+
+view! {
+    /// What it takes to check a command, and to count and log its denial.
+    pub(crate) struct Audit {
+        reads {
+            acl: Acl,
+            config: Config,
+            index: Index,
+            keyspace: Keyspace,
+            process: Process,
+            replication: Replication,
+        }
+        writes { logs: Logs, stats: Stats }
+    }
+}
+
+view! {
+    /// The users, and every place that holds a session: clients, scripts and a transaction whose client has left.
+    pub(crate) struct AllSessions {
+        reads { acl: Acl }
+        writes { scripts: Scripts, sessions: Sessions, suspended: Suspended }
+    }
+}
+
+/// Describes the client that has caused a denial, if that is not the session which was checked.
+pub(crate) type DescribeClient<'a> = &'a dyn Fn(&ClientFacts<'_>) -> String;
 
 /// The keys that a command uses, and how. Empty if the arguments are contradictory: then the command will fail.
 fn keys(command: &Command, args: &[&[u8]]) -> SmallVec<KeyUse, 2> {
@@ -99,61 +141,77 @@ fn channels(command: &Command, args: &[&[u8]]) -> Vec<ChannelUse> {
     words.map(|at| ChannelUse { at, is_pattern }).collect()
 }
 
-/// Whether a user may execute a command in a database.
-///
-/// # Errors
-/// What is denied.
-pub(crate) fn verdict(
-    state: &ServerState,
-    (user, db): (UserId, usize),
-    named: (usize, &Command),
-    args: &[&[u8]],
-) -> Result<(), Denied> {
-    let user = state.acl.user(user).ok_or(Denied::Command)?;
-    verdict_for(state, (user, db), named, args)
+impl Permissions<'_> {
+    /// Whether a session's user may execute a command. A denial is not logged.
+    ///
+    /// # Errors
+    /// What is denied.
+    pub(crate) fn check(
+        &self,
+        session: &Session,
+        named: (usize, &Command),
+        args: &[&[u8]],
+    ) -> Result<(), Denied> {
+        self.verdict((session.user, session.db), named, args)
+    }
+
+    /// Whether a user may execute a command in a database.
+    ///
+    /// # Errors
+    /// What is denied.
+    pub(crate) fn verdict(
+        &self,
+        (user, db): (UserId, usize),
+        named: (usize, &Command),
+        args: &[&[u8]],
+    ) -> Result<(), Denied> {
+        let user = self.acl.user(user).ok_or(Denied::Command)?;
+        self.verdict_for((user, db), named, args)
+    }
+
+    /// Like [`Permissions::verdict`], for any rules, such as those that a user had before.
+    pub(super) fn verdict_for(
+        &self,
+        (user, db): (&User, usize),
+        (number, command): (usize, &Command),
+        args: &[&[u8]],
+    ) -> Result<(), Denied> {
+        let databases = match user.limits_databases() {
+            true => databases(command, args, db, self.keyspace.store.databases().len()),
+            false => Vec::new(),
+        };
+        let keys = match self.index.shape(number).uses {
+            _ if user.ignores_keys() => SmallVec::new(),
+            Uses::AllKeys(needs) => SmallVec::from([KeyUse { at: 0, needs }]),
+            _ => keys(command, args),
+        };
+        let question = Question {
+            command: number as u16,
+            for_all: command.flags & flag::NO_AUTH != 0,
+            words: args,
+            keys: &keys,
+            channels: &channels(command, args),
+            databases: &databases,
+        };
+        user.check(&question)
+    }
 }
 
-/// Like [`verdict`], for any rules, such as those that a user had before.
-pub(super) fn verdict_for(
-    state: &ServerState,
-    (user, db): (&User, usize),
-    (number, command): (usize, &Command),
-    args: &[&[u8]],
-) -> Result<(), Denied> {
-    let databases = match user.limits_databases() {
-        true => databases(command, args, db, state.keyspace.store.databases().len()),
-        false => Vec::new(),
-    };
-    let keys = match state.index.shape(number).uses {
-        _ if user.ignores_keys() => SmallVec::new(),
-        Uses::AllKeys(needs) => SmallVec::from([KeyUse { at: 0, needs }]),
-        _ => keys(command, args),
-    };
-    let question = Question {
-        command: number as u16,
-        for_all: command.flags & flag::NO_AUTH != 0,
-        words: args,
-        keys: &keys,
-        channels: &channels(command, args),
-        databases: &databases,
-    };
-    user.check(&question)
-}
-
-/// Whether the user's main selector permits a command whatever its options are, as it does for most. If not, [`verdict`]
+/// Whether the user's main selector permits a command whatever its options are, as it does for most. If not, [`Permissions::verdict`]
 /// has to decide.
 #[inline]
 fn is_plainly_permitted(
-    state: &ServerState,
+    acl: &Acl,
+    index: &Index,
     user: UserId,
     (number, command): (usize, &Command),
     args: &[&[u8]],
 ) -> bool {
-    let root = state.acl.user(user).map(|user| user.root());
+    let root = acl.user(user).map(|user| user.root());
     let Some(root) = root.filter(|root| root.permits_command(number as u16)) else {
         return false;
     };
-    let shape = state.index.shape(number);
+    let shape = index.shape(number);
     match shape.uses {
         Uses::Nothing => true,
         Uses::OneKey(needs) => {
@@ -171,29 +229,124 @@ fn permits_keys(selector: &acl::Selector, command: &Command, args: &[&[u8]]) -> 
     command.each_key(args.len(), |i| args[i], each).is_ok() && all
 }
 
-/// Checks a command against the permissions of its session's user, and logs a denial in ACL LOG, as caused by
-/// the session or by whom `client` describes. Only necessary if the session is [`alert::LIMITED`].
-///
-/// # Errors
-/// What is denied.
-#[inline]
-pub(crate) fn check(
-    state: &mut ServerState,
-    session: &Session,
-    now: Now,
-    named: (usize, &Command),
-    args: &[&[u8]],
-    context: Context,
-    client: Option<&dyn Fn(&ServerState) -> String>,
-) -> Result<(), Denied> {
-    if is_plainly_permitted(state, session.user, named, args) {
-        debug_assert_eq!(
-            verdict(state, (session.user, session.db), named, args),
-            Ok(())
-        );
-        return Ok(());
+impl Audit<'_> {
+    /// Checks a command against the permissions of its session's user, and logs a denial in ACL LOG, as caused by
+    /// the session or by whom `client` describes. Only necessary if the session is [`alert::LIMITED`].
+    ///
+    /// # Errors
+    /// What is denied.
+    #[inline(always)]
+    pub(crate) fn check(
+        &mut self,
+        session: &Session,
+        now: Now,
+        named: (usize, &Command),
+        args: &[&[u8]],
+        context: Context,
+        client: Option<DescribeClient<'_>>,
+    ) -> Result<(), Denied> {
+        if is_plainly_permitted(self.acl, self.index, session.user, named, args) {
+            debug_assert_eq!(Permissions!(self).check(session, named, args), Ok(()));
+            return Ok(());
+        }
+        Audit!(self).check_and_log(session, now, named, args, context, client)
     }
-    check_and_log(state, session, now, named, args, context, client)
+
+    #[inline(never)]
+    fn check_and_log(
+        &mut self,
+        session: &Session,
+        now: Now,
+        named: (usize, &Command),
+        args: &[&[u8]],
+        context: Context,
+        client: Option<DescribeClient<'_>>,
+    ) -> Result<(), Denied> {
+        let Err(denied) = Permissions!(self).check(session, named, args) else {
+            return Ok(());
+        };
+        if session.acts_for_client && is_added_by_node(named.1, args) {
+            return Ok(());
+        }
+        let word = |at: usize| args.get(at).copied().unwrap_or_default();
+        let (reason, object) = match denied {
+            Denied::Command => (Reason::Command, named.1.name.as_bytes()),
+            Denied::Database(0) => (Reason::Database, named.1.name.as_bytes()),
+            Denied::Database(at) => (Reason::Database, word(at)),
+            Denied::Key(0) => (Reason::Key, named.1.name.as_bytes()),
+            Denied::Key(at) => (Reason::Key, word(at)),
+            Denied::Channel(at) => (Reason::Channel, word(at)),
+        };
+        let user = self.acl.name(session.user).to_vec();
+        let client = match client {
+            Some(describe) => describe(&ClientFacts!(self)),
+            None => ClientFacts!(self).client_line(session, now),
+        };
+        self.log_denial(now, reason, context, object, &user, client);
+        Err(denied)
+    }
+
+    /// Counts a denial and adds it to ACL LOG.
+    fn log_denial(
+        &mut self,
+        now: Now,
+        reason: Reason,
+        context: Context,
+        object: &[u8],
+        user: &[u8],
+        client: String,
+    ) {
+        let stats = &mut *self.stats;
+        match reason {
+            Reason::Command => stats.denied_commands += 1,
+            Reason::Key => stats.denied_keys += 1,
+            Reason::Channel => stats.denied_channels += 1,
+            Reason::Database => stats.denied_databases += 1,
+            Reason::Auth => stats.auth_failures += 1,
+            Reason::Certificate => stats.denied_certificates += 1,
+        }
+        let entry = Entry {
+            count: 1,
+            reason,
+            context,
+            object: acl::Log::kept(object),
+            user: acl::Log::kept(user),
+            client: client.into_bytes().into(),
+            id: 0,
+            created_ms: now.unix_ms(),
+            updated_ms: now.unix_ms(),
+        };
+        self.logs.acl_log.add(entry, self.config.acllog_max_len);
+    }
+
+    /// Authenticates a new client as the first enabled user that its certificate names, if `tls-auth-clients-user` is on.
+    pub(crate) fn authenticate_by_certificate(
+        &mut self,
+        clients: &mut Clients,
+        now: Now,
+        conn: ConnId,
+        names: &CertificateNames,
+    ) {
+        let names = match self.config.tls_auth_clients_user {
+            TlsAuthClientsUser::CommonName => names.common_name.as_slice(),
+            TlsAuthClientsUser::Uri => &names.uris,
+            TlsAuthClientsUser::Off => return,
+        };
+        let Some(mut session) = clients.take(conn) else {
+            return;
+        };
+        let found = names.iter().find_map(|name| self.acl.find_enabled(name));
+        if let Some(user) = found {
+            session.user = user;
+            session.authenticated = true;
+            update_session(self.acl, &mut session);
+        } else if let Some(name) = names.last() {
+            let client = ClientFacts!(self).client_line(&session, now);
+            let (reason, context) = (Reason::Certificate, Context::TopLevel);
+            self.log_denial(now, reason, context, b"", name, client);
+        }
+        clients.put(session);
+    }
 }
 
 /// Checks a command whose work the running one does, or has another node do.
@@ -209,7 +362,8 @@ pub(crate) fn check_inner(
         return Ok(());
     }
     let context = context_of(s.session);
-    check_and_log(s.state, s.session, s.now, named, args, context, None)
+    Audit!(s.state)
+        .check_and_log(s.session, s.now, named, args, context, None)
         .map_err(|denied| refusal(&s.state.acl, s.session.user, denied, named.1))
 }
 
@@ -226,19 +380,20 @@ pub(crate) fn check_definitions(
     let Some(user) = s.session.limited_user(&s.state.acl) else {
         return Ok(());
     };
-    let Some(refusal) = definitions_refusal(s.state, (user, s.session.db), command, args) else {
+    let Some(refusal) = definitions_refusal(&s.state.keyspace, (user, s.session.db), command, args)
+    else {
         return Ok(());
     };
     let user = s.state.acl.name(s.session.user).to_vec();
-    let client = crate::executor::describe::client_line(s.state, s.session, s.now);
+    let client = ClientFacts!(s.state).client_line(s.session, s.now);
     let (context, object) = (context_of(s.session), args[refusal.at]);
-    log_denial(s.state, s.now, Reason::Key, context, object, &user, client);
+    Audit!(s.state).log_denial(s.now, Reason::Key, context, object, &user, client);
     Err(refusal.error)
 }
 
 /// Why a user may not use or make the definitions that a command names, such as a search index.
 pub(crate) fn definitions_refusal(
-    state: &ServerState,
+    keyspace: &Keyspace,
     (user, db): (acl::LimitedUser<'_>, usize),
     command: &Command,
     args: &[&[u8]],
@@ -247,7 +402,7 @@ pub(crate) fn definitions_refusal(
     let names_any = row.is_query() || row.has(Properties::SCOPED) || row.has(Properties::DEFINES);
     let definitions = module.across_keys.definitions.filter(|_| names_any)?;
     let rights = user.key_rights(Some(db), args);
-    (definitions.check_rights)(&state.keyspace.store, db, row, args, &rights).err()
+    (definitions.check_rights)(&keyspace.store, db, row, args, &rights).err()
 }
 
 /// Whether a node sends this command beside those that it forwards. Its client cannot have sent it, and needs no right to it.
@@ -261,73 +416,6 @@ fn context_of(session: &Session) -> Context {
         true => Context::Multi,
         false => Context::TopLevel,
     }
-}
-
-#[inline(never)]
-fn check_and_log(
-    state: &mut ServerState,
-    session: &Session,
-    now: Now,
-    named: (usize, &Command),
-    args: &[&[u8]],
-    context: Context,
-    client: Option<&dyn Fn(&ServerState) -> String>,
-) -> Result<(), Denied> {
-    let Err(denied) = verdict(state, (session.user, session.db), named, args) else {
-        return Ok(());
-    };
-    if session.acts_for_client && is_added_by_node(named.1, args) {
-        return Ok(());
-    }
-    let word = |at: usize| args.get(at).copied().unwrap_or_default();
-    let (reason, object) = match denied {
-        Denied::Command => (Reason::Command, named.1.name.as_bytes()),
-        Denied::Database(0) => (Reason::Database, named.1.name.as_bytes()),
-        Denied::Database(at) => (Reason::Database, word(at)),
-        Denied::Key(0) => (Reason::Key, named.1.name.as_bytes()),
-        Denied::Key(at) => (Reason::Key, word(at)),
-        Denied::Channel(at) => (Reason::Channel, word(at)),
-    };
-    let user = state.acl.name(session.user).to_vec();
-    let client = match client {
-        Some(describe) => describe(state),
-        None => crate::executor::describe::client_line(state, session, now),
-    };
-    log_denial(state, now, reason, context, object, &user, client);
-    Err(denied)
-}
-
-/// Counts a denial and adds it to ACL LOG.
-fn log_denial(
-    state: &mut ServerState,
-    now: Now,
-    reason: Reason,
-    context: Context,
-    object: &[u8],
-    user: &[u8],
-    client: String,
-) {
-    let stats = &mut state.stats;
-    match reason {
-        Reason::Command => stats.denied_commands += 1,
-        Reason::Key => stats.denied_keys += 1,
-        Reason::Channel => stats.denied_channels += 1,
-        Reason::Database => stats.denied_databases += 1,
-        Reason::Auth => stats.auth_failures += 1,
-        Reason::Certificate => stats.denied_certificates += 1,
-    }
-    let entry = Entry {
-        count: 1,
-        reason,
-        context,
-        object: acl::Log::kept(object),
-        user: acl::Log::kept(user),
-        client: client.into_bytes().into(),
-        id: 0,
-        created_ms: now.unix_ms(),
-        updated_ms: now.unix_ms(),
-    };
-    state.logs.acl_log.add(entry, state.config.acllog_max_len);
 }
 
 /// Why a command is denied to this user, as clients and scripts are told.
@@ -375,8 +463,8 @@ pub(crate) fn late_refusal(denied: Denied) -> CommandError {
 /// Counts a wrong password for the user `name`, and adds it to ACL LOG.
 pub(crate) fn log_failed_login(s: &mut Server<'_>, word: &[u8], name: &[u8]) {
     let context = context_of(s.session);
-    let client = crate::executor::describe::client_line(s.state, s.session, s.now);
-    log_denial(s.state, s.now, Reason::Auth, context, word, name, client);
+    let client = ClientFacts!(s.state).client_line(s.session, s.now);
+    Audit!(s.state).log_denial(s.now, Reason::Auth, context, word, name, client);
 }
 
 /// Authenticates a session; `word` is the command's name as the client wrote it.
@@ -411,34 +499,6 @@ pub(crate) fn authenticate(
     Ok(())
 }
 
-/// Authenticates a new client as the first enabled user that its certificate names, if `tls-auth-clients-user` is on.
-pub(crate) fn authenticate_by_certificate(
-    state: &mut ServerState,
-    now: Now,
-    conn: ConnId,
-    names: &CertificateNames,
-) {
-    let names = match state.config.tls_auth_clients_user {
-        TlsAuthClientsUser::CommonName => names.common_name.as_slice(),
-        TlsAuthClientsUser::Uri => &names.uris,
-        TlsAuthClientsUser::Off => return,
-    };
-    let Some(mut session) = state.sessions.clients.take(conn) else {
-        return;
-    };
-    let found = names.iter().find_map(|name| state.acl.find_enabled(name));
-    if let Some(user) = found {
-        session.user = user;
-        session.authenticated = true;
-        update_session(&state.acl, &mut session);
-    } else if let Some(name) = names.last() {
-        let client = crate::executor::describe::client_line(state, &session, now);
-        let (reason, context) = (Reason::Certificate, Context::TopLevel);
-        log_denial(state, now, reason, context, b"", name, client);
-    }
-    state.sessions.clients.put(session);
-}
-
 /// Sets the user of a new or reset session to `default`; authenticated, if that needs no password.
 pub(crate) fn begin(acl: &Acl, session: &mut Session) {
     session.user = UserId::DEFAULT;
@@ -459,22 +519,24 @@ pub(crate) fn update_session(acl: &Acl, session: &mut Session) {
     }
 }
 
-/// Updates all sessions after users have changed. `current` is the session whose command is running.
-pub(crate) fn settle_all(state: &mut ServerState, current: Option<&mut Session>) {
-    for conn in state.sessions.clients.conns() {
-        if let Some(session) = state.sessions.clients.get_mut(conn) {
-            update_session(&state.acl, session);
+impl AllSessions<'_> {
+    /// Updates all sessions after users have changed. `current` is the session whose command is running.
+    pub(crate) fn update_permissions(&mut self, current: Option<&mut Session>) {
+        for conn in self.sessions.clients.conns() {
+            if let Some(session) = self.sessions.clients.get_mut(conn) {
+                update_session(self.acl, session);
+            }
         }
-    }
-    let suspended = state.suspended.script.as_deref_mut();
-    for running in suspended.into_iter().chain(state.scripts.with_rollback()) {
-        update_session(&state.acl, running.session());
-    }
-    let transaction = state.suspended.transaction.as_deref_mut();
-    if let Some(session) = transaction.and_then(|transaction| transaction.gone.as_deref_mut()) {
-        update_session(&state.acl, session);
-    }
-    if let Some(session) = current {
-        update_session(&state.acl, session);
+        let suspended = self.suspended.script.as_deref_mut();
+        for running in suspended.into_iter().chain(self.scripts.with_rollback()) {
+            update_session(self.acl, running.session());
+        }
+        let transaction = self.suspended.transaction.as_deref_mut();
+        if let Some(session) = transaction.and_then(|transaction| transaction.gone.as_deref_mut()) {
+            update_session(self.acl, session);
+        }
+        if let Some(session) = current {
+            update_session(self.acl, session);
+        }
     }
 }

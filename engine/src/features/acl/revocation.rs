@@ -15,11 +15,11 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::permission;
-use crate::acl::{User, UserId, channel_fits};
+use super::permission::{AllSessions, Permissions};
+use crate::acl::{Acl, User, UserId, channel_fits};
 use crate::client::{Scope, Session, alert};
 use crate::data::error::CommandError;
-use crate::executor::server_state::ServerState;
+use crate::executor::state::sessions::Sessions;
 use crate::executor::table::Command;
 use crate::face::ConnId;
 
@@ -27,16 +27,16 @@ use crate::face::ConnId;
 /// [`alert::LIMITED`].
 #[cold]
 pub(crate) fn refuse_switched_off(
-    state: &ServerState,
+    acl: &Acl,
     session: &Session,
     command: &Command,
 ) -> Option<CommandError> {
-    let user = state.acl.user(session.user);
+    let user = acl.user(session.user);
     let refused = !user.is_some_and(|user| user.is_enabled());
     refused.then(|| {
         CommandError::showing(&[
             b"NOPERM User ",
-            state.acl.name(session.user),
+            acl.name(session.user),
             b" has no permissions to run the '",
             command.name.as_bytes(),
             b"' command",
@@ -54,10 +54,10 @@ struct LostPermissions {
 }
 
 impl LostPermissions {
-    fn find(state: &ServerState, user: UserId, before: &User, after: &User) -> LostPermissions {
+    fn find(cx: &Permissions<'_>, user: UserId, before: &User, after: &User) -> LostPermissions {
         // (Either of PSYNC and SYNC is enough to be a replica.)
         let lost = |names: &[&[u8]]| {
-            let may = |user: &User| names.iter().any(|name| may_use(state, user, name));
+            let may = |user: &User| names.iter().any(|name| may_use(cx, user, name));
             may(before) && !may(after)
         };
         LostPermissions {
@@ -87,9 +87,9 @@ impl LostPermissions {
 }
 
 /// Whether a user may use a command at all.
-fn may_use(state: &ServerState, user: &User, name: &[u8]) -> bool {
-    let named = state.index.find_original(name);
-    named.is_some_and(|named| permission::verdict_for(state, (user, 0), named, &[name]).is_ok())
+fn may_use(cx: &Permissions<'_>, user: &User, name: &[u8]) -> bool {
+    let named = cx.index.find_original(name);
+    named.is_some_and(|named| cx.verdict_for((user, 0), named, &[name]).is_ok())
 }
 
 /// Whether a session has a subscription for which `matches` is true, given its channel and the user that subscribed.
@@ -109,22 +109,23 @@ fn has_subscription(session: &Session, matches: impl Fn(Scope, &[u8], UserId) ->
 /// After a user was changed: closes the connections that have something the user may not start any more. `current` is
 /// the session whose command is running.
 pub(crate) fn after_change(
-    state: &mut ServerState,
+    cx: &Permissions<'_>,
+    sessions: &mut Sessions,
     current: Option<&mut Session>,
     user: UserId,
     before: &User,
 ) {
-    let after = state.acl.user(user);
-    let loss = after.map(|after| LostPermissions::find(state, user, before, after));
+    let after = cx.acl.user(user);
+    let loss = after.map(|after| LostPermissions::find(cx, user, before, after));
     if let Some(loss) = loss.filter(LostPermissions::is_any) {
-        close(state, current, |session| loss.affects(session));
+        close(sessions, current, |session| loss.affects(session));
     }
 }
 
 /// After users were deleted: closes the connections that are authenticated as one of them, or have subscriptions or
 /// MONITOR from one of them.
 pub(crate) fn after_removal(
-    state: &mut ServerState,
+    cx: &mut AllSessions<'_>,
     mut current: Option<&mut Session>,
     gone: &[UserId],
 ) {
@@ -132,29 +133,29 @@ pub(crate) fn after_removal(
         return;
     }
     let gone = |user: UserId| gone.contains(&user);
-    close(state, current.as_deref_mut(), |session| {
+    close(cx.sessions, current.as_deref_mut(), |session| {
         gone(session.user)
             || session.is(alert::MONITORS) && gone(session.monitor_user)
             || has_subscription(session, |_, _, asker| gone(asker))
     });
     // Their running scripts and transactions continue without permissions.
-    permission::settle_all(state, current);
+    cx.update_permissions(current);
 }
 
 /// Closes the clients for which `matches` is true; links between servers stay.
 fn close(
-    state: &mut ServerState,
+    sessions: &mut Sessions,
     current: Option<&mut Session>,
     matches: impl Fn(&Session) -> bool,
 ) {
     let matches = |session: &Session| !session.is(alert::TRUSTED) && matches(session);
-    let conns: Vec<ConnId> = (state.sessions.clients.iter())
+    let conns: Vec<ConnId> = (sessions.clients.iter())
         .filter(|session| matches(session))
         .map(|session| session.conn)
         .collect();
     conns
         .into_iter()
-        .for_each(|conn| state.sessions.clients.doom(conn));
+        .for_each(|conn| sessions.clients.doom(conn));
     // The current session still has to get its reply.
     if let Some(session) = current
         && matches(session)
@@ -164,13 +165,13 @@ fn close(
 }
 
 /// Whether a session's user still has permission for all watched keys.
-pub(crate) fn may_read_watched_keys(state: &ServerState, session: &Session) -> bool {
-    let Some((number, command)) = state.index.find_original(b"watch") else {
+pub(crate) fn may_read_watched_keys(cx: &Permissions<'_>, session: &Session) -> bool {
+    let Some((number, command)) = cx.index.find_original(b"watch") else {
         return true;
     };
     session.watched.iter().all(|watched| {
         let args = [&b"watch"[..], &watched.key];
         let asked = (session.user, watched.db);
-        permission::verdict(state, asked, (number, command), &args).is_ok()
+        cx.verdict(asked, (number, command), &args).is_ok()
     })
 }

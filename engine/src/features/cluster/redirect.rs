@@ -109,7 +109,7 @@ pub(crate) fn redirect(
     };
     let mut flags = match session.is(alert::READONLY) {
         // A replica must not take a script that declares that it may write.
-        true => request::effective_flags(state, command, request.args),
+        true => request::effective_flags(&state.scripts, command, request.args),
         false => command.flags,
     };
     if command.is(flag::EXEC) {

@@ -33,6 +33,7 @@ use crate::data::pace::Pace;
 use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, Now};
 use crate::features::long_commands;
+use crate::features::long_commands::LongWork;
 use crate::features::long_commands::state::KeptRequest;
 use crate::registry;
 use crate::resp::{Output, RawReply, write_command};
@@ -323,5 +324,10 @@ pub(super) fn merge(state: &mut ServerState, now: Now, conn: ConnId, mut gatheri
     let reply = merge(d, args, of_shards, out, pace);
     state.keyspace.scope = None;
     state.sessions.clients.put(session);
-    long_commands::reply_in_steps(state, conn, KeptRequest::new(number, args), reply);
+    long_commands::reply_in_steps(
+        &mut LongWork!(state),
+        conn,
+        KeptRequest::new(number, args),
+        reply,
+    );
 }

@@ -4,8 +4,8 @@ use alloc::format;
 
 use crate::client::{Session, Until, alert};
 use crate::data::error::CommandError;
-use crate::executor::gates::{LOADING, READ_ONLY, Verdict, queued_commands};
-use crate::executor::request::effective_flags;
+use crate::executor::gates::{LOADING, READ_ONLY, Verdict};
+use crate::executor::request::{effective_flags, queued_commands};
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::table::{Command, Properties, flag};
 
@@ -63,11 +63,12 @@ pub(crate) fn check(
     args: &[&[u8]],
 ) -> Option<Verdict> {
     let is_watching = !session.watched.is_empty() || state.forwarding.is_watching(session.conn);
-    let flags = effective_flags(state, command, args);
+    let flags = effective_flags(&state.scripts, command, args);
     let (need, flags) = match &session.multi {
         Some(multi) if command.is(flag::EXEC) && multi.aborted => return Some(Verdict::Pass),
         Some(multi) if command.is(flag::EXEC) => {
-            let needs = queued_commands(state, session).map(|(queued, flags)| need(queued, flags));
+            let needs = queued_commands(&state.index, &state.scripts, session)
+                .map(|(queued, flags)| need(queued, flags));
             let watches = is_watching.then_some(Need::Leader);
             (needs.chain(watches).max()?, multi.flags)
         }
@@ -126,8 +127,13 @@ pub(crate) fn check_shard(
         need => need,
     };
     let need = match command.is(flag::EXEC) {
-        true => queued_commands(state, session).map(need).max(),
-        false => Some(need((command, effective_flags(state, command, args)))),
+        true => queued_commands(&state.index, &state.scripts, session)
+            .map(need)
+            .max(),
+        false => Some(need((
+            command,
+            effective_flags(&state.scripts, command, args),
+        ))),
     };
     match need {
         None | Some(Need::Nothing) => by_map,

@@ -11,13 +11,13 @@
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 
-use super::state::{Begun, Call, KeptRequest, PartOf, Prepared, abandon};
-use super::{block, enqueue, release, take_begun};
+use super::state::{Begun, Call, KeptRequest, LongCommands, PartOf, Prepared, abandon};
+use super::{LongWork, block, enqueue, release, take_begun};
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::data::keyspace::Keyspace;
 use crate::data::long::{Allowed, Handover, Product, Views, Work};
-use crate::executor::server_state::ServerState;
+use crate::executor::state::suspended::Suspended;
 use crate::executor::table::{Command, flag};
 use crate::face::ConnId;
 
@@ -38,19 +38,25 @@ pub(crate) fn can_be_repeated(command: &Command) -> bool {
 
 /// To be called before an inner command: says what it may do in steps, and hands over its prepared result, if any.
 #[inline]
-pub(crate) fn before(state: &mut ServerState, db: usize, args: &[&[u8]], mut allowed: Allowed) {
-    if state.long.prepared.is_some() {
+pub(crate) fn before(
+    long: &mut LongCommands,
+    keyspace: &mut Keyspace,
+    db: usize,
+    args: &[&[u8]],
+    mut allowed: Allowed,
+) {
+    if long.prepared.is_some() {
         allowed.writes = false;
-        hand_over(state, db, args);
+        hand_over(long, keyspace, db, args);
     }
-    state.keyspace.long.allowed = allowed;
+    keyspace.long.allowed = allowed;
 }
 
 #[cold]
-fn hand_over(state: &mut ServerState, db: usize, args: &[&[u8]]) {
+fn hand_over(long: &mut LongCommands, keyspace: &mut Keyspace, db: usize, args: &[&[u8]]) {
     let is_its = |p: &mut Box<Prepared>| p.views.db == db && p.request.words() == args;
-    if let Some(prepared) = state.long.prepared.take_if(is_its) {
-        state.keyspace.long.prepared = Some((prepared.views, prepared.result));
+    if let Some(prepared) = long.prepared.take_if(is_its) {
+        keyspace.long.prepared = Some((prepared.views, prepared.result));
     }
 }
 
@@ -83,7 +89,7 @@ pub(crate) fn pass_on(handover: &mut Handover, write: Begun) {
 
 /// Blocks a client until a write of its request is prepared, and then executes the request again.
 pub(crate) fn prepare(
-    state: &mut ServerState,
+    cx: &mut LongWork<'_>,
     session: &mut Session,
     request: KeptRequest,
     write: Begun,
@@ -95,23 +101,23 @@ pub(crate) fn prepare(
         PartOf::Request(request),
     );
     block(session);
-    if state.locks.has_long_write() {
-        abandon(&mut state.keyspace.store, write.work);
-        return enqueue(state, call, Work::Wait);
+    if cx.locks.has_long_write() {
+        abandon(&mut cx.keyspace.store, write.work);
+        return enqueue(cx, call, Work::Wait);
     }
-    enqueue(state, call, write.work);
+    enqueue(cx, call, write.work);
 }
 
 /// Prepares a write of the primary, whose stream is held meanwhile. No other write may be under way.
-pub(crate) fn prepare_for_primary(state: &mut ServerState, link: ConnId, write: Begun) {
+pub(crate) fn prepare_for_primary(cx: &mut LongWork<'_>, link: ConnId, write: Begun) {
     let call = Call::new(link, write.request, &write.work, PartOf::Stream);
-    enqueue(state, call, write.work);
+    enqueue(cx, call, write.work);
 }
 
 /// After a transaction: blocks its client until the replies of these reads are written, each at its position in the output.
 /// A read fails if, at its end, the client has more than `unread_bytes_max` to read.
 pub(crate) fn reply_later(
-    state: &mut ServerState,
+    cx: &mut LongWork<'_>,
     session: &mut Session,
     reads: impl DoubleEndedIterator<Item = (u64, Box<Begun>)>,
     unread_bytes_max: u64,
@@ -128,30 +134,36 @@ pub(crate) fn reply_later(
             *later = calls;
         }
         block(session);
-        enqueue(state, first, work);
+        enqueue(cx, first, work);
     }
 }
 
 /// Keeps the result of a write until it is executed again.
 pub(super) fn keep_prepared(
-    state: &mut ServerState,
+    long: &mut LongCommands,
+    keyspace: &mut Keyspace,
+    suspended: &Suspended,
     request: KeptRequest,
     views: Views,
     result: Result<Product, CommandError>,
 ) {
-    drop_prepared(state);
+    drop_prepared(long, keyspace, suspended);
     let prepared = Prepared {
         request,
         views,
         result,
     };
-    state.long.prepared = Some(Box::new(prepared));
+    long.prepared = Some(Box::new(prepared));
 }
 
 /// Frees a prepared result that was not used, unless its transaction or script is still running.
 #[inline]
-pub(crate) fn drop_prepared(state: &mut ServerState) {
-    if let Some(unused) = (state.long.prepared).take_if(|_| !state.suspended.owns_data()) {
-        release(&mut state.keyspace.store, unused.views, unused.result);
+pub(crate) fn drop_prepared(
+    long: &mut LongCommands,
+    keyspace: &mut Keyspace,
+    suspended: &Suspended,
+) {
+    if let Some(unused) = (long.prepared).take_if(|_| !suspended.owns_data()) {
+        release(&mut keyspace.store, unused.views, unused.result);
     }
 }

@@ -12,63 +12,100 @@ use alloc::vec::Vec;
 use reprise_keyspace::module::links::linked_keys;
 
 use super::state::used_keys::{USES_MAX, UsedKeys};
-use super::state::{Begun, Call, Interleaving, PartOf};
+use super::state::{Begun, Call, Interleaving, LongCommands, PartOf};
 use super::used_keys::{add_command, each_use, names_all_it_uses};
 use crate::client::{Blocked, Holder, Session, alert};
-use crate::executor::locks;
-use crate::executor::server_state::{Conditions, ServerState};
-use crate::executor::state::key_locks::Use;
-use crate::executor::table::{Command, Handler, Properties, flag, key};
+use crate::config::Config;
+use crate::data::keyspace::Keyspace;
+use crate::executor::locks::Locking;
+use crate::executor::server_state::Conditions;
+use crate::executor::state::key_locks::{KeyLocks, Use};
+use crate::executor::state::sessions::Sessions;
+use crate::executor::state::suspended::Suspended;
+use crate::executor::state::view::view;
+use crate::executor::table::{Command, Handler, Index, Properties, flag, key};
 use crate::face::{ConnId, Now};
 use crate::features::memory::evict::MemoryUse;
+use crate::features::memory::state::eviction::Pool;
+use crate::features::scripting::state::Scripts;
 use crate::store::Key;
 
+view! {
+    /// What it takes to suspend a transaction or script for a long write, and to resume it.
+    pub(crate) struct Interleaver {
+        reads { config: Config, index: Index }
+        writes {
+            conditions: Conditions,
+            keyspace: Keyspace,
+            locks: KeyLocks,
+            long: LongCommands,
+            sessions: Sessions,
+            suspended: Suspended,
+        }
+    }
+}
+
+view! {
+    /// What decides whether a command may run meanwhile.
+    pub(crate) struct InterleavingGate {
+        reads {
+            conditions: Conditions,
+            config: Config,
+            keyspace: Keyspace,
+            locks: KeyLocks,
+            pool: Pool,
+            scripts: Scripts,
+            sessions: Sessions,
+        }
+    }
+}
+
 /// Begins the steps of a command of the suspended transaction or script, which executes a write again when it is prepared.
-pub(crate) fn begin(state: &mut ServerState, now: Now, caller: ConnId, begun: Begun) {
-    let keys = keys_to_lock(state, &begun);
+pub(crate) fn begin(cx: &mut Interleaver<'_>, now: Now, caller: ConnId, begun: Begun) {
+    let keys = keys_to_lock(cx, &begun);
     let uses = keys.uses().filter(|_| !keys.has_all());
-    state.locks.lock(Holder::Interleaving, None, uses);
-    state.suspended.interleaving = Some(Interleaving {
+    cx.locks.lock(Holder::Interleaving, None, uses);
+    cx.suspended.interleaving = Some(Interleaving {
         locks_all: keys.has_all(),
         since_us: now.mono_us,
     });
-    state.set(Conditions::SCRIPT, true);
-    state.keyspace.effects.suspend();
-    if let Some(session) = state.sessions.clients.get_mut(caller) {
+    cx.conditions.set(Conditions::SCRIPT, true);
+    cx.keyspace.effects.suspend();
+    if let Some(session) = cx.sessions.clients.get_mut(caller) {
         session.blocked = Some(Box::new(Blocked::Script));
         session.is_held_up = true;
     }
     let call = Call::new(caller, begun.request, &begun.work, PartOf::Suspended);
-    state.long.queue.push_front((call, begun.work));
+    cx.long.queue.push_front((call, begun.work));
 }
 
 /// Lets the transaction or script go on: the steps of its command are over.
-pub(super) fn end(state: &mut ServerState, now: Now, call: &Call) {
-    let Some(interleaving) = state.suspended.interleaving.take() else {
+pub(super) fn end(cx: &mut Interleaver<'_>, now: Now, call: &Call) {
+    let Some(interleaving) = cx.suspended.interleaving.take() else {
         return;
     };
-    state.keyspace.effects.resume();
-    if let Some(script) = &mut state.suspended.script {
+    cx.keyspace.effects.resume();
+    if let Some(script) = &mut cx.suspended.script {
         script.has_waited(
             now.mono_us.saturating_sub(interleaving.since_us),
             call.micros,
         );
-    } else if let Some(session) = state.sessions.clients.get_mut(call.conn) {
+    } else if let Some(session) = cx.sessions.clients.get_mut(call.conn) {
         session.blocked = None;
     }
-    locks::release(state, Holder::Interleaving);
+    Locking!(cx).release(Holder::Interleaving);
 }
 
-fn keys_to_lock(state: &ServerState, begun: &Begun) -> UsedKeys {
-    let (suspended, keyspace) = (&state.suspended, &state.keyspace);
+fn keys_to_lock(cx: &Interleaver<'_>, begun: &Begun) -> UsedKeys {
+    let (suspended, keyspace) = (&*cx.suspended, &*cx.keyspace);
     let (mut keys, hasher) = (suspended.used_by_scripts.clone(), keyspace.store.hasher());
     // Others may not write the keys that the request is yet to use, since its commands see the time at which it began. They may
     // read them, unless a client may have been told of the request's changes so far, and so expects the remaining ones.
-    let is_heard = !state.config.notify_keyspace_events.is_empty()
-        && !state.sessions.channels.nobody_listens()
+    let is_heard = !cx.config.notify_keyspace_events.is_empty()
+        && !cx.sessions.channels.nobody_listens()
         || keyspace.watches.tracking.is_on();
     let reserve = |keys: &mut UsedKeys, number: usize, args: &[&[u8]]| {
-        each_use(state.index.all()[number], args, |at, how| {
+        each_use(cx.index.all()[number], args, |at, how| {
             keys.add(
                 hasher.hash(args[at]),
                 if is_heard { how } else { Use::Read },
@@ -77,7 +114,7 @@ fn keys_to_lock(state: &ServerState, begun: &Begun) -> UsedKeys {
     };
     let words = begun.request.words();
     reserve(&mut keys, begun.request.number, &words);
-    if !names_all_it_uses(state.index.all()[begun.request.number], &words) {
+    if !names_all_it_uses(cx.index.all()[begun.request.number], &words) {
         keys.add_all();
     }
     if let Some(script) = &suspended.script
@@ -93,7 +130,7 @@ fn keys_to_lock(state: &ServerState, begun: &Begun) -> UsedKeys {
         }
         for (queued, has_run) in transaction.commands() {
             let words: Vec<&[u8]> = queued.args.iter().map(|a| a.of(&queued.request)).collect();
-            let command = state.index.all()[usize::from(queued.number)];
+            let command = cx.index.all()[usize::from(queued.number)];
             if has_run && !command.is(flag::SCRIPT) {
                 add_command(&mut keys, hasher, command, &words);
             } else {
@@ -103,7 +140,7 @@ fn keys_to_lock(state: &ServerState, begun: &Begun) -> UsedKeys {
         let session = transaction
             .gone
             .as_deref()
-            .or(state.sessions.clients.get(transaction.conn));
+            .or(cx.sessions.clients.get(transaction.conn));
         for watched in session.iter().flat_map(|session| &session.watched) {
             keys.add(hasher.hash(&watched.key), Use::Read);
         }
@@ -115,7 +152,7 @@ fn keys_to_lock(state: &ServerState, begun: &Begun) -> UsedKeys {
 #[cold]
 pub(crate) fn admits(
     interleaving: &Interleaving,
-    state: &ServerState,
+    cx: &InterleavingGate<'_>,
     session: &Session,
     now: Now,
     command: &Command,
@@ -125,7 +162,7 @@ pub(crate) fn admits(
         return session.is(alert::REPLICA) && command.has(Properties::FROM_REPLICA);
     }
     // (A primary that has been demoted meanwhile journals the rest of the suspended request, and nothing else.)
-    let is_open = !interleaving.locks_all && !state.is(Conditions::REPLICA);
+    let is_open = !interleaving.locks_all && !cx.conditions.intersects(Conditions::REPLICA);
     if command.is(flag::ALLOW_SUSPENDED) {
         return true;
     }
@@ -136,36 +173,35 @@ pub(crate) fn admits(
         return false;
     }
     let needs_room = command.flags & flag::DENYOOM != 0
-        && state.is(Conditions::MAXMEMORY)
-        && MemoryUse!(state).used() > state.config.maxmemory;
+        && cx.conditions.intersects(Conditions::MAXMEMORY)
+        && MemoryUse!(cx).used() > cx.config.maxmemory;
     let mut admits = is_open
         && matches!(command.handler, Handler::Data(_))
         && names_all_it_uses(command, args)
         && !needs_room;
     each_use(command, args, |at, how| {
-        let key = state.keyspace.store.hasher().key(args[at]);
-        admits = admits && is_free(state, now, (session.db, key), how);
+        let key = cx.keyspace.store.hasher().key(args[at]);
+        admits = admits && is_free(cx, now, (session.db, key), how);
     });
     admits
 }
 
 /// Whether another client may use a key in this way while the request is suspended.
-fn is_free(state: &ServerState, now: Now, (db, key): (usize, Key<'_>), how: Use) -> bool {
+fn is_free(cx: &InterleavingGate<'_>, now: Now, (db, key): (usize, Key<'_>), how: Use) -> bool {
     // A command on a key with links may use keys that it does not name, and so may the suspended request.
-    let store = &state.keyspace.store;
+    let store = &cx.keyspace.store;
     if (store.find_entry(db, key)).is_some_and(|(_, entry)| entry.resident_object().is_some())
-        && !linked_keys(store, &state.config, db, key.bytes).is_empty()
+        && !linked_keys(store, cx.config, db, key.bytes).is_empty()
     {
         return false;
     }
-    match (state.locks.use_by(Holder::Interleaving, key.hash), how) {
+    match (cx.locks.use_by(Holder::Interleaving, key.hash), how) {
         (None, Use::Read) => true,
         // (Blocked clients are not served now: others would take their elements.)
-        (None, Use::Write) => !state.keyspace.watches.waits.is_awaited(db, key.bytes),
+        (None, Use::Write) => !cx.keyspace.watches.waits.is_awaited(db, key.bytes),
         // A read deletes an expired key, which is a write. And an absent key may have been deleted so by the suspended request.
         (Some(Use::Read), Use::Read) => {
-            state
-                .keyspace
+            cx.keyspace
                 .store
                 .find_entry(db, key)
                 .is_some_and(|(_, entry)| {

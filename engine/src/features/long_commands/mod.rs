@@ -27,58 +27,77 @@ use reprise_keyspace::module::query::Reply;
 
 use crate::client::{Blocked, Holder, Session, Until};
 use crate::data::error::CommandError;
+use crate::data::keyspace::Keyspace;
 use crate::data::long::{Handover, Product, Views, Work};
-use crate::executor::locks;
-use crate::executor::server_state::ServerState;
+use crate::executor::conditions::Conditions;
+use crate::executor::locks::Locking;
+use crate::executor::state::key_locks::KeyLocks;
+use crate::executor::state::sessions::Sessions;
+use crate::executor::state::suspended::Suspended;
+use crate::executor::state::view::view;
 use crate::face::ConnId;
+use crate::features::long_commands::state::LongCommands;
 use crate::store::Store;
 use state::{Call, KeptRequest, PartOf, abandon};
+
+view! {
+    /// The queue of long commands, with their sessions, values and locks.
+    pub(crate) struct LongWork {
+        writes {
+            conditions: Conditions,
+            keyspace: Keyspace,
+            locks: KeyLocks,
+            long: LongCommands,
+            sessions: Sessions,
+        }
+    }
+}
 
 /// Takes over what the handler of the command that just ran has left to do. Returns whether the command has taken
 /// effect.
 #[cold]
 pub(crate) fn begin(
-    state: &mut ServerState,
+    cx: &mut LongWork<'_>,
     session: &mut Session,
     number: usize,
     args: &[&[u8]],
 ) -> bool {
-    let is_write = matches!(state.keyspace.long.begun, Some(Work::Build(..)));
-    let is_repeated = matches!(state.keyspace.long.begun, Some(Work::Wait | Work::Evict(_)));
-    if state.keyspace.long.allowed.any() {
+    let is_write = matches!(cx.keyspace.long.begun, Some(Work::Build(..)));
+    let is_repeated = matches!(cx.keyspace.long.begun, Some(Work::Wait | Work::Evict(_)));
+    if cx.keyspace.long.allowed.any() {
         // The transaction, script or stream that has allowed the steps takes the work over.
         return !is_write;
     }
-    if is_write && state.locks.has_long_write() {
-        let handover = &mut state.keyspace.long;
+    if is_write && cx.locks.has_long_write() {
+        let handover = &mut cx.keyspace.long;
         (handover.begun, handover.request) = (None, None);
         session.is_held_up = true;
         session.long_write_at = session.commands;
-        (state.sessions).postpone(session, Until::Unlocked(Holder::LongWrite));
+        (cx.sessions).postpone(session, Until::Unlocked(Holder::LongWrite));
         return false;
     }
-    if let Some((request, work)) = take_begun(&mut state.keyspace.long, number, args) {
+    if let Some((request, work)) = take_begun(&mut cx.keyspace.long, number, args) {
         let call = Call::new(session.conn, request, &work, PartOf::Nothing);
         block(session);
-        enqueue(state, call, work);
+        enqueue(cx, call, work);
     }
     !is_write && !is_repeated
 }
 
 /// Writes the reply of a pending command, such as a forwarded query, in steps.
 pub(crate) fn reply_in_steps(
-    state: &mut ServerState,
+    cx: &mut LongWork<'_>,
     conn: ConnId,
     request: KeptRequest,
     reply: Reply,
 ) {
-    let Some(session) = state.sessions.clients.get_mut(conn) else {
+    let Some(session) = cx.sessions.clients.get_mut(conn) else {
         return;
     };
     block(session);
     let work = Work::Reply(Views::new(session.db, &[], &[]), reply);
     let call = Call::new(conn, request, &work, PartOf::Nothing);
-    enqueue(state, call, work);
+    enqueue(cx, call, work);
 }
 
 /// Takes the work that a command's handler has left, with the request that it belongs to.
@@ -105,12 +124,12 @@ fn block(session: &mut Session) {
 }
 
 /// Queues a command for its steps. A write also locks its sources.
-fn enqueue(state: &mut ServerState, call: Call, work: Work) {
+fn enqueue(cx: &mut LongWork<'_>, call: Call, work: Work) {
     if let Work::Build(views, _) = &work {
-        locks::lock(state, Holder::LongWrite, views.db, &views.keys);
-        state.locks.lock_patterns(views.lookups.clone());
+        Locking!(cx).lock(Holder::LongWrite, views.db, &views.keys);
+        cx.locks.lock_patterns(views.lookups.clone());
     }
-    state.long.queue.push_back((call, work));
+    cx.long.queue.push_back((call, work));
 }
 
 /// Frees a result that was prepared in vain.
@@ -122,40 +141,45 @@ fn release(store: &mut Store, views: Views, unused: Result<Product, CommandError
 }
 
 /// Gives up the command of a connection that has ended.
-pub(crate) fn forget(state: &mut ServerState, conn: ConnId) {
-    let at = (state.long.queue.iter()).position(|(call, _)| call.waiting() == Some(conn));
-    let Some((mut call, work)) = at.and_then(|at| state.long.queue.remove(at)) else {
+pub(crate) fn forget(cx: &mut LongWork<'_>, conn: ConnId) {
+    let at = (cx.long.queue.iter()).position(|(call, _)| call.waiting() == Some(conn));
+    let Some((mut call, work)) = at.and_then(|at| cx.long.queue.remove(at)) else {
         return;
     };
     if matches!(work, Work::Build(..)) {
-        locks::release(state, Holder::LongWrite);
+        Locking!(cx).release(Holder::LongWrite);
     }
-    abandon(&mut state.keyspace.store, work);
+    abandon(&mut cx.keyspace.store, work);
     if let PartOf::Reply(_, reads) = call.part_of {
-        (reads.into_iter()).for_each(|(_, work)| abandon(&mut state.keyspace.store, work));
+        (reads.into_iter()).for_each(|(_, work)| abandon(&mut cx.keyspace.store, work));
     }
     // (Invalidations that were redirected to the closed client go back, so that their owners hear of the broken redirection.)
-    let tracking = &mut state.keyspace.watches.tracking;
+    let tracking = &mut cx.keyspace.watches.tracking;
     call.notices.append(&mut tracking.take_due());
     tracking.put_back(call.notices);
 }
 
 /// Checks that the queue has a command for exactly the clients that are [blocked in steps](Blocked::Steps).
-pub(crate) fn invariants(state: &ServerState) {
-    let long = &state.long;
+pub(crate) fn invariants(
+    keyspace: &Keyspace,
+    locks: &KeyLocks,
+    long: &LongCommands,
+    sessions: &Sessions,
+    suspended: &Suspended,
+) {
     let is_stepping = |s: &&Session| s.blocked.as_deref() == Some(&Blocked::Steps);
-    let stepping = state.sessions.clients.iter().filter(is_stepping);
+    let stepping = sessions.clients.iter().filter(is_stepping);
     let is_first_suspended = long
         .queue
         .front()
         .is_some_and(|(call, _)| call.waiting().is_none());
-    assert_eq!(is_first_suspended, state.suspended.interleaving.is_some());
+    assert_eq!(is_first_suspended, suspended.interleaving.is_some());
     let others = long.queue.iter().skip(is_first_suspended.into());
     let of_clients = others.clone().filter(|(call, _)| !call.is_of_primary());
     assert_eq!(stepping.count(), of_clients.count());
     let writes = others.filter(|(_, work)| matches!(work, Work::Build(..)));
-    assert_eq!(writes.count(), usize::from(state.locks.has_long_write()));
-    let handover = &state.keyspace.long;
+    assert_eq!(writes.count(), usize::from(locks.has_long_write()));
+    let handover = &keyspace.long;
     assert!(long.stepped.is_none() && handover.begun.is_none() && handover.prepared.is_none());
     assert!(!handover.allowed.any());
 }

@@ -3,19 +3,22 @@
 use alloc::boxed::Box;
 use core::mem;
 
+use super::interleaving::Interleaver;
 use super::state::{Call, LongCommands, PartOf, abandon};
-use super::{block, enqueue, inner, interleaving, release};
+use super::{LongWork, block, enqueue, inner, interleaving, release};
 use crate::client::{Holder, Session, alert, limits};
 use crate::data::allowance::NO_MEMORY;
 use crate::data::context::Data;
 use crate::data::error::CommandError;
 use crate::data::long::{Product, Views, Work};
 use crate::data::pace;
+use crate::executor::delivery::Delivery;
+use crate::executor::locks::Locking;
+use crate::executor::replies;
 use crate::executor::request::Request;
 use crate::executor::server_state::ServerState;
-use crate::executor::{locks, replies};
 use crate::face::Now;
-use crate::features::memory::client_memory;
+use crate::features::memory::client_memory::Closing;
 use crate::features::memory::evict::{self, Eviction, Room};
 use crate::features::monitoring::logs::{Ended, is_large};
 use crate::features::tracking;
@@ -127,7 +130,7 @@ fn evict_step(state: &mut ServerState, now: Now) -> Room {
     let room = evict::evict_for_retry(&mut Eviction!(state), now);
     replies::after_nested(state, now);
     if state.keyspace.watches.tracking.any_due() {
-        tracking::deliver(state, None, now);
+        tracking::deliver(&mut Delivery!(state), None, now);
     }
     room
 }
@@ -204,7 +207,7 @@ fn end_read(
     });
     if let (PartOf::Suspended, Some(script)) = (&call.part_of, &mut state.suspended.script) {
         script.add_to_reply(&reply);
-        return interleaving::end(state, now, call);
+        return interleaving::end(&mut Interleaver!(state), now, call);
     }
     let Some(mut session) = state.sessions.clients.take(call.conn) else {
         return;
@@ -221,7 +224,7 @@ fn end_read(
             }
             next.notices = mem::take(&mut call.notices);
             block(&mut session);
-            enqueue(state, next, work);
+            enqueue(&mut LongWork!(state), next, work);
         }
     }
     go_on(state, now, call, session);
@@ -237,13 +240,27 @@ fn end_write(
     dispatch: Dispatch,
 ) -> bool {
     if matches!(call.part_of, PartOf::Suspended) {
-        inner::keep_prepared(state, call.request.clone(), views, result);
-        interleaving::end(state, now, call);
+        inner::keep_prepared(
+            &mut state.long,
+            &mut state.keyspace,
+            &state.suspended,
+            call.request.clone(),
+            views,
+            result,
+        );
+        interleaving::end(&mut Interleaver!(state), now, call);
         return true;
     }
-    locks::release(state, Holder::LongWrite);
+    Locking!(state).release(Holder::LongWrite);
     if !matches!(call.part_of, PartOf::Nothing) {
-        inner::keep_prepared(state, call.request.clone(), views, result);
+        inner::keep_prepared(
+            &mut state.long,
+            &mut state.keyspace,
+            &state.suspended,
+            call.request.clone(),
+            views,
+            result,
+        );
         if !call.is_of_primary() {
             execute_again(state, now, call, dispatch);
         }
@@ -297,7 +314,7 @@ fn go_on(state: &mut ServerState, now: Now, call: &mut Call, mut session: Box<Se
     let is_over = session.is(alert::CLOSING) && session.out.pending() == 0;
     state.sessions.clients.put(session);
     if overrun {
-        client_memory::close_for_output(state, call.conn, now);
+        Closing!(state).close_for_output(call.conn, now);
     } else if is_over {
         state.sessions.clients.doom(call.conn);
     }

@@ -3,7 +3,7 @@
 use crate::client::Holder;
 use crate::engine::Engine;
 use crate::executor::handle::Executor;
-use crate::executor::locks;
+use crate::executor::locks::Locking;
 use crate::face::Now;
 use crate::features::migrate;
 
@@ -41,7 +41,7 @@ impl Engine {
     /// meanwhile. So its keys are released now: nobody else can write before it goes on.
     fn resume_after_nested_transfer(&mut self) {
         if self.state.suspended.transfers.nested_has_ended() {
-            locks::release(&mut self.state, Holder::Transfer(None));
+            Locking!(self.state).release(Holder::Transfer(None));
             self.state.resume_all();
         }
     }

@@ -4,11 +4,11 @@ use alloc::vec::Vec;
 
 use crate::client::{Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
-use crate::executor::server_state::{Server, ServerState};
+use crate::executor::server_state::Server;
 use crate::executor::state::sessions::Sessions;
 use crate::executor::table::{Command, flag};
 use crate::face::{ConnId, Now};
-use crate::features::memory::client_memory;
+use crate::features::memory::client_memory::Closing;
 
 /// `MONITOR`. <https://redis.io/commands/monitor/>
 pub(crate) fn monitor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
@@ -29,7 +29,7 @@ pub(crate) fn monitor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// Sends a command to all monitors, unless it is hidden from them.
 #[cold]
 pub(crate) fn show(
-    state: &mut ServerState,
+    cx: &mut Closing<'_>,
     session: &mut Session,
     now: Now,
     command: &Command,
@@ -39,7 +39,7 @@ pub(crate) fn show(
         return;
     }
     show_words(
-        state,
+        cx,
         session,
         now,
         &crate::executor::redact::redacted(command, words),
@@ -50,27 +50,27 @@ pub(crate) fn show(
 /// unknown.
 pub(crate) fn show_script(s: &mut Server<'_>, args: &[&[u8]]) {
     if !s.state.sessions.monitors.is_empty() && !s.session.is(alert::TRUSTED) {
-        show_words(s.state, s.session, s.now, args);
+        show_words(&mut Closing!(s.state), s.session, s.now, args);
     }
 }
 
 /// Sends a request to all monitors.
-fn show_words(state: &mut ServerState, session: &mut Session, now: Now, words: &[&[u8]]) {
+fn show_words(cx: &mut Closing<'_>, session: &mut Session, now: Now, words: &[&[u8]]) {
     let line = line(session, now, words);
-    let watching: Vec<ConnId> = state.sessions.monitors.clone();
+    let watching: Vec<ConnId> = cx.sessions.monitors.clone();
     for conn in watching {
         if conn == session.conn {
             session.out.raw(&line);
             continue;
         }
-        let Some(watcher) = state.sessions.clients.get_mut(conn) else {
+        let Some(watcher) = cx.sessions.clients.get_mut(conn) else {
             continue;
         };
         watcher.out.raw(&line);
-        if limits::overrun(watcher, &state.config, now) {
-            client_memory::close_for_output(state, conn, now);
+        if limits::overrun(watcher, cx.config, now) {
+            cx.close_for_output(conn, now);
         } else {
-            state.sessions.clients.queue_output(conn);
+            cx.sessions.clients.queue_output(conn);
         }
     }
 }

@@ -7,6 +7,7 @@ pub(crate) mod tests;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use super::memory::client_memory::Closing;
 use super::tracking;
 use crate::client::{
     KeyEvent, NotifiedKey, Pending, Publication, ReplyMode, Scope, Session, alert,
@@ -14,10 +15,11 @@ use crate::client::{
 use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
-use crate::executor::server_state::{Server, ServerState};
+use crate::data::keyspace::Keyspace;
+use crate::executor::delivery::Delivery;
+use crate::executor::server_state::Server;
 use crate::executor::state::sessions::Sessions;
 use crate::face::{ConnId, Now};
-use crate::features::memory::client_memory;
 use crate::resp::{Output, Push};
 use crate::value::glob::glob_match;
 
@@ -143,9 +145,16 @@ pub(crate) fn spublish(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// script have caused. A subscriber that is the caller itself gets it after the reply.
 fn publish_to(s: &mut Server<'_>, scope: Scope, args: &[&[u8]]) -> usize {
     if s.state.keyspace.watches.tracking.any_due() {
-        tracking::deliver(s.state, None, s.now);
+        tracking::deliver(&mut Delivery!(s.state), None, s.now);
     }
-    deliver(s.state, None, s.now, scope, args[1], args[2])
+    deliver(
+        &mut Delivery!(s.state),
+        None,
+        s.now,
+        scope,
+        args[1],
+        args[2],
+    )
 }
 
 fn propagate_publish(s: &mut Server<'_>, args: &[&[u8]], sharded: bool) {
@@ -162,27 +171,27 @@ fn propagate_publish(s: &mut Server<'_>, args: &[&[u8]], sharded: bool) {
 /// Sends a message to all subscribers; returns their number. `current` is a session that is taken out and whose reply
 /// is complete; others whose commands are running get the message after their replies.
 pub(crate) fn deliver(
-    state: &mut ServerState,
+    cx: &mut Delivery<'_>,
     current: Option<&mut Session>,
     now: Now,
     scope: Scope,
     channel: &[u8],
     message: &[u8],
 ) -> usize {
-    deliver_by_prefix(state, current, now, scope, (channel, message), b"")
+    deliver_by_prefix(cx, current, now, scope, (channel, message), b"")
 }
 
 /// Like [`deliver`], but a pattern counts only if it begins with `prefix`.
 #[inline]
 pub(crate) fn deliver_by_prefix(
-    state: &mut ServerState,
+    cx: &mut Delivery<'_>,
     mut current: Option<&mut Session>,
     now: Now,
     scope: Scope,
     (channel, message): (&[u8], &[u8]),
     prefix: &[u8],
 ) -> usize {
-    let conns: Vec<ConnId> = state.sessions.channels.listeners(scope, channel).collect();
+    let conns: Vec<ConnId> = cx.sessions.channels.listeners(scope, channel).collect();
     let mut receivers = conns.len();
     let kind: &[u8] = match scope {
         Scope::Shard => b"smessage",
@@ -193,7 +202,7 @@ pub(crate) fn deliver_by_prefix(
         let message = Push::new(&[kind, channel, message]);
         for conn in conns {
             send(
-                state,
+                cx,
                 current.as_deref_mut(),
                 conn,
                 now,
@@ -206,7 +215,7 @@ pub(crate) fn deliver_by_prefix(
         return receivers;
     }
     let mut matches: Vec<(Box<[u8]>, Vec<ConnId>)> = Vec::new();
-    for (pattern, listeners) in state.sessions.channels.all(Scope::Pattern) {
+    for (pattern, listeners) in cx.sessions.channels.all(Scope::Pattern) {
         if pattern.starts_with(prefix) && glob_match(pattern, channel, false) {
             matches.push((pattern.clone(), listeners.iter().copied().collect()));
         }
@@ -217,7 +226,7 @@ pub(crate) fn deliver_by_prefix(
         let message = Push::new(&[b"pmessage", &pattern, channel, message]);
         for conn in conns {
             send(
-                state,
+                cx,
                 current.as_deref_mut(),
                 conn,
                 now,
@@ -230,26 +239,26 @@ pub(crate) fn deliver_by_prefix(
 }
 
 /// Sends the words of another server's message to the subscribers of the channel or pattern that it is for.
-pub(crate) fn deliver_as_it_is(state: &mut ServerState, now: Now, scope: Scope, words: &[&[u8]]) {
-    let conns: Vec<ConnId> = state.sessions.channels.listeners(scope, words[1]).collect();
+pub(crate) fn deliver_as_it_is(cx: &mut Delivery<'_>, now: Now, scope: Scope, words: &[&[u8]]) {
+    let conns: Vec<ConnId> = cx.sessions.channels.listeners(scope, words[1]).collect();
     let about =
         (words.last_chunk()).and_then(|[channel, message]| notified_key::of(channel, message));
     let message = Push::new(words);
     for conn in conns {
-        send(state, None, conn, now, &message, about.as_ref());
+        send(cx, None, conn, now, &message, about.as_ref());
     }
 }
 
 /// `about`: the key of a keyspace notification, of which not every user may hear.
 fn send(
-    state: &mut ServerState,
+    cx: &mut Delivery<'_>,
     current: Option<&mut Session>,
     conn: ConnId,
     now: Now,
     message: &Push,
     about: Option<&NotifiedKey>,
 ) {
-    let acl = &state.acl;
+    let acl = cx.acl;
     let write = |session: &mut Session| {
         let limits = about.zip(session.limited_user(acl));
         if limits.is_none_or(|(about, user)| user.may_hear_of(about.db, &about.key)) {
@@ -260,35 +269,35 @@ fn send(
     if let Some(session) = current.filter(|session| session.conn == conn) {
         return write(session);
     }
-    if state.is_replying(conn) {
-        return state
+    if cx.is_replying(conn) {
+        return cx
             .keyspace
             .events
             .hold(conn, message.clone(), about.cloned());
     }
-    let overrun = match state.sessions.clients.get_mut(conn) {
+    let overrun = match cx.sessions.clients.get_mut(conn) {
         Some(session) => {
             write(session);
-            crate::client::limits::overrun(session, &state.config, now)
+            crate::client::limits::overrun(session, cx.config, now)
         }
         None => return,
     };
     if overrun {
-        return client_memory::close_for_output(state, conn, now);
+        return Closing!(cx).close_for_output(conn, now);
     }
-    state.sessions.clients.queue_output(conn);
+    cx.sessions.clients.queue_output(conn);
 }
 
 /// Publishes the queued keyspace notifications, and sends the messages that had to wait for the end of a reply. For
 /// `current` see [`deliver`].
 #[cold]
-pub(crate) fn publish_events(state: &mut ServerState, mut current: Option<&mut Session>, now: Now) {
-    if state.keyspace.watches.tracking.any_due() {
+pub(crate) fn publish_events(cx: &mut Delivery<'_>, mut current: Option<&mut Session>, now: Now) {
+    if cx.keyspace.watches.tracking.any_due() {
         // Others learn first that a key is invalid, then what happened to it.
-        tracking::deliver(state, None, now);
+        tracking::deliver(cx, None, now);
     }
-    let chosen = state.config.notify_keyspace_events;
-    for publication in state.keyspace.events.take() {
+    let chosen = cx.config.notify_keyspace_events;
+    for publication in cx.keyspace.events.take() {
         let event = match publication {
             Publication::Event(event) => event,
             Publication::Message {
@@ -297,7 +306,7 @@ pub(crate) fn publish_events(state: &mut ServerState, mut current: Option<&mut S
                 about,
             } => {
                 send(
-                    state,
+                    cx,
                     current.as_deref_mut(),
                     conn,
                     now,
@@ -307,14 +316,14 @@ pub(crate) fn publish_events(state: &mut ServerState, mut current: Option<&mut S
                 continue;
             }
         };
-        if state.sessions.channels.nobody_listens() {
+        if cx.sessions.channels.nobody_listens() {
             continue;
         }
         let mut tell = |space: &str, of: &[u8], message: &[u8]| {
             let mut channel = alloc::format!("__{space}@{}__:", event.db).into_bytes();
             channel.extend_from_slice(of);
             let current = current.as_deref_mut();
-            deliver(state, current, now, Scope::Channel, &channel, message);
+            deliver(cx, current, now, Scope::Channel, &channel, message);
         };
         if chosen.contains(NotifyEvents::KEYSPACE) {
             tell("keyspace", &event.key, event.name.as_bytes());
@@ -418,10 +427,10 @@ pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 /// Removes all subscriptions of a session that ends or is reset.
-pub(crate) fn forget(state: &mut ServerState, session: &mut Session) {
+pub(crate) fn forget(sessions: &mut Sessions, keyspace: &mut Keyspace, session: &mut Session) {
     if let Some(mut mine) = session.subscriptions.take() {
-        state.sessions.channels.forget(session.conn, &mut mine);
-        state.keyspace.events.forget(session.conn);
+        sessions.channels.forget(session.conn, &mut mine);
+        keyspace.events.forget(session.conn);
     }
     session.set(alert::SUBSCRIBED, false);
 }

@@ -9,6 +9,7 @@ use crate::client::{WaitCondition, alert};
 use crate::cluster::{Cluster, ledger};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
+use crate::executor::describe::ClientFacts;
 use crate::executor::server_state::Server;
 use crate::face::{Address, Effect, LogLevel};
 use crate::features::cluster::slot_ledger;
@@ -51,7 +52,7 @@ pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             own_keys::adopt(&mut Adoption!(state));
             // Later commands of this turn are executed by a primary.
             state.update_conditions();
-            let client = crate::executor::describe::describe(s.state, s.session, s.now);
+            let client = ClientFacts!(s.state).describe(s.session, s.now);
             s.state.log(
                 LogLevel::Notice,
                 format!("MASTER MODE enabled (user request from '{client}')"),
@@ -166,7 +167,7 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if let Some(text) = byline_text(args).filter(|_| s.session.is(alert::TRUSTED)) {
         // (In a file it says nothing about the changes to come.)
         if s.session.id != 0 {
-            authors::hear_byline(state, text);
+            authors::hear_byline(&mut state.keyspace, text);
         }
         return Ok(());
     }
@@ -219,7 +220,7 @@ pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "NOMASTERLINK Can't SYNC while I know no other node and have no slots",
         ));
     }
-    let client = crate::executor::describe::describe(s.state, s.session, s.now);
+    let client = ClientFacts!(s.state).describe(s.session, s.now);
     let request = SyncRequest {
         conn: s.session.conn,
         client: s.session.id,

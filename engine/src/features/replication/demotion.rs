@@ -5,7 +5,7 @@ use alloc::string::String;
 
 use crate::client::{Session, alert};
 use crate::data::error::{CommandError, Outcome};
-use crate::executor::describe::describe;
+use crate::executor::describe::ClientFacts;
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::executor::table::flag;
 use crate::face::{LogLevel, Now};
@@ -52,7 +52,7 @@ fn follow(state: &mut ServerState, session: &Session, now: Now, host: &str, port
     (state.replication).set_primary(now, &mut state.keyspace.journal, host, port);
     state.update_conditions();
     state.keyspace.effects.wanted = false;
-    let client = describe(state, session, now);
+    let client = ClientFacts!(state).describe(session, now);
     let text = format!("REPLICAOF {host}:{port} enabled (user request from '{client}')");
     state.log(LogLevel::Notice, text);
 }

@@ -26,8 +26,8 @@ use alloc::boxed::Box;
 
 use drive::{Driven, drive};
 use handle::Executor;
+pub use parked::advance;
 pub(crate) use parked::remember_slots;
-pub use parked::{advance, count_step_time};
 use parked::{kill, park};
 use permit::{Call, check_script};
 

@@ -227,12 +227,6 @@ fn check_busy_threshold(executor: &mut Executor<'_>, running: &mut Running, now:
     );
 }
 
-/// Distributes the time of a step among the commands that scripts have called in it.
-#[inline]
-pub fn count_step_time(executor: &mut Executor<'_>, micros: u64) {
-    executor.count_step_time(micros);
-}
-
 /// Counts the time of a script that was suspended, and adds it to the logs.
 fn count_total_time(executor: &mut Executor<'_>, ended: EndedScript, now: Now) {
     executor.count_step_time(now.mono_us.saturating_sub(ended.step_us));

@@ -6,6 +6,7 @@ use alloc::string::ToString;
 use crate::client::Scope;
 use crate::config::Config;
 use crate::engine::Engine;
+use crate::executor::delivery::Delivery;
 use crate::executor::server_state::Conditions;
 use crate::face::{Address, ConnId, Effect, LogLevel, Now, Status};
 use crate::features::cluster::driver::ip;
@@ -99,7 +100,14 @@ impl Engine {
                 Action::Publish { channel, message } => {
                     let (channel, message) = (channel.as_bytes(), message.as_bytes());
                     let state = &mut self.state;
-                    pubsub::deliver(state, None, now, Scope::Channel, channel, message);
+                    pubsub::deliver(
+                        &mut Delivery!(state),
+                        None,
+                        now,
+                        Scope::Channel,
+                        channel,
+                        message,
+                    );
                 }
                 Action::Save => self.save_sentinel(),
                 Action::Saved { version } => {

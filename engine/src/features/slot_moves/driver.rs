@@ -5,6 +5,7 @@ use super::state::SlotOrder;
 use super::{Context, advance_migrations, epoch_bumps, rebalance, takeover};
 use crate::client::{Pending, Scope};
 use crate::engine::Engine;
+use crate::executor::delivery::Delivery;
 use crate::executor::replies::complete_write;
 use crate::executor::state::sessions::Answer;
 use crate::face::Now;
@@ -62,7 +63,14 @@ impl Engine {
         let state = &mut self.state;
         for text in core::mem::take(&mut state.moves.announcements) {
             let (channel, text) = (rebalance::CHANNEL, text.as_bytes());
-            pubsub::deliver(state, None, now, Scope::Channel, channel, text);
+            pubsub::deliver(
+                &mut Delivery!(state),
+                None,
+                now,
+                Scope::Channel,
+                channel,
+                text,
+            );
         }
         if core::mem::take(&mut state.moves.has_changed_offers) {
             forwarding::redirect_moved(state, now);

@@ -13,11 +13,12 @@ use crate::client::tracking::{Listener, Mode, Notice, Tracking};
 use crate::client::{Blocked, Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
+use crate::executor::delivery::Delivery;
 use crate::executor::describe::redirection;
-use crate::executor::server_state::{Conditions, Server, ServerState};
+use crate::executor::server_state::Server;
 use crate::executor::table::{Command, Properties, flag};
 use crate::face::{ConnId, Now};
-use crate::features::memory::client_memory;
+use crate::features::memory::client_memory::Closing;
 use crate::resp::Output;
 
 /// The channel for invalidation messages to RESP2 clients.
@@ -241,28 +242,25 @@ pub(crate) fn forget(tracking: &mut Tracking, session: &mut Session) {
     }
 }
 
-/// Adds the keys that a command has read to the tracking table.
+/// Adds the keys that a command has read to the tracking table. False if the session or the command does not track keys.
 #[cold]
 pub(crate) fn remember(
-    state: &mut ServerState,
+    tracking: &mut Tracking,
     session: &Session,
     command: &Command,
     args: &[&[u8]],
-) {
+) -> bool {
     if !(session.tracking.as_deref()).is_some_and(Mode::remembers) {
-        return;
+        return false;
     }
     // (For scripts, only the commands that they call count.)
     if !command.is(flag::READONLY) || command.is(flag::PUBSUB | flag::SCRIPT) {
-        return;
+        return false;
     }
-    let tracking = &mut state.keyspace.watches.tracking;
     let remember = |i: usize, _| tracking.remember(session.id, args[i]);
     // If the arguments are contradictory, the command has failed, and read no more keys than were found.
     let _ = command.each_key(args.len(), |i| args[i], remember);
-    if tracking.exceeds(state.config.tracking_table_max_keys) {
-        state.update_conditions();
-    }
+    true
 }
 
 /// The tracking mode for a script's session: its caller's.
@@ -287,36 +285,18 @@ pub(crate) fn end_caching(session: &mut Session, command: Option<&Command>) {
     }
 }
 
-/// Removes keys from the tracking table if it is too large, and invalidates them.
-#[cold]
-pub(crate) fn limit(state: &mut ServerState, current: Option<&mut Session>, now: Now) {
-    let most = state.config.tracking_table_max_keys;
-    state.keyspace.watches.tracking.drop_excess(most);
-    state.update_conditions();
-    deliver(state, current, now);
-}
-
-/// Removes keys if the table is too large, and frees up to `most` entries that were dropped all at once. True if
-/// there are more.
-pub(crate) fn upkeep(state: &mut ServerState, now: Now, most: usize) -> bool {
-    if (state.keyspace.watches.tracking).exceeds(state.config.tracking_table_max_keys) {
-        limit(state, None, now);
-    }
-    !state.keyspace.watches.tracking.free_some(most) || state.is(Conditions::TRACKING_FULL)
-}
-
 /// Sends the changes that were collected for clients in BCAST mode, before the event loop waits.
-pub(crate) fn broadcast(state: &mut ServerState, now: Now) {
-    let (clients, acl) = (&state.sessions.clients, &state.acl);
-    state.keyspace.watches.tracking.broadcast(|id| {
+pub(crate) fn broadcast(cx: &mut Delivery<'_>, now: Now) {
+    let (clients, acl) = (&cx.sessions.clients, cx.acl);
+    cx.keyspace.watches.tracking.broadcast(|id| {
         let session = clients.get(clients.by_id(id)?)?;
         Some(Listener {
             skips_own: session.tracking.as_deref()?.no_loop,
             limits: session.limited_user(acl),
         })
     });
-    if state.keyspace.watches.tracking.any_due() {
-        deliver(state, None, now);
+    if cx.keyspace.watches.tracking.any_due() {
+        deliver(cx, None, now);
     }
 }
 
@@ -329,20 +309,19 @@ enum Recipient {
     Gone,
 }
 
-fn find_recipient(state: &ServerState, current: Option<&Session>, id: u64) -> Recipient {
+fn find_recipient(cx: &Delivery<'_>, current: Option<&Session>, id: u64) -> Recipient {
     if let Some(session) = current.filter(|session| session.id == id) {
         // An EXEC that has just begun has written the length of its reply.
-        let in_exec =
-            (state.suspended.transaction.as_ref()).is_some_and(|t| t.conn == session.conn);
+        let in_exec = (cx.suspended.transaction.as_ref()).is_some_and(|t| t.conn == session.conn);
         return match in_exec || session.blocked.as_deref() == Some(&Blocked::Steps) {
             true => Recipient::Busy(session.conn),
             false => Recipient::Current,
         };
     }
-    let Some(conn) = state.sessions.clients.by_id(id) else {
+    let Some(conn) = cx.sessions.clients.by_id(id) else {
         return Recipient::Gone;
     };
-    match state.is_replying(conn) || state.forwarding.relays.holds_invalidations(conn) {
+    match cx.is_replying(conn) || cx.forwarding.relays.holds_invalidations(conn) {
         true => Recipient::Busy(conn),
         false => Recipient::Other(conn),
     }
@@ -351,18 +330,18 @@ fn find_recipient(state: &ServerState, current: Option<&Session>, id: u64) -> Re
 /// Sends pending messages. `current` is the session whose command has ended or is about to begin; it has been taken
 /// out of `clients`. Messages for other clients whose commands are running stay pending.
 #[cold]
-pub(crate) fn deliver(state: &mut ServerState, mut current: Option<&mut Session>, now: Now) {
+pub(crate) fn deliver(cx: &mut Delivery<'_>, mut current: Option<&mut Session>, now: Now) {
     let mut later = VecDeque::new();
-    for notice in state.keyspace.watches.tracking.take_due() {
-        let recipient = find_recipient(state, current.as_deref(), notice.client);
+    for notice in cx.keyspace.watches.tracking.take_due() {
+        let recipient = find_recipient(cx, current.as_deref(), notice.client);
         let session = match recipient {
             Recipient::Gone => continue,
             Recipient::Busy(conn) => {
-                later.extend(state.long.postpone(conn, notice));
+                later.extend(cx.long.postpone(conn, notice));
                 continue;
             }
             Recipient::Current => current.as_deref(),
-            Recipient::Other(conn) => state.sessions.clients.get(conn),
+            Recipient::Other(conn) => cx.sessions.clients.get(conn),
         };
         // The client may have turned tracking off, or changed its mode.
         let Some(mode) = session.and_then(|session| session.tracking.as_deref()) else {
@@ -380,15 +359,15 @@ pub(crate) fn deliver(state: &mut ServerState, mut current: Option<&mut Session>
                     write_invalidation(out, &notice);
                 }
             };
-            write_to(state, current.as_deref_mut(), &recipient, now, write);
+            write_to(cx, current.as_deref_mut(), &recipient, now, write);
             continue;
         }
-        let receiver = find_recipient(state, current.as_deref(), to);
+        let receiver = find_recipient(cx, current.as_deref(), to);
         match receiver {
-            Recipient::Busy(conn) => later.extend(state.long.postpone(conn, notice)),
+            Recipient::Busy(conn) => later.extend(cx.long.postpone(conn, notice)),
             Recipient::Gone => {
                 let session = match recipient {
-                    Recipient::Other(conn) => state.sessions.clients.get_mut(conn),
+                    Recipient::Other(conn) => cx.sessions.clients.get_mut(conn),
                     _ => current.as_deref_mut(),
                 };
                 if let Some(mode) = session.and_then(|session| session.tracking.as_mut()) {
@@ -401,7 +380,7 @@ pub(crate) fn deliver(state: &mut ServerState, mut current: Option<&mut Session>
                         out.int(to as i64);
                     }
                 };
-                write_to(state, current.as_deref_mut(), &recipient, now, write);
+                write_to(cx, current.as_deref_mut(), &recipient, now, write);
             }
             Recipient::Current | Recipient::Other(_) => {
                 let write = |out: &mut Output, subscribed| {
@@ -414,11 +393,11 @@ pub(crate) fn deliver(state: &mut ServerState, mut current: Option<&mut Session>
                         write_keys(out, &notice);
                     }
                 };
-                write_to(state, current.as_deref_mut(), &receiver, now, write);
+                write_to(cx, current.as_deref_mut(), &receiver, now, write);
             }
         }
     }
-    state.keyspace.watches.tracking.put_back(later);
+    cx.keyspace.watches.tracking.put_back(later);
 }
 
 fn write_invalidation(out: &mut Output, notice: &Notice) {
@@ -438,14 +417,14 @@ fn write_keys(out: &mut Output, notice: &Notice) {
 /// Writes to a client's output, even if it has turned replies off. `write` also gets whether the client is subscribed
 /// to a channel.
 fn write_to(
-    state: &mut ServerState,
+    cx: &mut Delivery<'_>,
     current: Option<&mut Session>,
     recipient: &Recipient,
     now: Now,
     write: impl FnOnce(&mut Output, bool),
 ) {
     let session = match recipient {
-        Recipient::Other(conn) => state.sessions.clients.get_mut(*conn),
+        Recipient::Other(conn) => cx.sessions.clients.get_mut(*conn),
         _ => current,
     };
     // A replica's connection only carries the replication stream.
@@ -458,9 +437,9 @@ fn write_to(
         session.muted_from = session.out.position();
     }
     if let Recipient::Other(conn) = *recipient {
-        if limits::overrun(session, &state.config, now) {
-            return client_memory::close_for_output(state, conn, now);
+        if limits::overrun(session, cx.config, now) {
+            return Closing!(cx).close_for_output(conn, now);
         }
-        state.sessions.clients.queue_output(conn);
+        cx.sessions.clients.queue_output(conn);
     }
 }

@@ -16,6 +16,7 @@ use crate::config::{self, Config};
 use crate::engine::Engine;
 use crate::engine::admission;
 use crate::engine::disk::DiskOwner;
+use crate::executor::delivery::Delivery;
 use crate::executor::handle::Executor;
 use crate::executor::server_state::Conditions;
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
@@ -194,7 +195,14 @@ impl Engine {
         let state = &mut self.state;
         for (channel, message) in state.in_cluster_mut().take_events() {
             let event = (channel.as_bytes(), message.as_bytes());
-            pubsub::deliver_by_prefix(state, None, now, Scope::Channel, event, EVENTS);
+            pubsub::deliver_by_prefix(
+                &mut Delivery!(state),
+                None,
+                now,
+                Scope::Channel,
+                event,
+                EVENTS,
+            );
         }
     }
 
@@ -301,7 +309,7 @@ impl Engine {
                 } else {
                     Scope::Channel
                 };
-                pubsub::deliver(state, None, now, scope, &channel, &message);
+                pubsub::deliver(&mut Delivery!(state), None, now, scope, &channel, &message);
             }
         }
     }

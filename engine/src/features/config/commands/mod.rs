@@ -18,7 +18,7 @@ use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::executor::state::requests::{DeferredRequest, PendingConfigChange};
 use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, LogLevel, Refusal};
-use crate::features::acl::permission;
+use crate::features::acl::permission::AllSessions;
 use crate::features::memory::evict;
 use crate::features::memory::evict::{Eviction, MemoryUse};
 
@@ -71,7 +71,10 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         changed.push("requirepass");
     }
     // A client that asks again after a timeout gets no earlier answer than the first.
-    if names(b"appendonly") && awaits_first_base(state) && !changed.contains(&"appendonly") {
+    if names(b"appendonly")
+        && awaits_first_base(&state.config, state.conditions, &state.persistence)
+        && !changed.contains(&"appendonly")
+    {
         changed.push("appendonly");
     }
     let waits = before.is_some() && !changed.is_empty();
@@ -87,8 +90,8 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         // this reply is, to replace it if the runtime refuses the change.
         let at = s.session.out.position();
         s.session.out.ok();
-        if let Some(told) = state.pending.config_changes.back_mut() {
-            told.answered = Some(at..s.session.out.position());
+        if let Some(change) = state.pending.config_changes.back_mut() {
+            change.answered = Some(at..s.session.out.position());
         }
     } else {
         s.session.begin_pending(Pending::ConfigSet);
@@ -99,7 +102,7 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// Makes `requirepass` the only password of the user `default`.
 fn set_password(state: &mut ServerState, current: Option<&mut Session>) {
     state.acl.set_default_password(&state.config.requirepass);
-    permission::settle_all(state, current);
+    AllSessions!(state).update_permissions(current);
 }
 
 /// The runtime has answered a CONFIG SET of a transaction. If it refused the change, the error replaces the reply in
@@ -123,8 +126,8 @@ fn replace_reply(state: &mut ServerState, conn: ConnId, at: Range<u64>, error: O
             .pending
             .config_changes
             .iter_mut()
-            .filter(|told| told.conn == Some(conn));
-        for place in later.filter_map(|told| told.answered.as_mut()) {
+            .filter(|change| change.conn == Some(conn));
+        for place in later.filter_map(|change| change.answered.as_mut()) {
             let start = place.start + len - (at.end - at.start);
             *place = start..start + (place.end - place.start);
         }
@@ -154,29 +157,32 @@ fn answer_change(
 /// Answers `CONFIG SET appendonly yes` once the first base is durable, or has failed, so that writes are refused.
 pub(crate) fn confirm_append_only(state: &mut ServerState) {
     while !state.pending.awaiting_first_base.is_empty()
-        && !awaits_first_base(state)
-        && let Some(told) = state.pending.awaiting_first_base.pop_front()
+        && !awaits_first_base(&state.config, state.conditions, &state.persistence)
+        && let Some(change) = state.pending.awaiting_first_base.pop_front()
     {
-        answer_change(state, told.conn, told.answered, None);
+        answer_change(state, change.conn, change.answered, None);
     }
 }
 
 /// Handles the runtime's answer to the oldest configuration change that it was sent.
 pub(crate) fn reconfigured(state: &mut ServerState, refused: Option<Refusal>) {
-    let Some(told) = state.pending.config_changes.pop_front() else {
+    let Some(change) = state.pending.config_changes.pop_front() else {
         return;
     };
     let Some(Refusal { name, reason }) = refused else {
-        if told.conn.is_some() && told.before.is_some() && told.names.contains(&"requirepass") {
+        if change.conn.is_some() && change.before.is_some() && change.names.contains(&"requirepass")
+        {
             set_password(state, None);
         }
-        let turns_on = told.conn.is_some() && told.names.contains(&"appendonly");
-        return match turns_on && awaits_first_base(state) {
-            true => state.pending.awaiting_first_base.push_back(told),
-            false => answer_change(state, told.conn, told.answered, None),
+        let turns_on = change.conn.is_some() && change.names.contains(&"appendonly");
+        return match turns_on
+            && awaits_first_base(&state.config, state.conditions, &state.persistence)
+        {
+            true => state.pending.awaiting_first_base.push_back(change),
+            false => answer_change(state, change.conn, change.answered, None),
         };
     };
-    let Some(before) = told.before else {
+    let Some(before) = change.before else {
         let text = format!("Failed applying restored failed CONFIG SET command: {reason}");
         return state.log(LogLevel::Warning, text);
     };
@@ -191,7 +197,7 @@ pub(crate) fn reconfigured(state: &mut ServerState, refused: Option<Refusal>) {
     }
     // A directive that was set again meanwhile will get an answer of its own. If that is a refusal as well, it returns
     // to the value restored here.
-    let mut names = told.names;
+    let mut names = change.names;
     for later in state.pending.config_changes.iter_mut() {
         if let Some(later) = &mut later.before {
             later.restore(&before, &names);
@@ -212,11 +218,11 @@ pub(crate) fn reconfigured(state: &mut ServerState, refused: Option<Refusal>) {
     };
     answer_change(
         state,
-        told.conn,
-        told.answered,
+        change.conn,
+        change.answered,
         Some(error.reply().as_ref()),
     );
-    if told.conn.is_none() {
+    if change.conn.is_none() {
         // Nobody waits for a reply: the change came from reloading the configuration file.
         let text = String::from_utf8_lossy(&error.reply()).replace("ERR CONFIG SET", "Reloading");
         state.log(LogLevel::Warning, text);

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use crate::client::{Session, alert};
 use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, Properties, flag};
-use crate::features::acl::permission;
+use crate::features::acl::permission::Permissions;
 use crate::features::forwarding::plan;
 use crate::script::{self, Sha};
 
@@ -87,7 +87,7 @@ fn may_send_source(
     args: &[&[u8]],
 ) -> bool {
     let name = plan::name_with_script(command);
-    let is_allowed = |named| permission::verdict(state, (session.user, session.db), named, args);
+    let is_allowed = |named| Permissions!(state).check(session, named, args);
     state.index.keeps_name(name)
         && (state.index.find(name))
             .is_some_and(|named| !session.is(alert::LIMITED) || is_allowed(named).is_ok())

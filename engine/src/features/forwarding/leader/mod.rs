@@ -18,6 +18,7 @@ use alloc::vec::Vec;
 
 use super::state::relays::{Entry, Note, Relay, Route};
 use crate::client::{Pending, Session, alert};
+use crate::executor::delivery::Delivery;
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::{ConnId, Now};
 use crate::features::group::gate as leader_gate;
@@ -118,7 +119,7 @@ pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
         advance_client(state, now, conn);
     }
     if state.keyspace.watches.tracking.any_due() {
-        tracking::deliver(state, None, now);
+        tracking::deliver(&mut Delivery!(state), None, now);
     }
 }
 

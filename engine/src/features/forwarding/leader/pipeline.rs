@@ -11,7 +11,7 @@ use crate::executor::gates::Verdict;
 use crate::executor::request::resolve;
 use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, Properties, flag};
-use crate::features::acl::permission;
+use crate::features::acl::permission::Permissions;
 use crate::features::forwarding::state::relays::{BATCH_BYTES, Entry, Relay, Relayed};
 use crate::features::group::gate as leader_gate;
 use crate::features::long_commands::state::KeptRequest;
@@ -104,8 +104,8 @@ fn next_command(state: &ServerState, session: &Session, bytes: &[u8]) -> Option<
     };
     let args: Vec<&[u8]> = places.iter().map(|place| place.of(bytes)).collect();
     let named @ (number, command) = resolve(&args, state.index.find(args[0])).ok()?;
-    let is_allowed = !session.is(alert::LIMITED)
-        || permission::verdict(state, (session.user, session.db), named, &args).is_ok();
+    let is_allowed =
+        !session.is(alert::LIMITED) || Permissions!(state).check(session, named, &args).is_ok();
     let follows = is_allowed
         && !goes_alone(command)
         && leader_gate::check(state, session, command, &args) == Some(Verdict::Forward);

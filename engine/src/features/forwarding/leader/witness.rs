@@ -9,6 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::client::{Pending, Scope};
+use crate::executor::delivery::Delivery;
 use crate::executor::server_state::ServerState;
 use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, LogLevel, Now};
@@ -71,7 +72,7 @@ fn receive(state: &mut ServerState, now: Now) -> bool {
             }
         };
         if !announced::is_own_channel(scope, channel) {
-            pubsub::deliver_as_it_is(state, now, scope, &words);
+            pubsub::deliver_as_it_is(&mut Delivery!(state), now, scope, &words);
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::client::Scope;
 use crate::engine::Engine;
+use crate::executor::delivery::Delivery;
 use crate::executor::table::Index;
 use crate::face::Now;
 use crate::features::pubsub;
@@ -25,7 +26,14 @@ impl Engine {
             (state.group.announced).update(now, group, &state.config.group_name)
         {
             let (channel, message) = (channel.as_bytes(), message.as_bytes());
-            pubsub::deliver(state, None, now, Scope::Channel, channel, message);
+            pubsub::deliver(
+                &mut Delivery!(state),
+                None,
+                now,
+                Scope::Channel,
+                channel,
+                message,
+            );
         }
     }
 }

@@ -4,10 +4,11 @@ use alloc::string::String;
 use core::fmt::{Result, Write};
 use reprise_base::info_lines;
 
-use crate::executor::server_state::ServerState;
+use crate::config::Config;
+use crate::data::keyspace::Keyspace;
 use crate::store::CompressionReport;
 
-pub(crate) fn info(state: &ServerState, out: &mut String) -> Result {
+pub(crate) fn info(keyspace: &Keyspace, config: &Config, out: &mut String) -> Result {
     let CompressionReport {
         totals,
         waiting,
@@ -15,14 +16,14 @@ pub(crate) fn info(state: &ServerState, out: &mut String) -> Result {
         overhead_bytes,
         counts,
         ..
-    } = state.keyspace.store.compression_report();
+    } = keyspace.store.compression_report();
     let ratio = match totals.compressed_bytes {
         0 => 1.0,
         bytes => totals.original_bytes as f64 / bytes as f64,
     };
     let saved = (totals.original_bytes - totals.compressed_bytes).saturating_sub(overhead_bytes);
     info_lines!(out;
-        "compression_enabled:{}", u8::from(state.config.value_compression);
+        "compression_enabled:{}", u8::from(config.value_compression);
         "compressed_values:{}", totals.values;
         "compressed_original_bytes:{}", totals.original_bytes;
         "compressed_bytes:{}", totals.compressed_bytes;

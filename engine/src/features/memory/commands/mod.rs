@@ -6,6 +6,7 @@
 pub(crate) mod compression;
 pub(crate) mod scan;
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -13,17 +14,47 @@ use core::fmt::Write;
 use reprise_base::info_lines;
 
 use super::evict::FIXED_BYTES;
+use super::state::eviction::Pool;
+use super::state::waste::Waste;
 use crate::client::Session;
+use crate::cluster::Cluster;
+use crate::config::Config;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
+use crate::data::keyspace::Keyspace;
+use crate::data::stats::Stats;
 use crate::data::string::integer;
-use crate::executor::server_state::{Server, ServerState};
+use crate::executor::server_state::{Process, Server};
+use crate::executor::state::sessions::Sessions;
+use crate::executor::state::view::view;
 use crate::face::{Effect, Now};
 use crate::features::memory::evict::MemoryUse;
+use crate::features::scripting::state::Scripts;
+use crate::persistence::Persistence;
+use crate::replication::Replication;
 use crate::resp::Output;
 use crate::script::Kind;
 use crate::store::Footprint;
+
+view! {
+    /// All that holds memory, or keeps figures on it.
+    pub(crate) struct Accounts {
+        reads {
+            cluster: Option<Box<Cluster>>,
+            config: Config,
+            keyspace: Keyspace,
+            persistence: Persistence,
+            pool: Pool,
+            process: Process,
+            replication: Replication,
+            scripts: Scripts,
+            sessions: Sessions,
+            stats: Stats,
+            waste: Waste,
+        }
+    }
+}
 
 /// Memory use by purpose, in bytes.
 pub(crate) struct Overview {
@@ -66,35 +97,35 @@ pub(crate) struct Overview {
 impl Overview {
     /// The present figures. `asking`: the session that runs the command, which is not in the table of clients
     /// meanwhile.
-    pub fn new(state: &ServerState, asking: Option<&Session>, now: Now) -> Overview {
-        let census = crate::features::monitoring::commands::info::census(state, asking, now);
+    pub fn new(cx: &Accounts<'_>, asking: Option<&Session>, now: Now) -> Overview {
+        let census = cx.sessions.census(asking, now);
         let clients = census.bytes;
-        let counted = MemoryUse!(state).used();
-        let journal = state.keyspace.journal.bytes_held() as u64;
-        let scripts = &state.scripts;
+        let counted = MemoryUse!(cx).used();
+        let journal = cx.keyspace.journal.bytes_held() as u64;
+        let scripts = cx.scripts;
         let cached = (scripts.cache.bytes() + scripts.cache.len() * 64) as u64;
         let functions =
             (scripts.libraries.code_bytes() + scripts.libraries.functions() * 96) as u64;
-        let tracking = state.keyspace.watches.tracking.memory() as u64;
-        let links = (state.cluster.as_ref()).map_or(0, |cluster| cluster.link_bytes()) as u64;
-        let backlog = journal.min(state.config.repl_backlog_size);
+        let tracking = cx.keyspace.watches.tracking.memory() as u64;
+        let links = (cx.cluster.as_ref()).map_or(0, |cluster| cluster.link_bytes()) as u64;
+        let backlog = journal.min(cx.config.repl_backlog_size);
         let others =
             clients + census.replica_bytes + journal + cached + functions + tracking + links;
-        let others = others + state.pool.adaptive.bytes() as u64;
-        let used = FIXED_BYTES + state.keyspace.store.bytes() as u64 + others;
-        let databases = state.keyspace.store.databases();
+        let others = others + cx.pool.adaptive.bytes() as u64;
+        let used = FIXED_BYTES + cx.keyspace.store.bytes() as u64 + others;
+        let databases = cx.keyspace.store.databases();
         let tables = databases
             .iter()
             .map(|d| (d.table().bytes() + d.deadline_bytes()) as u64);
         let tables: u64 = tables.sum();
-        let startup = state.process.startup_bytes;
-        let report = &state.process.memory_report;
+        let startup = cx.process.startup_bytes;
+        let report = &cx.process.memory_report;
         Overview {
             used,
-            peak: state.stats.peak_bytes.max(used),
-            peak_s: match used > state.stats.peak_bytes {
+            peak: cx.stats.peak_bytes.max(used),
+            peak_s: match used > cx.stats.peak_bytes {
                 true => now.unix_us / 1_000_000,
-                false => state.stats.peak_s,
+                false => cx.stats.peak_s,
             },
             startup,
             counted,
@@ -106,9 +137,7 @@ impl Overview {
             backlog,
             journal,
             aof_buffer: {
-                let info = state
-                    .persistence
-                    .info(state.process.started, state.keyspace.changes);
+                let info = cx.persistence.info(cx.process.started, cx.keyspace.changes);
                 info.aof.map_or(0, |aof| aof.buffer_length)
             },
             scripts: cached,
@@ -203,7 +232,7 @@ impl Figure {
 /// `MEMORY STATS`. <https://redis.io/commands/memory-stats/>
 pub(crate) fn stats(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     use Figure::{Bytes, Ratio, Signed};
-    let o = Overview::new(s.state, Some(&*s.session), s.now);
+    let o = Overview::new(&Accounts!(s.state), Some(&*s.session), s.now);
     let databases: Vec<(usize, usize, usize)> =
         (s.state.keyspace.store.databases().iter().enumerate())
             .filter(|(_, database)| !database.is_empty())
@@ -284,7 +313,7 @@ const MIN_DIAGNOSED: u64 = 5 << 20;
 
 /// `MEMORY DOCTOR`. <https://redis.io/commands/memory-doctor/>
 pub(crate) fn doctor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let o = Overview::new(s.state, Some(&*s.session), s.now);
+    let o = Overview::new(&Accounts!(s.state), Some(&*s.session), s.now);
     let replicas = s.state.replication.replica_count() as u64;
     let clients = (s.state.sessions.clients.len() as u64 + 1).saturating_sub(replicas);
     let mut text = String::new();
@@ -388,13 +417,13 @@ fn human_bytes(bytes: u64) -> String {
 
 /// The section `memory` of INFO.
 pub(crate) fn info(
-    state: &ServerState,
+    cx: &Accounts<'_>,
     asking: Option<&Session>,
     now: Now,
     out: &mut String,
 ) -> core::fmt::Result {
-    let o = Overview::new(state, asking, now);
-    let report = &state.process.memory_report;
+    let o = Overview::new(cx, asking, now);
+    let report = &cx.process.memory_report;
     let mut bytes_and_human = |name: &str, bytes: u64| {
         info_lines!(out;
             "{name}:{bytes}";
@@ -418,7 +447,7 @@ pub(crate) fn info(
         "total_system_memory:{}", report.system_bytes;
         "total_system_memory_human:{}", human_bytes(report.system_bytes);
     )?;
-    let scripts = &state.scripts;
+    let scripts = cx.scripts;
     let eval = scripts.vm_memory(Kind::Eval) as u64;
     let functions = scripts.vm_memory(Kind::Functions) as u64;
     info_lines!(out;
@@ -435,13 +464,13 @@ pub(crate) fn info(
         "used_memory_functions:{}", o.functions;
         "used_memory_scripts:{}", o.scripts + o.functions;
         "used_memory_scripts_human:{}", human_bytes(o.scripts + o.functions);
-        "maxmemory:{}", state.config.maxmemory;
-        "maxmemory_human:{}", human_bytes(state.config.maxmemory);
-        "maxmemory_policy:{}", crate::features::monitoring::commands::info::directive_value(&state.config, b"maxmemory-policy");
-        "maxmemory_percent:{}", state.config.maxmemory_percent.unwrap_or(0);
-        "maxmemory_reserve:{}", state.waste.reserve(state.config.maxmemory);
-        "total_available_memory:{}", state.config.available_memory;
-        "mem_waste:{}", state.waste.report().map_or(0, |report| report.waste_bytes);
+        "maxmemory:{}", cx.config.maxmemory;
+        "maxmemory_human:{}", human_bytes(cx.config.maxmemory);
+        "maxmemory_policy:{}", crate::features::monitoring::commands::info::directive_value(cx.config, b"maxmemory-policy");
+        "maxmemory_percent:{}", cx.config.maxmemory_percent.unwrap_or(0);
+        "maxmemory_reserve:{}", cx.waste.reserve(cx.config.maxmemory);
+        "total_available_memory:{}", cx.config.available_memory;
+        "mem_waste:{}", cx.waste.report().map_or(0, |report| report.waste_bytes);
     )?;
     info_lines!(out;
         "allocator_frag_ratio:{:.2}", o.fragmentation();
@@ -456,19 +485,19 @@ pub(crate) fn info(
         "mem_not_counted_for_evict:{}", o.used.saturating_sub(o.counted);
         "mem_replication_backlog:{}", o.backlog;
         "mem_total_replication_buffers:{}", o.journal;
-        "mem_replica_full_sync_buffer:{}", state.replication.stream_buffer().0;
+        "mem_replica_full_sync_buffer:{}", cx.replication.stream_buffer().0;
         "mem_clients_slaves:{}", o.replicas;
         "mem_clients_normal:{}", o.clients;
         "mem_clients_normal_shared:0";
         "mem_clients_normal_unshared:{}", o.clients;
         "mem_cluster_links:{}", o.links;
         "mem_aof_buffer:{}", o.aof_buffer;
-        "mem_eviction:{}", state.pool.adaptive.bytes();
+        "mem_eviction:{}", cx.pool.adaptive.bytes();
         "mem_allocator:{}", if report.allocator.is_empty() { "libc" } else { report.allocator };
         "mem_overhead_db_hashtable_rehashing:0";
-        "active_defrag_running:{}", state.stats.defrag.running_percent;
-        "lazyfree_pending_objects:{}", state.keyspace.store.garbage();
-        "lazyfreed_objects:{}", state.keyspace.store.freed();
+        "active_defrag_running:{}", cx.stats.defrag.running_percent;
+        "lazyfree_pending_objects:{}", cx.keyspace.store.garbage();
+        "lazyfreed_objects:{}", cx.keyspace.store.freed();
     )
 }
 

@@ -29,7 +29,7 @@ impl Engine {
         if let Some((report, level)) = self.state.waste.unseen.take() {
             self.bound_waste(report, level);
         }
-        unread_replies::retry_long_reads(&mut self.state, self.now);
+        unread_replies::retry_long_reads(&mut self.state.long, &mut self.state.sessions, self.now);
         let is_limited = self.state.config.maxmemory > 0;
         let keeps_too_much = is_limited && self.keeps_too_much_old_content();
         match keeps_too_much && self.snapshot_reader() == Some(Reader::Replicas) {

@@ -3,16 +3,17 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use crate::cluster::Cluster;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
-use crate::executor::server_state::{Server, ServerState};
+use crate::executor::server_state::{Process, Server};
 use crate::features::monitoring::state::hotkeys::{Counters, Hotkeys, Options, Usage};
 use crate::resp::Output;
 use crate::value::slot::SLOTS;
 
-fn cpu(state: &ServerState) -> (f64, f64) {
-    let report = &state.process.memory_report;
+fn cpu(process: &Process) -> (f64, f64) {
+    let report = &process.memory_report;
     (report.cpu_user, report.cpu_sys)
 }
 
@@ -25,12 +26,12 @@ pub(crate) fn start(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR hotkey tracking session already in progress",
         ));
     }
-    let options = parse(s.state, &args[2..])?;
+    let options = parse(s.state.cluster.as_deref(), &args[2..])?;
     s.state.logs.hotkeys = Some(Box::new(Hotkeys {
         options,
         started: now,
         stopped: None,
-        cpu_from: cpu(s.state),
+        cpu_from: cpu(&s.state.process),
         cpu_to: None,
         commands: 0,
         all: Usage::default(),
@@ -54,7 +55,7 @@ fn number(word: &[u8], min: i64, max: i64, error: &'static str) -> Result<u64, C
     Ok(found.ok_or(CommandError::fixed(error))? as u64)
 }
 
-fn parse(state: &ServerState, args: &[&[u8]]) -> Result<Options, CommandError> {
+fn parse(cluster: Option<&Cluster>, args: &[&[u8]]) -> Result<Options, CommandError> {
     const MISSING: CommandError = CommandError::fixed("ERR METRICS parameter is required");
     let [word, metrics, rest @ ..] = args else {
         return Err(MISSING);
@@ -103,7 +104,7 @@ fn parse(state: &ServerState, args: &[&[u8]]) -> Result<Options, CommandError> {
             let error = "ERR SAMPLE ratio must be positive";
             options.sample = number(value, 1, i64::MAX, error)?;
         } else if is(word, "slots") {
-            rest = parse_slots(state, value, after, &mut options.slots)?;
+            rest = parse_slots(cluster, value, after, &mut options.slots)?;
         } else {
             return Err(CommandError::SYNTAX);
         }
@@ -116,12 +117,12 @@ fn parse(state: &ServerState, args: &[&[u8]]) -> Result<Options, CommandError> {
 
 /// Parses the slots after SLOTS; returns the words after them.
 fn parse_slots<'a>(
-    state: &ServerState,
+    cluster: Option<&Cluster>,
     count: &[u8],
     rest: &'a [&'a [u8]],
     slots: &mut Vec<u16>,
 ) -> Result<&'a [&'a [u8]], CommandError> {
-    let cluster = state.cluster.as_ref().ok_or(CommandError::fixed(
+    let cluster = cluster.ok_or(CommandError::fixed(
         "ERR SLOTS parameter cannot be used in non-cluster mode",
     ))?;
     let error = "ERR SLOTS count must be between 1 and 16384";
@@ -147,7 +148,7 @@ fn parse_slots<'a>(
 
 /// `HOTKEYS STOP`: null if no session is running. <https://redis.io/commands/hotkeys-stop/>
 pub(crate) fn stop(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let (now, cpu) = (s.now, cpu(s.state));
+    let (now, cpu) = (s.now, cpu(&s.state.process));
     match &mut s.state.logs.hotkeys {
         Some(session) if session.is_active(now) => {
             session.stopped = Some(now);
@@ -175,7 +176,7 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 /// `HOTKEYS GET`. <https://redis.io/commands/hotkeys-get/>
 pub(crate) fn get(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let (now, cpu) = (s.now, cpu(s.state));
+    let (now, cpu) = (s.now, cpu(&s.state.process));
     if let Some(session) = &mut s.state.logs.hotkeys
         && !session.is_active(now)
     {
@@ -252,7 +253,10 @@ pub(crate) fn get(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     out.map(before.len() + 1 + shown + lists().count());
     write_fields(out, &before);
     out.bulk(b"selected-slots");
-    write_slots(out, &selected_slots(s.state, &options.slots));
+    write_slots(
+        out,
+        &selected_slots(s.state.cluster.as_deref(), &options.slots),
+    );
     write_fields(out, &after);
     for (name, _, counters) in lists() {
         out.bulk(name.as_bytes());
@@ -274,9 +278,9 @@ fn write_fields(out: &mut Output, fields: &[(&str, bool, u64)]) {
 }
 
 /// The slots whose keys are counted, as ranges: those chosen, or all of this server.
-fn selected_slots(state: &ServerState, chosen: &[u16]) -> Vec<(u16, u16)> {
+fn selected_slots(cluster: Option<&Cluster>, chosen: &[u16]) -> Vec<(u16, u16)> {
     if chosen.is_empty() {
-        return match &state.cluster {
+        return match cluster {
             Some(cluster) => cluster.nodes().me().slots.ranges(),
             None => Vec::from([(0, SLOTS - 1)]),
         };

@@ -10,13 +10,14 @@ use alloc::string::String;
 use core::fmt::{Result, Write};
 use reprise_base::info_lines;
 
-use crate::client::{Census, Scope, Session};
+use crate::client::{Scope, Session};
 use crate::config::{Config, Supervised};
 use crate::data::error::Outcome;
+use crate::executor::describe::ClientFacts;
 use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::face::Now;
 use crate::features::memory::commands as memory;
-use crate::features::memory::commands::compression;
+use crate::features::memory::commands::{Accounts, compression};
 use crate::features::memory::compression::is_in_use;
 use crate::features::modules::commands as module;
 use crate::features::sentinel::commands as sentinel;
@@ -50,7 +51,7 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     }),
     ("clients", "Clients", Shown::Always, clients),
     ("memory", "Memory", Shown::Always, |s, out| {
-        memory::info(s.state, s.asking, s.now, out)?;
+        memory::info(&Accounts!(s.state), s.asking, s.now, out)?;
         let buffered = s.state.replication.stream_buffer().0;
         write!(out, "mem_replicas_repl_buffer:{buffered}\r\n")
     }),
@@ -58,7 +59,7 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
         "compression",
         "Compression",
         Shown::IfCompressing,
-        |s, out| compression::info(s.state, out),
+        |s, out| compression::info(&s.state.keyspace, &s.state.config, out),
     ),
     ("persistence", "Persistence", Shown::Always, persistence),
     ("threads", "Threads", Shown::Always, threads),
@@ -142,13 +143,29 @@ pub(crate) fn report(state: &ServerState, now: Now) -> String {
 }
 
 /// All sections, with users' data marked for the log.
-pub(crate) fn marked_report(state: &ServerState, now: Now) -> String {
+fn marked_report(state: &ServerState, now: Now) -> String {
     let report = Report {
         now,
         state,
         asking: None,
     };
     sections(&report, |_, _| true)
+}
+
+/// The state of a crashing server for the crash report: INFO, the clients and the current or last command.
+pub(crate) fn crash_report(state: &ServerState, now: Now) -> String {
+    let mut text = String::from("\n------ INFO OUTPUT ------\n");
+    text += &marked_report(state, now);
+    text += "\n------ CLIENT LIST OUTPUT ------\n";
+    for session in state.sessions.clients.iter() {
+        text += &ClientFacts!(state).describe(session, now);
+        text.push('\n');
+    }
+    if let Some((id, conn, command)) = state.process.current {
+        text += "\n------ CURRENT CLIENT INFO ------\n";
+        text += &alloc::format!("id={id} conn={conn:?} cmd={command}\n");
+    }
+    crate::resp::unmarked(text, state.config.hide_user_data_from_log)
 }
 
 fn sections(report: &Report<'_>, wanted: impl Fn(&str, Shown) -> bool) -> String {
@@ -257,19 +274,8 @@ fn server(s: &Report<'_>, out: &mut String) -> Result {
     }
 }
 
-/// Totals over all sessions: those in the table, the one that runs the command, and the link to our primary.
-pub(crate) fn census(state: &ServerState, asking: Option<&Session>, now: Now) -> Census {
-    let mut census = state.sessions.clients.census(now);
-    let others = [asking, state.sessions.primary.as_deref()];
-    others
-        .into_iter()
-        .flatten()
-        .for_each(|s| census.add(s, now));
-    census
-}
-
 fn clients(s: &Report<'_>, out: &mut String) -> Result {
-    let census = census(s.state, s.asking, s.now);
+    let census = s.state.sessions.census(s.asking, s.now);
     let watches = &s.state.keyspace.watches;
     let (reason, actions, paused_ms) = match s.state.pauses.pause {
         None => ("none", "none", 0),

@@ -3,7 +3,8 @@
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
-use crate::executor::server_state::{Server, ServerState};
+use crate::executor::server_state::Server;
+use crate::features::monitoring::state::logs::Logs;
 use crate::features::monitoring::state::slowlog::SlowLog;
 use crate::resp::Output;
 
@@ -57,14 +58,11 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 /// The log with this name, COMMANDLOG's last argument.
-fn log_by_name<'a>(
-    state: &'a mut ServerState,
-    kind: &[u8],
-) -> Result<&'a mut SlowLog, CommandError> {
+fn log_by_name<'a>(logs: &'a mut Logs, kind: &[u8]) -> Result<&'a mut SlowLog, CommandError> {
     match kind.to_ascii_lowercase().as_slice() {
-        b"slow" => Ok(&mut state.logs.slow_log),
-        b"large-request" => Ok(&mut state.logs.large_requests),
-        b"large-reply" => Ok(&mut state.logs.large_replies),
+        b"slow" => Ok(&mut logs.slow_log),
+        b"large-request" => Ok(&mut logs.large_requests),
+        b"large-reply" => Ok(&mut logs.large_replies),
         _ => Err(CommandError::fixed(
             "ERR type should be one of the following: slow, large-request, large-reply",
         )),
@@ -83,20 +81,24 @@ pub(crate) fn command_get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         .ok_or(CommandError::fixed(
             "ERR count should be greater than or equal to -1",
         ))?;
-    write(&mut s.session.out, log_by_name(s.state, kind)?, count);
+    write(
+        &mut s.session.out,
+        log_by_name(&mut s.state.logs, kind)?,
+        count,
+    );
     Ok(())
 }
 
 /// `COMMANDLOG LEN SLOW | LARGE-REQUEST | LARGE-REPLY`. <https://valkey.io/commands/commandlog-len/>
 pub(crate) fn command_len(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let len = log_by_name(s.state, args[2])?.entries.len();
+    let len = log_by_name(&mut s.state.logs, args[2])?.entries.len();
     s.session.out.int(len as i64);
     Ok(())
 }
 
 /// `COMMANDLOG RESET SLOW | LARGE-REQUEST | LARGE-REPLY`. <https://valkey.io/commands/commandlog-reset/>
 pub(crate) fn command_reset(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    log_by_name(s.state, args[2])?.entries.clear();
+    log_by_name(&mut s.state.logs, args[2])?.entries.clear();
     s.session.out.ok();
     Ok(())
 }

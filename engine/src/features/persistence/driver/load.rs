@@ -12,7 +12,7 @@ use crate::config::Config;
 use crate::engine::Engine;
 use crate::executor::execute;
 use crate::executor::handle::Executor;
-use crate::executor::propagated::{Origin, fatal_error, is_from_primary, keep_transaction};
+use crate::executor::propagated::{Divergence, Origin, is_from_primary, keep_transaction};
 use crate::executor::request::Request;
 use crate::executor::server_state::Conditions;
 use crate::face::{LogLevel, Now};
@@ -237,7 +237,7 @@ impl Engine {
         };
         match self.state.index.find_original(words[0]) {
             // (A replica's file has its primary's stream, and so the commands that it has skipped there.)
-            None if !is_from_primary(&self.state) => {
+            None if !is_from_primary(&self.state.replication, self.state.cluster.as_deref()) => {
                 self.state.persistence.reject_command(words[0]);
             }
             // These were meant for replicas. A client that subscribes while we load must not get them again.
@@ -245,13 +245,15 @@ impl Engine {
             command => {
                 let request = Request::new(&words, command);
                 let errors = self.state.stats.unexpected_errors;
-                if !(self.files.loader_db).refuses(&mut self.state, &mut session, request) {
+                let missing = &mut self.files.loader_db;
+                if !execute::reject_for_missing_db(&mut self.state, &mut session, missing, request)
+                {
                     execute::process(&mut self.state, &mut session, now, request);
                 }
                 keep_transaction(&mut session);
                 let pending = session.out.pending() as usize;
                 session.out.advance(pending);
-                if let Some(why) = fatal_error(&self.state, Origin::File, errors) {
+                if let Some(why) = Divergence!(self.state).fatal_error(Origin::File, errors) {
                     self.state.persistence.reject_load(why);
                 }
             }

@@ -11,6 +11,8 @@ use bytes::Bytes;
 use crate::client::{Blocked, alert};
 use crate::config::{AppendFsync, Config};
 use crate::engine::Engine;
+use crate::executor::describe::ClientFacts;
+use crate::executor::propagated;
 use crate::executor::server_state::Conditions;
 use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, Now};
@@ -120,7 +122,9 @@ impl Engine {
     /// Has the append-only file say whether this server is an incomplete replica. One that has started as a primary is none.
     fn update_unapplied_note(&mut self) {
         let state = &mut self.state;
-        if state.replication.has_unapplied() && !state.is_or_starts_as_replica() {
+        if state.replication.has_unapplied()
+            && !propagated::is_or_starts_as_replica(&state.replication, state.cluster.as_deref())
+        {
             state.replication.accept_unapplied();
         }
         if state.replication.take_note_change() && state.config.appendonly {
@@ -138,7 +142,7 @@ impl Engine {
             Action::Close { conn } => self.close(conn),
             Action::Overrun { conn } => {
                 if let Some(session) = self.state.sessions.clients.get(conn) {
-                    let client = crate::executor::describe::describe(&self.state, session, now);
+                    let client = ClientFacts!(self.state).describe(session, now);
                     self.state.log(
                         crate::LogLevel::Warning,
                         alloc::format!("Client {client} scheduled to be closed ASAP for overcoming of output buffer limits."),

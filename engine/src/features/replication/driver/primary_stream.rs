@@ -8,7 +8,7 @@ use crate::client::{Session, alert};
 use crate::config::PropagationErrorBehavior;
 use crate::data::long::Allowed;
 use crate::engine::Engine;
-use crate::executor::propagated::{Origin, fatal_disk_error, fatal_error, keep_transaction};
+use crate::executor::propagated::{Divergence, Origin, keep_transaction};
 use crate::executor::request::Request;
 use crate::executor::selection::MissingDb;
 use crate::executor::server_state::{Conditions, ServerState};
@@ -17,7 +17,7 @@ use crate::executor::{execute, replies, transaction};
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
 use crate::features::cluster::slot_keys;
 use crate::features::group::rest;
-use crate::features::long_commands::{self, inner};
+use crate::features::long_commands::{self, LongWork, inner};
 use crate::features::recording::authors;
 use crate::features::slot_moves::commands::trim_slots::slots_to_trim;
 use crate::resp::{Arg, Decoded, Limits, Partial, decode};
@@ -78,7 +78,7 @@ impl Engine {
         let id = self.state.sessions.clients.take_id();
         let mut session = Session::new(id, conn, Listener::Tcp, peer, local, now);
         session.set(alert::TRUSTED, true);
-        let missing_db = MissingDb::of(&self.state, db);
+        let missing_db = MissingDb::of(&self.state.keyspace.store, db);
         if missing_db.number().is_none() {
             session.db = db as usize;
         }
@@ -89,10 +89,10 @@ impl Engine {
     /// The replication stream has ended.
     pub(crate) fn end_stream(&mut self) {
         if let Some(session) = self.state.sessions.primary.take() {
-            long_commands::forget(&mut self.state, session.conn);
+            long_commands::forget(&mut LongWork!(self.state), session.conn);
         }
         self.sync.primary_stream = None;
-        authors::hear_byline(&mut self.state, b"");
+        authors::hear_byline(&mut self.state.keyspace, b"");
     }
 
     /// Whether commands were held back that may be applied now.
@@ -137,7 +137,7 @@ impl Engine {
             && self.sync.primary_stream.as_ref().is_some_and(is_behind)
         {
             let conn = session.conn;
-            long_commands::forget(&mut self.state, conn);
+            long_commands::forget(&mut LongWork!(self.state), conn);
             self.apply_commands(now, &[], false);
         }
     }
@@ -196,16 +196,26 @@ impl Engine {
                     self.state.running.stream_bytes = link.unreported + len as u64;
                     link.trims = may_prepare && trim_ahead(&mut self.state, &session, now, request);
                     link.held = link.trims
-                        || !(link
-                            .missing_db
-                            .refuses(&mut self.state, &mut session, request)
-                            || process(&mut self.state, &mut session, now, request, may_prepare));
+                        || !(execute::reject_for_missing_db(
+                            &mut self.state,
+                            &mut session,
+                            &mut link.missing_db,
+                            request,
+                        ) || process(
+                            &mut self.state,
+                            &mut session,
+                            now,
+                            request,
+                            may_prepare,
+                        ));
                     keep_transaction(&mut session);
                     if link.held {
                         break false;
                     }
-                    let fatal = fatal_error(&self.state, Origin::Primary, errors);
-                    if let Some(why) = fatal.or_else(|| fatal_disk_error(&self.state, &request)) {
+                    let fatal = Divergence!(self.state).fatal_error(Origin::Primary, errors);
+                    if let Some(why) =
+                        fatal.or_else(|| Divergence!(self.state).fatal_disk_error(&request))
+                    {
                         // (Do not report the failed command as applied: the primary must send it again.)
                         self.state.log(LogLevel::Warning, why);
                         return self
@@ -312,12 +322,18 @@ fn process(
         reads: false,
         writes,
     };
-    inner::before(state, session.db, request.args, allowed);
+    inner::before(
+        &mut state.long,
+        &mut state.keyspace,
+        session.db,
+        request.args,
+        allowed,
+    );
     execute::process(state, session, now, request);
     let Some(write) = inner::after(&mut state.keyspace, number, request.args) else {
         return true;
     };
-    inner::prepare_for_primary(state, session.conn, *write);
+    inner::prepare_for_primary(&mut LongWork!(state), session.conn, *write);
     false
 }
 

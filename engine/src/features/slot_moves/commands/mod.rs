@@ -22,6 +22,7 @@ use crate::executor::request;
 use crate::executor::server_state::Server;
 use crate::face::Now;
 use crate::features::acl::permission;
+use crate::features::acl::permission::Permissions;
 use crate::features::cluster::commands::{cluster, slot, slot_ranges};
 use crate::features::peers::state::caller::Caller;
 use crate::features::slot_moves;
@@ -54,9 +55,7 @@ pub(crate) fn must_be_operator(s: &Server<'_>) -> Outcome {
         .acl
         .user(session.user)
         .is_some_and(|user| user.ignores_keys());
-    match has_all_keys
-        && permission::verdict(state, (session.user, session.db), setslot, &words).is_ok()
-    {
+    match has_all_keys && Permissions!(state).check(session, setslot, &words).is_ok() {
         true => Ok(()),
         false => Err(CommandError::fixed(
             "NOPERM This command needs the rights to all keys and to CLUSTER SETSLOT",

@@ -16,6 +16,7 @@ use crate::executor::request;
 use crate::executor::server_state::Server;
 use crate::executor::table::Properties;
 use crate::features::acl::permission;
+use crate::features::acl::permission::Audit;
 use crate::features::modules::commands::query;
 use crate::features::scripting::function;
 use crate::features::undo::state::{
@@ -404,6 +405,7 @@ fn check_permission(s: &mut Server<'_>, words: &[&[u8]]) -> Outcome {
     }
     let named = request::resolve(words, s.state.index.find_original(words[0]))?;
     let context = Context::TopLevel;
-    permission::check(s.state, s.session, s.now, named, words, context, None)
+    Audit!(s.state)
+        .check(s.session, s.now, named, words, context, None)
         .map_err(|denied| permission::refusal(&s.state.acl, s.session.user, denied, named.1))
 }
