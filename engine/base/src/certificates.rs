@@ -1,11 +1,11 @@
 //! When the certificates for TLS expire. The runtime reads them; the engine only shows this, under Valkey's names.
 
 use alloc::string::String;
-use core::fmt::{Result, Write};
 
 use serde::{Deserialize, Serialize};
 
 use crate::face::Now;
+use crate::info::Fields;
 
 /// The certificates that new connections use. Only for display.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub struct CertificateReport {
 
 impl CertificatesReport {
     /// The section `tls` of INFO.
-    pub fn info(&self, now: Now, out: &mut String) -> Result {
+    pub fn info(&self, now: Now, out: &mut Fields) {
         for (role, report) in [
             ("server", &self.server),
             ("client", &self.client),
@@ -41,11 +41,8 @@ impl CertificatesReport {
                     report.until_unix_s.saturating_sub(now.unix_ms() / 1000),
                 )
             });
-            write!(
-                out,
-                "tls_{role}_cert_serial:{serial}\r\ntls_{role}_cert_expires_in_seconds:{left_s}\r\n"
-            )?;
+            out.add_about("tls_{}_cert_serial", role, serial);
+            out.add_about("tls_{}_cert_expires_in_seconds", role, left_s);
         }
-        Ok(())
     }
 }

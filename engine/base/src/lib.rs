@@ -12,6 +12,7 @@ pub mod config;
 pub mod data_type;
 pub mod face;
 pub mod history;
+pub mod info;
 pub mod journal;
 pub mod memcached;
 pub mod random;

@@ -6,9 +6,11 @@ use super::node::{Flags, Node, NodeId, NodeKey};
 use super::settings::EndpointType;
 use super::state::State;
 use super::{ClientSide, Cluster, Refused};
-use alloc::string::{String, ToString};
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::Write as _;
+use reprise_base::info::{Fields, Value};
+use reprise_base::info_fields;
 use reprise_base::{ConnId, Now};
 
 /// A range of consecutive slots in CLUSTER SLOTS.
@@ -100,8 +102,8 @@ impl Cluster {
         self.my_id()
     }
 
-    /// CLUSTER INFO.
-    pub fn info(&self, now: Now) -> String {
+    /// Appends the fields of CLUSTER INFO.
+    pub fn info(&self, now: Now, out: &mut Fields) {
         let (mut ok, mut pfail, mut fail) = (0, 0, 0);
         for (_, node) in self.nodes.iter() {
             match node.slots.len() {
@@ -115,27 +117,18 @@ impl Cluster {
             .primary
             .and_then(|key| self.nodes.get(key))
             .filter(|_| me.is_replica());
-        let mut text = String::new();
-        for (field, value) in [
-            (
-                "state",
-                if self.state(now) == State::Ok {
-                    "ok".to_string()
-                } else {
-                    "fail".to_string()
-                },
-            ),
-            ("slots_assigned", (ok + pfail + fail).to_string()),
-            ("slots_ok", ok.to_string()),
-            ("slots_pfail", pfail.to_string()),
-            ("slots_fail", fail.to_string()),
-            ("known_nodes", self.nodes.len().to_string()),
-            ("size", self.health.size.to_string()),
-            ("current_epoch", self.current_epoch.to_string()),
-            ("my_epoch", primary.unwrap_or(me).config_epoch.to_string()),
-        ] {
-            let _ = write!(text, "cluster_{field}:{value}\r\n");
-        }
+        let is_up = self.state(now) == State::Ok;
+        info_fields!(out;
+            "cluster_state": Value::Status(is_up, if is_up { "ok" } else { "fail" });
+            "cluster_slots_assigned": ok + pfail + fail;
+            "cluster_slots_ok": ok;
+            "cluster_slots_pfail": pfail;
+            "cluster_slots_fail": fail;
+            "cluster_known_nodes": self.nodes.len();
+            "cluster_size": self.health.size;
+            "cluster_current_epoch": self.current_epoch;
+            "cluster_my_epoch": primary.unwrap_or(me).config_epoch;
+        );
         for (what, counts) in [
             ("sent", &self.stats.sent),
             ("received", &self.stats.received),
@@ -145,36 +138,32 @@ impl Cluster {
                 .zip(counts)
                 .filter(|(_, count)| **count > 0)
             {
-                let _ = write!(
-                    text,
-                    "cluster_stats_messages_{}_{what}:{count}\r\n",
-                    kind.name()
+                out.add(
+                    format!("cluster_stats_messages_{}_{what}", kind.name()),
+                    *count,
                 );
             }
-            let _ = write!(
-                text,
-                "cluster_stats_messages_{what}:{}\r\n",
-                counts.iter().sum::<u64>()
+            out.add(
+                format!("cluster_stats_messages_{what}"),
+                counts.iter().sum::<u64>(),
             );
         }
-        let _ = write!(
-            text,
-            "total_cluster_links_buffer_limit_exceeded:{}\r\n",
-            self.stats.links_over_limit
+        out.add(
+            "total_cluster_links_buffer_limit_exceeded",
+            self.stats.links_over_limit,
         );
         if self.nodes.len() > 1 {
-            self.write_valkeys_info(&mut text);
+            self.valkeys_info(out);
         }
-        text
     }
 
     /// The fields that Valkey adds to CLUSTER INFO, which are all about other nodes.
-    fn write_valkeys_info(&self, text: &mut String) {
+    fn valkeys_info(&self, out: &mut Fields) {
         for (prefix, only_voters) in [("", false), ("voting_", true)] {
             for (name, flag) in [("pfail", Flags::PFAIL), ("fail", Flags::FAIL)] {
                 let counts = |node: &&Node| node.flags.any(flag) && (node.votes() || !only_voters);
                 let count = self.nodes.by_name().filter(counts).count();
-                let _ = write!(text, "cluster_{prefix}nodes_{name}:{count}\r\n");
+                out.add(format!("cluster_{prefix}nodes_{name}"), count);
             }
         }
         let groups: [(&str, &[Kind]); 3] = [
@@ -192,7 +181,7 @@ impl Cluster {
                     .iter()
                     .map(|kind| bytes[usize::from(kind.number())])
                     .sum();
-                let _ = write!(text, "cluster_stats_{prefix}bytes_{what}:{sum}\r\n");
+                out.add(format!("cluster_stats_{prefix}bytes_{what}"), sum);
             }
         }
     }

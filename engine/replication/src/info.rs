@@ -4,9 +4,9 @@ use super::primary::{Link, LinkState, background_state, lag_s};
 use super::{CRON_US, Replication};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use core::fmt::{self, Write};
 use reprise_base::Now;
-use reprise_base::info_lines;
+use reprise_base::info::{Fields, Value};
+use reprise_base::info_fields;
 use reprise_base::journal::Journal;
 
 /// The reply of ROLE.
@@ -105,38 +105,33 @@ impl Replication {
         }
     }
 
-    /// Writes the fields of INFO's Replication section, after its title.
-    pub fn write_info(&self, now: Now, journal: &Journal, out: &mut String) {
-        // Writing to a string cannot fail.
-        let _ = self.info(now, journal, out);
-    }
-
-    fn info(&self, now: Now, journal: &Journal, out: &mut String) -> fmt::Result {
+    /// Appends the fields of INFO's section `replication`.
+    pub fn info(&self, now: Now, journal: &Journal, out: &mut Fields) {
         let role = if self.following() { "slave" } else { "master" };
-        write!(out, "role:{role}\r\n")?;
-        self.info_primary(now, journal, out)?;
-        self.info_replicas(now, out)?;
+        out.add("role", role);
+        self.info_primary(now, journal, out);
+        self.info_replicas(now, out);
         let backlog = self.serving.backlog_start(&self.settings, journal);
         let length = backlog.map_or(0, |start| journal.end() - start);
         // Redis counts bytes from one.
         let first = backlog.map_or(0, |start| start + 1);
-        info_lines!(out;
-            "master_failover_state:{}", self.failover_state();
-            "master_replid:{}", self.ids.current();
-            "master_replid2:{}", self.ids.previous();
-            "master_repl_offset:{}", journal.end();
-            "second_repl_offset:{}", self.ids.second_offset();
-            "repl_backlog_active:{}", u8::from(backlog.is_some());
-            "repl_backlog_size:{}", self.settings.backlog_bytes;
-            "repl_backlog_first_byte_offset:{first}";
-            "repl_backlog_histlen:{length}";
-        )
+        info_fields!(out;
+            "master_failover_state": self.failover_state();
+            "master_replid": self.ids.current().to_string();
+            "master_replid2": self.ids.previous().to_string();
+            "master_repl_offset": journal.end();
+            "second_repl_offset": self.ids.second_offset();
+            "repl_backlog_active": backlog.is_some();
+            "repl_backlog_size": self.settings.backlog_bytes;
+            "repl_backlog_first_byte_offset": first;
+            "repl_backlog_histlen": length;
+        );
     }
 
     /// The fields of a replica about its primary.
-    fn info_primary(&self, now: Now, journal: &Journal, out: &mut String) -> fmt::Result {
+    fn info_primary(&self, now: Now, journal: &Journal, out: &mut Fields) {
         let Some(following) = &self.following else {
-            return Ok(());
+            return;
         };
         let (host, port) = following.primary();
         let saves = following.is_connected() && following.is_unsaved();
@@ -151,25 +146,25 @@ impl Replication {
             false => -1,
         };
         let transfer = following.transfer();
-        info_lines!(out;
-            "master_host:{host}";
-            "master_port:{port}";
-            "master_link_status:{}", if up { "up" } else { "down" };
-            "master_last_io_seconds_ago:{last_io}";
-            "master_sync_in_progress:{}", u8::from(transfer.is_some() || saves);
-            "slave_read_repl_offset:{}", applied + if up { following.unapplied() } else { 0 };
-            "slave_repl_offset:{applied}";
-        )?;
+        info_fields!(out;
+            "master_host": host;
+            "master_port": port;
+            "master_link_status": Value::Status(up, if up { "up" } else { "down" });
+            "master_last_io_seconds_ago": last_io;
+            "master_sync_in_progress": transfer.is_some() || saves;
+            "slave_read_repl_offset": applied + if up { following.unapplied() } else { 0 };
+            "slave_repl_offset": applied;
+        );
         let (buffered, peak) = following.buffered();
-        info_lines!(out;
-            "replica_full_sync_buffer_size:{buffered}";
-            "replica_full_sync_buffer_peak:{peak}";
-        )?;
+        info_fields!(out;
+            "replica_full_sync_buffer_size": buffered;
+            "replica_full_sync_buffer_peak": peak;
+        );
         if self.settings.dual_channel {
-            info_lines!(out;
-                "replicas_repl_buffer_size:{buffered}";
-                "replicas_repl_buffer_peak:{peak}";
-            )?;
+            info_fields!(out;
+                "replicas_repl_buffer_size": buffered;
+                "replicas_repl_buffer_peak": peak;
+            );
         }
         if let Some((total, read)) = transfer {
             let left = total - read as i64;
@@ -177,42 +172,42 @@ impl Replication {
                 0 => 0.0,
                 total => read as f64 / total as f64 * 100.0,
             };
-            info_lines!(out;
-                "master_sync_total_bytes:{total}";
-                "master_sync_read_bytes:{read}";
-                "master_sync_left_bytes:{left}";
-                "master_sync_perc:{percent:.2}";
-                "master_sync_last_io_seconds_ago:{}", following.last_io_s(now);
-            )?;
+            info_fields!(out;
+                "master_sync_total_bytes": total;
+                "master_sync_read_bytes": read;
+                "master_sync_left_bytes": left;
+                "master_sync_perc": Value::Fixed(percent, 2);
+                "master_sync_last_io_seconds_ago": following.last_io_s(now);
+            );
         }
         if !up {
             let since = following.down_since();
             let down = since.map_or(-1, |since| lag_s(now, since) as i64);
-            write!(out, "master_link_down_since_seconds:{down}\r\n")?;
+            out.add("master_link_down_since_seconds", down);
         }
-        info_lines!(out;
-            "slave_priority:{}", self.shown_priority();
-            "slave_read_only:{}", u8::from(self.settings.replica_read_only);
-            "replica_announced:{}", u8::from(self.settings.replica_announced);
-        )?;
-        self.info_incomplete(following, out)
+        info_fields!(out;
+            "slave_priority": self.shown_priority();
+            "slave_read_only": self.settings.replica_read_only;
+            "replica_announced": self.settings.replica_announced;
+        );
+        self.info_incomplete(following, out);
     }
 
-    fn info_replicas(&self, now: Now, out: &mut String) -> fmt::Result {
-        write!(out, "connected_slaves:{}\r\n", self.replica_count())?;
+    fn info_replicas(&self, now: Now, out: &mut Fields) {
+        out.add("connected_slaves", self.replica_count());
         let settings = &self.settings;
         if settings.min_replicas_to_write > 0 && settings.min_replicas_max_lag_s > 0 {
             let good = self.good_replicas(now);
-            write!(out, "min_slaves_good_slaves:{good}\r\n")?;
+            out.add("min_slaves_good_slaves", good);
         }
         if settings.min_replicas_to_ack > 0 {
             let (state, timeouts) = self.acknowledgement_state();
-            info_lines!(out;
-                "min_replicas_ack_state:{state}";
-                "min_replicas_ack_timeouts:{timeouts}";
-            )?;
+            info_fields!(out;
+                "min_replicas_ack_state": state;
+                "min_replicas_ack_timeouts": timeouts;
+            );
         }
-        self.info_group(now, out)?;
+        self.info_group(now, out);
         let links = self.serving.links.iter().filter(|link| !link.is_hidden());
         let shown = links.filter_map(|link| match link.state {
             LinkState::Background => Some((link, background_state(link))),
@@ -223,25 +218,24 @@ impl Replication {
                 LinkState::Online => now.mono_us.saturating_sub(link.ack_us) / CRON_US,
                 _ => 0,
             };
-            let incomplete = match link.replconf.is_incomplete {
-                true => ",incomplete=1",
-                false => "",
-            };
-            write!(
-                out,
-                "slave{n}:ip={},port={},state={state},offset={},lag={lag}{incomplete}\r\n",
-                link.ip(),
-                link.replconf.port,
-                link.ack_offset
-            )?;
+            let mut replica = info_fields!(
+                "ip": link.ip().to_string();
+                "port": link.replconf.port;
+                "state": state;
+                "offset": link.ack_offset;
+                "lag": lag;
+            );
+            if link.replconf.is_incomplete {
+                replica.add("incomplete", true);
+            }
+            out.add_about("slave{}", n, replica);
         }
         if let Some(reason) = self.serving.full_sync_reason {
-            write!(out, "last_full_sync_reason:{}\r\n", reason.name())?;
+            out.add("last_full_sync_reason", reason.name());
         }
         if settings.dual_channel {
             let waiting = self.serving.reservation_count();
-            write!(out, "replicas_waiting_psync:{waiting}\r\n")?;
+            out.add("replicas_waiting_psync", waiting);
         }
-        Ok(())
     }
 }

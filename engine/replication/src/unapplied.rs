@@ -15,8 +15,8 @@ use super::Replication;
 use super::replica::Following;
 use alloc::format;
 use alloc::string::{String, ToString};
-use core::fmt::{self, Write};
-use reprise_base::info_lines;
+use reprise_base::info::Fields;
+use reprise_base::info_fields;
 use reprise_base::resp::list_value;
 
 /// A capability, and an option of acknowledgements, by which a replica says that it is incomplete. Others ignore both.
@@ -128,21 +128,20 @@ impl Replication {
     }
 
     /// A replica's fields of INFO on what it lacks.
-    pub(super) fn info_incomplete(&self, following: &Following, out: &mut String) -> fmt::Result {
+    pub(super) fn info_incomplete(&self, following: &Following, out: &mut Fields) {
         let failures = following.load_failures();
-        info_lines!(out;
-            "replica_incomplete:{}", u8::from(self.is_incomplete());
-            "replica_unapplied_commands:{}", self.unapplied.as_ref().map_or(0, |u| u.commands);
-            "replica_failed_loads:{}", failures.map_or(0, |failures| failures.count);
-        )?;
+        info_fields!(out;
+            "replica_incomplete": self.is_incomplete();
+            "replica_unapplied_commands": self.unapplied.as_ref().map_or(0, |u| u.commands);
+            "replica_failed_loads": failures.map_or(0, |failures| failures.count);
+        );
         if let Some(Unapplied { first, .. }) = &self.unapplied {
             let first = reprise_base::resp::user_data(list_value(first));
-            write!(out, "replica_first_unapplied:{first}\r\n")?;
+            out.add("replica_first_unapplied", first);
         }
         if let Some(failures) = failures {
             let error = list_value(&failures.reason);
-            write!(out, "replica_last_load_error:{error}\r\n")?;
+            out.add("replica_last_load_error", error);
         }
-        Ok(())
     }
 }

@@ -222,7 +222,7 @@ impl Engine {
 
     /// All metrics in Prometheus's text format.
     pub fn metrics(&self, now: Now) -> String {
-        crate::features::monitoring::commands::metrics::render(&self.state, now)
+        info::render_metrics(&self.state, now)
     }
 
     /// The engine's state for a crash report: INFO, the clients, the last command.

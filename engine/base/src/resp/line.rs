@@ -67,15 +67,6 @@ pub fn field_name_byte(byte: u8) -> u8 {
     }
 }
 
-/// Writes lines of INFO, each given as for `write!`: so a value stands beside its name. Returns early if that fails.
-#[macro_export]
-macro_rules! info_lines {
-    ($out:ident; $($line:literal $(, $value:expr)*;)*) => {{
-        $(write!($out, $line $(, $value)*)?; $out.write_str("\r\n")?;)*
-        core::fmt::Result::Ok(())
-    }};
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -471,12 +471,7 @@ fn slots_always_have_an_owner_during_a_failover() {
             .unwrap();
         for _ in 0..150 {
             world.run(10);
-            assert!((0..6).all(|host| {
-                world
-                    .c(host)
-                    .info(world.now())
-                    .contains("slots_assigned:16384")
-            }));
+            assert!((0..6).all(|host| { world.info(host).contains("slots_assigned:16384") }));
         }
         assert_eq!(world.owner(2, 0), Some(3));
     }

@@ -9,7 +9,7 @@ fn redis_cli_can_create_a_cluster_of_six() {
     let mut world = World::new(6, 1);
     world.create(3);
     for host in 0..6 {
-        let info = world.c(host).info(world.now());
+        let info = world.info(host);
         let begins =
             "cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n";
         assert!(info.starts_with(begins), "{info}");

@@ -197,20 +197,10 @@ fn a_link_above_the_sendbuf_limit_is_closed() {
     assert_eq!(shown(&world), Some(1000));
     world.order(0, |c, now| c.on_backlogs(now, &[]));
     assert_eq!(shown(&world), Some(0));
-    assert!(
-        world
-            .c(0)
-            .info(world.now())
-            .contains(&alloc::format!("{COUNTER}0"))
-    );
+    assert!(world.info(0).contains(&alloc::format!("{COUNTER}0")));
     told(&mut world, 1001);
     assert_eq!(shown(&world), None);
-    assert!(
-        world
-            .c(0)
-            .info(world.now())
-            .contains(&alloc::format!("{COUNTER}1"))
-    );
+    assert!(world.info(0).contains(&alloc::format!("{COUNTER}1")));
     assert!(world.logged(
         0,
         "used memory: 1001) due to exceeding send buffer memory limit."

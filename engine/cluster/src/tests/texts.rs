@@ -146,7 +146,7 @@ fn info_counts_failed_nodes_and_bytes_as_valkey_does() {
     world.create(3);
     [2, 4].into_iter().for_each(|host| world.crash(host));
     world.run(2 * super::world::TIMEOUT);
-    let info = world.c(0).info(world.now());
+    let info = world.info(0);
     let field = |name: &str| {
         let mut lines = info.lines();
         let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));

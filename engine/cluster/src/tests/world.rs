@@ -263,6 +263,13 @@ impl World {
         self.cut.clear();
     }
 
+    /// The text of a host's CLUSTER INFO.
+    pub fn info(&self, host: usize) -> alloc::string::String {
+        let mut fields = reprise_base::info::Fields::default();
+        self.c(host).info(self.now(), &mut fields);
+        alloc::format!("{fields}")
+    }
+
     pub fn c(&self, host: usize) -> &Cluster {
         self.hosts[host].cluster.as_ref().expect("a running host")
     }

@@ -16,10 +16,11 @@ use crate::replica::Following;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use core::fmt::{self, Write};
+use reprise_base::info::Fields;
+use reprise_base::info_fields;
 use reprise_base::journal::Journal;
 use reprise_base::random::Random;
-use reprise_base::{ConnId, DiskError, DiskReply, DiskRequest, Now, info_lines};
+use reprise_base::{ConnId, DiskError, DiskReply, DiskRequest, Now};
 
 /// How long an obstacle lasts before it is logged, in microseconds.
 const WARN_AFTER_US: u64 = 2_000_000;
@@ -530,26 +531,26 @@ impl Replication {
     }
 
     /// The group's fields of INFO.
-    pub(crate) fn info_group(&self, now: Now, out: &mut String) -> fmt::Result {
+    pub(crate) fn info_group(&self, now: Now, out: &mut Fields) {
         if !self.group.is_active {
-            return Ok(());
+            return;
         }
         let view = self.group.view(now);
         let voters = view.members.iter().filter(|member| member.votes);
         let names: Vec<&str> = voters.map(|member| member.name.as_str()).collect();
         let links = self.serving.online_servers();
         let is_there = |member: &&super::MemberView| member.votes && member.is_present;
-        info_lines!(out;
-            "group_state:{}", view.state;
-            "group_term:{}", view.term;
-            "group_myid:{}", view.name;
-            "group_members:{}", names.join(",");
-            "group_quorum:{}", view.quorum;
-            "group_spare_members:{}", view.spare;
-            "group_outsiders:{}", links.filter(|link| link.replconf.report.is_none()).count();
-            "group_leader:{}", view.leader.as_ref().map(ToString::to_string).unwrap_or_default();
-            "group_has_leader:{}", u8::from(view.leader.is_some());
-            "group_absent_members:{}", view.members.len() - view.members.iter().filter(is_there).count();
-        )
+        info_fields!(out;
+            "group_state": view.state;
+            "group_term": view.term;
+            "group_myid": view.name;
+            "group_members": names.join(",");
+            "group_quorum": view.quorum;
+            "group_spare_members": view.spare;
+            "group_outsiders": links.filter(|link| link.replconf.report.is_none()).count();
+            "group_leader": view.leader.as_ref().map(ToString::to_string).unwrap_or_default();
+            "group_has_leader": view.leader.is_some();
+            "group_absent_members": view.members.len() - view.members.iter().filter(is_there).count();
+        );
     }
 }

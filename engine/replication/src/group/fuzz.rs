@@ -150,7 +150,7 @@ impl Server {
             let _ = group.hear(now, Some(&address("a:1")), own.as_bytes());
         }
         let _ = (group.serves_for_us(now), group.leader());
-        (replication.info_group(now, &mut String::new())).expect("a string takes all");
+        replication.info_group(now, &mut reprise_base::info::Fields::default());
     }
 }
 

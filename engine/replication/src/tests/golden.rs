@@ -326,8 +326,9 @@ fn replay_as_primary(text: &str, piece: usize) {
     }
     assert_eq!(said, b"");
     assert_eq!(repl.acked_replicas(127), 1);
-    let mut info = String::new();
-    repl.write_info(now, &journal, &mut info);
+    let mut info = reprise_base::info::Fields::default();
+    repl.info(now, &journal, &mut info);
+    let info = info.to_string();
     let ip = if text.contains("AUTH") {
         "10.0.0.9"
     } else {

@@ -817,9 +817,9 @@ impl World {
     }
 
     pub fn info(&self, n: usize) -> String {
-        let mut out = String::new();
+        let mut out = reprise_base::info::Fields::default();
         let node = &self.nodes[n];
-        node.repl.write_info(self.now, &node.journal, &mut out);
-        out
+        node.repl.info(self.now, &node.journal, &mut out);
+        out.to_string()
     }
 }

@@ -1,13 +1,11 @@
 //! How commands and the engine get at the catalog of a database.
 
 use alloc::rc::Rc;
-use core::fmt::{self, Write};
 use core::future::{Future, poll_fn};
 use core::pin::pin;
 use core::task::Poll;
 
 use reprise_base::face::Now;
-use reprise_base::info_lines;
 use reprise_base::resp::Output;
 use reprise_keyspace::data::context::{Data, Overdue};
 use reprise_keyspace::data::error::{CommandError, Outcome};
@@ -22,6 +20,8 @@ use crate::query::View;
 use crate::schema::Definition;
 use crate::source::Source;
 use crate::words::quoting;
+use reprise_base::info::Fields;
+use reprise_base::info_fields;
 
 const TIMED_OUT: CommandError = CommandError::fixed("Timeout limit was reached");
 
@@ -153,19 +153,19 @@ pub fn due(store: &Store, db: usize, _: Now) -> Option<Command> {
     Some(alloc::vec![b"FT.DROPINDEX".into(), name.to_vec()])
 }
 
-/// Writes the section of INFO: sums over all databases.
-pub fn info(store: &Store, out: &mut impl Write) -> fmt::Result {
+/// Appends the fields of INFO's section `search`: sums over all databases.
+pub fn info(store: &Store, out: &mut Fields) {
     let catalogs = (0..store.databases().len()).filter_map(|db| store.index::<Catalog>(db));
     let entries = || catalogs.clone().flat_map(Catalog::entries);
     let sum = |figure: fn(&Entry) -> usize| entries().map(figure).sum::<usize>();
-    info_lines! { out;
-        "search_number_of_indexes:{}", entries().count();
-        "search_number_of_active_indexes_indexing:{}", sum(|it| usize::from(!it.is_built()));
-        "search_total_num_docs_in_indexes:{}", sum(|it| it.index.len());
-        "search_used_memory_indexes:{}", catalogs.clone().map(Index::memory).sum::<usize>();
-        "search_used_memory_vector_index:{}", sum(|it| it.index.statistics().vector_bytes);
-        "search_unlinked_vectors:{}", sum(Entry::unlinked);
-        "search_errors_indexing_failures:{}", sum(|it| it.index.failures().count as usize);
-        "search_global_total_user:{}", catalogs.clone().map(|it| it.cursors.len()).sum::<usize>();
-    }
+    info_fields!(out;
+        "search_number_of_indexes": entries().count();
+        "search_number_of_active_indexes_indexing": sum(|it| usize::from(!it.is_built()));
+        "search_total_num_docs_in_indexes": sum(|it| it.index.len());
+        "search_used_memory_indexes": catalogs.clone().map(Index::memory).sum::<usize>();
+        "search_used_memory_vector_index": sum(|it| it.index.statistics().vector_bytes);
+        "search_unlinked_vectors": sum(Entry::unlinked);
+        "search_errors_indexing_failures": sum(|it| it.index.failures().count as usize);
+        "search_global_total_user": catalogs.clone().map(|it| it.cursors.len()).sum::<usize>();
+    );
 }

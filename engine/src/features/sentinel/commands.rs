@@ -6,8 +6,6 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::Write;
-use reprise_base::info_lines;
 
 use super::gate as sentinel_gate;
 use crate::config::Access;
@@ -21,6 +19,8 @@ use crate::features::sentinel::gate::Strangers;
 use crate::resp::{Output, one_line};
 use crate::sentinel::{Field, Order, Sentinel, Simulated};
 use crate::value::number::parse_i64;
+use reprise_base::info::{Fields, Value};
+use reprise_base::info_fields;
 
 const NOT_A_SENTINEL: CommandError = CommandError::fixed("ERR This instance is not a sentinel");
 const NOT_SAVED: &[u8] = b"-ERR Failed to save config file. Check server logs.\r\n";
@@ -374,26 +374,26 @@ pub(crate) fn role(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 /// The section of INFO.
-pub(crate) fn info(sentinel: Option<&Sentinel>, now: Now, out: &mut String) -> core::fmt::Result {
+pub(crate) fn info(sentinel: Option<&Sentinel>, now: Now, out: &mut Fields) {
     let Some(sentinel) = sentinel else {
-        return Ok(());
+        return;
     };
     let summary = sentinel.summary(now);
-    info_lines!(out;
-        "sentinel_masters:{}", sentinel.names().len();
-        "sentinel_tilt:{}", u8::from(summary.tilt_s.is_some());
-        "sentinel_tilt_since_seconds:{}", summary.tilt_s.map_or(-1, |seconds| seconds as i64);
-        "sentinel_running_scripts:{}", summary.running_programs;
-        "sentinel_scripts_queue_length:{}", summary.programs;
-        "sentinel_simulate_failure_flags:{}", summary.simulated;
-    )?;
+    info_fields!(out;
+        "sentinel_masters": sentinel.names().len();
+        "sentinel_tilt": summary.tilt_s.is_some();
+        "sentinel_tilt_since_seconds": summary.tilt_s.map_or(-1, |seconds| seconds as i64);
+        "sentinel_running_scripts": summary.running_programs;
+        "sentinel_scripts_queue_length": summary.programs;
+        "sentinel_simulate_failure_flags": summary.simulated;
+    );
     for (n, line) in sentinel.status_lines().enumerate() {
-        write!(out, "master{n}:{line}\r\n")?;
+        out.add_about("master{}", n, line);
     }
-    info_lines!(out;
-        "sentinel_total_tilt:{}", summary.tilts;
-        "sentinel_config_save_status:{}", sentinel.save_error().map_or("ok", |_| "err");
-    )
+    info_fields!(out;
+        "sentinel_total_tilt": summary.tilts;
+        "sentinel_config_save_status": Value::ok_or_err(sentinel.save_error().is_none());
+    );
 }
 
 /// `SENTINEL HELP`.

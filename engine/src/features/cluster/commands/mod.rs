@@ -9,6 +9,7 @@ pub(crate) mod scan;
 pub(crate) mod stats;
 
 use alloc::format;
+use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use super::redirect::client_side;
@@ -28,6 +29,7 @@ use crate::features::slot_moves::{self, Context, rebalance, slot_orders};
 use crate::features::{key_import, migrate};
 use crate::resp::Output;
 use crate::value::number::parse_i64;
+use reprise_base::info::Fields;
 
 const DISABLED: CommandError =
     CommandError::fixed("ERR This instance has cluster support disabled");
@@ -490,20 +492,21 @@ pub(crate) fn myshardid(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 pub(crate) fn info(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let now = s.now;
     let (cluster, _) = cluster_and_session(s)?;
-    let (mut text, decider) = (cluster.info(now), rebalance::decider(cluster));
+    let (mut fields, decider) = (Fields::default(), rebalance::decider(cluster));
+    cluster.info(now, &mut fields);
     let (reports, forwarding) = (s.state.moves.reports.iter(), &s.state.forwarding);
     let running = reports.filter(|report| report.is_running()).count();
     if running > 0 {
-        text += &format!("cluster_slot_migration_active_tasks:{running}\r\n");
+        fields.add("cluster_slot_migration_active_tasks", running);
     }
     if let Some(id) = decider {
-        text += &format!("cluster_rebalance_decider:{id}\r\n");
+        fields.add("cluster_rebalance_decider", id.to_string());
     }
     if forwarding.commands > 0 {
-        text += &format!("cluster_forwarded_commands:{}\r\n", forwarding.commands);
-        text += &format!("cluster_forward_retries:{}\r\n", forwarding.retries);
+        fields.add("cluster_forwarded_commands", forwarding.commands);
+        fields.add("cluster_forward_retries", forwarding.retries);
     }
-    s.session.out.verbatim(text.as_bytes());
+    s.session.out.verbatim(fields.to_string().as_bytes());
     Ok(())
 }
 

@@ -1,14 +1,12 @@
 //! The section `compression` of INFO.
 
-use alloc::string::String;
-use core::fmt::{Result, Write};
-use reprise_base::info_lines;
-
 use crate::config::Config;
 use crate::data::keyspace::Keyspace;
 use crate::store::CompressionReport;
+use reprise_base::info::{Fields, Value};
+use reprise_base::info_fields;
 
-pub(crate) fn info(keyspace: &Keyspace, config: &Config, out: &mut String) -> Result {
+pub(crate) fn info(keyspace: &Keyspace, config: &Config, out: &mut Fields) {
     let CompressionReport {
         totals,
         waiting,
@@ -22,20 +20,20 @@ pub(crate) fn info(keyspace: &Keyspace, config: &Config, out: &mut String) -> Re
         bytes => totals.original_bytes as f64 / bytes as f64,
     };
     let saved = (totals.original_bytes - totals.compressed_bytes).saturating_sub(overhead_bytes);
-    info_lines!(out;
-        "compression_enabled:{}", u8::from(config.value_compression);
-        "compressed_values:{}", totals.values;
-        "compressed_original_bytes:{}", totals.original_bytes;
-        "compressed_bytes:{}", totals.compressed_bytes;
-        "compression_ratio:{:.2}", ratio;
-        "compression_saved_bytes:{}", saved;
-        "compression_overhead_bytes:{}", overhead_bytes;
-        "compression_pending_values:{}", waiting;
-        "compression_dictionaries:{}", dictionaries;
-        "total_values_compressed:{}", counts.compressed;
-        "total_values_incompressible:{}", counts.incompressible;
-        "total_values_expanded:{}", counts.expanded;
-        "total_compressed_hits:{}", counts.hits;
-        "total_dictionaries_trained:{}", counts.trained;
-    )
+    info_fields!(out;
+        "compression_enabled": config.value_compression;
+        "compressed_values": totals.values;
+        "compressed_original_bytes": totals.original_bytes;
+        "compressed_bytes": totals.compressed_bytes;
+        "compression_ratio": Value::Fixed(ratio, 2);
+        "compression_saved_bytes": saved;
+        "compression_overhead_bytes": overhead_bytes;
+        "compression_pending_values": waiting;
+        "compression_dictionaries": dictionaries;
+        "total_values_compressed": counts.compressed;
+        "total_values_incompressible": counts.incompressible;
+        "total_values_expanded": counts.expanded;
+        "total_compressed_hits": counts.hits;
+        "total_dictionaries_trained": counts.trained;
+    );
 }

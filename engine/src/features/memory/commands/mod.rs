@@ -11,7 +11,6 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write;
-use reprise_base::info_lines;
 
 use super::evict::FIXED_BYTES;
 use super::state::eviction::Pool;
@@ -36,6 +35,8 @@ use crate::replication::Replication;
 use crate::resp::Output;
 use crate::script::Kind;
 use crate::store::Footprint;
+use reprise_base::info::{Fields, Value};
+use reprise_base::info_fields;
 
 view! {
     /// All that holds memory, or keeps figures on it.
@@ -416,89 +417,81 @@ fn human_bytes(bytes: u64) -> String {
 }
 
 /// The section `memory` of INFO.
-pub(crate) fn info(
-    cx: &Accounts<'_>,
-    asking: Option<&Session>,
-    now: Now,
-    out: &mut String,
-) -> core::fmt::Result {
+pub(crate) fn info(cx: &Accounts<'_>, asking: Option<&Session>, now: Now, out: &mut Fields) {
     let o = Overview::new(cx, asking, now);
     let report = &cx.process.memory_report;
-    let mut bytes_and_human = |name: &str, bytes: u64| {
-        info_lines!(out;
-            "{name}:{bytes}";
-            "{name}_human:{}", human_bytes(bytes);
-        )
-    };
-    bytes_and_human("used_memory", o.used)?;
-    bytes_and_human("used_memory_rss", o.resident)?;
-    bytes_and_human("used_memory_peak", o.peak)?;
-    info_lines!(out;
-        "used_memory_peak_time:{}", o.peak_s;
-        "used_memory_peak_perc:{:.2}%", o.peak_percentage();
-        "used_memory_overhead:{}", o.overhead;
-        "used_memory_startup:{}", o.startup;
-        "used_memory_dataset:{}", o.dataset();
-        "used_memory_dataset_perc:{:.2}%", o.dataset_percentage();
-        "allocator_allocated:{}", o.used;
-        "allocator_active:{}", o.resident;
-        "allocator_resident:{}", o.resident;
-        "allocator_muzzy:0";
-        "total_system_memory:{}", report.system_bytes;
-        "total_system_memory_human:{}", human_bytes(report.system_bytes);
-    )?;
+    info_fields!(out;
+        "used_memory": o.used;
+        "used_memory_human": human_bytes(o.used);
+        "used_memory_rss": o.resident;
+        "used_memory_rss_human": human_bytes(o.resident);
+        "used_memory_peak": o.peak;
+        "used_memory_peak_human": human_bytes(o.peak);
+        "used_memory_peak_time": o.peak_s;
+        "used_memory_peak_perc": format!("{:.2}%", o.peak_percentage());
+        "used_memory_overhead": o.overhead;
+        "used_memory_startup": o.startup;
+        "used_memory_dataset": o.dataset();
+        "used_memory_dataset_perc": format!("{:.2}%", o.dataset_percentage());
+        "allocator_allocated": o.used;
+        "allocator_active": o.resident;
+        "allocator_resident": o.resident;
+        "allocator_muzzy": 0;
+        "total_system_memory": report.system_bytes;
+        "total_system_memory_human": human_bytes(report.system_bytes);
+    );
     let scripts = cx.scripts;
     let eval = scripts.vm_memory(Kind::Eval) as u64;
     let functions = scripts.vm_memory(Kind::Functions) as u64;
-    info_lines!(out;
-        "used_memory_lua:{eval}";
-        "used_memory_vm_eval:{eval}";
-        "used_memory_lua_human:{}", human_bytes(eval);
-        "used_memory_scripts_eval:{}", o.scripts;
-        "number_of_cached_scripts:{}", scripts.cache.len();
-        "number_of_functions:{}", scripts.libraries.functions();
-        "number_of_libraries:{}", scripts.libraries.all().len();
-        "used_memory_vm_functions:{functions}";
-        "used_memory_vm_total:{}", eval + functions;
-        "used_memory_vm_total_human:{}", human_bytes(eval + functions);
-        "used_memory_functions:{}", o.functions;
-        "used_memory_scripts:{}", o.scripts + o.functions;
-        "used_memory_scripts_human:{}", human_bytes(o.scripts + o.functions);
-        "maxmemory:{}", cx.config.maxmemory;
-        "maxmemory_human:{}", human_bytes(cx.config.maxmemory);
-        "maxmemory_policy:{}", crate::features::monitoring::commands::info::directive_value(cx.config, b"maxmemory-policy");
-        "maxmemory_percent:{}", cx.config.maxmemory_percent.unwrap_or(0);
-        "maxmemory_reserve:{}", cx.waste.reserve(cx.config.maxmemory);
-        "total_available_memory:{}", cx.config.available_memory;
-        "mem_waste:{}", cx.waste.report().map_or(0, |report| report.waste_bytes);
-    )?;
-    info_lines!(out;
-        "allocator_frag_ratio:{:.2}", o.fragmentation();
-        "allocator_frag_bytes:{}", o.fragmentation_bytes();
-        "allocator_rss_ratio:1.00";
-        "allocator_rss_bytes:0";
-        "rss_overhead_ratio:1.00";
-        "rss_overhead_bytes:0";
-        "mem_fragmentation_ratio:{:.2}", o.fragmentation();
-        "mem_fragmentation_bytes:{}", o.fragmentation_bytes();
+    info_fields!(out;
+        "used_memory_lua": eval;
+        "used_memory_vm_eval": eval;
+        "used_memory_lua_human": human_bytes(eval);
+        "used_memory_scripts_eval": o.scripts;
+        "number_of_cached_scripts": scripts.cache.len();
+        "number_of_functions": scripts.libraries.functions();
+        "number_of_libraries": scripts.libraries.all().len();
+        "used_memory_vm_functions": functions;
+        "used_memory_vm_total": eval + functions;
+        "used_memory_vm_total_human": human_bytes(eval + functions);
+        "used_memory_functions": o.functions;
+        "used_memory_scripts": o.scripts + o.functions;
+        "used_memory_scripts_human": human_bytes(o.scripts + o.functions);
+        "maxmemory": cx.config.maxmemory;
+        "maxmemory_human": human_bytes(cx.config.maxmemory);
+        "maxmemory_policy": crate::features::monitoring::commands::info::directive_value(cx.config, b"maxmemory-policy");
+        "maxmemory_percent": cx.config.maxmemory_percent.unwrap_or(0);
+        "maxmemory_reserve": cx.waste.reserve(cx.config.maxmemory);
+        "total_available_memory": cx.config.available_memory;
+        "mem_waste": cx.waste.report().map_or(0, |report| report.waste_bytes);
+    );
+    info_fields!(out;
+        "allocator_frag_ratio": Value::Fixed(o.fragmentation(), 2);
+        "allocator_frag_bytes": o.fragmentation_bytes();
+        "allocator_rss_ratio": Value::Fixed(1.0, 2);
+        "allocator_rss_bytes": 0;
+        "rss_overhead_ratio": Value::Fixed(1.0, 2);
+        "rss_overhead_bytes": 0;
+        "mem_fragmentation_ratio": Value::Fixed(o.fragmentation(), 2);
+        "mem_fragmentation_bytes": o.fragmentation_bytes();
         // (What counts for clients is their last weight, which may be more than they have now.)
-        "mem_not_counted_for_evict:{}", o.used.saturating_sub(o.counted);
-        "mem_replication_backlog:{}", o.backlog;
-        "mem_total_replication_buffers:{}", o.journal;
-        "mem_replica_full_sync_buffer:{}", cx.replication.stream_buffer().0;
-        "mem_clients_slaves:{}", o.replicas;
-        "mem_clients_normal:{}", o.clients;
-        "mem_clients_normal_shared:0";
-        "mem_clients_normal_unshared:{}", o.clients;
-        "mem_cluster_links:{}", o.links;
-        "mem_aof_buffer:{}", o.aof_buffer;
-        "mem_eviction:{}", cx.pool.adaptive.bytes();
-        "mem_allocator:{}", if report.allocator.is_empty() { "libc" } else { report.allocator };
-        "mem_overhead_db_hashtable_rehashing:0";
-        "active_defrag_running:{}", cx.stats.defrag.running_percent;
-        "lazyfree_pending_objects:{}", cx.keyspace.store.garbage();
-        "lazyfreed_objects:{}", cx.keyspace.store.freed();
-    )
+        "mem_not_counted_for_evict": o.used.saturating_sub(o.counted);
+        "mem_replication_backlog": o.backlog;
+        "mem_total_replication_buffers": o.journal;
+        "mem_replica_full_sync_buffer": cx.replication.stream_buffer().0;
+        "mem_clients_slaves": o.replicas;
+        "mem_clients_normal": o.clients;
+        "mem_clients_normal_shared": 0;
+        "mem_clients_normal_unshared": o.clients;
+        "mem_cluster_links": o.links;
+        "mem_aof_buffer": o.aof_buffer;
+        "mem_eviction": cx.pool.adaptive.bytes();
+        "mem_allocator": if report.allocator.is_empty() { "libc" } else { report.allocator };
+        "mem_overhead_db_hashtable_rehashing": 0;
+        "active_defrag_running": cx.stats.defrag.running_percent;
+        "lazyfree_pending_objects": cx.keyspace.store.garbage();
+        "lazyfreed_objects": cx.keyspace.store.freed();
+    );
 }
 
 const HELP: &[&str] = &[

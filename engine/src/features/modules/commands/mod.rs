@@ -5,7 +5,6 @@ pub(crate) mod query;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::{self, Write};
 use reprise_base::data_type::Format;
 
 use crate::client::limits::is_local;
@@ -18,6 +17,8 @@ use crate::features::config::commands as config;
 use crate::registry::{self, MODULES, Module};
 use crate::resp::Output;
 use crate::value::glob::glob_match;
+use reprise_base::info::Fields;
+use reprise_base::info_fields;
 
 /// Those that are modules in Redis, too. A type with an RDB type of its own is a part of its core.
 fn listed() -> impl Iterator<Item = &'static Module> {
@@ -65,13 +66,20 @@ pub(crate) fn write_list(out: &mut Output) {
     }
 }
 
-/// The section of INFO.
-pub(crate) fn info(out: &mut String) -> fmt::Result {
-    const REST: &str = "api=1,filters=0,usedby=[],using=[],options=[handle-io-errors]";
-    listed().try_for_each(|module| {
-        let (name, version) = (module.name, version(module));
-        write!(out, "module:name={name},ver={version},{REST}\r\n")
-    })
+/// Appends the fields of INFO's section `modules`.
+pub(crate) fn info(out: &mut Fields) {
+    for module in listed() {
+        let record = info_fields!(
+            "name": module.name;
+            "ver": version(module);
+            "api": 1;
+            "filters": 0;
+            "usedby": "[]";
+            "using": "[]";
+            "options": "[handle-io-errors]";
+        );
+        out.add("module", record);
+    }
 }
 
 /// Checks whether `enable-module-command` allows the command.

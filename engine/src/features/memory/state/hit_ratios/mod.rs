@@ -22,7 +22,6 @@ mod simulation;
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use core::fmt::{self, Write};
 
 use crate::config::{Config, MaxmemoryPolicy};
 use crate::data::stats::Stats;
@@ -32,6 +31,8 @@ use caches::PERCENTS;
 use counts::Counts;
 use miniature::Order;
 use queues::Queues;
+use reprise_base::info::{Fields, Value};
+use reprise_base::info_fields;
 use sampling::Sampling;
 pub(crate) use simulation::Memory;
 use simulation::{Rule, Simulation};
@@ -128,26 +129,30 @@ impl HitRatios {
         }
     }
 
-    /// Writes its lines of INFO: none until a key has been read.
-    pub fn info(&self, out: &mut impl Write) -> fmt::Result {
+    /// Appends the fields of INFO's section `hitratios`: none until a key has been read.
+    pub fn info(&self, out: &mut Fields) {
         let Some(estimate) = (self.0.as_ref()).filter(|estimate| estimate.counts.reads() > 0.0)
         else {
-            return Ok(());
+            return;
         };
         for (percent, ratio) in PERCENTS.iter().zip(estimate.counts.hit_ratios()) {
-            write!(out, "hit_ratio_at_{percent}pct_memory:{ratio:.4}\r\n")?;
+            out.add_about(
+                "hit_ratio_at_{}pct_memory",
+                *percent,
+                Value::Fixed(ratio, 4),
+            );
         }
         let extent = match &estimate.simulation {
             OfPolicy::Adaptive(simulation) => simulation.extent(),
             OfPolicy::Sampling(simulation) => simulation.extent(),
         };
-        reprise_base::info_lines!(out;
-            "hit_ratio_memory:{}", if estimate.limit > 0 { estimate.limit } else { estimate.used };
-            "hit_ratio_reads:{:.0}", estimate.counts.reads();
-            "hit_ratio_sampled_keys:{}", extent.keys;
-            "hit_ratio_sample_rate:{:.6}", extent.rate;
-            "mem_hit_ratio_estimate:{}", extent.bytes;
-        )
+        info_fields!(out;
+            "hit_ratio_memory": if estimate.limit > 0 { estimate.limit } else { estimate.used };
+            "hit_ratio_reads": Value::Fixed(estimate.counts.reads(), 0);
+            "hit_ratio_sampled_keys": extent.keys;
+            "hit_ratio_sample_rate": Value::Fixed(extent.rate, 6);
+            "mem_hit_ratio_estimate": extent.bytes;
+        );
     }
 }
 

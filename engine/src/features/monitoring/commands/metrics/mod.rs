@@ -1,5 +1,5 @@
-//! INFO in the Prometheus text format 0.0.4, with the metric names of redis_exporter, so that dashboards and alerts
-//! made for it work.
+//! The fields of INFO and CLUSTER INFO in the Prometheus text format 0.0.4, with the metric names of redis_exporter, so that
+//! dashboards and alerts made for it work.
 //!
 //! ```text
 //! # HELP redis_connected_clients Connected clients, without replicas.
@@ -7,7 +7,6 @@
 //! redis_connected_clients 7
 //! ```
 //!
-//! All values are parsed from the lines of INFO and CLUSTER INFO, so they cannot contradict these.
 //! Sources: <https://prometheus.io/docs/instrumenting/exposition_formats/>,
 //! <https://github.com/oliver006/redis_exporter> (names).
 
@@ -19,16 +18,16 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::Write;
 
-use super::info;
-use crate::executor::server_state::ServerState;
-use crate::face::Now;
+use reprise_base::info::{Fields, Value};
+
+use crate::resp::unmarked;
 use table::{INSTANCE_LABELS, LINK_LABELS, Source};
 pub use table::{METRICS, Metric, MetricKind};
 
-/// What one metric has now.
+/// The samples of one metric.
 #[derive(Default)]
 struct Samples {
-    /// The samples: the suffix and labels after the metric's name, and the value.
+    /// For each sample: the suffix and labels after the metric's name, and the value.
     samples: Vec<(String, String)>,
     /// The suffixes and labels that have a sample.
     series: BTreeSet<String>,
@@ -38,86 +37,52 @@ struct Samples {
 #[derive(Default)]
 struct Metrics(BTreeMap<&'static str, Samples>);
 
-/// All metrics of the engine.
-pub(crate) fn render(state: &ServerState, now: Now) -> String {
-    let mut lines = info::report(state, now);
-    if let Some(cluster) = &state.cluster {
-        lines += &cluster.info(now);
-    }
-    // (Exporters read these from SLOWLOG and CONFIG, not from INFO.)
-    let (length, last, micros) = state.logs.slow_log.latest();
-    let slowest = scaled(&micros.to_string(), 1e6);
-    let _ = write!(
-        lines,
-        "slowlog_length:{length}\r\nslowlog_last_id:{last}\r\nslowlog_last_seconds:{slowest}\r\n\
-         config_maxmemory:{}\r\nconfig_io_threads:{}\r\nlatest_fork_seconds:0\r\n",
-        state.config.maxmemory, state.config.io_threads,
-    );
-    from_info(&lines, state.process.started.unix_ms() / 1000)
-}
+const ONE: Value = Value::Integer(1);
 
-/// `started_s` is the Unix time at which the server started.
-fn from_info(lines: &str, started_s: u64) -> String {
+/// The metrics for these fields. `started_s` is the Unix time at which the server started.
+pub(super) fn render(info: &Fields, started_s: u64) -> String {
     let mut metrics = Metrics::default();
-    metrics.add_plain("up", "1");
-    let pairs = || {
-        lines
-            .lines()
-            .filter_map(|line| line.trim_end().split_once(':'))
-    };
-    // (From the end, so that the first of two lines with one name counts.)
-    let by_name: BTreeMap<&str, &str> = pairs().rev().collect();
-    let field = |name: &str| by_name.get(name).copied();
-    metrics.instance(&field);
-    let started = started_s.to_string();
-    metrics.add_plain("start_time_seconds", &started);
-    for (name, value) in pairs() {
-        for metric in table::all() {
-            match metric.source {
-                Source::Field(known) if known == name => metrics.add_plain(metric.name, value),
-                Source::FieldOfLink(known) if known == name => {
-                    metrics.link(metric.name, value, &field)
-                }
-                _ => {}
-            }
+    metrics.add("up", "", &ONE);
+    metrics.add("start_time_seconds", "", &started_s.into());
+    metrics.add_instance(info);
+    metrics.add_rows(info);
+    metrics.add_commands(info);
+    metrics.add_latencies(info);
+    metrics.add_databases(info);
+    metrics.add_replicas(info);
+    for (code, record) in info.about("errorstat_{}") {
+        let code = unmarked(code.to_string(), false);
+        metrics.add(
+            "errors_total",
+            &labels(&[("err", code)]),
+            part(record, "count"),
+        );
+    }
+    let serials = info.about("tls_{}_cert_serial");
+    for ((role, left_s), (_, serial)) in info.about("tls_{}_cert_expires_in_seconds").zip(serials) {
+        if *serial != "none".into() {
+            let role = labels(&[("cert", role)]);
+            metrics.add("tls_cert_expires_in_seconds", &role, left_s);
         }
-        metrics.add_parsed_line(name, value, &field);
+    }
+    for (percent, ratio) in info.about("hit_ratio_at_{}pct_memory") {
+        let factor = labels(&[("memory_factor", scaled(percent, 100.0))]);
+        metrics.add("hit_ratio_estimate", &factor, ratio);
+    }
+    if let Some(state) = info.get("group_state") {
+        let leads = *state == "leader".into();
+        metrics.add("replication_group_is_leader", "", &leads.into());
     }
     metrics.text()
 }
 
-/// `server` of `tls_server_cert_expires_in_seconds`.
-fn certificate_role(field: &str) -> Option<&str> {
-    field
-        .strip_prefix("tls_")?
-        .strip_suffix("_cert_expires_in_seconds")
-}
-
-/// `50` of `hit_ratio_at_50pct_memory`.
-fn memory_percent(field: &str) -> Option<&str> {
-    (field.strip_prefix("hit_ratio_at_")?).strip_suffix("pct_memory")
-}
-
-/// A value as a number; words such as `ok` and `up` become 0 or 1.
-fn number(value: &str) -> Option<String> {
-    match value {
-        "ok" | "up" | "true" => Some("1".into()),
-        "err" | "fail" | "down" | "false" => Some("0".into()),
-        _ => value
-            .parse::<f64>()
-            .ok()
-            .filter(|n| n.is_finite())
-            .map(|_| value.to_string()),
-    }
-}
-
 /// `{name="value",…}`.
-fn labels(pairs: &[(&str, &str)]) -> String {
+fn labels(pairs: &[(&str, impl ToString)]) -> String {
     let mut text = String::from("{");
     for (n, (name, value)) in pairs.iter().enumerate() {
         text += if n > 0 { "," } else { "" };
         let _ = write!(text, "{name}=\"");
-        for c in value.chars() {
+        for c in value.to_string().chars() {
             match c {
                 '"' => text += "\\\"",
                 '\\' => text += "\\\\",
@@ -131,167 +96,151 @@ fn labels(pairs: &[(&str, &str)]) -> String {
     text
 }
 
-/// The value of `name` in `name=value,…`.
-fn value_of<'a>(value: &'a str, name: &str) -> Option<&'a str> {
-    value
-        .split(',')
-        .find_map(|part| part.strip_prefix(name)?.strip_prefix('='))
+/// The text of a field, for a label; empty if there is no such field.
+fn text_of(info: &Fields, name: &str) -> String {
+    info.get(name).map(Value::to_string).unwrap_or_default()
+}
+
+/// The value with this name in a record; 0 if there is none.
+fn part<'a>(record: &'a Value, name: &str) -> &'a Value {
+    static ZERO: Value = Value::Integer(0);
+    (record.record().and_then(|fields| fields.get(name))).unwrap_or(&ZERO)
 }
 
 /// Converts a number to a unit `per_unit` times as large, with up to nine decimal places.
-fn scaled(value: &str, per_unit: f64) -> String {
+pub(super) fn scaled(value: &Value, per_unit: f64) -> Value {
     const PLACES: f64 = 1e9;
-    value.parse::<f64>().map_or_else(
-        |_| "0".into(),
-        |n| (libm::round(n / per_unit * PLACES) / PLACES).to_string(),
-    )
+    let number = value.number().unwrap_or_default();
+    Value::Float(libm::round(number / per_unit * PLACES) / PLACES)
 }
 
 impl Metrics {
-    /// Adds a sample, unless its value is no number or its series exists: either would make Prometheus refuse all.
-    fn add(&mut self, name: &'static str, tail: String, value: &str) {
-        let Some(value) = number(value) else {
+    /// Adds a sample, unless it is not finite or its series exists: either would make Prometheus refuse all. `tail` follows the
+    /// metric's name.
+    fn add(&mut self, name: &'static str, tail: &str, value: &Value) {
+        debug_assert!(value.number().is_some(), "{name} is no number");
+        if !value.number().is_some_and(f64::is_finite) {
             return;
+        }
+        let text = match value {
+            Value::Status(works, _) => u8::from(*works).to_string(),
+            number => number.to_string(),
         };
         let metric = self.0.entry(name).or_default();
-        if metric.series.insert(tail.clone()) {
-            metric.samples.push((tail, value));
+        if metric.series.insert(tail.into()) {
+            metric.samples.push((tail.into(), text));
         }
     }
 
-    /// Whether the sample exists already: the format forbids duplicates.
-    fn has(&self, name: &str, tail: &str) -> bool {
-        let metric = self.0.get(name);
-        metric.is_some_and(|metric| metric.series.contains(tail))
-    }
-
-    fn add_plain(&mut self, name: &'static str, value: &str) {
-        self.add(name, String::new(), value);
-    }
-
-    fn instance<'a>(&mut self, field: &impl Fn(&str) -> Option<&'a str>) {
-        let of = |name| field(name).unwrap_or_default();
-        let about = INSTANCE_LABELS.map(|name| (name, of(name)));
-        self.add("instance_info", labels(&about), "1");
-        if of("role") == "slave" {
+    fn add_instance(&mut self, info: &Fields) {
+        let about = INSTANCE_LABELS.map(|name| (name, text_of(info, name)));
+        self.add("instance_info", &labels(&about), &ONE);
+        if text_of(info, "role") == "slave" {
             let primary = [
-                ("master_host", of("master_host")),
-                ("master_port", of("master_port")),
-                ("read_only", of("slave_read_only")),
+                ("master_host", text_of(info, "master_host")),
+                ("master_port", text_of(info, "master_port")),
+                ("read_only", text_of(info, "slave_read_only")),
             ];
-            self.add("slave_info", labels(&primary), "1");
+            self.add("slave_info", &labels(&primary), &ONE);
         }
     }
 
-    /// Lines whose names or values need parsing.
-    fn add_parsed_line<'a>(
-        &mut self,
-        name: &str,
-        value: &str,
-        field: &impl Fn(&str) -> Option<&'a str>,
-    ) {
-        if let Some(command) = name.strip_prefix("cmdstat_") {
-            self.command(command, value);
-        } else if let Some(command) = name.strip_prefix("latency_percentiles_usec_") {
-            let calls = field(&format!("cmdstat_{command}")).unwrap_or_default();
-            self.latency(command, value, calls);
-        } else if let Some(error) = name.strip_prefix("errorstat_") {
-            let count = value_of(value, "count").unwrap_or("0");
-            let error = labels(&[("err", error)]);
-            self.add("errors_total", error, count);
-        } else if let Some(role) = certificate_role(name) {
-            if field(&format!("tls_{role}_cert_serial")) != Some("none") {
-                self.add(
-                    "tls_cert_expires_in_seconds",
-                    labels(&[("cert", role)]),
-                    value,
-                );
-            }
-        } else if let Some(percent) = memory_percent(name) {
-            let factor = labels(&[("memory_factor", &scaled(percent, 100.0))]);
-            self.add("hit_ratio_estimate", factor, value);
-        } else if name == "group_state" && field("group_has_leader").is_some() {
-            let leads = if value == "leader" { "1" } else { "0" };
-            self.add_plain("replication_group_is_leader", leads);
-        } else if is_numbered(name, "db") {
-            self.database(name, value);
-        } else if is_numbered(name, "slave") {
-            self.replica(name, value);
-        }
-    }
-
-    fn command(&mut self, command: &str, value: &str) {
-        let of = |name| value_of(value, name).unwrap_or("0");
-        let mut add = |name, value: &str| self.add(name, labels(&[("cmd", command)]), value);
-        add("commands_total", of("calls"));
-        add("commands_duration_seconds_total", &scaled(of("usec"), 1e6));
-        add("commands_rejected_calls_total", of("rejected_calls"));
-        add("commands_failed_calls_total", of("failed_calls"));
-    }
-
-    fn latency(&mut self, command: &str, value: &str, calls: &str) {
-        const NAME: &str = "latency_percentiles_usec";
-        let percentiles = || {
-            let parts = value.split(',');
-            parts.filter_map(|part| part.strip_prefix('p')?.split_once('='))
-        };
-        // Quantiles as fractions, as Prometheus defines them, and as percentages, as redis_exporter reports them.
-        for per_unit in [100.0, 1.0] {
-            for (percent, micros) in percentiles() {
-                let quantile = scaled(percent, per_unit);
-                let tail = labels(&[("cmd", command), ("quantile", &quantile)]);
-                self.add(NAME, tail, micros);
-            }
-        }
-        for (suffix, of) in [("_sum", "usec"), ("_count", "calls")] {
-            let tail = format!("{suffix}{}", labels(&[("cmd", command)]));
-            self.add(NAME, tail, value_of(calls, of).unwrap_or("0"));
-        }
-    }
-
-    fn database(&mut self, name: &str, value: &str) {
-        let of = |name| value_of(value, name).unwrap_or("0");
-        let mut add = |metric, value: &str| self.add(metric, labels(&[("db", name)]), value);
-        add("db_keys", of("keys"));
-        add("db_keys_expiring", of("expires"));
-        add("db_avg_ttl_seconds", &scaled(of("avg_ttl"), 1e3));
-        if let Some(count) = value_of(value, "subexpiry") {
-            add("db_keys_with_expiring_items", count);
-        }
-    }
-
-    fn replica(&mut self, line: &str, value: &str) {
-        let of = |name| value_of(value, name).unwrap_or_default();
-        let about = [
-            ("slave_ip", of("ip")),
-            ("slave_port", of("port")),
-            ("slave_state", of("state")),
-            ("slave", line),
-        ];
-        let name = "connected_slave_offset_bytes";
-        // Several replicas may have the same address and port; then a label with the line's name distinguishes them.
-        let mut tail = labels(&about[..3]);
-        if self.has(name, &tail) {
-            tail = labels(&about);
-        }
-        self.add(name, tail.clone(), of("offset"));
-        let name = "connected_slave_lag_seconds";
-        self.add(name, tail, of("lag"));
-    }
-
-    /// Adds what a replica says of the link to its primary.
-    fn link<'a>(
-        &mut self,
-        name: &'static str,
-        value: &str,
-        field: &impl Fn(&str) -> Option<&'a str>,
-    ) {
+    /// Adds the metrics whose rows in the table name a field.
+    fn add_rows(&mut self, info: &Fields) {
+        let link = labels(&LINK_LABELS.map(|name| (name, text_of(info, name))));
         // A witness, or a member that has yet to find its leader, has no link that could be down.
-        if name.starts_with("master_") && field("master_host") == Some("") {
-            return;
+        let has_link = !text_of(info, "master_host").is_empty();
+        for metric in table::all() {
+            let (field, tail) = match metric.source {
+                Source::Field(field) => (field, ""),
+                Source::FieldOfLink(field) if has_link || !metric.name.starts_with("master_") => {
+                    (field, link.as_str())
+                }
+                Source::FieldOfLink(_) | Source::Computed => continue,
+            };
+            if let Some(value) = info.get(field) {
+                self.add(metric.name, tail, value);
+            }
         }
-        let primary = LINK_LABELS.map(|label| (label, field(label).unwrap_or_default()));
-        self.add(name, labels(&primary), value);
+    }
+
+    fn add_commands(&mut self, info: &Fields) {
+        for (command, stats) in info.about("cmdstat_{}") {
+            let tail = &labels(&[("cmd", command)]);
+            let seconds = scaled(part(stats, "usec"), 1e6);
+            self.add("commands_total", tail, part(stats, "calls"));
+            self.add("commands_duration_seconds_total", tail, &seconds);
+            self.add(
+                "commands_rejected_calls_total",
+                tail,
+                part(stats, "rejected_calls"),
+            );
+            self.add(
+                "commands_failed_calls_total",
+                tail,
+                part(stats, "failed_calls"),
+            );
+        }
+    }
+
+    fn add_latencies(&mut self, info: &Fields) {
+        const NAME: &str = "latency_percentiles_usec";
+        for (command, percentiles) in info.about("latency_percentiles_usec_{}") {
+            // Quantiles as fractions, as Prometheus defines them, and as percentages, as redis_exporter reports them.
+            for per_unit in [100.0, 1.0] {
+                for (percent, micros) in
+                    (percentiles.record().into_iter()).flat_map(|all| all.about("p{}"))
+                {
+                    let quantile = scaled(percent, per_unit);
+                    let tail = labels(&[("cmd", command), ("quantile", &quantile)]);
+                    self.add(NAME, &tail, micros);
+                }
+            }
+            let stats = info.about("cmdstat_{}").find(|(name, _)| *name == command);
+            let none = Value::Record(Fields::default());
+            for (suffix, of) in [("_sum", "usec"), ("_count", "calls")] {
+                let tail = format!("{suffix}{}", labels(&[("cmd", command)]));
+                self.add(NAME, &tail, part(stats.map_or(&none, |it| it.1), of));
+            }
+        }
+    }
+
+    fn add_databases(&mut self, info: &Fields) {
+        for (db, sizes) in info.about("db{}") {
+            let tail = &labels(&[("db", format!("db{db}"))]);
+            let ttl_s = scaled(part(sizes, "avg_ttl"), 1e3);
+            self.add("db_keys", tail, part(sizes, "keys"));
+            self.add("db_keys_expiring", tail, part(sizes, "expires"));
+            self.add("db_avg_ttl_seconds", tail, &ttl_s);
+            self.add(
+                "db_keys_with_expiring_items",
+                tail,
+                part(sizes, "subexpiry"),
+            );
+        }
+    }
+
+    fn add_replicas(&mut self, info: &Fields) {
+        let mut seen = BTreeSet::new();
+        for (number, replica) in info.about("slave{}") {
+            let about = [
+                ("slave_ip", part(replica, "ip")),
+                ("slave_port", part(replica, "port")),
+                ("slave_state", part(replica, "state")),
+                ("slave", &format!("slave{number}").into()),
+            ];
+            // Several replicas may have the same address and port; then a label with the field's name distinguishes them.
+            let mut tail = labels(&about[..3]);
+            if !seen.insert(tail.clone()) {
+                tail = labels(&about);
+            }
+            self.add(
+                "connected_slave_offset_bytes",
+                &tail,
+                part(replica, "offset"),
+            );
+            self.add("connected_slave_lag_seconds", &tail, part(replica, "lag"));
+        }
     }
 
     fn text(&self) -> String {
@@ -314,32 +263,55 @@ impl Metrics {
     }
 }
 
-/// Whether the name is `prefix` followed by a number.
-fn is_numbered(name: &str, prefix: &str) -> bool {
-    name.strip_prefix(prefix)
-        .is_some_and(|n| !n.is_empty() && n.bytes().all(|b| b.is_ascii_digit()))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use reprise_base::info_fields;
 
-    const INFO: &str = "# Server\r\nredis_version:8.0.6\r\nos:Linux\r\nuptime_in_seconds:40\r\n\
-        # Memory\r\nused_memory:1000\r\nused_memory_human:1000B\r\nmaxmemory_policy:a\"b\\c\r\n\
-        # Persistence\r\nrdb_last_bgsave_status:err\r\n\
-        # Replication\r\nrole:slave\r\nmaster_host:h\r\nmaster_port:1\r\nmaster_link_status:up\r\n\
-        slave0:ip=::1,port=6380,state=online,offset=14,lag=1\r\n\
-        slave1:ip=::1,port=6380,state=online,offset=15,lag=0\r\n\
-        # Clients\r\nmaxclients:77\r\nused_memory_functions:1\r\nused_memory_vm_functions:2\r\n\
-        # Commandstats\r\ncmdstat_get:calls=2,usec=3,usec_per_call=1.50,rejected_calls=0,failed_calls=1\r\n\
-        # Hitratios\r\nhit_ratio_at_25pct_memory:0.5000\r\nhit_ratio_at_400pct_memory:0.9000\r\n\
-        # Errorstats\r\nerrorstat_ERR:count=5\r\n\
-        # Latencystats\r\nlatency_percentiles_usec_get:p50=1.003,p99.9=2.007\r\n\
-        # Keyspace\r\ndb0:keys=3,expires=1,avg_ttl=1500\r\n";
+    fn percentiles(all: &[(f64, f64)], places: usize) -> Fields {
+        let mut record = Fields::default();
+        for &(percent, micros) in all {
+            record.add_about("p{}", Value::Float(percent), Value::Fixed(micros, places));
+        }
+        record
+    }
+
+    fn example() -> Fields {
+        let mut info = info_fields!(
+            "redis_version": "8.0.6";
+            "os": "Linux";
+            "uptime_in_seconds": 40;
+            "used_memory": 1000;
+            "used_memory_human": "1000B";
+            "maxmemory_policy": "a\"b\\c";
+            "rdb_last_bgsave_status": Value::ok_or_err(false);
+            "role": "slave";
+            "master_host": "h";
+            "master_port": 1;
+            "master_link_status": Value::Status(true, "up");
+            "maxclients": 77;
+            "used_memory_functions": 1;
+            "used_memory_vm_functions": 2;
+        );
+        for (n, offset, lag) in [(0, 14, 1), (1, 15, 0)] {
+            let replica = info_fields!("ip": "::1"; "port": 6380; "state": "online"; "offset": offset; "lag": lag);
+            info.add_about("slave{}", n, replica);
+        }
+        let stats = info_fields!("calls": 2; "usec": 3; "rejected_calls": 0; "failed_calls": 1);
+        info.add_about("cmdstat_{}", "get", stats);
+        info.add_about("hit_ratio_at_{}pct_memory", 25, Value::Fixed(0.5, 4));
+        info.add_about("hit_ratio_at_{}pct_memory", 400, Value::Fixed(0.9, 4));
+        info.add_about("errorstat_{}", "ERR", info_fields!("count": 5));
+        let times = percentiles(&[(50.0, 1.003), (99.9, 2.007)], 3);
+        info.add_about("latency_percentiles_usec_{}", "get", times);
+        let sizes = info_fields!("keys": 3; "expires": 1; "avg_ttl": 1500; "subexpiry": 1);
+        info.add_about("db{}", 0, sizes);
+        info
+    }
 
     #[test]
-    fn info_lines_become_metrics() {
-        let text = from_info(INFO, 60);
+    fn fields_become_metrics() {
+        let text = render(&example(), 60);
         for line in [
             "redis_up 1",
             "redis_start_time_seconds 60",
@@ -384,8 +356,12 @@ mod tests {
 
     #[test]
     fn each_command_has_each_quantile_once() {
-        let info = "latency_percentiles_usec_get:p50=2,p0.5=1\r\nlatency_percentiles_usec_set:p50=4,p0.5=3\r\n";
-        let text = from_info(info, 0);
+        let mut info = Fields::default();
+        for (command, median, least) in [("get", 2.0, 1.0), ("set", 4.0, 3.0)] {
+            let times = percentiles(&[(50.0, median), (0.5, least)], 0);
+            info.add_about("latency_percentiles_usec_{}", command, times);
+        }
+        let text = render(&info, 0);
         let medians = text.lines().filter(|line| line.contains("\"0.5\""));
         let expected = [
             "redis_latency_percentiles_usec{cmd=\"get\",quantile=\"0.5\"} 2",
@@ -395,14 +371,15 @@ mod tests {
     }
 
     #[test]
-    fn no_line_of_info_makes_the_metrics_unreadable() {
-        let info = "errorstat_A:count=5:count=1\r\nerrorstat_B:count=1\r\nerrorstat_B:count=2\r\n\
-            hz:1\r\nhz:2\r\ndb0:keys=many\r\nslave0:ip=a\r\n";
-        let text = from_info(info, 0);
+    fn no_field_makes_the_metrics_unreadable() {
+        let mut info =
+            info_fields!("hz": 1; "hz": 2; "mem_fragmentation_ratio": Value::Fixed(f64::NAN, 2));
+        for count in [1, 2] {
+            info.add_about("errorstat_{}", "B", info_fields!("count": count));
+        }
+        let text = render(&info, 0);
         let samples = text.lines().filter(|line| !line.starts_with('#'));
         let expected = [
-            "redis_db_avg_ttl_seconds{db=\"db0\"} 0",
-            "redis_db_keys_expiring{db=\"db0\"} 0",
             "redis_errors_total{err=\"B\"} 1",
             "redis_hz 1",
             "redis_start_time_seconds 0",
@@ -422,9 +399,11 @@ mod tests {
 
     #[test]
     fn every_computed_metric_appears_with_the_labels_of_its_row() {
-        let more = "tls_ca_cert_expires_in_seconds:9\r\ngroup_state:leader\r\ngroup_has_leader:1\r\n\
-            db1:keys=1,subexpiry=1\r\n";
-        let text = from_info(&format!("{INFO}{more}"), 0);
+        let mut info = example();
+        info.add_about("tls_{}_cert_serial", "ca", "01");
+        info.add_about("tls_{}_cert_expires_in_seconds", "ca", 9);
+        info.add("group_state", "leader");
+        let text = render(&info, 0);
         for metric in table::all().filter(|metric| metric.source == Source::Computed) {
             let name = format!("redis_{}", metric.name);
             let sample = text
