@@ -93,7 +93,7 @@ impl Site {
 
     fn send(&mut self, client: Client, line: &str) -> Reply {
         let reply = self.rig.call(client, &Vec::from_iter(line.split(' ')));
-        assert!(reply.error_code().is_none(), "{line}: {}", text(&reply));
+        assert!(reply.error_code().is_none(), "{line}: {}", describe(&reply));
         reply
     }
 

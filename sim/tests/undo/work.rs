@@ -18,7 +18,7 @@ TS.CREATE sums
 TS.CREATERULE raw sums AGGREGATION sum 10
 TS.MADD raw 1 1 raw 11 2 raw 21 3"#;
 
-/// `@` is the writer's name, `#` a digit up to 2, `%` an amount, `^` the writer's number and `~` one of its scores.
+/// `@` is the writer's name, `#` a digit up to 2, `%` an amount, `^` the writer's number (an index in a path) and `~` one of its scores.
 const PATTERNS: &[&str] = &[
     "INCR n",
     "INCR n",
@@ -55,9 +55,9 @@ const ALONE: &[&str] = &["INCRBYFLOAT f %.25", "HINCRBYFLOAT h n2 %.25"];
 const OF_JOB: &[&str] = &[
     "PEXPIREAT h 400000000000#",
     "PERSIST z",
-    "TS.ADD raw ## %",
+    "TS.ADD raw ^# %",
     "TS.ADD raw 1## %",
-    "TS.DEL raw # #5",
+    "TS.DEL raw # ^#",
 ];
 
 /// A command of a writer, or the commands of a transaction.
@@ -72,12 +72,12 @@ pub fn draw(writer: usize, rng: &mut Rng) -> Vec<String> {
 }
 
 fn fill(pattern: &str, writer: usize, rng: &mut Rng) -> String {
-    let is_score = pattern.starts_with('Z');
+    let first_number = usize::from(!pattern.starts_with("JSON"));
     let parts = pattern.chars().map(|sign| match sign {
         '@' => WRITERS[writer].into(),
         '#' => rng.below(3).to_string(),
         '%' => rng.range_i64(-3, 3).to_string(),
-        '^' => (writer + usize::from(is_score)).to_string(),
+        '^' => (writer + first_number).to_string(),
         '~' => (100 * (writer as u64 + 1) + rng.below(4)).to_string(),
         other => other.to_string(),
     });
