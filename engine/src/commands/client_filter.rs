@@ -19,11 +19,11 @@ const CAPABILITIES: &[u8] = b"r";
 /// The client types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
-    /// Neither of the others.
+    /// Any other client.
     Normal,
     /// The link to our primary.
     Primary,
-    /// It has subscriptions.
+    /// A client with subscriptions.
     PubSub,
     /// A replica of this server.
     Replica,
@@ -117,15 +117,15 @@ impl Properties<'_> {
 /// Which clients CLIENT LIST or CLIENT KILL selects.
 #[derive(Debug, Default)]
 pub struct Filter<'a> {
-    /// They have all of these properties.
+    /// The properties that a client must all have.
     has: Properties<'a>,
-    /// They have none of these: `NOT-…`.
+    /// The properties that a client must not have: `NOT-…`.
     lacks: Properties<'a>,
-    /// They have been idle for at least so many seconds.
+    /// The least idle time of a selected client, in seconds.
     idle_s: i64,
-    /// They connected at least so many seconds ago.
+    /// The least age of a selected client, in seconds.
     max_age_s: i64,
-    /// They are not the client that runs the command.
+    /// The client that runs the command is left out.
     pub skip_self: bool,
 }
 

@@ -25,7 +25,7 @@ pub fn catalogue() -> crate::acl::Catalogue {
     table::Index::of_member(&[]).catalogue().hiding_from(common)
 }
 
-/// The same for a server in Sentinel mode.
+/// The commands of Sentinel mode, for parsing its configuration and ACL rules.
 pub fn sentinel_catalogue() -> crate::acl::Catalogue {
     table::Index::sentinel(&[]).catalogue()
 }

@@ -151,7 +151,7 @@ fn retry(state: &mut ServerState, now: Now, conn: ConnId) {
     execute::execute(state, &mut session, now, number, command, &request);
     state.keyspace.long.prepared = unused;
     if state.running.waiting.take().is_some() {
-        // It still waits, but may have changed something.
+        // The command still waits, but may have changed something.
         state.sessions.clients.put(session);
         return replies::after_nested(state, now);
     }

@@ -39,9 +39,9 @@ pub use super::request::{Request, resolve};
 /// How a request has fared at the gates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Gated {
-    /// It was executed or queued.
+    /// The command was executed or queued.
     Passed,
-    /// It was refused, or its session waits.
+    /// The command was refused, or its session waits.
     Stopped,
     /// Nothing was done: the caller has to forward the command with this number. Never that of a trusted session.
     Forward(usize),

@@ -380,7 +380,7 @@ fn queues_promotion(state: &ServerState, session: &Session) -> bool {
 
 /// Whether a write is refused for lack of replicas.
 fn lacks_replicas(state: &ServerState, now: Now, command: &Command, request: &Request<'_>) -> bool {
-    // It writes no key, and the source of a migration serves its slots to nobody until it has the answer.
+    // The question for a transfer's outcome writes no key, and the source of a migration serves its slots to nobody until it has the answer.
     let is_question = || {
         command.has(Properties::TRANSFERS_SLOTS) && request.args[2].eq_ignore_ascii_case(b"outcome")
     };
@@ -389,7 +389,7 @@ fn lacks_replicas(state: &ServerState, now: Now, command: &Command, request: &Re
 
 /// Whether a command with these effective flags waits while writes are paused.
 fn is_paused(state: &ServerState, command: &Command, flags: u32) -> bool {
-    // Its mark cannot be journalled now. Tools that move slots during CLIENT PAUSE rely on Redis's promises only.
+    // The mark of CLUSTER SETSLOT cannot be journalled now. Tools that move slots during CLIENT PAUSE rely on Redis's promises only.
     let is_by_client =
         state.pauses.failover_pause_until_ms.is_none() && !state.pauses.shutting_down;
     let opens_slot =

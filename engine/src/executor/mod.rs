@@ -2,7 +2,7 @@
 //! what surrounds a command (permissions, eviction, client-side caching, pub/sub, logs, replies), the `gates`, and
 //! `execute` with transactions, blocking and long commands.
 //!
-//! It calls none of the features above it, such as scripts or forwarding: those are reached by their handlers in the table, or
+//! The executor calls none of the features above it, such as scripts or forwarding: those are reached by their handlers in the table, or
 //! by the engine.
 
 pub(crate) mod blocking;

@@ -85,7 +85,7 @@ pub(crate) fn finish_reply(state: &mut ServerState, session: &mut Session, start
 fn hold_reply(state: &mut ServerState, session: &mut Session, start: u64, data_end: u64) {
     let wait = match session.blocked {
         _ if !state.is(Conditions::ACKNOWLEDGED) => ReplyWait::Unknown,
-        // Its command has not ended.
+        // The session's command has not ended.
         Some(_) => session.reply_wait,
         None => core::mem::take(&mut session.reply_wait),
     };

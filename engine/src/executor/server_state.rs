@@ -68,7 +68,7 @@ pub struct ServerState {
     pub scripts: Scripts,
     /// On a writable replica: its own keys with a TTL, see `features::replication::own_keys`.
     pub own_keys: OwnKeys,
-    /// What goes on after the turn in which it began.
+    /// A script, a transaction or transfers that go on after the turn in which they began.
     pub suspended: Suspended,
     /// The keys that MIGRATE, a long write or a suspended request has locked.
     pub(crate) locks: KeyLocks,
@@ -86,7 +86,7 @@ pub struct ServerState {
     pub forwarding: Forwarding,
     /// Keys that are being copied from servers outside of the cluster.
     pub(crate) key_imports: Vec<KeyImport>,
-    /// The connections of these three to other servers.
+    /// The connections to other servers that slot moves, forwarding and key imports use.
     pub calls: Calls,
     /// What a member of a group keeps besides the protocol's state, which is in `replication`.
     pub(crate) group: GroupState,
@@ -348,7 +348,7 @@ impl ServerState {
         self.cluster.as_deref().expect("cluster mode")
     }
 
-    /// The same, to change it.
+    /// The cluster, to be changed, in code that runs only in cluster mode.
     pub(crate) fn in_cluster_mut(&mut self) -> &mut Cluster {
         self.cluster.as_deref_mut().expect("cluster mode")
     }

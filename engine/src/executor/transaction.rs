@@ -328,9 +328,9 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// How far a queued command has come.
 enum Executed {
     Wholly,
-    /// It has to wait for MIGRATE, which is only possible in a transaction that runs step by step.
+    /// The command has to wait for MIGRATE, which is only possible in a transaction that runs step by step.
     NotYet,
-    /// It goes on in steps.
+    /// The command goes on in steps.
     InPart(Box<Begun>),
 }
 

@@ -23,11 +23,11 @@ use alloc::vec::Vec;
 /// An argument of a command, with the fields of COMMAND DOCS.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Argument {
-    /// Its name, lower case.
+    /// The argument's name, in lower case.
     pub name: String,
     /// The name that it has in the command's syntax, if that is another.
     pub display: Option<String>,
-    /// Its type.
+    /// The argument's type.
     pub kind: ArgumentKind,
     /// The literal word before the value; for a `PureToken`, the argument itself.
     pub token: Option<&'static str>,

@@ -22,7 +22,7 @@ static OF_MEMBERS: &[Command] = &commands! {
 };
 
 /// Unlike at a sentinel, questions are neither `@admin` nor `@dangerous`: the users that ask here are those of applications.
-/// They are answered also while data is loaded or a script runs.
+/// Questions are answered also while data is loaded or a script runs.
 static SENTINEL: &[Command] = &commands! {
     "sentinel|ckquorum" 3 [NOSCRIPT LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [SLOW] [] [] Server(sentinel::ckquorum)
         => [as in AT_SENTINEL];

@@ -25,10 +25,10 @@ use crate::value::zset;
 /// Requests per batch: enough to overlap the cache misses, few enough for the prefetched lines to stay in the cache.
 const BATCH: usize = 32;
 
-/// Sessions are prefetched so many reads ahead, not all at once: a processor fetches only a few dozen lines at a time.
+/// Sessions are prefetched this many reads ahead, not all at once: a processor fetches only a few dozen lines at a time.
 const AHEAD: usize = 8;
 
-/// So many requests at once count for [`crate::Engine::pipelines`]. Fewer are often one transaction.
+/// A read with at least this many requests counts for [`crate::Engine::pipelines`]. Fewer are often one transaction.
 const PIPELINE_MIN: u32 = 8;
 
 /// Buffers that are reused from turn to turn.
@@ -93,7 +93,7 @@ pub(super) struct BatchedRequest {
     pub(super) source: u32,
     /// The database that its session has selected, ignoring a SELECT earlier in the batch.
     pub(super) db: usize,
-    /// Its bytes in the source.
+    /// Where the request's bytes are in the source.
     pub(super) start: usize,
     pub(super) len: usize,
     pub(super) kind: RequestKind,

@@ -33,9 +33,9 @@ const ADOPT_MIN_BYTES: usize = 256 << 10;
 /// How exact the time of a step has to be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Precision {
-    /// It separates the times of different commands.
+    /// The time separates the durations of different commands.
     Exact,
-    /// It lies between two calls of one quick command, so the time of the last step will mostly do.
+    /// The time lies between two calls of one quick command, so the time of the last step will mostly do.
     Rough,
 }
 

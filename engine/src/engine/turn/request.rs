@@ -299,7 +299,7 @@ fn dispatch_inlined(
     false
 }
 
-/// The same for a session whose requests are no commands.
+/// Dispatches a request of the script debugger, or a forwarded one of memcached. True if the session is to be unblocked.
 #[cold]
 #[inline(never)]
 fn dispatch_rare(

@@ -61,7 +61,7 @@ impl Turn<'_> {
                 );
             }
             if write.is_some() || state.suspended.delays_transaction() {
-                // Its time is counted when it ends. Requests after EXEC have to wait.
+                // The transaction's time is counted when it ends. Requests after EXEC have to wait.
                 transaction.interrupted = true;
                 session.out.suspend(transaction.start);
                 // (Other batches may come before it goes on.)

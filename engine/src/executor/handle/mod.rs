@@ -1,6 +1,6 @@
 //! The handle by which a feature that executes commands uses the executor.
 //!
-//! It lets a feature pass the gates, execute and answer, and reach the keyspace, the sessions and the configuration. Of
+//! The handle lets a feature pass the gates, execute and answer, and reach the keyspace, the sessions and the configuration. Of
 //! the features' states it lends only the one in its type. `engine/tests/layers.rs` checks that these features do nothing
 //! with [`ServerState`] but make a handle.
 
@@ -145,7 +145,7 @@ impl<'a, Own: FeatureState> Executor<'a, Own> {
 
 /// Gates, execution and replies.
 impl<Own> Executor<'_, Own> {
-    /// See [`gates::check`].
+    /// Checks whether a command may be executed now.
     pub fn check_gates(
         &mut self,
         session: &mut Session,
@@ -166,7 +166,7 @@ impl<Own> Executor<'_, Own> {
         Permissions!(self.0).check(session, command, args)
     }
 
-    /// See [`evict::make_room`].
+    /// Evicts keys before a command. False if the memory is still over the limit and nothing is left to evict.
     pub fn make_room(&mut self, now: Now) -> bool {
         evict::make_room(&mut Eviction!(self.0), now)
     }
@@ -197,7 +197,7 @@ impl<Own> Executor<'_, Own> {
         execute::execute(self.0, session, now, number, command, request);
     }
 
-    /// See [`execute::after_command`].
+    /// Releases the reply that begins at `start`, sends messages, and serves the clients that were blocked on changed keys.
     pub fn after_command(&mut self, session: &mut Session, now: Now, start: u64) {
         execute::after_command(self.0, session, now, start);
     }
@@ -207,12 +207,12 @@ impl<Own> Executor<'_, Own> {
         self.0.data(session, now, None)
     }
 
-    /// See [`Authors::close_effects`].
+    /// Journals and signs the effects of the transaction or script that the session has begun with this command.
     pub fn close_effects(&mut self, session: &Session, command: &str) {
         Authors!(self.0).close_effects(session, command);
     }
 
-    /// See [`Authors::end_late_effects`].
+    /// Journals and signs effects that a command has after its end.
     pub fn end_late_effects(&mut self, session: &Session, command: &str, db: usize) {
         Authors!(self.0).end_late_effects(session, command, db);
     }
@@ -233,7 +233,7 @@ impl Executor<'_, memcached::State> {
         &self.0.process
     }
 
-    /// See [`Audit::check`].
+    /// Checks a command against the permissions of the session's user, and logs a denial.
     pub fn check_permission(
         &mut self,
         session: &Session,
@@ -245,7 +245,7 @@ impl Executor<'_, memcached::State> {
         Audit!(self.0).check(session, now, command, args, context, None)
     }
 
-    /// See [`execute::call_in_place`].
+    /// Runs `body` in place of the command's handler, and journals and counts it as that command.
     pub fn call_in_place(
         &mut self,
         session: &mut Session,
@@ -256,7 +256,7 @@ impl Executor<'_, memcached::State> {
         execute::call_in_place(self.0, session, now, request, body);
     }
 
-    /// See [`http::close_http`].
+    /// Closes the connection of an HTTP client, with a warning.
     pub fn close_http(&mut self, session: &mut Session, now: Now) {
         http::close_http(
             &mut self.0.process,
@@ -292,7 +292,7 @@ impl Executor<'_, Vec<KeyImport>> {
         &mut self.0.calls
     }
 
-    /// See [`ServerState::is_data_frozen`].
+    /// Whether neither the data nor the journal may be touched now.
     pub fn is_data_frozen(&self) -> bool {
         self.0.is_data_frozen()
     }

@@ -53,7 +53,7 @@ impl Executor<'_, Scripts> {
         Executor::of(self.0)
     }
 
-    /// See [`ClientFacts::client_line`].
+    /// A client's line of CLIENT LIST.
     pub fn client_line(&self, session: &Session, now: Now) -> String {
         ClientFacts!(self.0).client_line(session, now)
     }
@@ -61,13 +61,14 @@ impl Executor<'_, Scripts> {
 
 /// The gates of a script's commands.
 impl Executor<'_, Scripts> {
-    /// See [`request::find`].
+    /// Finds the command or subcommand that a request names.
     #[inline]
     pub fn find(&self, args: &[&[u8]]) -> Option<Numbered> {
         request::find(&self.0.index, args)
     }
 
-    /// See [`Audit::check`]. `caller` is the session of the script's client, while that is taken out.
+    /// Checks a script's command against its user's permissions, and logs a denial.
+    /// `caller` is the session of the script's client, while that is taken out.
     #[inline]
     pub fn check_permission(
         &mut self,
@@ -86,7 +87,7 @@ impl Executor<'_, Scripts> {
         Audit!(self.0).check(session, start, command, args, lua, Some(&client))
     }
 
-    /// See [`compatibility::sample`].
+    /// Counts a command that a cluster could not execute, if it belongs to the sample.
     pub fn sample_compatibility(&mut self, session: &Session, command: &Command, args: &[&[u8]]) {
         compatibility::sample(&mut Sampling!(self.0), session, command, args);
     }
@@ -102,7 +103,7 @@ impl Executor<'_, Scripts> {
         self.0.persistence.write_gate()
     }
 
-    /// See [`redirect::redirect`].
+    /// The error for a command whose keys this node does not serve.
     pub fn redirect(
         &self,
         session: &Session,
@@ -151,23 +152,23 @@ impl Executor<'_, Scripts> {
         Some(begun)
     }
 
-    /// See [`replies::after_nested`].
+    /// Publishes the keyspace events of a script's command.
     #[inline]
     pub fn after_nested(&mut self, now: Now) {
         replies::after_nested(self.0, now);
     }
 
-    /// See [`interleaving::begin`].
+    /// Suspends the script for a long write, and lets other clients' commands pass meanwhile.
     pub fn interleave(&mut self, now: Now, caller: ConnId, begun: Begun) {
         interleaving::begin(&mut Interleaver!(self.0), now, caller, begun);
     }
 
-    /// See [`inner::prepare`].
+    /// Prepares a long write in steps; then `request` is executed again.
     pub fn prepare_write(&mut self, session: &mut Session, request: KeptRequest, write: Begun) {
         inner::prepare(&mut LongWork!(self.0), session, request, write);
     }
 
-    /// See [`replies::complete_write`].
+    /// Releases the reply that begins at `start` as that of a write, and unblocks the session.
     pub fn complete_write(&mut self, session: Box<Session>, start: u64) {
         replies::complete_write(self.0, session, start);
     }
@@ -185,7 +186,7 @@ impl Executor<'_, Scripts> {
         }
     }
 
-    /// See [`execute::after_request`].
+    /// Ends CLIENT CACHING and sends invalidations, as after any request.
     pub fn after_request(&mut self, session: &mut Session, now: Now, request: &Request<'_>) {
         execute::after_request(self.0, session, now, request);
     }
@@ -198,7 +199,7 @@ impl Executor<'_, Scripts> {
         &mut self.0.running.nested
     }
 
-    /// See [`Nested::set_apart`].
+    /// Gives the script's next command a step of its own, so that its time is measured.
     pub fn measure_next_command(&mut self) {
         let tracking = self.0.config.latency_tracking;
         (self.0.running.nested).set_apart(&mut self.0.stats, tracking);

@@ -36,9 +36,9 @@ pub struct Command {
     pub name: &'static str,
     /// Number of words including the name; negative: the minimum.
     pub arity: i32,
-    /// See [`flag`].
+    /// The bits of [`flag`].
     pub flags: u32,
-    /// See [`category`].
+    /// The ACL categories: bits of [`category`].
     pub categories: u32,
     /// Where the keys are among the arguments, as clients are told.
     pub keys: &'static [KeySpec],
@@ -46,11 +46,11 @@ pub struct Command {
     pub key_parser: Option<KeyParser>,
     /// Command tips, as in COMMAND INFO.
     pub tips: &'static [&'static str],
-    /// What the engine has to know of it besides.
+    /// What the engine has to know of the command, and clients are not told.
     pub properties: Properties,
-    /// How it is executed.
+    /// How the command is executed.
     pub handler: Handler,
-    /// Its subcommands.
+    /// The subcommands of a container.
     pub subcommands: &'static [Command],
     /// What COMMAND DOCS says.
     pub doc: &'static Doc,
@@ -103,53 +103,53 @@ macro_rules! commands {
 pub(crate) use commands;
 
 impl Command {
-    /// Whether it has any of these [flags](flag).
+    /// Whether the command has any of these [flags](flag).
     #[inline]
     pub(crate) fn is(&self, flags: u32) -> bool {
         self.flags & flags != 0
     }
 
-    /// Whether a key of it has any of these [flags](key).
+    /// Whether one of the command's keys has any of these [flags](key).
     #[inline]
     pub(crate) fn has_key(&self, flags: u16) -> bool {
         self.keys.iter().any(|spec| spec.flags & flags != 0)
     }
 
-    /// Whether it has any of these properties.
+    /// Whether the command has any of these properties.
     #[inline]
     pub fn has(&self, properties: Properties) -> bool {
         self.properties.intersects(properties)
     }
 
-    /// Whether it has this [tip].
+    /// Whether the command has this [tip].
     #[inline]
     pub(crate) fn has_tip(&self, tip: &str) -> bool {
         self.tips.contains(&tip)
     }
 
-    /// Whether it sends a message to a channel.
+    /// Whether the command sends a message to a channel.
     pub(crate) fn publishes(&self) -> bool {
         self.is(flag::PUBSUB) && self.is(flag::MAY_REPLICATE)
     }
 
-    /// Whether it names channels that belong to a slot.
+    /// Whether the command names channels that belong to a slot.
     pub(crate) fn has_shard_channel(&self) -> bool {
         self.is(flag::PUBSUB) && self.has_key(key::NOT_KEY)
     }
 
-    /// Whether it may read keys that it does not name, as SORT does.
+    /// Whether the command may read keys that it does not name, as SORT does.
     pub(crate) fn reads_unnamed_keys(&self) -> bool {
         (self.keys.iter()).any(|spec| spec.begin == Begin::Unknown(None))
     }
 
-    /// Whether it is a command on data, which leaves its connection and the server alone.
+    /// Whether the command is a command on data, which leaves its connection and the server alone.
     #[inline]
     pub(crate) fn is_on_data(&self) -> bool {
         let with_scope = Properties::QUERY | Properties::SCOPED | Properties::DEFINES;
         matches!(self.handler, Handler::Data(_)) || self.has(with_scope)
     }
 
-    /// Whether it may change keys itself. PFCOUNT does without being a write.
+    /// Whether the command may change keys itself. PFCOUNT does without being a write.
     pub(crate) fn changes_keys(&self) -> bool {
         self.is(flag::WRITE)
             || self.is(flag::MAY_REPLICATE) && !self.is(flag::PUBSUB | flag::SCRIPT)
@@ -193,7 +193,7 @@ impl Command {
         Ok(())
     }
 
-    /// Whether it has no other key than its [first](Command::first_key).
+    /// Whether the command has no other key than its [first](Command::first_key).
     #[inline]
     pub(crate) fn has_one_key(&self) -> bool {
         let is_single = |spec: &KeySpec| {
@@ -290,7 +290,7 @@ impl Name {
         Name { first, last, len }
     }
 
-    /// The same for either case of a letter.
+    /// The name's place in the hash table, whatever the case of its letters.
     #[inline]
     fn place(self) -> usize {
         const CASE: u64 = u64::from_le_bytes([CASE_BIT; 8]);
@@ -303,7 +303,7 @@ impl Name {
 /// The bit in which the two cases of a letter differ.
 const CASE_BIT: u8 = 0x20;
 
-/// What the index has for a command.
+/// A command's entry in the index.
 #[derive(Debug)]
 struct Known {
     name: Name,
@@ -324,7 +324,7 @@ impl Known {
         }
     }
 
-    /// Whether it has this name, in any case.
+    /// Whether the command has this name, in any case.
     #[inline(always)]
     fn is(&self, wanted: Name, name: &[u8]) -> bool {
         wanted.first | self.letters.first == self.name.first
@@ -346,7 +346,7 @@ pub struct Index {
     places: Box<[u16; Name::PLACES]>,
     /// All commands, each followed by its subcommands.
     all: Vec<&'static Command>,
-    /// More on each, by number.
+    /// The name and shape of each command, by number.
     known: Vec<Known>,
     /// Commands with a new name (`rename-command`), by that name in lower case.
     renamed: BTreeMap<Vec<u8>, u16>,

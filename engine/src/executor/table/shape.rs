@@ -3,13 +3,13 @@
 use super::{Command, Handler, Properties, flag, key};
 use crate::acl::{READ, WRITE};
 
-/// See the module's documentation.
+/// The facts of a command's row that every request needs.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Shape {
     /// The index of the first key among the words, and that of the element which is looked up in it; 0 if there is none.
     pub key: u8,
     pub element: u8,
-    /// Its time hardly depends on the data.
+    /// The command's time hardly depends on the data.
     pub is_quick: bool,
     pub uses: Uses,
 }
@@ -19,9 +19,9 @@ pub(crate) struct Shape {
 pub(crate) enum Uses {
     #[default]
     Nothing,
-    /// Its first key alone, with at most this access.
+    /// The first key alone, with at most this access.
     OneKey(u8),
-    /// Keys among its words.
+    /// Keys among the command's words.
     Keys,
     /// All keys, with this access.
     AllKeys(u8),

@@ -1,6 +1,6 @@
 //! Limits the requests of a client that has not logged in.
 //!
-//! They are answered or refused one by one, and so cannot pile up, except while all clients wait: in a pause, or for a
+//! Such requests are answered or refused one by one, and so cannot pile up, except while all clients wait: in a pause, or for a
 //! script. Then a login waits, too, and the pipeline behind it is no intruder's.
 
 use alloc::vec::Vec;
@@ -10,7 +10,7 @@ use crate::client::{Session, alert};
 use crate::memcached::{self, Frame, Packet};
 use crate::resp::{Decoded, Limits, Partial, decode, split_words};
 
-/// So many bytes of its requests may wait, as in Redis.
+/// The most bytes of requests that may wait for a client that has not logged in, as in Redis.
 const WAITING_BYTES_MAX: usize = 1 << 20;
 
 /// Whether the session has not logged in, too many of its `requests` wait, and the first will not log it in.
@@ -79,7 +79,7 @@ mod tests {
     use crate::face::{Address, ConnId, Input, Listener};
     use crate::testing::*;
 
-    /// Whether a client stays that sends `first` and so many more bytes during a pause.
+    /// Whether a client stays that sends `first` and then `bytes` more during a pause.
     fn stays(listener: Listener, first: &str, bytes: usize) -> bool {
         let mut e = engine();
         run(&mut e, "ACL SETUSER app on >pw +@all");

@@ -138,7 +138,7 @@ pub(crate) fn after_removal(
             || session.is(alert::MONITORS) && gone(session.monitor_user)
             || has_subscription(session, |_, _, asker| gone(asker))
     });
-    // Their running scripts and transactions continue without permissions.
+    // The running scripts and transactions of deleted users continue without permissions.
     cx.update_permissions(current);
 }
 

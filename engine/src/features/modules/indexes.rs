@@ -13,7 +13,7 @@ use crate::features::memory::evict;
 use crate::features::memory::evict::Eviction;
 use crate::registry;
 
-/// Does about so many units of work in each database; true if more is left. `expires`: whether this server may delete what has expired.
+/// Does about `units` units of work in each database; true if more is left. `expires`: whether this server may delete what has expired.
 pub(crate) fn keep_up(state: &mut ServerState, now: Now, units: usize, expires: bool) -> bool {
     if state.is(Conditions::LOADING) {
         return false;

@@ -9,9 +9,9 @@ use crate::face::{DiskRequest, Now, Work};
 /// What the last upkeep step did.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct UpkeepWork {
-    /// It deleted expired keys or fields.
+    /// The step deleted expired keys or fields.
     pub expired: bool,
-    /// It evicted keys.
+    /// The step evicted keys.
     pub evicted: bool,
 }
 

@@ -13,9 +13,9 @@ use crate::face::Now;
 
 /// A command that has ended, or was suspended.
 pub struct Ended<'a> {
-    /// Its row in the table.
+    /// The command's row in the table.
     pub command: &'static Command,
-    /// Its words.
+    /// The words of the request.
     pub words: &'a [&'a [u8]],
     /// How long it took; `None` if it was suspended, and will be recorded again.
     pub micros: Option<u64>,
@@ -23,7 +23,7 @@ pub struct Ended<'a> {
     pub request_bytes: u64,
     /// The size of its reply.
     pub reply_bytes: u64,
-    /// It had waited for a key, and ended during another command, which comes first in the slow log.
+    /// The command had waited for a key, and ended during another command, which comes first in the slow log.
     pub waited: bool,
 }
 
@@ -89,7 +89,7 @@ impl Ended<'_> {
         add(&mut logs.large_replies, reply, large_replies, false);
     }
 
-    /// Its keys; none if its arguments are contradictory.
+    /// The command's keys; none if its arguments are contradictory.
     fn keys(&self) -> Vec<&[u8]> {
         let (mut keys, words) = (Vec::new(), self.words);
         let emit =

@@ -4,13 +4,13 @@ use super::state::nested::timed;
 use crate::data::stats::CommandStats;
 use crate::executor::table::{Command, flag};
 
-/// A command without the FAST flag is measured so many times before its calls are estimated.
+/// A command without the FAST flag is measured this many times before its calls are estimated.
 const KNOWN: u64 = 8;
 
 /// Commands with a longer mean time than this, in microseconds, are always measured: a step costs about one.
 const LONG_US: u64 = 64;
 
-/// One in so many calls is measured: of commands without the FAST flag, and of those with it.
+/// One call in this many is measured: for commands without the FAST flag, and for those with it.
 const ONE_IN: u64 = 64;
 const FAST_ONE_IN: u64 = 1024;
 

@@ -1,6 +1,6 @@
 //! Finds the key that a keyspace notification tells of, so that it goes only to users who may read the key.
 //!
-//! It is read from the channel and the message, since a witness of a group gets no more than these from its leader.
+//! The key is read from the channel and the message, since a witness of a group gets no more than these from its leader.
 
 use alloc::boxed::Box;
 use memchr::memchr;

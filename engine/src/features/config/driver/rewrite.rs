@@ -22,7 +22,7 @@ use crate::sentinel::beside_included;
 /// The ID of the file that is open: the old one, then the new one.
 const FILE: FileId = FileId::CONFIG;
 
-/// Only so many bytes of a configuration file are read.
+/// The most bytes that are read of a configuration file.
 const MAX_BYTES: u32 = 16 << 20;
 
 /// The operation that the next disk reply belongs to.

@@ -20,7 +20,7 @@ use crate::value::glob::glob_match;
 use reprise_base::info::Fields;
 use reprise_base::info_fields;
 
-/// Those that are modules in Redis, too. A type with an RDB type of its own is a part of its core.
+/// The modules that MODULE LIST shows: those that are modules in Redis, too. A type with its own RDB type is in Redis's core.
 fn listed() -> impl Iterator<Item = &'static Module> {
     let is_module = |format| matches!(format, Format::Module { .. });
     let modules = MODULES.iter().copied();

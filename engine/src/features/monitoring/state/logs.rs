@@ -25,9 +25,9 @@ pub struct Logs {
     pub counts_keys: bool,
     /// ACL LOG.
     pub acl_log: acl::Log,
-    /// How recording goes.
+    /// The recorder's status.
     pub(crate) recording: crate::face::RecordingReport,
-    /// What its files have.
+    /// The time and bytes that the recording's files cover.
     pub(crate) recording_extent: crate::changes::Extent,
     /// See [`crate::Report::AllowsBylines`].
     pub(crate) allows_bylines: bool,

@@ -36,7 +36,7 @@ impl Limits {
 pub(crate) struct Entry {
     pub id: u64,
     pub unix_s: u64,
-    /// Its time in microseconds, or its size in bytes.
+    /// The command's time in microseconds, or its size in bytes.
     pub value: u64,
     pub words: Vec<Vec<u8>>,
     pub peer: Box<[u8]>,

@@ -5,13 +5,13 @@ use MetricKind::{Counter, Gauge, Summary};
 /// The definition of one metric.
 #[derive(Debug)]
 pub struct Metric {
-    /// Its name, without the prefix `redis_`.
+    /// The name, without the prefix `redis_`.
     pub name: &'static str,
-    /// Its type.
+    /// The metric's type.
     pub kind: MetricKind,
-    /// The names of its labels.
+    /// The names of the metric's labels.
     pub labels: &'static [&'static str],
-    /// What it measures, as plain text on one line.
+    /// What the metric measures, as plain text on one line.
     pub help: &'static str,
     pub(super) source: Source,
 }
@@ -28,7 +28,7 @@ pub enum MetricKind {
 }
 
 impl MetricKind {
-    /// Its name in a `# TYPE` line.
+    /// The type's name in a `# TYPE` line.
     pub fn name(self) -> &'static str {
         match self {
             Counter => "counter",
