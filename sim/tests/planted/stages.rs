@@ -74,13 +74,14 @@ pub fn with_replicas_left_alone(plan: &mut Plan) {
 }
 
 /// Slots move to the first shard from one whose disk is slow. While they wait for that disk, the target is cut off from
-/// its replicas. It is told to take the slots, and then loses power.
+/// its replicas. It is told to take the slots, and loses power before its group has gone on without them.
 pub fn with_target_cut_off(plan: &mut Plan) {
-    let (order, cut, end) = (3000 * MS, 3200 * MS, 5000 * MS);
+    let (order, cut, end) = (3000 * MS, 3200 * MS, 3650 * MS);
+    (plan.chaos_until, plan.apps) = (6 * SEC, Vec::new());
     let slow = Fault::SlowSync {
         node: 2,
-        mean_us: 800 * MS,
-        for_us: 500 * MS,
+        mean_us: 250 * MS,
+        for_us: 300 * MS,
     };
     plan.faults = vec![(order, slow)];
     for group in 0..plan.groups {
