@@ -35,7 +35,7 @@ export class KeyBrowser {
   #chosen = null;
   #problem = null;
   #running = 0;
-  /** When the keys are read again, by the browser's clock. */
+  /** When the keys are read again, by the browser's clock. Never, if the first reading has failed or one was refused. */
   #dueAt = Infinity;
   #isRefreshing = false;
   /** Whether a key that is shown is known to have changed since they were read. */
@@ -50,9 +50,9 @@ export class KeyBrowser {
     this.#onRefreshed = onRefreshed;
   }
 
-  /** Begins anew: with a text to search for, or else with the tree of the keys of these nodes. */
-  start(text, nodes) {
-    this.#keys = text ? new Matches(this.#link, text) : new KeyTree(this.#link, nodes);
+  /** Begins anew: with a text to search for, or else with the tree. `nodes` and `readNodes` are as it takes them. */
+  start(text, nodes, readNodes) {
+    this.#keys = text ? new Matches(this.#link, text) : new KeyTree(this.#link, nodes, readNodes);
     this.#facts = new Map();
     [this.#dueAt, this.#isStale] = [Infinity, false];
     this.#run(async (keys, goesOn) => {
@@ -65,7 +65,8 @@ export class KeyBrowser {
   async refresh({ isStale = false } = {}) {
     const keys = this.#keys;
     this.#isStale ||= isStale;
-    if (!keys || this.#running > 0 || this.#isRefreshing || !(this.#isStale || Date.now() >= this.#dueAt)) return;
+    const isDue = this.#isStale ? this.#dueAt < Infinity : Date.now() >= this.#dueAt;
+    if (!keys || !isDue || this.#running > 0 || this.#isRefreshing) return;
     [this.#isRefreshing, this.#isStale] = [true, false];
     let problem = null;
     try {

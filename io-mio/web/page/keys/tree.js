@@ -13,11 +13,13 @@ export const naturally = new Intl.Collator("en", { numeric: true }).compare;
 export class KeyTree {
   #link;
   #nodes;
+  #readNodes;
   /** By prefix: its survey, its sorted names, how many rows it shows, and whether it is open. */
   #folders = new Map();
 
-  /** `link` gives the connection; `nodes` are as a `Survey` takes them. */
-  constructor(link, nodes) {
+  /** `link` gives the connection; `nodes` are as a `Survey` takes them, and `readNodes` gives the present ones. */
+  constructor(link, nodes, readNodes) {
+    this.#readNodes = readNodes;
     this.#link = link;
     this.#nodes = nodes;
   }
@@ -89,6 +91,8 @@ export class KeyTree {
 
   /** Surveys the open folders again, if one pass covers the database. What is shown stays until then. */
   async refresh(goesOn) {
+    // Slots may have moved to a node that had none.
+    if (this.#nodes.length > 0) this.#nodes = await this.#readNodes();
     for (const [prefix, folder] of this.#folders) {
       if (!folder.isOpen) this.#folders.delete(prefix);
       if (!folder.isOpen || !folder.survey.isComplete || folder.survey.scanned >= KEYS_AT_ONCE) continue;

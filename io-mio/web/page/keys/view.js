@@ -141,7 +141,8 @@ class KeysView {
       if (listing !== this.#listing) return;
       patch(this.#scopeNote, scope.text);
       this.#scopeChoice.hidden = !scope.forwards;
-      this.#browser.start(find, scope.nodes);
+      const readNodes = async () => (await readScope(this.#session, this.#onlyThisNode.checked)).nodes;
+      this.#browser.start(find, scope.nodes, readNodes);
       this.element.ariaBusy = "false";
     });
     this.#listing = listing;
