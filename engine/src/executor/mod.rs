@@ -1,9 +1,8 @@
-//! The executor. At its bottom are the owner of all state (`server_state`) and the command table's types ([`table`]). Above them are
-//! what surrounds a command (permissions, eviction, client-side caching, pub/sub, logs, replies), the `gates`, and
-//! `execute` with transactions, blocking and long commands.
+//! Takes one command through the `gates`, and executes it (`execute`); with transactions, blocking and key locks.
 //!
-//! The executor calls none of the features above it, such as scripts or forwarding: those are reached by their handlers in the table, or
-//! by the engine.
+//! `server_state` owns all state, and [`table`] has the types of the command table. The executor calls the features that
+//! surround every command, such as permissions, eviction and pub/sub. It never calls those that are built on it, such as scripts
+//! or forwarding: they use its `handle` or its functions, and are reached by their handlers or by the engine.
 
 pub(crate) mod blocking;
 #[cfg(test)]
