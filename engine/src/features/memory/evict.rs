@@ -6,7 +6,7 @@
 //! little to do with use, the exact order evicts every new key that would be the next to expire, however often it is
 //! read, and a cache had half as many hits.
 //!
-//! The adaptive policies (`state/adaptive/`) draw no samples, unless their own search finds nothing in its time.
+//! The adaptive policies (`reprise-eviction`) draw no samples, unless their own search finds nothing in its time.
 //!
 //! A recording is played by evicting the same keys again, so no release may draw its samples differently.
 //!
@@ -17,11 +17,10 @@
 //! <https://redis.io/docs/latest/develop/reference/eviction/>
 
 use alloc::vec::Vec;
+use reprise_eviction::{Choice, Memory};
 
 use super::compression;
-use super::state::adaptive::Choice;
 use super::state::eviction::{Candidate, Pool};
-use super::state::hit_ratios::Memory;
 use super::state::waste::Waste;
 use crate::config::{Config, MaxmemoryPolicy};
 use crate::data::access;

@@ -1,9 +1,8 @@
 //! What [eviction](crate::features::memory::evict) remembers from one command to the next.
 
 use alloc::vec::Vec;
+use reprise_eviction::{Adaptive, HitRatios};
 
-use super::adaptive::Adaptive;
-use super::hit_ratios::HitRatios;
 use crate::config::MaxmemoryPolicy;
 use crate::store::{EntryRef, Place, Sampler, same_key};
 

@@ -1,20 +1,21 @@
 //! Counts of reads and misses, in which older ones weigh less, and the hit ratios that follow from them.
 
-use super::caches::{BySize, OWN};
-use crate::data::stats::Stats;
-use crate::face::Now;
+use reprise_base::face::Now;
+use reprise_keyspace::data::stats::Stats;
 
-/// Counts are halved after so long a time, if they are of at least so many reads.
+use super::caches::{BySize, OWN};
+
+/// The counts are halved after this time, once they cover this many reads.
 const HALF_LIFE_US: u64 = 600_000_000;
 const HALVED_READS_MIN: f64 = 100_000.0;
 
-/// See the module's documentation.
+/// The decaying counts of reads and misses.
 #[derive(Debug)]
 pub(super) struct Counts {
     reads: f64,
     /// The server's own misses.
     misses: f64,
-    /// Those of the miniatures, scaled to all keys.
+    /// The miniatures' misses, scaled to all keys.
     simulated: BySize<f64>,
     /// The server's hits and misses when they were last counted.
     seen: (u64, u64),
@@ -23,7 +24,7 @@ pub(super) struct Counts {
 }
 
 impl Counts {
-    pub fn new(stats: &Stats) -> Counts {
+    pub(crate) fn new(stats: &Stats) -> Counts {
         Counts {
             reads: 0.0,
             misses: 0.0,
@@ -33,12 +34,12 @@ impl Counts {
         }
     }
 
-    pub fn reads(&self) -> f64 {
+    pub(crate) fn reads(&self) -> f64 {
         self.reads
     }
 
     /// Adds the server's reads since the last call, and the miniatures' misses among them.
-    pub fn add(&mut self, stats: &Stats, simulated: BySize<f64>, now: Now) {
+    pub(crate) fn add(&mut self, stats: &Stats, simulated: BySize<f64>, now: Now) {
         let hits = stats.hits.saturating_sub(self.seen.0);
         let misses = stats.misses.saturating_sub(self.seen.1);
         self.seen = (stats.hits, stats.misses);
@@ -55,8 +56,8 @@ impl Counts {
         }
     }
 
-    /// There must have been reads.
-    pub fn hit_ratios(&self) -> BySize<f64> {
+    /// The estimated hit ratio for each size. There must have been reads.
+    pub(crate) fn hit_ratios(&self) -> BySize<f64> {
         let own = self.simulated[OWN];
         // The miniatures miss too often or too seldom by about the same factor. With few misses that is not known.
         let doubt = self.reads / 100.0;

@@ -9,10 +9,10 @@
 //! ```
 //!
 //! This is S3-FIFO with three changes. The main part is no queue but the key table itself, so it needs no memory
-//! ([`hand`]). The share of probation follows the load ([`ghosts`]). And the first uses of a new key, while it is in the
+//! (`hand`). The share of probation follows the load (`ghosts`). And the first uses of a new key, while it is in the
 //! window, do not count: they mostly belong to the piece of work that wrote it.
 //!
-//! Until the main part is full, S3-FIFO's small queue has the rest. Here the queue stays short, and [`unused`] keys outside
+//! Until the main part is full, S3-FIFO's small queue has the rest. Here the queue stays short, and `unused` keys outside
 //! of it have the rest.
 //!
 //! Only the [`Standing`] in a key's entry is authoritative. The queue may name keys that are gone, and lack some that
@@ -27,45 +27,49 @@ mod probation;
 mod round;
 mod unused;
 
-use crate::config::{Config, MaxmemoryPolicy};
-use crate::data::access::Standing;
-use crate::face::Now;
-use crate::store::{Arrivals, DEADLINE_BYTES, EntryRef, Place, Store, Table};
+use reprise_base::config::{DataConfig, MaxmemoryPolicy};
+use reprise_base::face::Now;
+use reprise_keyspace::data::access::Standing;
+use reprise_keyspace::store::{Arrivals, DEADLINE_BYTES, EntryRef, Place, Store, Table};
+
 use ghosts::{Ghosts, Part};
 use hand::Hand;
 use probation::Probation;
 use unused::Unused;
 
-/// The window has at most so many keys, and at most one in so many of all.
+/// The window holds at most 64 keys, and at most 1/32 of all evictable keys.
 pub(super) const WINDOW_KEYS_MAX: usize = 64;
 pub(super) const WINDOW_PART: usize = 32;
 
-/// One in so many bytes of the data: by that much, large values in the window or on probation may displace others.
+/// The window and probation may exceed their share by 1/16 of the data.
 pub(super) const SLACK_PART: usize = 16;
 
-/// A key that is no longer used is evicted after at most so many more rounds of the hand.
+/// A key that is no longer used is evicted after at most this many rounds of the hand.
 pub(super) const ROUNDS_MAX: u8 = 3;
 
 /// Most keys that leave probation in the search for one victim.
 const RELEASES_MAX: usize = 256;
 
-/// So many keys are dropped from the queue in the time of one item of background work.
+/// Keys dropped from the queue for each item of background work.
 const DROPS_PER_ITEM: usize = 64;
 
-/// The keys are counted anew after so many admissions and evictions.
+/// The keys are counted anew after this many admissions and evictions.
 const CENSUS_EVERY: u8 = 16;
 
 /// A key that is to be evicted.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Choice {
+pub struct Choice {
+    /// The key's database.
     pub db: usize,
+    /// The key's hash.
     pub hash: u64,
+    /// The key's place in the database's table.
     pub place: Place,
 }
 
 /// The state of an adaptive policy; empty under the others, and without `maxmemory`.
 #[derive(Debug, Default)]
-pub(crate) struct Adaptive {
+pub struct Adaptive {
     probation: Probation,
     ghosts: Ghosts,
     hand: Hand,
@@ -75,7 +79,7 @@ pub(crate) struct Adaptive {
     evicted_bytes: usize,
 }
 
-/// The numbers of keys in all databases, of a moment ago.
+/// Recent counts of the keys in all databases.
 #[derive(Debug, Default)]
 struct Census {
     keys: usize,
@@ -102,7 +106,7 @@ fn is_volatile(store: &Store) -> bool {
 }
 
 impl Adaptive {
-    /// Its memory, which counts against `maxmemory`.
+    /// The memory of the queue and the ghosts, which counts against `maxmemory`.
     #[inline]
     pub fn bytes(&self) -> usize {
         self.probation.bytes() + self.ghosts.bytes()
@@ -110,7 +114,7 @@ impl Adaptive {
 
     /// Begins anew if the configuration asks for other keys to be watched.
     #[inline]
-    pub fn configure(&mut self, store: &mut Store, config: &Config) {
+    pub fn configure(&mut self, store: &mut Store, config: &DataConfig) {
         store.usage.was_adaptive |= config.evicts_adaptively();
         let wanted = match config.maxmemory_policy {
             _ if config.maxmemory == 0 => Arrivals::None,
@@ -135,7 +139,7 @@ impl Adaptive {
     }
 
     /// A step between commands: a replica evicts nothing, and a cache that was emptied gives back the memory of its queue.
-    pub fn keep_up(&mut self, store: &mut Store, config: &Config, now: Now, items: usize) {
+    pub fn keep_up(&mut self, store: &mut Store, config: &DataConfig, now: Now, items: usize) {
         self.configure(store, config);
         if store.usage.wanted_arrivals() == Arrivals::None {
             return;
@@ -227,7 +231,7 @@ impl Adaptive {
     }
 
     /// Chooses a key, which the caller must evict. The work is bounded, so `None` does not mean that there is none.
-    pub fn choose(&mut self, store: &mut Store, config: &Config, now: Now) -> Option<Choice> {
+    pub fn choose(&mut self, store: &mut Store, config: &DataConfig, now: Now) -> Option<Choice> {
         self.configure(store, config);
         self.admit_new_keys(store, now);
         // The window is measured in keys. That large values have arrived shows in what is evicted for them.

@@ -1,9 +1,8 @@
 //! The keys of the sample, and the miniature caches of all sizes that hold them.
 //!
-//! Each is treated as an application treats a cache: what it misses is written to it, if the key has a value.
+//! Each cache is treated as an application treats a cache: what it misses is written to it, if the key has a value.
 
 use alloc::vec::Vec;
-
 use hashbrown::HashTable;
 
 use super::miniature::{Id, Miniature, Policy, SampledKey};
@@ -32,7 +31,7 @@ pub(super) struct Stored {
     pub deadline: u64,
 }
 
-/// See the module's documentation.
+/// The sampled keys, and one miniature cache for each size.
 #[derive(Debug, Default)]
 pub(super) struct Caches<M> {
     /// By [`Id`].
@@ -40,9 +39,9 @@ pub(super) struct Caches<M> {
     free: Vec<Id>,
     ids: HashTable<Id>,
     miniatures: BySize<M>,
-    /// The bytes that each may hold.
+    /// The bytes that each cache may hold.
     pub capacities: BySize<u64>,
-    /// Insertions into any of them, since this was last reset.
+    /// Insertions into any cache, since this was last reset.
     pub insertions: usize,
     /// Where the search for expired keys continues.
     next_checked: usize,
@@ -58,13 +57,13 @@ fn holders<M: Miniature>(miniatures: &mut [M], id: Id) -> impl Iterator<Item = &
 }
 
 impl<M: Miniature> Caches<M> {
-    /// The number of keys that any of them holds.
-    pub fn len(&self) -> usize {
+    /// The number of keys that any cache holds.
+    pub(crate) fn len(&self) -> usize {
         self.ids.len()
     }
 
-    /// Their own memory.
-    pub fn memory(&self) -> usize {
+    /// The memory of the simulation itself.
+    pub(crate) fn memory(&self) -> usize {
         self.keys.capacity() * size_of::<SampledKey>()
             + self.free.capacity() * size_of::<Id>()
             + self.ids.allocation_size()
@@ -72,13 +71,13 @@ impl<M: Miniature> Caches<M> {
     }
 
     /// The mean memory of the keys in the cache of the server's size, or else in a larger one.
-    pub fn mean_bytes(&self) -> Option<u64> {
+    pub(crate) fn mean_bytes(&self) -> Option<u64> {
         let mean = |cache: &M| cache.bytes().checked_div(cache.len() as u64);
         self.miniatures[OWN..].iter().find_map(mean)
     }
 
     /// Finds a key, and forgets it if it has expired.
-    pub fn find(&mut self, (db, hash): Name, now_ms: u64) -> Option<Id> {
+    pub(crate) fn find(&mut self, (db, hash): Name, now_ms: u64) -> Option<Id> {
         let is_same = |id: &Id| {
             let key = &self.keys[usize::from(*id)];
             (key.db, key.hash) == (db, hash)
@@ -87,13 +86,13 @@ impl<M: Miniature> Caches<M> {
         (!self.forget_if_expired(id, now_ms)).then_some(id)
     }
 
-    /// Which of them do not hold a key.
-    pub fn misses(&self, id: Id) -> BySize<bool> {
+    /// Which caches do not hold a key.
+    pub(crate) fn misses(&self, id: Id) -> BySize<bool> {
         self.miniatures.each_ref().map(|cache| !cache.holds(id))
     }
 
     /// Adds a key, which [`Caches::on_use`] must get next. There must be less than [`KEYS_MAX`].
-    pub fn add(&mut self, (db, hash): Name) -> Id {
+    pub(crate) fn add(&mut self, (db, hash): Name) -> Id {
         let id = self.free.pop().unwrap_or_else(|| {
             self.keys.push(SampledKey::default());
             self.miniatures.iter_mut().for_each(M::add_id);
@@ -110,7 +109,7 @@ impl<M: Miniature> Caches<M> {
     }
 
     /// Gives a key its present size and expiry.
-    pub fn update(&mut self, id: Id, stored: Stored) {
+    pub(crate) fn update(&mut self, id: Id, stored: Stored) {
         let key = &mut self.keys[usize::from(id)];
         if key.bytes != stored.bytes {
             holders(&mut self.miniatures, id).for_each(|cache| cache.resize(id, key, stored.bytes));
@@ -119,14 +118,14 @@ impl<M: Miniature> Caches<M> {
     }
 
     /// The server has missed a key. Caches that hold it count a use; the others get it if it is written.
-    pub fn on_miss(&mut self, id: Id, policy: &Policy) {
+    pub(crate) fn on_miss(&mut self, id: Id, policy: &Policy) {
         let key = &mut self.keys[usize::from(id)];
         holders(&mut self.miniatures, id).for_each(|cache| cache.on_use(id, key, policy));
         (key.used_s, key.is_awaited) = (policy.now_s, true);
     }
 
     /// The server has read or written a key. Caches that hold it count a use, and the others get it.
-    pub fn on_use(&mut self, id: Id, policy: &Policy) {
+    pub(crate) fn on_use(&mut self, id: Id, policy: &Policy) {
         let is_refill = core::mem::take(&mut self.keys[usize::from(id)].is_awaited);
         for cache in &mut self.miniatures {
             if !cache.holds(id) {
@@ -151,7 +150,7 @@ impl<M: Miniature> Caches<M> {
     }
 
     /// Removes a key from all caches.
-    pub fn forget(&mut self, id: Id) {
+    pub(crate) fn forget(&mut self, id: Id) {
         let key = &mut self.keys[usize::from(id)];
         holders(&mut self.miniatures, id).for_each(|cache| cache.remove(id, key));
         key.holders = 0;
@@ -162,7 +161,7 @@ impl<M: Miniature> Caches<M> {
     }
 
     /// Removes the keys for which this holds.
-    pub fn forget_where(&mut self, is_gone: impl Fn(Name) -> bool) {
+    pub(crate) fn forget_where(&mut self, is_gone: impl Fn(Name) -> bool) {
         for id in 0..self.keys.len() {
             let key = self.keys[id];
             if key.holders > 0 && is_gone((key.db, key.hash)) {
@@ -177,8 +176,8 @@ impl<M: Miniature> Caches<M> {
         }
     }
 
-    /// Looks at so many keys, and removes those that have expired. The server does not report that of keys it has evicted.
-    pub fn expire_some(&mut self, count: usize, now_ms: u64) {
+    /// Checks some keys, and removes those that have expired. The server does not report that of keys it has evicted.
+    pub(crate) fn expire_some(&mut self, count: usize, now_ms: u64) {
         for _ in 0..count.min(self.keys.len()) {
             self.next_checked = (self.next_checked + 1) % self.keys.len();
             self.forget_if_expired(self.next_checked as Id, now_ms);
@@ -195,7 +194,7 @@ impl<M: Miniature> Caches<M> {
     }
 
     /// Checks the totals, and the key that was last checked for expiry: that takes little time, and reaches all in turn.
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         assert_eq!(self.ids.len() + self.free.len(), self.keys.len());
         for cache in &self.miniatures {
             assert!(cache.len() <= self.len() && (cache.len() == 0) == (cache.bytes() == 0));
@@ -208,7 +207,7 @@ impl<M: Miniature> Caches<M> {
     }
 
     /// Two databases were swapped.
-    pub fn swap(&mut self, a: u32, b: u32) {
+    pub(crate) fn swap(&mut self, a: u32, b: u32) {
         for key in self.keys.iter_mut().filter(|key| [a, b].contains(&key.db)) {
             key.db ^= a ^ b;
         }

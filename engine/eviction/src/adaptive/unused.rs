@@ -4,28 +4,29 @@
 //! leave the queue join them. So they have the room that no used key needs, and a cache whose keys are read once, some time
 //! after they are written, keeps them for as long as LRU would.
 
+use reprise_base::face::Now;
+use reprise_keyspace::data::access::Standing;
+use reprise_keyspace::store::Store;
+
 use super::round::Round;
 use super::{Choice, is_evictable};
-use crate::data::access::Standing;
-use crate::face::Now;
-use crate::store::Store;
 
 /// Most evictions for which the search rests. It rests twice as long after each step that has found nothing.
 const REST_MAX: u16 = 1024;
 
-/// See the module's documentation.
+/// The search for unused keys outside of the queue.
 #[derive(Debug, Default)]
 pub(super) struct Unused {
     round: Round,
-    /// For how many evictions it rests, and how many of them are left.
+    /// For how many evictions the search pauses, and how many of them are left.
     rest: u16,
     rest_left: u16,
 }
 
 impl Unused {
-    /// Finds one of the older half, unless they are rare.
+    /// Finds an unused key of the older half, unless unused keys are rare.
     #[inline]
-    pub fn choose(&mut self, store: &Store, now: Now) -> Option<Choice> {
+    pub(crate) fn choose(&mut self, store: &Store, now: Now) -> Option<Choice> {
         if self.rest_left > 0 {
             self.rest_left -= 1;
             return None;

@@ -2,18 +2,18 @@
 //! and evicts those that have none.
 
 use core::cmp::Reverse;
+use reprise_base::face::Now;
+use reprise_keyspace::data::access::Standing;
+use reprise_keyspace::store::{Place, Store};
 
 use super::round::{Round, outside_window};
 use super::{Choice, ROUNDS_MAX, is_evictable};
-use crate::data::access::Standing;
-use crate::face::Now;
-use crate::store::{Place, Store};
 
-/// After so many keys that are all in use, or so many steps, the least used of them is evicted.
+/// A search ends after this many keys or steps. If all keys were in use, it evicts the least used one.
 const KEYS_MAX: usize = 64;
 const STEPS_MAX: usize = 64;
 
-/// See the module's documentation.
+/// The clock hand of the main part.
 #[derive(Debug, Default)]
 pub(super) struct Hand(Round);
 
@@ -26,7 +26,12 @@ struct Passed {
 
 impl Hand {
     /// Finds a key to evict. No key has been on probation for longer than `on_probation_s`.
-    pub fn choose(&mut self, store: &mut Store, now: Now, on_probation_s: u64) -> Option<Choice> {
+    pub(crate) fn choose(
+        &mut self,
+        store: &mut Store,
+        now: Now,
+        on_probation_s: u64,
+    ) -> Option<Choice> {
         let mut passed = Passed::default();
         let has_no_uses = |standing| matches!(standing, Standing::Unused | Standing::Main(0));
         for _ in 0..STEPS_MAX {

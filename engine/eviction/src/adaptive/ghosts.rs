@@ -10,26 +10,25 @@
 
 use alloc::vec;
 use alloc::vec::Vec;
-
-use crate::value::hashtable::prefetch_lines;
+use reprise_value::hashtable::prefetch_lines;
 
 const KEYS_PER_BUCKET: usize = 12;
 
 /// A bucket's place for the main part; all before it are for probation.
 const MAIN: usize = 15;
 
-/// Fingerprints; 0 is none.
+/// The fingerprints of one bucket; 0 marks a free place.
 type Bucket = [u16; MAIN + 1];
 
 /// A table with more buckets is not copied when it is resized, which would take too long: it begins empty.
 const COPIED_BUCKETS_MAX: usize = 1 << 15;
 
-/// The share of probation: at first, at least and at most.
+/// The initial, least and greatest share of the cache for probation.
 const SHARE_AT_FIRST: f64 = 0.1;
 const SHARE_MIN: f64 = 0.02;
 const SHARE_MAX: f64 = 0.6;
 
-/// A return moves the share by the room of so many keys.
+/// A key that returns moves the share by the room of this many keys.
 const STEP_KEYS: f64 = 2.0;
 
 /// The part of the cache from which a key was evicted.
@@ -39,7 +38,7 @@ pub(crate) enum Part {
     Main,
 }
 
-/// See the module's documentation.
+/// The fingerprints of evicted keys.
 #[derive(Debug)]
 pub(crate) struct Ghosts {
     buckets: Vec<Bucket>,
@@ -57,17 +56,17 @@ impl Default for Ghosts {
 
 impl Ghosts {
     #[inline]
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.buckets.len() * size_of::<Bucket>()
     }
 
     /// The share of the cache that keys on probation should have.
-    pub fn probation_share(&self) -> f64 {
+    pub(crate) fn probation_share(&self) -> f64 {
         self.probation_share
     }
 
-    /// Resizes the table if it does not suit a cache of so many keys. Some ghosts are forgotten then.
-    pub fn fit(&mut self, keys: usize) {
+    /// Resizes the table if it does not suit a cache of `keys` keys. Some ghosts are forgotten then.
+    pub(crate) fn fit(&mut self, keys: usize) {
         let (old, wanted) = (self.buckets.len(), keys.div_ceil(KEYS_PER_BUCKET));
         if (old - old / 4..=old + old / 16).contains(&wanted) {
             return;
@@ -91,13 +90,13 @@ impl Ghosts {
     }
 
     #[inline]
-    pub fn prefetch(&self, db: usize, hash: u64) {
+    pub(crate) fn prefetch(&self, db: usize, hash: u64) {
         let (at, _) = self.locate(db, hash);
         prefetch_lines(self.buckets.as_ptr().wrapping_add(at), 0);
     }
 
     /// Remembers an evicted key, in place of the oldest of its bucket.
-    pub fn add(&mut self, db: usize, hash: u64, part: Part) {
+    pub(crate) fn add(&mut self, db: usize, hash: u64, part: Part) {
         let (at, fingerprint) = self.locate(db, hash);
         let Some(bucket) = self.buckets.get_mut(at) else {
             return;
@@ -111,8 +110,8 @@ impl Ghosts {
         }
     }
 
-    /// Whether a new key of a cache with so many keys was evicted lately. Then it is forgotten, and may move the share.
-    pub fn take(&mut self, db: usize, hash: u64, keys: usize) -> bool {
+    /// Whether a new key was evicted lately. If so, forgets its ghost and may move the share. `keys` is the cache's size.
+    pub(crate) fn take(&mut self, db: usize, hash: u64, keys: usize) -> bool {
         let (at, fingerprint) = self.locate(db, hash);
         let Some(bucket) = self.buckets.get_mut(at) else {
             return false;

@@ -1,15 +1,15 @@
-//! The miniature of the [adaptive policies](crate::features::memory::state::adaptive).
+//! The miniature of the [adaptive policies](crate::adaptive).
 //!
 //! The server's hand meets keys in an order that has nothing to do with their age, which matters when a load goes through
 //! more keys than fit. So the main part and the unused keys are divided into sectors by hash, and a hand goes through one after
 //! the other.
 
 use alloc::vec::Vec;
+use reprise_keyspace::data::access::Standing;
 
 use super::miniature::{Id, Miniature, Policy, SampledKey};
-use crate::data::access::Standing;
-use crate::features::memory::state::adaptive::ghosts::{Ghosts, Part};
-use crate::features::memory::state::adaptive::{ROUNDS_MAX, SLACK_PART, WINDOW_PART};
+use crate::adaptive::ghosts::{Ghosts, Part};
+use crate::adaptive::{ROUNDS_MAX, SLACK_PART, WINDOW_PART};
 
 const SECTORS: u8 = 16;
 
@@ -20,10 +20,10 @@ const WINDOW: u8 = 2 * SECTORS;
 const PROBATION: u8 = WINDOW + 1;
 const NOWHERE: u8 = WINDOW + 2;
 
-/// So many unused keys in a row may be spared for being young.
+/// Most unused keys in a row that are spared for being young.
 const SPARED_MAX: usize = 8;
 
-/// The mean idle time is of about so many keys.
+/// The mean idle time is taken over about this many keys.
 const MEAN_OF: f32 = 16.0;
 
 #[derive(Clone, Copy, Debug)]
@@ -47,11 +47,11 @@ struct Hand {
     sector: u8,
     /// The keys that it has still to pass there.
     left: u16,
-    /// Of the candidates that it has passed lately.
+    /// The mean idle time of the candidates that the hand has passed lately.
     mean_idle_s: f32,
 }
 
-/// See the module's documentation.
+/// The queues of one miniature.
 #[derive(Debug, Default)]
 pub(super) struct Queues {
     /// By [`Id`].

@@ -1,11 +1,11 @@
 //! The estimate of the hit ratio with less or more memory.
 //!
 //! The store notes what happens to a sample of the keys, chosen by their hashes. A cache that gets only these keys, and has
-//! the same share of the memory, misses about as often as a whole one. So one such [miniature] is simulated for each size
-//! ([`simulation`]). The sample shrinks as far as the limits of memory and [work](budget) demand.
+//! the same share of the memory, misses about as often as a whole one. So one such miniature is simulated for each size
+//! (`simulation`). The sample shrinks as far as the limits of memory and work (`budget`) demand.
 //!
 //! Whether a few hot keys are in the sample changes its hits greatly, but hardly its misses. So only misses are counted,
-//! and set against the server's own hits and misses, which are exact ([`counts`]).
+//! and set against the server's own hits and misses, which are exact (`counts`).
 //!
 //! The estimate only observes: nothing that the server does depends on it, and its memory does not count against
 //! `maxmemory`.
@@ -22,24 +22,24 @@ mod simulation;
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use reprise_base::config::{DataConfig, MaxmemoryPolicy};
+use reprise_base::face::Now;
+use reprise_base::info::{Fields, Value};
+use reprise_base::info_fields;
+use reprise_keyspace::data::stats::Stats;
+use reprise_keyspace::store::{KeySample, Store, Use};
 
-use crate::config::{Config, MaxmemoryPolicy};
-use crate::data::stats::Stats;
-use crate::face::Now;
-use crate::store::{KeySample, Store, Use};
 use caches::PERCENTS;
 use counts::Counts;
 use miniature::Order;
 use queues::Queues;
-use reprise_base::info::{Fields, Value};
-use reprise_base::info_fields;
 use sampling::Sampling;
-pub(crate) use simulation::Memory;
+pub use simulation::Memory;
 use simulation::{Rule, Simulation};
 
-/// See the module's documentation. Empty under `noeviction`.
+/// The estimate of the hit ratio with less or more memory; empty under `noeviction`.
 #[derive(Debug, Default)]
-pub(crate) struct HitRatios(Option<Box<Estimate>>);
+pub struct HitRatios(Option<Box<Estimate>>);
 
 #[derive(Debug)]
 struct Estimate {
@@ -58,7 +58,7 @@ enum OfPolicy {
     Sampling(Box<Simulation<Sampling>>),
 }
 
-fn rule(config: &Config) -> Option<Rule> {
+fn rule(config: &DataConfig) -> Option<Rule> {
     use MaxmemoryPolicy::*;
     let (order, is_volatile) = match config.maxmemory_policy {
         NoEviction => return None,
@@ -77,7 +77,7 @@ fn rule(config: &Config) -> Option<Rule> {
 
 impl HitRatios {
     /// Begins anew if the policy has changed, and begins the counts anew if `maxmemory` has.
-    pub fn configure(&mut self, store: &mut Store, config: &Config, stats: &Stats) {
+    pub fn configure(&mut self, store: &mut Store, config: &DataConfig, stats: &Stats) {
         let rule = rule(config);
         if rule != self.0.as_ref().map(|estimate| estimate.rule) {
             self.0 = rule.map(|rule| Box::new(Estimate::new(rule, store, stats)));
@@ -95,7 +95,7 @@ impl HitRatios {
     pub fn step(
         &mut self,
         store: &mut Store,
-        (config, stats): (&Config, &Stats),
+        (config, stats): (&DataConfig, &Stats),
         memory: Memory,
         now: Now,
     ) {
@@ -119,6 +119,8 @@ impl HitRatios {
         }
     }
 
+    /// Checks the invariants of the simulation.
+    ///
     /// # Panics
     /// An invariant does not hold.
     pub fn invariants(&self) {

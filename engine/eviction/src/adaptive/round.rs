@@ -3,27 +3,27 @@
 //! Each database has its own position, and all go round in the same time.
 
 use alloc::vec::Vec;
+use reprise_base::face::Now;
+use reprise_keyspace::data::access::Standing;
+use reprise_keyspace::store::{Database, Place, Store, Sweep};
 
 use super::{Choice, is_evictable, is_volatile};
-use crate::data::access::Standing;
-use crate::face::Now;
-use crate::store::{Database, Place, Store, Sweep};
 
-/// If less than one key in so many expires, `volatile-adaptive` goes through the index of deadlines instead of the table.
+/// If less than a quarter of the keys expire, `volatile-adaptive` goes through the index of deadlines instead of the table.
 const SPARSE: usize = 4;
 
-/// The keys of a step through that index.
+/// The keys of one step through the index of deadlines.
 const INDEX_STEP: usize = 16;
 
-/// See the module's documentation.
+/// A position in each database, and what the last step has found.
 #[derive(Debug, Default)]
 pub(super) struct Round {
-    /// By database.
+    /// The position in each database.
     positions: Vec<Position>,
     /// The database of the last step, and its places.
     db: usize,
     pub places: Vec<Place>,
-    /// Those whose keys may go, with their idle times. The table may have changed since.
+    /// The places whose keys may be evicted, with their idle times. The table may have changed since.
     pub candidates: Vec<(Place, u32)>,
 }
 
@@ -31,13 +31,13 @@ pub(super) struct Round {
 struct Position {
     in_table: Sweep,
     in_index: (u64, u64),
-    /// The database with the most is next.
+    /// The database with the most credit is next.
     credit: i64,
 }
 
 impl Round {
     /// Makes one step in the database whose turn it is, and returns that. `None` if none has a key to evict.
-    pub fn advance(&mut self, store: &Store) -> Option<usize> {
+    pub(crate) fn advance(&mut self, store: &Store) -> Option<usize> {
         let (databases, is_volatile) = (store.databases(), is_volatile(store));
         self.positions.resize(databases.len(), Position::default());
         let (mut all_steps, mut next) = (0, None);
@@ -68,14 +68,14 @@ impl Round {
     }
 
     /// Drops the candidates whose idle time is below this part of the mean.
-    pub fn spare_younger(&mut self, part: u64) {
+    pub(crate) fn spare_younger(&mut self, part: u64) {
         let all_s: u64 = self.candidates.iter().map(|key| u64::from(key.1)).sum();
         let least_s = all_s / (part * self.candidates.len().max(1) as u64);
         self.candidates.retain(|key| u64::from(key.1) >= least_s);
     }
 
     /// Takes candidates until one still has a standing that lets it go.
-    pub fn take_candidate(
+    pub(crate) fn take_candidate(
         &mut self,
         store: &Store,
         now: Now,

@@ -4,19 +4,19 @@
 //! | first 48 bits of the hash | database modulo 1024: 10 bits | memory: 6 bits |
 //! ```
 //!
-//! That much of a hash finds an entry in the table. Memory is that at admission, to the nearest power of √2.
+//! 48 bits of a hash are enough to find an entry in the table. The memory is the key's at admission, to the nearest power of √2.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use reprise_base::face::Now;
+use reprise_keyspace::store::{Place, Store};
 
 use super::ghosts::Ghosts;
-use crate::face::Now;
-use crate::store::{Place, Store};
 
-/// The queue grows and shrinks by so many keys.
+/// The queue grows and shrinks by this many keys.
 const CHUNK_KEYS: usize = 128;
 
-/// So many keys are prefetched together.
+/// The number of keys that are prefetched together.
 const PREFETCHED: usize = 16;
 
 const DATABASES: usize = 1 << 10;
@@ -48,8 +48,8 @@ impl Queued {
         ((in_128ths << (half_powers / 2)) / 128) as usize
     }
 
-    /// Its database and place, if it is still there.
-    pub fn find(self, store: &Store) -> Option<(usize, Place)> {
+    /// The key's database and place, if it still exists.
+    pub(crate) fn find(self, store: &Store) -> Option<(usize, Place)> {
         let mut databases = (self.first_db()..store.databases().len()).step_by(DATABASES);
         databases.find_map(|db| {
             let place = store.database(db).table().find_by(self.hash(), |_| true)?;
@@ -65,7 +65,7 @@ struct Chunk {
     keys: Vec<Queued>,
 }
 
-/// See the module's documentation.
+/// The keys on probation, the oldest first.
 #[derive(Debug, Default)]
 pub(super) struct Probation {
     chunks: VecDeque<Chunk>,
@@ -76,28 +76,28 @@ pub(super) struct Probation {
 }
 
 impl Probation {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 
-    /// The memory of its keys.
-    pub fn weight(&self) -> usize {
+    /// The memory of the queued keys.
+    pub(crate) fn weight(&self) -> usize {
         self.weight
     }
 
-    /// Its own memory, but for the unused ends of two chunks: those would make a full cache evict in bursts.
+    /// The queue's own memory, but for the unused ends of two chunks: those would make a full cache evict in bursts.
     #[inline]
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.len * size_of::<Queued>() + self.len / CHUNK_KEYS * size_of::<Chunk>()
     }
 
-    /// No key of the queue has been in it for more seconds.
-    pub fn longest_stay_s(&self, now: Now) -> u64 {
+    /// An upper bound of the time that any key has spent in the queue, in seconds.
+    pub(crate) fn longest_stay_s(&self, now: Now) -> u64 {
         let since = |chunk: &Chunk| now.mono_us.saturating_sub(chunk.begun_us) / 1_000_000 + 1;
         self.chunks.front().map_or(0, since)
     }
 
-    pub fn push(&mut self, db: usize, hash: u64, weight: usize, now: Now) {
+    pub(crate) fn push(&mut self, db: usize, hash: u64, weight: usize, now: Now) {
         let queued = Queued::new(db, hash, weight);
         match self.chunks.back_mut() {
             Some(chunk) if chunk.keys.len() < CHUNK_KEYS => chunk.keys.push(queued),
@@ -111,8 +111,8 @@ impl Probation {
         self.weight += queued.weight();
     }
 
-    /// Takes the oldest.
-    pub fn pop(&mut self) -> Option<Queued> {
+    /// Takes the oldest key.
+    pub(crate) fn pop(&mut self) -> Option<Queued> {
         let keys = &self.chunks.front()?.keys;
         let queued = keys[self.left];
         self.left += 1;
@@ -127,7 +127,7 @@ impl Probation {
 
     /// Before a [`Probation::pop`]: now and then, prefetches what the next ones lead to.
     #[inline]
-    pub fn prefetch(&self, store: &Store, ghosts: &Ghosts) {
+    pub(crate) fn prefetch(&self, store: &Store, ghosts: &Ghosts) {
         let Some(chunk) = self.chunks.front() else {
             return;
         };

@@ -1,25 +1,26 @@
 //! Feeds the miniatures with what the store has noted, and keeps the sample within its limits.
 
+use reprise_base::config::DataConfig;
+use reprise_base::face::Now;
+use reprise_base::random::Random;
+use reprise_keyspace::data::stats::Stats;
+use reprise_keyspace::store::{KeySample, Store, Use, UseEvent};
+
 use super::budget::{Budget, Verdict};
 use super::caches::{BySize, Caches, KEYS_MAX, Name, PERCENTS, Stored};
 use super::miniature::{Id, Miniature, NEVER, Order, Policy};
-use crate::config::Config;
-use crate::data::stats::Stats;
-use crate::face::Now;
-use crate::features::memory::state::adaptive::{WINDOW_KEYS_MAX, weight};
-use crate::random::Random;
-use crate::store::{KeySample, Store, Use, UseEvent};
+use crate::adaptive::{WINDOW_KEYS_MAX, weight};
 
 /// The sample shrinks by this factor at a time.
 const SHRINK: f64 = 0.8;
 
-/// It grows only while it has fewer keys than this: nothing is known of the keys that join it.
+/// The sample grows only while it has fewer keys than this: nothing is known of the keys that join it.
 const GROWS_BELOW_KEYS: usize = KEYS_MAX / 4;
 
 /// The mean size of fewer keys says little.
 const SCALED_KEYS_MIN: u64 = 64;
 
-/// Going through so many keys of the sample takes as long as one event.
+/// Going through this many keys of the sample takes as long as one event.
 const KEYS_PER_EVENT: usize = 64;
 
 /// Keys that are checked for expiry in a step, besides one for each event.
@@ -35,12 +36,12 @@ pub(super) struct Rule {
 
 /// The memory that the estimate is relative to.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Memory {
-    /// What data and buffers may use: as much as they do, if there is no limit.
+pub struct Memory {
+    /// The bytes that data and buffers may use; without a limit, those that they use.
     pub allowed: u64,
-    /// What they use.
+    /// The bytes that data and buffers use.
     pub used: u64,
-    /// The part of that which grows with the keys, but is not the store's.
+    /// The part of `used` that grows with the keys, but is not the store's.
     pub per_key: u64,
 }
 
@@ -49,11 +50,11 @@ pub(super) struct Extent {
     pub keys: usize,
     /// The sample's share of all keys.
     pub rate: f64,
-    /// Its own memory.
+    /// The memory of the simulation itself.
     pub bytes: usize,
 }
 
-/// See the module's documentation.
+/// The miniatures of one policy, and the sample that feeds them.
 #[derive(Debug)]
 pub(super) struct Simulation<M> {
     rule: Rule,
@@ -68,7 +69,7 @@ pub(super) struct Simulation<M> {
 }
 
 impl<M: Miniature> Simulation<M> {
-    pub fn new(rule: Rule, store: &Store) -> Simulation<M> {
+    pub(crate) fn new(rule: Rule, store: &Store) -> Simulation<M> {
         let mut seed = [0; 32];
         seed[..8].copy_from_slice(&store.hasher().hash(b"").to_le_bytes());
         Simulation {
@@ -81,7 +82,7 @@ impl<M: Miniature> Simulation<M> {
         }
     }
 
-    pub fn extent(&self) -> Extent {
+    pub(crate) fn extent(&self) -> Extent {
         Extent {
             keys: self.caches.len(),
             rate: self.sample.rate(),
@@ -89,15 +90,15 @@ impl<M: Miniature> Simulation<M> {
         }
     }
 
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         self.caches.invariants();
     }
 
     /// Takes the store's events. Returns the misses of each miniature, scaled to all keys.
-    pub fn step(
+    pub(crate) fn step(
         &mut self,
         store: &mut Store,
-        (config, stats): (&Config, &Stats),
+        (config, stats): (&DataConfig, &Stats),
         memory: Memory,
         now: Now,
     ) -> BySize<f64> {
@@ -188,7 +189,7 @@ impl<M: Miniature> Simulation<M> {
         &mut self,
         event: UseEvent,
         store: &Store,
-        config: &Config,
+        config: &DataConfig,
         now: Now,
     ) -> Option<BySize<bool>> {
         let name = (event.db, event.hash);
@@ -239,7 +240,7 @@ impl<M: Miniature> Simulation<M> {
         Some(id)
     }
 
-    fn policy(&mut self, config: &Config, now: Now) -> Policy {
+    fn policy(&mut self, config: &DataConfig, now: Now) -> Policy {
         let mut policy = Policy {
             order: self.rule.order,
             now_s: (now.mono_us / 1_000_000) as u32,

@@ -10,7 +10,7 @@ pub(super) type Id = u16;
 pub(super) struct SampledKey {
     pub hash: u64,
     pub db: u32,
-    /// Its memory when it was last written.
+    /// The key's memory when it was last written.
     pub bytes: u32,
     /// Unix milliseconds, or [`NEVER`].
     pub deadline: u64,
@@ -45,7 +45,7 @@ pub(super) struct Policy {
     pub samples: u32,
     /// `lfu-decay-time`.
     pub decay_minutes: u32,
-    /// An LFU counter rises if it is at most so much above that of a new key.
+    /// An LFU counter rises if it is at most this far above a new key's.
     pub rises_up_to: u8,
     /// Most keys in the window of an adaptive policy.
     pub window: usize,
@@ -72,12 +72,12 @@ pub(super) trait Miniature: Debug + Default {
     /// The key that the policy would evict, and that the caller must remove. There must be one.
     fn choose(&mut self, keys: &[SampledKey], policy: &Policy) -> Id;
 
-    /// The number of its keys.
+    /// The number of keys in the miniature.
     fn len(&self) -> usize;
 
-    /// The memory of its keys.
+    /// The memory of the keys in the miniature.
     fn bytes(&self) -> u64;
 
-    /// Its own memory.
+    /// The memory of the miniature itself.
     fn memory(&self) -> usize;
 }

@@ -1,9 +1,9 @@
 //! The miniature of the policies that draw samples: LRU, LFU, TTL and random.
 
 use alloc::vec::Vec;
+use reprise_keyspace::data::access::INITIAL_COUNTER;
 
 use super::miniature::{Id, Miniature, Order, Policy, SampledKey};
-use crate::data::access::INITIAL_COUNTER;
 
 /// The server keeps good candidates in a pool. Without one, twice as many samples find about as good a key.
 const SAMPLES_FACTOR: u32 = 2;
@@ -12,12 +12,12 @@ const SAMPLES_MAX: u32 = 16;
 /// The place of a key that is not held.
 const NOWHERE: u16 = u16::MAX;
 
-/// See the module's documentation.
+/// The keys of one miniature.
 #[derive(Debug, Default)]
 pub(super) struct Sampling {
-    /// Its keys with their LFU counters, in no order.
+    /// The keys with their LFU counters, in no order.
     members: Vec<(Id, u8)>,
-    /// By [`Id`]: the place among them.
+    /// The position of each [`Id`] in the list of keys.
     places: Vec<u16>,
     bytes: u64,
     /// The state of a linear congruential generator.

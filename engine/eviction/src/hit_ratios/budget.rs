@@ -1,14 +1,14 @@
 //! Keeps the estimate's work below a hundredth of one processor, by choosing the size of the sample.
 
-/// So many units of work are done in a second. A unit is one use of a sampled key, or its insertion into one miniature,
+/// The units of work allowed in a second. A unit is one use of a sampled key, or its insertion into one miniature,
 /// and takes some 150 nanoseconds.
 const UNITS_PER_S: f64 = 30_000.0;
 
-/// So many more after a quiet time, and after the sample has been made smaller.
+/// The further units allowed after a quiet time, and after the sample has shrunk.
 const BURST: f64 = 100_000.0;
 const AFTER_SHRINKING: f64 = 3000.0;
 
-/// The sample may grow after so long a time in which keys were used, and twice the work would have been well within the
+/// The sample may grow after a period of this length in which keys were used, and twice the work would have been well within the
 /// budget.
 const QUIET_US: u64 = 10_000_000;
 const QUIET_UNITS: f64 = 0.4 * UNITS_PER_S * (QUIET_US / 1_000_000) as f64;
@@ -25,16 +25,16 @@ pub(super) enum Verdict {
 #[derive(Debug)]
 pub(super) struct Budget {
     tokens: f64,
-    /// When they were last counted, in monotonic microseconds.
+    /// When the tokens were last counted, in monotonic microseconds.
     counted_us: u64,
     /// When the present period began, and the units in it.
     period: (u64, f64),
-    /// Whether the server has used any key in it.
+    /// Whether the server has used any key in this period.
     was_busy: bool,
 }
 
 impl Budget {
-    pub fn new() -> Budget {
+    pub(crate) fn new() -> Budget {
         Budget {
             tokens: BURST,
             counted_us: 0,
@@ -44,7 +44,7 @@ impl Budget {
     }
 
     /// Counts the work since the last call. `is_busy`: keys were read meanwhile, if only outside of the sample.
-    pub fn spend(&mut self, units: usize, is_busy: bool, now_us: u64) -> Verdict {
+    pub(crate) fn spend(&mut self, units: usize, is_busy: bool, now_us: u64) -> Verdict {
         self.was_busy |= is_busy;
         let elapsed_s = now_us.saturating_sub(self.counted_us) as f64 / 1e6;
         self.tokens = (self.tokens + elapsed_s * UNITS_PER_S).min(BURST) - units as f64;
