@@ -5,6 +5,7 @@ use crate::client::{ReplyMode, Session, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::executor::execute;
+use crate::executor::execute::Watching;
 use crate::executor::server_state::{Conditions, Server};
 use crate::features::acl::permission;
 use crate::resp::is_plain_name;
@@ -157,7 +158,7 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
             "ERR can only reset normal client connections",
         ));
     }
-    execute::discard(s.state, s.session);
+    execute::discard(&mut Watching!(s.state), s.session);
     crate::features::pubsub::forget(&mut s.state.sessions, &mut s.state.keyspace, s.session);
     crate::features::monitoring::monitor::forget(&mut s.state.sessions, s.session);
     crate::features::tracking::forget(&mut s.state.keyspace.watches.tracking, s.session);

@@ -6,6 +6,7 @@ use alloc::string::String;
 use super::Engine;
 use crate::client::{Blocked, Pending, Session, alert};
 use crate::engine::admission;
+use crate::executor::execute::Watching;
 use crate::face::{Address, ConnId, Effect, Listener, Now};
 use crate::features::forwarding::state::relays::BATCH_BYTES;
 use crate::features::long_commands::LongWork;
@@ -270,7 +271,7 @@ impl Engine {
 
     /// Releases what a closed session holds: its transaction, blocked command, subscriptions, MONITOR and tracking.
     pub(crate) fn release_session(&mut self, mut session: Box<Session>) {
-        crate::executor::execute::discard(&mut self.state, &mut session);
+        crate::executor::execute::discard(&mut Watching!(self.state), &mut session);
         (self.state.sessions).cancel_wait(&mut self.state.keyspace.watches.waits, &mut session);
         crate::features::long_commands::forget(&mut LongWork!(self.state), session.conn);
         crate::features::forwarding::forget(

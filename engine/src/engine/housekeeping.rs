@@ -54,7 +54,7 @@ impl Engine {
         crate::features::memcached::housekeeping(&mut Executor::of(&mut self.state));
         self.state.sessions.clients.count_some(now);
         (self.state.undo).end_idle_plans(&mut self.state.keyspace, now);
-        crate::features::forwarding::redirect_moved(&mut self.state, now);
+        self.redirect_moved(now);
         let used = self.state.process.startup_bytes
             + (self.state.keyspace.store.bytes() + self.state.keyspace.journal.bytes_held()) as u64;
         let stats = &mut self.state.stats;

@@ -16,22 +16,34 @@ use crate::client::{Multi, Queued, Session, alert};
 use crate::data::allowance::NO_MEMORY;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::keyspace::Keyspace;
 use crate::data::long::Work;
 use crate::data::stats::Stats;
 use crate::data::waiting::keep;
+use crate::executor::state::view::view;
 use crate::face::Now;
+use crate::features::forwarding::state::Forwarding;
 use crate::features::long_commands::LongWork;
 use crate::features::memory::client_memory::Closing;
 use crate::features::memory::evict::Eviction;
 use crate::features::memory::unread_replies::LargeReads;
 use crate::features::memory::{evict, reply_limit};
 use crate::features::monitoring::monitor;
+use crate::features::peers::state::calls::Calls;
 use crate::features::recording::authors;
 use crate::features::recording::authors::Authors;
 use crate::features::replication::own_keys;
 use crate::features::{long_commands, tracking, undo};
 use crate::replication::to_acknowledge;
 use crate::resp::{Arg, word_positions};
+
+view! {
+    /// What keeps the keys that clients watch, here and on other nodes.
+    pub(crate) struct Watching {
+        reads {}
+        writes { calls: Calls, forwarding: Forwarding, keyspace: Keyspace }
+    }
+}
 
 pub use super::replies::cut_talking_replica;
 pub use super::request::{Request, resolve};
@@ -176,7 +188,7 @@ fn stop(
         Verdict::Forward => return Gated::Forward(number),
         Verdict::Redirect(error) if command.is(flag::EXEC) => {
             state.stats.commands[number].rejected += 1;
-            discard(state, session);
+            discard(&mut Watching!(state), session);
             reject(state, session, start, None, error);
         }
         Verdict::Redirect(error) | Verdict::Refuse(error) => {
@@ -286,7 +298,7 @@ pub fn reject(
                 b"EXECABORT Transaction discarded because of: ",
                 error.0.strip_prefix(b"ERR ").unwrap_or(&error.0),
             ]);
-            discard(state, session);
+            discard(&mut Watching!(state), session);
             state.stats.error(&error.0);
             session.out.error(&error.0);
             return finish_refusal(state, session, start);
@@ -322,25 +334,25 @@ pub(crate) fn reject_for_missing_db(
 }
 
 /// Discards a transaction, and unwatches all keys.
-pub fn discard(state: &mut ServerState, session: &mut Session) {
+pub fn discard(cx: &mut Watching<'_>, session: &mut Session) {
     session.multi = None;
     session.set(alert::MULTI, false);
-    unwatch(state, session);
+    unwatch(cx, session);
 }
 
 /// Unwatches all keys. True if none of them has changed.
-pub fn unwatch(state: &mut ServerState, session: &mut Session) -> bool {
-    state.forwarding.unwatch(&mut state.calls, session.conn);
+pub fn unwatch(cx: &mut Watching<'_>, session: &mut Session) -> bool {
+    cx.forwarding.unwatch(cx.calls, session.conn);
     if session.watched.is_empty() {
         return true;
     }
     let mut unchanged = true;
     for watched in session.watched.drain(..) {
         // Every key must be unwatched, also after one that has changed.
-        unchanged &= state.keyspace.watches.unwatch(&watched);
+        unchanged &= cx.keyspace.watches.unwatch(&watched);
     }
     session.watched_bytes = 0;
-    state.keyspace.watches.count_watcher(false);
+    cx.keyspace.watches.count_watcher(false);
     unchanged
 }
 

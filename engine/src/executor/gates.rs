@@ -16,7 +16,9 @@ use crate::face::Now;
 use crate::features::acl::permission;
 use crate::features::acl::permission::Audit;
 use crate::features::cluster::compatibility::Sampling;
+use crate::features::cluster::redirect::Routing;
 use crate::features::cluster::{compatibility, redirect};
+use crate::features::group::gate::Membership;
 use crate::features::group::{gate as leader_gate, rest};
 use crate::features::long_commands::interleaving;
 use crate::features::long_commands::interleaving::InterleavingGate;
@@ -174,9 +176,20 @@ fn check_cluster(
     command: &'static Command,
     request: &Request<'_>,
 ) -> Option<Verdict> {
-    let verdict = redirect::check(state, session, now, command, request);
+    let (cluster, config) = (state.cluster.as_deref(), &state.config);
+    let verdict = if redirect::is_plainly_local(cluster, config, session, now, (command, request)) {
+        debug_assert!(redirect::check(&Routing!(state), session, now, command, request).is_none());
+        None
+    } else {
+        redirect::check(&Routing!(state), session, now, command, request)
+    };
     match state.is(Conditions::NOT_SERVING) {
-        true => leader_gate::check_shard(state, session, (command, request.args), verdict),
+        true => leader_gate::check_shard(
+            &Membership!(state),
+            session,
+            (command, request.args),
+            verdict,
+        ),
         false => verdict,
     }
 }
@@ -190,7 +203,7 @@ fn check_group(
     request: &Request<'_>,
 ) -> Option<Verdict> {
     (state.is(Conditions::NOT_SERVING) && !state.is(Conditions::CLUSTER))
-        .then(|| leader_gate::check(state, session, command, request.args))
+        .then(|| leader_gate::check(&Membership!(state), session, command, request.args))
         .flatten()
         .or_else(|| {
             (state.is(Conditions::YIELDED_FOR_HEARTBEAT)

@@ -94,7 +94,7 @@ fn hold_reply(state: &mut ServerState, session: &mut Session, start: u64, data_e
     }
     // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
     let is_member = state.replication.group().is_active();
-    if session.multi.is_some() && (is_member || forwardable::is_on(state, session)) {
+    if session.multi.is_some() && (is_member || forwardable::is_on(&state.config, session)) {
         return;
     }
     // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)

@@ -14,6 +14,7 @@ use crate::client::{Multi, Queued, Session, Watched, alert};
 use crate::data::allowance::NO_MEMORY;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Allowed;
+use crate::executor::execute::Watching;
 use crate::face::Now;
 use crate::features::acl::permission::{Audit, Permissions};
 use crate::features::acl::{permission, revocation};
@@ -39,7 +40,7 @@ pub(crate) fn discard(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if !s.session.is(alert::MULTI) {
         return Err(CommandError::fixed("ERR DISCARD without MULTI"));
     }
-    execute::discard(s.state, s.session);
+    execute::discard(&mut Watching!(s.state), s.session);
     s.session.out.ok();
     Ok(())
 }
@@ -223,7 +224,7 @@ pub(crate) fn begin(
     let is_plain = inner::is_plain(session) && commands.all(leaves_connection_alone);
     if !is_plain {
         // (A plain one keeps its watches until it is committed: it may be postponed.)
-        execute::unwatch(state, session);
+        execute::unwatch(&mut Watching!(state), session);
     }
     session.out.array(multi.queue.len());
     state.keyspace.effects.open();
@@ -289,9 +290,9 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let multi = take_queued(s.state, s.session);
     let changed = must_abort(s.state, s.session, s.now);
     // Unwatch first: the transaction's own changes do not matter.
-    execute::unwatch(s.state, s.session);
+    execute::unwatch(&mut Watching!(s.state), s.session);
     if multi.aborted || changed {
-        execute::discard(s.state, s.session);
+        execute::discard(&mut Watching!(s.state), s.session);
         if multi.aborted {
             return Err(CommandError::fixed(
                 "EXECABORT Transaction discarded because of previous errors.",
@@ -398,7 +399,7 @@ fn commit(state: &mut ServerState, session: &mut Session) {
             &mut state.replication,
         );
     }
-    execute::discard(state, session);
+    execute::discard(&mut Watching!(state), session);
 }
 
 /// For a command whose flags do not say so: the reply to its transaction, if any, waits for replicas as that to a read does.
@@ -444,7 +445,7 @@ pub(crate) fn watch(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `UNWATCH`. <https://redis.io/commands/unwatch/>
 pub(crate) fn unwatch(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    execute::unwatch(s.state, s.session);
+    execute::unwatch(&mut Watching!(s.state), s.session);
     s.session.out.ok();
     Ok(())
 }

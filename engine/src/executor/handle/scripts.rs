@@ -17,6 +17,7 @@ use crate::executor::{blocking, execute, replies};
 use crate::face::{ConnId, Now};
 use crate::features::acl::permission::Audit;
 use crate::features::cluster::compatibility::Sampling;
+use crate::features::cluster::redirect::Routing;
 use crate::features::cluster::{compatibility, redirect};
 use crate::features::long_commands::interleaving::Interleaver;
 use crate::features::long_commands::state::{Begun, KeptRequest};
@@ -111,7 +112,7 @@ impl Executor<'_, Scripts> {
         command: &'static Command,
         request: &Request<'_>,
     ) -> Option<CommandError> {
-        redirect::redirect(self.0, session, now, command, request)
+        redirect::redirect(&Routing!(self.0), session, now, command, request)
     }
 }
 

@@ -3,64 +3,84 @@
 //! All keys of a command, or of all commands of a transaction, must be in one slot, or with `cluster-allow-cross-slot`
 //! on one node. [`Cluster::route`] decides what to do with commands on a slot.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use crate::client::{Session, Until, alert};
 use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
+use crate::config::Config;
 use crate::data::error::CommandError;
+use crate::data::keyspace::Keyspace;
 use crate::executor::gates::{LOADING, Verdict};
 use crate::executor::request::{self, Request};
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::server_state::Conditions;
 use crate::executor::state::key_locks::KeyLocks;
-use crate::executor::table::{Command, Properties, flag, key};
+use crate::executor::state::view::view;
+use crate::executor::table::{Command, Index, Properties, flag, key};
 use crate::face::{Address, Listener, Now};
 use crate::features::forwarding::gate::{self as forwardable, CROSS_SLOT};
+use crate::features::forwarding::state::Forwarding;
+use crate::features::scripting::state::Scripts;
 use crate::store::{SLOT_SHIFT, Store};
 use crate::value::number::parse_i64;
 
-/// What becomes of a command in cluster mode; `None` if that is up to the other gates.
-#[inline]
-pub(crate) fn check(
-    state: &ServerState,
-    session: &Session,
-    now: Now,
-    command: &'static Command,
-    request: &Request<'_>,
-) -> Option<Verdict> {
-    if let (Some(hash), Some(cluster)) = (request.first_hash, &state.cluster)
-        && command.has_one_key()
-        && cluster.serves_everything_on(now, (hash >> SLOT_SHIFT) as u16)
-        && !forwardable::is_on(state, session)
-    {
-        debug_assert!(redirect(state, session, now, command, request).is_none());
-        return None;
+view! {
+    /// What decides which node executes a command.
+    pub(crate) struct Routing {
+        reads {
+            cluster: Option<Box<Cluster>>,
+            conditions: Conditions,
+            config: Config,
+            forwarding: Forwarding,
+            index: Index,
+            keyspace: Keyspace,
+            locks: KeyLocks,
+            scripts: Scripts,
+        }
     }
-    check_keys(state, session, now, command, request)
 }
 
+/// Whether a command has one key, and this node plainly serves it. Then [`check`] would return `None`.
+#[inline]
+pub(crate) fn is_plainly_local(
+    cluster: Option<&Cluster>,
+    config: &Config,
+    session: &Session,
+    now: Now,
+    (command, request): (&Command, &Request<'_>),
+) -> bool {
+    let (Some(hash), Some(cluster)) = (request.first_hash, cluster) else {
+        return false;
+    };
+    command.has_one_key()
+        && cluster.serves_everything_on(now, (hash >> SLOT_SHIFT) as u16)
+        && !forwardable::is_on(config, session)
+}
+
+/// What becomes of a command in cluster mode; `None` if that is up to the other gates.
 #[inline(never)]
-fn check_keys(
-    state: &ServerState,
+pub(crate) fn check(
+    cx: &Routing<'_>,
     session: &Session,
     now: Now,
     command: &'static Command,
     request: &Request<'_>,
 ) -> Option<Verdict> {
-    let error = redirect(state, session, now, command, request);
-    if error.is_none() && !forwardable::is_on(state, session) {
+    let error = redirect(cx, session, now, command, request);
+    if error.is_none() && !forwardable::is_on(cx.config, session) {
         return None;
     }
     let is_queued = session.is(alert::MULTI) && !command.is(flag::UNQUEUED);
     let is_doomed =
         session.multi.as_ref().is_none_or(|multi| multi.aborted) && command.is(flag::EXEC);
     let is_misplaced = session.is(alert::MULTI) && command.has(Properties::WATCHES);
-    let forwards = forwardable::is_on(state, session);
+    let forwards = forwardable::is_on(cx.config, session);
     let Some(error) = error else {
         if is_queued && command.is(flag::ALL_SHARDS) {
             return Some(Verdict::Refuse(forwardable::not_in_transaction(command)));
         }
         let is_for_other_shards = match command.is(flag::EXEC) {
-            true => !is_doomed && state.forwarding.is_watching(session.conn),
+            true => !is_doomed && cx.forwarding.is_watching(session.conn),
             false => command.is(flag::ALL_SHARDS),
         };
         return is_for_other_shards.then_some(Verdict::Forward);
@@ -84,17 +104,17 @@ pub(crate) fn is_changing_hands(error: &CommandError) -> bool {
 
 /// The error that redirects the client; `None` if this node executes the command.
 pub(crate) fn redirect(
-    state: &ServerState,
+    cx: &Routing<'_>,
     session: &Session,
     now: Now,
     command: &'static Command,
     request: &Request<'_>,
 ) -> Option<CommandError> {
-    let cluster = state.cluster.as_deref()?;
+    let cluster = cx.cluster.as_deref()?;
     let mut keys = KeyScan {
         cluster,
-        store: &state.keyspace.store,
-        locks: &state.locks,
+        store: &cx.keyspace.store,
+        locks: cx.locks,
         db: session.db,
         now,
         slot: None,
@@ -109,18 +129,18 @@ pub(crate) fn redirect(
     };
     let mut flags = match session.is(alert::READONLY) {
         // A replica must not take a script that declares that it may write.
-        true => request::effective_flags(&state.scripts, command, request.args),
+        true => request::effective_flags(cx.scripts, command, request.args),
         false => command.flags,
     };
     if command.is(flag::EXEC) {
         let multi = session.multi.as_ref()?;
         flags |= multi.flags & flag::WRITE;
         for queued in &multi.queue {
-            let command = *state.index.all().get(usize::from(queued.number))?;
+            let command = *cx.index.all().get(usize::from(queued.number))?;
             let word = |i: usize| queued.args[i].of(&queued.request);
             if command.is(flag::SELECT)
                 && let Some(db) = parse_i64(word(1)).and_then(|db| usize::try_from(db).ok())
-                && db < state.keyspace.store.databases().len()
+                && db < cx.keyspace.store.databases().len()
             {
                 keys.db = db;
             }
@@ -133,7 +153,7 @@ pub(crate) fn redirect(
     let slot = keys.slot?;
     // As in Redis, an unassigned slot is reported before CROSSSLOT.
     let cross_slot = !keys.other_slots.is_empty() && cluster.is_served(slot);
-    if cross_slot && (!state.config.cluster_allow_cross_slot || keys.has_channel) {
+    if cross_slot && (!cx.config.cluster_allow_cross_slot || keys.has_channel) {
         return Some(CROSS_SLOT);
     }
     // A blocked command was already accepted: it keeps waiting while its slot is being migrated.
@@ -168,7 +188,11 @@ pub(crate) fn redirect(
             cluster.route(now, &channels)
         }
         // The key may be among those that are not loaded yet.
-        Route::Ask(_) if state.is(Conditions::LOADING | Conditions::AWAITS_DATA) => {
+        Route::Ask(_)
+            if cx
+                .conditions
+                .intersects(Conditions::LOADING | Conditions::AWAITS_DATA) =>
+        {
             return Some(CommandError::fixed(LOADING));
         }
         // The target would say that the key does not exist, or accept a write, and then receive the old value.

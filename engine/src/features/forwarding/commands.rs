@@ -9,6 +9,7 @@ use crate::executor::server_state::Server;
 use crate::executor::table::{Properties, flag};
 use crate::features::acl::permission;
 use crate::features::cluster::commands as cluster;
+use crate::features::forwarding::node_call::NodeCalls;
 use crate::features::group::commands as group;
 use crate::features::group::gate::needs_leader;
 use crate::features::peers::state::calls::Peer;
@@ -69,7 +70,14 @@ fn call(s: &mut Server<'_>, peer: Peer, id: Option<NodeId>, words: &[&[u8]]) -> 
     if !s.session.is(alert::MUTED) {
         s.session.has_forwarded_writes |= found.1.is(flag::WRITE);
         let blocks_at = id.filter(|_| found.1.is(flag::BLOCKING));
-        node_call::begin(s.state, s.session, s.now, peer, blocks_at, words);
+        node_call::begin(
+            &mut NodeCalls!(s.state),
+            s.session,
+            s.now,
+            peer,
+            blocks_at,
+            words,
+        );
     }
     Ok(())
 }

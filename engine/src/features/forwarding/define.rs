@@ -69,7 +69,7 @@ impl Request {
         };
         let words = Vec::from_iter(defining.words.iter().map(Vec::as_slice));
         let (state, merge) = match (&defining.step, answer) {
-            (DefiningStep::Before, Answer::ServerState(_)) => {
+            (DefiningStep::Before, Answer::Parts(_)) => {
                 defining.step = DefiningStep::AtKeeper;
                 let part = plan::part(Target::Keeper, &[&words[..], &[KEEP]].concat());
                 (vec![part], Merge::Same)

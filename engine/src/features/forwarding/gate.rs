@@ -5,15 +5,15 @@ use alloc::vec::Vec;
 
 use super::state::Merge;
 use crate::client::{Session, alert};
+use crate::config::Config;
 use crate::data::error::CommandError;
-use crate::executor::server_state::ServerState;
 use crate::executor::table::{Begin, Command, Find, KeySpec, Properties, tip};
 
 /// Whether a session's commands are forwarded. Those of a client that follows an ASK are not, nor those of one with a
 /// cache, which other nodes would not invalidate.
 #[inline]
-pub(crate) fn is_on(state: &ServerState, session: &Session) -> bool {
-    session.forwards.unwrap_or(state.config.cluster_forward)
+pub(crate) fn is_on(config: &Config, session: &Session) -> bool {
+    session.forwards.unwrap_or(config.cluster_forward)
         && !session.is(alert::ASKING | alert::REPLICA | alert::MONITORS | alert::DEBUGS)
         && session.tracking.is_none()
 }

@@ -6,9 +6,9 @@
 //!
 //! The members of a group send commands to their [`leader`], on connections of the same pool.
 
-mod blocked;
 pub(crate) mod commands;
 pub(crate) mod define;
+mod driver;
 pub(crate) mod gate;
 pub(crate) mod leader;
 pub(crate) mod node_call;
@@ -22,17 +22,25 @@ pub(crate) mod sweep;
 pub(crate) mod tests;
 
 use bytes::Bytes;
+use reprise_keyspace::module::query::Scope;
 
 use crate::client::{Clients, Pending, Session};
 use crate::data::error::CommandError;
+use crate::data::pace::Pace;
 use crate::executor::execute;
+use crate::executor::execute::Watching;
 use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, Properties, flag};
 use crate::face::{ConnId, Now};
+use crate::features::long_commands;
+use crate::features::long_commands::LongWork;
+use crate::features::long_commands::state::KeptRequest;
 use crate::features::peers::state::calls::Calls;
-pub(crate) use blocked::{redirect_moved, repeat_blocked};
+use crate::registry;
+use plan::Planning;
 use request::{Answer, Context};
-use state::{Forwarding, Request};
+use spread::Spread;
+use state::{Forwarding, Gathering, Request};
 
 /// How often at most requests are looked at that wait for time, in microseconds.
 const PERIOD_US: u64 = 10_000;
@@ -66,17 +74,17 @@ pub(crate) fn begin(
     command: &'static Command,
     args: &[&[u8]],
 ) -> Result<(), CommandError> {
-    let plan = plan::of(state, session, command, args)?;
+    let plan = plan::of(&Planning!(state), session, command, args)?;
     let takes_watch = command.is(flag::EXEC) || command.has(Properties::WATCHES);
     let watch = takes_watch
         .then(|| state.forwarding.watches.remove(&session.conn))
         .flatten();
     if command.is(flag::EXEC) {
-        execute::discard(state, session);
+        execute::discard(&mut Watching!(state), session);
     }
     // (A client that knows slots gets this far, too, and its later writes must remain such that WAIT can count them.)
     session.has_forwarded_writes |= plan.writes && plan.defining.is_none();
-    let request = Request::new(state, session, now, plan, watch);
+    let request = Request::new(&state.acl, &state.config, session, now, plan, watch);
     session.begin_pending(Pending::Forwarded);
     let forwarding = &mut state.forwarding;
     forwarding.commands += 1;
@@ -101,7 +109,7 @@ pub(crate) fn forget(forwarding: &mut Forwarding, calls: &mut Calls, conn: ConnI
 
 /// Sends new requests, and handles what these connections have received.
 pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
-    spread::advance(state, now);
+    spread::advance(&mut Spread!(state), now);
     let forwarding = &mut state.forwarding;
     let mut clients = core::mem::take(&mut forwarding.new);
     clients.extend(woken.iter().filter_map(|call| forwarding.owners.get(call)));
@@ -127,7 +135,7 @@ pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
             request.abandon(cx.forwarding, cx.calls);
             match ended {
                 Answer::Reply(reply) => answer(&mut state.sessions.clients, conn, &reply),
-                Answer::ServerState(gathering) => query::merge(state, now, conn, *gathering),
+                Answer::Parts(gathering) => merge_query(state, now, conn, *gathering),
             }
             continue;
         }
@@ -160,4 +168,33 @@ fn write_reply(session: &mut Session, reply: &Bytes) {
         _ => session.out.shared(reply.clone()),
     }
     session.end_reply(start);
+}
+
+/// Has the module merge the shards' parts into the reply of a waiting client, in steps.
+fn merge_query(state: &mut ServerState, now: Now, conn: ConnId, mut gathering: Gathering) {
+    let of_shards = core::mem::take(&mut gathering.parts);
+    let args = &gathering.words();
+    let Some(mut session) = state.sessions.clients.take(conn) else {
+        return;
+    };
+    let (number, command) = state.index.find_original(args[0]).expect("it has run");
+    let (module, _) = registry::find_command(command.name).expect("it is a module's");
+    let merge = module.across_keys.merge.expect("the module has queries");
+    let pace = match state.config.long_command_step {
+        0 => Pace::endless(),
+        units => Pace::new(units as usize),
+    };
+    let (mut scope, out) = (Scope::default(), session.out.blank());
+    scope.user_name = state.acl.name(session.user).into();
+    state.keyspace.scope = Some(scope);
+    let d = &mut state.data(&mut session, now, None);
+    let reply = merge(d, args, of_shards, out, pace);
+    state.keyspace.scope = None;
+    state.sessions.clients.put(session);
+    long_commands::reply_in_steps(
+        &mut LongWork!(state),
+        conn,
+        KeptRequest::new(number, args),
+        reply,
+    );
 }

@@ -12,13 +12,30 @@ use super::state::sweep::Sweep;
 use super::state::{Defining, Gathering, Merge, Part, Target};
 use super::{define, query};
 use crate::client::{Multi, Session};
-use crate::cluster::slot_of;
+use crate::cluster::{Cluster, slot_of};
 use crate::data::error::CommandError;
-use crate::executor::server_state::ServerState;
-use crate::executor::table::{Command, Properties, flag, tip};
+use crate::data::keyspace::Keyspace;
+use crate::executor::state::view::view;
+use crate::executor::table::{Command, Index, Properties, flag, tip};
+use crate::features::forwarding::state::Forwarding;
+use crate::features::scripting::state::Scripts;
 use crate::random::Random;
 use crate::resp::{RawReply, write_command, write_word};
+use crate::store::Store;
 use crate::{registry, script};
+
+view! {
+    /// What the plan for a command depends on.
+    pub(super) struct Planning {
+        reads {
+            cluster: Option<Box<Cluster>>,
+            forwarding: Forwarding,
+            index: Index,
+            keyspace: Keyspace,
+            scripts: Scripts,
+        }
+    }
+}
 
 const DOWN: CommandError = CommandError::fixed("CLUSTERDOWN The cluster is down");
 
@@ -26,9 +43,9 @@ const DOWN: CommandError = CommandError::fixed("CLUSTERDOWN The cluster is down"
 pub(super) struct Plan {
     pub parts: Vec<Part>,
     pub merge: Merge,
-    /// It must not be executed twice.
+    /// The command must not be executed twice.
     pub writes: bool,
-    /// Its reply may take any time.
+    /// The command's reply may take any time.
     pub blocks: bool,
     /// Further steps follow, for a command that changes definitions.
     pub defining: Option<Defining>,
@@ -61,11 +78,12 @@ pub(super) fn part(target: Target, words: &[&[u8]]) -> Part {
 
 /// The plan for a client's command.
 pub(super) fn of(
-    state: &ServerState,
+    cx: &Planning<'_>,
     session: &Session,
     command: &'static Command,
     args: &[&[u8]],
 ) -> Result<Plan, CommandError> {
+    let cluster = cx.cluster.as_deref().expect("cluster mode");
     let mut plan = Plan {
         parts: Vec::new(),
         merge: Merge::Same,
@@ -73,7 +91,7 @@ pub(super) fn of(
         blocks: command.flags & flag::BLOCKING != 0,
         defining: None,
     };
-    let watched = state
+    let watched = cx
         .forwarding
         .watches
         .get(&session.conn)
@@ -85,7 +103,7 @@ pub(super) fn of(
                 .multi
                 .as_deref()
                 .expect("it was checked as a transaction");
-            let (part, slot) = transaction(state, multi, watched)?;
+            let (part, slot) = transaction(cx, multi, watched)?;
             if session.watched.iter().any(|key| slot_of(&key.key) != slot) {
                 return Err(CROSS_SLOT);
             }
@@ -99,7 +117,7 @@ pub(super) fn of(
             let number = core::str::from_utf8(args[1])
                 .ok()
                 .and_then(|text| text.parse().ok());
-            let cursor = number.and_then(|number| state.forwarding.cursors.text(number));
+            let cursor = number.and_then(|number| cx.forwarding.cursors.text(number));
             let cursor = cursor.ok_or(CommandError::fixed("ERR invalid cursor"))?;
             let words = [&[&b"CLUSTERSCAN"[..], &cursor], &args[2..]].concat();
             plan.parts
@@ -107,21 +125,22 @@ pub(super) fn of(
             plan.merge = Merge::Scan;
         }
         _ if command.has(Properties::QUERY | Properties::DEFINES) => {
-            let slots = query::served_slots(state.in_cluster());
+            let slots = query::served_slots(cluster);
             if slots.is_empty() {
                 return Err(DOWN);
             }
             let defines = command.has(Properties::DEFINES);
-            let gathering = match defines && !deletes_keys(state, session, command, args) {
-                true => define::check(state.in_cluster(), args),
-                false => Gathering::new(args, slots),
-            };
+            let gathering =
+                match defines && !deletes_keys(&cx.keyspace.store, session, command, args) {
+                    true => define::check(cluster, args),
+                    false => Gathering::new(args, slots),
+                };
             plan.merge = Merge::Query(Box::new(gathering));
             plan.defining = defines.then(|| Defining::new(args));
         }
         _ if command.is(flag::ALL_SHARDS) => {
             let merge = merge_by_tips(command).unwrap_or(Merge::Concatenate);
-            let sweep = Sweep::new(state.in_cluster(), args, merge).ok_or(DOWN)?;
+            let sweep = Sweep::new(cluster, args, merge).ok_or(DOWN)?;
             plan.merge = Merge::Sweep(Box::new(sweep));
         }
         Some((step, merge)) => {
@@ -137,7 +156,7 @@ pub(super) fn of(
                 return Err(CROSS_SLOT);
             }
             let mut only = part(Target::Slot(slot), args);
-            only.with_script = with_script(state, command, args).map(Bytes::from);
+            only.with_script = with_script(cx.scripts, command, args).map(Bytes::from);
             plan.parts.push(only);
             plan.merge = if watches { Merge::Watch } else { Merge::Same };
         }
@@ -145,10 +164,10 @@ pub(super) fn of(
     Ok(plan)
 }
 
-fn deletes_keys(state: &ServerState, session: &Session, command: &Command, args: &[&[u8]]) -> bool {
+fn deletes_keys(store: &Store, session: &Session, command: &Command, args: &[&[u8]]) -> bool {
     let (module, _) = registry::find_command(command.name).expect("it is a module's");
     let definitions = module.across_keys.definitions.expect("it changes them");
-    (definitions.deletes_keys)(&state.keyspace.store, session.db, args)
+    (definitions.deletes_keys)(store, session.db, args)
 }
 
 /// One command for each slot.
@@ -171,16 +190,12 @@ fn divide(args: &[&[u8]], step: usize, mut merge: Merge) -> (Vec<Part>, Merge) {
 }
 
 /// An EVALSHA as EVAL, if this node has the script: the client has loaded it only here.
-pub(super) fn with_script(
-    state: &ServerState,
-    command: &Command,
-    args: &[&[u8]],
-) -> Option<Vec<u8>> {
+pub(super) fn with_script(scripts: &Scripts, command: &Command, args: &[&[u8]]) -> Option<Vec<u8>> {
     if !command.has(Properties::SCRIPT_BY_DIGEST) {
         return None;
     }
     let name = name_with_script(command);
-    let script = state.scripts.cache.get(&script::sha_of(args[1])?)?;
+    let script = scripts.cache.get(&script::sha_of(args[1])?)?;
     let mut bytes = Vec::new();
     write_command(&mut bytes, &[&[name, &script.body], &args[2..]].concat());
     Some(bytes)
@@ -194,16 +209,16 @@ pub(super) fn name_with_script(command: &Command) -> &'static [u8] {
     }
 }
 
-/// A whole transaction, with its slot. `watched`: that of the keys which the client watches on another node.
+/// A whole transaction, with its slot. `watched` is the slot of the keys which the client watches on another node.
 fn transaction(
-    state: &ServerState,
+    cx: &Planning<'_>,
     multi: &Multi,
     watched: Option<u16>,
 ) -> Result<(Part, u16), CommandError> {
     let (mut commands, mut slot, mut with_keys) = (Vec::new(), None, 0);
     write_command(&mut commands, &[b"MULTI"]);
     for queued in &multi.queue {
-        let command = state.index.all()[usize::from(queued.number)];
+        let command = cx.index.all()[usize::from(queued.number)];
         let words: Vec<&[u8]> = queued
             .args
             .iter()
@@ -218,7 +233,7 @@ fn transaction(
         with_keys += usize::from(own.is_some());
         // (A failure inside of the transaction could not be made good.)
         commands.extend(
-            with_script(state, command, &words)
+            with_script(cx.scripts, command, &words)
                 .as_deref()
                 .unwrap_or(&queued.request),
         );

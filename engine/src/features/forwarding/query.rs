@@ -23,19 +23,12 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use reprise_keyspace::module::definitions::Version;
-use reprise_keyspace::module::query::{KeyDigest, Scope};
+use reprise_keyspace::module::query::KeyDigest;
 
 use super::plan;
 use super::state::{Gathering, OpenSlot, Part, State, Target};
 use crate::cluster::Cluster;
 use crate::cluster::node::NodeId;
-use crate::data::pace::Pace;
-use crate::executor::server_state::ServerState;
-use crate::face::{ConnId, Now};
-use crate::features::long_commands;
-use crate::features::long_commands::LongWork;
-use crate::features::long_commands::state::KeptRequest;
-use crate::registry;
 use crate::resp::{Output, RawReply, write_command};
 use crate::value::slot_set::SlotSet;
 
@@ -184,7 +177,7 @@ impl Gathering {
         }
     }
 
-    fn words(&self) -> Vec<&[u8]> {
+    pub(super) fn words(&self) -> Vec<&[u8]> {
         let words = RawReply(&self.request).elements().into_iter();
         words.filter_map(RawReply::bulk).collect()
     }
@@ -301,33 +294,4 @@ impl Gathering {
         }
         Ok(())
     }
-}
-
-/// Has the module make the reply of a waiting client, in steps.
-pub(super) fn merge(state: &mut ServerState, now: Now, conn: ConnId, mut gathering: Gathering) {
-    let of_shards = core::mem::take(&mut gathering.parts);
-    let args = &gathering.words();
-    let Some(mut session) = state.sessions.clients.take(conn) else {
-        return;
-    };
-    let (number, command) = state.index.find_original(args[0]).expect("it has run");
-    let (module, _) = registry::find_command(command.name).expect("it is a module's");
-    let merge = module.across_keys.merge.expect("the module has queries");
-    let pace = match state.config.long_command_step {
-        0 => Pace::endless(),
-        units => Pace::new(units as usize),
-    };
-    let (mut scope, out) = (Scope::default(), session.out.blank());
-    scope.user_name = state.acl.name(session.user).into();
-    state.keyspace.scope = Some(scope);
-    let d = &mut state.data(&mut session, now, None);
-    let reply = merge(d, args, of_shards, out, pace);
-    state.keyspace.scope = None;
-    state.sessions.clients.put(session);
-    long_commands::reply_in_steps(
-        &mut LongWork!(state),
-        conn,
-        KeptRequest::new(number, args),
-        reply,
-    );
 }

@@ -12,11 +12,11 @@ use super::query::Progress;
 use super::state::pool::{Identity, Lease};
 use super::state::{Forwarding, Gathering, Leg, Merge, Part, Request, State, Target, Watch};
 use super::sweep;
+use crate::acl::Acl;
 use crate::client::Session;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{ClientSide, Cluster};
 use crate::config::Config;
-use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, Now};
 use crate::features::peers::state::calls::{Calls, Ended, Peer};
 use crate::random::Random;
@@ -63,7 +63,7 @@ pub(super) enum Answer {
     /// The client's reply.
     Reply(Bytes),
     /// The parts of a [query](super::query), which are yet to be merged.
-    ServerState(Box<Gathering>),
+    Parts(Box<Gathering>),
 }
 
 /// The states of parts that have not been sent.
@@ -78,7 +78,8 @@ fn unsent(parts: Vec<Part>) -> Vec<State> {
 
 impl Request {
     pub(super) fn new(
-        state: &ServerState,
+        acl: &Acl,
+        config: &Config,
         session: &Session,
         now: Now,
         plan: Plan,
@@ -91,7 +92,7 @@ impl Request {
             writes: plan.writes && plan.defining.is_none(),
             defining: plan.defining,
             blocks: plan.blocks,
-            identity: Identity::of(&state.acl, session),
+            identity: Identity::of(acl, session),
             legs: Vec::new(),
             rounds: 0,
             holds: 0,
@@ -100,7 +101,7 @@ impl Request {
             pause_us: FIRST_PAUSE_US,
             sent_us: 0,
             next_us: Some(0),
-            deadline_us: deadline_us(&state.config, now),
+            deadline_us: deadline_us(config, now),
             is_watched: watch.is_some(),
             watch: watch.and_then(|watch| watch.lease),
             obstacle: String::new(),
@@ -229,7 +230,7 @@ impl Request {
         }
         let have_all_replied = self.states.iter().all(|state| state.reply.is_some());
         match gathering.end_round(cx.cluster, core::mem::take(&mut self.states)) {
-            Progress::Complete => return Some(Answer::ServerState(core::mem::take(gathering))),
+            Progress::Complete => return Some(Answer::Parts(core::mem::take(gathering))),
             Progress::Error(reply) => return Some(Answer::Reply(reply)),
             Progress::Open => self.obstacle = "both sides of an open slot must answer".into(),
             Progress::Disagreed => self.obstacle = "the shards have different definitions".into(),

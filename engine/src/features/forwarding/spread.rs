@@ -12,6 +12,7 @@
 //!
 //! A node that has never had a definition sends nothing.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -20,13 +21,30 @@ use reprise_keyspace::module::definitions::{self, Command, Definitions, Version}
 
 use super::define::keeper;
 use super::state::spreading::{Partner, Subject};
+use crate::cluster::Cluster;
 use crate::cluster::node::{Node, NodeId};
 use crate::config::Config;
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::data::keyspace::Keyspace;
+use crate::executor::server_state::{Conditions, PendingWork};
+use crate::executor::state::view::view;
 use crate::face::{LogLevel, Now};
+use crate::features::forwarding::state::Forwarding;
 use crate::features::peers::state::calls::{Calls, Greeting, Peer, reply_timeout_us};
 use crate::resp::RawReply;
 use crate::store::Store;
+
+view! {
+    /// What spreading definitions needs.
+    pub(super) struct Spread {
+        reads {
+            cluster: Option<Box<Cluster>>,
+            conditions: Conditions,
+            config: Config,
+            keyspace: Keyspace,
+        }
+        writes { calls: Calls, forwarding: Forwarding, pending: PendingWork }
+    }
+}
 
 /// How often a partner is asked, and how long one is left alone after a failure, in microseconds.
 const ASK_US: u64 = 1_000_000;
@@ -37,50 +55,46 @@ const FLUSH_WAIT_US: u64 = 2_000_000;
 /// How often the partners are chosen anew while no version changes.
 const PERIOD_US: u64 = 100_000;
 
-/// Does what is due.
-pub(crate) fn advance(state: &mut ServerState, now: Now) {
-    let versions = match state.is(Conditions::REPLICA | Conditions::LOADING) {
+/// Asks the partners that are due, and sends them what they lack.
+pub(super) fn advance(cx: &mut Spread<'_>, now: Now) {
+    let versions = match cx
+        .conditions
+        .intersects(Conditions::REPLICA | Conditions::LOADING)
+    {
         true => BTreeMap::new(),
-        false => versions(&state.keyspace.store),
+        false => versions(&cx.keyspace.store),
     };
-    let spreading = &mut state.forwarding.spreading;
+    let spreading = &mut cx.forwarding.spreading;
     if versions.is_empty() && spreading.partners.is_empty() {
         return;
     }
     if versions != spreading.versions || now.mono_us >= spreading.next_us {
         (spreading.versions, spreading.next_us) = (versions, now.mono_us + PERIOD_US);
-        choose_partners(state);
+        choose_partners(cx);
     }
-    let ServerState {
-        forwarding,
-        calls,
-        keyspace,
-        config,
-        ..
-    } = state;
-    let spreading = &mut forwarding.spreading;
-    let mut cx = Context {
-        calls,
-        config,
-        store: &keyspace.store,
+    let spreading = &mut cx.forwarding.spreading;
+    let mut round = Context {
+        calls: cx.calls,
+        config: cx.config,
+        store: &cx.keyspace.store,
         versions: &spreading.versions,
         is_keeper: spreading.is_keeper,
         now,
     };
     let mut failures = Vec::new();
     for (id, partner) in &mut spreading.partners {
-        if let Err(why) = partner.advance(&mut cx) {
-            partner.hang_up(cx.calls);
+        if let Err(why) = partner.advance(&mut round) {
+            partner.hang_up(round.calls);
             partner.ask_us = now.mono_us + ASK_US;
             if !core::mem::replace(&mut partner.has_failed, true) {
                 failures.push(format!("Node {id} does not take index definitions: {why}"));
             }
         }
     }
-    (failures.into_iter()).for_each(|text| state.log(LogLevel::Notice, text));
+    (failures.into_iter()).for_each(|text| cx.pending.log(cx.config, LogLevel::Notice, text));
 }
 
-/// All but those that stand for none.
+/// The versions of all definitions that exist, or have existed.
 fn versions(store: &Store) -> BTreeMap<Subject, Version> {
     let mut versions = BTreeMap::new();
     for db in (0..store.databases().len()).filter(|db| store.has_indexes(*db)) {
@@ -94,9 +108,9 @@ fn versions(store: &Store) -> BTreeMap<Subject, Version> {
     versions
 }
 
-fn choose_partners(state: &mut ServerState) {
-    let cluster = state.cluster.as_deref().expect("cluster mode");
-    let (spreading, me) = (&mut state.forwarding.spreading, cluster.nodes().me());
+fn choose_partners(cx: &mut Spread<'_>) {
+    let cluster = cx.cluster.as_deref().expect("cluster mode");
+    let (spreading, me) = (&mut cx.forwarding.spreading, cluster.nodes().me());
     let keeper = keeper(cluster).map(|node| node.id);
     spreading.is_keeper = keeper == Some(me.id);
     // The keeper is a partner of itself, too, for the commands that are due.
@@ -110,7 +124,7 @@ fn choose_partners(state: &mut ServerState) {
     spreading.partners.retain(|id, partner| {
         let stays = (nodes.get(id)).is_some_and(|node| Peer::of(node) == partner.peer);
         if !stays {
-            partner.hang_up(&mut state.calls);
+            partner.hang_up(cx.calls);
         }
         stays
     });

@@ -1,13 +1,36 @@
 //! The gate of a member of a group that does not serve: which commands need the leader, and what becomes of them.
 
+use alloc::boxed::Box;
 use alloc::format;
 
 use crate::client::{Session, Until, alert};
+use crate::cluster::Cluster;
 use crate::data::error::CommandError;
 use crate::executor::gates::{LOADING, READ_ONLY, Verdict};
 use crate::executor::request::{effective_flags, queued_commands};
-use crate::executor::server_state::{Conditions, ServerState};
-use crate::executor::table::{Command, Properties, flag};
+use crate::executor::server_state::{Conditions, Pauses};
+use crate::executor::state::suspended::Suspended;
+use crate::executor::state::view::view;
+use crate::executor::table::{Command, Index, Properties, flag};
+use crate::features::forwarding::state::Forwarding;
+use crate::features::scripting::state::Scripts;
+use crate::replication::Replication;
+
+view! {
+    /// What decides whether a member executes a command itself.
+    pub(crate) struct Membership {
+        reads {
+            cluster: Option<Box<Cluster>>,
+            conditions: Conditions,
+            forwarding: Forwarding,
+            index: Index,
+            pauses: Pauses,
+            replication: Replication,
+            scripts: Scripts,
+            suspended: Suspended,
+        }
+    }
+}
 
 /// What it takes to execute a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,26 +71,26 @@ pub(crate) fn forwards(session: &Session) -> bool {
 }
 
 /// Whether the commands of a session that does not forward wait: until this server serves, or knows where to send the client.
-pub(crate) fn waits(state: &ServerState, session: &Session) -> bool {
-    let group = state.replication.group();
+pub(crate) fn waits(replication: &Replication, session: &Session) -> bool {
+    let group = replication.group();
     !session.is(alert::REPLICA | alert::MONITORS)
         && (group.leads() || session.goes_elsewhere && group.leader().is_none())
 }
 
-/// What becomes of a command; `None` if that is up to the other gates.
+/// What a member does with a command; `None` if that is up to the other gates.
 #[cold]
 pub(crate) fn check(
-    state: &ServerState,
+    cx: &Membership<'_>,
     session: &Session,
     command: &'static Command,
     args: &[&[u8]],
 ) -> Option<Verdict> {
-    let is_watching = !session.watched.is_empty() || state.forwarding.is_watching(session.conn);
-    let flags = effective_flags(&state.scripts, command, args);
+    let is_watching = !session.watched.is_empty() || cx.forwarding.is_watching(session.conn);
+    let flags = effective_flags(cx.scripts, command, args);
     let (need, flags) = match &session.multi {
         Some(multi) if command.is(flag::EXEC) && multi.aborted => return Some(Verdict::Pass),
         Some(multi) if command.is(flag::EXEC) => {
-            let needs = queued_commands(&state.index, &state.scripts, session)
+            let needs = queued_commands(cx.index, cx.scripts, session)
                 .map(|(queued, flags)| need(queued, flags));
             let watches = is_watching.then_some(Need::Leader);
             (needs.chain(watches).max()?, multi.flags)
@@ -78,44 +101,47 @@ pub(crate) fn check(
     let is_local = match need {
         Need::Nothing => true,
         // What is read after WATCH must not be older than that.
-        Need::Data => session.is(alert::READONLY) && !is_watching && has_data(state),
-        Need::Leader => concerns_this_server(state, session, command),
+        Need::Data => session.is(alert::READONLY) && !is_watching && has_data(cx),
+        Need::Leader => concerns_this_server(cx, session, command),
     };
     if is_local {
         return None;
     }
-    if state.is(Conditions::LOADING) {
+    if cx.conditions.intersects(Conditions::LOADING) {
         return Some(Verdict::Refuse(CommandError::fixed(LOADING)));
     }
-    if !(forwards(session) || session.is(alert::FORWARDED) || waits(state, session)) {
-        return Some(refusal(state, session, flags));
+    if !(forwards(session) || session.is(alert::FORWARDED) || waits(cx.replication, session)) {
+        return Some(refusal(cx, session, flags));
     }
-    let is_paused = (state.pauses.pause).is_some_and(|pause| pause.all || changes(flags));
+    let is_paused = (cx.pauses.pause).is_some_and(|pause| pause.all || changes(flags));
     Some(match session.is(alert::MULTI) && !command.is(flag::EXEC) {
         true => Verdict::Pass,
-        // (Those of another member must go on to the leader.)
+        // (Commands of another member must go on to the leader.)
         false if is_paused && !session.is(alert::FORWARDED) => Verdict::Later(Until::StateChanges),
         false => Verdict::Forward,
     })
 }
 
-/// The same in a cluster, whose map has this verdict. A replica redirects as ever. At the shard's primary or leader, commands
+/// Like [`check`], in a cluster whose map has given the verdict `by_map`. A replica redirects as ever. At the shard's primary or leader, commands
 /// wait until it serves or has a successor.
 #[cold]
 pub(crate) fn check_shard(
-    state: &ServerState,
+    cx: &Membership<'_>,
     session: &Session,
     (command, args): (&'static Command, &[&[u8]]),
     by_map: Option<Verdict>,
 ) -> Option<Verdict> {
-    let (cluster, group) = (state.in_cluster(), state.replication.group());
+    let (cluster, group) = (
+        cx.cluster.as_deref().expect("cluster mode"),
+        cx.replication.group(),
+    );
     // While a slot moves key by key, the verdict goes by the keys that this node has.
     let rests_on_data = by_map.is_none() || cluster.has_open_slots();
     let is_queued = session.is(alert::MULTI) && !command.is(flag::UNQUEUED);
     if !rests_on_data
         || is_queued
         || cluster.is_replica() && !group.leads()
-        || state.is(Conditions::LOADING)
+        || cx.conditions.intersects(Conditions::LOADING)
     {
         return by_map;
     }
@@ -127,17 +153,14 @@ pub(crate) fn check_shard(
         need => need,
     };
     let need = match command.is(flag::EXEC) {
-        true => queued_commands(&state.index, &state.scripts, session)
+        true => queued_commands(cx.index, cx.scripts, session)
             .map(need)
             .max(),
-        false => Some(need((
-            command,
-            effective_flags(&state.scripts, command, args),
-        ))),
+        false => Some(need((command, effective_flags(cx.scripts, command, args)))),
     };
     match need {
         None | Some(Need::Nothing) => by_map,
-        Some(Need::Data) if session.is(alert::READONLY) && has_data(state) => by_map,
+        Some(Need::Data) if session.is(alert::READONLY) && has_data(cx) => by_map,
         _ if !group.is_overdue() => Some(Verdict::Later(Until::StateChanges)),
         _ => {
             let why = group.obstacle().unwrap_or("too few of its nodes answer");
@@ -147,25 +170,25 @@ pub(crate) fn check_shard(
     }
 }
 
-fn has_data(state: &ServerState) -> bool {
-    state.replication.group().has_data()
-        && !state.is(Conditions::AWAITS_DATA)
-        && !state.replication.is_incomplete()
+fn has_data(cx: &Membership<'_>) -> bool {
+    cx.replication.group().has_data()
+        && !cx.conditions.intersects(Conditions::AWAITS_DATA)
+        && !cx.replication.is_incomplete()
 }
 
 /// Orders to the group need no lease, and a script is killed where it runs.
-fn concerns_this_server(state: &ServerState, session: &Session, command: &Command) -> bool {
-    let has_script = state.suspended.script.is_some() && !session.is(alert::FORWARDED);
+fn concerns_this_server(cx: &Membership<'_>, session: &Session, command: &Command) -> bool {
+    let has_script = cx.suspended.script.is_some() && !session.is(alert::FORWARDED);
     command.has(Properties::NEEDS_LEADER)
-        && match state.replication.group().leads() {
+        && match cx.replication.group().leads() {
             true => command.is(flag::ADMIN | flag::ALLOW_BUSY),
             false => command.is(flag::ALLOW_BUSY) && has_script,
         }
 }
 
 /// The answer to a client that finds the leader itself.
-fn refusal(state: &ServerState, session: &Session, flags: u32) -> Verdict {
-    let group = state.replication.group();
+fn refusal(cx: &Membership<'_>, session: &Session, flags: u32) -> Verdict {
+    let group = cx.replication.group();
     match group.leader().filter(|_| session.goes_elsewhere) {
         Some((leader, _)) => {
             let text = format!("REDIRECT {}:{}", leader.host, leader.port);

@@ -9,7 +9,7 @@ use crate::executor::delivery::Delivery;
 use crate::executor::replies::complete_write;
 use crate::executor::state::sessions::Answer;
 use crate::face::Now;
-use crate::features::{forwarding, pubsub};
+use crate::features::pubsub;
 
 impl Engine {
     /// Does all that migrations can do now. `may_copy`: also one step of each copy.
@@ -73,8 +73,8 @@ impl Engine {
             );
         }
         if core::mem::take(&mut state.moves.has_changed_offers) {
-            forwarding::redirect_moved(state, now);
-            state.keyspace.watches.waits.touch_database(None);
+            self.redirect_moved(now);
+            self.state.keyspace.watches.waits.touch_database(None);
         }
     }
 }

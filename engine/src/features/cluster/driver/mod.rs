@@ -13,16 +13,15 @@ use crate::cluster::{
     Action, ClientAddress, Cluster, Decision, EndpointType, Settings, View, slot_of,
 };
 use crate::config::{self, Config};
-use crate::engine::Engine;
-use crate::engine::admission;
 use crate::engine::disk::DiskOwner;
+use crate::engine::{Engine, admission};
 use crate::executor::delivery::Delivery;
 use crate::executor::handle::Executor;
 use crate::executor::server_state::Conditions;
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
 use crate::features::peers::driver::links::LinkKind;
 use crate::features::slot_moves::Context;
-use crate::features::{forwarding, pubsub, scripting, slot_moves};
+use crate::features::{pubsub, scripting, slot_moves};
 use crate::random::Random;
 use crate::store::Signal;
 
@@ -293,7 +292,7 @@ impl Engine {
             Decision::Saved { version } => {
                 (self.state.sessions).on_state_file_saved(&mut self.state.stats, Ok(version));
             }
-            Decision::StateChanged { .. } => forwarding::redirect_moved(state, now),
+            Decision::StateChanged { .. } => self.redirect_moved(now),
             Decision::DropShardChannels { slots } => {
                 pubsub::drop_shard_channels(&mut state.sessions, |name| {
                     slots.contains(&slot_of(name))

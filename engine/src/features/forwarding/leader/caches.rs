@@ -8,36 +8,60 @@
 use alloc::vec::Vec;
 use bytes::Bytes;
 
+use crate::acl::Acl;
 use crate::client::{Session, alert};
-use crate::executor::server_state::ServerState;
-use crate::executor::table::{Command, Properties, flag};
+use crate::data::keyspace::Keyspace;
+use crate::executor::state::view::view;
+use crate::executor::table::{Command, Index, Properties, flag};
 use crate::features::acl::permission::Permissions;
 use crate::features::forwarding::plan;
+use crate::features::forwarding::state::Forwarding;
+use crate::features::forwarding::state::relays::Relays;
+use crate::features::scripting::state::Scripts;
+use crate::replication::Replication;
 use crate::script::{self, Sha};
+
+view! {
+    /// What decides how a script is sent to the leader.
+    pub(super) struct ScriptForwarding {
+        reads { acl: Acl, index: Index, keyspace: Keyspace, scripts: Scripts }
+        writes { forwarding: Forwarding }
+    }
+}
 
 /// The digests of so many scripts are remembered as sent.
 const SENT_SCRIPTS_MAX: usize = 4096;
 
 /// Tells all clients to empty their caches if this server has ceased to hear of changes.
-pub(super) fn flush_if_cut_off(state: &mut ServerState) {
-    let hears = state.replication.group().leads() || state.replication.link_up();
-    if core::mem::replace(&mut state.forwarding.relays.hears_changes, hears) && !hears {
-        state.keyspace.watches.tracking.touch_all();
+pub(super) fn flush_if_cut_off(
+    replication: &Replication,
+    relays: &mut Relays,
+    keyspace: &mut Keyspace,
+) {
+    let hears = replication.group().leads() || replication.link_up();
+    if core::mem::replace(&mut relays.hears_changes, hears) && !hears {
+        keyspace.watches.tracking.touch_all();
     }
 }
 
 /// A command of a client with a cache is being sent.
-pub(super) fn track(state: &mut ServerState, session: &Session, command: &Command, args: &[&[u8]]) {
+pub(super) fn track(
+    relays: &Relays,
+    keyspace: &mut Keyspace,
+    session: &Session,
+    command: &Command,
+    args: &[&[u8]],
+) {
     let Some(mode) = session.tracking.as_deref() else {
         return;
     };
     let reads = command.is(flag::READONLY | flag::SCRIPT);
     // The client may look into its cache before its own write has come back in the stream.
     let is_stale = match reads {
-        true => !state.forwarding.relays.hears_changes,
+        true => !relays.hears_changes,
         false => command.is(flag::WRITE) && !mode.no_loop,
     };
-    let tracking = &mut state.keyspace.watches.tracking;
+    let tracking = &mut keyspace.watches.tracking;
     // (With contradictory arguments it fails.)
     let _ = command.each_key(
         args.len(),
@@ -55,16 +79,16 @@ pub(super) fn track(state: &mut ServerState, session: &Session, command: &Comman
 
 /// A command is being sent: the script that it gives to the leader, and what to send in its place.
 pub(super) fn prepare_script(
-    state: &mut ServerState,
+    cx: &mut ScriptForwarding<'_>,
     session: &Session,
     command: &Command,
     args: &[&[u8]],
 ) -> (Option<Sha>, Option<Vec<u8>>) {
     if command.is(flag::SCRIPT) && command.has(Properties::SCRIPT_BY_DIGEST) {
-        let sent = &state.forwarding.relays.sent_scripts;
+        let sent = &cx.forwarding.relays.sent_scripts;
         let sha = script::sha_of(args[1]).filter(|sha| !sent.contains(sha));
-        let instead = (sha.filter(|_| may_send_source(state, session, command, args)))
-            .and_then(|_| plan::with_script(state, command, args));
+        let instead = (sha.filter(|_| may_send_source(cx, session, command, args)))
+            .and_then(|_| plan::with_script(cx.scripts, command, args));
         return (sha.filter(|_| instead.is_some()), instead);
     }
     let body = match command.is(flag::SCRIPT) {
@@ -73,29 +97,29 @@ pub(super) fn prepare_script(
         _ => return (None, None),
     };
     let sha = script::sha1hex(body);
-    if state.scripts.cache.get(&sha).is_none() {
-        (state.forwarding.relays.scripts_to_keep).push(Bytes::copy_from_slice(body));
+    if cx.scripts.cache.get(&sha).is_none() {
+        (cx.forwarding.relays.scripts_to_keep).push(Bytes::copy_from_slice(body));
     }
     (Some(sha), None)
 }
 
 /// Whether the client could have sent the EVAL for this EVALSHA itself.
 fn may_send_source(
-    state: &ServerState,
+    cx: &ScriptForwarding<'_>,
     session: &Session,
     command: &Command,
     args: &[&[u8]],
 ) -> bool {
     let name = plan::name_with_script(command);
-    let is_allowed = |named| Permissions!(state).check(session, named, args);
-    state.index.keeps_name(name)
-        && (state.index.find(name))
+    let is_allowed = |named| Permissions!(cx).check(session, named, args);
+    cx.index.keeps_name(name)
+        && (cx.index.find(name))
             .is_some_and(|named| !session.is(alert::LIMITED) || is_allowed(named).is_ok())
 }
 
 /// The leader has answered a command with this script.
-pub(super) fn note_sent(state: &mut ServerState, sha: Sha) {
-    let sent = &mut state.forwarding.relays.sent_scripts;
+pub(super) fn note_sent(relays: &mut Relays, sha: Sha) {
+    let sent = &mut relays.sent_scripts;
     if sent.len() == SENT_SCRIPTS_MAX {
         sent.clear();
     }

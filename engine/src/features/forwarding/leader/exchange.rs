@@ -1,38 +1,67 @@
 //! One relay on its connection: sends its requests, and passes the replies on to the client.
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
+use super::caches::ScriptForwarding;
 use super::pipeline::command_of;
 use super::{caches, command_timeout_us, memcached};
+use crate::acl::Acl;
 use crate::client::{Queued, Session};
+use crate::cluster::Cluster;
+use crate::config::Config;
 use crate::data::error::CommandError;
+use crate::data::keyspace::Keyspace;
+use crate::data::stats::Stats;
 use crate::executor::execute;
-use crate::executor::server_state::ServerState;
-use crate::executor::table::{Command, Properties, flag};
+use crate::executor::execute::Watching;
+use crate::executor::server_state::{Conditions, Pauses};
+use crate::executor::state::suspended::Suspended;
+use crate::executor::state::view::view;
+use crate::executor::table::{Command, Index, Properties, flag};
 use crate::face::Now;
 use crate::features::forwarding::gate::not_in_transaction;
 use crate::features::forwarding::plan::{self, error};
-use crate::features::forwarding::state::Watch;
 use crate::features::forwarding::state::pool::{Identity, Lease};
 use crate::features::forwarding::state::relays::{Entry, Note, Relay, Relayed};
+use crate::features::forwarding::state::{Forwarding, Watch};
 use crate::features::forwarding::write_reply;
 use crate::features::group::gate as leader_gate;
 use crate::features::long_commands::state::KeptRequest;
-use crate::features::peers::state::calls::{Ended, Peer};
+use crate::features::peers::state::calls::{Calls, Ended, Peer};
+use crate::features::scripting::state::Scripts;
 use crate::features::tracking;
-use crate::replication::NOT_LEADER;
+use crate::replication::{NOT_LEADER, Replication};
 use crate::resp::{Decoded, Limits, Partial, RawReply, decode, write_command};
 use crate::value::number::parse_i64;
+
+view! {
+    /// What relays need to send requests and to answer their clients.
+    pub(super) struct Relaying {
+        reads {
+            acl: Acl,
+            cluster: Option<Box<Cluster>>,
+            conditions: Conditions,
+            config: Config,
+            index: Index,
+            pauses: Pauses,
+            replication: Replication,
+            scripts: Scripts,
+            suspended: Suspended,
+        }
+        writes { calls: Calls, forwarding: Forwarding, keyspace: Keyspace, stats: Stats }
+    }
+}
 
 /// The pause before requests are sent to the same leader again, in microseconds.
 const PAUSE_US: u64 = 10_000;
 
-/// A relay with its client, both taken out of `parts`.
+/// A relay with its client, both taken out of the server's state.
 pub(super) struct Exchange<'a> {
-    pub state: &'a mut ServerState,
+    pub cx: Relaying<'a>,
     pub session: &'a mut Session,
     pub relay: &'a mut Relay,
     pub now: Now,
@@ -45,7 +74,7 @@ fn words(queued: &Queued) -> Vec<&[u8]> {
 impl Exchange<'_> {
     fn first_is(&self, is_meant: impl Fn(&Command) -> bool) -> bool {
         let first = self.relay.entries.front();
-        (first.and_then(|entry| command_of(self.state, entry))).is_some_and(is_meant)
+        (first.and_then(|entry| command_of(self.cx.index, entry))).is_some_and(is_meant)
     }
 
     fn is_exec(&self) -> bool {
@@ -59,7 +88,7 @@ impl Exchange<'_> {
     /// The commands of the client's transaction.
     fn queued(&self) -> impl Iterator<Item = (&'static Command, &Queued)> {
         let queue = self.session.multi.iter().flat_map(|multi| &multi.queue);
-        queue.map(|queued| (self.state.index.all()[usize::from(queued.number)], queued))
+        queue.map(|queued| (self.cx.index.all()[usize::from(queued.number)], queued))
     }
 
     // ── Sending ─────────────────────────────────────────────────────────────────────────────────
@@ -79,12 +108,12 @@ impl Exchange<'_> {
             return self.answer(&reply);
         };
         let mut bytes = Vec::new();
-        let (state, session) = (&mut *self.state, &*self.session);
+        let (cx, session) = (&mut self.cx, &*self.session);
         for entry in &mut self.relay.entries {
-            encode(state, session, entry, &mut bytes);
+            encode(cx, session, entry, &mut bytes);
         }
-        state.calls.send_encoded(lease.call, bytes.into());
-        state.forwarding.owners.insert(lease.call, session.conn);
+        cx.calls.send_encoded(lease.call, bytes.into());
+        cx.forwarding.owners.insert(lease.call, session.conn);
         self.relay.lease = Some(lease);
     }
 
@@ -105,21 +134,21 @@ impl Exchange<'_> {
     /// A connection for the requests; `None` if they need the one that watches keys, and that is of no use any more.
     fn lease(&mut self, peer: Peer) -> Option<Lease> {
         let (is_exec, is_watch) = (self.is_exec(), self.is_watch());
-        let state = &mut *self.state;
-        let identity = Identity::in_group(&state.acl, self.session);
+        let cx = &mut self.cx;
+        let identity = Identity::in_group(cx.acl, self.session);
         if is_exec && !self.session.watched.is_empty() {
             return None;
         }
-        let watch = state.forwarding.watches.get_mut(&self.session.conn);
+        let watch = cx.forwarding.watches.get_mut(&self.session.conn);
         let Some(watch) = watch.filter(|_| is_exec || is_watch) else {
-            let pool = &mut state.forwarding.pool;
-            return Some(pool.lease(&mut state.calls, &state.config, peer, &identity));
+            let pool = &mut cx.forwarding.pool;
+            return Some(pool.lease(cx.calls, cx.config, peer, &identity));
         };
         let lease = watch.lease.take()?;
-        if lease.fits(&peer, &identity) && !state.calls.has_ended(lease.call) {
+        if lease.fits(&peer, &identity) && !cx.calls.has_ended(lease.call) {
             return Some(lease);
         }
-        state.calls.close(lease.call);
+        cx.calls.close(lease.call);
         None
     }
 
@@ -137,18 +166,18 @@ impl Exchange<'_> {
             self.relay.lease = Some(lease);
             return;
         }
-        let (state, conn) = (&mut *self.state, self.session.conn);
-        state.forwarding.owners.remove(&lease.call);
-        let is_leader = state.forwarding.relays.route.leads_to(&lease);
+        let (cx, conn) = (&mut self.cx, self.session.conn);
+        cx.forwarding.owners.remove(&lease.call);
+        let is_leader = cx.forwarding.relays.route.leads_to(&lease);
         let is_usable = outcome.is_ok()
             && is_leader
-            && !state.calls.has_ended(lease.call)
+            && !cx.calls.has_ended(lease.call)
             && !(is_exec && selects);
-        let watch = state.forwarding.watches.get_mut(&conn);
+        let watch = cx.forwarding.watches.get_mut(&conn);
         match watch.filter(|_| is_watch) {
-            _ if !is_usable => state.calls.close(lease.call),
+            _ if !is_usable => cx.calls.close(lease.call),
             Some(watch) => watch.lease = Some(lease),
-            None => state.forwarding.pool.give_back(lease, self.now),
+            None => cx.forwarding.pool.give_back(lease, self.now),
         }
         if let Err(ended) = outcome {
             self.relay.retry_us = self.now.mono_us + if is_leader { PAUSE_US } else { 0 };
@@ -159,7 +188,7 @@ impl Exchange<'_> {
     /// True if all replies have come.
     fn read(&mut self, lease: &Lease) -> Result<bool, Ended> {
         while !self.relay.entries.is_empty() {
-            let Some(reply) = self.state.calls.reply(lease.call)? else {
+            let Some(reply) = self.cx.calls.reply(lease.call)? else {
                 return self.check_patience(lease).map(|()| false);
             };
             match Note::parse(&reply) {
@@ -175,9 +204,9 @@ impl Exchange<'_> {
     /// A leader that answers the group's hellos may take any time, as a single server may. One that has been replaced has one
     /// timeout for its last replies, if those cannot be had elsewhere.
     fn check_patience(&mut self, lease: &Lease) -> Result<(), Ended> {
-        let (state, relay, now_us) = (&*self.state, &mut *self.relay, self.now.mono_us);
-        let is_leader = state.forwarding.relays.route.leads_to(lease);
-        if !state.calls.has_sent(lease.call) {
+        let (cx, relay, now_us) = (&self.cx, &mut *self.relay, self.now.mono_us);
+        let is_leader = cx.forwarding.relays.route.leads_to(lease);
+        if !cx.calls.has_sent(lease.call) {
             return match is_leader && now_us < relay.deadline_us {
                 true => Ok(()),
                 false => Err(Ended::Unreachable("it does not answer".into())),
@@ -187,7 +216,7 @@ impl Exchange<'_> {
             relay.patience_us = None;
             return Ok(());
         }
-        let timeout_us = state.replication.group().settings().timeout_us();
+        let timeout_us = cx.replication.group().settings().timeout_us();
         let until_us = *relay.patience_us.get_or_insert(now_us + timeout_us);
         match now_us < until_us && relay.entries.iter().any(|entry| entry.writes) {
             true => Ok(()),
@@ -205,7 +234,7 @@ impl Exchange<'_> {
         if let Ok(Decoded::Command { .. }) =
             decode(request, &mut Partial::default(), &mut places, &limits)
             && let Relayed::Command(kept) = &mut self.relay.entries[0].request
-            && self.state.index.all()[kept.number].arity_ok(places.len())
+            && self.cx.index.all()[kept.number].arity_ok(places.len())
         {
             let words: Vec<&[u8]> = places.iter().map(|place| place.of(request)).collect();
             *kept = KeptRequest::new(kept.number, &words);
@@ -226,10 +255,10 @@ impl Exchange<'_> {
                 slot: 0,
                 lease: None,
             };
-            (self.state.forwarding.watches).insert(self.session.conn, watch);
+            (self.cx.forwarding.watches).insert(self.session.conn, watch);
         }
         if let Some(sha) = self.relay.entries[0].script.filter(|_| failure.is_none()) {
-            caches::note_sent(self.state, sha);
+            caches::note_sent(&mut self.cx.forwarding.relays, sha);
         }
         self.answer(&reply);
         Ok(())
@@ -269,14 +298,14 @@ impl Exchange<'_> {
             outcomes.filter(|((c, _), reply)| c.is(flag::SELECT) && reply.error().is_none());
         let ((_, last), _) = selects.last()?;
         let db = usize::try_from(parse_i64(words(last)[1])?).ok()?;
-        (db < self.state.keyspace.store.databases().len()).then_some(db)
+        (db < self.cx.keyspace.store.databases().len()).then_some(db)
     }
 
     /// The connection has ended before all its replies.
     fn on_ended(&mut self, ended: Ended) {
         let relay = &mut *self.relay;
         if core::mem::take(&mut relay.is_blocked) {
-            relay.deadline_us = self.now.mono_us + command_timeout_us(self.state);
+            relay.deadline_us = self.now.mono_us + command_timeout_us(self.cx.config);
         }
         (relay.replies, relay.early_error, relay.patience_us) = (0, None, None);
         match ended {
@@ -305,7 +334,7 @@ impl Exchange<'_> {
     pub fn fail(&mut self, count: usize, text: &str) {
         let reply = error(text);
         for _ in 0..count.min(self.relay.entries.len()) {
-            self.state.stats.error(text.as_bytes());
+            self.cx.stats.error(text.as_bytes());
             self.answer(&reply);
         }
     }
@@ -313,12 +342,12 @@ impl Exchange<'_> {
     /// Answers the first request.
     fn answer(&mut self, reply: &Bytes) {
         if self.is_exec() {
-            execute::discard(self.state, self.session);
+            execute::discard(&mut Watching!(self.cx), self.session);
             tracking::end_caching(self.session, None);
         }
         let entry = self.relay.entries.pop_front().expect("a request waits");
         self.relay.is_blocked = false;
-        self.relay.deadline_us = self.now.mono_us + command_timeout_us(self.state);
+        self.relay.deadline_us = self.now.mono_us + command_timeout_us(self.cx.config);
         self.session.commands += 1;
         let Relayed::Memcached(frame, request) = entry.request else {
             return write_reply(self.session, reply);
@@ -338,15 +367,16 @@ fn discarded(why: &str) -> String {
 }
 
 /// Appends a request as the leader gets it.
-fn encode(state: &mut ServerState, session: &Session, entry: &mut Entry, bytes: &mut Vec<u8>) {
+fn encode(cx: &mut Relaying<'_>, session: &Session, entry: &mut Entry, bytes: &mut Vec<u8>) {
     let request = match &entry.request {
         Relayed::Command(request) => request,
         Relayed::Memcached(_, request) => return write_command(bytes, &[request]),
     };
     let mut append = |number: usize, words: &[&[u8]], request: &[u8], bytes: &mut Vec<u8>| {
-        let command = state.index.all()[number];
-        caches::track(state, session, command, words);
-        let (script, instead) = caches::prepare_script(state, session, command, words);
+        let command = cx.index.all()[number];
+        caches::track(&cx.forwarding.relays, cx.keyspace, session, command, words);
+        let (script, instead) =
+            caches::prepare_script(&mut ScriptForwarding!(cx), session, command, words);
         bytes.extend_from_slice(instead.as_deref().unwrap_or(request));
         script
     };

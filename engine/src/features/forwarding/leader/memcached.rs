@@ -3,7 +3,8 @@
 use bytes::Bytes;
 
 use crate::client::{Session, alert};
-use crate::executor::server_state::ServerState;
+use crate::config::Config;
+use crate::executor::server_state::Pauses;
 use crate::features::forwarding::state::relays::{Entry, Relayed};
 use crate::memcached::{self, Frame, MetaCommand, Operation, Packet, Request, Status, Words};
 use crate::resp::{Output, Partial};
@@ -49,15 +50,16 @@ pub(super) fn entry(frame: Frame, bytes: &[u8]) -> Entry {
 
 /// The request at the start of `bytes` with its length, if it can be forwarded without a look at the gates.
 pub(super) fn next_entry(
-    state: &ServerState,
+    config: &Config,
+    pauses: &Pauses,
     session: &Session,
     bytes: &[u8],
 ) -> Option<(usize, Entry)> {
-    if session.is(alert::LIMITED) || state.pauses.pause.is_some() {
+    if session.is(alert::LIMITED) || pauses.pause.is_some() {
         return None;
     }
     let limits = memcached::Limits {
-        block: state.config.memcached_max_item_size as usize,
+        block: config.memcached_max_item_size as usize,
         unauthenticated: false,
     };
     let dialect = session.memcached.dialect?;

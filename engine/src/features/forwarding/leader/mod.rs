@@ -18,6 +18,7 @@ use alloc::vec::Vec;
 
 use super::state::relays::{Entry, Note, Relay, Route};
 use crate::client::{Pending, Session, alert};
+use crate::config::Config;
 use crate::executor::delivery::Delivery;
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::{ConnId, Now};
@@ -25,8 +26,11 @@ use crate::features::group::gate as leader_gate;
 use crate::features::peers::state::calls::Peer;
 use crate::features::tracking;
 use crate::memcached::Frame;
+use crate::replication::Replication;
 use crate::resp::write_command;
-use exchange::Exchange;
+use exchange::{Exchange, Relaying};
+use pipeline::Batching;
+use witness::Witness;
 
 /// How often all relays are looked at without a reason, in microseconds.
 const PERIOD_US: u64 = 100_000;
@@ -39,11 +43,11 @@ pub(super) fn begin(
     number: usize,
     args: &[&[u8]],
 ) {
-    let entry = pipeline::command_entry(state, session, number, args);
+    let entry = pipeline::command_entry(&state.index, session, number, args);
     open(state, session, now, entry);
 }
 
-/// The same for a request in memcached's protocol.
+/// Takes over a request in memcached's protocol, and blocks its session.
 #[cold]
 pub(crate) fn begin_memcached(
     state: &mut ServerState,
@@ -54,7 +58,7 @@ pub(crate) fn begin_memcached(
     open(state, session, now, memcached::entry(frame, bytes));
 }
 
-/// The same for one that another member has forwarded with these words. It is only kept, never sent.
+/// Takes over a request of memcached's that another member has forwarded with these words. It is only kept, never sent.
 #[cold]
 pub(crate) fn hold_memcached(
     state: &mut ServerState,
@@ -71,7 +75,7 @@ fn open(state: &mut ServerState, session: &mut Session, now: Now, entry: Entry) 
     let wait_us = match session.is(alert::FORWARDED) {
         // Its sender knows how long it has waited before.
         true => state.replication.group().settings().heartbeat_us(),
-        false => command_timeout_us(state),
+        false => command_timeout_us(&state.config),
     };
     let relay = Relay {
         entries: VecDeque::from([entry]),
@@ -91,16 +95,20 @@ fn open(state: &mut ServerState, session: &mut Session, now: Now, entry: Entry) 
     state.forwarding.new.push(session.conn);
 }
 
-fn command_timeout_us(state: &ServerState) -> u64 {
-    u64::from(state.config.group_command_timeout) * 1000
+fn command_timeout_us(config: &Config) -> u64 {
+    u64::from(config.group_command_timeout) * 1000
 }
 
 /// Sends new requests, handles what these connections have received, and follows the leader.
 pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
     let has_moved = update_route(state);
-    caches::flush_if_cut_off(state);
+    caches::flush_if_cut_off(
+        &state.replication,
+        &mut state.forwarding.relays,
+        &mut state.keyspace,
+    );
     if state.config.group_witness {
-        witness::advance(state, now, has_moved);
+        witness::advance(&mut Witness!(state), now, has_moved);
     }
     let forwarding = &mut state.forwarding;
     let mut clients = core::mem::take(&mut forwarding.new);
@@ -164,7 +172,7 @@ fn advance_client(state: &mut ServerState, now: Now, conn: ConnId) {
     let session = state.sessions.clients.take(conn);
     let mut session = session.expect("a relay ends with its session");
     let mut exchange = Exchange {
-        state,
+        cx: Relaying!(state),
         session: &mut session,
         relay: &mut relay,
         now,
@@ -192,7 +200,7 @@ fn advance_client(state: &mut ServerState, now: Now, conn: ConnId) {
 /// blocked until the member closes it.
 fn dispatch(exchange: &mut Exchange<'_>) -> bool {
     let Exchange {
-        state,
+        cx,
         session,
         relay,
         now,
@@ -202,7 +210,7 @@ fn dispatch(exchange: &mut Exchange<'_>) -> bool {
     }
     let is_late = now.mono_us >= relay.deadline_us;
     let forwards = leader_gate::forwards(session);
-    match &state.forwarding.relays.route {
+    match &cx.forwarding.relays.route {
         Route::Here => take_back(session, relay),
         Route::HereLater if session.is(alert::FORWARDED) && !is_late => {}
         _ if session.is(alert::FORWARDED) => {
@@ -210,16 +218,16 @@ fn dispatch(exchange: &mut Exchange<'_>) -> bool {
             Note::Refused.write(&mut session.out);
             return true;
         }
-        _ if !forwards && !leader_gate::waits(state, session) => take_back(session, relay),
+        _ if !forwards && !leader_gate::waits(cx.replication, session) => take_back(session, relay),
         _ if is_late => {
             // Or each command of a pipeline would wait in turn.
-            pipeline::extend(state, session, relay);
-            let text = format!("MASTERDOWN {}", obstacle(state, relay));
+            pipeline::extend(&Batching!(cx), session, relay);
+            let text = format!("MASTERDOWN {}", obstacle(cx.replication, relay));
             exchange.fail(usize::MAX, &text);
         }
         Route::There(peer, _) if forwards && now.mono_us >= relay.retry_us => {
             let peer = peer.clone();
-            pipeline::extend(state, session, relay);
+            pipeline::extend(&Batching!(cx), session, relay);
             exchange.send(peer);
         }
         _ => {}
@@ -228,8 +236,8 @@ fn dispatch(exchange: &mut Exchange<'_>) -> bool {
 }
 
 /// Why a relay has found no leader.
-fn obstacle(state: &ServerState, relay: &Relay) -> alloc::string::String {
-    let group = state.replication.group();
+fn obstacle(replication: &Replication, relay: &Relay) -> alloc::string::String {
+    let group = replication.group();
     match (group.leader(), group.obstacle()) {
         _ if group.leads() => "This server leads the group, but no majority confirms that".into(),
         (Some((leader, _)), _) => {

@@ -3,32 +3,62 @@
 //! A relay ends before the first request that this server answers itself, since that may change the connection's database,
 //! protocol or user, and its reply has to keep its place.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::memcached;
+use crate::acl::Acl;
 use crate::client::{Session, alert};
+use crate::cluster::Cluster;
+use crate::config::Config;
+use crate::data::keyspace::Keyspace;
 use crate::executor::gates::Verdict;
 use crate::executor::request::resolve;
-use crate::executor::server_state::ServerState;
-use crate::executor::table::{Command, Properties, flag};
+use crate::executor::server_state::{Conditions, Pauses};
+use crate::executor::state::suspended::Suspended;
+use crate::executor::state::view::view;
+use crate::executor::table::{Command, Index, Properties, flag};
 use crate::features::acl::permission::Permissions;
+use crate::features::forwarding::state::Forwarding;
 use crate::features::forwarding::state::relays::{BATCH_BYTES, Entry, Relay, Relayed};
 use crate::features::group::gate as leader_gate;
+use crate::features::group::gate::Membership;
 use crate::features::long_commands::state::KeptRequest;
+use crate::features::scripting::state::Scripts;
+use crate::replication::Replication;
 use crate::resp::{Decoded, Limits, Partial, decode};
+
+view! {
+    /// What decides whether the next request of a pipeline goes to the leader, too.
+    pub(super) struct Batching {
+        reads {
+            acl: Acl,
+            cluster: Option<Box<Cluster>>,
+            conditions: Conditions,
+            config: Config,
+            forwarding: Forwarding,
+            index: Index,
+            keyspace: Keyspace,
+            pauses: Pauses,
+            replication: Replication,
+            scripts: Scripts,
+            suspended: Suspended,
+        }
+    }
+}
 
 /// The most requests of a relay.
 const BATCH_REQUESTS: usize = 4096;
 
 pub(super) fn command_entry(
-    state: &ServerState,
+    index: &Index,
     session: &Session,
     number: usize,
     args: &[&[u8]],
 ) -> Entry {
     // (Not by what a script declares: the leader may have another function of that name.)
     let writes = |number: usize| {
-        let command = state.index.all()[number];
+        let command = index.all()[number];
         leader_gate::changes(command.flags) || command.is(flag::ADMIN)
     };
     let mut queued = session.multi.iter().flat_map(|multi| &multi.queue);
@@ -40,23 +70,23 @@ pub(super) fn command_entry(
 }
 
 /// The command of an entry, unless that is in memcached's protocol.
-pub(super) fn command_of(state: &ServerState, entry: &Entry) -> Option<&'static Command> {
+pub(super) fn command_of(index: &Index, entry: &Entry) -> Option<&'static Command> {
     match &entry.request {
-        Relayed::Command(request) => Some(state.index.all()[request.number]),
+        Relayed::Command(request) => Some(index.all()[request.number]),
         Relayed::Memcached(..) => None,
     }
 }
 
-/// Whether it has a relay of its own: it needs the connection that watches keys, or is an order.
+/// Whether a command has a relay of its own: it needs the connection that watches keys, or is an order.
 fn goes_alone(command: &Command) -> bool {
     command.is(flag::EXEC | flag::ADMIN) || command.has(Properties::WATCHES)
 }
 
 /// Whether no request may follow this one.
-fn is_last(state: &ServerState, entry: &Entry) -> bool {
+fn is_last(index: &Index, entry: &Entry) -> bool {
     match &entry.request {
         Relayed::Command(request) => {
-            let command = state.index.all()[request.number];
+            let command = index.all()[request.number];
             goes_alone(command) || command.is(flag::BLOCKING)
         }
         Relayed::Memcached(frame, _) => frame.skip() > 0,
@@ -64,7 +94,7 @@ fn is_last(state: &ServerState, entry: &Entry) -> bool {
 }
 
 /// Moves requests from the session's buffer to its relay, which is not under way.
-pub(super) fn extend(state: &ServerState, session: &mut Session, relay: &mut Relay) {
+pub(super) fn extend(cx: &Batching<'_>, session: &mut Session, relay: &mut Relay) {
     let room = BATCH_BYTES.saturating_sub(
         (relay.entries.iter())
             .map(|entry| entry.request.bytes().len())
@@ -73,11 +103,11 @@ pub(super) fn extend(state: &ServerState, session: &mut Session, relay: &mut Rel
     let mut taken = 0;
     while taken < session.query.len().min(room)
         && relay.entries.len() < BATCH_REQUESTS
-        && (relay.entries.back()).is_some_and(|last| !is_last(state, last))
+        && (relay.entries.back()).is_some_and(|last| !is_last(cx.index, last))
     {
         let next = match session.is(alert::MEMCACHED) {
-            true => memcached::next_entry(state, session, &session.query[taken..]),
-            false => next_command(state, session, &session.query[taken..]),
+            true => memcached::next_entry(cx.config, cx.pauses, session, &session.query[taken..]),
+            false => next_command(cx, session, &session.query[taken..]),
         };
         let Some((len, entry)) = next else {
             break;
@@ -92,9 +122,9 @@ pub(super) fn extend(state: &ServerState, session: &mut Session, relay: &mut Rel
 }
 
 /// The request at the start of `bytes` with its length, if the gates would forward it.
-fn next_command(state: &ServerState, session: &Session, bytes: &[u8]) -> Option<(usize, Entry)> {
+fn next_command(cx: &Batching<'_>, session: &Session, bytes: &[u8]) -> Option<(usize, Entry)> {
     let limits = Limits {
-        bulk: state.config.proto_max_bulk_len,
+        bulk: cx.config.proto_max_bulk_len,
         unauthenticated: false,
     };
     let mut places = Vec::new();
@@ -103,13 +133,13 @@ fn next_command(state: &ServerState, session: &Session, bytes: &[u8]) -> Option<
         return None;
     };
     let args: Vec<&[u8]> = places.iter().map(|place| place.of(bytes)).collect();
-    let named @ (number, command) = resolve(&args, state.index.find(args[0])).ok()?;
+    let named @ (number, command) = resolve(&args, cx.index.find(args[0])).ok()?;
     let is_allowed =
-        !session.is(alert::LIMITED) || Permissions!(state).check(session, named, &args).is_ok();
+        !session.is(alert::LIMITED) || Permissions!(cx).check(session, named, &args).is_ok();
     let follows = is_allowed
         && !goes_alone(command)
-        && leader_gate::check(state, session, command, &args) == Some(Verdict::Forward);
-    follows.then(|| (len, command_entry(state, session, number, &args)))
+        && leader_gate::check(&Membership!(cx), session, command, &args) == Some(Verdict::Forward);
+    follows.then(|| (len, command_entry(cx.index, session, number, &args)))
 }
 
 /// The session's buffer begins with another request than before.

@@ -141,7 +141,7 @@ impl Engine {
         }
         let is_deposed = has_led && !self.state.replication.group().leads();
         if is_deposed && self.state.cluster.is_none() {
-            forwarding::repeat_blocked(&mut self.state, now);
+            self.repeat_blocked(now);
         }
         if let Some(request) = self.state.replication.poll_group_disk() {
             self.disk(DiskOwner::Group, request);

@@ -4,6 +4,7 @@ use super::links::LinkKind;
 use crate::engine::Engine;
 use crate::executor::handle::Executor;
 use crate::face::Now;
+use crate::features::forwarding::node_call::NodeCalls;
 use crate::features::group::driver::hellos::Exchange;
 use crate::features::peers::state::calls::Want;
 use crate::features::{forwarding, key_import, scripting};
@@ -38,7 +39,7 @@ impl Engine {
         }
         let state = &mut self.state;
         if !state.forwarding.node_calls.is_empty() {
-            forwarding::node_call::advance(state, now);
+            forwarding::node_call::advance(&mut NodeCalls!(state), now);
         }
         self.perform_wants();
         has_heard
