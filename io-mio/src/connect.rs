@@ -1,79 +1,12 @@
-//! Opens outgoing connections: host names are resolved on a thread of their own, and sockets connect without blocking.
+//! Opens outgoing connections without blocking.
 
-use crate::cpus;
 use crate::listen;
-use mio::Waker;
 use mio::net::TcpStream;
-use reprise_engine::ConnId;
 use reprise_engine::config::Config;
 use socket2::{Domain, Socket, TcpKeepalive, Type};
-use std::collections::HashSet;
 use std::io;
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
-use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender, channel};
-use std::thread;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
-
-/// The connection, whether it is to use TLS, and the addresses.
-type Resolved = (ConnId, bool, io::Result<Vec<SocketAddr>>);
-
-/// The interface to the resolver thread.
-pub struct Resolver {
-    questions: Sender<(ConnId, String, u16, bool)>,
-    answers: Receiver<Resolved>,
-    asked: HashSet<ConnId>,
-}
-
-impl Resolver {
-    /// Starts the thread on these CPUs. It wakes `waker` when an answer is ready.
-    pub fn start(waker: Arc<Waker>, cpus: String) -> io::Result<Resolver> {
-        let (questions, inbox) = channel::<(ConnId, String, u16, bool)>();
-        let (outbox, answers) = channel();
-        thread::Builder::new()
-            .name("resolver".into())
-            .spawn(move || {
-                cpus::bind(&cpus);
-                while let Ok((conn, host, port, tls)) = inbox.recv() {
-                    let found = (host.as_str(), port)
-                        .to_socket_addrs()
-                        .map(Iterator::collect);
-                    if outbox.send((conn, tls, found)).is_err() || waker.wake().is_err() {
-                        return;
-                    }
-                }
-            })?;
-        Ok(Resolver {
-            questions,
-            answers,
-            asked: HashSet::new(),
-        })
-    }
-
-    /// Resolves a host. `tls` is returned with the answer.
-    pub fn ask(&mut self, conn: ConnId, host: String, port: u16, tls: bool) {
-        self.asked.insert(conn);
-        self.questions
-            .send((conn, host, port, tls))
-            .expect("the resolver lives as long as its channel");
-    }
-
-    /// Drops the answer for this connection.
-    pub fn forget(&mut self, conn: ConnId) {
-        self.asked.remove(&conn);
-    }
-
-    /// The next answer that has not been dropped.
-    pub fn answer(&mut self) -> Option<Resolved> {
-        while !self.asked.is_empty() {
-            let answer = self.answers.try_recv().ok()?;
-            if self.asked.remove(&answer.0) {
-                return Some(answer);
-            }
-        }
-        None
-    }
-}
 
 /// Starts to connect to the first of `addresses` that does not fail at once. Uses `bind-source-addr` if that address is
 /// available, otherwise any, as Redis does.

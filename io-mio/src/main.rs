@@ -38,6 +38,7 @@ mod pressure;
 mod programs;
 mod purge;
 mod report;
+mod resolver;
 mod signals;
 mod sockets;
 mod supervise;

@@ -14,7 +14,7 @@ mod reload;
 use crate::allocator;
 use crate::args::Sources;
 use crate::clock::Clock;
-use crate::connect::{self, Resolver};
+use crate::connect;
 use crate::conns::{Conn, ConnectionIds, Stream};
 use crate::container;
 use crate::crash;
@@ -32,6 +32,7 @@ use crate::pressure::Pressure;
 use crate::programs::Programs;
 use crate::purge::{self, Purger};
 use crate::report::{INTERVAL_US, Reporter, TurnMeter};
+use crate::resolver::{Destination, Resolver};
 use crate::signals::Signals;
 use crate::sockets::{Arena, EndedConnection, Sockets};
 use crate::supervise::Supervisor;
@@ -166,8 +167,9 @@ impl Server {
             resident_bytes: Box::new(move || reporter.rss_bytes()),
             purge: crate::allocator::purge,
         };
-        let historian =
-            Historian::new(&mut engine, process, wake, move || crate::cpus::bind(&cpus));
+        let historian = Historian::new(&mut engine, process, wake.clone(), move || {
+            crate::cpus::bind(&cpus)
+        });
         let mut server = Server {
             sockets,
             threads,
@@ -181,7 +183,7 @@ impl Server {
             certificates: FileWatch::default(),
             handshakes: 0,
             disk: DiskThread::start(Arc::clone(&waker), bio.clone())?,
-            resolver: Resolver::start(Arc::clone(&waker), bio.clone())?,
+            resolver: Resolver::new(wake, bio.clone()),
             metrics: Endpoint::new(Arc::clone(&waker)),
             gateways: Gateways::new(waker),
             environment,
@@ -429,7 +431,7 @@ impl Server {
         }
         let warn = |line: &str| self.log.warning(line);
         self.historian.give_answers(&mut self.engine, now, warn);
-        while let Some((conn, tls, found)) = self.resolver.answer() {
+        while let Some((Destination { conn, tls, .. }, found)) = self.resolver.answer() {
             match found {
                 Ok(addresses) => self.connect(conn, &addresses, tls),
                 Err(error) => self.inputs.push(Input::Closed {
@@ -652,7 +654,7 @@ impl Server {
                 tls,
             } => match host.parse() {
                 Ok(ip) => self.connect(conn, &[std::net::SocketAddr::new(ip, port)], tls),
-                Err(_) => self.resolver.ask(conn, host, port, tls),
+                Err(_) => self.resolver.ask(host, Destination { conn, port, tls }),
             },
             Effect::Log { level, text } => self.log.line(level, &text),
             Effect::Role(role) => {
