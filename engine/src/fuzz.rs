@@ -11,7 +11,8 @@ pub(crate) mod value;
 
 pub use changes::changes;
 pub use keys::keys;
-pub use text::{config, glob, libraries, patterns};
+pub use text::{config, glob};
+pub(crate) use text::{libraries, patterns};
 pub use value::value;
 
 use alloc::string::String;
@@ -210,7 +211,7 @@ fn events(data: &[u8], step: usize) -> (Vec<Event>, Option<rdb::RdbErrorKind>) {
 
 /// Append-only files and their manifests: the commands must not depend on how the bytes are split, and an accepted
 /// manifest must still be accepted after it was formatted.
-pub fn aof(data: &[u8]) {
+pub(crate) fn aof(data: &[u8]) {
     let whole = commands(data, data.len().max(1));
     for step in [1, 13] {
         assert_eq!(commands(data, step), whole, "in pieces of {step}");
@@ -266,13 +267,13 @@ pub fn bus(data: &[u8]) {
 }
 
 /// What the members of a group send and store: each text must be the same after it was written again.
-pub fn group(data: &[u8]) {
+pub(crate) fn group(data: &[u8]) {
     crate::replication::round_trips(data);
 }
 
 /// What nodes tell each other as clients. A reply ends at the same byte however it arrives, and a ledger is the same after
 /// it was written again.
-pub fn calls(data: &[u8]) {
+pub(crate) fn calls(data: &[u8]) {
     let whole = ReplyFramer::default().frame(data);
     let mut framer = ReplyFramer::default();
     let mut in_pieces = (0..=data.len()).map(|end| framer.frame(&data[..end]));
@@ -296,7 +297,7 @@ pub fn calls(data: &[u8]) {
 }
 
 /// A whole engine with two clients that take turns sending; the input also determines the sizes of the pieces.
-pub fn session(data: &[u8]) {
+pub(crate) fn session(data: &[u8]) {
     converse(data, Listener::Tcp);
 }
 

@@ -48,7 +48,8 @@ pub mod registry;
 #[cfg(test)]
 mod testing;
 
-pub use reprise_base::{acl, journal, memcached};
+pub(crate) use reprise_base::journal;
+pub use reprise_base::{acl, memcached};
 use reprise_base::{certificates, history, random, saver};
 pub use reprise_base::{changes, rdb, resp};
 pub use reprise_cluster as cluster;
@@ -63,7 +64,8 @@ pub use certificates::{CertificateReport, CertificatesReport};
 pub use engine::turn::{Precision, StepClock, Turn};
 pub use engine::{Engine, Timer};
 pub use face::*;
-pub use reprise_base::{REDIS_VERSION, VALKEY_VERSION};
+pub use reprise_base::REDIS_VERSION;
+pub(crate) use reprise_base::VALKEY_VERSION;
 
 /// What a runtime needs to answer HISTORY and UNDO: see [`Effect::History`].
 pub mod undo {

@@ -5,7 +5,8 @@ mod example;
 #[cfg(test)]
 mod tests;
 
-pub use reprise_keyspace::module::{Module, ModuleCommand, ModuleType};
+pub(crate) use reprise_keyspace::module::ModuleCommand;
+pub use reprise_keyspace::module::{Module, ModuleType};
 
 use reprise_base::data_type::{TypeInfo, Types};
 use reprise_keyspace::command_spec::category;
@@ -48,7 +49,7 @@ macro_rules! of_all_modules {
 }
 
 /// The commands of all modules.
-pub const COMMANDS: &[(&Module, &ModuleCommand)] = &of_all_modules!(commands);
+pub(crate) const COMMANDS: &[(&Module, &ModuleCommand)] = &of_all_modules!(commands);
 
 /// The types of all modules.
 pub const MODULE_TYPES: &[(&Module, &ModuleType)] = &of_all_modules!(types);

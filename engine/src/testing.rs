@@ -17,23 +17,23 @@ use crate::resp::write_command;
 use crate::{Engine, resp};
 
 /// The time at which [`run`] runs its commands.
-pub const NOW: Now = Now {
+pub(crate) const NOW: Now = Now {
     mono_us: 1_000_000_000,
     unix_us: 1_700_000_000_000_000,
 };
 
 /// The connection that [`run`] uses.
-pub fn conn() -> ConnId {
+pub(crate) fn conn() -> ConnId {
     ConnId::accepted(0, 0)
 }
 
 /// An engine with the default configuration and one client.
-pub fn engine() -> Engine {
+pub(crate) fn engine() -> Engine {
     engine_with(Config::default())
 }
 
 /// An engine with this configuration and one client.
-pub fn engine_with(config: Config) -> Engine {
+pub(crate) fn engine_with(config: Config) -> Engine {
     let mut engine = Engine::new(config, [7; 32], NOW);
     let ip = || Address::Ip(([127, 0, 0, 1], 6379).into());
     engine.handle(
@@ -115,17 +115,21 @@ pub(crate) fn settle(engine: &mut Engine) {
 
 /// Executes a command, with arguments quoted as in `redis-cli`, and returns the reply: RESP with line ends replaced by
 /// spaces, and quotes, backslashes and unprintable bytes escaped.
-pub fn run(engine: &mut Engine, command: &str) -> String {
+pub(crate) fn run(engine: &mut Engine, command: &str) -> String {
     run_at(engine, NOW, command)
 }
 
 /// Like [`run`], at another time.
-pub fn run_at(engine: &mut Engine, now: Now, command: &str) -> String {
+pub(crate) fn run_at(engine: &mut Engine, now: Now, command: &str) -> String {
     run_and_journal(engine, now, command).0
 }
 
 /// Like [`run_at`]; also returns the commands that were journalled.
-pub fn run_and_journal(engine: &mut Engine, now: Now, command: &str) -> (String, Vec<String>) {
+pub(crate) fn run_and_journal(
+    engine: &mut Engine,
+    now: Now,
+    command: &str,
+) -> (String, Vec<String>) {
     let words = resp::split_words(command.as_bytes()).unwrap();
     let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
     let mut request = Vec::new();
@@ -151,7 +155,7 @@ pub fn run_and_journal(engine: &mut Engine, now: Now, command: &str) -> (String,
 }
 
 /// The time `ms` milliseconds after [`NOW`].
-pub fn after_ms(ms: u64) -> Now {
+pub(crate) fn after_ms(ms: u64) -> Now {
     Now {
         mono_us: NOW.mono_us + ms * 1000,
         unix_us: NOW.unix_us + ms * 1000,
@@ -159,7 +163,7 @@ pub fn after_ms(ms: u64) -> Now {
 }
 
 /// Connects another client.
-pub fn join(engine: &mut Engine, n: u32) -> ConnId {
+pub(crate) fn join(engine: &mut Engine, n: u32) -> ConnId {
     let conn = ConnId::accepted(n, 0);
     let ip = |port| Address::Ip(([127, 0, 0, 1], port).into());
     engine.handle(
@@ -175,7 +179,7 @@ pub fn join(engine: &mut Engine, n: u32) -> ConnId {
 }
 
 /// Sends a command and returns the immediate reply. Disk requests are dropped.
-pub fn send(engine: &mut Engine, conn: ConnId, now: Now, command: &str) -> String {
+pub(crate) fn send(engine: &mut Engine, conn: ConnId, now: Now, command: &str) -> String {
     let words = resp::split_words(command.as_bytes()).unwrap();
     let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
     let mut request = Vec::new();
@@ -188,7 +192,7 @@ pub fn send(engine: &mut Engine, conn: ConnId, now: Now, command: &str) -> Strin
 }
 
 /// Lets time pass until `now`; returns what the client receives.
-pub fn wait(engine: &mut Engine, conn: ConnId, now: Now) -> String {
+pub(crate) fn wait(engine: &mut Engine, conn: ConnId, now: Now) -> String {
     engine.handle(now, Input::Tick);
     let mut turn = engine.receive(&[]);
     while turn.step(now) {}
@@ -197,7 +201,7 @@ pub fn wait(engine: &mut Engine, conn: ConnId, now: Now) -> String {
 }
 
 /// Sends raw bytes; returns the immediate reply.
-pub fn send_raw(engine: &mut Engine, conn: ConnId, bytes: &[u8]) -> String {
+pub(crate) fn send_raw(engine: &mut Engine, conn: ConnId, bytes: &[u8]) -> String {
     let reads = [(conn, bytes)];
     let mut turn = engine.receive(&reads);
     while turn.step(NOW) {}
@@ -206,7 +210,7 @@ pub fn send_raw(engine: &mut Engine, conn: ConnId, bytes: &[u8]) -> String {
 }
 
 /// Returns the replies received so far.
-pub fn collect(engine: &mut Engine, conn: ConnId) -> String {
+pub(crate) fn collect(engine: &mut Engine, conn: ConnId) -> String {
     while engine.poll_effect().is_some() {}
     while engine.poll_output().is_some() {}
     let reply: Vec<u8> = engine.output(conn).flatten().copied().collect();
@@ -215,13 +219,13 @@ pub fn collect(engine: &mut Engine, conn: ConnId) -> String {
 }
 
 /// Bytes as text, in the format of [`run`].
-pub fn shown(bytes: &[u8]) -> String {
+pub(crate) fn shown(bytes: &[u8]) -> String {
     let text = format!("{}", bytes.escape_ascii());
     text.replace("\\r\\n", " ").trim().into()
 }
 
 /// The commands in the journal from this offset on.
-pub fn journalled(engine: &mut Engine, from: u64) -> Vec<String> {
+pub(crate) fn journalled(engine: &mut Engine, from: u64) -> Vec<String> {
     let journal = &mut engine.state.keyspace.journal;
     journal.seal();
     let bytes: Vec<u8> = journal
@@ -247,20 +251,20 @@ pub fn journalled(engine: &mut Engine, from: u64) -> Vec<String> {
 }
 
 /// The commands that a command journals, without a leading SELECT.
-pub fn effects_of(engine: &mut Engine, command: &str) -> Vec<String> {
+pub(crate) fn effects_of(engine: &mut Engine, command: &str) -> Vec<String> {
     let mut commands = run_and_journal(engine, NOW, command).1;
     commands.retain(|c| !c.starts_with("SELECT "));
     commands
 }
 
 /// Switches the connection to RESP2 or RESP3.
-pub fn protocol(engine: &mut Engine, version: u32) {
+pub(crate) fn protocol(engine: &mut Engine, version: u32) {
     let session = engine.state.sessions.clients.get_mut(conn()).unwrap();
     session.out.resp3 = version == 3;
 }
 
 /// Selects a database.
-pub fn select(engine: &mut Engine, db: usize) {
+pub(crate) fn select(engine: &mut Engine, db: usize) {
     engine.state.sessions.clients.get_mut(conn()).unwrap().db = db;
 }
 
@@ -283,7 +287,7 @@ pub(crate) fn without_times(text: &str) -> String {
 
 /// Executes the commands of a recorded file, and compares replies and journalled commands with those of Redis. The
 /// format is described in `golden/record.py`.
-pub fn compare(recorded: &str) {
+pub(crate) fn compare(recorded: &str) {
     let mut engine = engine_with(Config {
         enable_debug_command: ProtectedAction::Yes,
         ..Config::default()

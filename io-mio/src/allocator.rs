@@ -28,11 +28,11 @@ const SIXTEEN: usize = 16;
 static MAPPED: Mapped = Mapped::new();
 
 /// The server's allocator: mimalloc for most blocks, and [`Mapped`] for large ones.
-pub struct Allocator;
+pub(crate) struct Allocator;
 
 /// Makes other threads leave it to [`purge_in_round`] to return memory, unless that is not called for five times as long as
 /// it should be. Otherwise whoever allocates or frees at the right moment does it. To be called before there are other threads.
-pub fn leave_purging_to_one_thread() {
+pub(crate) fn leave_purging_to_one_thread() {
     // SAFETY: this sets numbers, which no other thread reads meanwhile.
     unsafe {
         mi_option_set_default(mi_option_purge_delay, (5 * KEEP_FREE_MS).into());
@@ -42,7 +42,7 @@ pub fn leave_purging_to_one_thread() {
 
 /// Returns memory to the system that has been free for long enough. To be called every `round_ms` milliseconds, with the
 /// number of the call.
-pub fn purge_in_round(round: u64, round_ms: u32) {
+pub(crate) fn purge_in_round(round: u64, round_ms: u32) {
     let rounds = KEEP_FREE_MS / round_ms;
     MAPPED.release(rounds);
     if round.is_multiple_of(rounds.into()) {
@@ -52,14 +52,14 @@ pub fn purge_in_round(round: u64, round_ms: u32) {
 }
 
 /// Returns all free memory of this thread, and of ended threads, to the system.
-pub fn purge() {
+pub(crate) fn purge() {
     MAPPED.release(0);
     // SAFETY: this only touches memory that is free.
     unsafe { libmimalloc_sys::mi_collect(true) };
 }
 
 /// Gives up the empty pages that this thread keeps for its next blocks, so that [`purge_in_round`] finds them.
-pub fn give_up_empty_pages() {
+pub(crate) fn give_up_empty_pages() {
     // SAFETY: this only touches memory that is free.
     unsafe { libmimalloc_sys::mi_collect(false) };
 }
@@ -71,12 +71,12 @@ const SPARSE_PERCENT: usize = 90;
 const IN_LARGE_PAGES: RangeInclusive<usize> = (84 << 10) + 1..=512 << 10;
 
 /// Whether a block that this thread has allocated is in a page that is worth emptying.
-pub fn is_sparse(block: *const u8) -> bool {
+pub(crate) fn is_sparse(block: *const u8) -> bool {
     is_used_at_most(block, SPARSE_PERCENT)
 }
 
 /// Whether such a block may be in a page that has any room.
-pub fn may_be_sparse(block: *const u8) -> bool {
+pub(crate) fn may_be_sparse(block: *const u8) -> bool {
     // (With Valgrind's padding, mimalloc knows the size only by the address at which a block begins.)
     let is_in_large_page = || {
         // SAFETY: both look up the address, the second only one of mimalloc's; the block is alive, so its page is.

@@ -28,7 +28,7 @@ const ACCESS_SCRIPT_VARIABLE: &str = "REPRISE_ACCESS_SCRIPT";
 
 /// Why the configuration could not be loaded. At the start, both end the process with code 1.
 #[derive(Debug)]
-pub enum LoadError {
+pub(crate) enum LoadError {
     /// An error in the configuration, for standard error.
     Invalid {
         /// The file, or another source.
@@ -42,7 +42,7 @@ pub enum LoadError {
 
 impl LoadError {
     /// The error as one line, for the log.
-    pub fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         match self {
             LoadError::Unreadable(text) => text.clone(),
             LoadError::Invalid { file, error } => {
@@ -69,7 +69,7 @@ fn invalid(file: Option<&str>, reason: String) -> LoadError {
 }
 
 /// Files that are included more deeply than this include each other endlessly.
-pub const MAX_INCLUDE_DEPTH: usize = 64;
+pub(crate) const MAX_INCLUDE_DEPTH: usize = 64;
 
 /// Name, release and machine of the operating system, as `uname -srm` shows them.
 fn operating_system() -> String {
@@ -79,7 +79,7 @@ fn operating_system() -> String {
 }
 
 /// The sources of the configuration. They can be read again at any time, so standard input is kept.
-pub struct Sources {
+pub(crate) struct Sources {
     /// Whether the server is a sentinel.
     pub sentinel: bool,
     command_line: CommandLine,
@@ -99,7 +99,7 @@ pub struct Sources {
 
 impl Sources {
     /// Records what the command line names; reads standard input if it is one of the sources.
-    pub fn new(
+    pub(crate) fn new(
         mut command_line: CommandLine,
         sentinel: bool,
         log: &Logger,
@@ -135,13 +135,13 @@ impl Sources {
     }
 
     /// Whether there is no configuration.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.command_line == CommandLine::default()
     }
 
     /// Reads files, standard input, the image's variables and options, in this order. As in Redis, paths of included
     /// files are relative to the `dir` directive before them; the process does not change its directory yet.
-    pub fn load(&mut self) -> Result<Config, LoadError> {
+    pub(crate) fn load(&mut self) -> Result<Config, LoadError> {
         let mut defaults = Config::default();
         defaults.dir.0 = self.dir.to_string_lossy().into_owned();
         if let Some(file) = &self.command_line.file {
@@ -196,7 +196,7 @@ impl Sources {
     }
 
     /// Reads everything again. Also returns the directives that only the files decide.
-    pub fn reload(&mut self) -> Result<(Config, Vec<&'static str>), LoadError> {
+    pub(crate) fn reload(&mut self) -> Result<(Config, Vec<&'static str>), LoadError> {
         let config = self.load()?;
         let names = Config::names().filter(|name| !self.overridden.contains(name));
         Ok((config, names.collect()))
@@ -243,7 +243,7 @@ fn check_programs(config: &Config) -> Result<(), FileError> {
 }
 
 /// Why a sentinel cannot run with these files: it must be able to save its state.
-pub fn missing_state_file(config: &Config) -> Option<String> {
+pub(crate) fn missing_state_file(config: &Config) -> Option<String> {
     let file = &config.config_file;
     if !config.sentinel_mode {
         return None;
@@ -260,7 +260,7 @@ pub fn missing_state_file(config: &Config) -> Option<String> {
 }
 
 /// Changes to the configured directory, and checks that the log can be written.
-pub fn enter_directory(config: &Config) -> Result<(), LoadError> {
+pub(crate) fn enter_directory(config: &Config) -> Result<(), LoadError> {
     let dir = &config.dir.0;
     // A process may be in a directory that it could not enter: one that is forbidden to its user, or deleted.
     if std::env::current_dir().unwrap_or_default() != Path::new(dir) {
@@ -336,7 +336,7 @@ fn load_text(loader: &mut Loader, file: &str, text: &[u8], depth: usize) -> Resu
 
 /// The file with this name, or those that match this glob pattern, relative to `dir`, in order. A pattern ignores
 /// directories, as in Redis.
-pub fn included_files(dir: &str, pattern: &str) -> Vec<PathBuf> {
+pub(crate) fn included_files(dir: &str, pattern: &str) -> Vec<PathBuf> {
     if !pattern.contains(['*', '?', '[']) {
         return vec![Path::new(dir).join(pattern)];
     }
@@ -357,7 +357,7 @@ pub fn included_files(dir: &str, pattern: &str) -> Vec<PathBuf> {
 }
 
 /// The text of `--version`. As in Redis, the version comes first, because programs look for it there.
-pub fn version() -> String {
+pub(crate) fn version() -> String {
     format!(
         "Redis server v={} (compatible: Reprise {}) sha=00000000:0 malloc=mimalloc bits={} build=0\n",
         reprise_engine::REDIS_VERSION,
@@ -367,7 +367,7 @@ pub fn version() -> String {
 }
 
 /// The text of `--help`.
-pub const USAGE: &str = "\
+pub(crate) const USAGE: &str = "\
 Usage: reprise-server [FILE | -] [--directive VALUE...]... [-]
        reprise-server -v or --version
        reprise-server -h or --help

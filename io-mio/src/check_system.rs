@@ -22,7 +22,7 @@ const CHECKS: [(&str, Check); 5] = [
 ];
 
 /// Runs all checks; returns whether nothing is wrong.
-pub fn run(out: &mut impl Write) -> io::Result<bool> {
+pub(crate) fn run(out: &mut impl Write) -> io::Result<bool> {
     let mut good = true;
     for (name, check) in CHECKS {
         write!(out, "[{name}]...")?;

@@ -15,7 +15,7 @@ const EXACT_STEPS: u32 = 16;
 const STRIDE: u32 = 8;
 
 /// The monotonic clock and the wall clock.
-pub struct Clock {
+pub(crate) struct Clock {
     origin: Instant,
     /// Unix time at `origin`, in microseconds, by the last reading of the wall clock.
     unix_at_origin: u64,
@@ -28,7 +28,7 @@ pub struct Clock {
 
 impl Clock {
     /// Starts the monotonic clock at zero.
-    pub fn new() -> Clock {
+    pub(crate) fn new() -> Clock {
         let mut clock = Clock {
             origin: Instant::now(),
             unix_at_origin: 0,
@@ -42,7 +42,7 @@ impl Clock {
     }
 
     /// Reads both clocks.
-    pub fn now(&mut self) -> Now {
+    pub(crate) fn now(&mut self) -> Now {
         let unix = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .unwrap_or(Duration::ZERO);
@@ -54,13 +54,13 @@ impl Clock {
     }
 
     /// Reads the monotonic clock only.
-    pub fn mono_us(&self) -> u64 {
+    pub(crate) fn mono_us(&self) -> u64 {
         self.origin.elapsed().as_micros() as u64
     }
 
     /// The current time. Unix time is derived from the last [`Clock::now`], so within a turn both clocks advance
     /// together.
-    pub fn fresh(&mut self) -> Now {
+    pub(crate) fn fresh(&mut self) -> Now {
         let mono_us = self.mono_us();
         self.last = Now {
             mono_us,
@@ -70,19 +70,19 @@ impl Clock {
     }
 
     /// The time that was last given out.
-    pub fn last(&self) -> Now {
+    pub(crate) fn last(&self) -> Now {
         self.last
     }
 
     /// Starts a turn. To be called before its first [`Clock::step`].
-    pub fn turn(&mut self) {
+    pub(crate) fn turn(&mut self) {
         self.steps = 0;
         self.coarse = sys::coarse_ns();
     }
 
     /// The time for the next step of the turn.
     #[inline]
-    pub fn step(&mut self, precision: Precision) -> Now {
+    pub(crate) fn step(&mut self, precision: Precision) -> Now {
         self.steps = self.steps.wrapping_add(1);
         let is_exact = precision == Precision::Exact && self.steps <= EXACT_STEPS;
         let due = is_exact || self.steps.is_multiple_of(STRIDE) || {
@@ -106,7 +106,7 @@ impl Clock {
     }
 
     /// The time of the last turn's first step, in microseconds.
-    pub fn turn_us(&self) -> u64 {
+    pub(crate) fn turn_us(&self) -> u64 {
         self.turn_us
     }
 }

@@ -10,7 +10,10 @@ use std::time::Duration;
 
 /// Starts to connect to the first of `addresses` that does not fail at once. Uses `bind-source-addr` if that address is
 /// available, otherwise any, as Redis does.
-pub fn begin(addresses: &[SocketAddr], config: &Config) -> io::Result<(TcpStream, SocketAddr)> {
+pub(crate) fn begin(
+    addresses: &[SocketAddr],
+    config: &Config,
+) -> io::Result<(TcpStream, SocketAddr)> {
     let mut failure = io::Error::from_raw_os_error(libc::EADDRNOTAVAIL);
     for address in addresses {
         match begin_one(*address, config) {
@@ -45,7 +48,7 @@ fn begin_one(address: SocketAddr, config: &Config) -> io::Result<TcpStream> {
 }
 
 /// Sets TCP_NODELAY and keepalive. Errors are ignored: the connection works without them.
-pub fn set_socket_options(stream: &TcpStream, keepalive_s: u32) {
+pub(crate) fn set_socket_options(stream: &TcpStream, keepalive_s: u32) {
     let _ = stream.set_nodelay(true);
     if keepalive_s > 0 {
         let idle = u64::from(keepalive_s);

@@ -16,7 +16,7 @@ const URGENT: Interest = Interest::PRIORITY;
 const URGENT: Interest = Interest::READABLE;
 
 /// A connection's socket.
-pub enum Stream {
+pub(crate) enum Stream {
     /// TCP.
     Tcp(TcpStream),
     /// TCP that speaks TLS.
@@ -45,7 +45,7 @@ impl Stream {
     }
 
     /// Reads available data. `scratch` is a buffer for encrypted data.
-    pub fn read(&mut self, buffer: &mut [u8], scratch: &mut [u8]) -> io::Result<usize> {
+    pub(crate) fn read(&mut self, buffer: &mut [u8], scratch: &mut [u8]) -> io::Result<usize> {
         match self {
             Stream::Tcp(stream) => stream.read(buffer),
             Stream::Tls(stream) => stream.read(buffer, scratch),
@@ -54,7 +54,7 @@ impl Stream {
     }
 
     /// Whether there may be more to read although the last read was short.
-    pub fn has_more(&self) -> bool {
+    pub(crate) fn has_more(&self) -> bool {
         match self {
             Stream::Tls(stream) => stream.has_more(),
             _ => false,
@@ -63,7 +63,11 @@ impl Stream {
 
     /// Writes as much of `slices`, `offered` bytes in all, as possible. Returns the number of bytes taken, and whether
     /// the socket is full.
-    pub fn write(&mut self, slices: &[IoSlice<'_>], offered: usize) -> io::Result<(usize, bool)> {
+    pub(crate) fn write(
+        &mut self,
+        slices: &[IoSlice<'_>],
+        offered: usize,
+    ) -> io::Result<(usize, bool)> {
         let taken = match (self, slices) {
             (Stream::Tcp(stream), [one]) => stream.write(one)?,
             // (`writev` would go through the kernel's layer for files first.)
@@ -76,7 +80,7 @@ impl Stream {
     }
 
     /// Sends what earlier writes left in the TLS session's buffer. True if the buffer is empty.
-    pub fn flush(&mut self) -> io::Result<bool> {
+    pub(crate) fn flush(&mut self) -> io::Result<bool> {
         match self {
             Stream::Tls(stream) => stream.flush(),
             _ => Ok(true),
@@ -84,7 +88,7 @@ impl Stream {
     }
 
     /// The local and the peer's address, once it is connected.
-    pub fn addresses(&self) -> io::Result<(Address, Address)> {
+    pub(crate) fn addresses(&self) -> io::Result<(Address, Address)> {
         let socket = match self {
             Stream::Tcp(stream) => stream,
             Stream::Tls(stream) => stream.socket(),
@@ -99,7 +103,7 @@ impl Stream {
     }
 
     /// Lets the kernel delay small writes to send them together (Nagle's algorithm).
-    pub fn delay(&self) {
+    pub(crate) fn delay(&self) {
         // Errors are ignored: the connection works without it.
         let _ = match self {
             Stream::Tcp(stream) => stream.set_nodelay(false),
@@ -109,7 +113,7 @@ impl Stream {
     }
 
     /// The socket's pending error.
-    pub fn error(&self) -> Option<io::Error> {
+    pub(crate) fn error(&self) -> Option<io::Error> {
         match self {
             Stream::Tcp(stream) => stream.take_error(),
             Stream::Tls(stream) => stream.socket().take_error(),
@@ -134,7 +138,7 @@ fn read_all(stream: &mut UnixStream, buffer: &mut [u8]) -> io::Result<usize> {
 }
 
 /// A connection.
-pub struct Conn {
+pub(crate) struct Conn {
     /// The connection's id.
     pub id: ConnId,
     /// The connection's socket.
@@ -161,7 +165,7 @@ pub struct Conn {
 
 impl Conn {
     /// An open connection, or one that is still connecting.
-    pub fn new(id: ConnId, stream: Stream, connecting: bool) -> Box<Conn> {
+    pub(crate) fn new(id: ConnId, stream: Stream, connecting: bool) -> Box<Conn> {
         Box::new(Conn {
             id,
             stream,
@@ -178,7 +182,7 @@ impl Conn {
 
     /// Sends the output in `rest`; true if nothing is left.
     #[inline]
-    pub fn flush(&mut self) -> io::Result<bool> {
+    pub(crate) fn flush(&mut self) -> io::Result<bool> {
         Ok((self.rest.is_empty() || self.flush_rest()?) && self.stream.flush()?)
     }
 
@@ -208,18 +212,18 @@ impl Conn {
     }
 
     /// Registers the socket, with the connection's id as its token.
-    pub fn register(&mut self, registry: &Registry) -> io::Result<()> {
+    pub(crate) fn register(&mut self, registry: &Registry) -> io::Result<()> {
         let interest = self.stream.first_interest();
         registry.register(self.stream.source(), token(self.id), interest)
     }
 
     /// Removes the socket from the poll.
-    pub fn deregister(&mut self, registry: &Registry) -> io::Result<()> {
+    pub(crate) fn deregister(&mut self, registry: &Registry) -> io::Result<()> {
         registry.deregister(self.stream.source())
     }
 
     /// Starts or stops waiting for a Unix socket to be writable. TCP sockets always report it.
-    pub fn watch_writable(&mut self, registry: &Registry, on: bool) -> io::Result<()> {
+    pub(crate) fn watch_writable(&mut self, registry: &Registry, on: bool) -> io::Result<()> {
         if !matches!(self.stream, Stream::Unix(_)) {
             return Ok(());
         }
@@ -241,7 +245,7 @@ fn token(id: ConnId) -> Token {
 /// Ids of accepted connections: a small index, which is reused, and a serial number that changes with each use. An id
 /// remains taken until the engine has forgotten the connection.
 #[derive(Default)]
-pub struct ConnectionIds {
+pub(crate) struct ConnectionIds {
     /// For each index: the serial number of its current or next connection.
     serials: Vec<u32>,
     free: Vec<u32>,
@@ -249,7 +253,7 @@ pub struct ConnectionIds {
 
 impl ConnectionIds {
     /// An id for a new connection.
-    pub fn take(&mut self) -> ConnId {
+    pub(crate) fn take(&mut self) -> ConnId {
         let index = self.free.pop().unwrap_or_else(|| {
             self.serials.push(0);
             self.serials.len() as u32 - 1
@@ -258,12 +262,12 @@ impl ConnectionIds {
     }
 
     /// Number of ids in use.
-    pub fn taken(&self) -> usize {
+    pub(crate) fn taken(&self) -> usize {
         self.serials.len() - self.free.len()
     }
 
     /// The engine has forgotten a connection. (Ids of outgoing connections come from the engine.)
-    pub fn release(&mut self, id: ConnId) {
+    pub(crate) fn release(&mut self, id: ConnId) {
         if id.is_outgoing() {
             return;
         }
@@ -280,7 +284,7 @@ impl ConnectionIds {
 
 /// The connections of one thread.
 #[derive(Default)]
-pub struct Conns {
+pub(crate) struct Conns {
     /// Accepted connections, by index.
     accepted: Vec<Option<Box<Conn>>>,
     /// Outgoing connections, and accepted ones whose index was given to another.
@@ -289,7 +293,7 @@ pub struct Conns {
 
 impl Conns {
     /// Adds a connection.
-    pub fn add(&mut self, conn: Box<Conn>) {
+    pub(crate) fn add(&mut self, conn: Box<Conn>) {
         if conn.id.is_outgoing() {
             self.others.insert(conn.id, conn);
             return;
@@ -303,7 +307,7 @@ impl Conns {
 
     /// The connection with this id.
     #[inline]
-    pub fn get_mut(&mut self, id: ConnId) -> Option<&mut Conn> {
+    pub(crate) fn get_mut(&mut self, id: ConnId) -> Option<&mut Conn> {
         match self.accepted.get_mut(id.index()) {
             Some(Some(conn)) if conn.id == id => Some(conn),
             _ if self.others.is_empty() => None,
@@ -312,7 +316,7 @@ impl Conns {
     }
 
     /// Removes a connection. Dropping it closes the socket, which also removes it from the poll.
-    pub fn remove(&mut self, id: ConnId) -> Option<Box<Conn>> {
+    pub(crate) fn remove(&mut self, id: ConnId) -> Option<Box<Conn>> {
         let place = self.accepted.get_mut(id.index());
         place
             .and_then(|place| place.take_if(|conn| conn.id == id))
@@ -320,14 +324,14 @@ impl Conns {
     }
 
     /// Frees the index of this connection for another one.
-    pub fn free_index(&mut self, id: ConnId) {
+    pub(crate) fn free_index(&mut self, id: ConnId) {
         if let Some(conn) = self.remove(id) {
             self.others.insert(id, conn);
         }
     }
 
     /// Removes and returns all accepted connections.
-    pub fn take_accepted(&mut self) -> impl Iterator<Item = Box<Conn>> {
+    pub(crate) fn take_accepted(&mut self) -> impl Iterator<Item = Box<Conn>> {
         std::mem::take(&mut self.accepted).into_iter().flatten()
     }
 }

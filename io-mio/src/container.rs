@@ -8,13 +8,13 @@ use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 /// The files that may have a limit.
-pub struct Container {
+pub(crate) struct Container {
     files: Vec<PathBuf>,
 }
 
 impl Container {
     /// The container of this process.
-    pub fn own() -> Container {
+    pub(crate) fn own() -> Container {
         let read = |path| fs::read_to_string(path).unwrap_or_default();
         Container::new(&read("/proc/self/cgroup"), &read("/proc/self/mountinfo"))
     }
@@ -27,7 +27,7 @@ impl Container {
     }
 
     /// The present limit in bytes, if it is less than the machine's memory.
-    pub fn limit(&self, system_bytes: u64) -> Option<u64> {
+    pub(crate) fn limit(&self, system_bytes: u64) -> Option<u64> {
         // No limit is `max` in version 2, and a huge number in version 1.
         let read = |file| fs::read_to_string(file).ok()?.trim().parse::<u64>().ok();
         let limits = self.files.iter().filter_map(read);
@@ -67,7 +67,7 @@ fn unescaped(path: &str) -> String {
 }
 
 /// What to warn of if a container's `limit` leaves no room; the process needs `headroom` bytes beyond `maxmemory`.
-pub fn warning(config: &Config, headroom: Option<u64>, limit: u64) -> Option<String> {
+pub(crate) fn warning(config: &Config, headroom: Option<u64>, limit: u64) -> Option<String> {
     let megabytes = |bytes: u64| bytes >> 20;
     let (problem, remedy) = match headroom {
         _ if config.sentinel_mode => return None,

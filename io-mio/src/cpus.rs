@@ -11,7 +11,7 @@ use crate::sys;
 const MOST: usize = 1024;
 
 /// Binds this thread to the CPUs of a list. As in Redis, nothing happens if the list is empty or invalid.
-pub fn bind(list: &str) {
+pub(crate) fn bind(list: &str) {
     if let Some(cpus) = parse(list) {
         // If the system refuses, the thread runs on any CPU.
         let _ = sys::bind_to_cpus(&cpus);
@@ -19,7 +19,7 @@ pub fn bind(list: &str) {
 }
 
 /// Whether this thread may run on more than one CPU.
-pub fn are_several() -> bool {
+pub(crate) fn are_several() -> bool {
     !std::thread::available_parallelism().is_ok_and(|count| count.get() == 1)
 }
 

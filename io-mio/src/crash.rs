@@ -62,7 +62,7 @@ static EXIT_ON_PANIC: AtomicBool = AtomicBool::new(false);
 static HIDES_USER_DATA: AtomicBool = AtomicBool::new(false);
 
 /// Installs the panic hook, and the signal handlers if they are enabled. To be called once, on the engine's thread.
-pub fn install(config: &Config, log: &Arc<Logger>) {
+pub(crate) fn install(config: &Config, log: &Arc<Logger>) {
     let _ = LOG.set(Arc::clone(log));
     let _ = PATH.set(CString::new(config.logfile.as_str()).unwrap_or_default());
     ENGINE_THREAD.store(this_thread(), Ordering::Relaxed);
@@ -87,7 +87,7 @@ pub fn install(config: &Config, log: &Arc<Logger>) {
 }
 
 /// Applies `crash-log-enabled`, `use-exit-on-panic` and `hide-user-data-from-log`.
-pub fn configure(config: &Config) {
+pub(crate) fn configure(config: &Config) {
     EXIT_ON_PANIC.store(config.use_exit_on_panic, Ordering::Relaxed);
     HIDES_USER_DATA.store(config.hide_user_data_from_log, Ordering::Relaxed);
     for signal in FATAL {
@@ -105,17 +105,21 @@ pub fn configure(config: &Config) {
 }
 
 /// Sets the engine that a report reads, and whose recording it ends. It must not move before [`clear_engine`].
-pub fn set_engine(engine: &mut Recorded) {
+pub(crate) fn set_engine(engine: &mut Recorded) {
     ENGINE.store(engine, Ordering::Relaxed);
 }
 
 /// The engine is about to be dropped.
-pub fn clear_engine() {
+pub(crate) fn clear_engine() {
     ENGINE.store(ptr::null_mut(), Ordering::Relaxed);
 }
 
 /// Logs `text` when the signal arrives while the flag is set.
-pub fn log_on_signal(signal: c_int, flag: Arc<AtomicBool>, text: &'static str) -> io::Result<()> {
+pub(crate) fn log_on_signal(
+    signal: c_int,
+    flag: Arc<AtomicBool>,
+    text: &'static str,
+) -> io::Result<()> {
     let say = move || {
         if flag.load(Ordering::Relaxed) {
             write_raw(text.as_bytes());
@@ -127,7 +131,7 @@ pub fn log_on_signal(signal: c_int, flag: Arc<AtomicBool>, text: &'static str) -
 }
 
 /// Sends SIGALRM in `period_ms`; 0 cancels it.
-pub fn set_timer(period_ms: u32) {
+pub(crate) fn set_timer(period_ms: u32) {
     let timer = libc::itimerval {
         it_interval: libc::timeval {
             tv_sec: 0,
@@ -143,7 +147,7 @@ pub fn set_timer(period_ms: u32) {
 }
 
 /// Crashes as a DEBUG command asks for.
-pub fn crash_on_purpose(how: Crash) {
+pub(crate) fn crash_on_purpose(how: Crash) {
     match how {
         Crash::Assert => end_in_panic("=== ASSERTION FAILED ===\n==> '1 == 2' is not true"),
         Crash::Panic => end_in_panic(

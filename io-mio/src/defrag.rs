@@ -73,7 +73,7 @@ impl Usage {
 
 /// The least share of the thread for a pass that is demanded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Haste {
+pub(crate) enum Haste {
     /// As for any other.
     Usual,
     /// `active-defrag-cycle-max`.
@@ -144,7 +144,7 @@ enum Phase {
 
 /// Decides when the engine defragments its data, and for how long at a time.
 #[derive(Clone, Copy, Debug)]
-pub struct Defrag {
+pub(crate) struct Defrag {
     phase: Phase,
     /// The last measurement.
     usage: Usage,
@@ -158,7 +158,7 @@ pub struct Defrag {
 
 impl Defrag {
     /// At the start of the process.
-    pub const NEW: Defrag = Defrag {
+    pub(crate) const NEW: Defrag = Defrag {
         phase: Phase::Idle { stuck_waste: 0 },
         usage: Usage { data: 1, waste: 0 },
         own_bytes: None,
@@ -167,7 +167,13 @@ impl Defrag {
     };
 
     /// Takes a new measurement of the process's resident memory.
-    pub fn measured(&mut self, now_us: u64, rss_bytes: u64, huge_pages: bool, engine: &Engine) {
+    pub(crate) fn measured(
+        &mut self,
+        now_us: u64,
+        rss_bytes: u64,
+        huge_pages: bool,
+        engine: &Engine,
+    ) {
         let usage = self.usage(rss_bytes, huge_pages, engine.data_bytes().max(1));
         self.usage = usage;
         if engine.has_long_command() {
@@ -233,7 +239,7 @@ impl Defrag {
     }
 
     /// Begins a pass whatever the thresholds say, unless one runs.
-    pub fn demand_pass(&mut self, now_us: u64, haste: Haste, config: &Config) {
+    pub(crate) fn demand_pass(&mut self, now_us: u64, haste: Haste, config: &Config) {
         let mut pass = match self.phase {
             Phase::Running(pass) => pass,
             Phase::Idle { .. } | Phase::Ended { .. } => Pass::begin(now_us, self.usage, config),
@@ -244,7 +250,7 @@ impl Defrag {
     }
 
     /// Has the running pass do `blocks` more blocks in the next turns; at once, as far as it would owe more than `most`.
-    pub fn owe(&mut self, blocks: u64, most: u64, config: &Config) {
+    pub(crate) fn owe(&mut self, blocks: u64, most: u64, config: &Config) {
         if let Phase::Running(pass) = &mut self.phase {
             (pass.haste, pass.due_us) = (Some(Haste::Most), pass.last_us);
             (pass.owed, pass.most_owed) = (pass.owed.saturating_add(blocks), most);
@@ -253,7 +259,7 @@ impl Defrag {
     }
 
     /// The blocks that the running pass has done.
-    pub fn blocks_done(&self) -> u64 {
+    pub(crate) fn blocks_done(&self) -> u64 {
         match self.phase {
             Phase::Running(pass) => pass.done,
             Phase::Idle { .. } | Phase::Ended { .. } => 0,
@@ -261,12 +267,12 @@ impl Defrag {
     }
 
     /// Whether huge pages would take back what a pass has returned.
-    pub fn has_left_holes(&self) -> bool {
+    pub(crate) fn has_left_holes(&self) -> bool {
         self.holes_until > 0
     }
 
     /// When the next step is due.
-    pub fn deadline(&self) -> Option<u64> {
+    pub(crate) fn deadline(&self) -> Option<u64> {
         match self.phase {
             Phase::Running(pass) => Some(pass.due_us),
             Phase::Idle { .. } | Phase::Ended { .. } => None,
@@ -274,7 +280,7 @@ impl Defrag {
     }
 
     /// Does a step, if one is due in the turn that began at `now_us`.
-    pub fn step(&mut self, now_us: u64, engine: &mut Recorded, clock: &Clock) {
+    pub(crate) fn step(&mut self, now_us: u64, engine: &mut Recorded, clock: &Clock) {
         let pass = match self.phase {
             Phase::Running(pass) if now_us >= pass.due_us => pass,
             _ => return,

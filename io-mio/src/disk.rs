@@ -30,10 +30,10 @@ use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
 /// The result of a request.
-pub type Answer = Result<DiskReply, DiskError>;
+pub(crate) type Answer = Result<DiskReply, DiskError>;
 
 /// The interface to the disk thread.
-pub struct DiskThread {
+pub(crate) struct DiskThread {
     shared: Arc<Shared>,
     thread: Thread,
     increments: Increments,
@@ -46,7 +46,7 @@ pub struct DiskThread {
 }
 
 /// A request that has been executed.
-pub struct Answered {
+pub(crate) struct Answered {
     pub op: OpId,
     pub answer: Answer,
     pub took: Duration,
@@ -67,7 +67,7 @@ struct Shared {
 impl DiskThread {
     /// Starts the thread on these CPUs. It wakes `waker` when an answer is ready while the loop waits for events. Must
     /// be called by the thread that runs the loop.
-    pub fn start(waker: Arc<Waker>, cpus: String) -> io::Result<DiskThread> {
+    pub(crate) fn start(waker: Arc<Waker>, cpus: String) -> io::Result<DiskThread> {
         let shared = Arc::new(Shared {
             requests: Mailbox::default(),
             answers: Mailbox::default(),
@@ -96,26 +96,26 @@ impl DiskThread {
     }
 
     /// Performs an [append](DiskRequest::is_append) on this thread. Also returns how long that took.
-    pub fn append(&self, file: FileId, data: &[Bytes]) -> (Answer, Duration) {
+    pub(crate) fn append(&self, file: FileId, data: &[Bytes]) -> (Answer, Duration) {
         let since = Instant::now();
         (self.increments.append(file, data), since.elapsed())
     }
 
     /// Adds a request, which is sent with the next [`submit`](DiskThread::submit).
-    pub fn request(&mut self, op: OpId, request: DiskRequest) {
+    pub(crate) fn request(&mut self, op: OpId, request: DiskRequest) {
         self.next.push((op, request));
         self.in_flight += 1;
     }
 
     /// Sends the requests to the thread.
-    pub fn submit(&mut self) {
+    pub(crate) fn submit(&mut self) {
         if !self.next.is_empty() && self.shared.requests.put(self.next.drain(..)) != sleep::AWAKE {
             self.thread.unpark();
         }
     }
 
     /// The next answer, if there is one.
-    pub fn answer(&mut self) -> Option<Answered> {
+    pub(crate) fn answer(&mut self) -> Option<Answered> {
         if self.in_flight == 0 {
             return None;
         }
@@ -128,7 +128,7 @@ impl DiskThread {
     }
 
     /// Waits for a sync to end, but not longer than `timeout`; returns whether it ended.
-    pub fn await_sync(&mut self, timeout: Duration) -> bool {
+    pub(crate) fn await_sync(&mut self, timeout: Duration) -> bool {
         let until = Instant::now() + timeout;
         loop {
             self.answers.append(&mut self.shared.answers.items());
@@ -148,13 +148,13 @@ impl DiskThread {
 
     /// Announces that the loop is going to wait for events: an answer will wake it. False if there is an answer
     /// already.
-    pub fn may_sleep(&self) -> bool {
+    pub(crate) fn may_sleep(&self) -> bool {
         self.in_flight == 0
             || (self.answers.is_empty() && self.shared.answers.may_sleep(sleep::POLLING))
     }
 
     /// Announces that the loop is awake: answers need not wake it.
-    pub fn woke(&self) {
+    pub(crate) fn woke(&self) {
         if self.in_flight > 0 {
             self.shared.answers.woke();
         }

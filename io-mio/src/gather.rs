@@ -31,7 +31,7 @@ const TOLERATED: u64 = 16;
 const CONNECTIONS: usize = 2048;
 
 /// Decides when the poll loop lets pipelines gather before its next turn.
-pub struct Gather {
+pub(crate) struct Gather {
     /// When each connection was last read.
     read_us: Box<[u64; CONNECTIONS]>,
     window: Window,
@@ -50,7 +50,7 @@ struct Window {
 
 impl Gather {
     /// Before any load.
-    pub fn new() -> Gather {
+    pub(crate) fn new() -> Gather {
         Gather {
             read_us: Box::new([0; CONNECTIONS]),
             window: Window::default(),
@@ -60,7 +60,7 @@ impl Gather {
 
     /// Notes the reads of a turn, after which the engine has counted `pipelines` pipelines in all. Returns the sleep that is
     /// worthwhile now, which lasts `sleep_us` with the system's slack.
-    pub fn after_turn(
+    pub(crate) fn after_turn(
         &mut self,
         now_us: u64,
         reads: impl ExactSizeIterator<Item = ConnId>,

@@ -4,7 +4,7 @@ use reprise_engine::config::{AppendFsync, Config, Endpoint};
 use std::net::IpAddr;
 
 /// The lines for the log at startup. `is_reachable`: the server listens on more than loopback.
-pub fn of(config: &Config, is_reachable: bool) -> Vec<String> {
+pub(crate) fn of(config: &Config, is_reachable: bool) -> Vec<String> {
     let mut warnings = Vec::new();
     let members = config.group.endpoints();
     if let Some(member) = (members.iter()).find(|member| !is_reachable && !is_loopback(member)) {

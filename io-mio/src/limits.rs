@@ -8,7 +8,7 @@ use std::fs;
 const RESERVED: u64 = 32;
 
 /// Raises the limit of open files for `maxclients` clients; returns how many clients are possible.
-pub fn adjust_open_files(maxclients: u32, log: &Logger) -> u32 {
+pub(crate) fn adjust_open_files(maxclients: u32, log: &Logger) -> u32 {
     let wanted = u64::from(maxclients) + RESERVED;
     let (old, hard) = match sys::open_files_limit() {
         Ok(old) => old,
@@ -79,7 +79,7 @@ fn max_files() -> u64 {
 }
 
 /// Warns if the system shortens the listeners' backlog.
-pub fn check_backlog(backlog: u32, log: &Logger) {
+pub(crate) fn check_backlog(backlog: u32, log: &Logger) {
     let Ok(text) = fs::read_to_string("/proc/sys/net/core/somaxconn") else {
         return;
     };

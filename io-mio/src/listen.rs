@@ -15,7 +15,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 use std::os::unix::fs::PermissionsExt;
 
 /// An open listener.
-pub enum Open {
+pub(crate) enum Open {
     /// For clients or the cluster bus.
     Tcp(TcpListener),
     /// For memcached's clients that speak TLS.
@@ -25,7 +25,7 @@ pub enum Open {
 }
 
 /// An accepted connection.
-pub struct Accepted {
+pub(crate) struct Accepted {
     /// The socket.
     pub stream: Stream,
     /// The peer's address.
@@ -38,7 +38,7 @@ pub struct Accepted {
 
 impl Open {
     /// The socket to register.
-    pub fn source(&mut self) -> &mut dyn Source {
+    pub(crate) fn source(&mut self) -> &mut dyn Source {
         match self {
             Open::Tcp(listener) | Open::Secure(listener) => listener,
             Open::Unix(listener) => listener,
@@ -46,7 +46,7 @@ impl Open {
     }
 
     /// Whether the listener has a port.
-    pub fn is_tcp(&self) -> bool {
+    pub(crate) fn is_tcp(&self) -> bool {
         !matches!(self, Open::Unix(_))
     }
 
@@ -61,7 +61,7 @@ impl Open {
     }
 
     /// Accepts the next connection.
-    pub fn accept(&self, keepalive_s: u32) -> io::Result<Accepted> {
+    pub(crate) fn accept(&self, keepalive_s: u32) -> io::Result<Accepted> {
         match self {
             Open::Tcp(tcp) | Open::Secure(tcp) => {
                 let (stream, peer) = tcp.accept()?;
@@ -91,10 +91,10 @@ impl Open {
 
 /// Why listening failed: the last line of the log.
 #[derive(Debug)]
-pub struct Failed(pub String);
+pub(crate) struct Failed(pub String);
 
 /// Opens all listeners that the configuration asks for.
-pub fn open_all(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, Failed> {
+pub(crate) fn open_all(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, Failed> {
     let mut open = Vec::new();
     for kind in [Listener::Tcp, Listener::Tls, Listener::Memcached] {
         open.extend(open_clients(config, kind, log)?);
@@ -122,7 +122,7 @@ pub fn open_all(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, 
 }
 
 /// Opens the clients' TCP listeners of one kind. Also used when a port or `bind` changes at run time.
-pub fn open_clients(
+pub(crate) fn open_clients(
     config: &Config,
     kind: Listener,
     log: &Logger,
@@ -191,7 +191,7 @@ fn further_addresses(config: &Config) -> impl Iterator<Item = (&str, bool)> {
 }
 
 /// Whether a listener for memcached's clients speaks TLS.
-pub fn has_memcached_tls(config: &Config) -> bool {
+pub(crate) fn has_memcached_tls(config: &Config) -> bool {
     config.memcached_tls_port != 0 || further_addresses(config).any(|(_, is_secure)| is_secure)
 }
 
@@ -333,7 +333,7 @@ fn for_all_addresses<T>(
 }
 
 /// One listening socket; IPv4 is preferred.
-pub fn socket(host: &str, port: u16, config: &Config) -> io::Result<Socket> {
+pub(crate) fn socket(host: &str, port: u16, config: &Config) -> io::Result<Socket> {
     let mut unavailable = io::Error::from_raw_os_error(libc::EADDRNOTAVAIL);
     for address in addresses(host, port)? {
         match listening(address, config) {
@@ -345,7 +345,7 @@ pub fn socket(host: &str, port: u16, config: &Config) -> io::Result<Socket> {
 }
 
 /// A UDP socket for each address of a host.
-pub fn datagram_sockets(host: &str, port: u16) -> io::Result<Vec<std::net::UdpSocket>> {
+pub(crate) fn datagram_sockets(host: &str, port: u16) -> io::Result<Vec<std::net::UdpSocket>> {
     let bind = |address: SocketAddr| {
         let socket = Socket::new(Domain::for_address(address), Type::DGRAM, None)?;
         if address.is_ipv6() {
@@ -358,7 +358,7 @@ pub fn datagram_sockets(host: &str, port: u16) -> io::Result<Vec<std::net::UdpSo
 }
 
 /// Whether the machine lacks the address or its family.
-pub fn is_unavailable(error: &io::Error) -> bool {
+pub(crate) fn is_unavailable(error: &io::Error) -> bool {
     error.raw_os_error() == Some(libc::EADDRNOTAVAIL) || is_unsupported(error)
 }
 
@@ -380,7 +380,7 @@ fn listening(address: SocketAddr, config: &Config) -> io::Result<Socket> {
 }
 
 /// TCP, or Multipath TCP, which only Linux has.
-pub fn protocol(multipath: bool) -> Protocol {
+pub(crate) fn protocol(multipath: bool) -> Protocol {
     #[cfg(target_os = "linux")]
     if multipath {
         return Protocol::MPTCP;
@@ -390,7 +390,7 @@ pub fn protocol(multipath: bool) -> Protocol {
 }
 
 /// `socket-mark-id`: marks the socket's packets for firewalls and routing. Only Linux has this.
-pub fn mark(socket: &Socket, config: &Config) -> io::Result<()> {
+pub(crate) fn mark(socket: &Socket, config: &Config) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     if config.socket_mark_id != 0 {
         socket.set_mark(config.socket_mark_id)?;

@@ -23,7 +23,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 static LOCAL_ZONE: LazyLock<TimeZone> = LazyLock::new(TimeZone::system);
 
 /// The log, shared by all threads.
-pub struct Logger {
+pub(crate) struct Logger {
     /// The log file; empty for standard output.
     path: String,
     /// Whether lines are sent to syslog, too.
@@ -44,7 +44,7 @@ struct Form {
 impl Logger {
     /// Logs to a file, or to standard output if `path` is empty. Until the role is set, lines have the mark `C`, as in
     /// Redis.
-    pub fn new(path: &str, level: LogLevel) -> Logger {
+    pub(crate) fn new(path: &str, level: LogLevel) -> Logger {
         Logger {
             path: path.to_string(),
             syslog: false,
@@ -58,7 +58,7 @@ impl Logger {
     }
 
     /// Applies `loglevel`, `log-format` and `log-timestamp-format`.
-    pub fn configure(&self, config: &Config) {
+    pub(crate) fn configure(&self, config: &Config) {
         let level = match config.loglevel {
             Threshold::Debug => LogLevel::Debug as u8,
             Threshold::Verbose => LogLevel::Verbose as u8,
@@ -75,7 +75,7 @@ impl Logger {
 
     /// Logs to syslog, too, if the configuration asks for it.
     #[must_use]
-    pub fn with_syslog(mut self, config: &Config) -> Logger {
+    pub(crate) fn with_syslog(mut self, config: &Config) -> Logger {
         if config.syslog_enabled {
             let ident = CString::new(config.syslog_ident.as_str()).unwrap_or_default();
             sys::open_syslog(
@@ -88,13 +88,13 @@ impl Logger {
     }
 
     /// Sets the role in the following lines.
-    pub fn set_role(&self, role: char) {
+    pub(crate) fn set_role(&self, role: char) {
         self.role
             .store(u8::try_from(role).unwrap_or(b'?'), Ordering::Relaxed);
     }
 
     /// Writes one line.
-    pub fn line(&self, level: LogLevel, text: &str) {
+    pub(crate) fn line(&self, level: LogLevel, text: &str) {
         if (level as u8) < self.level.load(Ordering::Relaxed) {
             return;
         }
@@ -117,7 +117,7 @@ impl Logger {
     }
 
     /// Writes text as it is. Errors are ignored: the server must continue if the log cannot be written.
-    pub fn raw(&self, text: &str) {
+    pub(crate) fn raw(&self, text: &str) {
         if self.path.is_empty() {
             let mut out = std::io::stdout().lock();
             let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
@@ -131,12 +131,12 @@ impl Logger {
     }
 
     /// [`Logger::line`] at the level Notice.
-    pub fn notice(&self, text: &str) {
+    pub(crate) fn notice(&self, text: &str) {
         self.line(LogLevel::Notice, text);
     }
 
     /// [`Logger::line`] at the level Warning.
-    pub fn warning(&self, text: &str) {
+    pub(crate) fn warning(&self, text: &str) {
         self.line(LogLevel::Warning, text);
     }
 }
@@ -209,7 +209,7 @@ fn facility(facility: SyslogFacility) -> i32 {
 }
 
 /// The system's error message, without the number that Rust adds.
-pub fn words(error: &std::io::Error) -> String {
+pub(crate) fn words(error: &std::io::Error) -> String {
     let text = error.to_string();
     match text.rfind(" (os error ") {
         Some(at) => text[..at].to_string(),

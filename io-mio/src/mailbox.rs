@@ -5,17 +5,17 @@ use std::sync::atomic::{AtomicU8, Ordering, fence};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// How the receiver sleeps, and so how to wake it.
-pub mod sleep {
+pub(crate) mod sleep {
     /// Awake: it checks the mailbox by itself.
-    pub const AWAKE: u8 = 0;
+    pub(crate) const AWAKE: u8 = 0;
     /// The receiver's thread is parked.
-    pub const PARKED: u8 = 1;
+    pub(crate) const PARKED: u8 = 1;
     /// The receiver waits in its poll.
-    pub const POLLING: u8 = 2;
+    pub(crate) const POLLING: u8 = 2;
 }
 
 /// Messages for one receiver, in order of arrival.
-pub struct Mailbox<T> {
+pub(crate) struct Mailbox<T> {
     items: Mutex<VecDeque<T>>,
     asleep: AtomicU8,
 }
@@ -31,7 +31,7 @@ impl<T> Default for Mailbox<T> {
 
 impl<T> Mailbox<T> {
     /// Locks the queue.
-    pub fn items(&self) -> MutexGuard<'_, VecDeque<T>> {
+    pub(crate) fn items(&self) -> MutexGuard<'_, VecDeque<T>> {
         // A panic cannot leave the queue in an invalid state, so poisoning is ignored.
         self.items.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -39,26 +39,26 @@ impl<T> Mailbox<T> {
     /// Adds messages. Returns how the receiver sleeps, if it does: the caller must then wake it. It counts as awake
     /// from then on.
     #[must_use]
-    pub fn put(&self, some: impl IntoIterator<Item = T>) -> u8 {
+    pub(crate) fn put(&self, some: impl IntoIterator<Item = T>) -> u8 {
         self.leave(some);
         self.claim_wake()
     }
 
     /// The second half of [`Mailbox::put`], after [`Mailbox::leave`].
     #[must_use]
-    pub fn claim_wake(&self) -> u8 {
+    pub(crate) fn claim_wake(&self) -> u8 {
         // Either we see that it sleeps, or it sees the new messages.
         fence(Ordering::SeqCst);
         self.asleep.swap(sleep::AWAKE, Ordering::Relaxed)
     }
 
     /// Adds messages without waking the receiver.
-    pub fn leave(&self, some: impl IntoIterator<Item = T>) {
+    pub(crate) fn leave(&self, some: impl IntoIterator<Item = T>) {
         self.items().extend(some);
     }
 
     /// Announces that the receiver is about to sleep. False if there are messages: then it must not.
-    pub fn may_sleep(&self, how: u8) -> bool {
+    pub(crate) fn may_sleep(&self, how: u8) -> bool {
         self.asleep.store(how, Ordering::Relaxed);
         fence(Ordering::SeqCst);
         let empty = self.items().is_empty();
@@ -69,7 +69,7 @@ impl<T> Mailbox<T> {
     }
 
     /// Announces that the receiver is awake.
-    pub fn woke(&self) {
+    pub(crate) fn woke(&self) {
         self.asleep.store(sleep::AWAKE, Ordering::Relaxed);
     }
 }

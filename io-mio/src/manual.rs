@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 /// Runs `reprise` with arguments that name no tool.
-pub fn run(args: Vec<OsString>) -> ExitCode {
+pub(crate) fn run(args: Vec<OsString>) -> ExitCode {
     let matches = command().get_matches_from([OsString::from("reprise")].into_iter().chain(args));
     let written = match matches.subcommand() {
         Some(("completions", matches)) => write_completions(matches),

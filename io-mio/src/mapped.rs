@@ -21,14 +21,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// Blocks of this size and more are mapped. To copy one when it becomes that large takes less than a millisecond, and 2
 /// MiB are one page table or one huge page.
-pub const MIN_SIZE: usize = if cfg!(target_os = "linux") {
+pub(crate) const MIN_SIZE: usize = if cfg!(target_os = "linux") {
     ALIGN
 } else {
     usize::MAX
 };
 
 /// Blocks start at multiples of this.
-pub const ALIGN: usize = 2 << 20;
+pub(crate) const ALIGN: usize = 2 << 20;
 
 /// Lengths of mappings are multiples of this, which is a multiple of all usual page sizes.
 const LENGTH_UNIT: usize = 64 << 10;
@@ -43,7 +43,7 @@ const MAX_FREE_RANGES: usize = 4096;
 const SEARCHED_RANGES: usize = 64;
 
 /// Allocates blocks of [`MIN_SIZE`] bytes and more.
-pub struct Mapped {
+pub(crate) struct Mapped {
     free_ranges: Mutex<FreeRanges>,
     /// Mapped bytes, in use or free.
     bytes: AtomicUsize,
@@ -56,7 +56,7 @@ const fn mapping(size: usize) -> usize {
 
 impl Mapped {
     /// An allocator without memory.
-    pub const fn new() -> Mapped {
+    pub(crate) const fn new() -> Mapped {
         Mapped {
             free_ranges: Mutex::new(FreeRanges {
                 ranges: [const { FreeRange::NONE }; MAX_FREE_RANGES],
@@ -67,7 +67,7 @@ impl Mapped {
     }
 
     /// Allocates `size` bytes with any content; null on failure.
-    pub fn alloc(&self, size: usize) -> *mut u8 {
+    pub(crate) fn alloc(&self, size: usize) -> *mut u8 {
         let len = mapping(size);
         let found = self
             .free_ranges
@@ -81,13 +81,13 @@ impl Mapped {
     }
 
     /// Allocates `size` zeros; null on failure. Pages that are never touched take no memory.
-    pub fn alloc_zeroed(&self, size: usize) -> *mut u8 {
+    pub(crate) fn alloc_zeroed(&self, size: usize) -> *mut u8 {
         self.map_new(mapping(size))
     }
 
     /// # Safety
     /// `block` is from this allocator, has `size` bytes, and is not used any more.
-    pub unsafe fn dealloc(&self, block: *mut u8, size: usize) {
+    pub(crate) unsafe fn dealloc(&self, block: *mut u8, size: usize) {
         let start = block.expose_provenance();
         // SAFETY: only this block uses the mapping.
         unsafe { self.keep_or_unmap(start..start + mapping(size)) };
@@ -97,7 +97,7 @@ impl Mapped {
     ///
     /// # Safety
     /// `block` is from this allocator and has `old` bytes. It is not used any more unless null is returned.
-    pub unsafe fn realloc(&self, block: *mut u8, old: usize, new: usize) -> *mut u8 {
+    pub(crate) unsafe fn realloc(&self, block: *mut u8, old: usize, new: usize) -> *mut u8 {
         let (from, to) = (mapping(old), mapping(new));
         if to > from {
             // SAFETY: guaranteed by the caller.
@@ -112,7 +112,7 @@ impl Mapped {
     }
 
     /// Unmaps free memory that was free in the last `rounds` calls, too.
-    pub fn release(&self, rounds: u32) {
+    pub(crate) fn release(&self, rounds: u32) {
         if let Ok(mut free_ranges) = self.free_ranges.lock() {
             free_ranges.count_round();
         }

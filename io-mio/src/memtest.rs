@@ -13,7 +13,7 @@ because it can test all of it.
 ";
 
 /// Tests this many megabytes; returns whether they kept what was written.
-pub fn run(megabytes: usize, out: &mut impl Write) -> io::Result<bool> {
+pub(crate) fn run(megabytes: usize, out: &mut impl Write) -> io::Result<bool> {
     let words = megabytes.saturating_mul((1 << 20) / size_of::<u64>());
     let mut memory: Vec<u64> = Vec::new();
     if memory.try_reserve_exact(words).is_err() {

@@ -14,7 +14,7 @@ const WAITING_MAX: usize = 32;
 type TextRequest = SyncSender<String>;
 
 /// The endpoint for Prometheus.
-pub struct Endpoint {
+pub(crate) struct Endpoint {
     server: Option<reprise_web::Server>,
     requests: Receiver<TextRequest>,
     sender: SyncSender<TextRequest>,
@@ -23,7 +23,7 @@ pub struct Endpoint {
 
 impl Endpoint {
     /// An endpoint that does not listen yet. Threads wake `waker` when they need the text.
-    pub fn new(waker: Arc<Waker>) -> Endpoint {
+    pub(crate) fn new(waker: Arc<Waker>) -> Endpoint {
         let (sender, requests) = sync_channel(WAITING_MAX);
         Endpoint {
             server: None,
@@ -34,7 +34,7 @@ impl Endpoint {
     }
 
     /// Closes the port, and opens it as the configuration says now. An error is a line for the log.
-    pub fn listen(&mut self, config: &Config) -> Result<(), String> {
+    pub(crate) fn listen(&mut self, config: &Config) -> Result<(), String> {
         self.server = None;
         let (host, port) = (&config.metrics_bind, config.metrics_port);
         if port == 0 {
@@ -59,7 +59,7 @@ impl Endpoint {
     }
 
     /// Sends the text to the threads that need it.
-    pub fn answer(&self, render: impl FnOnce() -> String) {
+    pub(crate) fn answer(&self, render: impl FnOnce() -> String) {
         let waiting: Vec<TextRequest> = self.requests.try_iter().take(WAITING_MAX).collect();
         if waiting.is_empty() {
             return;

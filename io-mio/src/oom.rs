@@ -8,7 +8,7 @@ const PATH: &str = "/proc/self/oom_score_adj";
 
 /// The OOM score adjustment of this process.
 #[derive(Default)]
-pub struct OomScore {
+pub(crate) struct OomScore {
     /// The original value, if it was changed.
     base: Option<i32>,
     /// Whether the server is a replica.
@@ -17,7 +17,7 @@ pub struct OomScore {
 
 impl OomScore {
     /// Sets whether the server is a replica. Takes effect with the next [`OomScore::apply`].
-    pub fn set_replica(&mut self, replica: bool) {
+    pub(crate) fn set_replica(&mut self, replica: bool) {
         self.replica = replica;
     }
 
@@ -25,7 +25,7 @@ impl OomScore {
     ///
     /// # Errors
     /// The value cannot be set; the reason is in the log.
-    pub fn apply(&mut self, config: &Config, log: &Logger) -> Result<(), ()> {
+    pub(crate) fn apply(&mut self, config: &Config, log: &Logger) -> Result<(), ()> {
         let [primary, replica, _child] = config.oom_score_adj_values.0;
         let value = if self.replica { replica } else { primary };
         let on = config.oom_score_adj != OomScoreAdj::No;

@@ -26,7 +26,7 @@ const SAMPLES: usize = 16;
 const SAMPLE_BYTES: usize = 1024;
 
 /// The current setting.
-pub struct Pages {
+pub(crate) struct Pages {
     huge: bool,
     /// The process has huge pages, even if it gets no new ones during a snapshot.
     held: bool,
@@ -42,7 +42,7 @@ pub struct Pages {
 
 impl Pages {
     /// At the start of the process: no huge pages.
-    pub fn without_huge_pages() -> Pages {
+    pub(crate) fn without_huge_pages() -> Pages {
         Pages {
             huge: false,
             held: false,
@@ -54,13 +54,13 @@ impl Pages {
     }
 
     /// Whether the process has huge pages.
-    pub fn are_huge(&self) -> bool {
+    pub(crate) fn are_huge(&self) -> bool {
         self.held
     }
 
     /// Begins or ends a short time without new huge pages.
     #[inline]
-    pub fn pause(&mut self, paused: bool) {
+    pub(crate) fn pause(&mut self, paused: bool) {
         if std::mem::replace(&mut self.paused, paused) != paused && self.huge {
             sys::allow_huge_pages(!paused);
         }
@@ -68,7 +68,7 @@ impl Pages {
 
     /// Allows or forbids huge pages for a process of `rss_bytes`. One that is `busy` enough for I/O threads gets
     /// them at any size.
-    pub fn update(&mut self, rss_bytes: u64, busy: bool, snapshot: bool, has_holes: bool) {
+    pub(crate) fn update(&mut self, rss_bytes: u64, busy: bool, snapshot: bool, has_holes: bool) {
         if std::mem::replace(&mut self.has_holes, has_holes) != has_holes && has_holes {
             // If that fails, some megabytes stay.
             let _ = thread::Builder::new()

@@ -80,7 +80,7 @@ struct Listening {
 }
 
 /// The process's relations to its environment.
-pub struct Environment {
+pub(crate) struct Environment {
     /// The sources of the configuration.
     pub sources: Sources,
     /// The connection to systemd or upstart.
@@ -92,7 +92,7 @@ pub struct Environment {
 }
 
 /// The engine and everything that it needs to run.
-pub struct Server {
+pub(crate) struct Server {
     sockets: Sockets,
     threads: IoThreads,
     engine: Recorded,
@@ -141,7 +141,7 @@ pub struct Server {
 
 impl Server {
     /// Prepares the loop for an engine that was created at a time of this clock.
-    pub fn new(
+    pub(crate) fn new(
         mut engine: Recorded,
         clock: Clock,
         opened: Vec<(Listener, Open)>,
@@ -233,7 +233,7 @@ impl Server {
     }
 
     /// Serves until the engine exits; returns the exit code. An error becomes the last line of the log.
-    pub fn run(mut self) -> Result<i32, String> {
+    pub(crate) fn run(mut self) -> Result<i32, String> {
         crash::set_engine(&mut self.engine);
         let served = self
             .metrics

@@ -90,7 +90,10 @@ impl Regions {
 }
 
 /// For each page of the region at `start`, whether it is in memory.
-pub fn pages_in_memory(pagemap: &File, start: usize) -> io::Result<impl Iterator<Item = bool>> {
+pub(crate) fn pages_in_memory(
+    pagemap: &File,
+    start: usize,
+) -> io::Result<impl Iterator<Item = bool>> {
     // <https://docs.kernel.org/admin-guide/mm/pagemap.html>: 64 bits for each page; the highest says it is there.
     let page_bytes = rustix::param::page_size();
     let mut pages = vec![[0; size_of::<u64>()]; REGION_BYTES / page_bytes];
@@ -108,7 +111,7 @@ fn entered_by(address: usize, size: usize) -> Option<usize> {
 
 /// To be called with each new block of mimalloc.
 #[inline]
-pub fn note(block: *mut u8, size: usize) {
+pub(crate) fn note(block: *mut u8, size: usize) {
     #[cold]
     #[inline(never)]
     fn enter(region: usize) {
@@ -128,7 +131,7 @@ fn wake() {
 }
 
 /// Turns it on or off: small pages need no help.
-pub fn set(on: bool) {
+pub(crate) fn set(on: bool) {
     if IS_ON.load(Relaxed) != on {
         IS_ON.store(on, Relaxed);
         wake();
@@ -136,13 +139,13 @@ pub fn set(on: bool) {
 }
 
 /// To be called when memory has gone back to the system, so that it counts as new when it is used again.
-pub fn has_shrunk() {
+pub(crate) fn has_shrunk() {
     HAS_SHRUNK.store(true, Relaxed);
     wake();
 }
 
 /// Starts the thread on these CPUs, unless the process has only one.
-pub fn start(cpus: String) -> io::Result<()> {
+pub(crate) fn start(cpus: String) -> io::Result<()> {
     if !cfg!(target_os = "linux") || !cpus::are_several() {
         return Ok(());
     }

@@ -144,7 +144,7 @@ impl Round {
 }
 
 /// Keeps the process's resident memory within `maxmemory` and its headroom.
-pub struct Pressure {
+pub(crate) struct Pressure {
     round: Option<Round>,
     /// The least of each figure since the last pass.
     low: Reading,
@@ -164,7 +164,7 @@ pub struct Pressure {
 
 impl Pressure {
     /// For a process that has not been measured yet.
-    pub fn new(purger: Purger) -> Pressure {
+    pub(crate) fn new(purger: Purger) -> Pressure {
         Pressure {
             round: None,
             low: Reading::default(),
@@ -183,26 +183,26 @@ impl Pressure {
     }
 
     /// Passes a regular measurement to the engine.
-    pub fn report(&mut self, rss_bytes: u64, available_bytes: u64, engine: &mut Recorded) {
+    pub(crate) fn report(&mut self, rss_bytes: u64, available_bytes: u64, engine: &mut Recorded) {
         self.report.available_bytes = available_bytes;
         self.report.waste_bytes = rss_bytes.saturating_sub(engine.data_bytes());
         engine.report(Report::Waste(self.report));
     }
 
     /// Whether the headroom that is left is too little for new huge pages.
-    pub fn needs_small_pages(&self) -> bool {
+    pub(crate) fn needs_small_pages(&self) -> bool {
         self.needs_small_pages
     }
 
     /// When [`Pressure::update`] has to be called even if nothing happens. During a pass, its steps cause turns.
-    pub fn deadline(&self) -> Option<u64> {
+    pub(crate) fn deadline(&self) -> Option<u64> {
         let is_purging = self.round?.stage != Stage::Pass;
         is_purging.then_some(self.measure_us)
     }
 
     /// To be called in each turn, before defragmentation has its step.
     #[inline]
-    pub fn update(
+    pub(crate) fn update(
         &mut self,
         now_us: u64,
         rss_bytes: impl Fn() -> u64,

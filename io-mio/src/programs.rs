@@ -12,13 +12,13 @@ const NOT_STARTED: i32 = 2;
 
 /// The programs that are running, with the engine's numbers.
 #[derive(Default)]
-pub struct Programs {
+pub(crate) struct Programs {
     running: Vec<(u64, Child)>,
 }
 
 impl Programs {
     /// Starts or kills a program.
-    pub fn perform(&mut self, engine: &mut Recorded, now: Now, request: ProgramRequest) {
+    pub(crate) fn perform(&mut self, engine: &mut Recorded, now: Now, request: ProgramRequest) {
         match request {
             ProgramRequest::Run { id, words } => {
                 let event = self.start(id, &words);
@@ -35,7 +35,7 @@ impl Programs {
     }
 
     /// Tells the engine which programs have ended.
-    pub fn report_ended(&mut self, engine: &mut Recorded, now: Now) {
+    pub(crate) fn report_ended(&mut self, engine: &mut Recorded, now: Now) {
         self.running.retain_mut(|(id, child)| {
             let (code, signal) = match child.try_wait() {
                 Ok(None) => return true,

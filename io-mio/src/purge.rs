@@ -15,7 +15,7 @@ const EVERY_MS: u32 = 100;
 static PURGING: Mutex<()> = Mutex::new(());
 
 /// Starts the thread on these CPUs.
-pub fn start(cpus: String) -> io::Result<()> {
+pub(crate) fn start(cpus: String) -> io::Result<()> {
     thread::Builder::new().name("purge".into()).spawn(move || {
         cpus::bind(&cpus);
         sys::yield_to_others();
@@ -30,7 +30,7 @@ pub fn start(cpus: String) -> io::Result<()> {
 }
 
 /// Returns all free memory on request. Its thread starts with the first.
-pub struct Purger {
+pub(crate) struct Purger {
     cpus: String,
     /// Requests to the thread, and its answers.
     thread: Option<(Sender<()>, Receiver<()>)>,
@@ -40,7 +40,7 @@ pub struct Purger {
 
 impl Purger {
     /// A purger that works on these CPUs.
-    pub fn new(cpus: String) -> Purger {
+    pub(crate) fn new(cpus: String) -> Purger {
         Purger {
             cpus,
             thread: None,
@@ -49,7 +49,7 @@ impl Purger {
     }
 
     /// Begins to return what is free now.
-    pub fn request(&mut self) {
+    pub(crate) fn request(&mut self) {
         let (requests, _) = self.thread.get_or_insert_with(|| {
             let ((requests, requested), (answer, answers)) = (mpsc::channel(), mpsc::channel());
             let cpus = self.cpus.clone();
@@ -71,7 +71,7 @@ impl Purger {
     }
 
     /// Whether all requests are done. Waits at most `most` for each.
-    pub fn wait(&mut self, most: Duration) -> bool {
+    pub(crate) fn wait(&mut self, most: Duration) -> bool {
         while let Some((_, answers)) = self.thread.as_ref().filter(|_| self.open > 0) {
             if answers.recv_timeout(most) == Err(RecvTimeoutError::Timeout) {
                 return false;

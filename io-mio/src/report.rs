@@ -10,7 +10,7 @@ use std::os::unix::fs::FileExt;
 const ALLOCATOR: &str = "mimalloc";
 
 /// Minimum interval between two reports.
-pub const INTERVAL_US: u64 = 100_000;
+pub(crate) const INTERVAL_US: u64 = 100_000;
 
 /// A container can be resized: its limit is read again after this many microseconds.
 const CONTAINER_INTERVAL_US: u64 = 5_000_000;
@@ -20,7 +20,7 @@ const CONTAINER_INTERVAL_US: u64 = 5_000_000;
 /// CPU time cannot exceed wall time, so the CPU clock is read only after turns whose wall time exceeds the record. The
 /// difference to its last reading may include earlier turns; it is read often enough that these are at most
 /// [`TurnMeter::SLACK_US`], which is the maximum error.
-pub struct TurnMeter {
+pub(crate) struct TurnMeter {
     longest_us: u64,
     mark_us: u64,
     since_mark_us: u64,
@@ -31,7 +31,7 @@ impl TurnMeter {
     const SLACK_US: u64 = 200;
 
     /// Starts to measure this thread.
-    pub fn new() -> TurnMeter {
+    pub(crate) fn new() -> TurnMeter {
         TurnMeter {
             longest_us: 0,
             mark_us: sys::thread_cpu_us(),
@@ -41,17 +41,17 @@ impl TurnMeter {
     }
 
     /// Records time spent on requests.
-    pub fn requests(&mut self, wall_us: u64) {
+    pub(crate) fn requests(&mut self, wall_us: u64) {
         self.turns.requests_us += wall_us;
     }
 
     /// Records time spent on timers.
-    pub fn tick(&mut self, wall_us: u64) {
+    pub(crate) fn tick(&mut self, wall_us: u64) {
         self.turns.ticks_us += wall_us;
     }
 
     /// Records the end of a turn with its wall time.
-    pub fn turn(&mut self, wall_us: u64) {
+    pub(crate) fn turn(&mut self, wall_us: u64) {
         self.turns.add(TurnReport {
             count: 1,
             total_us: wall_us,
@@ -70,7 +70,7 @@ impl TurnMeter {
     }
 
     /// The turns since the last call.
-    pub fn take_turns(&mut self) -> TurnReport {
+    pub(crate) fn take_turns(&mut self) -> TurnReport {
         std::mem::take(&mut self.turns)
     }
 
@@ -81,7 +81,7 @@ impl TurnMeter {
 }
 
 /// Collects the statistics.
-pub struct Reporter {
+pub(crate) struct Reporter {
     statm: Option<File>,
     page_bytes: u64,
     system_bytes: u64,
@@ -93,7 +93,7 @@ pub struct Reporter {
 
 impl Reporter {
     /// Opens the files that are read for each report.
-    pub fn new() -> Reporter {
+    pub(crate) fn new() -> Reporter {
         Reporter {
             statm: File::open("/proc/self/statm").ok(),
             page_bytes: sys::page_bytes(),
@@ -105,7 +105,7 @@ impl Reporter {
     }
 
     /// The memory that the container allows, if it has a limit.
-    pub fn container_bytes(&mut self, now_us: u64) -> Option<u64> {
+    pub(crate) fn container_bytes(&mut self, now_us: u64) -> Option<u64> {
         if now_us >= self.container_due_us {
             self.container_due_us = now_us + CONTAINER_INTERVAL_US;
             self.container_bytes = self.container.limit(self.system_bytes);
@@ -114,18 +114,18 @@ impl Reporter {
     }
 
     /// The container's limit, or else the machine's memory.
-    pub fn available_bytes(&mut self, now_us: u64) -> u64 {
+    pub(crate) fn available_bytes(&mut self, now_us: u64) -> u64 {
         self.container_bytes(now_us).unwrap_or(self.system_bytes)
     }
 
     /// The process's resident memory; 0 if it is not known.
-    pub fn rss_bytes(&self) -> u64 {
+    pub(crate) fn rss_bytes(&self) -> u64 {
         let rss_bytes = self.rss_pages().map(|pages| pages * self.page_bytes);
         rss_bytes.or_else(sys::resident_bytes).unwrap_or(0)
     }
 
     /// The current statistics, with the longest turn since the last report.
-    pub fn report(&self, turns: &mut TurnMeter) -> MemoryReport {
+    pub(crate) fn report(&self, turns: &mut TurnMeter) -> MemoryReport {
         let (cpu_user, cpu_sys) = sys::process_cpu();
         MemoryReport {
             rss_bytes: self.rss_bytes(),

@@ -17,14 +17,14 @@ type Addresses = io::Result<Vec<SocketAddr>>;
 
 /// A connection that waits for the addresses of its host.
 #[derive(Clone, Copy)]
-pub struct Destination {
+pub(crate) struct Destination {
     pub conn: ConnId,
     pub port: u16,
     pub tls: bool,
 }
 
 /// The look-ups that are under way, and who waits for them.
-pub struct Resolver {
+pub(crate) struct Resolver {
     look_up: fn(&str) -> Addresses,
     wake: Arc<dyn Fn() + Send + Sync>,
     cpus: String,
@@ -36,7 +36,7 @@ pub struct Resolver {
 
 impl Resolver {
     /// Its threads run on these CPUs, and call `wake` when there is an answer.
-    pub fn new(wake: impl Fn() + Send + Sync + 'static, cpus: String) -> Resolver {
+    pub(crate) fn new(wake: impl Fn() + Send + Sync + 'static, cpus: String) -> Resolver {
         Resolver {
             look_up: |host| (host, 0).to_socket_addrs().map(Iterator::collect),
             wake: Arc::new(wake),
@@ -48,7 +48,7 @@ impl Resolver {
     }
 
     /// Has `host` looked up. [`Resolver::answer`] returns the outcome.
-    pub fn ask(&mut self, host: String, destination: Destination) {
+    pub(crate) fn ask(&mut self, host: String, destination: Destination) {
         if !self.waiting.contains_key(&host)
             && let Err(error) = self.start_lookup(host.clone())
         {
@@ -76,7 +76,7 @@ impl Resolver {
     }
 
     /// Drops the answer for this connection.
-    pub fn forget(&mut self, conn: ConnId) {
+    pub(crate) fn forget(&mut self, conn: ConnId) {
         for destinations in self.waiting.values_mut() {
             destinations.retain(|it| it.conn != conn);
         }
@@ -84,7 +84,7 @@ impl Resolver {
     }
 
     /// The next connection whose look-up has ended.
-    pub fn answer(&mut self) -> Option<(Destination, Addresses)> {
+    pub(crate) fn answer(&mut self) -> Option<(Destination, Addresses)> {
         while !self.waiting.is_empty()
             && let Ok((host, addresses)) = self.results.1.try_recv()
         {

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The signals that have arrived.
-pub struct Signals {
+pub(crate) struct Signals {
     /// Becomes readable when a signal arrives.
     pub pipe: UnixStream,
     terminate: Arc<AtomicBool>,
@@ -25,7 +25,7 @@ pub struct Signals {
 
 impl Signals {
     /// Installs the signal handlers.
-    pub fn install() -> io::Result<Signals> {
+    pub(crate) fn install() -> io::Result<Signals> {
         let (pipe, sender) = std::os::unix::net::UnixStream::pair()?;
         pipe.set_nonblocking(true)?;
         let [terminate, quit, interrupt, hang_up, shutdown_requested] =
@@ -59,7 +59,7 @@ impl Signals {
     }
 
     /// The name of a signal that requests a shutdown, once for each time that it arrived.
-    pub fn shutdown(&mut self) -> Option<&'static str> {
+    pub(crate) fn shutdown(&mut self) -> Option<&'static str> {
         let mut bytes = [0; 64];
         while matches!(self.pipe.read(&mut bytes), Ok(n) if n > 0) {}
         let signals = [
@@ -77,12 +77,12 @@ impl Signals {
     }
 
     /// Whether SIGHUP arrived since the last call. To be called after [`Signals::shutdown`], which empties the pipe.
-    pub fn reload(&self) -> bool {
+    pub(crate) fn reload(&self) -> bool {
         self.hang_up.swap(false, Ordering::Relaxed)
     }
 
     /// The shutdown was cancelled: the next SIGINT requests one again.
-    pub fn shutdown_cancelled(&self) {
+    pub(crate) fn shutdown_cancelled(&self) {
         self.shutdown_requested.store(false, Ordering::Relaxed);
     }
 }

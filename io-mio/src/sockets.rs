@@ -22,7 +22,7 @@ const FEW_SOCKETS: usize = 3;
 const CIPHER_BYTES: usize = 16 * 1024;
 
 /// The data that was read in a turn.
-pub struct Arena {
+pub(crate) struct Arena {
     bytes: Box<[u8]>,
     used: usize,
     /// The connection, start and length of each read.
@@ -31,7 +31,7 @@ pub struct Arena {
 
 impl Arena {
     /// An arena for `room` bytes.
-    pub fn new(room: usize) -> Arena {
+    pub(crate) fn new(room: usize) -> Arena {
         Arena {
             bytes: vec![0; room].into_boxed_slice(),
             used: 0,
@@ -40,18 +40,18 @@ impl Arena {
     }
 
     /// Removes all data.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.used = 0;
         self.spans.clear();
     }
 
     /// Number of bytes that were read.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.used
     }
 
     /// The reads, in order.
-    pub fn reads(&self) -> impl ExactSizeIterator<Item = (ConnId, &[u8])> {
+    pub(crate) fn reads(&self) -> impl ExactSizeIterator<Item = (ConnId, &[u8])> {
         let bytes = |&(id, start, len): &(ConnId, usize, usize)| (id, &self.bytes[start..][..len]);
         self.spans.iter().map(bytes)
     }
@@ -59,7 +59,7 @@ impl Arena {
 
 /// Limits for handshakes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct HandshakeLimits {
+pub(crate) struct HandshakeLimits {
     /// Handshakes that are continued in a turn: one takes longer than a hundred commands, and other clients must not
     /// wait for many.
     pub per_turn: u32,
@@ -68,7 +68,7 @@ pub struct HandshakeLimits {
 }
 
 /// A connection that has ended.
-pub struct EndedConnection {
+pub(crate) struct EndedConnection {
     /// The connection's id.
     pub conn: ConnId,
     /// The reason, for the log; empty for an orderly end.
@@ -79,7 +79,7 @@ pub struct EndedConnection {
 
 /// The result of a write.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Written {
+pub(crate) struct Written {
     /// Number of bytes that the socket took.
     pub taken: usize,
     /// Whether the socket can take more now.
@@ -87,7 +87,7 @@ pub struct Written {
 }
 
 /// The sockets of one thread, with its poll and its ready list.
-pub struct Sockets {
+pub(crate) struct Sockets {
     poll: Poll,
     conns: Conns,
     /// Sockets that may have data.
@@ -110,7 +110,7 @@ pub struct Sockets {
 
 impl Sockets {
     /// No sockets yet.
-    pub fn new() -> io::Result<Sockets> {
+    pub(crate) fn new() -> io::Result<Sockets> {
         Ok(Sockets {
             poll: Poll::new()?,
             conns: Conns::default(),
@@ -129,12 +129,16 @@ impl Sockets {
     }
 
     /// To register other things than connections, with tokens that are no connection's id.
-    pub fn registry(&self) -> &Registry {
+    pub(crate) fn registry(&self) -> &Registry {
         self.poll.registry()
     }
 
     /// Waits for events.
-    pub fn poll(&mut self, events: &mut Events, timeout: Option<Duration>) -> io::Result<()> {
+    pub(crate) fn poll(
+        &mut self,
+        events: &mut Events,
+        timeout: Option<Duration>,
+    ) -> io::Result<()> {
         match self.poll.poll(events, timeout) {
             Err(error) if error.kind() == ErrorKind::Interrupted => {
                 events.clear();
@@ -145,12 +149,12 @@ impl Sockets {
     }
 
     /// Whether there is work without any further event.
-    pub fn has_work(&self) -> bool {
+    pub(crate) fn has_work(&self) -> bool {
         self.has_work_within(|_, room| room)
     }
 
     /// Like `has_work`, if `room` limits reads, as in [`Sockets::read`]: a connection that must not be read now is no work.
-    pub fn has_work_within(&self, room: impl Fn(ConnId, usize) -> usize) -> bool {
+    pub(crate) fn has_work_within(&self, room: impl Fn(ConnId, usize) -> usize) -> bool {
         !self.ready.is_empty()
             || self.unread.iter().any(|id| room(*id, READ_BYTES) > 0)
             || !self.opened.is_empty()
@@ -159,13 +163,13 @@ impl Sockets {
     }
 
     /// When the oldest handshake times out.
-    pub fn handshake_due(&self) -> Option<Instant> {
+    pub(crate) fn handshake_due(&self) -> Option<Instant> {
         let (came, _) = self.handshakes.front()?;
         Some(*came + self.limits.timeout)
     }
 
     /// Adds a connection.
-    pub fn add(&mut self, mut conn: Box<Conn>) -> io::Result<()> {
+    pub(crate) fn add(&mut self, mut conn: Box<Conn>) -> io::Result<()> {
         conn.register(self.poll.registry())?;
         if let Stream::Tls(_) = conn.stream
             && self.cipher.is_empty()
@@ -185,7 +189,7 @@ impl Sockets {
     }
 
     /// Removes a connection without closing it.
-    pub fn take(&mut self, id: ConnId) -> Option<Box<Conn>> {
+    pub(crate) fn take(&mut self, id: ConnId) -> Option<Box<Conn>> {
         let mut conn = self.conns.remove(id)?;
         // (This fails only if it is not registered.)
         let _ = conn.deregister(self.poll.registry());
@@ -197,7 +201,7 @@ impl Sockets {
         clippy::vec_box,
         reason = "they stay where they are while they change hands"
     )]
-    pub fn take_accepted(&mut self) -> Vec<Box<Conn>> {
+    pub(crate) fn take_accepted(&mut self) -> Vec<Box<Conn>> {
         let mut all: Vec<Box<Conn>> = self.conns.take_accepted().collect();
         for conn in &mut all {
             let _ = conn.deregister(self.poll.registry());
@@ -206,22 +210,22 @@ impl Sockets {
     }
 
     /// The connection with this id.
-    pub fn get_mut(&mut self, id: ConnId) -> Option<&mut Conn> {
+    pub(crate) fn get_mut(&mut self, id: ConnId) -> Option<&mut Conn> {
         self.conns.get_mut(id)
     }
 
     /// Frees the index of a connection that is closed except for output that its socket has yet to take.
-    pub fn free_index(&mut self, id: ConnId) {
+    pub(crate) fn free_index(&mut self, id: ConnId) {
         self.conns.free_index(id);
     }
 
     /// Closes a connection. False if there is none with this id.
-    pub fn close(&mut self, id: ConnId) -> bool {
+    pub(crate) fn close(&mut self, id: ConnId) -> bool {
         self.conns.remove(id).is_some()
     }
 
     /// Handles an event of a connection.
-    pub fn handle_event(&mut self, event: &Event) {
+    pub(crate) fn handle_event(&mut self, event: &Event) {
         let id = ConnId::from_bits(event.token().0 as u64);
         let Some(conn) = self.conns.get_mut(id) else {
             return;
@@ -256,7 +260,7 @@ impl Sockets {
 
     /// Reads the ready sockets until the arena is full. `room` returns how much may be read from a connection; if that
     /// is nothing, it is tried again in the next turn.
-    pub fn read(&mut self, arena: &mut Arena, room: impl Fn(ConnId, usize) -> usize) {
+    pub(crate) fn read(&mut self, arena: &mut Arena, room: impl Fn(ConnId, usize) -> usize) {
         self.ready.extend(self.unread.drain(..));
         let mut handshakes_left = self.limits.per_turn;
         for _ in 0..self.ready.len() {
@@ -330,7 +334,7 @@ impl Sockets {
     }
 
     /// Writes output, `offered` bytes in all, to a connection.
-    pub fn write(&mut self, id: ConnId, slices: &[IoSlice<'_>], offered: usize) -> Written {
+    pub(crate) fn write(&mut self, id: ConnId, slices: &[IoSlice<'_>], offered: usize) -> Written {
         let Some(conn) = self.conns.get_mut(id) else {
             return Written::default();
         };
@@ -373,7 +377,7 @@ impl Sockets {
     }
 
     /// A connection has ended.
-    pub fn end_connection(&mut self, id: ConnId, reason: String) {
+    fn end_connection(&mut self, id: ConnId, reason: String) {
         if let Some(conn) = self.conns.remove(id) {
             self.lost.push(EndedConnection {
                 conn: id,
@@ -419,7 +423,7 @@ impl Sockets {
     }
 
     /// Closes connections whose handshake takes too long. (The engine closes outgoing ones.)
-    pub fn end_slow_handshakes(&mut self) {
+    pub(crate) fn end_slow_handshakes(&mut self) {
         while let Some(&(came, id)) = self.handshakes.front() {
             let conn = self.conns.get_mut(id);
             let (in_handshake, heard) = conn.map_or((false, false), |conn| {

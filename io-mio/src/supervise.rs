@@ -24,7 +24,7 @@ const EXTEND_BY: Duration = Duration::from_secs(60);
 
 /// The connection to the supervisor, if there is one.
 #[derive(Default)]
-pub struct Supervisor {
+pub(crate) struct Supervisor {
     systemd: Option<(UnixDatagram, SocketAddr)>,
     /// Messages that systemd could not take yet, in order.
     unsent: VecDeque<String>,
@@ -34,7 +34,7 @@ pub struct Supervisor {
 
 impl Supervisor {
     /// Detects the supervisor, as far as `supervised` allows it, and sets `supervised` to the result.
-    pub fn find(config: &mut Config, log: &Logger) -> Supervisor {
+    pub(crate) fn find(config: &mut Config, log: &Logger) -> Supervisor {
         let wanted = match config.supervised {
             Supervised::Auto if env::var_os("UPSTART_JOB").is_some() => Supervised::Upstart,
             Supervised::Auto if env::var_os("NOTIFY_SOCKET").is_some() => Supervised::Systemd,
@@ -70,7 +70,7 @@ impl Supervisor {
     }
 
     /// Reports a change of the engine's status.
-    pub fn report_status(&mut self, status: Status) {
+    pub(crate) fn report_status(&mut self, status: Status) {
         self.extend_at = match status {
             Status::Stopping | Status::Saving => Some(Instant::now()),
             Status::Ready { .. } | Status::Failed | Status::Resumed => None,
@@ -90,7 +90,7 @@ impl Supervisor {
     }
 
     /// Reports that the configuration is being reloaded, until [`Supervisor::reloaded`].
-    pub fn reloading(&mut self) {
+    pub(crate) fn reloading(&mut self) {
         if self.systemd.is_some() {
             let mono_us = sys::monotonic_us();
             self.send(&format!("RELOADING=1\nMONOTONIC_USEC={mono_us}\n"));
@@ -98,12 +98,12 @@ impl Supervisor {
     }
 
     /// Reports the end of a reload.
-    pub fn reloaded(&mut self) {
+    pub(crate) fn reloaded(&mut self) {
         self.send("READY=1\n");
     }
 
     /// To be called regularly: requests more time if necessary, and sends queued messages.
-    pub fn tick(&mut self, now: Instant) {
+    pub(crate) fn tick(&mut self, now: Instant) {
         if self.extend_at.is_some_and(|due| due <= now) {
             self.extend_at = Some(now + EXTEND_EVERY);
             let micros = EXTEND_BY.as_micros();

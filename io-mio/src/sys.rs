@@ -26,7 +26,7 @@ fn clock_ns(clock: libc::clockid_t) -> u64 {
 
 /// Asks the processor for a value's cache line, to write to it. This is only a hint.
 #[inline(always)]
-pub fn prefetch_to_write<T>(value: &T) {
+pub(crate) fn prefetch_to_write<T>(value: &T) {
     #[cfg(target_arch = "x86_64")]
     // SAFETY: a prefetch has no effect that the program can observe. Processors without this one ignore it.
     unsafe {
@@ -37,24 +37,24 @@ pub fn prefetch_to_write<T>(value: &T) {
 }
 
 /// Whether this process may execute a file.
-pub fn is_executable(path: &Path) -> bool {
+pub(crate) fn is_executable(path: &Path) -> bool {
     access(path, Access::EXEC_OK).is_ok()
 }
 
 /// CPU time of this thread in microseconds. This is a system call: do not use it for each command.
-pub fn thread_cpu_us() -> u64 {
+pub(crate) fn thread_cpu_us() -> u64 {
     clock_ns(libc::CLOCK_THREAD_CPUTIME_ID) / 1000
 }
 
 /// CPU time of another thread of this process in microseconds, if the system provides it.
 #[cfg(not(target_os = "linux"))]
-pub fn cpu_us_of(_thread: libc::pthread_t) -> Option<u64> {
+pub(crate) fn cpu_us_of(_thread: libc::pthread_t) -> Option<u64> {
     None
 }
 
 /// CPU time of another thread of this process in microseconds, if the system provides it.
 #[cfg(target_os = "linux")]
-pub fn cpu_us_of(thread: libc::pthread_t) -> Option<u64> {
+pub(crate) fn cpu_us_of(thread: libc::pthread_t) -> Option<u64> {
     let (mut id, mut time) = (0, MaybeUninit::<libc::timespec>::zeroed());
     // SAFETY: both pointers may be written to, and zero is a valid time. For a thread that has ended the call returns
     // an error.
@@ -70,7 +70,7 @@ pub fn cpu_us_of(thread: libc::pthread_t) -> Option<u64> {
 }
 
 /// A clock that advances every few milliseconds and costs almost nothing to read.
-pub fn coarse_ns() -> u64 {
+pub(crate) fn coarse_ns() -> u64 {
     #[cfg(target_os = "linux")]
     const COARSE: libc::clockid_t = libc::CLOCK_MONOTONIC_COARSE;
     #[cfg(not(target_os = "linux"))]
@@ -79,17 +79,17 @@ pub fn coarse_ns() -> u64 {
 }
 
 /// The system's monotonic clock in microseconds, which is the same for all processes.
-pub fn monotonic_us() -> u64 {
+pub(crate) fn monotonic_us() -> u64 {
     clock_ns(libc::CLOCK_MONOTONIC) / 1000
 }
 
 /// CPU seconds of the process, in user mode and in the kernel.
-pub fn process_cpu() -> (f64, f64) {
+pub(crate) fn process_cpu() -> (f64, f64) {
     cpu_seconds(libc::RUSAGE_SELF)
 }
 
 /// CPU seconds of this thread, in user mode and in the kernel. (Only Linux has this; elsewhere those of the process.)
-pub fn thread_cpu() -> (f64, f64) {
+pub(crate) fn thread_cpu() -> (f64, f64) {
     #[cfg(target_os = "linux")]
     return cpu_seconds(libc::RUSAGE_THREAD);
     #[cfg(not(target_os = "linux"))]
@@ -109,18 +109,18 @@ fn cpu_seconds(of: libc::c_int) -> (f64, f64) {
 
 /// Allows or forbids huge pages for future page faults of this process. Existing pages remain.
 #[cfg(target_os = "linux")]
-pub fn allow_huge_pages(allowed: bool) {
+pub(crate) fn allow_huge_pages(allowed: bool) {
     // A kernel without huge pages returns an error.
     let _ = rustix::thread::disable_transparent_huge_pages(!allowed);
 }
 
 /// Allows or forbids huge pages for future page faults of this process.
 #[cfg(not(target_os = "linux"))]
-pub fn allow_huge_pages(_allowed: bool) {}
+pub(crate) fn allow_huge_pages(_allowed: bool) {}
 
 /// Converts the small pages of a range to huge pages. Their content does not change.
 #[cfg(target_os = "linux")]
-pub fn collapse(start: usize, len: usize) {
+pub(crate) fn collapse(start: usize, len: usize) {
     let start = std::ptr::without_provenance_mut(start);
     // SAFETY: this changes how memory is mapped, not its content; the kernel checks the addresses.
     unsafe { libc::madvise(start, len, libc::MADV_COLLAPSE) };
@@ -128,11 +128,11 @@ pub fn collapse(start: usize, len: usize) {
 
 /// Other systems convert no pages.
 #[cfg(not(target_os = "linux"))]
-pub fn collapse(_start: usize, _len: usize) {}
+pub(crate) fn collapse(_start: usize, _len: usize) {}
 
 /// Converts the huge page to small pages of which the small page at `start` is a part. Their content does not change.
 #[cfg(target_os = "linux")]
-pub fn split_huge_page(start: usize) {
+pub(crate) fn split_huge_page(start: usize) {
     let start = std::ptr::without_provenance_mut(start);
     // SAFETY: this changes how memory is mapped, not its content; the kernel checks the addresses. (It splits a huge page
     // to follow advice on a part of it.)
@@ -141,11 +141,11 @@ pub fn split_huge_page(start: usize) {
 
 /// Other systems have no huge pages to split.
 #[cfg(not(target_os = "linux"))]
-pub fn split_huge_page(_start: usize) {}
+pub(crate) fn split_huge_page(_start: usize) {}
 
 /// Maps the pages of a range as a write would, without changing its content. Kernels before 5.14 refuse.
 #[cfg(target_os = "linux")]
-pub fn populate(start: usize, len: usize) {
+pub(crate) fn populate(start: usize, len: usize) {
     let start = std::ptr::without_provenance_mut(start);
     // SAFETY: this changes how memory is mapped, not its content; the kernel checks the addresses.
     unsafe { libc::madvise(start, len, libc::MADV_POPULATE_WRITE) };
@@ -153,31 +153,31 @@ pub fn populate(start: usize, len: usize) {
 
 /// Other systems map pages when they are written.
 #[cfg(not(target_os = "linux"))]
-pub fn populate(_start: usize, _len: usize) {}
+pub(crate) fn populate(_start: usize, _len: usize) {}
 
 /// Uses the batch scheduling policy for this thread, on Linux: when it wakes, it does not interrupt other threads. (It
 /// still gets an idle CPU at once.)
-pub fn run_in_batches() {
+pub(crate) fn run_in_batches() {
     #[cfg(target_os = "linux")]
     set_policy(libc::SCHED_BATCH);
 }
 
 /// Undoes [`run_in_batches`].
-pub fn run_as_usual() {
+pub(crate) fn run_as_usual() {
     #[cfg(target_os = "linux")]
     set_policy(libc::SCHED_OTHER);
 }
 
 /// Whether this thread has the usual scheduling policy.
 #[cfg(target_os = "linux")]
-pub fn runs_as_usual() -> bool {
+pub(crate) fn runs_as_usual() -> bool {
     // SAFETY: this only asks about this thread.
     unsafe { libc::sched_getscheduler(0) == libc::SCHED_OTHER }
 }
 
 /// Whether this thread has the usual scheduling policy.
 #[cfg(not(target_os = "linux"))]
-pub fn runs_as_usual() -> bool {
+pub(crate) fn runs_as_usual() -> bool {
     true
 }
 
@@ -190,7 +190,7 @@ fn set_policy(policy: libc::c_int) {
 }
 
 /// Gives this thread the lowest priority, on Linux. Elsewhere the call would apply to the whole process.
-pub fn yield_to_others() {
+pub(crate) fn yield_to_others() {
     if cfg!(target_os = "linux") {
         // Errors are ignored.
         let _ = rustix::process::setpriority_process(None, 19);
@@ -198,7 +198,7 @@ pub fn yield_to_others() {
 }
 
 /// The soft and hard limits for open files.
-pub fn open_files_limit() -> io::Result<(u64, u64)> {
+pub(crate) fn open_files_limit() -> io::Result<(u64, u64)> {
     let mut limit = libc::rlimit {
         rlim_cur: 0,
         rlim_max: 0,
@@ -211,7 +211,7 @@ pub fn open_files_limit() -> io::Result<(u64, u64)> {
 }
 
 /// Sets both the soft and the hard limit for open files.
-pub fn set_open_files_limit(files: u64) -> io::Result<()> {
+pub(crate) fn set_open_files_limit(files: u64) -> io::Result<()> {
     let limit = Rlimit {
         current: Some(files),
         maximum: Some(files),
@@ -221,7 +221,7 @@ pub fn set_open_files_limit(files: u64) -> io::Result<()> {
 
 /// Continues in a child process with a session of its own and without a terminal. The parent exits. Must be called
 /// before any thread is started.
-pub fn daemonize() -> io::Result<()> {
+pub(crate) fn daemonize() -> io::Result<()> {
     // SAFETY: the process has one thread, so the child's memory is consistent.
     match unsafe { libc::fork() } {
         -1 => return Err(io::Error::last_os_error()),
@@ -239,19 +239,19 @@ pub fn daemonize() -> io::Result<()> {
 }
 
 /// The size of a memory page in bytes.
-pub fn page_bytes() -> u64 {
+pub(crate) fn page_bytes() -> u64 {
     rustix::param::page_size() as u64
 }
 
 /// The machine's memory in pages; 0 if it is not known.
-pub fn system_pages() -> u64 {
+pub(crate) fn system_pages() -> u64 {
     // SAFETY: the call takes a number.
     u64::try_from(unsafe { libc::sysconf(libc::_SC_PHYS_PAGES) }).unwrap_or(0)
 }
 
 /// The resident memory of this process, on macOS, which has no `/proc`.
 #[cfg(target_os = "macos")]
-pub fn resident_bytes() -> Option<u64> {
+pub(crate) fn resident_bytes() -> Option<u64> {
     let mut task = MaybeUninit::<libc::proc_taskinfo>::zeroed();
     let size = size_of_val(&task) as libc::c_int;
     // SAFETY: zero is a valid value, and the call writes no more than its size.
@@ -264,26 +264,26 @@ pub fn resident_bytes() -> Option<u64> {
 
 /// Other systems have no such call.
 #[cfg(not(target_os = "macos"))]
-pub fn resident_bytes() -> Option<u64> {
+pub(crate) fn resident_bytes() -> Option<u64> {
     None
 }
 
 /// Opens syslog. `ident` must live as long as the process, because the C library keeps the pointer.
-pub fn open_syslog(ident: &'static CStr, facility: i32) {
+pub(crate) fn open_syslog(ident: &'static CStr, facility: i32) {
     let options = libc::LOG_PID | libc::LOG_NDELAY | libc::LOG_NOWAIT;
     // SAFETY: `ident` is static.
     unsafe { libc::openlog(ident.as_ptr(), options, facility) };
 }
 
 /// Writes a line to syslog.
-pub fn syslog(priority: i32, text: &CStr) {
+pub(crate) fn syslog(priority: i32, text: &CStr) {
     // SAFETY: the format takes one string, and gets one.
     unsafe { libc::syslog(priority, c"%s".as_ptr(), text.as_ptr()) };
 }
 
 /// Binds this thread, and those that it starts later, to CPUs.
 #[cfg(target_os = "linux")]
-pub fn bind_to_cpus(cpus: &[usize]) -> io::Result<()> {
+pub(crate) fn bind_to_cpus(cpus: &[usize]) -> io::Result<()> {
     use rustix::thread::CpuSet;
     let mut set = CpuSet::new();
     for &cpu in cpus.iter().filter(|&&cpu| cpu < CpuSet::MAX_CPU) {
@@ -294,13 +294,13 @@ pub fn bind_to_cpus(cpus: &[usize]) -> io::Result<()> {
 
 /// Other systems bind no threads.
 #[cfg(not(target_os = "linux"))]
-pub fn bind_to_cpus(_cpus: &[usize]) -> io::Result<()> {
+pub(crate) fn bind_to_cpus(_cpus: &[usize]) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
 /// The paths that match a pattern, in order. This is the C library's glob(3), as in Redis, so that patterns match the
 /// same files.
-pub fn glob(pattern: &CStr) -> Vec<PathBuf> {
+pub(crate) fn glob(pattern: &CStr) -> Vec<PathBuf> {
     let mut found = MaybeUninit::<libc::glob_t>::zeroed();
     // SAFETY: zero is a valid glob_t. After success it contains this number of strings, which are valid until globfree.
     unsafe {
@@ -317,7 +317,7 @@ pub fn glob(pattern: &CStr) -> Vec<PathBuf> {
 }
 
 /// The number of a group, by its name.
-pub fn group_id(name: &str) -> Option<u32> {
+pub(crate) fn group_id(name: &str) -> Option<u32> {
     let name = CString::new(name).ok()?;
     let mut group = MaybeUninit::<libc::group>::zeroed();
     let mut found = std::ptr::null_mut();
@@ -337,7 +337,7 @@ pub fn group_id(name: &str) -> Option<u32> {
 }
 
 /// Continues as a user, with only that user's own group, if this is root. No other thread may run.
-pub fn become_user(name: &str) -> io::Result<()> {
+pub(crate) fn become_user(name: &str) -> io::Result<()> {
     if !rustix::process::geteuid().is_root() {
         return Ok(());
     }
@@ -355,7 +355,7 @@ pub fn become_user(name: &str) -> io::Result<()> {
 }
 
 /// Makes SIGUSR1 a request to stop, like SIGTERM.
-pub fn stop_on_sigusr1() -> io::Result<()> {
+pub(crate) fn stop_on_sigusr1() -> io::Result<()> {
     use signal_hook::low_level::{raise, register};
     // SAFETY: the handler only calls `raise`, which is async-signal-safe.
     unsafe { register(libc::SIGUSR1, || _ = raise(libc::SIGTERM)) }.map(drop)

@@ -8,7 +8,7 @@ use std::path::Path;
 
 /// A program that this one can be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Tool {
+pub(crate) enum Tool {
     /// `reprise benchmark`.
     Benchmark,
     /// `reprise check aof`.
@@ -50,7 +50,7 @@ const SUBCOMMANDS: [(Tool, &[&str]); 11] = [
 
 /// The tool for a program's name and arguments, from which a subcommand is removed. `None` for `reprise` without the
 /// subcommand of a tool; any unknown name is the server's.
-pub fn tool(program: &str, args: &mut Vec<OsString>) -> Option<Tool> {
+pub(crate) fn tool(program: &str, args: &mut Vec<OsString>) -> Option<Tool> {
     let name = Path::new(program).file_name().unwrap_or_default();
     let name = format!("-{}", name.to_string_lossy());
     if name == "-reprise" {
@@ -67,7 +67,7 @@ pub fn tool(program: &str, args: &mut Vec<OsString>) -> Option<Tool> {
 }
 
 /// What the server's command line asks for.
-pub enum Task {
+pub(crate) enum Task {
     /// Check the settings of the operating system.
     CheckSystem,
     /// Print the usage.
@@ -96,7 +96,7 @@ Example: reprise-server --test-memory 4096
 
 impl Task {
     /// Parses the arguments of a server or a sentinel.
-    pub fn parse(args: Vec<OsString>, is_sentinel: bool) -> Task {
+    pub(crate) fn parse(args: Vec<OsString>, is_sentinel: bool) -> Task {
         let sentinel = is_sentinel || args.iter().any(|arg| arg == "--sentinel");
         let args: Vec<Vec<u8>> = args.into_iter().map(OsString::into_vec).collect();
         match args.first().map(Vec::as_slice) {
@@ -127,7 +127,7 @@ impl Task {
     }
 
     /// Parses memcached's arguments, and changes to the user that they name unless that has to wait.
-    pub fn of_memcached(args: Vec<OsString>) -> Task {
+    pub(crate) fn of_memcached(args: Vec<OsString>) -> Task {
         match MemcachedOptions::parse_args(args).prepare() {
             Ok((line, user)) => Task::Serve {
                 line,

@@ -22,7 +22,7 @@ extern "C" fn note_arguments(argc: c_int, argv: *mut *mut c_char, _: *mut *mut c
 }
 
 /// The memory for the title.
-pub struct Title {
+pub(crate) struct Title {
     start: usize,
     len: usize,
     /// The name by which the program was called.
@@ -32,7 +32,7 @@ pub struct Title {
 impl Title {
     /// Copies the environment to make room for the title. After this, `std::env::args` is invalid. Must be called
     /// before any thread is started.
-    pub fn take_over(program: String) -> Title {
+    pub(crate) fn take_over(program: String) -> Title {
         let (argc, argv) = (ARGC.load(Ordering::Relaxed), ARGV.load(Ordering::Relaxed));
         let none = Title {
             start: 0,
@@ -76,7 +76,7 @@ impl Title {
     }
 
     /// Sets the configured title.
-    pub fn show(&self, config: &Config) {
+    pub(crate) fn show(&self, config: &Config) {
         if !config.set_proc_title || self.len < 2 {
             return;
         }

@@ -20,7 +20,7 @@ const BURST_US: u64 = 5000;
 
 /// Decides when the poll loop yields its CPU between the steps of long work.
 #[derive(Default)]
-pub struct Yields {
+pub(crate) struct Yields {
     /// When the last yield ended, in monotonic microseconds.
     last_us: u64,
     /// When the long yields so far will be within their share.
@@ -29,12 +29,12 @@ pub struct Yields {
 
 impl Yields {
     /// Whether the loop should yield now.
-    pub fn is_due(&self, now_us: u64) -> bool {
+    pub(crate) fn is_due(&self, now_us: u64) -> bool {
         now_us >= self.last_us + INTERVAL_US && self.paid_off_us <= now_us + BURST_US * PARTS
     }
 
     /// Notes a yield that lasted from one time to the other.
-    pub fn note(&mut self, from_us: u64, until_us: u64) {
+    pub(crate) fn note(&mut self, from_us: u64, until_us: u64) {
         self.last_us = until_us;
         // A process that was stopped for a minute must not pay for an hour.
         let took_us = (until_us - from_us).min(2 * BURST_US);

@@ -89,7 +89,7 @@ struct Conn {
 
 /// An administrator and a guest, who check ACL rules and Pub/Sub at one node.
 #[derive(Debug)]
-pub struct AclClient {
+pub(crate) struct AclClient {
     host: Host,
     nodes: u16,
     rng: Rng,
@@ -111,7 +111,7 @@ pub struct AclClient {
 const REPLY_TIMEOUT: Micros = 3 * SEC;
 
 /// The parts of the world that this client uses.
-pub struct Context<'a> {
+pub(crate) struct Context<'a> {
     /// World time.
     pub now: Micros,
     /// The network.
@@ -124,7 +124,7 @@ pub struct Context<'a> {
 
 impl AclClient {
     /// A client on this host that stops at the time `until`.
-    pub fn new(host: Host, nodes: u16, rng: Rng, until: Micros) -> AclClient {
+    pub(crate) fn new(host: Host, nodes: u16, rng: Rng, until: Micros) -> AclClient {
         AclClient {
             host,
             nodes,
@@ -146,7 +146,7 @@ impl AclClient {
     }
 
     /// Starts a session, or ends one that got no reply in time.
-    pub fn tick(&mut self, env: &mut Context<'_>) {
+    pub(crate) fn tick(&mut self, env: &mut Context<'_>) {
         if self.step != TrialStage::Away || env.now >= self.until {
             if self.step == TrialStage::Expelled && env.now < self.until && self.was_not_expelled()
             {
@@ -170,7 +170,7 @@ impl AclClient {
     }
 
     /// Handles an event of a connection.
-    pub fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) {
+    pub(crate) fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) {
         let is = |conn: &Option<Conn>| conn.as_ref().is_some_and(|conn| conn.end == end);
         let who = match (is(&self.admin), is(&self.guest)) {
             (true, _) => Who::Admin,

@@ -65,7 +65,7 @@ pub enum Blow {
 
 impl Moment {
     /// Whether it has come in a turn that has changed a member like this.
-    pub fn has_come(self, before: &GroupProbe, after: &GroupProbe) -> bool {
+    pub(crate) fn has_come(self, before: &GroupProbe, after: &GroupProbe) -> bool {
         let rosters = (before.rosters.len(), after.rosters.len());
         let is_whole = |probe: &GroupProbe| probe.is_intact && probe.group.is_some();
         match self {

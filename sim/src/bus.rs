@@ -18,19 +18,19 @@ const NAMES: [&str; 11] = [
     "PUBLISHSHARD",
 ];
 /// The type of an answer to a ping.
-pub const PONG: u16 = 1;
+pub(crate) const PONG: u16 = 1;
 /// The type of a request to join.
 const MEET: u16 = 2;
 /// The type of the news that a node has failed.
-pub const FAIL: u16 = 3;
+pub(crate) const FAIL: u16 = 3;
 /// The type of a request for votes.
-pub const REQUEST: u16 = 5;
+pub(crate) const REQUEST: u16 = 5;
 /// The type of a vote.
-pub const VOTE: u16 = 6;
+pub(crate) const VOTE: u16 = 6;
 
 /// What checkers and stories need to know of a packet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Packet {
+pub(crate) struct Packet {
     /// The packet's type.
     pub kind: u16,
     /// The sender's current epoch.
@@ -51,19 +51,19 @@ pub struct Packet {
 
 impl Packet {
     /// The name of its type.
-    pub fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         NAMES.get(usize::from(self.kind)).unwrap_or(&"UNKNOWN")
     }
 
     /// Whether it is a request for votes that claims this slot.
-    pub fn claims(&self, slot: u16) -> bool {
+    pub(crate) fn claims(&self, slot: u16) -> bool {
         (self.slots.get(usize::from(slot / 8))).is_some_and(|byte| byte >> (slot % 8) & 1 == 1)
     }
 }
 
 /// Puts packets together from the pieces in which they are sent.
 #[derive(Debug, Default)]
-pub struct Reader {
+pub(crate) struct Reader {
     /// For each end that is in the middle of a packet: what it has sent of it.
     partial: BTreeMap<EndRef, Vec<u8>>,
     /// The ends that have sent something else. A piece of that may look like the beginning of a packet.
@@ -72,7 +72,7 @@ pub struct Reader {
 
 impl Reader {
     /// Passes on the packets that these bytes complete. Returns false if they are no bytes of the bus.
-    pub fn read(&mut self, end: EndRef, bytes: &[u8], mut each: impl FnMut(Packet)) -> bool {
+    pub(crate) fn read(&mut self, end: EndRef, bytes: &[u8], mut each: impl FnMut(Packet)) -> bool {
         if self.others.contains(&end) {
             return false;
         }
@@ -142,7 +142,7 @@ fn parse(bytes: &[u8]) -> Option<Packet> {
 }
 
 /// The MEET of a new, empty node that knows no password.
-pub fn meet(port: u16, bus_port: u16) -> Vec<u8> {
+pub(crate) fn meet(port: u16, bus_port: u16) -> Vec<u8> {
     let mut bytes = vec![0; BODY];
     let mut put =
         |offset: usize, field: &[u8]| bytes[offset..][..field.len()].copy_from_slice(field);

@@ -24,7 +24,7 @@ const HEADER: u32 = 2256;
 
 /// Damages the bytes that arrive on one connection.
 #[derive(Debug)]
-pub struct DamagedBus {
+pub(crate) struct DamagedBus {
     rng: Rng,
     /// How many bytes of the current packet have passed, and its true length as far as that has.
     at: u32,
@@ -35,7 +35,7 @@ pub struct DamagedBus {
 
 impl DamagedBus {
     /// For a connection on which nothing has arrived yet.
-    pub fn new(rng: Rng) -> DamagedBus {
+    pub(crate) fn new(rng: Rng) -> DamagedBus {
         DamagedBus {
             rng,
             at: 0,
@@ -45,7 +45,7 @@ impl DamagedBus {
     }
 
     /// The next bytes, as they arrive. With `fault`, the given number of a thousand packets that begin in them are damaged.
-    pub fn pass(&mut self, bytes: &[u8], fault: Option<(Damage, u32)>) -> Vec<u8> {
+    pub(crate) fn pass(&mut self, bytes: &[u8], fault: Option<(Damage, u32)>) -> Vec<u8> {
         let pass = |&byte: &u8| {
             let at = self.at;
             if at == 0 {

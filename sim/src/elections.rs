@@ -49,7 +49,7 @@ const LEADER: u16 = 0;
 const RESTART_WAIT_US: Micros = SEC;
 
 /// Draws a world of the kind `elections`: one group.
-pub fn plan(seed: u64) -> Plan {
+pub(crate) fn plan(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Group);
     let mut plan = scenario::basic_plan(seed, Kind::Always);
     plan.kind = Kind::Elections;
@@ -87,7 +87,7 @@ pub fn plan(seed: u64) -> Plan {
 }
 
 /// Draws a world of the kind `shard-elections`: three shards, of which the first or the first two have a replica, and so a panel.
-pub fn with_shards(seed: u64) -> Plan {
+pub(crate) fn with_shards(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Group);
     let nodes = *rng.pick(&[4, 4, 5]);
     let mut plan = resharding::with_still_slots(seed, nodes);

@@ -11,7 +11,7 @@ use crate::time::{MS, Micros, SEC};
 use serde::{Deserialize, Serialize};
 
 /// The bit of a partition's mask that stands for the clients. So a world has at most this many nodes.
-pub const CLIENTS_BIT: u16 = 15;
+pub(crate) const CLIENTS_BIT: u16 = 15;
 
 /// A command line. (Under this name, serde does not try to borrow it from a file.)
 pub type Line = &'static str;
@@ -76,7 +76,7 @@ pub enum Fault {
         /// How long it stays down.
         for_us: u64,
     },
-    /// NODE-9: SIGTERM, then a restart after which the node no longer speaks the [plain](crate::plain_bus) bus.
+    /// NODE-9: SIGTERM, then a restart after which the node no longer speaks the plain bus.
     Upgrade {
         /// Which node.
         node: u16,
@@ -389,7 +389,7 @@ impl Order {
 
 /// Which faults may be drawn, and how often.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Menu {
+pub(crate) struct Menu {
     /// Number of nodes.
     pub nodes: u16,
     /// Mean time between two faults.
@@ -422,7 +422,12 @@ pub struct Menu {
 
 impl Menu {
     /// Draws the faults between two times.
-    pub fn schedule(&self, rng: &mut Rng, from: Micros, until: Micros) -> Vec<(Micros, Fault)> {
+    pub(crate) fn schedule(
+        &self,
+        rng: &mut Rng,
+        from: Micros,
+        until: Micros,
+    ) -> Vec<(Micros, Fault)> {
         let mut faults = Vec::new();
         let mut at = from;
         loop {
@@ -593,7 +598,7 @@ impl Fault {
     }
 
     /// The fault's duration, if it ends by itself.
-    pub fn lasts(&self) -> Option<u64> {
+    pub(crate) fn lasts(&self) -> Option<u64> {
         match *self {
             Fault::Crash { for_us, .. }
             | Fault::CrashAll { for_us }

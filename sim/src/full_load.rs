@@ -51,7 +51,7 @@ const POLICIES: &[&str] = &[
 const ADAPTIVE_POLICIES: &[&str] = &["allkeys-adaptive", "volatile-adaptive"];
 
 /// Draws the plan of a seed. Requests are drawn while the world runs.
-pub fn plan(seed: u64) -> Plan {
+pub(crate) fn plan(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Settings);
     let mut directives = vec![("save", "\"\"".into()), ("protected-mode", "no".into())];
     if rng.chance(700) {
@@ -260,7 +260,7 @@ struct World<'p> {
 }
 
 /// Runs a plan of the kind [`Kind::FullLoad`].
-pub fn run(plan: &Plan) -> Outcome {
+pub(crate) fn run(plan: &Plan) -> Outcome {
     let mut world = World::new(plan);
     let end = plan.chaos_until + plan.recovery_us;
     while world.violations.is_empty() && world.now < end {

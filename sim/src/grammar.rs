@@ -38,14 +38,14 @@ const RESTORE: &str = "local value = redis.call('DUMP', KEYS[1]) \
     return value and redis.call('RESTORE', KEYS[2], ARGV[1], value, unpack(ARGV, 2))";
 
 /// All keys with this prefix.
-pub fn keys(prefix: &str) -> impl Iterator<Item = String> {
+pub(crate) fn keys(prefix: &str) -> impl Iterator<Item = String> {
     let of_type = move |letter| (0..KEYS_OF_A_TYPE).map(move |n| format!("{prefix}{letter}{n}"));
     TYPES.iter().flat_map(of_type)
 }
 
 /// Draws commands on the keys with one prefix.
 #[derive(Debug)]
-pub struct Grammar<'a> {
+pub(crate) struct Grammar<'a> {
     pub rng: &'a mut Rng,
     /// Names and their patterns.
     pub rules: &'a [(&'a str, &'a str)],
@@ -58,7 +58,7 @@ pub struct Grammar<'a> {
 
 impl<'a> Grammar<'a> {
     /// For patterns without keys and deadlines.
-    pub fn new(rng: &'a mut Rng, rules: &'a [(&'a str, &'a str)]) -> Grammar<'a> {
+    pub(crate) fn new(rng: &'a mut Rng, rules: &'a [(&'a str, &'a str)]) -> Grammar<'a> {
         Grammar {
             rng,
             rules,
@@ -69,7 +69,7 @@ impl<'a> Grammar<'a> {
     }
 
     /// The words of a command.
-    pub fn draw(&mut self, pattern: &str) -> Vec<String> {
+    pub(crate) fn draw(&mut self, pattern: &str) -> Vec<String> {
         let mut words = vec![String::new()];
         self.expand(pattern, &mut words);
         words.retain(|word| !word.is_empty());

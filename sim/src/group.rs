@@ -1,7 +1,7 @@
 //! Draws worlds of the kind `group`: the members of a group, perhaps a spare server, and an operator who changes them.
 //!
 //! The founders come first, and a witness is the last of them. With [`Durability::All`] the world leaves out the faults
-//! that go beyond what a group [promises](crate::checkers::losses).
+//! that go beyond what a group promises.
 
 use crate::aim::{Blow, Moment};
 use crate::faults::{Fault, Line, Menu, Order};
@@ -118,13 +118,13 @@ pub fn stage(plan: &mut Plan, nodes: u16, policy: &str, round: &[(Micros, Fault)
 }
 
 /// How many servers found the group.
-pub fn founders(plan: &Plan) -> u16 {
+pub(crate) fn founders(plan: &Plan) -> u16 {
     let list = plan.programs[0].directive("group").unwrap_or_default();
     list.split(' ').count() as u16
 }
 
 /// The longest `group-timeout` and `group-command-timeout` of any node at any time.
-pub fn timeouts_us(plan: &Plan) -> (Micros, Micros) {
+pub(crate) fn timeouts_us(plan: &Plan) -> (Micros, Micros) {
     let longest = |name, default| {
         let nodes = 0..plan.programs.len() as u16;
         let longest = nodes.map(|node| *plan.range_of(node, name, default).end());
@@ -137,14 +137,14 @@ pub fn timeouts_us(plan: &Plan) -> (Micros, Micros) {
 }
 
 /// A command may wait for a leader, and then there for a majority. The rest is for blocking commands and slow clocks.
-pub fn hang_bound_us(plan: &Plan) -> Micros {
+pub(crate) fn hang_bound_us(plan: &Plan) -> Micros {
     let (timeout_us, command_us) = timeouts_us(plan);
     (2 * command_us + 2 * timeout_us) * 9 / 8 + 2 * SEC
 }
 
 /// How long a majority may take until it accepts a write: a leader may have to notice that it is stuck, and connections
 /// to machines that were away that they are dead.
-pub fn outage_bound_us(plan: &Plan) -> Micros {
+pub(crate) fn outage_bound_us(plan: &Plan) -> Micros {
     let (timeout_us, command_us) = timeouts_us(plan);
     command_us + 8 * timeout_us + 4 * SEC
 }

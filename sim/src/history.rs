@@ -13,7 +13,7 @@ use crate::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The [`Op::client`] of an operator.
-pub const OPERATOR: u16 = u16::MAX;
+pub(crate) const OPERATOR: u16 = u16::MAX;
 
 /// The input of the checkers of client-visible behaviour.
 #[derive(Clone, Debug, Default)]
@@ -150,7 +150,7 @@ impl Fork {
 
 impl History {
     /// Adds a stamp unless it equals the last one; returns its index.
-    pub fn stamp(&mut self, stamp: Stamp) -> u32 {
+    pub(crate) fn stamp(&mut self, stamp: Stamp) -> u32 {
         if self.stamps.last() != Some(&stamp) {
             self.stamps.push(stamp);
         }
@@ -161,7 +161,7 @@ impl History {
     /// keep all that they acknowledge (M1). With `forwards`, an operation may have been executed by any node.
     ///
     /// Reads are left out while a shard has two primaries: the deposed one may still answer them.
-    pub fn as_one_term(&self, shards: &Shards, forwards: bool) -> History {
+    pub(crate) fn as_one_term(&self, shards: &Shards, forwards: bool) -> History {
         let mut rivalries = Vec::new();
         for (at, old) in self.terms.iter().enumerate() {
             let is_rival = |new: &&PrimaryTerm| {
@@ -209,7 +209,7 @@ impl History {
     }
 
     /// Forgets what the clients have sent and learnt from this time on.
-    pub fn cut_off(&mut self, at: Micros) {
+    pub(crate) fn cut_off(&mut self, at: Micros) {
         self.ops.retain(|op| op.invoke < at);
         for op in &mut self.ops {
             if matches!(op.outcome, Outcome::Done(_)) && op.ended >= Some(at) {
@@ -222,7 +222,7 @@ impl History {
     ///
     /// A reply may wait for the disk, for replicas or for a slow reader while its node changes its role. A write is then
     /// from the node's only term in that time, if there is just one. A read may be from a replica, and stale.
-    pub fn executed_in(&self, op: &Op) -> Option<usize> {
+    pub(crate) fn executed_in(&self, op: &Op) -> Option<usize> {
         if !matches!(op.outcome, Outcome::Done(_)) {
             return None;
         }
@@ -236,7 +236,7 @@ impl History {
     }
 
     /// Whether a term that continues the one of an operation may have lost it.
-    pub fn may_lose(&self, op: &Op, fork: Fork) -> bool {
+    pub(crate) fn may_lose(&self, op: &Op, fork: Fork) -> bool {
         let Some(term) = self.executed_in(op) else {
             return true;
         };
@@ -250,7 +250,7 @@ impl History {
     }
 
     /// The time after which an operation can no longer be executed.
-    pub fn due(&self, op: &Op) -> Micros {
+    pub(crate) fn due(&self, op: &Op) -> Micros {
         let due = match op.outcome {
             Outcome::Done(_) => op.ended,
             _ => (op.conn).and_then(|conn| self.server_closed.get(&conn).copied()),
@@ -259,7 +259,7 @@ impl History {
     }
 
     /// The terms in which an operation may have been executed.
-    pub fn terms_of<'a>(&'a self, op: &'a Op) -> impl Iterator<Item = usize> + 'a {
+    pub(crate) fn terms_of<'a>(&'a self, op: &'a Op) -> impl Iterator<Item = usize> + 'a {
         let certain = self.executed_in(op);
         let possible = certain.is_none().then(|| self.terms_around(op));
         certain.into_iter().chain(possible.into_iter().flatten())
@@ -277,7 +277,7 @@ impl History {
 
 impl Op {
     /// What an operator has just sent.
-    pub fn of_operator(cmds: Vec<Argv>, now: Micros, node: u16, conn: ConnRef) -> Op {
+    pub(crate) fn of_operator(cmds: Vec<Argv>, now: Micros, node: u16, conn: ConnRef) -> Op {
         Op {
             client: OPERATOR,
             group: 0,
@@ -310,7 +310,7 @@ impl Op {
     }
 
     /// Whether none of its commands changes anything.
-    pub fn only_reads(&self) -> bool {
+    pub(crate) fn only_reads(&self) -> bool {
         self.cmds.iter().all(|argv| reads_only(argv))
     }
 
@@ -320,7 +320,7 @@ impl Op {
     }
 
     /// One line with its times, for the evidence of a violation.
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let seconds = |at: Micros| format!("{:.6}", at as f64 / 1e6);
         let (from, until) = (seconds(self.invoke), self.ended.map_or("…".into(), seconds));
         let (request, result) = (self.request(), self.result());
@@ -335,7 +335,7 @@ impl Op {
     }
 
     /// What was sent.
-    pub fn request(&self) -> String {
+    pub(crate) fn request(&self) -> String {
         let line = |argv: &Argv| {
             argv.iter()
                 .map(|arg| text(arg))

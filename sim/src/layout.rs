@@ -20,7 +20,7 @@ impl Layout {
     }
 
     /// The initial `nodes.conf` of a node. Only the word `myself` differs between nodes.
-    pub fn nodes_conf(&self, node: u16) -> String {
+    pub(crate) fn nodes_conf(&self, node: u16) -> String {
         let mut text = String::new();
         for other in 0..self.nodes() {
             let (role, epoch, slots) = match self.primary_of(other) {
@@ -44,13 +44,13 @@ impl Layout {
     }
 
     /// The primary of a node, if that is a replica.
-    pub fn primary_of(&self, node: u16) -> Option<u16> {
+    pub(crate) fn primary_of(&self, node: u16) -> Option<u16> {
         let replica = node.checked_sub(self.primaries)?;
         Some(self.replicas_of[usize::from(replica)])
     }
 
     /// The first and the last slot of a primary.
-    pub fn slots_of(&self, primary: u16) -> (u32, u32) {
+    pub(crate) fn slots_of(&self, primary: u16) -> (u32, u32) {
         (self.first_slot(primary), self.first_slot(primary + 1) - 1)
     }
 

@@ -216,7 +216,7 @@ pub fn all() -> BTreeSet<&'static str> {
 }
 
 /// Whether a mark has this name.
-pub fn exists(mark: &str) -> bool {
+pub(crate) fn exists(mark: &str) -> bool {
     COUNTED.contains(&mark) || RARE.contains(&mark) || LOGS.iter().any(|(name, _)| *name == mark)
 }
 
@@ -226,7 +226,7 @@ pub struct Marks(BTreeMap<&'static str, u64>);
 
 impl Marks {
     /// Counts a mark.
-    pub fn hit(&mut self, mark: &'static str) {
+    pub(crate) fn hit(&mut self, mark: &'static str) {
         let hits = self.0.entry(mark).or_default();
         assert!(*hits > 0 || exists(mark), "{mark} is not listed");
         *hits += 1;

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 const SPARE_ADDRESSES: [u16; 2] = [100, 101];
 
 /// Adds some of these, or none, to the plan of a cluster.
-pub fn vary(mut plan: Plan) -> Plan {
+pub(crate) fn vary(mut plan: Plan) -> Plan {
     add_resets(&mut plan);
     add_new_addresses(&mut plan);
     add_rollback(&mut plan);
@@ -132,7 +132,7 @@ pub(crate) fn add_new_addresses(plan: &mut Plan) {
 }
 
 /// Whether the nodes that are not `away` can find each other without seeds.
-pub fn leaves_a_known_address(plan: &Plan, away: &BTreeSet<u16>) -> bool {
+pub(crate) fn leaves_a_known_address(plan: &Plan, away: &BTreeSet<u16>) -> bool {
     let (mut has_movers, mut unknown) = (false, away.clone());
     for (_, fault) in &plan.faults {
         if let Fault::Readdress { node, .. } | Fault::Stranger { node, .. } = *fault {

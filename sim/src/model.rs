@@ -12,11 +12,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
 /// A command with its arguments.
-pub type Argv = Vec<Vec<u8>>;
+pub(crate) type Argv = Vec<Vec<u8>>;
 
 /// A span of world time in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Window {
+pub(crate) struct Window {
     /// Earliest time.
     pub earliest: u64,
     /// Latest time.
@@ -25,7 +25,7 @@ pub struct Window {
 
 impl Window {
     /// A window of length zero.
-    pub fn at(moment: u64) -> Window {
+    pub(crate) fn at(moment: u64) -> Window {
         Window {
             earliest: moment,
             latest: moment,
@@ -40,7 +40,7 @@ impl Window {
     }
 
     /// This window, wider by `slack` on both sides.
-    pub fn widened(self, slack: u64) -> Window {
+    pub(crate) fn widened(self, slack: u64) -> Window {
         Window {
             earliest: self.earliest.saturating_sub(slack),
             latest: self.latest.saturating_add(slack),
@@ -49,11 +49,11 @@ impl Window {
 }
 
 /// Milliseconds and sequence number.
-pub type StreamId = (u64, u64);
+pub(crate) type StreamId = (u64, u64);
 
 /// A key's value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Value {
+pub(crate) enum Value {
     /// Fields and values.
     Hash(BTreeMap<Vec<u8>, Vec<u8>>),
     /// Elements from left to right.
@@ -74,7 +74,7 @@ type Entry = (Shared<Value>, Option<Window>);
 /// The keys of a group, with values and deadlines. The search for an order copies it for each operation that it tries, so
 /// copies share keys and values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Keyspace {
+pub(crate) struct Keyspace {
     keys: BTreeMap<Rc<[u8]>, Entry>,
     /// The keys that `SWAPDB` has put into the other database.
     swapped: BTreeMap<Rc<[u8]>, Entry>,
@@ -92,7 +92,7 @@ struct StrayCopy {
 
 /// Whether a key has expired at some time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ExpiryState {
+pub(crate) enum ExpiryState {
     /// Not expired, or without a deadline.
     Alive,
     /// Within the window: either is possible.
@@ -105,19 +105,19 @@ const WRONGTYPE: &[u8] = b"WRONGTYPE Operation against a key holding the wrong k
 
 impl Keyspace {
     /// Keys in order, with value and deadline.
-    pub fn iter(&self) -> impl Iterator<Item = (&[u8], &Value, Option<Window>)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&[u8], &Value, Option<Window>)> {
         self.keys
             .iter()
             .map(|(key, (value, deadline))| (&**key, &**value, *deadline))
     }
 
     /// The value of a key.
-    pub fn value(&self, key: &[u8]) -> Option<&Value> {
+    pub(crate) fn value(&self, key: &[u8]) -> Option<&Value> {
         self.keys.get(key).map(|(value, _)| &**value)
     }
 
     /// Whether a key has expired for an operation that was executed within `during`.
-    pub fn expiry_state(&self, key: &[u8], during: Window) -> ExpiryState {
+    pub(crate) fn expiry_state(&self, key: &[u8], during: Window) -> ExpiryState {
         match self.keys.get(key).and_then(|(_, deadline)| *deadline) {
             None => ExpiryState::Alive,
             Some(deadline) if during.latest < deadline.earliest => ExpiryState::Alive,
@@ -127,12 +127,12 @@ impl Keyspace {
     }
 
     /// Whether a key has a deadline.
-    pub fn is_volatile(&self, key: &[u8]) -> bool {
+    pub(crate) fn is_volatile(&self, key: &[u8]) -> bool {
         (self.keys.get(key)).is_some_and(|(_, deadline)| deadline.is_some())
     }
 
     /// The states in which a copy that a failed `MIGRATE` has left takes the place of this key.
-    pub fn with_stray_copies(&self, key: &[u8]) -> Vec<Keyspace> {
+    pub(crate) fn with_stray_copies(&self, key: &[u8]) -> Vec<Keyspace> {
         let may_show = |copy: &&StrayCopy| {
             *copy.key == *key && (copy.replaces || !self.keys.contains_key(key))
         };
@@ -145,12 +145,12 @@ impl Keyspace {
     }
 
     /// Deletes an expired or evicted key.
-    pub fn expire(&mut self, key: &[u8]) {
+    pub(crate) fn expire(&mut self, key: &[u8]) {
         self.keys.remove(key);
     }
 
     /// Sets the deadline of a key, if it exists.
-    pub fn set_deadline(&mut self, key: &[u8], deadline: Window) {
+    pub(crate) fn set_deadline(&mut self, key: &[u8], deadline: Window) {
         if let Some(entry) = self.keys.get_mut(key) {
             entry.1 = Some(deadline);
         }
@@ -158,7 +158,12 @@ impl Keyspace {
 
     /// Executes a command at some time within `during`. Keys that may have expired count as alive: call
     /// [`Keyspace::expire`] first to try the other case. For random results (SPOP), `observed` decides.
-    pub fn execute(&mut self, argv: &[Vec<u8>], during: Window, observed: Option<&Reply>) -> Reply {
+    pub(crate) fn execute(
+        &mut self,
+        argv: &[Vec<u8>],
+        during: Window,
+        observed: Option<&Reply>,
+    ) -> Reply {
         let name = argv[0].to_ascii_uppercase();
         let key = argv.get(1).map_or(&[][..], Vec::as_slice);
         let arg = |n: usize| argv.get(n).cloned().unwrap_or_default();
@@ -595,12 +600,12 @@ fn stream_id(text: &[u8]) -> Option<StreamId> {
 }
 
 /// Whether the command with this name takes all keys away.
-pub fn is_flush(name: &[u8]) -> bool {
+pub(crate) fn is_flush(name: &[u8]) -> bool {
     matches!(name, b"FLUSHALL" | b"FLUSHDB" | b"SWAPDB")
 }
 
 /// The keys of a command.
-pub fn keys_of(argv: &[Vec<u8>]) -> Vec<&[u8]> {
+pub(crate) fn keys_of(argv: &[Vec<u8>]) -> Vec<&[u8]> {
     match argv[0].to_ascii_uppercase().as_slice() {
         name if is_flush(name) => Vec::new(),
         b"MSET" => argv[1..].chunks(2).map(|pair| pair[0].as_slice()).collect(),
@@ -613,7 +618,7 @@ pub fn keys_of(argv: &[Vec<u8>]) -> Vec<&[u8]> {
 }
 
 /// Sorts replies whose order has no meaning.
-pub fn canonical(argv: &[Vec<u8>], reply: &Reply) -> Reply {
+pub(crate) fn canonical(argv: &[Vec<u8>], reply: &Reply) -> Reply {
     match (argv[0].to_ascii_uppercase().as_slice(), reply) {
         (b"SMEMBERS", Reply::Array(items)) => {
             let mut items = items.clone();

@@ -23,7 +23,7 @@ pub(crate) const ENCODINGS: [(&str, &str); 11] = [
 ];
 
 /// Adds any of them, or none.
-pub fn add(mut plan: Plan) -> Plan {
+pub(crate) fn add(mut plan: Plan) -> Plan {
     add_random_commands(&mut plan);
     add_messages(&mut plan);
     add_search(&mut plan);

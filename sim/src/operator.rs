@@ -14,7 +14,7 @@ const TRIES: u32 = 10;
 
 /// The operator, who repeats each command until it is answered without an error.
 #[derive(Debug)]
-pub struct Operator {
+pub(crate) struct Operator {
     host: Host,
     jobs: Vec<Job>,
     /// The time for which [`Operator::tick`] has last asked.
@@ -36,7 +36,7 @@ struct Job {
 
 impl Operator {
     /// An operator on this host.
-    pub fn new(host: Host) -> Operator {
+    pub(crate) fn new(host: Host) -> Operator {
         Operator {
             host,
             jobs: Vec::new(),
@@ -48,7 +48,7 @@ impl Operator {
 
     /// Queues a command for the next tick. Several, separated by ` ; `, go as a pipeline, and the first reply counts.
     /// The word `''` is empty, and a tab is a space within a word.
-    pub fn add(&mut self, node: u16, line: String) {
+    pub(crate) fn add(&mut self, node: u16, line: String) {
         self.jobs.push(Job {
             node,
             line,
@@ -59,23 +59,23 @@ impl Operator {
     }
 
     /// Drops all commands that are not answered yet. (One that was sent may still be executed.)
-    pub fn forget(&mut self) {
+    pub(crate) fn forget(&mut self) {
         self.jobs.clear();
     }
 
     /// The nodes that have yet to accept this command.
-    pub fn waits_for(&self, line: &str) -> impl Iterator<Item = u16> {
+    pub(crate) fn waits_for(&self, line: &str) -> impl Iterator<Item = u16> {
         let jobs = self.jobs.iter().filter(move |job| job.line == line);
         jobs.map(|job| job.node)
     }
 
     /// Whether any node has accepted this command after a time.
-    pub fn has_done(&self, line: &str, after: Micros) -> bool {
+    pub(crate) fn has_done(&self, line: &str, after: Micros) -> bool {
         self.accepted.get(line).is_some_and(|at| *at > after)
     }
 
     /// Opens connections that are due; returns when to call again, unless it has asked for that time already.
-    pub fn tick(&mut self, now: Micros, net: &mut Network) -> Option<Micros> {
+    pub(crate) fn tick(&mut self, now: Micros, net: &mut Network) -> Option<Micros> {
         for job in self.jobs.iter_mut().filter(|job| job.due <= now) {
             if let Some(end) = job.end.take() {
                 net.close(now, end);
@@ -91,7 +91,13 @@ impl Operator {
     }
 
     /// Handles an event of a connection.
-    pub fn on_notice(&mut self, now: Micros, net: &mut Network, end: EndRef, notice: &Notice) {
+    pub(crate) fn on_notice(
+        &mut self,
+        now: Micros,
+        net: &mut Network,
+        end: EndRef,
+        notice: &Notice,
+    ) {
         let Some(index) = self.jobs.iter().position(|job| job.end == Some(end)) else {
             if matches!(notice, Notice::Closed { .. }) {
                 net.close(now, end);

@@ -13,12 +13,12 @@ thread_local! {
 }
 
 /// Sets the command that replays the world of this thread.
-pub fn enter_world(replay: String) {
+pub(crate) fn enter_world(replay: String) {
     WORLD.with(|world| *world.borrow_mut() = replay);
 }
 
 /// Installs the panic hook once. It is silent in threads that run [`quietly`].
-pub fn install() {
+pub(crate) fn install() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         let others = std::panic::take_hook();
@@ -52,7 +52,7 @@ pub fn quietly<T>(work: impl FnOnce() -> T) -> T {
 }
 
 /// The message and the source location of a panic that this thread has just caught.
-pub fn describe(panic: &(dyn std::any::Any + Send)) -> String {
+pub(crate) fn describe(panic: &(dyn std::any::Any + Send)) -> String {
     let said = panic.downcast_ref::<String>().map(String::as_str);
     let said = said.or(panic.downcast_ref::<&str>().copied());
     LAST.with(|place| format!("{} {}", said.unwrap_or("?"), place.borrow()))

@@ -9,7 +9,7 @@ const OWN_FLAGS: u32 = 2255;
 
 /// Clears these flags in the bytes that arrive on one connection.
 #[derive(Debug, Default)]
-pub struct PlainBus {
+pub(crate) struct PlainBus {
     /// How many bytes of the current packet have passed, and its length as far as that has.
     at: u32,
     length: u32,
@@ -17,7 +17,7 @@ pub struct PlainBus {
 
 impl PlainBus {
     /// The next bytes, as they arrive.
-    pub fn pass(&mut self, bytes: &[u8]) -> Vec<u8> {
+    pub(crate) fn pass(&mut self, bytes: &[u8]) -> Vec<u8> {
         let mut bytes = bytes.to_vec();
         let mut next = 0;
         while let Some(byte) = bytes.get_mut(next) {

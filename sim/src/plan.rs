@@ -40,19 +40,19 @@ pub enum Kind {
     Resharding,
     /// Three primaries between which slots move key by key: see [`resharding`](crate::resharding).
     KeyByKey,
-    /// As `Replicated`, with more of what may happen: see [`varied`](crate::varied).
+    /// As `Replicated`, with more of what may happen: see `varied`.
     VariedReplicated,
-    /// As `Cluster`, in many shapes and with more of what may happen: see [`varied`](crate::varied).
+    /// As `Cluster`, in many shapes and with more of what may happen: see `varied`.
     VariedCluster,
     /// A group: see [`group`](crate::group).
     Group,
-    /// A cluster whose shards are groups, and whose slots move: see [`shards`](crate::shards).
+    /// A cluster whose shards are groups, and whose slots move: see `shards`.
     Shards,
-    /// A group in a short world: see [`elections`](crate::elections).
+    /// A group in a short world: see `elections`.
     Elections,
     /// The same for a cluster whose shards are groups.
     ShardElections,
-    /// One server at full load: see [`full_load`](crate::full_load).
+    /// One server at full load: see `full_load`.
     FullLoad,
     /// The toy server: a test of the simulator itself.
     Toy,
@@ -106,7 +106,7 @@ impl Kind {
     }
 
     /// Whether an operator decides who is the primary.
-    pub fn has_operator(self) -> bool {
+    pub(crate) fn has_operator(self) -> bool {
         matches!(
             self,
             Kind::Replicated | Kind::Synchronous | Kind::VariedReplicated
@@ -114,12 +114,12 @@ impl Kind {
     }
 
     /// Whether slots move between its shards.
-    pub fn moves_slots(self) -> bool {
+    pub(crate) fn moves_slots(self) -> bool {
         matches!(self, Kind::Resharding | Kind::KeyByKey | Kind::Shards)
     }
 
     /// Whether its servers are one group.
-    pub fn has_group(self) -> bool {
+    pub(crate) fn has_group(self) -> bool {
         matches!(self, Kind::Group | Kind::Elections)
     }
 
@@ -129,7 +129,7 @@ impl Kind {
     }
 
     /// Whether the replies of all servers wait for replicas.
-    pub fn is_synchronous(self) -> bool {
+    pub(crate) fn is_synchronous(self) -> bool {
         matches!(self, Kind::Synchronous | Kind::Sentinel)
     }
 
@@ -177,7 +177,7 @@ pub struct TimedOperation {
 
 impl TimedOperation {
     /// The operation as a client takes it, after one that was due at `previous_us`.
-    pub fn after(self, previous_us: Micros) -> Planned {
+    pub(crate) fn after(self, previous_us: Micros) -> Planned {
         Planned {
             wait_us: u32::try_from(self.at_us.saturating_sub(previous_us)).unwrap_or(u32::MAX),
             group: self.group,
@@ -208,9 +208,9 @@ pub struct Plan {
     pub disk: DiskSettings,
     /// The clients.
     pub clients: Vec<ClientPlan>,
-    /// Whether the world has an [`acl_client`](crate::acl_client).
+    /// Whether the world has an `acl_client`.
     pub acl_client: bool,
-    /// Whether the world has a [`script_debug_client`](crate::script_debug_client).
+    /// Whether the world has a `script_debug_client`.
     pub script_debug_client: bool,
     /// The applications.
     pub apps: Vec<AppPlan>,
@@ -230,7 +230,7 @@ pub struct Plan {
     pub planted: Option<Bug>,
     /// How early or late keys may expire because of wrong clocks; `u64::MAX` for no limit.
     pub clock_slack_us: u64,
-    /// The nodes that speak the [plain](crate::plain_bus) cluster bus.
+    /// The nodes that speak the plain cluster bus.
     pub plain_nodes: Vec<u16>,
     /// What was left out of the world that its seed draws.
     pub switches: Switches,
@@ -244,33 +244,33 @@ impl Plan {
     }
 
     /// Whether the world must keep this invariant.
-    pub fn checks(&self, invariant: Invariant) -> bool {
+    pub(crate) fn checks(&self, invariant: Invariant) -> bool {
         !self.switches.unchecked.contains(&invariant)
     }
 
     /// Whether an operator moves slots key by key.
-    pub fn moves_keys(&self) -> bool {
+    pub(crate) fn moves_keys(&self) -> bool {
         self.kind == Kind::KeyByKey || self.apps.iter().any(|app| app.job == Job::MoveSlots)
     }
 
     /// Whether it has a cluster whose shards are groups.
-    pub fn has_group_shards(&self) -> bool {
+    pub(crate) fn has_group_shards(&self) -> bool {
         self.programs[0].directive("group-shards").is_some()
     }
 
     /// Whether an operator sends [blunders](crate::blunders).
-    pub fn has_careless_operator(&self) -> bool {
+    pub(crate) fn has_careless_operator(&self) -> bool {
         self.apps.iter().any(|app| app.job == Job::Blunder)
     }
 
     /// Whether an operator takes rights from the user with which servers log in at each other.
-    pub fn has_lockouts(&self) -> bool {
+    pub(crate) fn has_lockouts(&self) -> bool {
         let locks = |fault: &Fault| matches!(fault, Fault::Command { line, .. } if line.starts_with("ACL SETUSER peer"));
         self.faults.iter().any(|(_, fault)| locks(fault))
     }
 
     /// The fewest replicas that a node's replies wait for at any time.
-    pub fn replicas_to_ack(&self, node: u16) -> usize {
+    pub(crate) fn replicas_to_ack(&self, node: u16) -> usize {
         match self.programs[usize::from(node)].is_synchronous() {
             true => *self.range_of(node, "min-replicas-to-ack", 0).start() as usize,
             false => 0,
@@ -278,7 +278,7 @@ impl Plan {
     }
 
     /// The shortest and the longest `cluster-node-timeout` of any node at any time.
-    pub fn node_timeouts(&self) -> RangeInclusive<Micros> {
+    pub(crate) fn node_timeouts(&self) -> RangeInclusive<Micros> {
         let ms = self.range_of(0, "cluster-node-timeout", 15_000);
         ms.start() * MS..=ms.end() * MS
     }
@@ -344,7 +344,7 @@ impl Plan {
     }
 
     /// The files with which a node's disk begins.
-    pub fn files(&self, node: u16) -> BTreeMap<String, Vec<u8>> {
+    pub(crate) fn files(&self, node: u16) -> BTreeMap<String, Vec<u8>> {
         let has_sentinels = usize::from(self.servers()) < self.programs.len();
         let file = match (&self.layout, &self.programs[usize::from(node)]) {
             (Some(layout), _) => Some(("nodes.conf", layout.nodes_conf(node))),
@@ -377,7 +377,7 @@ impl Plan {
     }
 
     /// The command that replays this seed.
-    pub fn replay(&self) -> String {
+    pub(crate) fn replay(&self) -> String {
         let program = match self.planted {
             Some(bug) => format!("sim/planted/run --sim --plant {bug}"),
             None => "cargo run --profile sim --bin reprise-sim --".into(),

@@ -3,9 +3,7 @@
 //!
 //! In worlds of the kind `key-by-key` an operator moves them with `CLUSTER SETSLOT` and `MIGRATE` instead.
 //!
-//! In most of them nothing may be lost at all, whichever node has a key: see [`History::as_one_term`].
-//!
-//! [`History::as_one_term`]: crate::history::History::as_one_term
+//! In most of them nothing may be lost at all, whichever node has a key: see `History::as_one_term`.
 
 use crate::apps::{AppPlan, Job};
 use crate::faults::{Fault, Menu};
@@ -63,7 +61,7 @@ impl Shards {
     }
 
     /// A node follows another one. Returns whether that takes it to another shard.
-    pub fn on_follow(&mut self, now: Micros, node: u16, primary: u16) -> bool {
+    pub(crate) fn on_follow(&mut self, now: Micros, node: u16, primary: u16) -> bool {
         let shard = self.of(primary, now);
         let is_new = shard != self.of(node, now);
         self.changes.extend(is_new.then_some((now, node, shard)));
@@ -130,7 +128,7 @@ fn with_migrations(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan
 }
 
 /// Draws a world of the kind `key-by-key`: three shards that lose nothing. They are single primaries, or groups that fail over.
-pub fn key_by_key(seed: u64) -> Plan {
+pub(crate) fn key_by_key(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Resharding);
     match rng.chance(300) {
         true => with_moved_keys(seed, Keeper::GroupShards, *rng.pick(&[5, 6, 6, 7]), rng),
@@ -331,6 +329,6 @@ fn aimed_fault(node: u16, for_us: u64, rng: &mut Rng) -> Fault {
 }
 
 /// Whether the nodes of a plan forward commands.
-pub fn forwards(plan: &Plan) -> bool {
+pub(crate) fn forwards(plan: &Plan) -> bool {
     plan.kind.has_group() || plan.programs[0].directive("cluster-forward").is_some()
 }

@@ -4,7 +4,7 @@
 use crate::model::Argv;
 use reprise_resp::{Aggregate, FromReply, Scalar, encode_bulk, encode_length, encode_line};
 
-pub use reprise_resp::encode_request;
+pub(crate) use reprise_resp::encode_request;
 
 /// A reply. RESP3 maps, sets and numbers are converted to their RESP2 form, so that replies of both protocols can be
 /// compared.
@@ -38,7 +38,7 @@ impl Reply {
     }
 
     /// Whether it is the reply of a script that `SCRIPT KILL` has ended.
-    pub fn is_killed_script(&self) -> bool {
+    pub(crate) fn is_killed_script(&self) -> bool {
         matches!(self, Reply::Error(text) if text.starts_with(b"ERR Script killed by user"))
     }
 
@@ -84,7 +84,7 @@ pub fn parse(bytes: &[u8]) -> Result<Option<(Reply, usize)>, Malformed> {
 }
 
 /// Parses one request (an array of bulk strings): its arguments and length.
-pub fn parse_request(bytes: &[u8]) -> Result<Option<(Argv, usize)>, Malformed> {
+pub(crate) fn parse_request(bytes: &[u8]) -> Result<Option<(Argv, usize)>, Malformed> {
     match parse(bytes)? {
         Some((Reply::Array(items), len)) => {
             let argv = items.into_iter().map(|item| match item {
@@ -99,7 +99,7 @@ pub fn parse_request(bytes: &[u8]) -> Result<Option<(Argv, usize)>, Malformed> {
 }
 
 /// Appends a reply in its RESP2 form.
-pub fn encode_reply(out: &mut Vec<u8>, reply: &Reply) {
+pub(crate) fn encode_reply(out: &mut Vec<u8>, reply: &Reply) {
     match reply {
         Reply::Nil => encode_line(out, b'$', b"-1"),
         Reply::Int(n) => encode_line(out, b':', n.to_string().as_bytes()),

@@ -171,13 +171,13 @@ impl Rng {
     }
 
     /// Log-uniform in `low..=high`: all orders of magnitude are equally likely. `low` ≥ 1.
-    pub fn log_range(&mut self, low: u64, high: u64) -> u64 {
+    pub(crate) fn log_range(&mut self, low: u64, high: u64) -> u64 {
         let (l, h) = (libm::log(low as f64), libm::log(high as f64));
         (libm::exp(l + (h - l) * self.unit()) as u64).clamp(low, high)
     }
 
     /// Uniform in [0, 1).
-    pub fn unit(&mut self) -> f64 {
+    pub(crate) fn unit(&mut self) -> f64 {
         (self.next_u64() >> 11) as f64 / (1u64 << 53) as f64
     }
 
@@ -187,7 +187,7 @@ impl Rng {
     }
 
     /// Exponentially distributed with this mean, at most thirty times the mean.
-    pub fn exponential(&mut self, mean: u64) -> u64 {
+    pub(crate) fn exponential(&mut self, mean: u64) -> u64 {
         if mean == 0 {
             return 0;
         }
@@ -201,7 +201,7 @@ impl Rng {
     }
 
     /// Shuffles in place.
-    pub fn shuffle<T>(&mut self, items: &mut [T]) {
+    pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
         for i in (1..items.len()).rev() {
             items.swap(i, self.below(i as u64 + 1) as usize);
         }

@@ -567,7 +567,7 @@ pub fn name(node: u16) -> String {
 }
 
 /// The node with this [`name`].
-pub fn number(name: &str) -> Option<u16> {
+pub(crate) fn number(name: &str) -> Option<u16> {
     let multiple = u64::from_str_radix(name, 16).ok()?.checked_sub(0xabc)?;
     u16::try_from(multiple / 0x1111_1111)
         .ok()

@@ -35,7 +35,7 @@ struct Session {
 
 /// A client that debugs scripts, whose effects must never be visible.
 #[derive(Debug)]
-pub struct ScriptDebugClient {
+pub(crate) struct ScriptDebugClient {
     host: Host,
     nodes: u16,
     groups: u16,
@@ -49,7 +49,7 @@ pub struct ScriptDebugClient {
 }
 
 /// The parts of the world that it uses.
-pub struct Context<'a> {
+pub(crate) struct Context<'a> {
     /// World time.
     pub now: Micros,
     /// The network.
@@ -60,7 +60,13 @@ pub struct Context<'a> {
 
 impl ScriptDebugClient {
     /// A client on this host that stops at the time `until`.
-    pub fn new(host: Host, nodes: u16, groups: u16, rng: Rng, until: Micros) -> ScriptDebugClient {
+    pub(crate) fn new(
+        host: Host,
+        nodes: u16,
+        groups: u16,
+        rng: Rng,
+        until: Micros,
+    ) -> ScriptDebugClient {
         ScriptDebugClient {
             host,
             nodes,
@@ -74,7 +80,7 @@ impl ScriptDebugClient {
     }
 
     /// Starts a session, continues the script, or ends the session.
-    pub fn tick(&mut self, env: &mut Context<'_>) {
+    pub(crate) fn tick(&mut self, env: &mut Context<'_>) {
         if env.now >= self.until {
             self.wake_at = None;
             return self.end_session(env);
@@ -116,7 +122,7 @@ impl ScriptDebugClient {
     }
 
     /// Handles an event of its connection.
-    pub fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) {
+    pub(crate) fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) {
         let Some(session) = self.session.as_mut().filter(|session| session.end == end) else {
             if matches!(notice, Notice::Closed { .. }) {
                 env.net.close(env.now, end);

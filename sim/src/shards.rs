@@ -13,7 +13,7 @@ use crate::varied::{self, Variation};
 use crate::{group, members, tuning};
 
 /// Draws a world.
-pub fn plan(seed: u64) -> Plan {
+pub(crate) fn plan(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Group);
     let nodes = *rng.pick(&[4, 6, 6, 6, 6, 6, 7, 9]);
     let mut plan = resharding::with_group_shards(seed, nodes);

@@ -9,15 +9,15 @@ use std::rc::Rc;
 
 /// A shared value that computes its hash once. Values are ordered by their hashes.
 #[derive(Clone, Debug)]
-pub struct Shared<T>(Rc<(T, OnceCell<u64>)>);
+pub(crate) struct Shared<T>(Rc<(T, OnceCell<u64>)>);
 
 impl<T: Clone + Hash> Shared<T> {
-    pub fn new(value: T) -> Shared<T> {
+    pub(crate) fn new(value: T) -> Shared<T> {
         Shared(Rc::new((value, OnceCell::new())))
     }
 
     /// The value, copied first if it is shared.
-    pub fn make_mut(&mut self) -> &mut T {
+    pub(crate) fn make_mut(&mut self) -> &mut T {
         let (value, hash) = Rc::make_mut(&mut self.0);
         hash.take();
         value

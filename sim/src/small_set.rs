@@ -4,7 +4,7 @@ use smallvec::SmallVec;
 
 /// A sorted set that needs no allocation for a few elements.
 #[derive(Debug)]
-pub struct SmallSet<T>(SmallVec<T, 4>);
+pub(crate) struct SmallSet<T>(SmallVec<T, 4>);
 
 impl<T> Default for SmallSet<T> {
     fn default() -> Self {
@@ -13,33 +13,33 @@ impl<T> Default for SmallSet<T> {
 }
 
 impl<T: Ord> SmallSet<T> {
-    pub fn insert(&mut self, element: T) {
+    pub(crate) fn insert(&mut self, element: T) {
         if let Err(at) = self.0.binary_search(&element) {
             self.0.insert(at, element);
         }
     }
 
-    pub fn remove(&mut self, element: &T) {
+    pub(crate) fn remove(&mut self, element: &T) {
         self.0.retain(|other| other != element);
     }
 
-    pub fn contains(&self, element: &T) -> bool {
+    pub(crate) fn contains(&self, element: &T) -> bool {
         self.0.contains(element)
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &T> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
         self.0.iter()
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.0.clear();
     }
 }

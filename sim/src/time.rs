@@ -16,11 +16,11 @@ pub const MS: Micros = 1_000;
 pub const SEC: Micros = 1_000_000;
 
 /// The Unix time, in microseconds, at which every world begins.
-pub const WORLD_EPOCH_US: u64 = 1_700_000_000_000_000;
+const WORLD_EPOCH_US: u64 = 1_700_000_000_000_000;
 
 /// Events ordered by time, and by order of scheduling where times are equal.
 #[derive(Debug)]
-pub struct Queue<E> {
+pub(crate) struct Queue<E> {
     heap: BinaryHeap<Entry<E>>,
     next_seq: u64,
 }
@@ -64,7 +64,7 @@ impl<E> Default for Queue<E> {
 
 impl<E> Queue<E> {
     /// Schedules an event.
-    pub fn push(&mut self, at: Micros, event: E) {
+    pub(crate) fn push(&mut self, at: Micros, event: E) {
         self.heap.push(Entry {
             at,
             seq: self.next_seq,
@@ -74,17 +74,17 @@ impl<E> Queue<E> {
     }
 
     /// Removes the earliest event, with its time.
-    pub fn pop(&mut self) -> Option<(Micros, E)> {
+    pub(crate) fn pop(&mut self) -> Option<(Micros, E)> {
         self.heap.pop().map(|entry| (entry.at, entry.event))
     }
 
     /// How many events wait.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.heap.len()
     }
 
     /// Whether nothing waits.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.heap.is_empty()
     }
 }
@@ -125,7 +125,7 @@ impl NodeClock {
     }
 
     /// The earliest world time at which the monotonic clock shows at least `mono_us`.
-    pub fn world_at(&self, mono_us: u64) -> Micros {
+    pub(crate) fn world_at(&self, mono_us: u64) -> Micros {
         let rate = (1_000_000 + self.drift_ppm) as u64;
         let rest = (mono_us % rate * SEC).div_ceil(rate);
         let asleep_us = self.suspended_us + (self.suspension.1 - self.suspension.0);
@@ -133,28 +133,28 @@ impl NodeClock {
     }
 
     /// Stops the monotonic clock for a time. The last such time must be over.
-    pub fn suspend(&mut self, world: Micros, for_us: u64) {
+    pub(crate) fn suspend(&mut self, world: Micros, for_us: u64) {
         self.suspended_us += self.suspension.1 - self.suspension.0;
         self.suspension = (world, world + for_us);
     }
 
     /// Whether the wall clock stands still.
-    pub fn is_frozen(&self) -> bool {
+    pub(crate) fn is_frozen(&self) -> bool {
         self.frozen_wall_us.is_some()
     }
 
     /// Sets the wall clock forward or back.
-    pub fn jump(&mut self, by_us: i64) {
+    pub(crate) fn jump(&mut self, by_us: i64) {
         self.wall_offset_us = self.wall_offset_us.saturating_add(by_us);
     }
 
     /// Stops the wall clock, or continues it at the right time.
-    pub fn freeze(&mut self, world: Micros, frozen: bool) {
+    pub(crate) fn freeze(&mut self, world: Micros, frozen: bool) {
         self.frozen_wall_us = frozen.then(|| self.now(world).unix_us);
     }
 
     /// Ends a freeze. Skew remains: correcting it would be another jump.
-    pub fn heal(&mut self) {
+    pub(crate) fn heal(&mut self) {
         self.frozen_wall_us = None;
     }
 
@@ -178,7 +178,7 @@ impl ActiveTime {
     const LONGEST_STEP: Micros = 300 * MS;
 
     /// Starts with the process.
-    pub fn begin(now: Micros) -> ActiveTime {
+    pub(crate) fn begin(now: Micros) -> ActiveTime {
         ActiveTime {
             last: now,
             gaps: VecDeque::new(),
@@ -201,7 +201,7 @@ impl ActiveTime {
     }
 
     /// The latest time from which the process was active for `span` until `now`.
-    pub fn ran_since(&self, now: Micros, span: Micros) -> Micros {
+    pub(crate) fn ran_since(&self, now: Micros, span: Micros) -> Micros {
         let standing = (now > self.last + Self::LONGEST_STEP).then_some((self.last, now));
         let (mut at, mut left) = (now, span);
         for (from, until) in self.gaps.iter().copied().chain(standing).rev() {

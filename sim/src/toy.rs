@@ -100,7 +100,7 @@ impl Toy {
     }
 
     /// See [`Standing`].
-    pub fn standing(&self) -> Standing {
+    pub(crate) fn standing(&self) -> Standing {
         Standing {
             loading: self.loading,
             offset: self.journalled,
@@ -207,12 +207,12 @@ impl Toy {
     }
 
     /// The next effect.
-    pub fn poll_effect(&mut self) -> Option<Effect> {
+    pub(crate) fn poll_effect(&mut self) -> Option<Effect> {
         self.effects.pop_front()
     }
 
     /// Connections with new output.
-    pub fn outputs(&mut self) -> Vec<ConnId> {
+    pub(crate) fn outputs(&mut self) -> Vec<ConnId> {
         let fresh = self
             .conns
             .iter_mut()
@@ -221,7 +221,7 @@ impl Toy {
     }
 
     /// The output of a connection that may be sent.
-    pub fn output(&self, conn: ConnId) -> &[u8] {
+    pub(crate) fn output(&self, conn: ConnId) -> &[u8] {
         self.conns.get(&conn).map_or(&[], |session| &session.ready)
     }
 

@@ -113,7 +113,7 @@ const LOCKOUTS: &[Line] = &[
 pub(crate) const READMISSION: Line = "ACL SETUSER peer on ~* &* +@all";
 
 /// Adds some of these, or none.
-pub fn add(mut plan: Plan) -> Plan {
+pub(crate) fn add(mut plan: Plan) -> Plan {
     let variations: [(u64, Variation); 26] = [
         (150, add_settings),
         (100, add_limits),

@@ -75,7 +75,7 @@ const VOLATILE_POLICIES: &[&str] = &[
 ];
 
 /// Draws a primary with its replicas.
-pub fn replicated(seed: u64) -> Plan {
+pub(crate) fn replicated(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Variety);
     let mut plan = scenario::basic_plan(seed, Kind::Replicated);
     plan.kind = Kind::VariedReplicated;
@@ -99,7 +99,7 @@ pub fn replicated(seed: u64) -> Plan {
 }
 
 /// Draws a cluster of two to seven primaries, with up to three replicas each.
-pub fn cluster(seed: u64) -> Plan {
+pub(crate) fn cluster(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Variety);
     let mut plan = scenario::basic_plan(seed, Kind::Cluster);
     let layout = layout(rng);

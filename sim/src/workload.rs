@@ -147,7 +147,7 @@ const KEYS: [&str; 10] = ["s0", "s1", "n", "h", "l", "m", "t", "u", "x", "z"];
 
 /// The frequencies of the kinds of operations.
 #[derive(Clone, Debug)]
-pub struct Mix {
+pub(crate) struct Mix {
     /// Groups of keys; each group's keys share a slot.
     pub groups: u16,
     /// Reads per thousand operations.
@@ -171,7 +171,7 @@ pub struct Mix {
 impl Mix {
     /// Draws a client's plan. Each client uses a few groups, which it shares with two others: enough for conflicts, and
     /// few enough for the linearizability search.
-    pub fn plan(&self, rng: &mut Rng, client: u16, count: usize) -> Vec<Planned> {
+    pub(crate) fn plan(&self, rng: &mut Rng, client: u16, count: usize) -> Vec<Planned> {
         let shared = 3.min(self.groups);
         (0..count as u32)
             .map(|value| {
@@ -189,7 +189,7 @@ impl Mix {
     }
 
     /// Replaces some transactions by scripts, and some commands by their blocking variant.
-    pub fn vary(&self, rng: &mut Rng, plan: &mut [Planned]) {
+    pub(crate) fn vary(&self, rng: &mut Rng, plan: &mut [Planned]) {
         let waiting = |verb: &mut Verb, rng: &mut Rng| match *verb {
             LPop if rng.chance(self.waits) => *verb = BLPop,
             LMove if rng.chance(self.waits) => *verb = BLMove,
@@ -244,7 +244,7 @@ impl Mix {
 }
 
 /// The hash tag of a group's keys.
-pub fn tag(group: u16) -> String {
+pub(crate) fn tag(group: u16) -> String {
     format!("{{g{group}}}")
 }
 
@@ -254,7 +254,7 @@ pub fn slot(group: u16) -> u16 {
 }
 
 /// The commands of an operation. For `Guarded`: those after WATCH, whose key is [`guarded_key`].
-pub fn commands(planned: &Planned, client: u16, large: u32) -> Vec<Argv> {
+pub(crate) fn commands(planned: &Planned, client: u16, large: u32) -> Vec<Argv> {
     let verbs: &[Verb] = match &planned.act {
         Act::Audit => return audit(planned.group),
         Act::Garbage => return Vec::new(),
@@ -277,7 +277,7 @@ pub fn commands(planned: &Planned, client: u16, large: u32) -> Vec<Argv> {
 }
 
 /// The reads of [`Act::Audit`].
-pub fn audit(group: u16) -> Vec<Argv> {
+pub(crate) fn audit(group: u16) -> Vec<Argv> {
     let line = |line: &&str| {
         let words = line.split(' ').enumerate();
         let word = |(index, word): (usize, &str)| match index {
@@ -306,7 +306,7 @@ const SCRIPT: &str = "local replies, i = {}, 1 \
     return replies";
 
 /// Commands as an EVAL of `SCRIPT`.
-pub fn script(commands: &[Argv]) -> Argv {
+pub(crate) fn script(commands: &[Argv]) -> Argv {
     let mut keys: Vec<&[u8]> = Vec::new();
     for key in commands.iter().flat_map(|argv| keys_of(argv)) {
         if !keys.contains(&key) {
@@ -323,12 +323,12 @@ pub fn script(commands: &[Argv]) -> Argv {
 }
 
 /// A random write command.
-pub fn any_write(rng: &mut Rng) -> Verb {
+pub(crate) fn any_write(rng: &mut Rng) -> Verb {
     *rng.pick(&WRITES)
 }
 
 /// The key that [`Act::Guarded`] watches and writes.
-pub fn guarded_key(planned: &Planned) -> Vec<u8> {
+pub(crate) fn guarded_key(planned: &Planned) -> Vec<u8> {
     format!("{}s{}", tag(planned.group), planned.value * 4 % 2).into_bytes()
 }
 

@@ -120,7 +120,7 @@ impl Conn {
     /// # Panics
     /// If the snapshot's length is not given in advance.
     #[track_caller]
-    pub fn snapshot(&mut self) {
+    pub(crate) fn snapshot(&mut self) {
         let deadline = Instant::now() + self.timeout;
         let mut announced = false;
         loop {

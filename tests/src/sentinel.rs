@@ -153,7 +153,7 @@ impl Setup {
 
 impl Group {
     /// The running Sentinels.
-    pub fn watching(&self) -> impl Iterator<Item = &Server> {
+    pub(crate) fn watching(&self) -> impl Iterator<Item = &Server> {
         running(&self.sentinels)
     }
 

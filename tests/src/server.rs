@@ -194,7 +194,7 @@ impl Launch {
 
     /// Like [`Launch::start_with`], for files that depend on the server's port.
     #[track_caller]
-    pub fn start_with_port(self, prepare: impl Fn(&Path, u16)) -> Server {
+    fn start_with_port(self, prepare: impl Fn(&Path, u16)) -> Server {
         for _ in 0..10 {
             let dir = tempfile::Builder::new()
                 .prefix("reprise-test-")

@@ -32,11 +32,11 @@ pub(crate) struct Span {
 }
 
 impl Span {
-    pub fn len(self) -> u64 {
+    pub(crate) fn len(self) -> u64 {
         self.start.abs_diff(self.end) + 1
     }
 
-    pub fn reversed(self) -> Span {
+    pub(crate) fn reversed(self) -> Span {
         Span {
             start: self.end,
             end: self.start,
@@ -46,12 +46,12 @@ impl Span {
 
 impl Array {
     /// The index after the highest element.
-    pub fn end(&self) -> u64 {
+    pub(crate) fn end(&self) -> u64 {
         self.tree.last().map_or(0, |last| last + 1)
     }
 
     /// The elements in a span, in its direction.
-    pub fn elements(
+    pub(crate) fn elements(
         &self,
         Span { start, end }: Span,
     ) -> Box<dyn Iterator<Item = Element<'_>> + '_> {
@@ -62,7 +62,7 @@ impl Array {
     }
 
     /// The `count` indexes up to `newest`, the oldest first, as a ring has them: before 0 comes the highest index.
-    pub fn latest(&self, newest: u64, count: u64) -> [Option<Span>; 2] {
+    pub(crate) fn latest(&self, newest: u64, count: u64) -> [Option<Span>; 2] {
         let ending = |end: u64, len: u64| {
             let start = end - len.checked_sub(1)?;
             Some(Span { start, end })

@@ -76,7 +76,7 @@ pub(crate) struct ArraySaver {
 }
 
 impl ArraySaver {
-    pub fn new(array: Rc<Array>) -> ArraySaver {
+    pub(crate) fn new(array: Rc<Array>) -> ArraySaver {
         ArraySaver {
             array,
             from: None,

@@ -26,7 +26,7 @@ pub(crate) struct Elements<'a> {
 }
 
 impl<'a> Elements<'a> {
-    pub fn of(leaf: &'a [u8]) -> Elements<'a> {
+    pub(crate) fn of(leaf: &'a [u8]) -> Elements<'a> {
         Elements {
             rest: leaf,
             after: 0,
@@ -34,7 +34,7 @@ impl<'a> Elements<'a> {
     }
 
     /// Skips the elements before `index`.
-    pub fn from(mut self, index: u64) -> Elements<'a> {
+    pub(crate) fn from(mut self, index: u64) -> Elements<'a> {
         let mut ahead = self.clone();
         while ahead.next().is_some_and(|(at, _)| at < index) {
             self = ahead.clone();
@@ -69,7 +69,7 @@ pub(crate) struct Packer {
 
 impl Packer {
     /// Adds an element behind all others.
-    pub fn push(&mut self, (index, value): Element<'_>) {
+    pub(crate) fn push(&mut self, (index, value): Element<'_>) {
         let holes = index - self.after;
         let head = (value.len() as u64) << 1 | u64::from(holes > 0);
         varint::push(&mut self.bytes, head);

@@ -27,7 +27,7 @@ pub(crate) struct Work {
 }
 
 impl Work {
-    pub fn of(elements: u64, weight: usize) -> Work {
+    pub(crate) fn of(elements: u64, weight: usize) -> Work {
         Work {
             elements,
             weight,

@@ -31,7 +31,7 @@ pub(crate) struct Regex {
 
 impl Regex {
     /// Compiles `pattern`, and subtracts its memory from `budget`.
-    pub fn new(
+    pub(crate) fn new(
         pattern: &[u8],
         ignores_case: bool,
         budget: &mut usize,
@@ -57,7 +57,7 @@ impl Regex {
     }
 
     /// Whether the expression matches anywhere in `text`.
-    pub fn matches(&mut self, text: &[u8]) -> bool {
+    pub(crate) fn matches(&mut self, text: &[u8]) -> bool {
         let input = Input::new(text).earliest(true);
         (self.automaton.search_half_with(&mut self.cache, &input)).is_some()
     }

@@ -52,19 +52,19 @@ struct LocatedLeaf<'a> {
 
 impl Tree {
     /// The value at `index`.
-    pub fn get(&self, index: u64) -> Option<&[u8]> {
+    pub(crate) fn get(&self, index: u64) -> Option<&[u8]> {
         let (at, value) = Elements::of(self.find(index).leaf).find(|(at, _)| *at >= index)?;
         (at == index).then_some(value)
     }
 
     /// The elements from `index` upwards.
-    pub fn upwards(&self, index: u64) -> impl Iterator<Item = Element<'_>> {
+    pub(crate) fn upwards(&self, index: u64) -> impl Iterator<Item = Element<'_>> {
         let leaves = successors(Some(self.find(index)), |it| Some(self.find(it.next?)));
         leaves.flat_map(move |it| Elements::of(it.leaf).from(index))
     }
 
     /// The elements from `index` downwards.
-    pub fn downwards(&self, index: u64) -> impl Iterator<Item = Element<'_>> {
+    pub(crate) fn downwards(&self, index: u64) -> impl Iterator<Item = Element<'_>> {
         let previous =
             |it: &LocatedLeaf<'_>| (it.first > self.first).then(|| self.find(it.first - 1));
         successors(Some(self.find(index)), previous).flat_map(move |it| {
@@ -74,17 +74,17 @@ impl Tree {
     }
 
     /// The highest index.
-    pub fn last(&self) -> Option<u64> {
+    pub(crate) fn last(&self) -> Option<u64> {
         Some(Elements::of(self.find(u64::MAX).leaf).last()?.0)
     }
 
     /// Sets the value at an index.
-    pub fn set(&mut self, element: Element<'_>) {
+    pub(crate) fn set(&mut self, element: Element<'_>) {
         self.edit_root(element.0, |leaf| leaf.set_in_leaf(element));
     }
 
     /// Removes the elements from `low` to `high`. Whole subtrees are returned as one, for the caller to free.
-    pub fn remove(&mut self, low: u64, high: u64) -> Tree {
+    pub(crate) fn remove(&mut self, low: u64, high: u64) -> Tree {
         let mut removed = Vec::new();
         self.remove_into(low, high, &mut removed);
         while let Node::Branch(children) = &self.node
@@ -96,7 +96,7 @@ impl Tree {
     }
 
     /// Frees about `budget` nodes, and subtracts them from it; returns whether none is left. The tree is not to be read again.
-    pub fn free(&mut self, budget: &mut usize) -> bool {
+    pub(crate) fn free(&mut self, budget: &mut usize) -> bool {
         if let Node::Branch(children) = &mut self.node
             && let Some(children) = Rc::get_mut(children)
         {
@@ -112,7 +112,7 @@ impl Tree {
 
     /// Moves the leaves of the lowest branch that has element number `from`, and the branches that begin with it;
     /// returns the number of the element after them.
-    pub fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> usize {
+    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> usize {
         let children = match &mut self.node {
             Node::Empty => return 0,
             Node::Leaf(leaf) => {
@@ -138,7 +138,7 @@ impl Tree {
     }
 
     /// Panics if it is inconsistent; returns its height.
-    pub fn invariants(&self) -> usize {
+    pub(crate) fn invariants(&self) -> usize {
         let (expected, height) = match &self.node {
             Node::Empty => (Tree::default(), 0),
             Node::Leaf(leaf) => {
@@ -375,7 +375,7 @@ pub(crate) struct Builder {
 }
 
 impl Builder {
-    pub fn push(&mut self, element @ (index, _): Element<'_>) {
+    pub(crate) fn push(&mut self, element @ (index, _): Element<'_>) {
         if index < self.after {
             self.flush();
             return self.tree.set(element);
@@ -386,7 +386,7 @@ impl Builder {
         }
     }
 
-    pub fn finish(mut self) -> Tree {
+    pub(crate) fn finish(mut self) -> Tree {
         self.flush();
         self.tree
     }

@@ -48,12 +48,12 @@ pub(super) enum AdmissionStage {
 }
 
 impl AdmissionStage {
-    pub fn is_admitted(self) -> bool {
+    pub(crate) fn is_admitted(self) -> bool {
         matches!(self, AdmissionStage::Known(_) | AdmissionStage::Proven(_))
     }
 
     /// Whether the exchange of challenges and proofs has begun, and has not ended.
-    pub fn is_pending(self) -> bool {
+    pub(crate) fn is_pending(self) -> bool {
         !self.is_admitted() && self != AdmissionStage::Unchecked
     }
 }
@@ -70,7 +70,7 @@ pub(super) struct Admission {
 }
 
 impl Admission {
-    pub fn new(seed: [u8; 32]) -> Admission {
+    pub(crate) fn new(seed: [u8; 32]) -> Admission {
         let mut rng = ChaCha8Rng::from_seed(seed);
         rng.set_stream(2);
         Admission {

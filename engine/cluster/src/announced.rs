@@ -31,7 +31,7 @@ pub struct ClientAddress {
 
 impl ClientAddress {
     /// The extensions that tell other nodes.
-    pub fn extensions(&self) -> Vec<Extension<'_>> {
+    pub(crate) fn extensions(&self) -> Vec<Extension<'_>> {
         let text = |text: &String| !text.is_empty();
         [
             text(&self.ipv4).then_some(Extension::ClientIpv4(&self.ipv4)),
@@ -45,7 +45,7 @@ impl ClientAddress {
     }
 
     /// Takes over what an extension says.
-    pub fn learn(&mut self, extension: &Extension<'_>) {
+    pub(crate) fn learn(&mut self, extension: &Extension<'_>) {
         match *extension {
             Extension::ClientIpv4(text) => self.ipv4 = text.into(),
             Extension::ClientIpv6(text) => self.ipv6 = text.into(),
@@ -80,11 +80,11 @@ impl Node {
 }
 
 /// Whether a text is an IPv4 address.
-pub fn is_ipv4(text: &str) -> bool {
+pub(crate) fn is_ipv4(text: &str) -> bool {
     text.parse::<Ipv4Addr>().is_ok()
 }
 
 /// Whether a text is an IPv6 address.
-pub fn is_ipv6(text: &str) -> bool {
+pub(crate) fn is_ipv6(text: &str) -> bool {
     text.parse::<Ipv6Addr>().is_ok()
 }

@@ -59,9 +59,9 @@ use super::slots::{BITMAP, Bitmap};
 use alloc::vec::Vec;
 
 /// Length of the header, which is also the shortest packet.
-pub const HEADER: usize = 2256;
+pub(crate) const HEADER: usize = 2256;
 /// Length of a gossip entry.
-pub const GOSSIP: usize = 104;
+pub(crate) const GOSSIP: usize = 104;
 /// Length of an address.
 pub(super) const ADDRESS: usize = 46;
 /// Length of an UPDATE's body.
@@ -146,16 +146,16 @@ pub struct MessageFlags(pub u8);
 
 impl MessageFlags {
     /// The sender has paused its clients for a manual failover, so its offset does not change.
-    pub const PAUSED: MessageFlags = MessageFlags(1);
+    pub(crate) const PAUSED: MessageFlags = MessageFlags(1);
     /// Vote even though the primary is working (manual failover).
-    pub const FORCE_ACK: MessageFlags = MessageFlags(2);
+    pub(crate) const FORCE_ACK: MessageFlags = MessageFlags(2);
     /// The sender supports extensions, and some may follow the gossip entries.
-    pub const EXT_DATA: MessageFlags = MessageFlags(4);
+    pub(crate) const EXT_DATA: MessageFlags = MessageFlags(4);
     /// A request for votes only asks whether they would be given, and a vote only says so. A PONG asks to ping the
     /// nodes that it names as pinged.
-    pub const TRIAL: MessageFlags = MessageFlags(8);
+    pub(crate) const TRIAL: MessageFlags = MessageFlags(8);
     /// The sender is a replica that doubts its primary, and may stand for election.
-    pub const DOUBTS: MessageFlags = MessageFlags(16);
+    pub(crate) const DOUBTS: MessageFlags = MessageFlags(16);
     /// The sender gives its slots away (CLUSTER DRAIN).
     pub const DRAINS: MessageFlags = MessageFlags(32);
     /// The sender has `cluster-rebalance` on.
@@ -363,7 +363,7 @@ impl Extension<'_> {
     pub const AWAITS_OUTCOME: Extension<'static> = Extension::Other { number: 0x5200 };
 
     /// The sender has `group-shards yes`.
-    pub const GROUP_SHARDS: Extension<'static> = Extension::Other { number: 0x5201 };
+    pub(crate) const GROUP_SHARDS: Extension<'static> = Extension::Other { number: 0x5201 };
 }
 
 /// Whether a text is valid as an address in packets and in nodes.conf.

@@ -173,7 +173,7 @@ fn slot_number(text: &str) -> Option<u16> {
 }
 
 /// Writes the whole file.
-pub fn write(nodes: &Nodes, current_epoch: u64, last_vote_epoch: u64) -> String {
+pub(crate) fn write(nodes: &Nodes, current_epoch: u64, last_vote_epoch: u64) -> String {
     let mut text = String::new();
     for node in nodes.by_name().filter(|node| !node.in_handshake()) {
         write_node(&mut text, nodes, node, (&node.ip, node.port));
@@ -192,7 +192,7 @@ pub fn write(nodes: &Nodes, current_epoch: u64, last_vote_epoch: u64) -> String 
 
 /// Writes a node's line without its line end, as in the file, CLUSTER NODES and CLUSTER REPLICAS. `address`: its IP
 /// address and port for the reader.
-pub fn write_node(text: &mut String, nodes: &Nodes, node: &Node, address: (&str, u16)) {
+pub(crate) fn write_node(text: &mut String, nodes: &Nodes, node: &Node, address: (&str, u16)) {
     let (ip, port) = address;
     let _ = write!(text, "{} {ip}:{port}@{}", node.id, node.bus_port);
     if !node.hostname.is_empty() {

@@ -8,7 +8,7 @@ use reprise_base::Now;
 
 /// Something that waits for a version of nodes.conf to be durable.
 #[derive(Clone, Debug)]
-pub enum Deferred {
+pub(crate) enum Deferred {
     /// A request for votes in this epoch, sent to all nodes; dropped if that election has ended.
     AuthRequest {
         /// The election's epoch.

@@ -21,7 +21,7 @@ const MAX_ANNOUNCED: usize = 256;
 
 /// What our packets claim about ourselves. It must be durable before it is sent.
 #[derive(Clone, Debug)]
-pub struct Claims {
+pub(crate) struct Claims {
     id: NodeId,
     pub(super) current_epoch: u64,
     pub(super) config_epoch: u64,
@@ -52,7 +52,7 @@ impl Claims {
 
 /// Nodes removed by CLUSTER FORGET.
 #[derive(Clone, Debug, Default)]
-pub struct Forgotten {
+pub(crate) struct Forgotten {
     /// Until when (monotonic milliseconds) each is banned. After that only a working node is added again: a dead one
     /// must not return because a slow peer still knows it.
     until: BTreeMap<NodeId, u64>,
@@ -60,7 +60,7 @@ pub struct Forgotten {
 
 impl Forgotten {
     /// Bans a node until `until_ms`.
-    pub fn add(&mut self, id: NodeId, until_ms: u64) {
+    pub(crate) fn add(&mut self, id: NodeId, until_ms: u64) {
         if self.until.len() >= MAX_FORGOTTEN {
             let oldest = self
                 .until
@@ -73,12 +73,12 @@ impl Forgotten {
     }
 
     /// Lifts the ban, because an operator asked for the node again.
-    pub fn lift(&mut self, id: &NodeId) {
+    fn lift(&mut self, id: &NodeId) {
         self.until.remove(id);
     }
 
     /// Whether gossip with these flags must not add a node.
-    pub fn must_ignore(&self, id: &NodeId, flags: Flags, now_ms: u64) -> bool {
+    fn must_ignore(&self, id: &NodeId, flags: Flags, now_ms: u64) -> bool {
         self.until
             .get(id)
             .is_some_and(|until| now_ms < *until || flags.any(Flags::FAIL.with(Flags::PFAIL)))

@@ -30,17 +30,17 @@ pub(super) struct Handovers(BTreeMap<u16, (NodeKey, u64)>);
 
 impl Handovers {
     /// Adds a slot that was moved from us to `to`.
-    pub fn add(&mut self, slot: u16, to: NodeKey, now_ms: u64) {
+    pub(crate) fn add(&mut self, slot: u16, to: NodeKey, now_ms: u64) {
         self.0.insert(slot, (to, now_ms));
     }
 
     /// Forgets all slots.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.0.clear();
     }
 
     /// The nodes as nodes.conf must show them, with these slots marked; `None` if there are none.
-    pub fn marked(&self, nodes: &Nodes) -> Option<Nodes> {
+    pub(crate) fn marked(&self, nodes: &Nodes) -> Option<Nodes> {
         let table = &nodes.slots;
         let mut open = (self.0.iter())
             .filter(|(slot, (to, _))| table.owner(**slot) == Some(*to))
@@ -54,7 +54,7 @@ impl Handovers {
     }
 
     /// Takes the marks of [`Handovers::marked`] out of nodes that were loaded.
-    pub fn take_marks(nodes: &mut Nodes) -> Handovers {
+    pub(crate) fn take_marks(nodes: &mut Nodes) -> Handovers {
         let table = &mut nodes.slots;
         let all = core::mem::take(&mut table.migrating).into_iter();
         let (given, migrating): (BTreeMap<_, _>, _) =

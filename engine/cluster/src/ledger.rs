@@ -184,7 +184,7 @@ impl Ledger {
     }
 
     /// The mark that has a slot.
-    pub fn mark_of(&self, slot: u16) -> Option<&Mark> {
+    pub(crate) fn mark_of(&self, slot: u16) -> Option<&Mark> {
         self.marks.iter().find(|mark| mark.slots.contains(slot))
     }
 
@@ -207,7 +207,7 @@ impl Ledger {
     }
 
     /// Removes the mark of a slot.
-    pub fn unmark(&mut self, slot: u16) {
+    pub(crate) fn unmark(&mut self, slot: u16) {
         if self.marks.iter_mut().any(|mark| mark.slots.remove(slot)) {
             self.marks.retain(|mark| !mark.slots.is_empty());
             self.touch();
@@ -263,7 +263,7 @@ impl Ledger {
     }
 
     /// Whether the journal lacks a change.
-    pub fn is_dirty(&self) -> bool {
+    pub(crate) fn is_dirty(&self) -> bool {
         self.is_dirty
     }
 

@@ -744,7 +744,7 @@ impl Cluster {
     }
 
     /// Whether a connection belongs to the cluster bus.
-    pub fn owns(&self, conn: ConnId) -> bool {
+    pub(crate) fn owns(&self, conn: ConnId) -> bool {
         self.links.contains_key(&conn)
     }
 }

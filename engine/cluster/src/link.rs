@@ -14,7 +14,7 @@ use reprise_base::{ConnId, LogLevel, Now};
 
 /// A connection of the cluster bus.
 #[derive(Clone, Debug)]
-pub struct Link {
+pub(crate) struct Link {
     /// The peer: known at once for our own links, and with the first packet for the others.
     pub node: Option<NodeKey>,
     /// Whether the peer opened it.
@@ -45,7 +45,7 @@ pub struct Link {
 }
 
 /// All links, by connection.
-pub type Links = BTreeMap<ConnId, Link>;
+pub(crate) type Links = BTreeMap<ConnId, Link>;
 
 /// Longest packet from an unknown node: a MEET with gossip. Members may send long messages.
 const MAX_UNKNOWN_PACKET: usize = 8 << 20;

@@ -15,7 +15,7 @@ pub struct NodeId([u8; 40]);
 
 impl NodeId {
     /// Bytes of a name, in text and on the wire.
-    pub const LEN: usize = 40;
+    pub(crate) const LEN: usize = 40;
 
     /// The name in a packet whose sender does not say who it is.
     pub(crate) const ANONYMOUS: NodeId = NodeId([b'0'; 40]);
@@ -79,13 +79,13 @@ impl Flags {
     /// This node itself.
     pub const MYSELF: Flags = Flags(16);
     /// The node has not answered yet, so its name is a placeholder.
-    pub const HANDSHAKE: Flags = Flags(32);
+    pub(crate) const HANDSHAKE: Flags = Flags(32);
     /// The node's address is unknown.
     pub const NOADDR: Flags = Flags(64);
     /// The first packet to it must be MEET.
-    pub const MEET: Flags = Flags(128);
+    pub(crate) const MEET: Flags = Flags(128);
     /// Spare replicas may migrate to this primary.
-    pub const MIGRATE_TO: Flags = Flags(256);
+    pub(crate) const MIGRATE_TO: Flags = Flags(256);
     /// A replica that takes part in no elections.
     pub const NOFAILOVER: Flags = Flags(512);
 
@@ -208,7 +208,7 @@ pub struct Node {
     pub flags: Flags,
     /// The node's config epoch; a replica repeats its primary's.
     pub config_epoch: u64,
-    /// The slots that it owns, as far as we know. Changed only by [`super::nodes::Nodes::assign`].
+    /// The slots that it owns, as far as we know. Changed only by `nodes::Nodes::assign`.
     pub slots: SlotSet,
     /// A replica's primary, if we know that node.
     pub primary: Option<NodeKey>,
@@ -310,7 +310,7 @@ impl Node {
     }
 
     /// The node's name in logs.
-    pub fn shown(&self) -> String {
+    pub(crate) fn shown(&self) -> String {
         if self.human_name.is_empty() {
             alloc::format!("{}", self.id)
         } else {
@@ -354,7 +354,7 @@ impl Node {
     }
 
     /// Removes its address.
-    pub fn lose_address(&mut self) {
+    pub(crate) fn lose_address(&mut self) {
         self.flags.set(Flags::NOADDR);
         self.ip.clear();
         self.port = 0;
@@ -363,7 +363,7 @@ impl Node {
     }
 
     /// The port shown to a client that uses plain text, or not.
-    pub fn client_port(&self, plain: bool) -> u16 {
+    pub(crate) fn client_port(&self, plain: bool) -> u16 {
         if plain && self.plain_port != 0 {
             self.plain_port
         } else {

@@ -20,7 +20,7 @@ pub struct Nodes {
     names: BTreeMap<NodeId, NodeKey>,
     next: NonZeroU32,
     me: NodeKey,
-    /// The slot table. Owners are changed only by [`Nodes::assign`].
+    /// The slot table. Owners are changed only by `Nodes::assign`.
     pub slots: SlotTable,
 }
 
@@ -48,7 +48,7 @@ impl Nodes {
     }
 
     /// This node.
-    pub fn me_mut(&mut self) -> &mut Node {
+    pub(crate) fn me_mut(&mut self) -> &mut Node {
         self.node_mut(self.me)
     }
 
@@ -68,7 +68,7 @@ impl Nodes {
     }
 
     /// The node of a key that was just taken from this map.
-    pub fn node_mut(&mut self, key: NodeKey) -> &mut Node {
+    pub(crate) fn node_mut(&mut self, key: NodeKey) -> &mut Node {
         self.members
             .get_mut(&key)
             .expect("removal clears every reference to a node")
@@ -80,7 +80,7 @@ impl Nodes {
     }
 
     /// Finds a node by its name as text.
-    pub fn find_text(&self, id: &[u8]) -> Option<NodeKey> {
+    pub(crate) fn find_text(&self, id: &[u8]) -> Option<NodeKey> {
         self.find(&NodeId::parse(id)?)
     }
 
@@ -106,7 +106,7 @@ impl Nodes {
 
     /// A primary's replicas, sorted by name: all nodes must list them in the same order, since clients compare the
     /// replies.
-    pub fn replicas_by_name(&self, primary: NodeKey) -> Vec<NodeKey> {
+    pub(crate) fn replicas_by_name(&self, primary: NodeKey) -> Vec<NodeKey> {
         let replicas = self.get(primary).map(|node| node.replicas.clone());
         let mut replicas = replicas.unwrap_or_default();
         replicas.sort_unstable_by_key(|key| self.node(*key).id);
@@ -155,7 +155,7 @@ impl Nodes {
     }
 
     /// Sets a node's real name; false if another node has it.
-    pub fn rename(&mut self, key: NodeKey, id: NodeId) -> bool {
+    pub(crate) fn rename(&mut self, key: NodeKey, id: NodeId) -> bool {
         if self.names.contains_key(&id) {
             return false;
         }
@@ -166,17 +166,17 @@ impl Nodes {
     }
 
     /// Changes a slot's owner, in the slot table and in the nodes' own sets.
-    pub fn assign(&mut self, slot: u16, owner: Option<NodeKey>) {
+    pub(crate) fn assign(&mut self, slot: u16, owner: Option<NodeKey>) {
         self.assign_range(slot..slot + 1, owner);
     }
 
-    /// Like [`Nodes::assign`], for a set of slots.
-    pub fn assign_all(&mut self, slots: &SlotSet, owner: Option<NodeKey>) {
+    /// Like `Nodes::assign`, for a set of slots.
+    pub(crate) fn assign_all(&mut self, slots: &SlotSet, owner: Option<NodeKey>) {
         slots.runs().for_each(|run| self.assign_range(run, owner));
     }
 
-    /// Like [`Nodes::assign`], for a range of slots.
-    pub fn assign_range(&mut self, slots: Range<u16>, owner: Option<NodeKey>) {
+    /// Like `Nodes::assign`, for a range of slots.
+    pub(crate) fn assign_range(&mut self, slots: Range<u16>, owner: Option<NodeKey>) {
         let mut rest = slots.clone();
         while !rest.is_empty() {
             let (run, old) = self.with_one_owner(rest.clone());
@@ -203,7 +203,7 @@ impl Nodes {
     }
 
     /// The longest start of a range whose slots have the same owner, and that owner.
-    pub fn with_one_owner(&self, slots: Range<u16>) -> (Range<u16>, Option<NodeKey>) {
+    pub(crate) fn with_one_owner(&self, slots: Range<u16>) -> (Range<u16>, Option<NodeKey>) {
         let owner = self.slots.owner(slots.start);
         let run = match owner {
             Some(owner) => self.node(owner).slots.alike(slots),
@@ -213,7 +213,7 @@ impl Nodes {
     }
 
     /// Splits slots into ranges with one owner that claims them, and leaves out the others.
-    pub fn claimed_runs(&self, slots: &SlotSet) -> Vec<(Range<u16>, NodeKey)> {
+    pub(crate) fn claimed_runs(&self, slots: &SlotSet) -> Vec<(Range<u16>, NodeKey)> {
         let mut runs = Vec::new();
         for mut rest in slots.runs() {
             while !rest.is_empty() {
@@ -238,7 +238,7 @@ impl Nodes {
     }
 
     /// Removes all slots of a node.
-    pub fn unassign_all(&mut self, key: NodeKey) {
+    pub(crate) fn unassign_all(&mut self, key: NodeKey) {
         if let Some(node) = self.get(key).filter(|node| !node.slots.is_empty()) {
             self.assign_all(&node.slots.clone(), None);
         }
@@ -263,7 +263,7 @@ impl Nodes {
     }
 
     /// Makes a node a primary; false if it was one.
-    pub fn make_primary(&mut self, key: NodeKey) -> bool {
+    pub(crate) fn make_primary(&mut self, key: NodeKey) -> bool {
         let node = self.node(key);
         if node.is_primary() {
             return false;
@@ -289,7 +289,7 @@ impl Nodes {
     }
 
     /// Makes a node a replica whose primary is not known yet.
-    pub fn make_replica(&mut self, key: NodeKey) {
+    pub(crate) fn make_replica(&mut self, key: NodeKey) {
         let node = self.node_mut(key);
         node.flags.clear(Flags::PRIMARY.with(Flags::MIGRATE_TO));
         node.flags.set(Flags::REPLICA);
@@ -318,7 +318,7 @@ impl Nodes {
     }
 
     /// The highest config epoch of all nodes.
-    pub fn max_config_epoch(&self) -> u64 {
+    pub(crate) fn max_config_epoch(&self) -> u64 {
         self.members
             .values()
             .map(|node| node.config_epoch)

@@ -24,7 +24,7 @@ use sha2::Sha256;
 pub type Token = [u8; 32];
 
 /// The most proofs in one packet: a node offers one for each of its first keys.
-pub const MAX_PROOFS: usize = 8;
+pub(crate) const MAX_PROOFS: usize = 8;
 
 /// What a node knows of a password: its SHA-256 in hexadecimal digits, as the ACL keeps it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -130,7 +130,7 @@ pub enum EndpointType {
 
 impl Settings {
     /// The ports that we announce: for clients, for plain-text clients (only in a TLS cluster), and for the bus.
-    pub fn announced_ports(&self) -> (u16, u16, u16) {
+    pub(crate) fn announced_ports(&self) -> (u16, u16, u16) {
         let own = if self.tls_cluster {
             self.tls_port
         } else {

@@ -5,7 +5,8 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::Range;
 use reprise_value::slot::SLOTS;
-pub use reprise_value::slot_set::{BITMAP, Bitmap, SlotSet, bit};
+pub use reprise_value::slot_set::SlotSet;
+pub(crate) use reprise_value::slot_set::{BITMAP, Bitmap, bit};
 
 /// The owner of each slot, and the slots that this node is migrating or importing.
 #[derive(Clone, Debug)]

@@ -43,7 +43,7 @@ pub(super) struct Sparse {
 
 impl Sparse {
     /// A node has pinged us.
-    pub fn on_ping(&mut self, now: Now, sender: NodeKey) {
+    pub(crate) fn on_ping(&mut self, now: Now, sender: NodeKey) {
         self.pinged_ms.insert(sender, now.mono_ms());
     }
 }

@@ -35,7 +35,7 @@ pub enum State {
 
 /// The cluster state and its reasons.
 #[derive(Clone, Debug)]
-pub struct Health {
+pub(crate) struct Health {
     state: State,
     /// Number of primaries that own slots.
     pub(super) size: usize,
@@ -68,7 +68,7 @@ impl Default for Health {
 
 impl Health {
     /// The state at the last update.
-    pub fn state(&self) -> State {
+    pub(crate) fn state(&self) -> State {
         self.state
     }
 }

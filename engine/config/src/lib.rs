@@ -145,7 +145,7 @@ impl Directive {
     }
 
     /// Whether setting it to the same value has an effect, for example because a file that it names has changed.
-    pub fn is_volatile(&self) -> bool {
+    pub(crate) fn is_volatile(&self) -> bool {
         self.traits & VOLATILE != 0
     }
 

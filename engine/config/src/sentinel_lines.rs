@@ -29,7 +29,7 @@ pub(crate) struct Source {
 
 impl Source {
     /// The file that CONFIG REWRITE writes.
-    pub const MAIN: Source = Source {
+    pub(crate) const MAIN: Source = Source {
         depth: 0,
         is_file: true,
     };

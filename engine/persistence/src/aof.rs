@@ -204,14 +204,14 @@ pub(super) struct Aof {
 
 impl Aof {
     /// What is durable was written, what was written is in the journal, and what was not can still be read there.
-    pub fn invariants(&self, journal: &Journal) {
+    pub(crate) fn invariants(&self, journal: &Journal) {
         if let Some(appender) = &self.appender {
             assert!(appender.synced <= appender.written && appender.synced_len <= appender.len);
             assert!((journal.start()..=journal.sealed()).contains(&appender.written));
         }
     }
 
-    pub fn new(enabled: bool) -> Aof {
+    pub(crate) fn new(enabled: bool) -> Aof {
         Aof {
             state: if enabled { State::Starting } else { State::Off },
             manifest: Manifest::default(),
@@ -251,7 +251,7 @@ impl Aof {
 
     // ---- state
 
-    pub fn rewriting(&self) -> bool {
+    pub(crate) fn rewriting(&self) -> bool {
         self.rewrite.is_some() || self.preparing()
     }
 
@@ -263,22 +263,22 @@ impl Aof {
     }
 
     /// Whether the append-only file was switched on and its first base is incomplete, so it cannot restore data yet.
-    pub fn writes_first_base(&self) -> bool {
+    pub(crate) fn writes_first_base(&self) -> bool {
         // (At startup the snapshot file still has all the data.)
         self.state == State::Waiting && !self.first_base_from_snapshot
     }
 
-    pub fn rewrite_started_ms(&self) -> Option<u64> {
+    pub(crate) fn rewrite_started_ms(&self) -> Option<u64> {
         self.rewrite.as_ref().map(|rewrite| rewrite.started_ms)
     }
 
-    pub fn base_is_commands(&self) -> bool {
+    pub(crate) fn base_is_commands(&self) -> bool {
         self.rewrite
             .as_ref()
             .is_some_and(|rewrite| rewrite.commands.is_some())
     }
 
-    pub fn wants_base(&self) -> bool {
+    pub(crate) fn wants_base(&self) -> bool {
         let base = self
             .rewrite
             .as_ref()
@@ -290,18 +290,18 @@ impl Aof {
     }
 
     /// Replies to commands up to this journal offset may be sent.
-    pub fn durable(&self) -> u64 {
+    pub(crate) fn durable(&self) -> u64 {
         self.durable
     }
 
     /// The journal offset up to which data is on stable storage; `None` if the append-only file is off or incomplete.
-    pub fn synced(&self) -> Option<u64> {
+    pub(crate) fn synced(&self) -> Option<u64> {
         let appender = self.appender.as_ref().filter(|_| self.state == State::On)?;
         self.old_sync_error.is_none().then_some(appender.synced)
     }
 
     /// The oldest journal offset that still has to be written to the file.
-    pub fn needed_from(&self) -> Option<u64> {
+    pub(crate) fn needed_from(&self) -> Option<u64> {
         if let Some(appender) = &self.appender {
             return Some(appender.written);
         }
@@ -313,7 +313,7 @@ impl Aof {
     }
 
     /// Why write commands must be refused: the operating system's error text.
-    pub fn error(&self) -> Option<&str> {
+    pub(crate) fn error(&self) -> Option<&str> {
         let appender = self.appender.as_ref().filter(|_| self.state != State::Off);
         let of_appender = appender.and_then(|appender| {
             appender
@@ -329,7 +329,7 @@ impl Aof {
     }
 
     /// See [`crate::Persistence::failed_append`].
-    pub fn failed_append(&self) -> Option<(u64, &str)> {
+    pub(crate) fn failed_append(&self) -> Option<(u64, &str)> {
         let is_promised = matches!(self.state, State::On | State::Closing);
         let appender = self.appender.as_ref().filter(|_| is_promised)?;
         // (Loading would end before this increment.)
@@ -340,19 +340,19 @@ impl Aof {
         Some((appender.written, why))
     }
 
-    pub fn current_size(&self) -> u64 {
+    pub(crate) fn current_size(&self) -> u64 {
         self.settled_bytes + self.appender.as_ref().map_or(0, |appender| appender.len)
     }
 
     /// Journal bytes that are not in the file yet.
-    pub fn unwritten(&self) -> u64 {
+    pub(crate) fn unwritten(&self) -> u64 {
         self.appender
             .as_ref()
             .map_or(0, |appender| self.sealed.saturating_sub(appender.written))
     }
 
     /// `aof_delayed_fsync`.
-    pub fn delayed_syncs(&self) -> u64 {
+    pub(crate) fn delayed_syncs(&self) -> u64 {
         self.figures.delayed_syncs
             + self
                 .appender
@@ -361,17 +361,17 @@ impl Aof {
     }
 
     /// Whether the last increment is being synced.
-    pub fn syncing(&self) -> bool {
+    pub(crate) fn syncing(&self) -> bool {
         self.appender.as_ref().is_some_and(Appender::syncing)
     }
 
-    pub fn sync_under_way(&self) -> bool {
+    pub(crate) fn sync_under_way(&self) -> bool {
         self.appender
             .as_ref()
             .is_some_and(|appender| appender.synced < appender.written && appender.busy())
     }
 
-    pub fn deadline_ms(&self, settings: &Settings, snapshotting: bool) -> Option<u64> {
+    pub(crate) fn deadline_ms(&self, settings: &Settings, snapshotting: bool) -> Option<u64> {
         let retry = self.retry.as_ref().map(|retry| retry.0);
         let Some(appender) = &self.appender else {
             return retry;
@@ -383,7 +383,7 @@ impl Aof {
     // ---- snapshots
 
     /// For a snapshot that begins now: the number of the first base that will have all of its data (see `order`).
-    pub fn place_snapshot(&mut self) -> u64 {
+    pub(crate) fn place_snapshot(&mut self) -> u64 {
         // (After a failed sync, loading stops at the last good one.)
         if self.state == State::On && !self.has_failed_sync() {
             return 0;
@@ -397,7 +397,7 @@ impl Aof {
     }
 
     /// Whether a start could find an append-only file of ours beside a snapshot that is saved now.
-    pub fn may_exist(&self) -> bool {
+    pub(crate) fn may_exist(&self) -> bool {
         self.state != State::Off
             || self.rewriting()
             || self.switching()
@@ -406,7 +406,7 @@ impl Aof {
     }
 
     /// How much of the append-only file is durable, if it is in use and no sync has failed.
-    pub fn durable_extent(&self) -> Option<Extent> {
+    pub(crate) fn durable_extent(&self) -> Option<Extent> {
         let is_open = matches!(self.state, State::On | State::Closing) && !self.has_failed_sync();
         let appender = self.appender.as_ref().filter(|_| is_open)?;
         let is_current = |entry: &&Entry| appender.path.ends_with(&entry.name);
@@ -418,19 +418,19 @@ impl Aof {
     }
 
     /// Has everything so far synced without delay: the file is to count as later than a snapshot, also after a power failure.
-    pub fn catch_up_with_snapshot(&mut self) {
+    pub(crate) fn catch_up_with_snapshot(&mut self) {
         self.snapshot_needs = self.sealed;
     }
 
     /// Whether the sync of `catch_up_with_snapshot` is still to come.
-    pub fn lags_behind_snapshot(&self) -> bool {
+    pub(crate) fn lags_behind_snapshot(&self) -> bool {
         self.synced().is_some_and(|at| at < self.snapshot_needs) && self.error().is_none()
     }
 
     // ---- every turn
 
     /// Sends new journal bytes to the disk and advances whatever is running.
-    pub fn pump(
+    pub(crate) fn pump(
         &mut self,
         now: Now,
         journal: &Journal,
@@ -509,7 +509,7 @@ impl Aof {
     }
 
     /// Whether everything is durable since [`Aof::flush`] was called for a shutdown.
-    pub fn flush_state(&self) -> FlushState {
+    pub(crate) fn flush_state(&self) -> FlushState {
         let Some(target) = self.flush_to else {
             return FlushState::Done;
         };
@@ -526,7 +526,7 @@ impl Aof {
     }
 
     /// Write and sync without delay from now on, until [`Aof::end_flush`].
-    pub fn flush(&mut self, journal: &Journal, outbox: &mut Outbox) {
+    pub(crate) fn flush(&mut self, journal: &Journal, outbox: &mut Outbox) {
         self.flush_to = Some(journal.sealed());
         if !matches!(self.state, State::Off | State::Starting) {
             outbox.notice("Calling fsync() on the AOF file.".into());
@@ -535,7 +535,7 @@ impl Aof {
 
     /// Flushes what was added to the journal since [`Aof::flush`]; false if nothing was, or if there is no complete
     /// append-only file.
-    pub fn flush_rest(&mut self, journal: &Journal) -> bool {
+    pub(crate) fn flush_rest(&mut self, journal: &Journal) -> bool {
         let idle = matches!(self.state, State::Off | State::Starting | State::Waiting);
         let grown = self
             .flush_to
@@ -547,13 +547,13 @@ impl Aof {
     }
 
     /// Ends the file with a `#HISTORY` note: the replication ID and offset of the data.
-    pub fn name_history(&mut self, id: &str, db: u32) {
+    pub(crate) fn name_history(&mut self, id: &str, db: u32) {
         if let Some(appender) = self.appender.as_mut().filter(|_| self.state == State::On) {
             appender.name_history(Some(aof_sum::history_note(id, db)));
         }
     }
 
-    pub fn end_flush(&mut self) {
+    pub(crate) fn end_flush(&mut self) {
         self.flush_to = None;
         if let Some(appender) = &mut self.appender {
             appender.name_history(None);
@@ -562,7 +562,7 @@ impl Aof {
 
     // ---- disk answers
 
-    pub fn on_disk(
+    pub(crate) fn on_disk(
         &mut self,
         now: Now,
         wait: Wait,

@@ -109,36 +109,36 @@ pub(super) enum Verdict {
 
 impl RunningChecksum {
     /// The note that restarts the checksum.
-    pub const RESTART_TEXT: &str = "#SUM:0:\r\n";
+    pub(crate) const RESTART_TEXT: &str = "#SUM:0:\r\n";
     /// `RESTART_TEXT` as bytes.
-    pub const RESTART: &[u8] = Self::RESTART_TEXT.as_bytes();
+    pub(crate) const RESTART: &[u8] = Self::RESTART_TEXT.as_bytes();
 
     /// Number of bytes covered so far.
-    pub fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         self.bytes
     }
 
     /// Adds bytes of the file.
-    pub fn update(&mut self, bytes: &[u8]) {
+    pub(crate) fn update(&mut self, bytes: &[u8]) {
         self.hash.update(bytes);
         self.bytes += bytes.len() as u64;
     }
 
     /// Returns the checksum note for the bytes so far and restarts the checksum.
-    pub fn note(&mut self) -> String {
+    pub(crate) fn note(&mut self) -> String {
         let note = format!("#SUM:{}:{:016x}\r\n", self.bytes, self.hash.digest());
         self.reset();
         note
     }
 
     /// Restarts the checksum.
-    pub fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.hash.reset();
         self.bytes = 0;
     }
 
     /// Checks the bytes so far against a note, given without its line end.
-    pub fn check(&mut self, note: &[u8]) -> Verdict {
+    pub(crate) fn check(&mut self, note: &[u8]) -> Verdict {
         let Some(said) = note.strip_prefix(b"#SUM:") else {
             return Verdict::Other;
         };

@@ -143,7 +143,7 @@ enum Flight {
 impl Appender {
     /// An appender to an open file of `len` bytes that durably contains the journal up to `offset`. `db` is the
     /// journal's selected database there; if unknown, the journal's next command selects one.
-    pub fn new(
+    pub(crate) fn new(
         file: FileId,
         path: String,
         len: u64,
@@ -187,7 +187,7 @@ impl Appender {
     }
 
     /// Sends what is due: a write, a sync, or both.
-    pub fn pump(
+    pub(crate) fn pump(
         &mut self,
         now: Now,
         journal: &Journal,
@@ -244,7 +244,7 @@ impl Appender {
     }
 
     /// Whether the file contains the journal up to the limit, with its checksum, and no operation is in flight.
-    pub fn drained(&self) -> bool {
+    pub(crate) fn drained(&self) -> bool {
         if self.sync_error.is_some() {
             // After a sync error nothing more is written.
             return !self.busy();
@@ -256,17 +256,17 @@ impl Appender {
     }
 
     /// After a write error: ends the file at its last sync, as if the next had failed.
-    pub fn give_up(&mut self) {
+    pub(crate) fn give_up(&mut self) {
         self.sync_error.clone_from(&self.write_error);
     }
 
     /// Sets or clears the `#HISTORY` note that ends the file.
-    pub fn name_history(&mut self, history: Option<String>) {
+    pub(crate) fn name_history(&mut self, history: Option<String>) {
         self.history = history;
     }
 
     /// Whether the `#HISTORY` note is still missing or not durable.
-    pub fn needs_history_note(&self) -> bool {
+    pub(crate) fn needs_history_note(&self) -> bool {
         let ends = self.history_at == Some(self.written);
         self.history.is_some() && (!ends || self.is_dirty() || self.busy())
     }
@@ -282,17 +282,17 @@ impl Appender {
     }
 
     /// Whether a sync or write is in flight.
-    pub fn busy(&self) -> bool {
+    pub(crate) fn busy(&self) -> bool {
         self.flight != Flight::None || self.syncing.is_some()
     }
 
     /// Whether a sync is in flight, or a write that a sync follows.
-    pub fn syncing(&self) -> bool {
+    pub(crate) fn syncing(&self) -> bool {
         self.syncing.is_some()
     }
 
     /// Syncs now if anything is not durable. Returns whether a sync is in flight.
-    pub fn sync_rest(&mut self, now: Now, outbox: &mut Outbox) -> bool {
+    pub(crate) fn sync_rest(&mut self, now: Now, outbox: &mut Outbox) -> bool {
         if self.syncing.is_none() && self.is_dirty() && self.sync_error.is_none() {
             self.sync(now, outbox);
         }
@@ -300,7 +300,7 @@ impl Appender {
     }
 
     /// When [`pump`](Appender::pump) must be called even if nothing else happens, in milliseconds.
-    pub fn deadline_ms(&self, conditions: Conditions) -> Option<u64> {
+    pub(crate) fn deadline_ms(&self, conditions: Conditions) -> Option<u64> {
         if self.flight != Flight::None || self.sync_error.is_some() {
             return None;
         }
@@ -315,7 +315,7 @@ impl Appender {
     }
 
     /// What the next increment's `#PREV` note says: about this one or, if it is empty, about the one before it.
-    pub fn before_next(&self) -> Option<(u64, u64)> {
+    pub(crate) fn before_next(&self) -> Option<(u64, u64)> {
         let name = self.path.strip_suffix(".incr.aof");
         let number = name.and_then(|name| name.rsplit('.').next()?.parse().ok());
         match (number, self.len) {
@@ -326,7 +326,7 @@ impl Appender {
     }
 
     /// Handles the answer to a write.
-    pub fn on_write(
+    pub(crate) fn on_write(
         &mut self,
         now: Now,
         result: Answer,
@@ -386,7 +386,7 @@ impl Appender {
     }
 
     /// Handles the answer to the truncation after a failed write.
-    pub fn on_truncate(&mut self, result: Answer, outbox: &mut Outbox) -> Verdict {
+    pub(crate) fn on_truncate(&mut self, result: Answer, outbox: &mut Outbox) -> Verdict {
         let Flight::Truncate { partial, to, fatal } = self.flight else {
             return Verdict::Fine;
         };
@@ -415,7 +415,7 @@ impl Appender {
     }
 
     /// Handles the answer to a sync.
-    pub fn on_sync(
+    pub(crate) fn on_sync(
         &mut self,
         result: Answer,
         conditions: Conditions,

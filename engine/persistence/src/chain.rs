@@ -24,7 +24,7 @@ pub(super) enum Progress<S> {
 
 impl<S: Copy> Chain<S> {
     /// Starts with the first of `steps`, which must not be empty.
-    pub fn start(
+    pub(crate) fn start(
         steps: impl IntoIterator<Item = (S, DiskRequest)>,
         ticket: Ticket,
         outbox: &mut Outbox,
@@ -38,12 +38,17 @@ impl<S: Copy> Chain<S> {
     }
 
     /// The step in flight.
-    pub fn current(&self) -> Option<S> {
+    pub(crate) fn current(&self) -> Option<S> {
         self.current
     }
 
     /// Handles the answer to the current step and sends the next.
-    pub fn on_disk(&mut self, result: &Answer, ticket: Ticket, outbox: &mut Outbox) -> Progress<S> {
+    pub(crate) fn on_disk(
+        &mut self,
+        result: &Answer,
+        ticket: Ticket,
+        outbox: &mut Outbox,
+    ) -> Progress<S> {
         if let (Err(error), Some(step)) = (result, self.current) {
             self.steps.clear();
             return Progress::Failed(step, error.clone());

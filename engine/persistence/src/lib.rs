@@ -76,27 +76,27 @@ use smallvec::SmallVec;
 pub(crate) mod file {
     use reprise_base::face::FileId;
 
-    pub const MANIFEST: FileId = FileId(1);
-    pub const SNAPSHOT: FileId = FileId(2);
-    pub const BASE: FileId = FileId(3);
+    pub(crate) const MANIFEST: FileId = FileId(1);
+    pub(crate) const SNAPSHOT: FileId = FileId(2);
+    pub(crate) const BASE: FileId = FileId(3);
     /// The file that is being loaded.
     pub const LOAD: FileId = FileId(4);
-    pub const INCREMENT_A: FileId = FileId::INCREMENTS[0];
-    pub const INCREMENT_B: FileId = FileId::INCREMENTS[1];
-    pub const DIR_LOCK: FileId = FileId(7);
-    pub const AOF_LOCK: FileId = FileId(8);
+    pub(crate) const INCREMENT_A: FileId = FileId::INCREMENTS[0];
+    pub(crate) const INCREMENT_B: FileId = FileId::INCREMENTS[1];
+    pub(crate) const DIR_LOCK: FileId = FileId(7);
+    pub(crate) const AOF_LOCK: FileId = FileId(8);
     /// The lock on the snapshot with which the process has started, and on one that it saves under another name.
-    pub const SNAPSHOT_LOCK: FileId = FileId(0x30);
-    pub const OTHER_SNAPSHOT_LOCK: FileId = FileId(0x31);
+    pub(crate) const SNAPSHOT_LOCK: FileId = FileId(0x30);
+    pub(crate) const OTHER_SNAPSHOT_LOCK: FileId = FileId(0x31);
     /// The snapshot, while it is identified at startup.
-    pub const SURVEY: FileId = FileId(0x32);
+    pub(crate) const SURVEY: FileId = FileId(0x32);
     /// An increment that is synced at startup although it will not be written to.
-    pub const IDLE_INCREMENT: FileId = FileId(0x35);
+    pub(crate) const IDLE_INCREMENT: FileId = FileId(0x35);
     /// Markers that a new base, and a new snapshot, create.
-    pub const BASE_MARKER: FileId = FileId(0x33);
-    pub const SNAPSHOT_MARKER: FileId = FileId(0x34);
-    pub const RECEIVED: FileId = FileId(0x20);
-    pub const SET_ASIDE: FileId = FileId(0x21);
+    pub(crate) const BASE_MARKER: FileId = FileId(0x33);
+    pub(crate) const SNAPSHOT_MARKER: FileId = FileId(0x34);
+    pub(crate) const RECEIVED: FileId = FileId(0x20);
+    pub(crate) const SET_ASIDE: FileId = FileId(0x21);
 }
 
 /// How long to wait before repeating [`Action::WantSave`] or [`Action::WantRewrite`], if the engine could not start
@@ -873,7 +873,7 @@ impl Persistence {
 
     /// Marks the data set as of `changes` as saved, because the snapshot file contains it or because it was just
     /// received from a primary: save points count from here.
-    pub fn set_saved(&mut self, changes: u64) {
+    pub(crate) fn set_saved(&mut self, changes: u64) {
         self.save.set_saved(changes);
     }
 }

@@ -246,7 +246,7 @@ enum ParseOutcome {
 }
 
 impl Load {
-    pub fn start(
+    pub(crate) fn start(
         now: Now,
         source: Source,
         types: Types,
@@ -298,23 +298,29 @@ impl Load {
     }
 
     /// Whether the first base of the append-only file must be written from the loaded snapshot.
-    pub fn begins_with_snapshot(&self) -> bool {
+    pub(crate) fn begins_with_snapshot(&self) -> bool {
         self.snapshot_fallback && !self.files.is_empty()
     }
 
     /// Whether the replication history and offset of the loaded data are known.
-    pub fn ends_in_history(&self) -> bool {
+    pub(crate) fn ends_in_history(&self) -> bool {
         self.ends_in_history_note || !(self.append_only || self.snapshot_fallback)
     }
 
-    pub fn over(&self) -> bool {
+    pub(crate) fn over(&self) -> bool {
         matches!(self.stage, Stage::Done | Stage::Failed)
     }
 
     // ---- disk answers
 
     /// Handles the answer to any request but the read of a piece.
-    pub fn on_step(&mut self, now: Now, result: Answer, settings: &Settings, outbox: &mut Outbox) {
+    pub(crate) fn on_step(
+        &mut self,
+        now: Now,
+        result: Answer,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
         self.offered = Decompressed::default();
         match core::mem::replace(&mut self.stage, Stage::Deciding) {
             Stage::LockDir => {

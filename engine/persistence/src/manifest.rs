@@ -199,7 +199,7 @@ impl Manifest {
     }
 
     /// The files to load, in order.
-    pub fn files(&self) -> impl Iterator<Item = &Entry> {
+    pub(crate) fn files(&self) -> impl Iterator<Item = &Entry> {
         self.base.iter().chain(&self.increments)
     }
 
@@ -209,7 +209,12 @@ impl Manifest {
     }
 
     /// Adds a new base in this format (`rdb` or `aof`); the current one becomes history.
-    pub fn add_base(&mut self, append_filename: &str, suffix: &str, bytes: Option<u64>) -> &Entry {
+    pub(crate) fn add_base(
+        &mut self,
+        append_filename: &str,
+        suffix: &str,
+        bytes: Option<u64>,
+    ) -> &Entry {
         self.history.splice(..0, self.base.take());
         self.base_seq += 1;
         let seq = self.base_seq;
@@ -221,7 +226,7 @@ impl Manifest {
     }
 
     /// Adds the next increment.
-    pub fn add_increment(&mut self, append_filename: &str) -> &Entry {
+    pub(crate) fn add_increment(&mut self, append_filename: &str) -> &Entry {
         self.increment_seq += 1;
         let seq = self.increment_seq;
         self.increments.push(Entry {
@@ -233,7 +238,7 @@ impl Manifest {
     }
 
     /// Marks all increments but the last `keep` as history: the new base contains their data.
-    pub fn retire_increments(&mut self, keep: usize) {
+    pub(crate) fn retire_increments(&mut self, keep: usize) {
         let retired = self.increments.len().saturating_sub(keep);
         let retired: Vec<Entry> = self.increments.drain(..retired).rev().collect();
         self.history.splice(..0, retired);

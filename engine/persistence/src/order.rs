@@ -46,7 +46,7 @@ pub(super) struct Fingerprint {
 
 impl Fingerprint {
     /// Adds the next piece of a snapshot that is being written.
-    pub fn update(&mut self, piece: &[u8]) {
+    pub(crate) fn update(&mut self, piece: &[u8]) {
         let room = HEAD_BYTES - self.head.len();
         self.head.extend(&piece[..piece.len().min(room)]);
         (self.tail).extend(&piece[piece.len().saturating_sub(TAIL_BYTES)..]);
@@ -64,7 +64,7 @@ pub(super) struct SnapshotId {
 }
 
 impl SnapshotId {
-    pub fn new(name: &str, content: Option<&Fingerprint>) -> SnapshotId {
+    pub(crate) fn new(name: &str, content: Option<&Fingerprint>) -> SnapshotId {
         let hash =
             |it: &Fingerprint| xxh3_64(&[&it.head, &it.tail, &it.len.to_le_bytes()[..]].concat());
         SnapshotId {
@@ -141,7 +141,7 @@ impl Marker {
     }
 
     /// Creates the file. It is durable after the next sync of its directory.
-    pub fn create(&self, file: FileId, settings: &Settings) -> [DiskRequest; 2] {
+    pub(crate) fn create(&self, file: FileId, settings: &Settings) -> [DiskRequest; 2] {
         let (path, mode) = (self.path(settings), OpenMode::Append);
         [
             DiskRequest::Open { file, path, mode },
@@ -167,7 +167,7 @@ pub(super) struct Order {
 
 impl Order {
     /// Reads the markers among the names in the directory of the append-only file.
-    pub fn read(names: &[String], settings: &Settings) -> Order {
+    pub(crate) fn read(names: &[String], settings: &Settings) -> Order {
         let parse = |name: &String| Marker::parse(name, settings);
         let mut markers = Vec::from_iter(names.iter().filter_map(parse));
         markers.sort_by_key(|it| (it.seq, it.snapshot.name, it.snapshot.content, it.extent));
@@ -179,7 +179,7 @@ impl Order {
     }
 
     /// `dir` was changed. An append-only file there is not ours before we have written a base.
-    pub fn enter_new_dir(&mut self, settings: &Settings) {
+    pub(crate) fn enter_new_dir(&mut self, settings: &Settings) {
         self.snapshots = Vec::from([SnapshotId::new(&settings.db_filename, None)]);
         self.markers.clear();
         self.log_is_foreign = true;
@@ -187,12 +187,12 @@ impl Order {
     }
 
     /// Whether the append-only file was last used by a server that writes markers.
-    pub fn has_markers(&self) -> bool {
+    pub(crate) fn has_markers(&self) -> bool {
         !self.markers.is_empty()
     }
 
     /// Whether a server with this `dbfilename` has used the append-only file.
-    pub fn knows_name(&self, name: &str) -> bool {
+    pub(crate) fn knows_name(&self, name: &str) -> bool {
         (self.markers.iter()).any(|marker| marker.snapshot.name == name_hash(name))
     }
 
@@ -203,7 +203,7 @@ impl Order {
 
     /// Which is later: this snapshot, or the append-only file with this base and these increments (number and length).
     /// `None` if the snapshot has no marker, or if somebody else has shortened or continued the append-only file.
-    pub fn later(
+    pub(crate) fn later(
         &self,
         snapshot: SnapshotId,
         base_seq: u64,
@@ -227,13 +227,18 @@ impl Order {
 
     /// Whether the markers show that there was a manifest. `has_writes`: some increment is not empty. (A crash while
     /// the append-only file is first created leaves parts without one, but none that anybody has counted on.)
-    pub fn proves_manifest(&self, has_writes: bool) -> bool {
+    pub(crate) fn proves_manifest(&self, has_writes: bool) -> bool {
         (self.markers.iter()).any(|it| it.seq == 0 && (has_writes || it.extent.is_some()))
     }
 
     /// The manifest with this base is durable: adds a marker that proves so. It does not change which file is later, since
     /// the marker with the highest `seq` counts. If it cannot be created, the next start tries again.
-    pub fn prove_manifest(&mut self, base_seq: u64, settings: &Settings, outbox: &mut Outbox) {
+    pub(crate) fn prove_manifest(
+        &mut self,
+        base_seq: u64,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
         let Some(&snapshot) = self.snapshots.first() else {
             return;
         };
@@ -249,14 +254,19 @@ impl Order {
     }
 
     /// This snapshot is on the disk, or is about to be. False if that was known.
-    pub fn add_snapshot(&mut self, snapshot: SnapshotId) -> bool {
+    pub(crate) fn add_snapshot(&mut self, snapshot: SnapshotId) -> bool {
         let is_new = !self.snapshots.contains(&snapshot);
         self.snapshots.extend(is_new.then_some(snapshot));
         is_new
     }
 
     /// The marker for a new snapshot, which the caller creates.
-    pub fn mark(&mut self, snapshot: SnapshotId, seq: u64, extent: Option<Extent>) -> Marker {
+    pub(crate) fn mark(
+        &mut self,
+        snapshot: SnapshotId,
+        seq: u64,
+        extent: Option<Extent>,
+    ) -> Marker {
         let marker = Marker {
             snapshot,
             seq,
@@ -269,13 +279,13 @@ impl Order {
     }
 
     /// Whether a snapshot that a start may find has no marker.
-    pub fn lacks_marker(&self) -> bool {
+    pub(crate) fn lacks_marker(&self) -> bool {
         (self.snapshots.iter()).any(|snapshot| self.marker_of(*snapshot).is_none())
     }
 
     /// The markers that must exist before a manifest lists the base with this number. The caller creates all of them,
     /// since an earlier attempt may have failed.
-    pub fn mark_for_base(&mut self, seq: u64) -> Vec<Marker> {
+    pub(crate) fn mark_for_base(&mut self, seq: u64) -> Vec<Marker> {
         let mark = |snapshot| match self.marker_of(snapshot) {
             Some(marker) => marker,
             None => Marker {
@@ -293,14 +303,19 @@ impl Order {
 
     /// A snapshot is durable under its name: removes the markers of those that it has replaced, and of earlier ones that
     /// were saved under a name of their own.
-    pub fn on_saved(&mut self, saved: SnapshotId, settings: &Settings, outbox: &mut Outbox) {
+    pub(crate) fn on_saved(&mut self, saved: SnapshotId, settings: &Settings, outbox: &mut Outbox) {
         let usual = self.snapshots.first().map_or(saved.name, |it| it.name);
         let stays = |it: &SnapshotId| *it == saved || it.name == usual && usual != saved.name;
         self.retain(stays, settings, outbox);
     }
 
     /// A new snapshot has not got its name: removes its marker.
-    pub fn on_not_saved(&mut self, lost: SnapshotId, settings: &Settings, outbox: &mut Outbox) {
+    pub(crate) fn on_not_saved(
+        &mut self,
+        lost: SnapshotId,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
         self.retain(|it| *it != lost, settings, outbox);
     }
 

@@ -74,7 +74,7 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    pub fn push(&mut self, action: Action) {
+    pub(crate) fn push(&mut self, action: Action) {
         debug_assert!(
             !matches!(action, Action::Disk(_)),
             "disk requests need a ticket"
@@ -82,55 +82,55 @@ impl Outbox {
         self.actions.push_back(action);
     }
 
-    pub fn disk(&mut self, request: DiskRequest, ticket: Ticket) {
+    pub(crate) fn disk(&mut self, request: DiskRequest, ticket: Ticket) {
         self.actions.push_back(Action::Disk(request));
         self.tickets.push_back(ticket);
     }
 
     /// Closes a file; nobody waits for that.
-    pub fn close(&mut self, file: FileId) {
+    pub(crate) fn close(&mut self, file: FileId) {
         self.disk(DiskRequest::Close { file }, Ticket::Nobody);
     }
 
     /// Deletes a file; nobody waits for that.
-    pub fn remove(&mut self, path: String) {
+    pub(crate) fn remove(&mut self, path: String) {
         self.disk(DiskRequest::Remove { path }, Ticket::Nobody);
     }
 
-    pub fn log(&mut self, level: LogLevel, text: String) {
+    pub(crate) fn log(&mut self, level: LogLevel, text: String) {
         self.actions.push_back(Action::Log { level, text });
     }
 
-    pub fn notice(&mut self, text: String) {
+    pub(crate) fn notice(&mut self, text: String) {
         self.log(LogLevel::Notice, text);
     }
 
-    pub fn warn(&mut self, text: String) {
+    pub(crate) fn warn(&mut self, text: String) {
         self.log(LogLevel::Warning, text);
     }
 
     /// Whether no disk request is unanswered.
-    pub fn is_quiet(&self) -> bool {
+    pub(crate) fn is_quiet(&self) -> bool {
         self.tickets.is_empty()
     }
 
     /// Removes an action that was not polled yet; false if it was.
-    pub fn take_back(&mut self, action: &Action) -> bool {
+    pub(crate) fn take_back(&mut self, action: &Action) -> bool {
         let at = self.actions.iter().position(|a| a == action);
         at.and_then(|at| self.actions.remove(at)).is_some()
     }
 
-    pub fn next_action(&mut self) -> Option<Action> {
+    pub(crate) fn next_action(&mut self) -> Option<Action> {
         self.actions.pop_front()
     }
 
     /// Which component gets the next answer; `Nobody` for an unexpected one.
-    pub fn next_ticket(&mut self) -> Ticket {
+    pub(crate) fn next_ticket(&mut self) -> Ticket {
         self.tickets.pop_front().unwrap_or(Ticket::Nobody)
     }
 
     /// Which component gets the next answer to an append.
-    pub fn next_append_ticket(&mut self) -> Ticket {
+    pub(crate) fn next_append_ticket(&mut self) -> Ticket {
         let is_append = |ticket: &Ticket| matches!(ticket, Ticket::Aof(aof::Wait::Write(_)));
         let at = self.tickets.iter().position(is_append);
         (at.and_then(|at| self.tickets.remove(at))).unwrap_or(Ticket::Nobody)

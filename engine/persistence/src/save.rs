@@ -100,7 +100,7 @@ impl Running {
 }
 
 impl Save {
-    pub fn new(now: Now, settings: &Settings) -> Save {
+    pub(crate) fn new(now: Now, settings: &Settings) -> Save {
         Save {
             figures: Figures {
                 last_save_s: now.unix_us / 1_000_000,
@@ -117,33 +117,33 @@ impl Save {
         }
     }
 
-    pub fn running(&self) -> bool {
+    pub(crate) fn running(&self) -> bool {
         self.running.is_some()
     }
 
-    pub fn in_background(&self) -> bool {
+    pub(crate) fn in_background(&self) -> bool {
         self.running
             .as_ref()
             .is_some_and(|running| running.background)
     }
 
-    pub fn started_ms(&self) -> Option<u64> {
+    pub(crate) fn started_ms(&self) -> Option<u64> {
         self.running.as_ref().map(|running| running.started_ms)
     }
 
     /// Changes that are in no snapshot file. A foreground save (SAVE) blocks everybody until it is done, so its
     /// changes count as saved already, as in Redis.
-    pub fn unsaved(&self, changes: u64) -> u64 {
+    pub(crate) fn unsaved(&self, changes: u64) -> u64 {
         let running = self.running.as_ref().filter(|running| !running.background);
         changes.saturating_sub(running.map_or(self.saved_changes, |running| running.changes))
     }
 
     /// Marks the data set as of `changes` as saved: it was just loaded or received.
-    pub fn set_saved(&mut self, changes: u64) {
+    pub(crate) fn set_saved(&mut self, changes: u64) {
         self.saved_changes = changes;
     }
 
-    pub fn wants_more(&self) -> bool {
+    pub(crate) fn wants_more(&self) -> bool {
         self.running
             .as_ref()
             .and_then(|running| running.stream.as_ref())
@@ -152,7 +152,13 @@ impl Save {
 
     /// Whether a save should start now, for a save point, because one was scheduled, or to let writes through again.
     /// Call only while no snapshot is being written.
-    pub fn due(&self, now: Now, changes: u64, settings: &Settings, outbox: &mut Outbox) -> bool {
+    pub(crate) fn due(
+        &self,
+        now: Now,
+        changes: u64,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) -> bool {
         let ms = now.mono_ms();
         let may_try = !self.figures.last_failed
             || self
@@ -176,14 +182,14 @@ impl Save {
     }
 
     /// Whether writes are refused until a save succeeds.
-    pub fn stops_writes(&self, settings: &Settings) -> bool {
+    pub(crate) fn stops_writes(&self, settings: &Settings) -> bool {
         self.figures.last_failed
             && settings.stop_writes_on_save_error
             && !settings.save_points.is_empty()
     }
 
     /// Opens the file. `changes`: the number of changes that the snapshot contains. `seq`: its place among the bases.
-    pub fn begin(
+    pub(crate) fn begin(
         &mut self,
         now: Now,
         background: bool,
@@ -222,7 +228,7 @@ impl Save {
         });
     }
 
-    pub fn push(&mut self, piece: Bytes, outbox: &mut Outbox) {
+    pub(crate) fn push(&mut self, piece: Bytes, outbox: &mut Outbox) {
         if let Some(running) = &mut self.running
             && let Some(stream) = &mut running.stream
         {
@@ -232,7 +238,7 @@ impl Save {
     }
 
     /// Gives a complete snapshot its name, once an append-only file that counts as later has synced the same data.
-    pub fn commit(&mut self, aof: &mut Aof, settings: &Settings, outbox: &mut Outbox) {
+    pub(crate) fn commit(&mut self, aof: &mut Aof, settings: &Settings, outbox: &mut Outbox) {
         let Some(running) = self.running.as_mut().filter(|it| it.complete.is_some()) else {
             return;
         };
@@ -277,7 +283,7 @@ impl Save {
         running.chain = Some(Chain::start(steps, Ticket::Save(Wait::Chain), outbox));
     }
 
-    pub fn end(&mut self, outbox: &mut Outbox) {
+    pub(crate) fn end(&mut self, outbox: &mut Outbox) {
         if let Some(stream) = self
             .running
             .as_mut()
@@ -288,7 +294,7 @@ impl Save {
     }
 
     /// Aborts the save on request, without counting a failure. If its file is complete, the save goes on.
-    pub fn call_off(&mut self, outbox: &mut Outbox) {
+    pub(crate) fn call_off(&mut self, outbox: &mut Outbox) {
         if self
             .running
             .as_ref()
@@ -299,7 +305,7 @@ impl Save {
         }
     }
 
-    pub fn on_disk(
+    pub(crate) fn on_disk(
         &mut self,
         now: Now,
         wait: Wait,

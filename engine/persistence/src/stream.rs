@@ -58,7 +58,7 @@ pub(super) struct Stream {
 
 impl Stream {
     /// Opens the file. `wrap` makes the owner's tickets.
-    pub fn start(
+    pub(crate) fn start(
         number: u32,
         file: FileId,
         path: String,
@@ -89,12 +89,12 @@ impl Stream {
     }
 
     /// Whether the producer may push more.
-    pub fn wants_more(&self) -> bool {
+    pub(crate) fn wants_more(&self) -> bool {
         !self.ended && self.under_way_bytes < MAX_UNDER_WAY
     }
 
     /// Writes the next piece.
-    pub fn push(&mut self, piece: Bytes, outbox: &mut Outbox) {
+    pub(crate) fn push(&mut self, piece: Bytes, outbox: &mut Outbox) {
         if piece.is_empty() {
             return;
         }
@@ -120,7 +120,7 @@ impl Stream {
     }
 
     /// Syncs and closes the file.
-    pub fn end(&mut self, outbox: &mut Outbox) {
+    pub(crate) fn end(&mut self, outbox: &mut Outbox) {
         self.ended = true;
         outbox.disk(
             DiskRequest::Sync { file: self.file },
@@ -134,7 +134,7 @@ impl Stream {
 
     /// Handles the answer to an operation of this stream. After an error the owner must call
     /// [`abort`](Stream::abort).
-    pub fn on_disk(&mut self, wait: StreamWait, result: Answer) -> StreamProgress {
+    pub(crate) fn on_disk(&mut self, wait: StreamWait, result: Answer) -> StreamProgress {
         if wait.stream != self.number {
             return StreamProgress::Going;
         }
@@ -156,7 +156,7 @@ impl Stream {
     }
 
     /// Closes and deletes the file.
-    pub fn abort(self, outbox: &mut Outbox) {
+    pub(crate) fn abort(self, outbox: &mut Outbox) {
         // The open may still be in flight, but the file must be closed only once.
         if !self.ended {
             outbox.close(self.file);

@@ -52,7 +52,7 @@ impl Replication {
     }
 
     /// Whether replies wait for replicas.
-    pub fn waits_for_replicas(&self) -> bool {
+    fn waits_for_replicas(&self) -> bool {
         self.settings.min_replicas_to_ack > 0 && self.following.is_none()
     }
 

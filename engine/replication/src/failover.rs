@@ -126,7 +126,7 @@ impl Replication {
     }
 
     /// The state as shown by INFO.
-    pub fn failover_state(&self) -> &'static str {
+    pub(crate) fn failover_state(&self) -> &'static str {
         match &self.failover {
             None => "no-failover",
             Some(failover) if failover.in_progress => "failover-in-progress",

@@ -33,10 +33,10 @@ pub struct ReplId([u8; ReplId::LEN]);
 
 impl ReplId {
     /// Length of an ID.
-    pub const LEN: usize = 40;
+    pub(crate) const LEN: usize = 40;
 
     /// The ID that means "none": forty zeros.
-    pub const NONE: ReplId = ReplId([b'0'; ReplId::LEN]);
+    pub(crate) const NONE: ReplId = ReplId([b'0'; ReplId::LEN]);
 
     /// Parses an ID from a message or file: exactly 40 visible ASCII characters.
     pub fn parse(text: &[u8]) -> Option<ReplId> {
@@ -127,26 +127,26 @@ impl Ids {
     }
 
     /// Whether history `id` up to `offset` is a prefix of ours. Does not check that our history reaches that far.
-    pub fn shares(&self, id: &[u8], offset: u64) -> bool {
+    pub(crate) fn shares(&self, id: &[u8], offset: u64) -> bool {
         self.current.matches(id)
             || (self.previous.iter())
                 .any(|previous| previous.id.matches(id) && offset <= previous.until)
     }
 
     /// Takes a new ID and forgets the previous ones.
-    pub fn renew(&mut self) {
+    pub(crate) fn renew(&mut self) {
         self.current = ReplId::random(&mut self.rng);
         self.previous.clear();
     }
 
     /// Takes a new ID that continues the current history from `offset` on: a promotion.
-    pub fn shift(&mut self, offset: u64) {
+    pub(crate) fn shift(&mut self, offset: u64) {
         let id = ReplId::random(&mut self.rng);
         self.continue_as(id, offset);
     }
 
     /// The primary that we follow has changed its ID; its history continues from `offset`.
-    pub fn continue_as(&mut self, id: ReplId, offset: u64) {
+    pub(crate) fn continue_as(&mut self, id: ReplId, offset: u64) {
         for previous in &mut self.previous {
             previous.until = previous.until.min(offset);
         }
@@ -165,7 +165,7 @@ impl Ids {
     }
 
     /// Makes `id` the previous ID, up to `offset`, and keeps the current one: a primary restarted from a file.
-    pub fn descend_from(&mut self, id: ReplId, offset: u64) {
+    pub(crate) fn descend_from(&mut self, id: ReplId, offset: u64) {
         self.previous = [Previous { id, until: offset }].into();
     }
 

@@ -69,7 +69,8 @@ pub use group::{
 pub use group::{mark_command, mark_text};
 pub use id::{Ids, ReplId};
 pub use info::{ReplicaRole, Role};
-pub use primary::{Background, Filter, SyncReply, SyncRequest};
+pub(crate) use primary::Background;
+pub use primary::{Filter, SyncReply, SyncRequest};
 pub use replconf::ReplconfReply;
 pub use replconf::{OTHER_NODE, meant_node};
 pub use unapplied::{note_command, note_text};
@@ -406,12 +407,12 @@ impl Replication {
     }
 
     /// The highest offset that at least `replicas` replicas have applied; 0 if there are fewer replicas.
-    pub fn acked_by(&self, replicas: usize) -> u64 {
+    pub(crate) fn acked_by(&self, replicas: usize) -> u64 {
         self.serving.acked_by(replicas)
     }
 
     /// How many replicas are online and acknowledged within `min-replicas-max-lag`.
-    pub fn good_replicas(&self, now: Now) -> usize {
+    pub(crate) fn good_replicas(&self, now: Now) -> usize {
         self.serving.good_replicas(now, &self.settings)
     }
 
@@ -438,7 +439,7 @@ impl Replication {
     // ── Snapshots for replicas ──────────────────────────────────────────────────────────────────
 
     /// Tells which background work of the engine is running, other than a snapshot for replicas.
-    pub fn background(&mut self, now: Now, journal: &mut Journal, work: Background) {
+    pub(crate) fn background(&mut self, now: Now, journal: &mut Journal, work: Background) {
         let (serving, _, mut cx) = self.split(now, journal);
         serving.background(&mut cx, work);
     }
@@ -602,7 +603,7 @@ impl Replication {
     }
 
     /// Whether a connection is the link to our primary.
-    pub fn is_primary_link(&self, conn: ConnId) -> bool {
+    pub(crate) fn is_primary_link(&self, conn: ConnId) -> bool {
         self.following.as_ref().is_some_and(|f| f.is_link(conn))
     }
 
@@ -698,7 +699,7 @@ impl Replication {
     }
 
     /// Bytes received from the primary and not applied yet.
-    pub fn unapplied_bytes(&self) -> u64 {
+    pub(crate) fn unapplied_bytes(&self) -> u64 {
         self.following.as_ref().map_or(0, Following::unapplied)
     }
 

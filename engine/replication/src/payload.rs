@@ -34,7 +34,7 @@ enum Framing {
 
 impl Payload {
     /// Parses the header line, without its line end; `None` if it is invalid.
-    pub fn parse(line: &[u8]) -> Option<Payload> {
+    pub(crate) fn parse(line: &[u8]) -> Option<Payload> {
         let text = line.strip_prefix(b"$")?;
         let framing = match text.strip_prefix(b"EOF:") {
             Some(mark) => Framing::Mark {
@@ -49,7 +49,7 @@ impl Payload {
     }
 
     /// The snapshot's length, if the primary sent it.
-    pub fn size(&self) -> Option<u64> {
+    pub(crate) fn size(&self) -> Option<u64> {
         match self.framing {
             Framing::Length { total } => Some(total),
             Framing::Mark { .. } => None,
@@ -57,17 +57,17 @@ impl Payload {
     }
 
     /// Bytes of the snapshot read so far.
-    pub fn read(&self) -> u64 {
+    pub(crate) fn read(&self) -> u64 {
         self.read
     }
 
     /// Whether the snapshot ends with a mark: then the primary waits for an acknowledgement before it continues.
-    pub fn is_marked(&self) -> bool {
+    pub(crate) fn is_marked(&self) -> bool {
         matches!(self.framing, Framing::Mark { .. })
     }
 
     /// Parses the next bytes: returns the snapshot's bytes in them and, once it is complete, the bytes after it.
-    pub fn take<'a>(&mut self, bytes: &'a [u8]) -> (Bytes, Option<&'a [u8]>) {
+    pub(crate) fn take<'a>(&mut self, bytes: &'a [u8]) -> (Bytes, Option<&'a [u8]>) {
         let (content, rest) = match &mut self.framing {
             Framing::Length { total } => {
                 let left = usize::try_from(*total - self.read).unwrap_or(usize::MAX);

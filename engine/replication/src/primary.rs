@@ -45,7 +45,7 @@ pub(super) const GETACK: &[u8] = b"*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\
 
 /// Background work of the engine that delays a snapshot for replicas.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Background {
+pub(crate) enum Background {
     /// None.
     #[default]
     Idle,
@@ -212,7 +212,7 @@ impl Link {
         }
     }
 
-    pub fn ip(&self) -> &str {
+    pub(crate) fn ip(&self) -> &str {
         self.replconf.ip.as_deref().unwrap_or(&self.peer_ip)
     }
 
@@ -223,7 +223,7 @@ impl Link {
     }
 
     /// The replica's name in log lines.
-    pub fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         match (self.ip(), self.replconf.port) {
             (ip, 0) => format!("{ip}:<unknown-replica-port>"),
             (ip, port) if ip.contains(':') => format!("[{ip}]:{port}"),
@@ -249,7 +249,7 @@ impl Link {
         matches!(self.state, WaitEnd | SendBulk | Background | Online) && !self.replconf.rdb_only
     }
 
-    pub fn send(&mut self, now: Now, out: &mut Outbox, bytes: Bytes) {
+    pub(crate) fn send(&mut self, now: Now, out: &mut Outbox, bytes: Bytes) {
         if self.pending == 0 {
             self.progress_us = now.mono_us;
         }
@@ -261,7 +261,7 @@ impl Link {
     }
 
     /// The replica has its snapshot. Closes it if it wanted nothing else.
-    pub fn put_online(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn put_online(&mut self, cx: &mut Context<'_>) {
         let name = self.name();
         if self.replconf.rdb_only {
             self.state = LinkState::Closing;
@@ -304,7 +304,7 @@ pub(super) struct Serving {
 }
 
 impl Serving {
-    pub fn new(now: Now) -> Serving {
+    pub(crate) fn new(now: Now) -> Serving {
         Serving {
             replconf: BTreeMap::new(),
             links: Vec::new(),
@@ -324,11 +324,11 @@ impl Serving {
 
     // ── Links ───────────────────────────────────────────────────────────────────────────────────
 
-    pub fn link_mut(&mut self, conn: ConnId) -> Option<&mut Link> {
+    pub(crate) fn link_mut(&mut self, conn: ConnId) -> Option<&mut Link> {
         self.links.iter_mut().find(|link| link.conn == conn)
     }
 
-    pub fn behind(&self, conn: ConnId, end: u64) -> u64 {
+    pub(crate) fn behind(&self, conn: ConnId, end: u64) -> u64 {
         let link = self.links.iter().find(|link| link.conn == conn);
         let link = link.filter(|link| link.needs_journal());
         link.map_or(0, |link| end.saturating_sub(link.position))
@@ -336,7 +336,7 @@ impl Serving {
 
     /// Each replica's next bytes are still in the journal (or yet to come, if it is ahead of us), and none has
     /// acknowledged as durable what it has not got.
-    pub fn invariants(&self, journal: &Journal) {
+    pub(crate) fn invariants(&self, journal: &Journal) {
         let readers = self.links.iter().filter(|link| link.needs_journal());
         for link in readers {
             assert!(journal.start() <= link.position);
@@ -344,27 +344,27 @@ impl Serving {
         }
     }
 
-    pub fn is_replica(&self, conn: ConnId) -> bool {
+    pub(crate) fn is_replica(&self, conn: ConnId) -> bool {
         self.links.iter().any(|link| link.conn == conn)
     }
 
-    pub fn replica_count(&self) -> usize {
+    pub(crate) fn replica_count(&self) -> usize {
         self.links.iter().filter(|link| !link.is_hidden()).count()
     }
 
     /// Whether a connection is the second one of a replica, for its snapshot.
-    pub fn is_channel(&self, conn: ConnId) -> bool {
+    pub(crate) fn is_channel(&self, conn: ConnId) -> bool {
         let mut links = self.links.iter();
         links.any(|link| link.conn == conn && link.is_hidden())
     }
 
-    pub fn lagging(&self, now: Now, end: u64) -> Vec<String> {
+    pub(crate) fn lagging(&self, now: Now, end: u64) -> Vec<String> {
         let links = self.links.iter().filter(|link| !link.is_hidden());
         let behind = links.filter(|link| link.ack_offset < end);
         behind.map(|link| link.lag_text(now, end)).collect()
     }
 
-    pub fn closed(&mut self, cx: &mut Context<'_>, conn: ConnId) {
+    pub(crate) fn closed(&mut self, cx: &mut Context<'_>, conn: ConnId) {
         self.replconf.remove(&conn);
         if self.forget(cx, conn) {
             self.check_snapshot_replicas(cx);
@@ -372,13 +372,13 @@ impl Serving {
     }
 
     /// Closes a replica's connection.
-    pub fn disconnect(&mut self, cx: &mut Context<'_>, conn: ConnId) {
+    pub(crate) fn disconnect(&mut self, cx: &mut Context<'_>, conn: ConnId) {
         if self.forget(cx, conn) {
             cx.out.push(Action::Close { conn });
         }
     }
 
-    pub fn disconnect_all(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn disconnect_all(&mut self, cx: &mut Context<'_>) {
         self.reservations.clear();
         while let Some(link) = self.links.first() {
             self.disconnect(cx, link.conn);
@@ -412,13 +412,13 @@ impl Serving {
         true
     }
 
-    pub fn keepalive(&mut self, now: Now, conn: ConnId) {
+    pub(crate) fn keepalive(&mut self, now: Now, conn: ConnId) {
         if let Some(link) = self.link_mut(conn) {
             link.ack_us = now.mono_us;
         }
     }
 
-    pub fn output_pending(&mut self, now: Now, conn: ConnId, bytes: u64, out: &mut Outbox) {
+    pub(crate) fn output_pending(&mut self, now: Now, conn: ConnId, bytes: u64, out: &mut Outbox) {
         let Some(link) = self.link_mut(conn) else {
             return;
         };
@@ -441,27 +441,27 @@ impl Serving {
 
     // ── The backlog ─────────────────────────────────────────────────────────────────────────────
 
-    pub fn has_backlog(&self) -> bool {
+    pub(crate) fn has_backlog(&self) -> bool {
         self.backlog.is_some()
     }
 
     /// Keeps the journal from `at` on, unless there is a backlog already.
-    pub fn create_backlog(&mut self, at: u64) {
+    pub(crate) fn create_backlog(&mut self, at: u64) {
         self.backlog.get_or_insert(at);
     }
 
     /// The journal was truncated and continues at this earlier offset.
-    pub fn rewind_backlog(&mut self, to: u64) {
+    pub(crate) fn rewind_backlog(&mut self, to: u64) {
         self.backlog = self.backlog.map(|start| start.min(to));
     }
 
-    pub fn drop_backlog(&mut self) {
+    pub(crate) fn drop_backlog(&mut self) {
         self.backlog = None;
     }
 
     /// Offset of the oldest byte that a returning replica can get; `None` without a backlog. Includes bytes that are
     /// kept for connected replicas.
-    pub fn backlog_start(&self, settings: &Settings, journal: &Journal) -> Option<u64> {
+    pub(crate) fn backlog_start(&self, settings: &Settings, journal: &Journal) -> Option<u64> {
         let newest = journal.end().saturating_sub(settings.backlog_bytes);
         let links = self.links.iter().filter(|link| link.needs_journal());
         let positions = links.map(|link| link.position).chain(self.reserved_from());
@@ -469,7 +469,7 @@ impl Serving {
         Some(oldest.max(self.backlog?).max(journal.start()))
     }
 
-    pub fn needed_from(&self, settings: &Settings, journal: &Journal) -> u64 {
+    pub(crate) fn needed_from(&self, settings: &Settings, journal: &Journal) -> u64 {
         let links = self.links.iter().filter(|link| link.needs_journal());
         let backlog = self.backlog_start(settings, journal);
         links
@@ -480,21 +480,27 @@ impl Serving {
     }
 
     /// Called after a start from a file whose history can be continued.
-    pub fn restored(&mut self, now: Now, offset: u64) {
+    pub(crate) fn restored(&mut self, now: Now, offset: u64) {
         self.create_backlog(offset);
         self.no_replicas_since_us = now.mono_us;
     }
 
     /// We became a primary. `repl-backlog-ttl` counts from now on: otherwise a replica promoted after a long time
     /// would drop its backlog before the old primary's other replicas arrive.
-    pub fn promoted(&mut self, now: Now) {
+    pub(crate) fn promoted(&mut self, now: Now) {
         self.no_replicas_since_us = now.mono_us;
     }
 
     // ── Acknowledgements ────────────────────────────────────────────────────────────────────────
 
     /// A replica has applied the stream up to `offset`, and its disk has it up to `synced`.
-    pub fn ack(&mut self, cx: &mut Context<'_>, conn: ConnId, offset: u64, synced: Option<u64>) {
+    pub(crate) fn ack(
+        &mut self,
+        cx: &mut Context<'_>,
+        conn: ConnId,
+        offset: u64,
+        synced: Option<u64>,
+    ) {
         let end = cx.journal.end();
         let Some(link) = self.links.iter_mut().find(|link| link.conn == conn) else {
             return;
@@ -517,17 +523,17 @@ impl Serving {
     }
 
     /// Starts the stream to a replica that has its data now.
-    pub fn start_stream(&mut self, conn: ConnId) {
+    pub(crate) fn start_stream(&mut self, conn: ConnId) {
         if let Some(link) = self.links.iter_mut().find(|link| link.conn == conn) {
             link.streaming = true;
         }
     }
 
-    pub fn request_acks(&mut self) {
+    pub(crate) fn request_acks(&mut self) {
         self.acks_wanted = true;
     }
 
-    pub fn hold_stream(&mut self, hold: bool) {
+    pub(crate) fn hold_stream(&mut self, hold: bool) {
         self.hold_stream = hold;
     }
 
@@ -542,14 +548,14 @@ impl Serving {
         self.online().filter(|link| !link.replconf.is_incomplete)
     }
 
-    pub fn acked_replicas(&self, offset: u64) -> usize {
+    pub(crate) fn acked_replicas(&self, offset: u64) -> usize {
         let links = self
             .complete_links()
             .filter(|link| link.ack_offset >= offset);
         count_servers(links)
     }
 
-    pub fn synced_replicas(&self, offset: u64) -> usize {
+    pub(crate) fn synced_replicas(&self, offset: u64) -> usize {
         let links = self
             .complete_links()
             .filter(|link| link.synced_offset >= Some(offset));
@@ -557,7 +563,7 @@ impl Serving {
     }
 
     /// The links of servers that replicate from us. Clients that only read the stream announce no port.
-    pub fn online_servers(&self) -> impl Iterator<Item = &Link> + Clone {
+    pub(crate) fn online_servers(&self) -> impl Iterator<Item = &Link> + Clone {
         self.online().filter(|link| link.replconf.port != 0)
     }
 
@@ -565,7 +571,7 @@ impl Serving {
         (self.online_servers()).filter(|link| !link.replconf.is_incomplete)
     }
 
-    pub fn acked_by(&self, replicas: usize) -> u64 {
+    pub(crate) fn acked_by(&self, replicas: usize) -> u64 {
         if replicas == 0 {
             return u64::MAX;
         }
@@ -578,7 +584,7 @@ impl Serving {
     }
 
     /// Up to where a member of our group has acknowledged the journal.
-    pub fn acknowledged_by(&self, member: Id) -> u64 {
+    pub(crate) fn acknowledged_by(&self, member: Id) -> u64 {
         let is_its = |link: &&Link| {
             link.replconf
                 .report
@@ -592,11 +598,11 @@ impl Serving {
         offsets.max().unwrap_or(0)
     }
 
-    pub fn online_replicas(&self) -> usize {
+    pub(crate) fn online_replicas(&self) -> usize {
         count_servers(self.counting_servers())
     }
 
-    pub fn good_replicas(&self, now: Now, settings: &Settings) -> usize {
+    pub(crate) fn good_replicas(&self, now: Now, settings: &Settings) -> usize {
         self.complete_links()
             .filter(|link| lag_s(now, link.ack_us) <= settings.min_replicas_max_lag_s)
             .count()
@@ -604,13 +610,13 @@ impl Serving {
 
     // ── Periodic work ───────────────────────────────────────────────────────────────────────────
 
-    pub fn needs_cron(&self, settings: &Settings) -> bool {
+    pub(crate) fn needs_cron(&self, settings: &Settings) -> bool {
         !self.links.is_empty()
             || !self.reservations.is_empty()
             || (self.backlog.is_some() && settings.backlog_ttl_s > 0)
     }
 
-    pub fn cron(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn cron(&mut self, cx: &mut Context<'_>) {
         self.ping(cx);
         self.send_newlines_to_waiting(cx);
         self.disconnect_timed_out(cx);
@@ -709,7 +715,7 @@ impl Serving {
     // ── The stream ──────────────────────────────────────────────────────────────────────────────
 
     /// Sends each link the journal, as far as its output buffer allows.
-    pub fn pump(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn pump(&mut self, cx: &mut Context<'_>) {
         // (Members of a group acknowledge unasked.)
         let asks = cx.settings.min_replicas_to_ack > 0 && !cx.group.is_active();
         if asks && !cx.following && !self.links.is_empty() {

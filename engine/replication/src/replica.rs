@@ -188,7 +188,7 @@ impl Context<'_> {
 }
 
 impl Following {
-    pub fn new(now: Now, host: &str, port: u16) -> Following {
+    pub(crate) fn new(now: Now, host: &str, port: u16) -> Following {
         Following {
             host: host.to_string(),
             port,
@@ -223,42 +223,42 @@ impl Following {
 
     // ── Queries ─────────────────────────────────────────────────────────────────────────────────
 
-    pub fn primary(&self) -> (&str, u16) {
+    pub(crate) fn primary(&self) -> (&str, u16) {
         (&self.host, self.port)
     }
 
     /// Whether a connection is the link or the one for the snapshot.
-    pub fn is_link(&self, conn: ConnId) -> bool {
+    pub(crate) fn is_link(&self, conn: ConnId) -> bool {
         self.link == Some(conn) || self.is_channel(conn)
     }
 
-    pub fn is_connected(&self) -> bool {
+    pub(crate) fn is_connected(&self) -> bool {
         matches!(self.state, State::Connected { .. })
     }
 
-    pub fn down_since(&self) -> Option<u64> {
+    pub(crate) fn down_since(&self) -> Option<u64> {
         self.down_since_us.filter(|_| !self.is_unsaved())
     }
 
-    pub fn has_synced(&self) -> bool {
+    pub(crate) fn has_synced(&self) -> bool {
         self.synced && !self.is_unsaved()
     }
 
-    pub fn load_failures(&self) -> Option<&LoadFailures> {
+    pub(crate) fn load_failures(&self) -> Option<&LoadFailures> {
         self.load_failures.as_ref()
     }
 
-    pub fn unapplied(&self) -> u64 {
+    pub(crate) fn unapplied(&self) -> u64 {
         self.received.bytes()
     }
 
     /// How many bytes of the stream wait for the snapshot, and the most that did.
-    pub fn buffered(&self) -> (u64, u64) {
+    pub(crate) fn buffered(&self) -> (u64, u64) {
         (self.received.waiting_bytes(), self.received.peak_bytes)
     }
 
     /// The stream's selected database at our offset, if our history can be continued.
-    pub fn stream_db(&self) -> Option<u32> {
+    pub(crate) fn stream_db(&self) -> Option<u32> {
         match self.state {
             State::Connected { db, .. } => Some(db),
             _ => self.resume,
@@ -266,7 +266,7 @@ impl Following {
     }
 
     /// The state's name in ROLE.
-    pub fn role_state(&self) -> &'static str {
+    pub(crate) fn role_state(&self) -> &'static str {
         match self.state {
             State::Connect => "connect",
             State::Connecting => "connecting",
@@ -279,7 +279,7 @@ impl Following {
 
     /// Size and bytes read of a snapshot in transfer, as shown by INFO. The size is 0 while unknown for a streamed
     /// one, and -1 before its header.
-    pub fn transfer(&self) -> Option<(i64, u64)> {
+    pub(crate) fn transfer(&self) -> Option<(i64, u64)> {
         match &self.state {
             State::AwaitPayload(_) => Some((-1, 0)),
             State::Transfer(_, payload) => Some(progress(payload)),
@@ -289,7 +289,7 @@ impl Following {
     }
 
     /// The replication ID of the snapshot that is being loaded.
-    pub fn incoming_history(&self) -> Option<ReplId> {
+    pub(crate) fn incoming_history(&self) -> Option<ReplId> {
         match &self.state {
             State::Transfer(origin, _) | State::Loading { origin, .. } => {
                 Some(origin.map_or(ReplId::NONE, |(id, _)| id))
@@ -299,19 +299,19 @@ impl Following {
     }
 
     /// Seconds since we last received anything from the primary.
-    pub fn last_io_s(&self, now: Now) -> u64 {
+    pub(crate) fn last_io_s(&self, now: Now) -> u64 {
         lag_s(now, self.last_io_us)
     }
 
     // ── Changing the primary ────────────────────────────────────────────────────────────────────
 
     /// At startup: the data was loaded from a file whose history can be continued.
-    pub fn restored(&mut self, stream_db: u32) {
+    pub(crate) fn restored(&mut self, stream_db: u32) {
         self.resume = Some(stream_db);
     }
 
     /// A primary becomes a replica: if the new primary was its replica, they share their history.
-    pub fn resume_own_history(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn resume_own_history(&mut self, cx: &mut Context<'_>) {
         cx.out.notice(
             "Before turning into a replica, using my own master parameters to synthesize a cached master: I may be able to synchronize with the new master with just a partial transfer.",
         );
@@ -323,12 +323,12 @@ impl Following {
     }
 
     /// Asks the new primary to take over our role first (FAILOVER).
-    pub fn request_failover(&mut self, why: Handover) {
+    pub(crate) fn request_failover(&mut self, why: Handover) {
         self.handover = Some(why);
     }
 
     /// Follows another primary, keeping our history.
-    pub fn change_primary(&mut self, cx: &mut Context<'_>, host: &str, port: u16) {
+    pub(crate) fn change_primary(&mut self, cx: &mut Context<'_>, host: &str, port: u16) {
         self.leave(cx);
         self.host = host.to_string();
         self.port = port;
@@ -341,29 +341,29 @@ impl Following {
     }
 
     /// Follows no primary any more.
-    pub fn stop_following(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn stop_following(&mut self, cx: &mut Context<'_>) {
         self.leave(cx);
         self.discard_history(cx);
     }
 
-    pub fn discard_history(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn discard_history(&mut self, cx: &mut Context<'_>) {
         if self.resume.take().is_some() {
             cx.out.notice("Discarding previously cached master state.");
         }
     }
 
     /// Our data was deleted: nothing can be continued, and we must not be elected.
-    pub fn drop_data(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn drop_data(&mut self, cx: &mut Context<'_>) {
         self.discard_history(cx);
         self.synced = false;
         self.has_dropped_data = true;
     }
 
-    pub fn has_dropped_data(&self) -> bool {
+    pub(crate) fn has_dropped_data(&self) -> bool {
         self.has_dropped_data
     }
 
-    pub fn loads_without_data(&self) -> bool {
+    pub(crate) fn loads_without_data(&self) -> bool {
         self.has_dropped_data && self.incoming_history().is_some()
     }
 
@@ -375,7 +375,7 @@ impl Following {
     }
 
     /// A connection is going to be closed after this turn. If it is the link, that is down from now on.
-    pub fn condemn(&mut self, now: Now, conn: ConnId) {
+    pub(crate) fn condemn(&mut self, now: Now, conn: ConnId) {
         if self.is_link(conn) && self.is_connected() {
             self.down_since_us = Some(now.mono_us);
         }
@@ -425,14 +425,14 @@ impl Following {
     // ── The link ────────────────────────────────────────────────────────────────────────────────
 
     /// Starts the first attempt to connect.
-    pub fn connect(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn connect(&mut self, cx: &mut Context<'_>) {
         if !(self.host.is_empty() && cx.group.is_active()) {
             self.attempt(cx, Attempt::First);
         }
     }
 
     /// The primary is known to be there: connects again after `pause_us`, and gives up a link that is silent for `patience_us`.
-    pub fn insist(&mut self, cx: &mut Context<'_>, pause_us: u64, patience_us: Option<u64>) {
+    pub(crate) fn insist(&mut self, cx: &mut Context<'_>, pause_us: u64, patience_us: Option<u64>) {
         let now_us = cx.now.mono_us;
         let is_silent = patience_us.is_some_and(|us| now_us >= self.last_io_us + us);
         let may_retry = self.load_failures().is_none_or(|f| now_us >= f.retry_us);
@@ -470,7 +470,7 @@ impl Following {
         self.last_io_us = cx.now.mono_us;
     }
 
-    pub fn connected(&mut self, cx: &mut Context<'_>, conn: ConnId) {
+    pub(crate) fn connected(&mut self, cx: &mut Context<'_>, conn: ConnId) {
         if self.is_channel(conn) {
             return self.channel_connected(cx);
         }
@@ -484,7 +484,7 @@ impl Following {
     }
 
     /// The link, or the connection for the snapshot, was closed.
-    pub fn closed(&mut self, cx: &mut Context<'_>, conn: ConnId, reason: &str) {
+    pub(crate) fn closed(&mut self, cx: &mut Context<'_>, conn: ConnId, reason: &str) {
         if self.is_channel(conn) {
             return self.channel_closed(cx, reason);
         }
@@ -553,7 +553,7 @@ impl Following {
 
     // ── Periodic work ───────────────────────────────────────────────────────────────────────────
 
-    pub fn cron(&mut self, cx: &mut Context<'_>, serving: &Serving) {
+    pub(crate) fn cron(&mut self, cx: &mut Context<'_>, serving: &Serving) {
         let silent = cx.now.mono_us.saturating_sub(self.last_io_us);
         if silent > seconds(cx.settings.timeout_s) {
             self.time_out(cx);
@@ -616,19 +616,19 @@ impl Following {
     }
 
     /// Acknowledges new data without being asked.
-    pub fn acknowledge_data(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn acknowledge_data(&mut self, cx: &mut Context<'_>) {
         if self.acknowledged < self.acknowledged(cx).min(cx.journal.data_end()) {
             self.send_ack(cx);
         }
     }
 
     /// The primary is to hear at once that we are incomplete.
-    pub fn owe_ack(&mut self) {
+    pub(crate) fn owe_ack(&mut self) {
         self.owes_ack_of = Some(self.offset);
     }
 
     /// Acknowledges what was not durable yet when the primary asked.
-    pub fn send_owed_ack(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn send_owed_ack(&mut self, cx: &mut Context<'_>) {
         let waits = || !cx.incomplete && cx.syncs_first();
         let is_due = |offset| !waits() || cx.synced.is_some_and(|synced| synced >= offset);
         if self.owes_ack_of.is_some_and(is_due) && !self.is_unsaved() {
@@ -637,7 +637,7 @@ impl Following {
     }
 
     /// Reports to the primary what we have applied, and what of it is on our disk.
-    pub fn send_ack(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn send_ack(&mut self, cx: &mut Context<'_>) {
         self.send_ack_with(cx, None);
     }
 
@@ -666,7 +666,7 @@ impl Following {
 
     // ── Received bytes ──────────────────────────────────────────────────────────────────────────
 
-    pub fn receive(
+    pub(crate) fn receive(
         &mut self,
         cx: &mut Context<'_>,
         serving: &mut Serving,

@@ -46,7 +46,7 @@ enum Phase {
 
 impl Snapshot {
     /// Whether the snapshot's bytes are sent to the replicas at once.
-    pub fn is_streamed(&self) -> bool {
+    pub(crate) fn is_streamed(&self) -> bool {
         self.diskless && self.phase != Phase::Requested
     }
 }

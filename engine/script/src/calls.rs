@@ -51,7 +51,7 @@ impl Runner {
     ///
     /// # Errors
     /// Out of memory.
-    pub fn new(
+    pub(crate) fn new(
         lua: &Lua,
         functions: &Table,
         handler: &Function,
@@ -73,21 +73,27 @@ impl Runner {
     }
 
     /// Bytes of the state's objects.
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         // SAFETY: the state lives as long as its `Lua`, which our owner holds.
         unsafe { stack::lua_totalbytes(self.state) }
     }
 
     /// Lets the state grow by `bytes` bytes from now on.
     #[inline]
-    pub fn limit_growth(&self, bytes: usize) {
+    pub(crate) fn limit_growth(&self, bytes: usize) {
         // SAFETY: the state lives as long as its `Lua`, which our owner holds.
         unsafe { stack::lua_limitgrowth(self.state, bytes) }
     }
 
     /// Calls a function with [`super::Io::words`], of which the first `keys` are keys. The reply or the error is in
     /// [`super::Io::reply`].
-    pub fn run(&self, process: &Process<'_>, function: u32, keys: usize, resp3: bool) -> Finished {
+    pub(crate) fn run(
+        &self,
+        process: &Process<'_>,
+        function: u32,
+        keys: usize,
+        resp3: bool,
+    ) -> Finished {
         let mut run = Run {
             process,
             function,
@@ -118,11 +124,11 @@ impl Runner {
 
 /// Indexes of [`run`]'s upvalues.
 mod upvalue {
-    pub const FUNCTIONS: i32 = 1;
-    pub const HANDLER: i32 = 2;
-    pub const GLOBALS: i32 = 3;
-    pub const KEYS: i32 = 4;
-    pub const ARGV: i32 = 5;
+    pub(crate) const FUNCTIONS: i32 = 1;
+    pub(crate) const HANDLER: i32 = 2;
+    pub(crate) const GLOBALS: i32 = 3;
+    pub(crate) const KEYS: i32 = 4;
+    pub(crate) const ARGV: i32 = 5;
 }
 
 /// Calls a function and writes its reply. Its argument is a [`Run`].

@@ -43,7 +43,7 @@ pub fn flag_names(flags: u32) -> impl Iterator<Item = &'static str> {
 ///
 /// # Errors
 /// The unknown name.
-pub fn parse_flags<'a>(names: impl Iterator<Item = &'a [u8]>) -> Result<u32, &'a [u8]> {
+pub(crate) fn parse_flags<'a>(names: impl Iterator<Item = &'a [u8]>) -> Result<u32, &'a [u8]> {
     let mut flags = 0;
     for name in names {
         let found = NAMES.iter().find(|(text, _)| text.as_bytes() == name);

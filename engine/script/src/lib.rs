@@ -40,19 +40,20 @@ mod words;
 mod work;
 
 pub use debug::Debugger;
-pub use flags::{Shebang, flag, flag_names, parse_flags, shebang};
-pub use random::Lrand48;
+pub(crate) use flags::parse_flags;
+pub use flags::{Shebang, flag, flag_names, shebang};
+pub(crate) use random::Lrand48;
 pub use vm::{Declared, Event, Finished, Io, Job, KILLED, Kind, Outcome, TIMEOUT, Vm};
 pub use words::Words;
 
 use sha1::{Digest, Sha1};
 
 /// How many instructions run before the driver gets control.
-pub const SLICE: u32 = 100_000;
+pub(crate) const SLICE: u32 = 100_000;
 
 /// Memory limit of one interpreter in bytes: a script that needs more fails. Lua enforces it, less a reserve of some
 /// megabytes (`LUAI_MAXMEMORY` in `engine/lua/`).
-pub const MEMORY_LIMIT: usize = 1 << 30;
+pub(crate) const MEMORY_LIMIT: usize = 1 << 30;
 
 /// The SHA-1 of a script, in hexadecimal digits.
 pub type Sha = [u8; 40];

@@ -39,7 +39,7 @@ pub(super) enum Failure {
 impl Failure {
     /// A function was called with a wrong argument.
     #[cold]
-    pub fn argument(n: c_int, function: &str, why: &str) -> Failure {
+    pub(crate) fn argument(n: c_int, function: &str, why: &str) -> Failure {
         Failure::Message(format!("bad argument #{n} to '{function}' ({why})"))
     }
 
@@ -69,13 +69,13 @@ struct Native {
 /// Indexes of [`enter`]'s upvalues.
 mod upvalue {
     /// The address of the [`Native`](super::Native).
-    pub const NATIVE: i32 = 1;
+    pub(crate) const NATIVE: i32 = 1;
     /// A function of `mlua` that owns the `Native`, and raises its failure as other functions of the host do.
-    pub const RAISE: i32 = 3;
+    pub(crate) const RAISE: i32 = 3;
 }
 
 impl Host {
-    pub fn new(process: &Process<'_>) -> Host {
+    pub(crate) fn new(process: &Process<'_>) -> Host {
         Host(ptr::from_ref(process).cast())
     }
 
@@ -83,7 +83,7 @@ impl Host {
     ///
     /// # Errors
     /// Out of memory.
-    pub fn function(
+    pub(crate) fn function(
         self,
         lua: &Lua,
         body: impl Fn(&mut Call<'_>, &mut Vec<u8>) -> Result<c_int, Failure> + 'static,
@@ -179,13 +179,13 @@ pub(super) struct Call<'a> {
 /// Arguments.
 impl<'a> Call<'a> {
     /// The number of arguments.
-    pub fn arguments(&self) -> c_int {
+    pub(crate) fn arguments(&self) -> c_int {
         self.arguments
     }
 
     /// The argument with this number, from 1.
     #[inline]
-    pub fn argument(&self, n: c_int) -> Item<'a> {
+    pub(crate) fn argument(&self, n: c_int) -> Item<'a> {
         match (1..=self.arguments).contains(&n) {
             // SAFETY: it exists, and stays until the call ends.
             true => unsafe { Item::at(self.state, n) },
@@ -195,7 +195,7 @@ impl<'a> Call<'a> {
 
     /// An argument that is a number, or a string that can be converted to one.
     #[inline]
-    pub fn number(&self, n: c_int, function: &str) -> Result<f64, Failure> {
+    pub(crate) fn number(&self, n: c_int, function: &str) -> Result<f64, Failure> {
         let number = match self.argument(n) {
             Item::Number(number) => Some(number),
             Item::String(text) => {
@@ -208,7 +208,7 @@ impl<'a> Call<'a> {
     }
 
     /// An argument that is a string, or a number, which is converted with the help of the empty `buffer`.
-    pub fn text(
+    pub(crate) fn text(
         &mut self,
         n: c_int,
         function: &str,
@@ -242,7 +242,7 @@ impl<'a> Call<'a> {
 /// Counting [work]. Each of these may end the slice, and fails if the script must end.
 impl Call<'_> {
     #[inline]
-    pub fn count(&self, bytes: usize) -> Result<(), Failure> {
+    pub(crate) fn count(&self, bytes: usize) -> Result<(), Failure> {
         self.uncounted.set(self.uncounted.get() + bytes);
         match self.uncounted.get() {
             ..work::BATCH => Ok(()),
@@ -251,7 +251,7 @@ impl Call<'_> {
     }
 
     /// For a function that reads `bytes` bytes.
-    pub fn count_reading(&self, bytes: usize) -> Result<(), Failure> {
+    pub(crate) fn count_reading(&self, bytes: usize) -> Result<(), Failure> {
         match bytes {
             ..work::SHORT => Ok(()),
             _ => self.process.count_work(bytes).map_err(Failure::Ended),
@@ -260,7 +260,7 @@ impl Call<'_> {
 
     /// Counts a value that is about to be appended to `out`, without what a table contains. Also limits `out`.
     #[inline]
-    pub fn count_writing(&self, value: Item<'_>, out: &[u8]) -> Result<(), Failure> {
+    pub(crate) fn count_writing(&self, value: Item<'_>, out: &[u8]) -> Result<(), Failure> {
         if out.len() > self.process.io.memory_limit() / 2 {
             return Err(Failure::OutOfMemory);
         }
@@ -294,20 +294,20 @@ impl Call<'_> {
     }
 
     #[inline]
-    pub fn item(&self, index: c_int) -> Item<'_> {
+    pub(crate) fn item(&self, index: c_int) -> Item<'_> {
         assert!((-self.pushed..0).contains(&index));
         // SAFETY: it exists, and cannot be popped while the call is borrowed.
         unsafe { Item::at(self.state, index) }
     }
 
     #[inline]
-    pub fn pop(&mut self, n: c_int) {
+    pub(crate) fn pop(&mut self, n: c_int) {
         self.shrink(n);
         // SAFETY: they were pushed.
         unsafe { ffi::lua_pop(self.state, n) }
     }
 
-    pub fn push_argument(&mut self, n: c_int) {
+    pub(crate) fn push_argument(&mut self, n: c_int) {
         assert!((1..=self.arguments).contains(&n));
         self.grow();
         // SAFETY: it exists, and there is room.
@@ -315,34 +315,34 @@ impl Call<'_> {
     }
 
     #[inline]
-    pub fn push_nil(&mut self) {
+    pub(crate) fn push_nil(&mut self) {
         self.grow();
         // SAFETY: there is room.
         unsafe { ffi::lua_pushnil(self.state) }
     }
 
     /// Pushes `cjson.null`.
-    pub fn push_null(&mut self) {
+    pub(crate) fn push_null(&mut self) {
         self.grow();
         // SAFETY: there is room.
         unsafe { ffi::lua_pushlightuserdata(self.state, ptr::null_mut()) }
     }
 
-    pub fn push_boolean(&mut self, on: bool) {
+    pub(crate) fn push_boolean(&mut self, on: bool) {
         self.grow();
         // SAFETY: there is room.
         unsafe { ffi::lua_pushboolean(self.state, on.into()) }
     }
 
     #[inline]
-    pub fn push_number(&mut self, number: f64) {
+    pub(crate) fn push_number(&mut self, number: f64) {
         self.grow();
         // SAFETY: there is room.
         unsafe { ffi::lua_pushnumber(self.state, number) }
     }
 
     #[inline]
-    pub fn push_string(&mut self, text: &[u8]) {
+    pub(crate) fn push_string(&mut self, text: &[u8]) {
         self.grow();
         // SAFETY: there is room, and the call is protected.
         unsafe { stack::push(self.state, text) }
@@ -350,7 +350,7 @@ impl Call<'_> {
 
     /// Pushes an empty table. (With space for its keys from the start, it would have them in another order.)
     #[inline]
-    pub fn push_table(&mut self) {
+    pub(crate) fn push_table(&mut self) {
         self.grow();
         // SAFETY: there is room, and the call is protected.
         unsafe { ffi::lua_createtable(self.state, 0, 0) }
@@ -358,7 +358,7 @@ impl Call<'_> {
 
     /// Pushes an element of the table on top.
     #[inline]
-    pub fn push_element(&mut self, i: c_int) {
+    pub(crate) fn push_element(&mut self, i: c_int) {
         self.expect_table(-1);
         self.grow();
         // SAFETY: it is a table, and there is room.
@@ -367,7 +367,7 @@ impl Call<'_> {
 
     /// Moves the value on top into the table below it.
     #[inline]
-    pub fn set_element(&mut self, i: c_int) {
+    pub(crate) fn set_element(&mut self, i: c_int) {
         self.expect_table(-2);
         self.shrink(1);
         // SAFETY: it is a table, and the call is protected.
@@ -376,7 +376,7 @@ impl Call<'_> {
 
     /// Moves the key and the value on top into the table below them.
     #[inline]
-    pub fn set_field(&mut self) {
+    pub(crate) fn set_field(&mut self) {
         self.expect_table(-3);
         self.shrink(2);
         // SAFETY: it is a table, and the call is protected.
@@ -386,7 +386,7 @@ impl Call<'_> {
     /// Replaces the key on top by the next key of the table below it, and pushes its value; after the last key, pops it and
     /// returns false. Nil comes before the first key.
     #[inline]
-    pub fn next_pair(&mut self) -> bool {
+    pub(crate) fn next_pair(&mut self) -> bool {
         self.expect_table(-2);
         self.grow();
         // SAFETY: it is a table, there is room, and the call is protected.
@@ -398,7 +398,7 @@ impl Call<'_> {
     }
 
     /// Pushes the value at an index once more.
-    pub fn push_copy(&mut self, index: c_int) {
+    pub(crate) fn push_copy(&mut self, index: c_int) {
         assert!((-self.pushed..0).contains(&index));
         self.grow();
         // SAFETY: it exists, and there is room.
@@ -406,7 +406,7 @@ impl Call<'_> {
     }
 
     /// Moves the value on top below all others that were pushed.
-    pub fn move_to_front(&mut self) {
+    pub(crate) fn move_to_front(&mut self) {
         assert!(self.pushed > 0);
         // SAFETY: the index is that of a pushed value.
         unsafe { ffi::lua_insert(self.state, -self.pushed) }

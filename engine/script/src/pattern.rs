@@ -56,7 +56,7 @@ pub(super) struct Matcher<'a, P> {
 
 impl<'a, P: FnMut() -> Result<(), &'static str>> Matcher<'a, P> {
     /// A pattern ends at its first zero byte, as in C.
-    pub fn new(text: &'a [u8], pattern: &'a [u8], steps: &'a Cell<u32>, pause: P) -> Self {
+    pub(crate) fn new(text: &'a [u8], pattern: &'a [u8], steps: &'a Cell<u32>, pause: P) -> Self {
         Matcher {
             text,
             pattern: super::c_text(pattern),
@@ -69,12 +69,12 @@ impl<'a, P: FnMut() -> Result<(), &'static str>> Matcher<'a, P> {
     }
 
     /// The captures of the last match.
-    pub fn captures(&self) -> &[Capture] {
+    pub(crate) fn captures(&self) -> &[Capture] {
         &self.captures[..self.level]
     }
 
     /// Matches at `start`; returns the end of the match, if there is one.
-    pub fn at(&mut self, start: usize) -> Matched {
+    pub(crate) fn at(&mut self, start: usize) -> Matched {
         (self.level, self.depth) = (0, 0);
         self.rest(start, 0)
     }
@@ -84,7 +84,7 @@ impl<'a, P: FnMut() -> Result<(), &'static str>> Matcher<'a, P> {
     }
 
     /// A step that looks at `bytes` bytes.
-    pub fn look_at(&mut self, bytes: usize) -> Result<(), Failure> {
+    pub(crate) fn look_at(&mut self, bytes: usize) -> Result<(), Failure> {
         let steps = u32::try_from(1 + bytes / BYTES_PER_STEP).unwrap_or(u32::MAX);
         match self.steps.get().checked_sub(steps) {
             Some(left) if left > 0 => self.steps.set(left),

@@ -2,7 +2,7 @@
 
 /// 48 bits of state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Lrand48(u64);
+pub(crate) struct Lrand48(u64);
 
 const MULTIPLIER: u64 = 0x5_DEEC_E66D;
 const MASK: u64 = (1 << 48) - 1;
@@ -19,12 +19,12 @@ impl Default for Lrand48 {
 
 impl Lrand48 {
     /// Sets the seed, like `srand48`.
-    pub fn seed(&mut self, seed: i32) {
+    pub(crate) fn seed(&mut self, seed: i32) {
         self.0 = u64::from(seed as u32) << 16 | 0x330E;
     }
 
     /// The next random number, with 31 bits.
-    pub fn word(&mut self) -> u32 {
+    pub(crate) fn word(&mut self) -> u32 {
         self.0 = (self.0.wrapping_mul(MULTIPLIER).wrapping_add(0xB)) & MASK;
         (self.0 >> 17) as u32
     }

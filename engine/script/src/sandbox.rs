@@ -18,7 +18,7 @@ impl Sandbox {
     ///
     /// # Errors
     /// Out of memory.
-    pub fn new(
+    pub(crate) fn new(
         lua: &Lua,
         kind: Kind,
         host: Table,
@@ -36,7 +36,7 @@ impl Sandbox {
     ///
     /// # Errors
     /// Out of memory.
-    pub fn load(&self, body: &Function) -> mlua::Result<(bool, Value)> {
+    pub(crate) fn load(&self, body: &Function) -> mlua::Result<(bool, Value)> {
         match &self.load {
             Some(load) => load.call(body),
             None => Ok((true, Value::Nil)),

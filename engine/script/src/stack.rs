@@ -8,21 +8,21 @@ use core::slice;
 use mlua::ffi::{self, lua_State};
 
 unsafe extern "C-unwind" {
-    pub fn lua_formatnumber(text: *mut c_char, number: f64, precision: c_int) -> usize;
-    pub fn lua_haselement(state: *mut lua_State, i: c_int) -> c_int;
-    pub fn lua_protect(
+    pub(crate) fn lua_formatnumber(text: *mut c_char, number: f64, precision: c_int) -> usize;
+    pub(crate) fn lua_haselement(state: *mut lua_State, i: c_int) -> c_int;
+    pub(crate) fn lua_protect(
         state: *mut lua_State,
         f: unsafe extern "C-unwind" fn(*mut lua_State, *mut c_void),
         argument: *mut c_void,
     ) -> c_int;
-    pub fn lua_reserve(state: *mut lua_State, slots: c_int);
-    pub fn lua_beginslice(state: *mut lua_State);
-    pub fn lua_limitgrowth(state: *mut lua_State, bytes: usize);
-    pub fn lua_shortcut(state: *mut lua_State) -> c_int;
-    pub fn lua_toserial(state: *mut lua_State, index: c_int) -> *const c_void;
-    pub fn lua_totalbytes(state: *mut lua_State) -> usize;
+    pub(crate) fn lua_reserve(state: *mut lua_State, slots: c_int);
+    pub(crate) fn lua_beginslice(state: *mut lua_State);
+    pub(crate) fn lua_limitgrowth(state: *mut lua_State, bytes: usize);
+    pub(crate) fn lua_shortcut(state: *mut lua_State) -> c_int;
+    pub(crate) fn lua_toserial(state: *mut lua_State, index: c_int) -> *const c_void;
+    pub(crate) fn lua_totalbytes(state: *mut lua_State) -> usize;
     fn lua_view(state: *mut lua_State, index: c_int, view: *mut View);
-    pub fn lua_wantsresults(state: *mut lua_State) -> c_int;
+    pub(crate) fn lua_wantsresults(state: *mut lua_State) -> c_int;
 }
 
 /// `lua_View`.
@@ -59,7 +59,7 @@ impl<'a> Item<'a> {
     /// # Safety
     /// The index is acceptable to Lua, and a string stays on the stack as long as its bytes are used.
     #[inline(always)]
-    pub unsafe fn at(state: *mut lua_State, index: c_int) -> Item<'a> {
+    pub(crate) unsafe fn at(state: *mut lua_State, index: c_int) -> Item<'a> {
         let mut view = MaybeUninit::<View>::uninit();
         let view = view.as_mut_ptr();
         // SAFETY: `lua_view` sets the fields that are read for each type. Lua does not move strings.
@@ -85,7 +85,7 @@ impl<'a> Item<'a> {
     }
 
     /// The name of its type, as in errors.
-    pub fn type_name(self) -> &'static str {
+    pub(crate) fn type_name(self) -> &'static str {
         match self {
             Item::Missing => "no value",
             Item::Nil => "nil",
@@ -99,7 +99,7 @@ impl<'a> Item<'a> {
     }
 
     /// The length of a string; 0 for other types.
-    pub fn text_len(self) -> usize {
+    pub(crate) fn text_len(self) -> usize {
         match self {
             Item::String(text) => text.len(),
             _ => 0,

@@ -147,7 +147,7 @@ pub struct Io {
     pub verbosity: Cell<LogLevel>,
     /// Memory of the Lua state in bytes.
     pub memory: Cell<usize>,
-    /// By how many bytes the next script, or the code of the next library, may let the Lua state grow, if that is less than [`MEMORY_LIMIT`].
+    /// By how many bytes the next script, or the code of the next library, may let the Lua state grow, if that is less than `MEMORY_LIMIT`.
     pub allowed_bytes: Cell<usize>,
     /// The debugger's session, if scripts are debugged.
     pub debugger: RefCell<Option<Debugger>>,
@@ -308,7 +308,7 @@ impl Process<'_> {
     /// # Errors
     /// The reason why the script must end.
     #[inline]
-    pub fn wait(&self, event: Event) -> Result<(), &'static str> {
+    pub(crate) fn wait(&self, event: Event) -> Result<(), &'static str> {
         let end = || self.io.ended.get().map_or(Ok(()), Err);
         end()?;
         self.yielder.suspend(event);
@@ -320,7 +320,7 @@ impl Process<'_> {
     /// # Errors
     /// The reason why the script must end.
     #[inline]
-    pub fn count_work(&self, bytes: usize) -> Result<(), &'static str> {
+    pub(crate) fn count_work(&self, bytes: usize) -> Result<(), &'static str> {
         let (mut steps, mut left) = (bytes / 16, self.io.search_steps.get() as usize);
         while steps >= left {
             (steps, left) = (steps - left, SLICE as usize);
@@ -331,7 +331,7 @@ impl Process<'_> {
     }
 
     /// Shows an error that the script gets, if it is being debugged line by line.
-    pub fn show_error(&self, text: &[u8]) {
+    pub(crate) fn show_error(&self, text: &[u8]) {
         let mut debugger = self.io.debugger.borrow_mut();
         if let Some(debugger) = debugger.as_mut().filter(|debugger| debugger.shows()) {
             debugger.show_error(text);

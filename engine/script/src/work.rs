@@ -23,7 +23,7 @@ pub(super) struct Work<'a> {
 }
 
 impl<'a> Work<'a> {
-    pub fn new(lua: &'a Lua) -> Work<'a> {
+    pub(crate) fn new(lua: &'a Lua) -> Work<'a> {
         Work { lua, pending: 0 }
     }
 
@@ -31,7 +31,7 @@ impl<'a> Work<'a> {
     ///
     /// # Errors
     /// The script must end.
-    pub fn add(&mut self, bytes: usize) -> mlua::Result<()> {
+    pub(crate) fn add(&mut self, bytes: usize) -> mlua::Result<()> {
         self.pending += bytes;
         if self.pending < BATCH {
             return Ok(());

@@ -16,7 +16,7 @@ use crate::index::SearchIndex;
 use crate::query::{Query, Request, View};
 use crate::schema::Definition;
 
-pub const TARGETS: &[FuzzTarget] = &[
+pub(crate) const TARGETS: &[FuzzTarget] = &[
     ("search-expression", crate::expression::fuzz::evaluate),
     ("search-steps", crate::aggregate::fuzz::steps),
     ("search-query", query),

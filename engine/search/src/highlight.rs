@@ -28,7 +28,7 @@ const WORD: usize = 2 * LOOKUP;
 
 /// Both options of a search.
 #[derive(Default)]
-pub struct Highlighting {
+pub(crate) struct Highlighting {
     tags: Vec<(Fields, Tags)>,
     summaries: Vec<(Fields, Summary)>,
 }
@@ -53,7 +53,7 @@ struct WordSpan {
 
 impl Highlighting {
     /// Reads HIGHLIGHT or SUMMARIZE, if one of them is next.
-    pub fn take_option(&mut self, words: &mut Words<'_>) -> Result<bool, CommandError> {
+    pub(crate) fn take_option(&mut self, words: &mut Words<'_>) -> Result<bool, CommandError> {
         if words.take("HIGHLIGHT") {
             let (fields, mut tags) = (take_fields(words)?, [b"<b>"[..].into(), b"</b>"[..].into()]);
             if words.take("TAGS") {
@@ -75,12 +75,12 @@ impl Highlighting {
         }
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.tags.is_empty() && self.summaries.is_empty()
     }
 
     /// Refuses fields that the index does not have.
-    pub fn check(&self, definition: &Definition) -> Outcome {
+    pub(crate) fn check(&self, definition: &Definition) -> Outcome {
         let lists = (self.tags.iter().map(|it| &it.0)).chain(self.summaries.iter().map(|it| &it.0));
         match lists
             .flatten()
@@ -92,7 +92,7 @@ impl Highlighting {
     }
 
     /// What clients see of the value of a TEXT field. `is_match` gets its words in lower case.
-    pub async fn apply(
+    pub(crate) async fn apply(
         &self,
         field: &[u8],
         text: Vec<u8>,

@@ -1,6 +1,6 @@
 //! Commands for the simulator. The indexes cover the hashes and documents that other patterns write.
 
-pub const WRITES: &[&str] = &[
+pub(crate) const WRITES: &[&str] = &[
     "(FT.CREATE|FT.CREATE|FT._CREATEIFNX) ix<0..1> PREFIX 1 @@ (SKIPINITIALSCAN|||) (STOPWORDS 1 v1|) SCHEMA m0 TEXT (SORTABLE|) m1 TAG (INDEXMISSING|) (m2 NUMERIC|) (0 VECTOR (FLAT|HNSW) 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2|)",
     "FT.CREATE ix<1..2> ON JSON PREFIX 1 @@ SCHEMA $.s AS m0 TEXT $..s AS m1 TAG $.o.n AS m2 NUMERIC ($.v AS 0 VECTOR HNSW 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC COSINE|)",
     "(FT.ALTER|FT._ALTERIFNX) ix0 SCHEMA ADD m<3..9> (TEXT|TAG SORTABLE)",
@@ -12,7 +12,7 @@ pub const WRITES: &[&str] = &[
     "(FT.DICTADD|FT.DICTDEL) words<0..1> w<0..3> (w<0..3>|)",
 ];
 
-pub const READS: &[&str] = &[
+pub(crate) const READS: &[&str] = &[
     r"FT.SEARCH (ix<0..2>|alias0) (*|v<0..3>|tt*|-\@m1:{<0..9>}) (SORTBY m0|WITHSCORES|NOCONTENT|)",
     r"FT.SEARCH ix0 *=>\[KNN\ 2\ \@0\ \$v\] PARAMS 2 v v<0..3> DIALECT 2",
     "(FT.INFO ix<0..2>|FT._LIST)",

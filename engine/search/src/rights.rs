@@ -27,12 +27,12 @@ const NO_DICTIONARY: CommandError = CommandError::fixed(
 );
 
 /// Whether the user has this access to all keys that an index could have.
-pub fn permits(rights: &KeyRights, definition: &Definition, needs: u8) -> bool {
+pub(crate) fn permits(rights: &KeyRights, definition: &Definition, needs: u8) -> bool {
     (definition.prefixes.iter()).all(|prefix| rights.permits_prefix(prefix, needs))
 }
 
 /// See `Definitions::check_rights`. A command that is not listed here names an index in its first argument.
-pub fn check(
+pub(crate) fn check(
     store: &Store,
     db: usize,
     command: &ModuleCommand,

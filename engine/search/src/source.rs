@@ -15,7 +15,7 @@ use crate::words::quoting;
 
 /// Says where a value is: a field of a hash, or a JSONPath.
 #[derive(Clone, Debug)]
-pub struct Locator {
+pub(crate) struct Locator {
     /// As the client wrote it.
     pub text: Box<[u8]>,
     path: Option<Rc<Path>>,
@@ -24,7 +24,7 @@ pub struct Locator {
 impl Locator {
     /// # Errors
     /// For JSON, if it is no path.
-    pub fn new(text: &[u8], key_type: KeyType) -> Result<Locator, CommandError> {
+    pub(crate) fn new(text: &[u8], key_type: KeyType) -> Result<Locator, CommandError> {
         let locator = Locator::lenient(text, key_type);
         match key_type == KeyType::Json && locator.path.is_none() {
             true => Err(quoting("Invalid JSONPath '", text, "'")),
@@ -33,7 +33,7 @@ impl Locator {
     }
 
     /// Like `new`, but what is no path finds nothing in JSON.
-    pub fn lenient(text: &[u8], key_type: KeyType) -> Locator {
+    pub(crate) fn lenient(text: &[u8], key_type: KeyType) -> Locator {
         let path = (str::from_utf8(text).ok())
             .filter(|_| key_type == KeyType::Json)
             .and_then(|text| Path::parse(text).ok());
@@ -47,21 +47,24 @@ impl Locator {
     ///
     /// # Errors
     /// The path takes too much work.
-    pub fn select<'a>(&self, root: Value<'a>) -> Result<Vec<Value<'a>>, reprise_json::LimitError> {
+    pub(crate) fn select<'a>(
+        &self,
+        root: Value<'a>,
+    ) -> Result<Vec<Value<'a>>, reprise_json::LimitError> {
         (self.path.as_ref()).map_or(Ok(Vec::new()), |path| path.select(root))
     }
 }
 
 /// The value of a key that an index may cover.
 #[derive(Clone, Copy)]
-pub enum Source<'a> {
+pub(crate) enum Source<'a> {
     Hash(Live<'a>),
     Json(Value<'a>),
 }
 
 impl<'a> Source<'a> {
     /// Without the fields that expire before a Unix time in milliseconds. `None` for a value of another type.
-    pub fn of(object: &'a Object, due_before: u64) -> Option<Source<'a>> {
+    pub(crate) fn of(object: &'a Object, due_before: u64) -> Option<Source<'a>> {
         match object {
             Object::Hash(hash) => Some(Source::Hash(hash.at(due_before))),
             _ => Some(Source::Json(Document::of(object)?.root())),
@@ -69,11 +72,11 @@ impl<'a> Source<'a> {
     }
 
     /// Whether a value is a hash or a JSON document.
-    pub fn is_one(object: &Object) -> bool {
+    pub(crate) fn is_one(object: &Object) -> bool {
         Source::of(object, 0).is_some()
     }
 
-    pub fn key_type(self) -> KeyType {
+    pub(crate) fn key_type(self) -> KeyType {
         match self {
             Source::Hash(_) => KeyType::Hash,
             Source::Json(_) => KeyType::Json,
@@ -85,7 +88,7 @@ impl<'a> Source<'a> {
     ///
     /// # Errors
     /// The path takes too much work.
-    pub async fn load(
+    pub(crate) async fn load(
         self,
         locator: &Locator,
         dialect: u8,
@@ -115,12 +118,12 @@ impl<'a> Source<'a> {
     }
 
     /// Like `load`, in one step and in dialect 1.
-    pub fn get(self, locator: &Locator) -> Option<Vec<u8>> {
+    pub(crate) fn get(self, locator: &Locator) -> Option<Vec<u8>> {
         at_once(self.load(locator, 1, &mut Pace::endless())).ok()?
     }
 
     /// All fields of a hash with their values, or `$` with the text of a JSON document.
-    pub async fn load_all(self, dialect: u8, pace: &mut Pace) -> Vec<(Vec<u8>, Vec<u8>)> {
+    pub(crate) async fn load_all(self, dialect: u8, pace: &mut Pace) -> Vec<(Vec<u8>, Vec<u8>)> {
         let mut all = Vec::new();
         match self {
             Source::Hash(hash) => {

@@ -9,7 +9,7 @@ use crate::schema::Definition;
 use crate::words::Words;
 
 /// `FT.SYNUPDATE index group [SKIPINITIALSCAN] word…`
-pub fn update(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn update(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let words = &mut Words(&args[3..]);
     words.take("SKIPINITIALSCAN");
     let add = |definition: &mut Definition| {
@@ -22,7 +22,7 @@ pub fn update(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `FT.SYNDUMP index`: each word with its groups.
-pub fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (definition, views) = (catalog::definition(d, args[1])?, Views::new(d.db, &[], &[]));
     long::begin_reply(d, views, async move |_, out, pace| {
         let (mut entries, mut count, mut last) = (out.blank(), 0, None);

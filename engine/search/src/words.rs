@@ -7,43 +7,43 @@ use reprise_value::number::{parse_f64, parse_i64};
 
 /// The words that have not been read yet. Where a method takes `option`, that is the name which its error shows.
 #[derive(Clone, Copy, Debug)]
-pub struct Words<'a>(pub &'a [&'a [u8]]);
+pub(crate) struct Words<'a>(pub &'a [&'a [u8]]);
 
 impl<'a> Words<'a> {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub fn peek(&self) -> Option<&'a [u8]> {
+    pub(crate) fn peek(&self) -> Option<&'a [u8]> {
         self.0.first().copied()
     }
 
     /// Skips the next word if it is this keyword.
-    pub fn take(&mut self, keyword: &str) -> bool {
+    pub(crate) fn take(&mut self, keyword: &str) -> bool {
         self.peek().is_some_and(|word| is(word, keyword)) && self.next().is_some()
     }
 
     /// The next word, which must exist.
-    pub fn value(&mut self, option: &str) -> Result<&'a [u8], CommandError> {
+    pub(crate) fn value(&mut self, option: &str) -> Result<&'a [u8], CommandError> {
         (self.next())
             .ok_or_else(|| bad_arguments(option, "Expected an argument, but none provided"))
     }
 
-    pub fn integer(&mut self, option: &str) -> Result<i64, CommandError> {
+    pub(crate) fn integer(&mut self, option: &str) -> Result<i64, CommandError> {
         parse_i64(self.value(option)?).ok_or_else(|| bad_arguments(option, NOT_CONVERTED))
     }
 
     /// An integer that is not negative.
-    pub fn count(&mut self, option: &str) -> Result<usize, CommandError> {
+    pub(crate) fn count(&mut self, option: &str) -> Result<usize, CommandError> {
         usize::try_from(self.integer(option)?).map_err(|_| bad_arguments(option, OUT_OF_BOUNDS))
     }
 
-    pub fn float(&mut self, option: &str) -> Result<f64, CommandError> {
+    pub(crate) fn float(&mut self, option: &str) -> Result<f64, CommandError> {
         parse_f64(self.value(option)?).ok_or_else(|| bad_arguments(option, NOT_CONVERTED))
     }
 
     /// A count, and so many words.
-    pub fn list(&mut self, option: &str) -> Result<&'a [&'a [u8]], CommandError> {
+    pub(crate) fn list(&mut self, option: &str) -> Result<&'a [&'a [u8]], CommandError> {
         let count = self.count(option)?;
         let (list, rest) = (self.0.split_at_checked(count))
             .ok_or_else(|| bad_arguments(option, "Expected an argument, but none provided"))?;
@@ -52,7 +52,7 @@ impl<'a> Words<'a> {
     }
 
     /// The error for a next word that is no option.
-    pub fn unknown(&self) -> CommandError {
+    pub(crate) fn unknown(&self) -> CommandError {
         quoting("Unknown argument `", self.peek().unwrap_or_default(), "`")
     }
 }
@@ -67,14 +67,14 @@ impl<'a> Iterator for Words<'a> {
     }
 }
 
-pub fn bad_arguments(option: &str, why: &str) -> CommandError {
+pub(crate) fn bad_arguments(option: &str, why: &str) -> CommandError {
     CommandError::text(alloc::format!("Bad arguments for {option}: {why}"))
 }
 
 /// An error that shows the beginning of a client's word.
-pub fn quoting(before: &str, word: &[u8], after: &str) -> CommandError {
+pub(crate) fn quoting(before: &str, word: &[u8], after: &str) -> CommandError {
     CommandError::showing(&[before.as_bytes(), shown(word), after.as_bytes()])
 }
 
-pub const OUT_OF_BOUNDS: &str = "Value is outside acceptable bounds";
+pub(crate) const OUT_OF_BOUNDS: &str = "Value is outside acceptable bounds";
 const NOT_CONVERTED: &str = "Could not convert argument to expected type";

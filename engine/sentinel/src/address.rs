@@ -21,7 +21,7 @@ pub struct Address {
 
 /// Why an address cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum InvalidAddress {
+pub(crate) enum InvalidAddress {
     /// A host name while `resolve-hostnames` is off, or not a host at all.
     Host,
     /// The port is out of range.
@@ -30,7 +30,7 @@ pub enum InvalidAddress {
 
 impl InvalidAddress {
     /// The error message of the configuration file and of SENTINEL MONITOR.
-    pub fn message(self) -> &'static str {
+    pub(crate) fn message(self) -> &'static str {
         match self {
             InvalidAddress::Host => "Can't resolve instance hostname.",
             InvalidAddress::Port => "Invalid port number.",
@@ -46,7 +46,7 @@ impl From<InvalidAddress> for Refused {
 
 impl Address {
     /// The host for replies, messages and the configuration file: the name if `hostnames` is on, else the IP address.
-    pub fn shown(&self, hostnames: bool) -> &str {
+    pub(crate) fn shown(&self, hostnames: bool) -> &str {
         match hostnames || self.ip.is_empty() {
             true => &self.host,
             false => &self.ip,

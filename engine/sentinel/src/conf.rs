@@ -29,7 +29,7 @@ use reprise_config::{Config, SentinelLine};
 use reprise_value::number::parse_i64;
 
 /// A line for the file.
-pub type Line = OptionLine;
+pub(crate) type Line = OptionLine;
 
 const NO_GROUP: &str = "No such master with specified name.";
 const NOT_POSITIVE: &str = "negative or zero time parameter.";

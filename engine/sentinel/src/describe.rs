@@ -13,7 +13,7 @@ use reprise_base::resp::list_value;
 pub type Field = (&'static str, String);
 
 /// An INFO as it was last received, and how old it is in milliseconds.
-pub type CachedInfo = (u64, Option<Vec<u8>>);
+pub(crate) type CachedInfo = (u64, Option<Vec<u8>>);
 
 /// Figures for INFO.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,7 +11,7 @@ use alloc::string::{String, ToString};
 use reprise_base::{LogLevel, Now};
 
 /// After a vote for another sentinel we wait before our own attempt, and at random up to this much longer.
-pub const DESYNC_MS: u64 = 1000;
+pub(crate) const DESYNC_MS: u64 = 1000;
 
 /// No sentinel is further ahead of another. An epoch near the end of the integers would leave none for later failovers.
 const LARGEST_LEAD: u64 = 1 << 40;

@@ -19,7 +19,7 @@ use reprise_config::LONGEST_MS;
 
 /// Why a failover is done, which decides what it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mode {
+pub(crate) enum Mode {
     /// The primary is down: needs votes.
     Automatic,
     /// SENTINEL FAILOVER: needs no votes.
@@ -41,7 +41,7 @@ pub enum Order {
 
 /// The step of a failover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum FailoverStage {
+pub(crate) enum FailoverStage {
     /// Waiting for votes.
     WaitStart,
     /// Choosing a replica.
@@ -58,7 +58,7 @@ pub enum FailoverStage {
 
 impl FailoverStage {
     /// Its name in `failover-state`.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             FailoverStage::WaitStart => "wait_start",
             FailoverStage::SelectReplica => "select_slave",
@@ -72,7 +72,7 @@ impl FailoverStage {
 
 /// A failover in progress.
 #[derive(Clone, Debug)]
-pub struct Failover {
+pub(crate) struct Failover {
     /// Its epoch.
     pub epoch: u64,
     /// The version that contains the epoch and our vote: nothing is done before its save has ended.
@@ -95,7 +95,7 @@ pub struct Failover {
 
 impl Failover {
     /// The new primary, once it is one.
-    pub fn new_primary(&self) -> Option<InstanceId> {
+    pub(crate) fn new_primary(&self) -> Option<InstanceId> {
         self.promoted
             .filter(|_| self.step >= FailoverStage::ReconfigureReplicas)
     }

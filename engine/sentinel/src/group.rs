@@ -9,11 +9,11 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 /// Identifies a group. Groups are kept in the order in which they were configured.
-pub type GroupId = u64;
+pub(crate) type GroupId = u64;
 
 /// A group. An empty text means that a directive is not set.
 #[derive(Clone, Debug)]
-pub struct Group {
+pub(crate) struct Group {
     /// The name by which clients ask for the primary.
     pub name: String,
     /// The primary.
@@ -92,13 +92,13 @@ impl Group {
     }
 
     /// The primary, the replicas and the other sentinels.
-    pub fn instances(&self) -> impl Iterator<Item = InstanceId> {
+    pub(crate) fn instances(&self) -> impl Iterator<Item = InstanceId> {
         let others = self.replicas.iter().chain(&self.sentinels);
         core::iter::once(self.primary).chain(others.copied())
     }
 
     /// The name of a command on these servers.
-    pub fn command<'a>(&'a self, name: &'a str) -> &'a str {
+    pub(crate) fn command<'a>(&'a self, name: &'a str) -> &'a str {
         let renamed = (self.renamed.iter()).find(|(old, _)| old.eq_ignore_ascii_case(name));
         renamed.map_or(name, |(_, new)| new)
     }

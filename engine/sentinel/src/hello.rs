@@ -24,11 +24,11 @@ use reprise_base::{LogLevel, Now};
 use reprise_value::number::parse_i64;
 
 /// The channel.
-pub const CHANNEL: &str = "__sentinel__:hello";
+pub(crate) const CHANNEL: &str = "__sentinel__:hello";
 
 /// What hello messages say of us and our groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Claims {
+pub(crate) struct Claims {
     epoch: u64,
     /// For each group: host, port and config epoch.
     groups: BTreeMap<GroupId, (String, u16, u64)>,

@@ -6,7 +6,7 @@ use reprise_value::number::parse_i64;
 
 /// The facts in an INFO; `None` for lines that it does not contain.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Report<'a> {
+pub(crate) struct Report<'a> {
     /// `run_id`.
     pub run_id: Option<&'a str>,
     /// `role`.
@@ -30,7 +30,7 @@ pub struct Report<'a> {
 }
 
 /// Reads an INFO.
-pub fn parse(text: &str) -> Report<'_> {
+pub(crate) fn parse(text: &str) -> Report<'_> {
     let mut report = Report::default();
     for line in text.lines() {
         let Some((name, value)) = line.split_once(':') else {

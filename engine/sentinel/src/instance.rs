@@ -7,11 +7,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 /// Identifies an instance. Never reused, so a late reply for a removed instance finds nobody.
-pub type InstanceId = u64;
+pub(crate) type InstanceId = u64;
 
 /// What an instance is in its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub(crate) enum Kind {
     /// The primary.
     Primary,
     /// A replica.
@@ -22,7 +22,7 @@ pub enum Kind {
 
 impl Kind {
     /// The kind's name in events and replies.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Kind::Primary => "master",
             Kind::Replica => "slave",
@@ -33,7 +33,7 @@ impl Kind {
 
 /// An instance, as one group sees it.
 #[derive(Clone, Debug)]
-pub struct Instance {
+pub(crate) struct Instance {
     /// What the instance is in its group.
     pub kind: Kind,
     /// The instance's group.
@@ -62,7 +62,7 @@ pub struct Instance {
 
 /// What the INFO of a server has told.
 #[derive(Clone, Debug)]
-pub struct ServerFacts {
+pub(crate) struct ServerFacts {
     /// The last INFO, for SENTINEL INFO-CACHE.
     pub info: Option<Vec<u8>>,
     /// When the last INFO arrived.
@@ -95,7 +95,7 @@ pub struct ServerFacts {
 
 /// A replica's way to the new primary of a failover.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Progress {
+pub(crate) enum Progress {
     /// The replica has not been told yet.
     #[default]
     None,
@@ -109,7 +109,7 @@ pub enum Progress {
 
 /// What another sentinel has told.
 #[derive(Clone, Debug)]
-pub struct PeerFacts {
+pub(crate) struct PeerFacts {
     /// When the other sentinel's last hello message arrived.
     pub heard_ms: u64,
     /// When the other sentinel last answered whether the primary is down.
@@ -124,7 +124,7 @@ pub struct PeerFacts {
 
 impl Instance {
     /// A new instance, of which nothing is known yet.
-    pub fn new(
+    pub(crate) fn new(
         now_ms: u64,
         kind: Kind,
         group: GroupId,
@@ -170,7 +170,7 @@ impl Instance {
     }
 
     /// Whether the instance is a server, not a sentinel.
-    pub fn is_server(&self) -> bool {
+    pub(crate) fn is_server(&self) -> bool {
         self.kind != Kind::Sentinel
     }
 }

@@ -1,7 +1,7 @@
 //! Sentinel as a state machine, compatible with the sentinels of Redis and Valkey.
 //!
-//! A [`group`] is a primary with its replicas and the sentinels that watch it. All of them are [`instance`]s, to which
-//! [`links`] lead. Sentinels find each other and hear of new primaries by `hello` messages; replicas are found in the
+//! A [`group`] is a primary with its replicas and the sentinels that watch it. All of them are `instance`s, to which
+//! `links` lead. Sentinels find each other and hear of new primaries by `hello` messages; replicas are found in the
 //! primary's [`info`]. An instance that does not answer is `down` in our opinion, and a primary is down if enough
 //! sentinels think so. Then one of them is elected (`election`) to carry out the `failover`: it promotes a replica and
 //! has the others follow that one (`reconfigure`). Servers with another role than they should have are corrected
@@ -25,7 +25,7 @@ extern crate alloc;
 mod action;
 mod address;
 mod admin;
-pub mod conf;
+mod conf;
 mod describe;
 mod down;
 mod election;
@@ -36,8 +36,8 @@ mod handover;
 mod hello;
 mod included;
 pub mod info;
-pub mod instance;
-pub mod links;
+mod instance;
+mod links;
 mod monitor;
 mod programs;
 mod reconfigure;
@@ -57,7 +57,8 @@ pub use describe::{Field, Summary};
 pub use election::Opinion;
 pub use failover::Order;
 pub use included::beside_included;
-pub use settings::{Options, Periods, Settings};
+pub use settings::Settings;
+pub(crate) use settings::{Options, Periods};
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;

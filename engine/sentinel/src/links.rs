@@ -16,14 +16,14 @@ use reprise_base::resp::{InvalidReply, RawReply, write_command};
 use reprise_base::{ConnId, LogLevel, Now};
 
 /// Identifies a link.
-pub type LinkId = u64;
+pub(crate) type LinkId = u64;
 
 /// Periodic requests stop while this many have no reply, for each user of the link.
 const UNANSWERED_MAX: usize = 100;
 
 /// The purpose of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Channel {
+pub(crate) enum Channel {
     /// Commands and their replies.
     Commands,
     /// Hello messages of other sentinels.
@@ -32,7 +32,7 @@ pub enum Channel {
 
 /// What a request asks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Question {
+pub(crate) enum Question {
     /// Nothing: the effect shows in INFO.
     Nothing,
     /// Whether the primary has begun to hand over.
@@ -49,7 +49,7 @@ pub enum Question {
 
 /// A connection.
 #[derive(Clone, Debug)]
-pub struct Connection {
+pub(crate) struct Connection {
     conn: ConnId,
     open: bool,
     /// When we began to connect.
@@ -64,7 +64,7 @@ pub struct Connection {
 
 /// The connections to a server or sentinel, and whether it answers.
 #[derive(Clone, Debug)]
-pub struct Link {
+pub(crate) struct Link {
     /// The instances that use it.
     pub users: Vec<InstanceId>,
     commands: Option<Connection>,
@@ -110,29 +110,29 @@ impl Link {
     }
 
     /// Whether the link has all connections that an instance of this kind needs, or they are being opened.
-    pub fn is_connected(&self, kind: Kind) -> bool {
+    pub(crate) fn is_connected(&self, kind: Kind) -> bool {
         self.commands.is_some() && (kind == Kind::Sentinel || self.hello.is_some())
     }
 
     /// Requests without reply.
-    pub fn unanswered(&self) -> usize {
+    pub(crate) fn unanswered(&self) -> usize {
         let connections = [&self.commands, &self.hello].into_iter().flatten();
         connections.map(|connection| connection.asked.len()).sum()
     }
 
     /// Whether periodic requests may be sent.
-    pub fn keeps_up(&self) -> bool {
+    pub(crate) fn keeps_up(&self) -> bool {
         self.unanswered() < UNANSWERED_MAX * self.users.len()
     }
 
     /// Whether this question of an instance has no reply yet.
-    pub fn awaits(&self, user: InstanceId, question: Question) -> bool {
+    pub(crate) fn awaits(&self, user: InstanceId, question: Question) -> bool {
         let commands = self.commands.as_ref();
         commands.is_some_and(|commands| commands.asked.contains(&(user, question)))
     }
 
     /// Since when a connection exists.
-    pub fn connected_since_ms(&self, channel: Channel) -> Option<u64> {
+    pub(crate) fn connected_since_ms(&self, channel: Channel) -> Option<u64> {
         let connection = match channel {
             Channel::Commands => &self.commands,
             Channel::Hello => &self.hello,
@@ -141,7 +141,7 @@ impl Link {
     }
 
     /// Our own address as the peer sees it; `None` while the connection for commands is not open.
-    pub fn local_ip(&self) -> Option<&str> {
+    pub(crate) fn local_ip(&self) -> Option<&str> {
         let commands = self.commands.as_ref()?;
         (!commands.local_ip.is_empty()).then_some(&commands.local_ip)
     }

@@ -38,14 +38,14 @@ pub struct Program {
 
 /// The queue.
 #[derive(Clone, Debug, Default)]
-pub struct Programs {
+pub(crate) struct Programs {
     queue: Vec<Program>,
     last: u64,
 }
 
 impl Programs {
     /// Queues a program: its path, then its arguments.
-    pub fn add(&mut self, words: Vec<String>) {
+    pub(crate) fn add(&mut self, words: Vec<String>) {
         self.last += 1;
         self.queue.push(Program {
             id: self.last,
@@ -64,12 +64,12 @@ impl Programs {
     }
 
     /// All programs, the oldest first.
-    pub fn all(&self) -> &[Program] {
+    pub(crate) fn all(&self) -> &[Program] {
         &self.queue
     }
 
     /// How many are running.
-    pub fn running(&self) -> usize {
+    pub(crate) fn running(&self) -> usize {
         self.queue.iter().filter(|program| program.running).count()
     }
 }

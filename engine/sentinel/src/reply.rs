@@ -12,7 +12,7 @@ const ELEMENTS_MAX: u64 = 1024;
 const DEPTH_MAX: usize = 4;
 
 /// The first reply; `None` if it is not complete.
-pub fn parse(bytes: &[u8]) -> Result<Option<RawReply<'_>>, InvalidReply> {
+pub(crate) fn parse(bytes: &[u8]) -> Result<Option<RawReply<'_>>, InvalidReply> {
     Ok(end_of(bytes, 0, DEPTH_MAX)?.map(|end| RawReply(&bytes[..end])))
 }
 

@@ -22,7 +22,7 @@ const WARN_MS: u64 = 60_000;
 
 /// The versions.
 #[derive(Clone, Debug, Default)]
-pub struct Saves {
+pub(crate) struct Saves {
     /// Increased by every change.
     version: u64,
     /// The last version that survives a crash.
@@ -43,17 +43,17 @@ pub struct Saves {
 
 impl Saves {
     /// Whether a version survives a crash.
-    pub fn is_durable(&self, version: u64) -> bool {
+    pub(crate) fn is_durable(&self, version: u64) -> bool {
         version <= self.durable
     }
 
     /// Whether the save of a version has ended, so that nothing waits for it.
-    pub fn is_tried(&self, version: u64) -> bool {
+    pub(crate) fn is_tried(&self, version: u64) -> bool {
         version <= self.tried
     }
 
     /// What hello messages may say; `None` until the first save of our ID has ended.
-    pub fn claims(&self) -> Option<&Claims> {
+    pub(crate) fn claims(&self) -> Option<&Claims> {
         self.claims.as_ref()
     }
 }

@@ -18,7 +18,7 @@ pub struct Settings {
 
 impl Settings {
     /// The port at which other sentinels reach us.
-    pub fn own_port(&self) -> u16 {
+    pub(crate) fn own_port(&self) -> u16 {
         match self.tls && self.tls_port > 0 {
             true => self.tls_port,
             false => self.port,
@@ -28,7 +28,7 @@ impl Settings {
 
 /// The `sentinel` directives that concern all groups. An empty text means that a directive is not set.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Options {
+pub(crate) struct Options {
     /// `announce-ip`.
     pub announce_ip: String,
     /// `announce-port`; 0 if not set.
@@ -61,7 +61,7 @@ impl Default for Options {
 
 /// How often things are done and how long they may take, in milliseconds. SENTINEL DEBUG changes them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Periods {
+pub(crate) struct Periods {
     /// Between two INFO of a healthy server.
     pub info: u64,
     /// Between two PING.
@@ -112,7 +112,7 @@ impl Default for Periods {
 
 impl Periods {
     /// All periods with their names in SENTINEL DEBUG.
-    pub fn all(&mut self) -> [(&'static str, &mut u64); 13] {
+    pub(crate) fn all(&mut self) -> [(&'static str, &mut u64); 13] {
         [
             ("INFO-PERIOD", &mut self.info),
             ("PING-PERIOD", &mut self.ping),

@@ -57,7 +57,7 @@ pub(crate) enum AddError {
 }
 
 impl Bloom {
-    pub fn new(settings: Settings, allowance: &mut Allowance) -> Result<Bloom, Refusal> {
+    pub(crate) fn new(settings: Settings, allowance: &mut Allowance) -> Result<Bloom, Refusal> {
         let (option, share) = match settings.scales {
             true => (0, 0.5),
             false => (NONSCALING, 1.0),
@@ -105,7 +105,7 @@ impl Bloom {
 
     /// Returns whether the item is new.
     #[inline]
-    pub fn add(&mut self, item: &[u8], allowance: &mut Allowance) -> Result<bool, AddError> {
+    pub(crate) fn add(&mut self, item: &[u8], allowance: &mut Allowance) -> Result<bool, AddError> {
         let (hashes, count) = (self.hashes(item), self.filters.len());
         let newest = &self.filters[count - 1].shape;
         let is_full = newest.items >= newest.capacity || self.items == u64::MAX;

@@ -44,7 +44,7 @@ pub(crate) struct CountMin {
 
 impl CountMin {
     /// `None` if it would have no counters, or exceed a limit.
-    pub fn new(width: u64, depth: u64) -> Option<CountMin> {
+    pub(crate) fn new(width: u64, depth: u64) -> Option<CountMin> {
         Grid::new(width, depth, COUNTER_BYTES).map(CountMin::of_grid)
     }
 
@@ -60,13 +60,13 @@ impl CountMin {
         u32::from_le_bytes(self.counters.read(cell * COUNTER_BYTES))
     }
 
-    pub fn estimate(&self, item: &[u8]) -> u32 {
+    pub(crate) fn estimate(&self, item: &[u8]) -> u32 {
         let counters = self.grid.cells_of(item).map(|cell| self.counter(cell));
         counters.fold(u32::MAX, u32::min)
     }
 
     /// Returns the new estimate. A counter stays at its maximum.
-    pub fn add(&mut self, item: &[u8], increment: u64) -> u32 {
+    pub(crate) fn add(&mut self, item: &[u8], increment: u64) -> u32 {
         self.total = self.total.wrapping_add(increment);
         let increment = u32::try_from(increment).unwrap_or(u32::MAX);
         self.grid.cells_of(item).fold(u32::MAX, |least, cell| {
@@ -77,7 +77,7 @@ impl CountMin {
     }
 
     /// The sum of sketches with this grid, each times its weight. `None` if a counter or the total is out of range.
-    pub async fn merged(
+    pub(crate) async fn merged(
         grid: Grid,
         sources: &[(&CountMin, i64)],
         pace: &mut Pace,

@@ -144,7 +144,7 @@ impl SubFilter<Shape> {
 
 impl Cuckoo {
     /// For valid settings.
-    pub fn new(settings: Settings, allowance: &mut Allowance) -> Result<Cuckoo, Refusal> {
+    pub(crate) fn new(settings: Settings, allowance: &mut Allowance) -> Result<Cuckoo, Refusal> {
         let mut cuckoo = Cuckoo {
             settings,
             ..Cuckoo::default()
@@ -170,7 +170,7 @@ impl Cuckoo {
         self.filters.push(shape, slots as usize, allowance)
     }
 
-    pub fn add(&mut self, item: &[u8], allowance: &mut Allowance) -> Result<(), AddError> {
+    pub(crate) fn add(&mut self, item: &[u8], allowance: &mut Allowance) -> Result<(), AddError> {
         let (probe, newest) = (Probe::of(item), self.filters.len() - 1);
         let moves = self.settings.max_iterations as usize;
         if !self
@@ -191,7 +191,7 @@ impl Cuckoo {
     }
 
     /// How often the item's fingerprint is in its buckets. If these are the same, it counts twice, as in Redis.
-    pub fn count(&self, item: &[u8]) -> usize {
+    pub(crate) fn count(&self, item: &[u8]) -> usize {
         let probe = Probe::of(item);
         let count = |filter: &SubFilter<Shape>| {
             let buckets = [probe, probe.other()].map(|it| filter.bytes.pieces(filter.bucket(it)));

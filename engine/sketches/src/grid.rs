@@ -14,7 +14,7 @@ pub(crate) struct Grid {
 
 impl Grid {
     /// `None` if it would have no cells, or exceed a limit.
-    pub fn new(width: u64, depth: u64, cell_bytes: usize) -> Option<Grid> {
+    pub(crate) fn new(width: u64, depth: u64, cell_bytes: usize) -> Option<Grid> {
         let cells = usize::try_from(width.checked_mul(depth)?).ok()?;
         let fits = (1..=BYTES_MAX / cell_bytes).contains(&cells) && depth <= DEPTH_MAX;
         fits.then_some(Grid {
@@ -23,12 +23,12 @@ impl Grid {
         })
     }
 
-    pub fn cells(self) -> usize {
+    pub(crate) fn cells(self) -> usize {
         self.width * self.depth
     }
 
     /// The numbers of an item's cells.
-    pub fn cells_of(self, item: &[u8]) -> impl Iterator<Item = usize> {
+    pub(crate) fn cells_of(self, item: &[u8]) -> impl Iterator<Item = usize> {
         let column = move |row| hash32(item, row as u32) as usize % self.width;
         (0..self.depth).map(move |row| row * self.width + column(row))
     }

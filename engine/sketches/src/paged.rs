@@ -65,7 +65,7 @@ struct Table([Option<Rc<Page>>; TABLE]);
 struct Page(Box<[u8; PAGE]>);
 
 impl PagedBytes {
-    pub fn new(len: usize) -> PagedBytes {
+    pub(crate) fn new(len: usize) -> PagedBytes {
         let storage = match len {
             ..=SHORT_MAX => Storage::Short(None),
             _ => Storage::Long(Tables {
@@ -76,12 +76,12 @@ impl PagedBytes {
         PagedBytes { len, storage }
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 
     /// The memory that `bytes` bytes take when all their pages exist.
-    pub fn memory_for(len: usize) -> usize {
+    pub(crate) fn memory_for(len: usize) -> usize {
         if len <= SHORT_MAX {
             return size_class(COUNTS_BYTES + len);
         }
@@ -91,13 +91,13 @@ impl PagedBytes {
             + size_class(tables * size_of::<usize>())
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         PagedBytes::memory_for(self.len)
     }
 
     /// The page with this number; `None` stands for zeros. The last one may be short.
     #[inline]
-    pub fn page(&self, number: usize) -> Option<&[u8]> {
+    pub(crate) fn page(&self, number: usize) -> Option<&[u8]> {
         let (start, len) = (number * PAGE, PAGE.min(self.len - number * PAGE));
         match &self.storage {
             Storage::Short(bytes) => Some(&bytes.as_ref()?[start..start + len]),
@@ -107,19 +107,19 @@ impl PagedBytes {
 
     /// The bytes at `at`, which is a multiple of `N`, a power of two.
     #[inline]
-    pub fn read<const N: usize>(&self, at: usize) -> [u8; N] {
+    pub(crate) fn read<const N: usize>(&self, at: usize) -> [u8; N] {
         let bytes = self.page(at / PAGE).unwrap_or(&ZEROS);
         *(bytes[at % PAGE..].first_chunk()).expect("aligned bytes are in one page")
     }
 
     /// A range, in pieces of at most a page.
     #[inline]
-    pub fn pieces(&self, range: Range<usize>) -> impl Iterator<Item = &[u8]> {
+    pub(crate) fn pieces(&self, range: Range<usize>) -> impl Iterator<Item = &[u8]> {
         split(range).map(|(number, part)| &self.page(number).unwrap_or(&ZEROS)[part])
     }
 
     #[inline]
-    pub fn write(&mut self, at: usize, mut bytes: &[u8]) {
+    pub(crate) fn write(&mut self, at: usize, mut bytes: &[u8]) {
         let range = at..at + bytes.len();
         assert!(range.end <= self.len);
         match &mut self.storage {
@@ -136,7 +136,7 @@ impl PagedBytes {
 
     /// Whether all these bits are set. The lowest bit of a byte is its first.
     #[inline(always)]
-    pub fn has_bits(&self, bits: impl Iterator<Item = usize>) -> bool {
+    pub(crate) fn has_bits(&self, bits: impl Iterator<Item = usize>) -> bool {
         match &self.storage {
             Storage::Short(None) => false,
             Storage::Short(Some(bytes)) => are_set(bits, |at| bytes[at]),
@@ -148,7 +148,7 @@ impl PagedBytes {
 
     /// Sets bits; returns whether one of them was clear.
     #[inline(always)]
-    pub fn set_bits(&mut self, bits: impl Iterator<Item = usize>) -> bool {
+    pub(crate) fn set_bits(&mut self, bits: impl Iterator<Item = usize>) -> bool {
         let mut new = 0;
         let mut set = |byte: &mut u8, bit: usize| {
             new |= !*byte & 1 << (bit % 8);
@@ -167,7 +167,7 @@ impl PagedBytes {
     }
 
     /// Gives DEBUG DIGEST the pages that are not all zero, each with `label` and its number.
-    pub fn digest(&self, label: &[u8], add: &mut dyn FnMut(&[&[u8]])) {
+    pub(crate) fn digest(&self, label: &[u8], add: &mut dyn FnMut(&[&[u8]])) {
         for number in 0..self.len.div_ceil(PAGE) {
             if let Some(page) = self.page(number).filter(|page| !is_zero(page)) {
                 add(&[label, &(number as u64).to_le_bytes(), page]);
@@ -175,7 +175,7 @@ impl PagedBytes {
         }
     }
 
-    pub fn allocations(&self) -> usize {
+    pub(crate) fn allocations(&self) -> usize {
         match &self.storage {
             Storage::Short(bytes) => usize::from(bytes.is_some()),
             Storage::Long(tables) => tables.pages,
@@ -183,7 +183,7 @@ impl PagedBytes {
     }
 
     /// Frees about `budget` pages, and takes them off the budget; returns whether none is left.
-    pub fn free_step(&mut self, budget: &mut usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: &mut usize) -> bool {
         let Storage::Long(Tables { tables, pages }) = &mut self.storage else {
             *budget = budget.saturating_sub(1);
             return true;
@@ -205,7 +205,7 @@ impl PagedBytes {
     }
 
     /// Moves a few pages from this one on; returns the next. Its number is below [`BYTES_MAX`] / [`PAGE`].
-    pub fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
         const AT_ONCE: usize = 4;
         let tables = match &mut self.storage {
             Storage::Short(bytes) => {
@@ -229,7 +229,7 @@ impl PagedBytes {
         (next * PAGE < self.len).then_some(next)
     }
 
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         assert!(self.len <= BYTES_MAX);
         match &self.storage {
             Storage::Short(bytes) => assert!(bytes.as_ref().is_none_or(|it| it.len() == self.len)),

@@ -39,7 +39,12 @@ pub(crate) enum Refusal {
 
 impl<S> SubFilters<S> {
     /// Adds one with `len` zeros.
-    pub fn push(&mut self, shape: S, len: usize, allowance: &mut Allowance) -> Result<(), Refusal> {
+    pub(crate) fn push(
+        &mut self,
+        shape: S,
+        len: usize,
+        allowance: &mut Allowance,
+    ) -> Result<(), Refusal> {
         if len > BYTES_MAX - self.total_bytes {
             return Err(Refusal::Limit);
         }
@@ -54,7 +59,7 @@ impl<S> SubFilters<S> {
     }
 
     /// Drops the newest.
-    pub fn pop(&mut self) {
+    pub(crate) fn pop(&mut self) {
         if let Some(SubFilter { bytes, .. }) = self.all.pop() {
             self.total_bytes -= bytes.len();
             self.memory -= bytes.memory();
@@ -65,16 +70,16 @@ impl<S> SubFilters<S> {
         size_class(count * size_of::<SubFilter<S>>())
     }
 
-    pub fn total_bytes(&self) -> usize {
+    pub(crate) fn total_bytes(&self) -> usize {
         self.total_bytes
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.memory + Self::list_bytes(self.all.len())
     }
 
     /// The sub-filter in which an iterator of SCANDUMP is, and the offset there. Iterators count the bytes of all from 1.
-    pub fn locate(&self, iterator: i64) -> Option<(usize, usize)> {
+    pub(crate) fn locate(&self, iterator: i64) -> Option<(usize, usize)> {
         let mut offset = usize::try_from(iterator).ok()?.checked_sub(1)?;
         for (index, filter) in self.all.iter().enumerate() {
             match offset.checked_sub(filter.bytes.len()) {
@@ -86,29 +91,29 @@ impl<S> SubFilters<S> {
     }
 
     /// The sub-filter and the range of the chunk that begins at an iterator.
-    pub fn chunk(&self, iterator: i64) -> Option<(usize, Range<usize>)> {
+    pub(crate) fn chunk(&self, iterator: i64) -> Option<(usize, Range<usize>)> {
         let (index, start) = self.locate(iterator)?;
         let end = self.all[index].bytes.len().min(start + CHUNK_MAX);
         Some((index, start..end))
     }
 
     /// Prefetches the shapes of the newest few.
-    pub fn prefetch(&self) {
+    pub(crate) fn prefetch(&self) {
         let newest = &self.all[self.all.len().saturating_sub(3)..];
         prefetch_lines(newest.as_ptr(), size_of_val(newest));
     }
 
-    pub fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
+    pub(crate) fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
         for (filter, index) in self.all.iter().zip(0u32..) {
             filter.bytes.digest(&index.to_le_bytes(), add);
         }
     }
 
-    pub fn allocations(&self) -> usize {
+    pub(crate) fn allocations(&self) -> usize {
         self.all.len() + self.total_bytes / PAGE
     }
 
-    pub fn free_step(&mut self, mut budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, mut budget: usize) -> bool {
         while budget > 0
             && let Some(last) = self.all.last_mut()
             && last.bytes.free_step(&mut budget)
@@ -118,14 +123,14 @@ impl<S> SubFilters<S> {
         self.all.is_empty()
     }
 
-    pub fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
         const PAGES_MAX: usize = BYTES_MAX / PAGE;
         let index = from / PAGES_MAX;
         let next = (self.all.get_mut(index)?.bytes).defrag(from % PAGES_MAX, mover);
         Some(index * PAGES_MAX + next.unwrap_or(PAGES_MAX))
     }
 
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         let all = || self.all.iter().map(|filter| &filter.bytes);
         all().for_each(PagedBytes::invariants);
         assert_eq!(self.total_bytes, all().map(PagedBytes::len).sum());

@@ -72,7 +72,7 @@ impl Scale {
 
 impl TDigest {
     /// `None` if the compression is 0, or exceeds the limit.
-    pub fn new(compression: u64) -> Option<TDigest> {
+    pub(crate) fn new(compression: u64) -> Option<TDigest> {
         let is_valid = (1..=COMPRESSION_MAX).contains(&compression);
         is_valid.then(|| TDigest::empty(compression as u32))
     }
@@ -110,7 +110,7 @@ impl TDigest {
     }
 
     /// Adds finite observations, for which it has room.
-    pub async fn add(&mut self, mut values: &[f64], pace: &mut Pace) {
+    pub(crate) async fn add(&mut self, mut values: &[f64], pace: &mut Pace) {
         if self.takes_singly(values.len()) {
             for value in values {
                 self.count(*value, *value, 1.0);
@@ -130,7 +130,7 @@ impl TDigest {
     }
 
     /// Adds the observations of another digest, for which it has room.
-    pub async fn merge(&mut self, other: &TDigest, pace: &mut Pace) {
+    pub(crate) async fn merge(&mut self, other: &TDigest, pace: &mut Pace) {
         let mut centroids = other.centroids.iter().peekable();
         while centroids.peek().is_some() {
             let mut batch = Vec::with_capacity(self.batch_len().min(other.centroids.len()));

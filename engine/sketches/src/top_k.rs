@@ -56,7 +56,7 @@ fn is_valid_decay(decay: f64) -> bool {
 
 impl TopK {
     /// `None` if a setting is invalid, or exceeds a limit.
-    pub fn new(k: u64, width: u64, depth: u64, decay: f64) -> Option<TopK> {
+    pub(crate) fn new(k: u64, width: u64, depth: u64, decay: f64) -> Option<TopK> {
         let grid = Grid::new(width, depth, CELL_BYTES)?;
         ((1..=K_MAX).contains(&k) && is_valid_decay(decay)).then(|| TopK {
             grid,
@@ -82,7 +82,7 @@ impl TopK {
     }
 
     /// Counts an item; returns the entry that has to leave the heap for it.
-    pub fn add(&mut self, item: &[u8], increment: u32) -> Option<Entry> {
+    pub(crate) fn add(&mut self, item: &[u8], increment: u32) -> Option<Entry> {
         let (fingerprint, mut estimate) = (fingerprint(item), 0);
         for number in self.grid.cells_of(item) {
             let old = self.cell(number);
@@ -155,12 +155,12 @@ impl TopK {
         (failures < attempts).then_some(failures)
     }
 
-    pub fn is_listed(&self, item: &[u8]) -> bool {
+    pub(crate) fn is_listed(&self, item: &[u8]) -> bool {
         self.heap.find(item, fingerprint(item)).is_some()
     }
 
     /// As in Redis, this is 0 for a listed item whose cells have all decayed below the heap.
-    pub fn estimate(&self, item: &[u8]) -> u32 {
+    pub(crate) fn estimate(&self, item: &[u8]) -> u32 {
         let fingerprint = fingerprint(item);
         let cells = self.grid.cells_of(item).map(|number| self.cell(number));
         let own = cells.filter(|cell| cell.fingerprint == fingerprint);

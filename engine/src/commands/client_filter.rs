@@ -18,7 +18,7 @@ const CAPABILITIES: &[u8] = b"r";
 
 /// The client types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Class {
+pub(crate) enum Class {
     /// Any other client.
     Normal,
     /// The link to our primary.
@@ -116,7 +116,7 @@ impl Properties<'_> {
 
 /// Which clients CLIENT LIST or CLIENT KILL selects.
 #[derive(Debug, Default)]
-pub struct Filter<'a> {
+pub(crate) struct Filter<'a> {
     /// The properties that a client must all have.
     has: Properties<'a>,
     /// The properties that a client must not have: `NOT-…`.
@@ -131,7 +131,7 @@ pub struct Filter<'a> {
 
 impl<'a> Filter<'a> {
     /// The filter of `CLIENT KILL addr`.
-    pub fn by_address(addr: &'a [u8]) -> Filter<'a> {
+    pub(crate) fn by_address(addr: &'a [u8]) -> Filter<'a> {
         let mut filter = Filter::default();
         filter.has.addr = Some(addr);
         filter
@@ -141,7 +141,7 @@ impl<'a> Filter<'a> {
     ///
     /// # Errors
     /// An option or its value is invalid.
-    pub fn parse(
+    pub(crate) fn parse(
         cx: &ClientFacts<'_>,
         args: &[&'a [u8]],
         kills: bool,
@@ -199,7 +199,7 @@ impl<'a> Filter<'a> {
     }
 
     /// Whether a client is selected, apart from [`Filter::skip_self`].
-    pub fn matches(&self, cx: &ClientFacts<'_>, client: &Session, now: Now) -> bool {
+    pub(crate) fn matches(&self, cx: &ClientFacts<'_>, client: &Session, now: Now) -> bool {
         let seconds = |since_ms: u64| (now.mono_ms().saturating_sub(since_ms) / 1000) as i64;
         seconds(client.since_ms) >= self.max_age_s
             && seconds(client.active_ms) >= self.idle_s
@@ -208,7 +208,7 @@ impl<'a> Filter<'a> {
     }
 
     /// The IDs that were asked for, in this order; empty if any will do.
-    pub fn ids(&self) -> &[i64] {
+    pub(crate) fn ids(&self) -> &[i64] {
         &self.has.ids
     }
 }

@@ -62,7 +62,7 @@ impl DiskQueue {
     }
 
     /// Whether the request with this number is an append.
-    pub fn is_append(&self, op: OpId) -> bool {
+    pub(crate) fn is_append(&self, op: OpId) -> bool {
         self.append(op).is_some()
     }
 }

@@ -73,7 +73,7 @@ pub(super) struct Upkeep {
 
 impl Upkeep {
     /// When the next step is due, in monotonic microseconds.
-    pub fn due_us(&self, stats: &Stats) -> u64 {
+    pub(crate) fn due_us(&self, stats: &Stats) -> u64 {
         match stats.processed == self.commands {
             true => self.next_us,
             false => self.next_us.min(self.last_us + BUSY_US),
@@ -81,7 +81,7 @@ impl Upkeep {
     }
 
     /// Schedules the next step after `pause_us`.
-    pub fn schedule(&mut self, now: Now, stats: &Stats, pause_us: u64) {
+    pub(crate) fn schedule(&mut self, now: Now, stats: &Stats, pause_us: u64) {
         self.commands = stats.processed;
         self.last_us = now.mono_us;
         self.next_us = now.mono_us + pause_us;

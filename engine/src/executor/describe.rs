@@ -30,7 +30,7 @@ view! {
 }
 
 /// The letters of a session's capabilities (CLIENT CAPA).
-pub fn capabilities(session: &Session) -> &'static [u8] {
+pub(crate) fn capabilities(session: &Session) -> &'static [u8] {
     match session.goes_elsewhere {
         true => b"r",
         false => b"",
@@ -39,7 +39,7 @@ pub fn capabilities(session: &Session) -> &'static [u8] {
 
 impl ClientFacts<'_> {
     /// Writes the letters of a session's `flags`.
-    pub fn write_flags(&self, out: &mut Vec<u8>, session: &Session) {
+    pub(crate) fn write_flags(&self, out: &mut Vec<u8>, session: &Session) {
         let dirty = session
             .watched
             .iter()
@@ -75,7 +75,7 @@ impl ClientFacts<'_> {
     }
 
     /// A client for the log: its line of CLIENT LIST, in which the names are marked as users' data.
-    pub fn describe(&self, session: &Session, now: Now) -> String {
+    pub(crate) fn describe(&self, session: &Session, now: Now) -> String {
         let mark = |field: &str| match field.split_once('=') {
             Some((label @ ("name" | "user"), name)) if !name.is_empty() => {
                 alloc::format!("{label}={}", user_data(name))
@@ -91,7 +91,7 @@ impl ClientFacts<'_> {
     }
 
     /// The line of CLIENT LIST for a client, without a line end.
-    pub fn client_line(&self, session: &Session, now: Now) -> String {
+    pub(crate) fn client_line(&self, session: &Session, now: Now) -> String {
         let mut line = Vec::with_capacity(LINE);
         self.write_line(&mut line, session, now);
         String::from_utf8(line)
@@ -100,7 +100,7 @@ impl ClientFacts<'_> {
 
     /// Writes the line of CLIENT LIST for a client, without a line end. (Without `format!`: there may be ten thousand
     /// clients.)
-    pub fn write_line(&self, out: &mut Vec<u8>, session: &Session, now: Now) {
+    pub(crate) fn write_line(&self, out: &mut Vec<u8>, session: &Session, now: Now) {
         let multi = session.multi.as_deref();
         let (qbuf, qbuf_free) = session.query_bytes();
         let (tail, tail_capacity) = session.out.tail();
@@ -205,7 +205,7 @@ impl ClientFacts<'_> {
 }
 
 /// The approximate length of a line of CLIENT LIST.
-pub const LINE: usize = 512;
+pub(crate) const LINE: usize = 512;
 
 fn write_number(out: &mut Vec<u8>, name: &str, n: i64) {
     out.extend_from_slice(name.as_bytes());
@@ -231,7 +231,7 @@ fn words_of(args: &[Arg]) -> usize {
 }
 
 /// An address as CLIENT LIST shows it.
-pub fn address(address: &Address) -> String {
+pub(crate) fn address(address: &Address) -> String {
     match address {
         Address::Ip(socket) => alloc::format!("{socket}"),
         Address::Unix(path) => alloc::format!("{path}:0"),

@@ -45,12 +45,13 @@ view! {
     }
 }
 
-pub use super::replies::cut_talking_replica;
-pub use super::request::{Request, resolve};
+pub(crate) use super::replies::cut_talking_replica;
+pub(crate) use super::request::Request;
+pub(crate) use super::request::resolve;
 
 /// How a request has fared at the gates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Gated {
+pub(crate) enum Gated {
     /// The command was executed or queued.
     Passed,
     /// The command was refused, or its session waits.
@@ -62,7 +63,7 @@ pub enum Gated {
 /// Executes, queues or refuses a client's request. If the gates [postpone](Session::is_postponed) it instead, the caller keeps
 /// the request, and processes it again when the session is woken.
 #[inline(never)]
-pub fn process(
+pub(crate) fn process(
     state: &mut ServerState,
     session: &mut Session,
     now: Now,
@@ -225,7 +226,12 @@ fn begin_exec(
 }
 
 /// Ends a transaction after its last command, and counts EXEC.
-pub fn end_exec(state: &mut ServerState, session: &mut Session, now: Now, ended: Transaction) {
+pub(crate) fn end_exec(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    ended: Transaction,
+) {
     let (since, number, start) = (ended.since, ended.exec, ended.start);
     if ended.interrupted {
         session.out.go_on();
@@ -275,7 +281,7 @@ fn queue(session: &mut Session, number: usize, flags: u32, request: &Request<'_>
 }
 
 /// Replies with an error instead of executing the command; in MULTI, EXEC will then fail.
-pub fn reject(
+pub(crate) fn reject(
     state: &mut ServerState,
     session: &mut Session,
     start: u64,
@@ -334,14 +340,14 @@ pub(crate) fn reject_for_missing_db(
 }
 
 /// Discards a transaction, and unwatches all keys.
-pub fn discard(cx: &mut Watching<'_>, session: &mut Session) {
+pub(crate) fn discard(cx: &mut Watching<'_>, session: &mut Session) {
     session.multi = None;
     session.set(alert::MULTI, false);
     unwatch(cx, session);
 }
 
 /// Unwatches all keys. True if none of them has changed.
-pub fn unwatch(cx: &mut Watching<'_>, session: &mut Session) -> bool {
+pub(crate) fn unwatch(cx: &mut Watching<'_>, session: &mut Session) -> bool {
     cx.forwarding.unwatch(cx.calls, session.conn);
     if session.watched.is_empty() {
         return true;
@@ -358,7 +364,7 @@ pub fn unwatch(cx: &mut Watching<'_>, session: &mut Session) -> bool {
 
 /// Executes a command without checking the gates; journals and counts it.
 #[inline(always)]
-pub fn call(
+pub(crate) fn call(
     state: &mut ServerState,
     session: &mut Session,
     now: Now,

@@ -32,7 +32,7 @@ use crate::features::tracking;
 
 /// The result of the checks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub(crate) enum Verdict {
     /// The command may be executed.
     Pass,
     /// The request is postponed until this event.
@@ -58,7 +58,7 @@ pub(crate) const READ_ONLY: &str = "READONLY You can't write against a read only
 
 /// Checks whether the command may be executed (or queued, in MULTI).
 #[inline(always)]
-pub fn check(
+pub(crate) fn check(
     state: &mut ServerState,
     session: &mut Session,
     now: Now,

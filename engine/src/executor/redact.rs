@@ -6,7 +6,7 @@ use super::table::Command;
 use crate::config::Directive;
 
 /// A command's words with passwords and other secrets replaced, for logs and MONITOR.
-pub fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8]> {
+pub(crate) fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8]> {
     let mut shown = words.to_vec();
     // (A value may look like the option's name: it is better to hide too much than to show a password.)
     let secrets_after = |shown: &mut Vec<&'a [u8]>, from: usize, option: &str, count: usize| {

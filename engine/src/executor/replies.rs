@@ -157,7 +157,12 @@ fn mute(session: &mut Session, start: u64) {
 
 /// Disconnects a replica whose command produced a reply: its connection may only carry the replication stream.
 #[cold]
-pub fn cut_talking_replica(state: &mut ServerState, session: &mut Session, now: Now, start: u64) {
+pub(crate) fn cut_talking_replica(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    start: u64,
+) {
     let waits = session.blocked.is_some();
     if session.out.position() == start && !waits {
         return;

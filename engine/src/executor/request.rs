@@ -14,7 +14,7 @@ use crate::script;
 
 /// A decoded request.
 #[derive(Clone, Copy)]
-pub struct Request<'a> {
+pub(crate) struct Request<'a> {
     /// The command's name and arguments; at least one word.
     pub args: &'a [&'a [u8]],
     /// The request's bytes, if they are canonical RESP: they can be journalled as they are.
@@ -79,7 +79,7 @@ pub(crate) fn with_words<R>(
 /// # Errors
 /// Unknown command or subcommand, or a wrong number of arguments; the text is Redis's.
 #[inline(always)]
-pub fn resolve(
+pub(crate) fn resolve(
     args: &[&[u8]],
     found: Option<(usize, &'static Command)>,
 ) -> Result<(usize, &'static Command), CommandError> {
@@ -139,7 +139,7 @@ pub(crate) fn find(index: &Index, args: &[&[u8]]) -> Option<(usize, &'static Com
 }
 
 /// The error for an unknown command.
-pub fn unknown_command(args: &[&[u8]]) -> CommandError {
+fn unknown_command(args: &[&[u8]]) -> CommandError {
     const MOST: usize = 128;
     let mut rest = Vec::new();
     for arg in &args[1..] {

@@ -15,18 +15,18 @@ pub(crate) struct MissingDb(Option<u32>);
 
 impl MissingDb {
     /// The state after the primary has selected the database `db`.
-    pub fn of(store: &Store, db: u32) -> MissingDb {
+    pub(crate) fn of(store: &Store, db: u32) -> MissingDb {
         MissingDb(Some(db).filter(|db| *db as usize >= store.databases().len()))
     }
 
     /// The number of the missing database.
-    pub fn number(self) -> Option<u32> {
+    pub(crate) fn number(self) -> Option<u32> {
         self.0
     }
 
     /// The error for a command that would use the missing database. Call it before each command, since it notes SELECT.
     #[inline]
-    pub fn refusal(
+    pub(crate) fn refusal(
         &mut self,
         store: &Store,
         request: Request<'_>,

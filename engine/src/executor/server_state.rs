@@ -1,7 +1,7 @@
 //! The engine's state, as commands on the server and the executor see it.
 
-pub use super::conditions::Conditions;
-pub use super::state::suspended::Suspended;
+pub(crate) use super::conditions::Conditions;
+pub(crate) use super::state::suspended::Suspended;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -24,7 +24,7 @@ use crate::features::group::state::GroupState;
 use crate::features::key_import::state::KeyImport;
 use crate::features::long_commands::state::LongCommands;
 use crate::features::memory::state::eviction::Pool;
-pub use crate::features::monitoring::state::logs::Logs;
+pub(crate) use crate::features::monitoring::state::logs::Logs;
 use crate::features::monitoring::state::nested::Nested;
 use crate::features::peers::state::calls::Calls;
 use crate::features::replication::state::own_keys::OwnKeys;
@@ -34,7 +34,7 @@ use crate::persistence::Persistence;
 use crate::replication::Replication;
 use crate::sentinel::Sentinel;
 
-pub use super::state::sessions::Sessions;
+pub(crate) use super::state::sessions::Sessions;
 
 /// The whole state of the engine, divided by subject.
 pub struct ServerState {
@@ -184,7 +184,7 @@ pub struct Debug {
 
 impl ServerState {
     /// Lets all clients with buffered requests continue.
-    pub fn resume_all(&mut self) {
+    pub(crate) fn resume_all(&mut self) {
         for conn in self.sessions.clients.conns() {
             if (self.sessions.clients.get(conn)).is_some_and(|s| !s.query.is_empty()) {
                 self.sessions.clients.resume(conn);
@@ -219,7 +219,13 @@ impl ServerState {
     }
 
     /// Queues a keyspace notification.
-    pub fn notify(&mut self, class: NotifyEvents, db: usize, name: &'static str, key: &[u8]) {
+    pub(crate) fn notify(
+        &mut self,
+        class: NotifyEvents,
+        db: usize,
+        name: &'static str,
+        key: &[u8],
+    ) {
         let chosen = self.config.notify_keyspace_events;
         self.keyspace.events.note(chosen, class, db, name, key);
     }
@@ -230,7 +236,7 @@ impl ServerState {
     }
 
     /// Ends CLIENT PAUSE if its time is over.
-    pub fn end_pause_if_over(&mut self, now: Now) {
+    pub(crate) fn end_pause_if_over(&mut self, now: Now) {
         if self
             .pauses
             .pause
@@ -242,7 +248,7 @@ impl ServerState {
     }
 
     /// Updates the pause condition after CLIENT PAUSE, a failover or a shutdown has begun or ended.
-    pub fn update_pause(&mut self) {
+    pub(crate) fn update_pause(&mut self) {
         let holds_writes = self.pauses.failover_pause_until_ms.is_some()
             || self.replication.failing_over()
             || self.replication.group().is_handing_over()
@@ -263,12 +269,12 @@ impl ServerState {
     }
 
     /// When CLIENT PAUSE ends, in monotonic microseconds.
-    pub fn pause_ends_us(&self) -> Option<u64> {
+    pub(crate) fn pause_ends_us(&self) -> Option<u64> {
         self.pauses.pause.map(|p| p.until_ms.saturating_mul(1000))
     }
 
     /// Lets commands run again after DEBUG RELOAD, or after the ACL file was read.
-    pub fn reloaded(&mut self) {
+    pub(crate) fn reloaded(&mut self) {
         self.debug.reloading = false;
         for conn in self.sessions.pending(Pending::Reload) {
             self.complete(conn, Pending::Reload, Answer::Ok);
@@ -278,7 +284,7 @@ impl ServerState {
 
     /// How this session treats expired keys.
     #[inline]
-    pub fn overdue(&self, session: &Session) -> Overdue {
+    pub(crate) fn overdue(&self, session: &Session) -> Overdue {
         let kept =
             Conditions::REPLICA | Conditions::PAUSED | Conditions::IMPORT | Conditions::REHEARSAL;
         if session.is(alert::TRUSTED) {

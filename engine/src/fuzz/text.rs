@@ -87,7 +87,7 @@ fn any_way(pattern: &[u8], text: &[u8], ignore_case: bool) -> bool {
 
 /// What scripts' libraries are given, after a byte that says to which: they answer or raise an error, and understand
 /// what they wrote themselves.
-pub fn libraries(data: &[u8]) {
+pub(crate) fn libraries(data: &[u8]) {
     const SCRIPTS: [&str; 4] = [
         "local ok, v = pcall(cjson.decode, ARGV[1]) \
          if not ok then return end \
@@ -124,7 +124,7 @@ pub fn libraries(data: &[u8]) {
 
 /// A pattern of Lua's, a byte that is zero, a text: they match, or do not, or the pattern is refused; and whoever
 /// wants the script to end meanwhile has his way.
-pub fn patterns(data: &[u8]) {
+pub(crate) fn patterns(data: &[u8]) {
     const SCRIPT: &str = "local pattern, text = ARGV[1], ARGV[2] \
          local ok, from, to = pcall(string.find, text, pattern) \
          if not ok then return end \

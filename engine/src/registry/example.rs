@@ -23,7 +23,7 @@ use reprise_keyspace::module::{AcrossKeys, Module, ModuleType};
 use reprise_keyspace::module_commands;
 use reprise_keyspace::store::RegisteredCollection;
 
-pub const MODULE: Module = Module {
+pub(crate) const MODULE: Module = Module {
     name: "example",
     types: &[
         ModuleType {

@@ -43,7 +43,7 @@ const GROUPS: &[(&str, &str, &str)] = &[
     ("sentinel", "Sentinels", "sentinel.md"),
 ];
 
-pub fn page() -> String {
+pub(crate) fn page() -> String {
     let all = docs::all();
     for (name, doc) in &all {
         let has_title = GROUPS.iter().any(|(group, ..)| *group == doc.group);

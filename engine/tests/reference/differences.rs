@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 /// What the tables under the heading `## {section}` say of each name in their first column. All names must exist.
-pub fn by_name(section: &str, exists: impl Fn(&str) -> bool) -> BTreeMap<String, String> {
+pub(crate) fn by_name(section: &str, exists: impl Fn(&str) -> bool) -> BTreeMap<String, String> {
     let page = fs::read_to_string(crate::path("differences.md")).expect("differences.md");
     let found = parse(&page, section);
     assert!(!found.is_empty(), "differences.md has no {section}");

@@ -22,7 +22,7 @@ These are accepted, kept and shown, so that the files of Redis and Valkey can be
 default, the log says at the start that it has no effect, and why.
 ";
 
-pub fn page() -> String {
+pub(crate) fn page() -> String {
     let differences = differences::by_name("Directives", |name| {
         Directive::find(name.as_bytes()).is_some()
     });

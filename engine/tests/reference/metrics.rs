@@ -18,7 +18,7 @@ What is missing is what the exporter learns by reading keys (`check-keys`, the l
 metrics about itself.
 ";
 
-pub fn page() -> String {
+pub(crate) fn page() -> String {
     let mut page = INTRODUCTION.to_string() + &contents(METRICS.iter().map(|topic| topic.0));
     for (topic, metrics) in METRICS {
         page += &format!("\n## {topic}\n");

@@ -8,7 +8,7 @@ use crate::time_weighted::TimeWeighted;
 
 /// In the order of their numbers in snapshots, which begin with 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Aggregator {
+pub(crate) enum Aggregator {
     Min,
     Max,
     Sum,
@@ -47,44 +47,44 @@ const ALL: [(Aggregator, &str); 15] = [
 ];
 
 impl Aggregator {
-    pub fn named(word: &[u8]) -> Option<Aggregator> {
+    pub(crate) fn named(word: &[u8]) -> Option<Aggregator> {
         let is_it = |(_, name): &(_, &str)| word.eq_ignore_ascii_case(name.as_bytes());
         Some(ALL.into_iter().find(is_it)?.0)
     }
 
     /// In lower case.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         ALL[self as usize].1
     }
 
-    pub fn numbered(number: u64) -> Option<Aggregator> {
+    pub(crate) fn numbered(number: u64) -> Option<Aggregator> {
         Some(ALL.get(usize::try_from(number.checked_sub(1)?).ok()?)?.0)
     }
 
-    pub fn number(self) -> u64 {
+    pub(crate) fn number(self) -> u64 {
         self as u64 + 1
     }
 
     /// Whether a sample with this value counts.
     #[inline]
-    pub fn takes(self, value: f64) -> bool {
+    pub(crate) fn takes(self, value: f64) -> bool {
         self == CountAll || (self == CountNan) == value.is_nan()
     }
 
-    pub fn is_count(self) -> bool {
+    pub(crate) fn is_count(self) -> bool {
         matches!(self, Count | CountNan | CountAll)
     }
 }
 
 /// An aggregator at work on a bucket.
 #[derive(Clone, Copy, Debug)]
-pub struct Accumulator {
+pub(crate) struct Accumulator {
     pub aggregator: Aggregator,
     pub state: State,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub enum State {
+pub(crate) enum State {
     Extremes {
         max: f64,
         min: f64,
@@ -109,7 +109,7 @@ pub enum State {
 }
 
 impl Accumulator {
-    pub fn new(aggregator: Aggregator) -> Accumulator {
+    pub(crate) fn new(aggregator: Aggregator) -> Accumulator {
         let state = match aggregator {
             Min | Max | Range => State::Extremes {
                 max: f64::MIN,
@@ -134,14 +134,14 @@ impl Accumulator {
     }
 
     /// Begins the next bucket.
-    pub fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         if self.aggregator != Last {
             *self = Accumulator::new(self.aggregator);
         }
     }
 
     /// The state, if it is that of `twa`, which also needs the bucket's bounds and the samples around it.
-    pub fn time_weighted(&mut self) -> Option<&mut TimeWeighted> {
+    pub(crate) fn time_weighted(&mut self) -> Option<&mut TimeWeighted> {
         match &mut self.state {
             State::TimeWeighted(state) => Some(state),
             _ => None,
@@ -149,7 +149,7 @@ impl Accumulator {
     }
 
     #[inline]
-    pub fn add(&mut self, sample: Sample) {
+    pub(crate) fn add(&mut self, sample: Sample) {
         let new = sample.value;
         match &mut self.state {
             State::Extremes { max, min } => {
@@ -186,7 +186,7 @@ impl Accumulator {
     }
 
     /// What the samples so far come to; `None` if there are none, and the aggregator has no number for that.
-    pub fn result(&self) -> Option<f64> {
+    pub(crate) fn result(&self) -> Option<f64> {
         Some(canonical(match self.state {
             State::Extremes { max, min } => match self.aggregator {
                 // (Redis keeps only the extreme that it needs.)
@@ -213,7 +213,7 @@ impl Accumulator {
     }
 
     /// What `EMPTY` shows for a bucket without samples.
-    pub fn result_of_none(&self) -> f64 {
+    pub(crate) fn result_of_none(&self) -> f64 {
         match self.state {
             State::Total(_) => 0.0,
             State::Last(last) => last,
@@ -239,7 +239,7 @@ impl Accumulator {
 
 /// The value, or one NaN for all: processors differ in the NaNs that they make, and replicas must not.
 #[inline]
-pub fn canonical(value: f64) -> f64 {
+pub(crate) fn canonical(value: f64) -> f64 {
     const NAN: f64 = f64::from_bits(0x7ff8 << 48);
     if value.is_nan() { NAN } else { value }
 }

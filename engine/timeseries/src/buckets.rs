@@ -2,7 +2,7 @@
 
 /// A way to divide time.
 #[derive(Clone, Copy, Debug)]
-pub struct Buckets {
+pub(crate) struct Buckets {
     /// From 1 to `i64::MAX` milliseconds.
     pub duration: u64,
     /// A time at which a bucket begins.
@@ -11,7 +11,7 @@ pub struct Buckets {
 
 /// One bucket. The first may be shorter than the others: it begins at 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Bucket {
+pub(crate) struct Bucket {
     pub start: u64,
     /// The start of the next one.
     pub end: u64,
@@ -20,7 +20,7 @@ pub struct Bucket {
 impl Buckets {
     /// The bucket that has this time.
     #[inline]
-    pub fn of(self, time: u64) -> Bucket {
+    pub(crate) fn of(self, time: u64) -> Bucket {
         let (within, first) = (time % self.duration, self.alignment % self.duration);
         let elapsed = (within.checked_sub(first)).unwrap_or_else(|| within + self.duration - first);
         Bucket {
@@ -32,7 +32,7 @@ impl Buckets {
 
 impl Bucket {
     #[inline]
-    pub fn contains(self, time: u64) -> bool {
+    pub(crate) fn contains(self, time: u64) -> bool {
         (self.start..self.end).contains(&time)
     }
 }

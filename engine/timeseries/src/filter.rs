@@ -20,7 +20,7 @@ const NO_MATCHER: CommandError =
 
 /// Conditions that must all hold. At least one is a matcher: it asks for values, which the index can find.
 #[derive(Debug)]
-pub struct Filter(Vec<Condition>);
+pub(crate) struct Filter(Vec<Condition>);
 
 #[derive(Debug)]
 struct Condition {
@@ -34,7 +34,7 @@ struct Condition {
 impl Filter {
     /// # Errors
     /// An expression is invalid, or none is a matcher.
-    pub fn parse(expressions: &[&[u8]]) -> Result<Filter, CommandError> {
+    pub(crate) fn parse(expressions: &[&[u8]]) -> Result<Filter, CommandError> {
         let conditions = expressions.iter().map(|text| Condition::parse(text));
         let filter = Filter(conditions.collect::<Option<_>>().ok_or(INVALID)?);
         let has_matcher = filter.matchers().next().is_some();
@@ -42,17 +42,17 @@ impl Filter {
     }
 
     /// Each matcher's name and values.
-    pub fn matchers(&self) -> impl Iterator<Item = (&[u8], &[Box<[u8]>])> {
+    pub(crate) fn matchers(&self) -> impl Iterator<Item = (&[u8], &[Box<[u8]>])> {
         let required = self.0.iter().filter(|condition| condition.is_required);
         required.filter_map(|condition| Some((&*condition.name, condition.values.as_deref()?)))
     }
 
     /// The number of conditions.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 
-    pub fn accepts(&self, labels: &Labels) -> bool {
+    pub(crate) fn accepts(&self, labels: &Labels) -> bool {
         self.0.iter().all(|condition| {
             let is_meant = |(name, value)| condition.is_about(name, value);
             labels.iter().any(is_meant) == condition.is_required

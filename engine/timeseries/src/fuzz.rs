@@ -15,7 +15,7 @@ use crate::rdb::plain_sample;
 use crate::samples::{Capacity, Sample, Samples};
 use crate::series::Retained;
 
-pub const TARGETS: &[FuzzTarget] = &[("series-samples", samples), ("series-query", query)];
+pub(crate) const TARGETS: &[FuzzTarget] = &[("series-samples", samples), ("series-query", query)];
 
 /// Any samples in any order come back as they were, also from their text.
 fn samples(input: &[u8]) {

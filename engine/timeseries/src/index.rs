@@ -21,7 +21,7 @@ use crate::labels::Labels;
 use crate::series::Series;
 
 /// The name of a key. Its postings share it.
-pub type Name = Rc<[u8]>;
+pub(crate) type Name = Rc<[u8]>;
 
 type Posting = (u64, Name);
 
@@ -33,7 +33,7 @@ const LEAF_POSTINGS: usize = 32;
 
 /// Finds the series of a database by their labels. Clones are cheap.
 #[derive(Clone, Default)]
-pub struct LabelIndex {
+pub(crate) struct LabelIndex {
     postings: OrderedMap<Posting, ()>,
     secret: (u64, u64),
     name_bytes: usize,
@@ -42,7 +42,7 @@ pub struct LabelIndex {
 }
 
 impl LabelIndex {
-    pub fn boxed(hasher: &Hasher) -> Box<dyn Index> {
+    pub(crate) fn boxed(hasher: &Hasher) -> Box<dyn Index> {
         Box::new(LabelIndex {
             secret: hasher.keys(),
             ..LabelIndex::default()
@@ -141,14 +141,14 @@ impl Index for LabelIndex {
 }
 
 /// Finds the keys that may satisfy all matchers of a filter, in order.
-pub struct Search {
+pub(crate) struct Search {
     index: LabelIndex,
     /// For each matcher, the next key of each of its values' lists.
     matchers: Vec<BinaryHeap<Reverse<(Name, u64)>>>,
 }
 
 impl Search {
-    pub async fn new(index: LabelIndex, filter: &Filter, pace: &mut Pace) -> Search {
+    pub(crate) async fn new(index: LabelIndex, filter: &Filter, pace: &mut Pace) -> Search {
         let (mut matchers, start) = (Vec::new(), Name::default());
         for (name, values) in filter.matchers() {
             let mut heads = BinaryHeap::new();
@@ -162,7 +162,7 @@ impl Search {
         Search { index, matchers }
     }
 
-    pub async fn next(&mut self, pace: &mut Pace) -> Option<Name> {
+    pub(crate) async fn next(&mut self, pace: &mut Pace) -> Option<Name> {
         loop {
             let mut firsts = (self.matchers.iter()).map(|heads| Some(&heads.peek()?.0.0));
             let first = firsts.next()??;
@@ -189,7 +189,7 @@ impl Search {
     }
 
     /// Frees what only the search has kept of the index.
-    pub async fn end(mut self, pace: &mut Pace) {
+    pub(crate) async fn end(mut self, pace: &mut Pace) {
         while !self.index.free_step(LEAF_POSTINGS) {
             pace.spend(LEAF_POSTINGS).await;
         }

@@ -16,14 +16,14 @@ const LONG: u8 = u8::MAX;
 
 /// Names with their values, in the order in which they were given. A name may repeat. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub struct Labels(Option<Rc<[u8]>>);
+pub(crate) struct Labels(Option<Rc<[u8]>>);
 
 /// Collects labels.
 #[derive(Debug, Default)]
-pub struct LabelWriter(Vec<u8>);
+pub(crate) struct LabelWriter(Vec<u8>);
 
 impl LabelWriter {
-    pub fn push(&mut self, name: &[u8], value: &[u8]) {
+    pub(crate) fn push(&mut self, name: &[u8], value: &[u8]) {
         for text in [name, value] {
             self.0.push(text.len().min(LONG.into()) as u8);
             if text.len() >= LONG.into() {
@@ -33,7 +33,7 @@ impl LabelWriter {
         }
     }
 
-    pub fn finish(self) -> Labels {
+    pub(crate) fn finish(self) -> Labels {
         Labels((!self.0.is_empty()).then(|| self.0.into()))
     }
 }
@@ -47,13 +47,13 @@ impl<'a> FromIterator<(&'a [u8], &'a [u8])> for Labels {
 }
 
 impl Labels {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_none()
     }
 
     /// Whether one is a clone of the other.
     #[inline]
-    pub fn is_clone_of(&self, other: &Labels) -> bool {
+    pub(crate) fn is_clone_of(&self, other: &Labels) -> bool {
         match (&self.0, &other.0) {
             (Some(own), Some(other)) => Rc::ptr_eq(own, other),
             (own, other) => own.is_none() && other.is_none(),
@@ -61,21 +61,21 @@ impl Labels {
     }
 
     /// All of them as one text, which is the same if they are.
-    pub fn bytes(&self) -> &[u8] {
+    pub(crate) fn bytes(&self) -> &[u8] {
         self.0.as_deref().unwrap_or_default()
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> + Clone {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> + Clone {
         let mut rest = self.bytes();
         core::iter::from_fn(move || Some((take_text(&mut rest)?, take_text(&mut rest)?)))
     }
 
     #[inline]
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         (self.0.as_ref()).map_or(0, |bytes| size_class(16 + bytes.len()))
     }
 
-    pub fn defrag(&mut self, mover: &mut Mover<'_>) {
+    pub(crate) fn defrag(&mut self, mover: &mut Mover<'_>) {
         if let Some(bytes) = &mut self.0 {
             mover.move_slice(bytes);
         }

@@ -9,7 +9,7 @@ use crate::aggregator::canonical;
 
 /// Parses the value of a sample: a finite number as JSON writes it, or `nan`.
 #[inline]
-pub fn parse_value(text: &[u8]) -> Option<f64> {
+pub(crate) fn parse_value(text: &[u8]) -> Option<f64> {
     if is_json_number(text) {
         return parse_f64_bound(text).filter(|value| value.is_finite());
     }
@@ -43,13 +43,13 @@ fn is_json_number(text: &[u8]) -> bool {
 /// A value as RESP2 has it: the fewest digits that give the same double. It has an exponent if it is below 1, or if its last
 /// digits would be unknown: `12.5`, `1E-1`, `1E21`, `NaN`.
 #[derive(Default)]
-pub struct ValueText {
+pub(crate) struct ValueText {
     bytes: [u8; 32],
     len: usize,
 }
 
 impl ValueText {
-    pub fn new(value: f64) -> ValueText {
+    pub(crate) fn new(value: f64) -> ValueText {
         /// Below this, doubles are less than 1 apart.
         const DENSE: f64 = (1u64 << 52) as f64;
         let (mut text, size) = (ValueText::default(), value.abs());

@@ -15,7 +15,7 @@ use crate::series::Retained;
 use crate::time_weighted::{Side, between_samples};
 
 /// One command shows at most this many buckets without samples.
-pub const EMPTY_BUCKETS_MAX: u64 = 1 << 22;
+const EMPTY_BUCKETS_MAX: u64 = 1 << 22;
 
 /// About the bytes that the time of such a bucket, and each of its values, have in a reply.
 const TIME_BYTES: usize = 20;
@@ -30,7 +30,7 @@ const SHOWN_VALUE: usize = 5;
 
 /// What is asked of a series.
 #[derive(Clone, Debug)]
-pub struct Range {
+pub(crate) struct Range {
     pub from: u64,
     pub to: u64,
     pub reverse: bool,
@@ -44,7 +44,7 @@ pub struct Range {
 }
 
 #[derive(Clone, Debug)]
-pub struct Aggregation {
+pub(crate) struct Aggregation {
     pub aggregators: Vec<Aggregator>,
     pub buckets: Buckets,
     /// A bucket is shown with a time that is this much after its start.
@@ -55,7 +55,7 @@ pub struct Aggregation {
 
 impl Range {
     /// All samples, as they are.
-    pub const ALL: Range = Range {
+    pub(crate) const ALL: Range = Range {
         from: 0,
         to: u64::MAX,
         reverse: false,
@@ -82,7 +82,7 @@ impl Range {
 }
 
 /// Reads ranges for one command.
-pub struct Reader {
+pub(crate) struct Reader {
     empty_buckets_left: u64,
     /// For the empty buckets.
     allowance: Allowance,
@@ -97,7 +97,7 @@ impl Default for Reader {
 
 impl Reader {
     /// A reader for a command with this allowance.
-    pub fn within(allowance: Allowance) -> Reader {
+    pub(crate) fn within(allowance: Allowance) -> Reader {
         Reader {
             empty_buckets_left: EMPTY_BUCKETS_MAX,
             allowance,
@@ -110,7 +110,7 @@ impl Reader {
     ///
     /// # Errors
     /// There are too many empty buckets.
-    pub async fn read(
+    pub(crate) async fn read(
         &mut self,
         (series, latest): (Retained<'_>, Option<Sample>),
         range: &Range,

@@ -8,7 +8,7 @@ use crate::aggregator::{Accumulator, Aggregator};
 use crate::samples::{Capacity, Sample, Samples};
 
 /// The first `count` samples of the reduced series.
-pub async fn reduce(
+pub(crate) async fn reduce(
     members: &[Samples],
     reducer: Aggregator,
     count: usize,

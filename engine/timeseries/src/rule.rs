@@ -11,7 +11,7 @@ use crate::series::Retained;
 
 /// A compaction rule, as its source keeps it.
 #[derive(Clone, Debug)]
-pub struct Rule {
+pub(crate) struct Rule {
     pub destination: Rc<[u8]>,
     pub buckets: Buckets,
     /// The start of the bucket that is being aggregated; `None` before the rule's first sample.
@@ -23,7 +23,7 @@ pub struct Rule {
 
 /// What the destination has to do after samples were deleted.
 #[derive(Debug, Default)]
-pub struct Deletion {
+pub(crate) struct Deletion {
     /// The buckets at the two ends, if they still have samples.
     pub changed: [Option<Sample>; 2],
     /// The first and last time of the buckets that are gone.
@@ -34,13 +34,13 @@ pub struct Deletion {
 
 impl Deletion {
     /// Whether the destination stays as it is.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.changed == [None; 2] && self.removed.is_none() && !self.is_emptied
     }
 }
 
 impl Rule {
-    pub fn new(destination: &[u8], aggregator: Aggregator, buckets: Buckets) -> Rule {
+    pub(crate) fn new(destination: &[u8], aggregator: Aggregator, buckets: Buckets) -> Rule {
         Rule {
             destination: destination.into(),
             buckets,
@@ -51,7 +51,7 @@ impl Rule {
     }
 
     /// What the open bucket comes to so far.
-    pub fn latest(&self) -> Option<Sample> {
+    pub(crate) fn latest(&self) -> Option<Sample> {
         Some(Sample {
             time: self.open?,
             value: self.accumulator.result()?,
@@ -59,7 +59,7 @@ impl Rule {
     }
 
     /// The source has got a new last sample. Returns the bucket that this has closed.
-    pub fn on_append(&mut self, sample: Sample) -> Option<Sample> {
+    pub(crate) fn on_append(&mut self, sample: Sample) -> Option<Sample> {
         let counts = self.accumulator.aggregator.takes(sample.value);
         let (bucket, mut closed) = (self.buckets.of(sample.time), None);
         if self.open < Some(bucket.start) {
@@ -86,7 +86,7 @@ impl Rule {
     }
 
     /// A sample was inserted or replaced at this time. Returns its bucket, if that is a closed one.
-    pub async fn on_upsert(
+    pub(crate) async fn on_upsert(
         &mut self,
         source: Retained<'_>,
         time: u64,
@@ -105,7 +105,7 @@ impl Rule {
     }
 
     /// The samples with these times were deleted, when the last one was at `last`.
-    pub async fn on_delete(
+    pub(crate) async fn on_delete(
         &mut self,
         source: Retained<'_>,
         (from, to): (u64, u64),
@@ -139,7 +139,7 @@ impl Rule {
     }
 
     /// Makes the bucket with this time the open one, if it has samples.
-    pub async fn reopen(&mut self, source: Retained<'_>, time: u64, pace: &mut Pace) {
+    pub(crate) async fn reopen(&mut self, source: Retained<'_>, time: u64, pace: &mut Pace) {
         let bucket = self.buckets.of(time);
         self.open = self
             .recount(source, bucket, pace)

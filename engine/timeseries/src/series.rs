@@ -21,7 +21,7 @@ use crate::samples::{Capacity, Sample, Samples};
 
 /// A time series: its samples, labels and settings, and its ends of compaction rules.
 #[derive(Clone, Debug)]
-pub struct Series {
+pub(crate) struct Series {
     pub samples: Samples,
     pub labels: Labels,
     /// How much older than the last sample the others may be, in milliseconds; 0 for any age.
@@ -43,7 +43,7 @@ struct Extras {
 
 /// Under the policy `LAST`, a sample is dropped if it is no further from the last one than this.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Ignore {
+pub(crate) struct Ignore {
     pub time: u64,
     pub value: f64,
 }
@@ -51,30 +51,30 @@ pub struct Ignore {
 /// A series' ends of compaction rules. A rule is in force only while both ends name each other: so a copy, or a key that
 /// has taken the name of a deleted one, is linked to nothing.
 #[derive(Clone, Debug, Default)]
-pub struct Links {
+pub(crate) struct Links {
     pub source: Option<Rc<[u8]>>,
     pub rules: Vec<Rule>,
 }
 
 /// The samples that reads see.
 #[derive(Clone, Copy)]
-pub struct Retained<'a> {
+pub(crate) struct Retained<'a> {
     pub samples: &'a Samples,
     /// The time from which they are shown.
     pub oldest: u64,
 }
 
 impl<'a> Retained<'a> {
-    pub fn iter_from(self, time: u64) -> impl Iterator<Item = Sample> + use<'a> {
+    pub(crate) fn iter_from(self, time: u64) -> impl Iterator<Item = Sample> + use<'a> {
         self.samples.iter_from(time.max(self.oldest))
     }
 
-    pub fn before(self, time: u64) -> Option<Sample> {
+    pub(crate) fn before(self, time: u64) -> Option<Sample> {
         (self.samples.before(time)).filter(|sample| sample.time >= self.oldest)
     }
 
     /// The retained times between `from` and `to`.
-    pub fn within(self, from: u64, to: u64) -> RangeInclusive<u64> {
+    pub(crate) fn within(self, from: u64, to: u64) -> RangeInclusive<u64> {
         from.max(self.oldest)..=to
     }
 }
@@ -95,7 +95,7 @@ impl Default for Series {
 
 impl Series {
     #[inline]
-    pub fn retained(&self) -> Retained<'_> {
+    pub(crate) fn retained(&self) -> Retained<'_> {
         let last = self.samples.last().filter(|_| self.retention > 0);
         Retained {
             samples: &self.samples,
@@ -104,7 +104,7 @@ impl Series {
     }
 
     #[inline]
-    pub fn capacity(&self) -> Capacity {
+    pub(crate) fn capacity(&self) -> Capacity {
         match self.encoding {
             SeriesEncoding::Compressed => Capacity::of_bytes(self.chunk_bytes),
             SeriesEncoding::Uncompressed => Capacity::of_samples(self.chunk_bytes / 16),
@@ -113,7 +113,7 @@ impl Series {
 
     /// Adds a sample, or replaces the one at its time. A new last one ends the retention of old ones for good.
     #[inline]
-    pub fn put(&mut self, sample: Sample) {
+    pub(crate) fn put(&mut self, sample: Sample) {
         let is_later = (self.samples.last()).is_some_and(|last| sample.time > last.time);
         self.samples.put(sample, self.capacity());
         if is_later && self.retention > 0 {
@@ -122,7 +122,7 @@ impl Series {
     }
 
     /// Removes the samples with these times.
-    pub async fn remove(&mut self, from: u64, to: u64, pace: &mut Pace) {
+    pub(crate) async fn remove(&mut self, from: u64, to: u64, pace: &mut Pace) {
         /// Units of work to remove a chunk.
         const REMOVED_CHUNK: usize = 2 * LOOKUP;
         let (mut next, capacity) = (Some(from), self.capacity());
@@ -133,32 +133,32 @@ impl Series {
     }
 
     #[inline]
-    pub fn ignore(&self) -> Ignore {
+    pub(crate) fn ignore(&self) -> Ignore {
         (self.extras.as_ref()).map_or(Ignore::default(), |extras| extras.ignore)
     }
 
-    pub fn set_ignore(&mut self, ignore: Ignore) {
+    pub(crate) fn set_ignore(&mut self, ignore: Ignore) {
         self.change_extras(|extras| extras.ignore = ignore);
     }
 
-    pub fn source(&self) -> Option<&Rc<[u8]>> {
+    pub(crate) fn source(&self) -> Option<&Rc<[u8]>> {
         self.extras.as_ref()?.links.source.as_ref()
     }
 
     #[inline]
-    pub fn rules(&self) -> &[Rule] {
+    pub(crate) fn rules(&self) -> &[Rule] {
         (self.extras.as_ref()).map_or(&[], |extras| &extras.links.rules)
     }
 
-    pub fn rule_to(&self, destination: &[u8]) -> Option<&Rule> {
+    pub(crate) fn rule_to(&self, destination: &[u8]) -> Option<&Rule> {
         (self.rules().iter()).find(|rule| *rule.destination == *destination)
     }
 
-    pub fn has_source(&self, key: &[u8]) -> bool {
+    pub(crate) fn has_source(&self, key: &[u8]) -> bool {
         self.source().is_some_and(|source| **source == *key)
     }
 
-    pub fn change_links(&mut self, change: impl FnOnce(&mut Links)) {
+    pub(crate) fn change_links(&mut self, change: impl FnOnce(&mut Links)) {
         self.change_extras(|extras| {
             change(&mut extras.links);
             extras.links.rules.shrink_to_fit();
@@ -167,7 +167,7 @@ impl Series {
 
     /// The rules, for changing them, with the samples that they aggregate.
     #[inline]
-    pub fn rules_mut(&mut self) -> (&mut [Rule], Retained<'_>) {
+    pub(crate) fn rules_mut(&mut self) -> (&mut [Rule], Retained<'_>) {
         let (oldest, samples) = (self.retained().oldest, &self.samples);
         let rules = (self.extras.as_mut()).map(|extras| &mut make_mut(extras).links.rules[..]);
         (rules.unwrap_or_default(), Retained { samples, oldest })

@@ -7,7 +7,7 @@ use crate::samples::Sample;
 
 /// The state of one bucket.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct TimeWeighted {
+pub(crate) struct TimeWeighted {
     pub area: f64,
     /// The last sample that was added; before the first, the neighbour if [`TimeWeighted::has_neighbour`].
     pub previous: Sample,
@@ -23,7 +23,7 @@ pub struct TimeWeighted {
 
 impl TimeWeighted {
     /// Begins a bucket. `neighbour` is the sample that came before it.
-    pub fn begin(&mut self, near: u64, far: u64, neighbour: Option<Sample>) {
+    pub(crate) fn begin(&mut self, near: u64, far: u64, neighbour: Option<Sample>) {
         *self = TimeWeighted {
             near,
             far,
@@ -33,7 +33,7 @@ impl TimeWeighted {
         };
     }
 
-    pub fn add(&mut self, sample: Sample) {
+    pub(crate) fn add(&mut self, sample: Sample) {
         if self.count > 0 {
             self.add_area(self.previous, sample);
         } else if self.has_neighbour {
@@ -47,7 +47,7 @@ impl TimeWeighted {
     }
 
     /// Ends the bucket with the sample that comes after it.
-    pub fn end(&mut self, neighbour: Sample) {
+    pub(crate) fn end(&mut self, neighbour: Sample) {
         self.add_area(on_line(self.previous, neighbour, self.far), self.previous);
         self.last_time = self.far;
     }
@@ -56,7 +56,7 @@ impl TimeWeighted {
         self.area += (one.value + other.value) * one.time.abs_diff(other.time) as f64 / 2.0;
     }
 
-    pub fn result(&self) -> f64 {
+    pub(crate) fn result(&self) -> f64 {
         match self.first_time.abs_diff(self.last_time) {
             0 => self.previous.value,
             width => self.area / width as f64,
@@ -80,11 +80,11 @@ fn on_line(one: Sample, other: Sample, time: u64) -> Sample {
 }
 
 /// The nearest two samples on one side of a time, the nearer first.
-pub type Side = [Option<Sample>; 2];
+pub(crate) type Side = [Option<Sample>; 2];
 
 /// The average from `start` to `end`, where there is no sample. Beyond the series' ends, a sample lasts for half of the
 /// distance to its neighbour.
-pub fn between_samples(start: u64, end: u64, before: Side, after: Side) -> f64 {
+pub(crate) fn between_samples(start: u64, end: u64, before: Side, after: Side) -> f64 {
     match (before, after) {
         ([Some(left), _], [Some(right), _]) => {
             (on_line(left, right, start).value + on_line(left, right, end).value) / 2.0

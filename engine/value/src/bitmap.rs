@@ -143,7 +143,7 @@ fn fold(a: &mut [u8], b: &[u8], f: impl Fn(u8, u8) -> u8) {
 }
 
 /// Counts the set bits.
-pub fn count_ones(bytes: &[u8]) -> u64 {
+pub(crate) fn count_ones(bytes: &[u8]) -> u64 {
     let (words, rest) = bytes.as_chunks::<8>();
     // Harley-Seal: adds up eight words at a time before counting, since baseline x86-64 has no population count.
     let (groups, words) = words.as_chunks::<8>();

@@ -27,7 +27,7 @@ pub enum Magnitude<'a> {
         integer: &'a [u8],
         /// Digits after the point.
         fraction: &'a [u8],
-        /// The exponent as written, clamped to ±[`EXPONENT_LIMIT`].
+        /// The exponent as written, clamped to ±`EXPONENT_LIMIT`.
         exponent: i64,
     },
     /// A hexadecimal number, converted to binary.
@@ -40,7 +40,7 @@ pub enum Magnitude<'a> {
 
 /// Exponents are clamped to this limit. No text is long enough for that to matter: 10^(2^40) would need a terabyte of
 /// zeros to get back into range.
-pub const EXPONENT_LIMIT: i64 = 1 << 40;
+const EXPONENT_LIMIT: i64 = 1 << 40;
 
 /// A non-negative binary number: `mantissa` × 2^`exponent`, or slightly more if `sticky`.
 #[derive(Clone, Copy, Debug, PartialEq)]

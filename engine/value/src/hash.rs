@@ -77,7 +77,7 @@ impl Hash {
     }
 
     /// An empty hash as a table, for more fields than the small encoding can hold.
-    pub fn new_table(hash_key: (u64, u64)) -> Hash {
+    pub(crate) fn new_table(hash_key: (u64, u64)) -> Hash {
         Hash(Shape::Plain(Form::Table(Box::new(HashTable::new(
             hash_key,
         )))))
@@ -436,7 +436,7 @@ impl Hash {
         }
     }
 
-    /// Performs one step of HSCAN and returns the next cursor, 0 at the end. See [`HashTable::scan`]; the small
+    /// Performs one step of HSCAN and returns the next cursor, 0 at the end. See `HashTable::scan`; the small
     /// encoding takes only one step.
     pub fn scan(
         &self,

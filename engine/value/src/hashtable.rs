@@ -117,7 +117,7 @@ impl HashTable {
 
     /// An empty table ordered by the fields' first eight bytes. Every field needs at least eight bytes, and few may
     /// start with the same eight.
-    pub fn in_order() -> HashTable {
+    pub(crate) fn in_order() -> HashTable {
         HashTable::of_order(Order::Prefix)
     }
 
@@ -142,7 +142,7 @@ impl HashTable {
     }
 
     /// Heap memory reachable from this table. Data shared with clones counts for each of them.
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.memory
     }
 
@@ -181,7 +181,7 @@ impl HashTable {
     }
 
     /// Entries leaf by leaf in hash order: all with hashes below `end`, and a few others.
-    pub fn iter_until(&self, end: u64) -> impl Iterator<Item = (&[u8], &[u8])> {
+    pub(crate) fn iter_until(&self, end: u64) -> impl Iterator<Item = (&[u8], &[u8])> {
         let mut from = Some(0);
         core::iter::from_fn(move || {
             let found = self.root.as_ref()?.locate(from.filter(|from| *from < end)?);
@@ -236,7 +236,7 @@ impl HashTable {
     }
 
     /// Adds a new field; returns `false` without a change if it exists.
-    pub fn insert_new(&mut self, field: &[u8], value: &[u8]) -> bool {
+    pub(crate) fn insert_new(&mut self, field: &[u8], value: &[u8]) -> bool {
         self.put(field, value, false)
     }
 
@@ -345,7 +345,12 @@ impl HashTable {
     /// Calls `emit` with `count` entries from `cursor` on, fewer at the end, and returns the next cursor: 0 at the end.
     /// There are more if others share the last one's cursor position. Start with cursor 0. Every entry that exists
     /// throughout the scan is emitted at least once, whatever is added and removed meanwhile.
-    pub fn scan(&self, cursor: u64, count: usize, mut emit: impl FnMut(&[u8], &[u8])) -> u64 {
+    pub(crate) fn scan(
+        &self,
+        cursor: u64,
+        count: usize,
+        mut emit: impl FnMut(&[u8], &[u8]),
+    ) -> u64 {
         let Some(root) = &self.root else { return 0 };
         let (mut from, mut left) = (cursor << CURSOR_SHIFT, count.max(1));
         let mut last = None; // the cursor position of the last entry given out, when `left` is 0
@@ -400,7 +405,7 @@ impl HashTable {
 
     /// Empties the table and frees about `budget` leaves of up to 48 entries; returns whether everything is freed.
     /// Leaves shared with a clone stay alive.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         if let Some(root) = self.root.take() {
             (self.len, self.memory) = (0, 0);
             self.dying = Some(root);

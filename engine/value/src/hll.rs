@@ -24,7 +24,7 @@ use core::fmt::Write as _;
 pub const REGISTERS: usize = 16384;
 const HEADER: usize = 16;
 /// Size of the dense encoding in bytes.
-pub const DENSE_BYTES: usize = HEADER + REGISTERS * 6 / 8;
+const DENSE_BYTES: usize = HEADER + REGISTERS * 6 / 8;
 const MAGIC: &[u8] = b"HYLL";
 const DENSE: u8 = 0;
 const SPARSE: u8 = 1;

@@ -2,10 +2,10 @@
 //! hash bit.
 
 /// Every second bit, starting with the lowest.
-pub const EVEN: u64 = 0x5555_5555_5555_5555;
+pub(crate) const EVEN: u64 = 0x5555_5555_5555_5555;
 
 /// Moves bit i to position 2i.
-pub fn spread(bits: u32) -> u64 {
+pub(crate) fn spread(bits: u32) -> u64 {
     let mut x = u64::from(bits);
     x = (x | x << 16) & 0x0000_FFFF_0000_FFFF;
     x = (x | x << 8) & 0x00FF_00FF_00FF_00FF;
@@ -15,7 +15,7 @@ pub fn spread(bits: u32) -> u64 {
 }
 
 /// Moves bit 2i to position i.
-pub fn gather(bits: u64) -> u32 {
+pub(crate) fn gather(bits: u64) -> u32 {
     let mut x = bits & EVEN;
     x = (x | x >> 1) & 0x3333_3333_3333_3333;
     x = (x | x >> 2) & 0x0F0F_0F0F_0F0F_0F0F;

@@ -107,7 +107,7 @@ impl IntSet {
     }
 
     /// Heap memory.
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.bytes.memory_bytes()
     }
 
@@ -127,7 +127,7 @@ impl IntSet {
     }
 
     /// The smallest and the largest integer.
-    pub fn bounds(&self) -> Option<(i64, i64)> {
+    pub(crate) fn bounds(&self) -> Option<(i64, i64)> {
         Some((self.nth(0)?, self.at(self.len() - 1)))
     }
 

@@ -1,7 +1,7 @@
 //! Lists: a `listpack` is a single [`Chunk`], a `quicklist` a counted tree of nodes (`tree`).
 //!
 //! Nodes are limited like in Redis's quicklist, by bytes or elements (`list-max-listpack-size`), and may be compressed
-//! away from the ends (`list-compress-depth`); otherwise they are [factored] there. Pushing and popping at
+//! away from the ends (`list-compress-depth`); otherwise they are factored there. Pushing and popping at
 //! the ends takes constant time, other changes logarithmic time.
 //!
 //! Clients see when a list changes between the two encodings, so each step is a method of its own, called in Redis's
@@ -9,7 +9,7 @@
 //! [`List::settle`] at the end of [`List::append`]s.
 
 pub mod chunk;
-pub mod factored;
+mod factored;
 pub mod node;
 #[cfg(test)]
 mod tests;

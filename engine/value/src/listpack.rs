@@ -77,7 +77,7 @@ impl Listpack {
     }
 
     /// Converts the list to bytes in Redis's format.
-    pub fn into_bytes(self) -> Vec<u8> {
+    pub(crate) fn into_bytes(self) -> Vec<u8> {
         self.bytes.into_vec()
     }
 
@@ -95,7 +95,7 @@ impl Listpack {
     }
 
     /// Heap memory.
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.bytes.memory_bytes()
     }
 
@@ -118,7 +118,7 @@ impl Listpack {
 
     /// The entry before `pos`.
     #[inline]
-    pub fn prev(&self, pos: Pos) -> Option<Pos> {
+    pub(crate) fn prev(&self, pos: Pos) -> Option<Pos> {
         (pos.0 > HEADER).then(|| Pos(before(&self.bytes, pos.0)))
     }
 
@@ -136,7 +136,7 @@ impl Listpack {
 
     /// The entries from `pos` on.
     #[inline]
-    pub fn iter_from(&self, pos: Pos) -> Iter<'_> {
+    pub(crate) fn iter_from(&self, pos: Pos) -> Iter<'_> {
         Iter {
             bytes: &self.bytes,
             front: pos.0,
@@ -174,7 +174,7 @@ impl Listpack {
 
     /// Replaces the entry at `pos` by an integer; `pos` remains valid.
     #[inline]
-    pub fn replace_int(&mut self, pos: Pos, value: i64) {
+    pub(crate) fn replace_int(&mut self, pos: Pos, value: i64) {
         match (&mut self.bytes[pos.0], value) {
             (old @ 0..128, 0..128) => *old = value as u8,
             _ => self.replace(pos, &Element::of_int(value)),
@@ -273,7 +273,7 @@ impl<'a> Iter<'a> {
 
     /// The position of the next entry.
     #[inline]
-    pub fn pos(&self) -> Option<Pos> {
+    pub(crate) fn pos(&self) -> Option<Pos> {
         (self.front < self.back).then_some(Pos(self.front))
     }
 
@@ -293,7 +293,7 @@ impl<'a> Iter<'a> {
 
     /// Skips up to `count` entries without decoding them.
     #[inline(always)]
-    pub fn pass(&mut self, count: usize) {
+    pub(crate) fn pass(&mut self, count: usize) {
         for _ in 0..count {
             if self.front == self.back {
                 return;

@@ -10,7 +10,7 @@ use core::fmt::Write as _;
 use core::ops::Deref;
 
 /// Maximum text length of an `i64`: `-9223372036854775808`.
-pub const I64_TEXT_MAX: usize = 20;
+const I64_TEXT_MAX: usize = 20;
 
 /// Parses an integer in canonical form: no `+`, leading zeros, `-0` or spaces, within 64 bits. So the text can be
 /// restored from the number.
@@ -83,7 +83,7 @@ pub fn write_i64(out: &mut Vec<u8>, value: i64) {
 }
 
 /// Length of the text of `value`.
-pub fn i64_text_len(value: i64) -> usize {
+pub(crate) fn i64_text_len(value: i64) -> usize {
     let digits = value.unsigned_abs().checked_ilog10().unwrap_or(0) as usize + 1;
     digits + usize::from(value < 0)
 }

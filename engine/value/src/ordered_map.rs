@@ -450,7 +450,7 @@ impl<K: Ord + Clone, V: Clone> OrderedMap<K, V> {
     }
 
     /// The last entry, with mutable access to its value.
-    pub fn last_mut(&mut self) -> Option<(&K, &mut V)> {
+    pub(crate) fn last_mut(&mut self) -> Option<(&K, &mut V)> {
         let mut node = make_mut(self.root.as_mut()?);
         loop {
             match node {

@@ -164,12 +164,12 @@ impl Pack {
     }
 
     /// Heap memory.
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.bytes.memory_bytes()
     }
 
     /// Whether there is room for elements of `add` bytes in total, including their headers.
-    pub fn has_room(&self, add: usize) -> bool {
+    pub(crate) fn has_room(&self, add: usize) -> bool {
         self.bytes.len().saturating_add(add) <= SAFE_BYTES
     }
 
@@ -216,7 +216,7 @@ impl Pack {
     }
 
     /// Divides the elements into groups of `each`, and returns whether the groups' first elements are all different.
-    pub fn all_differ(&self, each: usize) -> bool {
+    pub(crate) fn all_differ(&self, each: usize) -> bool {
         if self.fingerprints_differ(each) {
             return true;
         }

@@ -342,7 +342,7 @@ impl Set {
         }
     }
 
-    /// Performs one step of SSCAN and returns the next cursor, 0 at the end. See [`HashTable::scan`]; the small
+    /// Performs one step of SSCAN and returns the next cursor, 0 at the end. See `HashTable::scan`; the small
     /// encodings take only one step.
     pub fn scan(&self, cursor: u64, count: usize, mut emit: impl FnMut(Entry<'_>)) -> u64 {
         match &self.0 {

@@ -78,7 +78,7 @@ impl Code {
     }
 
     /// The vector, as far as encoding has preserved it; `norm` is its length.
-    pub fn decode(&self, norm: f32) -> Vec<f32> {
+    pub(crate) fn decode(&self, norm: f32) -> Vec<f32> {
         match self {
             Code::Float(values) => values.iter().map(|x| x * norm).collect(),
             Code::Q8 { range, values } => {

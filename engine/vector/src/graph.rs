@@ -211,7 +211,7 @@ impl Graph {
     }
 
     /// Index and distance of the farthest of [`Graph::links`].
-    pub fn farthest(
+    pub(crate) fn farthest(
         &self,
         element: u32,
         level: usize,
@@ -270,7 +270,7 @@ impl Graph {
     }
 
     /// Replaces the numbers in all links; returns false if one has no new number.
-    pub fn renumber(&mut self, renumber: &impl Fn(u32) -> Option<u32>) -> bool {
+    pub(crate) fn renumber(&mut self, renumber: &impl Fn(u32) -> Option<u32>) -> bool {
         let all = |links: &mut Links| {
             let new: Option<Rc<[u32]>> = links.to.iter().map(|to| renumber(*to)).collect();
             new.map(|new| links.to = new).is_some()

@@ -27,19 +27,19 @@ use reprise_value::hashtable::prefetch_lines;
 
 /// The dot products of `a` with each of `others`.
 #[inline]
-pub fn dot_f32(a: &[f32], others: &[&[f32]], dots: &mut [f32]) {
+pub(crate) fn dot_f32(a: &[f32], others: &[&[f32]], dots: &mut [f32]) {
     run::<DotF32>(a, others, dots);
 }
 
 /// The dot products of vectors of 8-bit integers. They are exact for fewer than 2^17 components, and wrap around beyond that.
 #[inline]
-pub fn dot_i8(a: &[i8], others: &[&[i8]], dots: &mut [i32]) {
+pub(crate) fn dot_i8(a: &[i8], others: &[&[i8]], dots: &mut [i32]) {
     run::<DotI8>(a, others, dots);
 }
 
 /// The Hamming distances: in how many bits `a` differs from each of `others`.
 #[inline]
-pub fn hamming(a: &[u64], others: &[&[u64]], distances: &mut [u32]) {
+pub(crate) fn hamming(a: &[u64], others: &[&[u64]], distances: &mut [u32]) {
     run::<Hamming>(a, others, distances);
 }
 

@@ -86,7 +86,7 @@ impl Projection {
     }
 
     /// Heap memory.
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.matrix
             .as_ref()
             .map_or(0, |matrix| size_of_val(&**matrix))

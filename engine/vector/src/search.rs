@@ -203,13 +203,13 @@ pub(crate) struct Best {
 
 impl Best {
     /// An empty collection that keeps up to `count` elements.
-    pub fn new(count: usize) -> Best {
+    pub(crate) fn new(count: usize) -> Best {
         let heap = BinaryHeap::with_capacity(count.min(RESERVED));
         Best { count, heap }
     }
 
     /// The elements, nearest first.
-    pub fn into_sorted(self) -> Vec<NearElement> {
+    pub(crate) fn into_sorted(self) -> Vec<NearElement> {
         self.heap.into_sorted_vec()
     }
 
@@ -250,7 +250,12 @@ pub(crate) struct Exploration<'a> {
 
 impl<'a> Exploration<'a> {
     /// `twins`: the most candidates to keep among the elements that are reached from their twins.
-    pub fn new(graph: &'a Graph, level: usize, tries: usize, twins: usize) -> Exploration<'a> {
+    pub(crate) fn new(
+        graph: &'a Graph,
+        level: usize,
+        tries: usize,
+        twins: usize,
+    ) -> Exploration<'a> {
         Exploration {
             graph,
             level,
@@ -262,7 +267,7 @@ impl<'a> Exploration<'a> {
         }
     }
 
-    pub fn start_at(
+    pub(crate) fn start_at(
         &mut self,
         starts: &[NearElement],
         best: &mut Best,
@@ -276,7 +281,7 @@ impl<'a> Exploration<'a> {
 
     /// Follows the links of one element. Returns how many it has compared; `None` if no nearer ones are to be found.
     #[inline]
-    pub fn advance(
+    pub(crate) fn advance(
         &mut self,
         best: &mut Best,
         measure: &impl Fn(&mut [NearElement]),

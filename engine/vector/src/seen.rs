@@ -17,7 +17,7 @@ pub(crate) enum Seen {
 
 impl Seen {
     /// An empty set for a graph with this number of elements.
-    pub fn new(elements: usize) -> Seen {
+    pub(crate) fn new(elements: usize) -> Seen {
         match elements {
             ..=MOST_BITS => Seen::Bits(vec![0; elements.div_ceil(64)]),
             _ => Seen::Hashed(HashSet::with_capacity(3000)),
@@ -26,7 +26,7 @@ impl Seen {
 
     /// Returns whether the element is new.
     #[inline]
-    pub fn add(&mut self, element: u32) -> bool {
+    pub(crate) fn add(&mut self, element: u32) -> bool {
         match self {
             Seen::Bits(words) => {
                 let (word, bit) = (&mut words[element as usize / 64], 1 << (element % 64));
@@ -40,7 +40,7 @@ impl Seen {
 
     /// Adds elements, and replaces the content of `new` by those that are new.
     #[inline]
-    pub fn add_all(&mut self, elements: &[u32], new: &mut Vec<NearElement>) {
+    pub(crate) fn add_all(&mut self, elements: &[u32], new: &mut Vec<NearElement>) {
         new.resize(elements.len(), NearElement::unmeasured(0));
         let mut count = 0;
         for &element in elements {

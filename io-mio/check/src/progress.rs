@@ -7,14 +7,14 @@ use std::io::{self, IsTerminal, Read};
 const LONG: u64 = 64 << 20;
 
 /// A reader that shows its progress if the file is long and the output is a terminal.
-pub struct Progress<R> {
+pub(crate) struct Progress<R> {
     inner: R,
     bar: Option<ProgressBar>,
 }
 
 impl<R: Read> Progress<R> {
     /// Reads `inner`, which has `total` bytes.
-    pub fn new(inner: R, total: u64) -> Progress<R> {
+    pub(crate) fn new(inner: R, total: u64) -> Progress<R> {
         let bar = (total >= LONG && io::stderr().is_terminal()).then(|| {
             let bar = ProgressBar::new(total);
             let style = "{bar:40} {bytes}/{total_bytes} {binary_bytes_per_sec} {eta}";

@@ -85,7 +85,7 @@ pub(crate) struct Check {
 
 impl Check {
     /// Prints the first line, and starts the check of a snapshot in a file of `total` bytes.
-    pub fn new(name: &str, total: u64, out: &mut dyn Write) -> io::Result<Check> {
+    pub(crate) fn new(name: &str, total: u64, out: &mut dyn Write) -> io::Result<Check> {
         writeln!(out, "[offset 0] Checking RDB file {name}")?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         Ok(Check {
@@ -98,22 +98,22 @@ impl Check {
     }
 
     /// Whether the end of the snapshot was reached.
-    pub fn is_done(&self) -> bool {
+    pub(crate) fn is_done(&self) -> bool {
         self.decoder.is_done()
     }
 
     /// The bytes after the end of the snapshot.
-    pub fn take_rest(&mut self) -> Vec<u8> {
+    pub(crate) fn take_rest(&mut self) -> Vec<u8> {
         self.decoder.take_rest()
     }
 
     /// The end of the snapshot, or of its valid part.
-    pub fn offset(&self) -> u64 {
+    pub(crate) fn offset(&self) -> u64 {
         self.decoder.offset()
     }
 
     /// Checks the next bytes. If they are damaged, prints an error and returns false.
-    pub fn feed(&mut self, bytes: &[u8], out: &mut dyn Write) -> io::Result<bool> {
+    pub(crate) fn feed(&mut self, bytes: &[u8], out: &mut dyn Write) -> io::Result<bool> {
         self.decoder.feed(bytes);
         loop {
             match self.decoder.next_event() {
@@ -132,7 +132,7 @@ impl Check {
     }
 
     /// The file ends before the snapshot does: prints an error.
-    pub fn cut_short(&mut self, out: &mut dyn Write) -> io::Result<()> {
+    pub(crate) fn cut_short(&mut self, out: &mut dyn Write) -> io::Result<()> {
         let error = self.decoder.cut_short();
         self.fail(&error, out)
     }

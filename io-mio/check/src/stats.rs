@@ -10,7 +10,7 @@ const LARGEST: usize = 5;
 
 /// The statistics.
 #[derive(Default)]
-pub struct Stats {
+pub(crate) struct Stats {
     /// Keys.
     pub keys: u64,
     /// Keys with an expiry.
@@ -34,7 +34,7 @@ struct OfType {
 
 impl Stats {
     /// Adds a key of database `db` whose value takes `bytes` in the file. False if the key exists already.
-    pub fn add(&mut self, db: u32, key: &[u8], value: Examined, bytes: u64) -> bool {
+    pub(crate) fn add(&mut self, db: u32, key: &[u8], value: Examined, bytes: u64) -> bool {
         self.keys += 1;
         *self.databases.entry(db).or_default() += 1;
         let of = self.types.entry(value.type_name).or_default();
@@ -54,7 +54,7 @@ impl Stats {
     }
 
     /// Writes the table for `--stats`.
-    pub fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+    pub(crate) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
         writeln!(
             out,
             "\n{:<8} {:>12} {:>14} {:>16} {:>10}",

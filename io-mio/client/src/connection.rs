@@ -58,7 +58,7 @@ impl From<io::Error> for Error {
 }
 
 /// The bytes of a connection. The fields are public for those who make the socket non-blocking and poll it.
-pub struct Stream {
+pub(crate) struct Stream {
     /// The connected socket.
     pub socket: Socket,
     /// After its handshake.
@@ -67,7 +67,7 @@ pub struct Stream {
 
 impl Stream {
     /// Connects, and completes the TLS handshake.
-    pub fn open(target: &Target) -> Result<Stream, Error> {
+    pub(crate) fn open(target: &Target) -> Result<Stream, Error> {
         Stream::try_open(target).map_err(|error| Error::Connect {
             address: target.address.clone(),
             reason: match error.kind() {
@@ -150,7 +150,7 @@ impl Write for Stream {
 }
 
 /// Commands and replies over a [`Stream`].
-pub struct Connection {
+pub(crate) struct Connection {
     stream: Stream,
     decoder: Decoder,
     unsent: Vec<u8>,
@@ -158,7 +158,7 @@ pub struct Connection {
 
 impl Connection {
     /// Connects, and sends nothing.
-    pub fn open(target: &Target) -> Result<Connection, Error> {
+    pub(crate) fn open(target: &Target) -> Result<Connection, Error> {
         Ok(Connection {
             stream: Stream::open(target)?,
             decoder: Decoder::default(),
@@ -167,14 +167,14 @@ impl Connection {
     }
 
     /// Connects, and begins the session.
-    pub fn session(target: &Target) -> Result<Connection, Error> {
+    pub(crate) fn session(target: &Target) -> Result<Connection, Error> {
         let mut connection = Connection::open(target)?;
         connection.begin_session(target)?;
         Ok(connection)
     }
 
     /// Sends AUTH, SELECT and HELLO, as far as the target needs them, up to the first that fails.
-    pub fn begin_session(&mut self, target: &Target) -> Result<(), Error> {
+    pub(crate) fn begin_session(&mut self, target: &Target) -> Result<(), Error> {
         let mut step = |step: String, args: &[&[u8]]| match self.query(args) {
             Err(Error::Server(reply)) => Err(Error::Session { step, reply }),
             other => other.map(drop),
@@ -198,19 +198,19 @@ impl Connection {
     }
 
     /// Queues a command. It is sent before the next reply is waited for.
-    pub fn send(&mut self, args: &[impl AsRef<[u8]>]) {
+    pub(crate) fn send(&mut self, args: &[impl AsRef<[u8]>]) {
         resp::encode(&mut self.unsent, args);
     }
 
     /// Sends what is queued.
-    pub fn flush(&mut self) -> Result<(), Error> {
+    pub(crate) fn flush(&mut self) -> Result<(), Error> {
         let unsent = std::mem::take(&mut self.unsent);
         self.stream.write_all(&unsent)?;
         Ok(self.stream.flush()?)
     }
 
     /// Waits for the next reply, which may be an error or a push. A signal does not end the wait.
-    pub fn receive(&mut self) -> Result<Value, Error> {
+    pub(crate) fn receive(&mut self) -> Result<Value, Error> {
         loop {
             match self.fill_reply() {
                 Err(Error::Io(error)) if error.kind() == ErrorKind::Interrupted => {}
@@ -220,7 +220,7 @@ impl Connection {
     }
 
     /// The next reply, or `None` if nothing arrives within `timeout` or a signal comes first. The time must not be zero.
-    pub fn receive_within(&mut self, timeout: Duration) -> Result<Option<Value>, Error> {
+    pub(crate) fn receive_within(&mut self, timeout: Duration) -> Result<Option<Value>, Error> {
         self.stream.socket.set_read_timeout(Some(timeout))?;
         let result = self.fill_reply();
         self.stream.socket.set_read_timeout(None)?;
@@ -251,7 +251,7 @@ impl Connection {
     }
 
     /// The next reply that is no push; an error reply becomes [`Error::Server`].
-    pub fn result(&mut self) -> Result<Value, Error> {
+    pub(crate) fn result(&mut self) -> Result<Value, Error> {
         loop {
             match self.receive()? {
                 Value::Push(_) => {}
@@ -264,18 +264,18 @@ impl Connection {
     }
 
     /// Sends a command and waits for its [result](Connection::result).
-    pub fn query(&mut self, args: &[impl AsRef<[u8]>]) -> Result<Value, Error> {
+    pub(crate) fn query(&mut self, args: &[impl AsRef<[u8]>]) -> Result<Value, Error> {
         self.send(args);
         self.result()
     }
 
     /// The socket, to poll it or to set its time limits.
-    pub fn socket(&self) -> &Socket {
+    pub(crate) fn socket(&self) -> &Socket {
         &self.stream.socket
     }
 
     /// The stream, for those who go on without this type. Nothing must be queued or unread.
-    pub fn into_stream(self) -> Stream {
+    pub(crate) fn into_stream(self) -> Stream {
         self.stream
     }
 }

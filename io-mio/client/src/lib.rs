@@ -16,7 +16,7 @@ pub mod undo;
 mod variables;
 
 /// The version of Redis whose tools these replace.
-pub const REDIS_VERSION: &str = "8.8.0";
+pub(crate) const REDIS_VERSION: &str = "8.8.0";
 
 /// The output of `--version`. As in Redis, the version comes first, because programs look for it there.
 fn version(tool: &str) -> String {

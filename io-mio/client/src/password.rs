@@ -4,12 +4,12 @@ use std::fs::File;
 use std::io::{self, IsTerminal};
 
 /// Asks on the terminal if stdin is one, and otherwise reads the first line of stdin. `None` at its end.
-pub fn ask(prompt: &str) -> io::Result<Option<Vec<u8>>> {
+pub(crate) fn ask(prompt: &str) -> io::Result<Option<Vec<u8>>> {
     read(prompt, io::stdin().is_terminal())
 }
 
 /// As OpenSSL does: asks on the terminal if the process has one, since stdin may have data.
-pub fn ask_terminal_first(prompt: &str) -> io::Result<Option<Vec<u8>>> {
+pub(crate) fn ask_terminal_first(prompt: &str) -> io::Result<Option<Vec<u8>>> {
     read(prompt, File::open("/dev/tty").is_ok())
 }
 

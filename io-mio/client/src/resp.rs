@@ -2,11 +2,11 @@
 
 use reprise_resp::{Aggregate, FromReply, Parser, Scalar};
 
-pub use reprise_resp::{ProtocolError, encode_request as encode};
+pub(crate) use reprise_resp::{ProtocolError, encode_request as encode};
 
 /// A reply. Numbers that are not integers stay the text that the server sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Value {
+pub(crate) enum Value {
     /// `+OK`
     Simple(Vec<u8>),
     /// `-ERR …` or `!`, without the first character.
@@ -37,7 +37,7 @@ pub enum Value {
 
 impl Value {
     /// The bytes of a string or of a number that is kept as text.
-    pub fn bytes(&self) -> Option<&[u8]> {
+    pub(crate) fn bytes(&self) -> Option<&[u8]> {
         match self {
             Value::Simple(bytes)
             | Value::Bulk(bytes)
@@ -49,12 +49,12 @@ impl Value {
     }
 
     /// The value's bytes as text; what is not UTF-8 is replaced.
-    pub fn text(&self) -> Option<String> {
+    pub(crate) fn text(&self) -> Option<String> {
         Some(String::from_utf8_lossy(self.bytes()?).into_owned())
     }
 
     /// An integer, or a string that is one.
-    pub fn integer(&self) -> Option<i64> {
+    pub(crate) fn integer(&self) -> Option<i64> {
         match self {
             Value::Integer(number) => Some(*number),
             other => str::from_utf8(other.bytes()?).ok()?.parse().ok(),
@@ -62,7 +62,7 @@ impl Value {
     }
 
     /// The elements of an aggregate.
-    pub fn items(&self) -> Option<&[Value]> {
+    pub(crate) fn items(&self) -> Option<&[Value]> {
         match self {
             Value::Array(items) | Value::Map(items) | Value::Set(items) | Value::Push(items) => {
                 Some(items)
@@ -72,7 +72,7 @@ impl Value {
     }
 
     /// The value of a key in a map, or in an array of keys and values.
-    pub fn field(&self, name: &str) -> Option<&Value> {
+    pub(crate) fn field(&self, name: &str) -> Option<&Value> {
         let mut pairs = self.items()?.as_chunks::<2>().0.iter();
         let found = pairs.find(|pair| pair[0].bytes() == Some(name.as_bytes()))?;
         Some(&found[1])
@@ -106,7 +106,7 @@ impl FromReply for Value {
 
 /// Decodes replies that arrive in any pieces.
 #[derive(Debug, Default)]
-pub struct Decoder {
+pub(crate) struct Decoder {
     buffer: Vec<u8>,
     /// How many bytes of the buffer are decoded.
     used: usize,
@@ -115,14 +115,14 @@ pub struct Decoder {
 
 impl Decoder {
     /// Adds bytes that were received.
-    pub fn feed(&mut self, bytes: &[u8]) {
+    pub(crate) fn feed(&mut self, bytes: &[u8]) {
         self.buffer.drain(..self.used);
         self.used = 0;
         self.buffer.extend_from_slice(bytes);
     }
 
     /// Moves bytes that are not decoded yet into `out`, for what is no reply, such as a snapshot. Returns how many.
-    pub fn take_raw(&mut self, out: &mut [u8]) -> usize {
+    pub(crate) fn take_raw(&mut self, out: &mut [u8]) -> usize {
         let len = out.len().min(self.buffer.len() - self.used);
         out[..len].copy_from_slice(&self.buffer[self.used..][..len]);
         self.used += len;
@@ -131,7 +131,7 @@ impl Decoder {
     }
 
     /// The next reply, if all of it has arrived.
-    pub fn next_reply(&mut self) -> Result<Option<Value>, ProtocolError> {
+    pub(crate) fn next_reply(&mut self) -> Result<Option<Value>, ProtocolError> {
         let mut unread = &self.buffer[self.used..];
         let reply = self.parser.next_reply(&mut unread);
         self.used = self.buffer.len() - unread.len();

@@ -1,10 +1,10 @@
 //! Which slot of a cluster a key belongs to.
 
 /// How many slots a cluster has.
-pub const SLOTS: u16 = 16_384;
+pub(crate) const SLOTS: u16 = 16_384;
 
 /// The slot of a key: by the text between the first `{` and the next `}` if there is any, otherwise by all of it.
-pub fn of_key(key: &[u8]) -> u16 {
+pub(crate) fn of_key(key: &[u8]) -> u16 {
     let tag = memchr::memchr(b'{', key).and_then(|open| {
         let rest = &key[open + 1..];
         Some(&rest[..memchr::memchr(b'}', rest)?])

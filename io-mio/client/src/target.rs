@@ -48,7 +48,7 @@ fn without_brackets(host: &str) -> &str {
 
 /// Which addresses of a host are tried first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Family {
+pub(crate) enum Family {
     /// In the resolver's order.
     #[default]
     Any,
@@ -60,7 +60,7 @@ pub enum Family {
 
 /// A server, and how to begin a session with it.
 #[derive(Clone)]
-pub struct Target {
+pub(crate) struct Target {
     /// Where the server is.
     pub address: Address,
     /// For AUTH; counts only with a password.
@@ -83,7 +83,7 @@ pub struct Target {
 
 impl Target {
     /// These settings for another server, such as another node of a cluster.
-    pub fn at(&self, address: Address) -> Target {
+    pub(crate) fn at(&self, address: Address) -> Target {
         Target {
             address,
             ..self.clone()
@@ -94,7 +94,7 @@ impl Target {
 /// The options that name a server.
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Connection", about = None, long_about = None)]
-pub struct TargetOptions {
+pub(crate) struct TargetOptions {
     /// Host name or address of the server [default: 127.0.0.1]
     #[arg(short = 'h', value_name = "HOST")]
     pub host: Option<String>,
@@ -125,7 +125,7 @@ pub struct TargetOptions {
 
 impl TargetOptions {
     /// Reads the URI and the files for TLS. An error is a line for the user.
-    pub fn resolve(&self) -> Result<Target, String> {
+    pub(crate) fn resolve(&self) -> Result<Target, String> {
         let uri = self.uri.as_deref().map(Uri::parse).transpose()?;
         let uri = uri.unwrap_or_default();
         let host = self.host.clone().or(uri.host);

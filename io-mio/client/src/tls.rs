@@ -16,7 +16,7 @@ use std::sync::Arc;
 /// The options for TLS.
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "TLS", about = None, long_about = None)]
-pub struct TlsOptions {
+pub(crate) struct TlsOptions {
     /// Connect with TLS
     #[arg(long = "tls")]
     pub enabled: bool,
@@ -51,14 +51,14 @@ pub struct TlsOptions {
 
 /// What is needed to begin TLS connections.
 #[derive(Clone)]
-pub struct Tls {
+pub(crate) struct Tls {
     config: Arc<ClientConfig>,
     name: Option<String>,
 }
 
 impl Tls {
     /// Reads the files. An error is a line for the user.
-    pub fn load(options: &TlsOptions) -> Result<Tls, String> {
+    pub(crate) fn load(options: &TlsOptions) -> Result<Tls, String> {
         let text = |option: &Option<String>| option.clone().unwrap_or_default();
         let (ciphers, ciphersuites) = (text(&options.tls_ciphers), text(&options.tls_ciphersuites));
         let provider = Arc::new(reprise_tls::provider(&ciphers, &ciphersuites)?);
@@ -102,7 +102,7 @@ impl Tls {
     }
 
     /// A session with a host, before its handshake.
-    pub fn begin(&self, host: &str) -> Result<ClientConnection, Error> {
+    pub(crate) fn begin(&self, host: &str) -> Result<ClientConnection, Error> {
         let name = self.name.as_deref().unwrap_or(host);
         let name = ServerName::try_from(name.to_owned()).map_err(|_| {
             Error::General(format!("'{name}' is no host name; give one with --sni"))

@@ -160,11 +160,11 @@ pub(crate) struct CallWriter {
 
 impl CallWriter {
     #[inline]
-    pub fn tag(&mut self, tag: u8) {
+    pub(crate) fn tag(&mut self, tag: u8) {
         self.bytes.push(tag);
     }
 
-    pub fn handle(&mut self, now: Now, input: &Input) {
+    pub(crate) fn handle(&mut self, now: Now, input: &Input) {
         if let Input::Report(Report::Turns(turns)) = input {
             return self.count_turns(*turns);
         }
@@ -182,7 +182,7 @@ impl CallWriter {
         self.value(input);
     }
 
-    pub fn receive(&mut self, reads: &[(ConnId, &[u8])]) {
+    pub(crate) fn receive(&mut self, reads: &[(ConnId, &[u8])]) {
         self.tag(RECEIVE);
         varint::push(&mut self.bytes, reads.len() as u64);
         for (conn, bytes) in reads {
@@ -192,7 +192,7 @@ impl CallWriter {
     }
 
     #[inline]
-    pub fn step(&mut self, now: Now) {
+    pub(crate) fn step(&mut self, now: Now) {
         if clocks(now) == self.last {
             return self.tag(STEP);
         }
@@ -201,7 +201,7 @@ impl CallWriter {
     }
 
     /// Before the call, while the engine has the bytes.
-    pub fn sent(&mut self, engine: &Engine, conn: ConnId, len: usize) {
+    pub(crate) fn sent(&mut self, engine: &Engine, conn: ConnId, len: usize) {
         self.output_sum = add_output(self.output_sum, engine, conn, len).unwrap_or_default();
         self.tag(SENT);
         self.conn(conn);
@@ -222,7 +222,7 @@ impl CallWriter {
         }
     }
 
-    pub fn checkpoint_step(&mut self, now: Now) {
+    pub(crate) fn checkpoint_step(&mut self, now: Now) {
         self.tagged(&Tagged::CheckpointStep(now));
     }
 
@@ -232,7 +232,7 @@ impl CallWriter {
     }
 
     /// Ends a block.
-    pub fn add_output_sum(&mut self) {
+    pub(crate) fn add_output_sum(&mut self) {
         let sum = std::mem::take(&mut self.output_sum);
         self.tagged(&Tagged::OutputSum(sum));
     }
@@ -266,7 +266,7 @@ pub(crate) struct CallReader {
 
 impl CallReader {
     /// The time of the last call that had one.
-    pub fn now(&self) -> Now {
+    pub(crate) fn now(&self) -> Now {
         Now {
             mono_us: self.last.0,
             unix_us: self.last.0.wrapping_add(self.last.1),
@@ -274,7 +274,10 @@ impl CallReader {
     }
 
     /// The next call in a block; `None` at its end.
-    pub fn next<'a>(&mut self, block: &mut Reader<'a>) -> Result<Option<Call<'a>>, Malformed> {
+    pub(crate) fn next<'a>(
+        &mut self,
+        block: &mut Reader<'a>,
+    ) -> Result<Option<Call<'a>>, Malformed> {
         while let Some(tag) = block.tag() {
             if let Some(call) = self.read(tag, block)? {
                 return Ok(Some(call));

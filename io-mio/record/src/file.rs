@@ -111,7 +111,7 @@ const KINDS: [Kind; 10] = [
 
 /// What a file says about itself.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Header {
+pub(crate) struct Header {
     /// The version of Reprise that wrote it.
     pub version: String,
     /// When the file begins.
@@ -137,7 +137,7 @@ impl Header {
 
 /// What a file has.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Content {
+pub(crate) enum Content {
     /// Every call of the engine, from its creation. From the second format on also all changes, and a snapshot whenever the
     /// data was loaded.
     Calls {
@@ -157,7 +157,7 @@ pub enum Content {
 
 /// Something that the server has said or become.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Note {
+pub(crate) struct Note {
     /// When, in Unix microseconds.
     pub unix_us: u64,
     /// What.
@@ -166,7 +166,7 @@ pub struct Note {
 
 /// What is noted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Noted {
+pub(crate) enum Noted {
     /// A line of the log.
     Log(LogLevel, String),
     /// A new role, as in [`Header::role`].
@@ -174,18 +174,18 @@ pub enum Noted {
 }
 
 /// The path of a file.
-pub fn path(dir: &Path, number: u64) -> PathBuf {
+pub(crate) fn path(dir: &Path, number: u64) -> PathBuf {
     dir.join(format!("{number:08}.rec"))
 }
 
 /// The number of a file, if it has the name of one.
-pub fn number(file: &Path) -> Option<u64> {
+pub(crate) fn number(file: &Path) -> Option<u64> {
     let number = file.file_stem()?.to_str()?.parse().ok()?;
     (path("".as_ref(), number) == file.file_name()?).then_some(number)
 }
 
 /// The numbers of the files in a directory, in order.
-pub fn numbers(dir: &Path) -> io::Result<Vec<u64>> {
+pub(crate) fn numbers(dir: &Path) -> io::Result<Vec<u64>> {
     let mut numbers = Vec::new();
     for entry in fs::read_dir(dir)? {
         numbers.extend(number(&entry?.path()));
@@ -222,7 +222,12 @@ pub(crate) struct Encoder {
 
 impl Encoder {
     /// Writes the blocks that hold this content, and returns their size.
-    pub fn write(&mut self, mut file: &File, kind: Kind, mut content: &[u8]) -> io::Result<u64> {
+    pub(crate) fn write(
+        &mut self,
+        mut file: &File,
+        kind: Kind,
+        mut content: &[u8],
+    ) -> io::Result<u64> {
         let mut size = 0;
         loop {
             let (part, rest) = content.split_at(content.len().min(BLOCK_BYTES));
@@ -285,7 +290,7 @@ fn checksum(kind: u8, len: u32, stored: &[u8]) -> u64 {
 
 /// Why a file cannot be read, or not any further.
 #[derive(Debug, thiserror::Error)]
-pub enum ReadError {
+pub(crate) enum ReadError {
     /// The system's error.
     #[error("{0}")]
     Io(#[from] io::Error),
@@ -346,13 +351,13 @@ pub(crate) struct Blocks {
 
 impl Blocks {
     /// Opens a file and reads its header.
-    pub fn open(path: &Path) -> Result<(Header, Blocks), ReadError> {
+    pub(crate) fn open(path: &Path) -> Result<(Header, Blocks), ReadError> {
         let mut blocks = Blocks::of(Rc::new(File::open(path)?));
         Ok((blocks.read_header()?, blocks))
     }
 
     /// A reader for a file whose header is not needed.
-    pub fn of(file: Rc<File>) -> Blocks {
+    pub(crate) fn of(file: Rc<File>) -> Blocks {
         Blocks {
             file,
             window: Vec::new(),
@@ -366,7 +371,7 @@ impl Blocks {
     }
 
     /// Reads the header, and goes to the block after it.
-    pub fn read_header(&mut self) -> Result<Header, ReadError> {
+    pub(crate) fn read_header(&mut self) -> Result<Header, ReadError> {
         let fixed_bytes = MAGIC.len() + POINTER_BYTES + REACH_BYTES;
         let beginning = self.read(0, fixed_bytes)?.to_vec();
         let (magic, rest) = beginning.split_at(beginning.len().min(MAGIC.len()));
@@ -395,7 +400,7 @@ impl Blocks {
     }
 
     /// The next block of one of these kinds. Those before it are checked.
-    pub fn next(&mut self, wanted: &[Kind]) -> Result<Option<(Kind, Vec<u8>)>, ReadError> {
+    pub(crate) fn next(&mut self, wanted: &[Kind]) -> Result<Option<(Kind, Vec<u8>)>, ReadError> {
         let mut content = Vec::new();
         loop {
             let Some(head) = self.head()? else {
@@ -415,7 +420,7 @@ impl Blocks {
     }
 
     /// The content of the block at a position.
-    pub fn at(&mut self, position: u64, kind: Kind) -> Result<Vec<u8>, ReadError> {
+    pub(crate) fn at(&mut self, position: u64, kind: Kind) -> Result<Vec<u8>, ReadError> {
         self.position = position;
         match self.next(&KINDS)? {
             Some((found, content)) if found == kind => Ok(content),
@@ -424,7 +429,7 @@ impl Blocks {
     }
 
     /// Replaces `out` by the content of all blocks of a kind in a range. The others are not read.
-    pub fn gather(
+    pub(crate) fn gather(
         &mut self,
         range: &Range<u64>,
         kind: Kind,

@@ -70,7 +70,7 @@ impl Class {
     }
 
     /// Whether the command changes all keys of a database.
-    pub fn is_wholesale(self) -> bool {
+    pub(crate) fn is_wholesale(self) -> bool {
         matches!(
             self,
             Class::FlushDatabase | Class::FlushAll | Class::SwapDatabases
@@ -138,13 +138,13 @@ pub(crate) struct Footprint<'a> {
 }
 
 impl<'a> Footprint<'a> {
-    pub fn of(effect: &Effect<'a>, is_masked: bool) -> Footprint<'a> {
+    pub(crate) fn of(effect: &Effect<'a>, is_masked: bool) -> Footprint<'a> {
         let mut footprint = Footprint::default();
         footprint.read(effect, is_masked);
         footprint
     }
 
-    pub fn read(&mut self, effect: &Effect<'a>, is_masked: bool) {
+    pub(crate) fn read(&mut self, effect: &Effect<'a>, is_masked: bool) {
         let limits = Limits {
             bulk: u64::from(u32::MAX),
             unauthenticated: false,
@@ -161,7 +161,7 @@ impl<'a> Footprint<'a> {
     }
 
     /// The footprint of a command that is in words already.
-    pub fn of_words(words: &[&'a [u8]], is_masked: bool) -> Footprint<'a> {
+    pub(crate) fn of_words(words: &[&'a [u8]], is_masked: bool) -> Footprint<'a> {
         let mut footprint = Footprint {
             words: words.into(),
             ..Footprint::default()
@@ -210,17 +210,17 @@ impl<'a> Footprint<'a> {
     }
 
     /// All keys that it names, and whether it writes each.
-    pub fn keys(&self) -> impl Iterator<Item = (&'a [u8], bool)> {
+    pub(crate) fn keys(&self) -> impl Iterator<Item = (&'a [u8], bool)> {
         self.keys.iter().map(|k| (self.words[k.at], k.is_written))
     }
 
     /// The keys that it writes, in whichever database.
-    pub fn written(&self) -> impl Iterator<Item = &'a [u8]> {
+    pub(crate) fn written(&self) -> impl Iterator<Item = &'a [u8]> {
         self.keys().filter(|key| key.1).map(|key| key.0)
     }
 
     /// The databases in which it writes them; or those of which it changes everything, unless that is all of them.
-    pub fn databases(&self) -> impl Iterator<Item = usize> + use<> {
+    pub(crate) fn databases(&self) -> impl Iterator<Item = usize> + use<> {
         let number = |at: usize| str::from_utf8(self.words.get(at)?).ok()?.parse().ok();
         let option = || (3..self.words.len()).rfind(|at| self.is_word(*at, "db"));
         let both = match self.class {
@@ -234,7 +234,7 @@ impl<'a> Footprint<'a> {
     }
 
     /// Whether a key that it writes may depend on another.
-    pub fn has_sources(&self) -> bool {
+    pub(crate) fn has_sources(&self) -> bool {
         match self.class {
             Class::Separable(_) | Class::LinkedWrite => false,
             class => class == Class::Sort || self.keys.len() > 1,
@@ -242,7 +242,7 @@ impl<'a> Footprint<'a> {
     }
 
     /// How the keys begin that it reads without naming them.
-    pub fn source_prefixes(&self) -> impl Iterator<Item = &'a [u8]> {
+    pub(crate) fn source_prefixes(&self) -> impl Iterator<Item = &'a [u8]> {
         let options = (2..self.words.len().saturating_sub(1))
             .filter(|at| self.class == Class::Sort && self.is_pattern_option(*at));
         options.filter_map(|at| {
@@ -260,18 +260,18 @@ impl<'a> Footprint<'a> {
     }
 
     /// Whether the command may link keys, so that a write on one changes another.
-    pub fn may_link(&self) -> bool {
+    pub(crate) fn may_link(&self) -> bool {
         let is_modules = || self.words.get(3).and_then(|it| it.first()) == Some(&MODULE_TYPE);
         self.class == Class::Link || self.class == Class::Restore && is_modules()
     }
 
     /// Whether the command leaves nothing of what its keys had before.
-    pub fn overwrites(&self) -> bool {
+    pub(crate) fn overwrites(&self) -> bool {
         matches!(self.class, Class::Separable(1 | 2)) || self.is_word(0, "set")
     }
 
     /// The request that does to some keys what this does to all. `None` if that is the command itself.
-    pub fn restricted(&self, is_kept: impl Fn(&[u8]) -> bool) -> Option<Vec<u8>> {
+    pub(crate) fn restricted(&self, is_kept: impl Fn(&[u8]) -> bool) -> Option<Vec<u8>> {
         let (Class::Separable(step), [first, .., last]) = (self.class, &self.keys[..]) else {
             return None;
         };

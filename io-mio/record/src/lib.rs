@@ -4,16 +4,16 @@
 //! change log and an index, which any later release reads. One that begins with the process also has every call of the engine,
 //! so that the same engine can do everything again; these end before the first password. With `record-values no` all have only the log, masked.
 //!
-//! The runtime drives a [`Recorded`] engine. [`past`] answers questions about changes and keys, [`player`] plays whole files,
+//! The runtime drives a [`Recorded`] engine. [`past`] answers questions about changes and keys, `player` plays whole files,
 //! and [`replay`] is the tool `reprise replay`.
 
 mod calls;
-pub mod file;
+mod file;
 mod footprint;
 mod index;
 mod passwords;
 pub mod past;
-pub mod player;
+mod player;
 mod recorded;
 mod recorder;
 pub mod replay;

@@ -58,7 +58,7 @@ pub(crate) struct Lookout {
 impl Lookout {
     /// Whether a password may be in these bytes of a connection, or in its next ones.
     #[inline]
-    pub fn finds_in_read(&mut self, conn: ConnId, mut bytes: &[u8]) -> bool {
+    pub(crate) fn finds_in_read(&mut self, conn: ConnId, mut bytes: &[u8]) -> bool {
         if !self.unfinished.is_empty()
             && let Some(mut word) = self.unfinished.remove(&conn)
         {
@@ -83,7 +83,7 @@ impl Lookout {
     }
 
     /// Whether a password may be in an input.
-    pub fn finds_in_input(&mut self, input: &Input) -> bool {
+    pub(crate) fn finds_in_input(&mut self, input: &Input) -> bool {
         match input {
             Input::Reload { config, .. } => are_in(config),
             Input::Disk { op, result } if self.config_reads.remove(op) => {
@@ -102,7 +102,7 @@ impl Lookout {
     }
 
     /// Notes what the engine asks for.
-    pub fn on_effect(&mut self, effect: &Effect) {
+    pub(crate) fn on_effect(&mut self, effect: &Effect) {
         match effect {
             Effect::Disk {
                 op,

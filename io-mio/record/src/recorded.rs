@@ -33,18 +33,18 @@ impl Tapped {
         &mut self.engine
     }
 
-    pub fn handle(&mut self, now: Now, input: Input) {
+    pub(crate) fn handle(&mut self, now: Now, input: Input) {
         (self.call(|calls| calls.handle(now, &input))).handle(now, input);
     }
 
     /// No more calls are noted. The recorded seed must not tell the passwords that are generated afterwards.
-    pub fn end_calls(&mut self) {
+    pub(crate) fn end_calls(&mut self) {
         if self.calls.take().is_some() {
             self.engine.reseed_commands(self.secret_seed);
         }
     }
 
-    pub fn checkpoint_step(&mut self, now: Now, starts: &mut Vec<usize>) -> Checkpoint {
+    pub(crate) fn checkpoint_step(&mut self, now: Now, starts: &mut Vec<usize>) -> Checkpoint {
         (self.call(|calls| calls.checkpoint_step(now))).checkpoint_step(now, starts)
     }
 }

@@ -52,7 +52,7 @@ pub(crate) struct Demand {
 }
 
 impl Demand {
-    pub fn of(engine: &Engine, snapshot_bytes: u64) -> Demand {
+    pub(crate) fn of(engine: &Engine, snapshot_bytes: u64) -> Demand {
         let config = engine.config();
         Demand {
             dir: config.dir.0.clone().into(),
@@ -62,7 +62,7 @@ impl Demand {
     }
 
     /// This demand, as it concerns a recording in this directory: nothing, if that is on another file system.
-    pub fn beside(self, recording: &Path) -> Demand {
+    pub(crate) fn beside(self, recording: &Path) -> Demand {
         let device = |dir: &Path| fs::metadata(dir).map(|it| it.dev());
         match (device(&self.dir), device(recording)) {
             (Ok(data), Ok(own)) if data != own => Demand::default(),
@@ -70,7 +70,7 @@ impl Demand {
         }
     }
 
-    pub fn reserve_bytes(&self, space: Space) -> u64 {
+    pub(crate) fn reserve_bytes(&self, space: Space) -> u64 {
         let margin = (space.total_bytes / MARGIN_PARTS).clamp(MARGIN_BYTES.0, MARGIN_BYTES.1);
         let for_log = self.rewrite_min_bytes.map_or(0, |least| {
             let growth = least.min(space.total_bytes / GROWTH_PARTS);
@@ -90,20 +90,20 @@ pub(crate) struct SnapshotSize {
 }
 
 impl SnapshotSize {
-    pub fn begin(&mut self, data_bytes: u64) {
+    pub(crate) fn begin(&mut self, data_bytes: u64) {
         self.current = (0, data_bytes.max(1));
     }
 
-    pub fn add(&mut self, bytes: usize) {
+    pub(crate) fn add(&mut self, bytes: usize) {
         self.current.0 += bytes as u64;
     }
 
-    pub fn end(&mut self) {
+    pub(crate) fn end(&mut self) {
         self.last = Some(self.current);
     }
 
     /// Data that was added since the last snapshot counts in full. Before the first, half of all does, so that one is tried.
-    pub fn estimate(&self, data_bytes: u64) -> u64 {
+    pub(crate) fn estimate(&self, data_bytes: u64) -> u64 {
         match self.last {
             None => data_bytes / 2,
             Some((bytes, then)) if data_bytes >= then => bytes + (data_bytes - then),

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
 /// The poll loop's side.
-pub struct Gateways {
+pub(crate) struct Gateways {
     connections: Receiver<(Listener, Accepted)>,
     connector: Connector,
     page: Option<reprise_web::Server>,
@@ -33,7 +33,7 @@ struct Connector {
 
 impl Gateways {
     /// None is open yet. `waker` is woken for each new connection.
-    pub fn new(waker: Arc<Waker>) -> Gateways {
+    pub(crate) fn new(waker: Arc<Waker>) -> Gateways {
         let (sender, connections) = channel();
         Gateways {
             connections,
@@ -47,13 +47,13 @@ impl Gateways {
     }
 
     /// Opens those that the configuration asks for. An error is a line for the log.
-    pub fn open(&mut self, config: &Config) -> Result<(), String> {
+    pub(crate) fn open(&mut self, config: &Config) -> Result<(), String> {
         self.serve_udp(config)?;
         self.serve_page(config)
     }
 
     /// Closes the UDP port, and opens it as the configuration says now. An error is a line for the log.
-    pub fn serve_udp(&mut self, config: &Config) -> Result<(), String> {
+    pub(crate) fn serve_udp(&mut self, config: &Config) -> Result<(), String> {
         self.udp.clear();
         self.udp = udp::serve(config, &self.connector).map_err(|error| {
             let port = config.memcached_udp_port;
@@ -63,7 +63,7 @@ impl Gateways {
     }
 
     /// Ends the web page, and serves it as the configuration says now. An error is a line for the log.
-    pub fn serve_page(&mut self, config: &Config) -> Result<(), String> {
+    pub(crate) fn serve_page(&mut self, config: &Config) -> Result<(), String> {
         self.page = None;
         let (host, port) = (&config.http_bind, config.http_port);
         if port == 0 {
@@ -90,7 +90,7 @@ impl Gateways {
     }
 
     /// The next new connection.
-    pub fn accept(&self) -> Option<(Listener, Accepted)> {
+    pub(crate) fn accept(&self) -> Option<(Listener, Accepted)> {
         self.connections.try_recv().ok()
     }
 }

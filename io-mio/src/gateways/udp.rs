@@ -34,14 +34,14 @@ const TIMEOUT: Duration = Duration::from_millis(500);
 const DENIED: &[u8] = b"SERVER_ERROR DENIED";
 
 /// A socket, which a thread serves until this is dropped. Then its port is free.
-pub struct Port {
+pub(crate) struct Port {
     /// The thread has it only for a call, not while it waits for a datagram or for the poll loop.
     socket: Option<Arc<UdpSocket>>,
     waker: Arc<Waker>,
 }
 
 /// Opens the port on each address of `bind`, if there is one.
-pub fn serve(config: &Config, connector: &Connector) -> io::Result<Vec<Port>> {
+pub(crate) fn serve(config: &Config, connector: &Connector) -> io::Result<Vec<Port>> {
     let (port, mut open) = (config.memcached_udp_port, Vec::new());
     for entry in config.bind.0.iter().filter(|_| port != 0) {
         let optional = entry.strip_prefix('-');

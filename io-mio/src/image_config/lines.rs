@@ -7,7 +7,7 @@ use reprise_engine::resp::{quote, word};
 use std::path::Path;
 
 /// The normal form of a word.
-pub fn quoted(value: impl AsRef<[u8]>) -> String {
+pub(crate) fn quoted(value: impl AsRef<[u8]>) -> String {
     let (value, mut text) = (value.as_ref(), Vec::new());
     quote(&mut text, value);
     match str::from_utf8(value) {
@@ -17,7 +17,7 @@ pub fn quoted(value: impl AsRef<[u8]>) -> String {
 }
 
 /// The lines of a text. One with an open quote stays as it is: the server will say what is wrong with it.
-pub fn parse(text: &[u8]) -> Vec<String> {
+pub(crate) fn parse(text: &[u8]) -> Vec<String> {
     let lines = lines(text).map(|(_, line)| match canonical_words(line) {
         Some(words) => Vec::from_iter(words.iter().map(quoted)).join(" "),
         None => String::from_utf8_lossy(line).into(),
@@ -26,7 +26,7 @@ pub fn parse(text: &[u8]) -> Vec<String> {
 }
 
 /// The lines of a file.
-pub fn read(path: impl AsRef<Path>) -> Result<Vec<String>> {
+pub(crate) fn read(path: impl AsRef<Path>) -> Result<Vec<String>> {
     let error = format!(
         "cannot read the configuration file {}",
         path.as_ref().display()
@@ -37,13 +37,13 @@ pub fn read(path: impl AsRef<Path>) -> Result<Vec<String>> {
 /// A configuration with the lines of included files in place of `include`, and each `dir` resolved. Wrong lines are
 /// kept and set nothing: a health check must not fail because a mounted file has got a typo since the start.
 #[derive(Default)]
-pub struct Flat {
+pub(crate) struct Flat {
     pub lines: Vec<String>,
     pub loader: Loader,
 }
 
 impl Flat {
-    pub fn new(lines: &[String]) -> Result<Flat> {
+    pub(crate) fn new(lines: &[String]) -> Result<Flat> {
         let mut flat = Flat::default();
         flat.add(lines, 0).map(|()| flat)
     }

@@ -7,7 +7,12 @@ use reprise_engine::resp::split_words;
 use std::collections::{HashMap, HashSet};
 
 /// The lines of the writable file `MODE.conf` for this start, from the files that `configure.sh` describes.
-pub fn in_directory(dir: &str, mode: &str, given: &[u8], found: &str) -> Result<Vec<String>> {
+pub(crate) fn in_directory(
+    dir: &str,
+    mode: &str,
+    given: &[u8],
+    found: &str,
+) -> Result<Vec<String>> {
     let stored = |suffix| read(format!("{dir}/{mode}{suffix}")).ok();
     let (before, mut saved) = (stored("-given.last").zip(stored(".conf"))).unwrap_or_default();
     saved.retain(|line| !line.starts_with("include "));
@@ -49,7 +54,7 @@ fn merge(parts: [&[String]; 4], is_sentinel: bool) -> Vec<String> {
 
 /// A file that a server has once rewritten declares the default user, which may conflict with a password that is given
 /// `beside` it. Returns that line with the password.
-pub fn default_user(file: &[String], beside: &[String]) -> Vec<String> {
+pub(crate) fn default_user(file: &[String], beside: &[String]) -> Vec<String> {
     let password = password(&by_key(beside)("requirepass"));
     let line = by_key(file)("user default").pop_if(|_| !password.is_empty());
     Vec::from_iter(line.map(|line| with_password(&line, &password)))

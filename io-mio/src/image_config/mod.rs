@@ -18,7 +18,7 @@ use std::process::ExitCode;
 type Result<T> = std::result::Result<T, String>;
 
 /// Runs the tool with the arguments after its name.
-pub fn run(args: &[String]) -> ExitCode {
+pub(crate) fn run(args: &[String]) -> ExitCode {
     let (args, mut input) = (Vec::from_iter(args.iter().map(String::as_str)), Vec::new());
     let read = io::stdin().read_to_end(&mut input);
     let output = (read.map_err(|error| error.to_string())).and_then(|_| answer(&args, &input));

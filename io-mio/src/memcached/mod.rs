@@ -42,7 +42,7 @@ loglevel warning
 #[derive(Debug, Parser)]
 #[command(name = "memcached", version = VERSION, args_override_self = true, infer_long_args = true)]
 #[command(help_template = "{name} {version} (compatible: Reprise)\n{about}\n\n{all-args}")]
-pub struct Options {
+pub(crate) struct Options {
     /// TCP port [default: 11211]
     #[arg(short = 'p', long, value_parser = number::<u16>)]
     port: Option<u16>,
@@ -155,13 +155,13 @@ impl Lines {
 
 impl Options {
     /// Parses the arguments after the program's name; ends the process for help and for errors.
-    pub fn parse_args(args: Vec<OsString>) -> Options {
+    pub(crate) fn parse_args(args: Vec<OsString>) -> Options {
         Options::parse_from([OsString::from("memcached")].into_iter().chain(args))
     }
 
     /// Makes the directives, and changes the user. With TLS it returns the user instead: the key may be for root alone,
     /// and is read first. An error is a line for standard error.
-    pub fn prepare(&self) -> Result<(CommandLine, Option<String>), String> {
+    pub(crate) fn prepare(&self) -> Result<(CommandLine, Option<String>), String> {
         for word in self.other_words.iter().filter(|word| !word.is_empty()) {
             eprintln!("'{word}' is no option, and is ignored.");
         }
@@ -335,7 +335,7 @@ impl Options {
 }
 
 /// `-u`. An error is a line for the log.
-pub fn become_user(user: &str) -> Result<(), String> {
+pub(crate) fn become_user(user: &str) -> Result<(), String> {
     sys::become_user(user)
         .map_err(|error| format!("Can't become the user {user}: {}", words(&error)))
 }

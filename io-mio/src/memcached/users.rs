@@ -7,11 +7,11 @@ use std::env;
 
 /// The passwords of each name.
 #[derive(Default)]
-pub struct Users(BTreeMap<String, Vec<String>>);
+pub(crate) struct Users(BTreeMap<String, Vec<String>>);
 
 impl Users {
     /// Adds those of a file with lines `name:password`.
-    pub fn read(&mut self, file: &str, is_sasl: bool) -> Result<(), String> {
+    pub(crate) fn read(&mut self, file: &str, is_sasl: bool) -> Result<(), String> {
         let text = read(file)?;
         let lines = text.trim_start_matches('\u{feff}').lines();
         let users: Option<Vec<_>> = (lines.filter(|line| !line.is_empty()))
@@ -31,7 +31,7 @@ impl Users {
     }
 
     /// Adds those that the environment names for SASL: as for memcached, and as for Bitnami's image.
-    pub fn read_environment(&mut self) -> Result<(), String> {
+    pub(crate) fn read_environment(&mut self) -> Result<(), String> {
         if let Some(file) = variable("MEMCACHED_SASL_PWDB") {
             self.read(&file, true)?;
         }
@@ -55,7 +55,7 @@ impl Users {
     }
 
     /// Declares them, with all rights. If there are any, nobody else is served.
-    pub fn declare(&self, lines: &mut Lines) {
+    pub(crate) fn declare(&self, lines: &mut Lines) {
         if !self.0.is_empty() && !self.0.contains_key("default") {
             lines.add("user", &["default", "off"]);
         }

@@ -6,7 +6,7 @@
 use std::net::SocketAddr;
 
 /// A text without the spaces before it.
-pub fn text(value: &str) -> Result<String, String> {
+pub(crate) fn text(value: &str) -> Result<String, String> {
     Ok(value.trim_start().into())
 }
 
@@ -19,7 +19,7 @@ fn split_number(value: &str) -> Result<(u64, &str), String> {
 }
 
 /// A number, which anything may follow.
-pub fn number<T: TryFrom<u64>>(value: &str) -> Result<T, String> {
+pub(crate) fn number<T: TryFrom<u64>>(value: &str) -> Result<T, String> {
     T::try_from(split_number(value)?.0).map_err(|_| "the number is too large".into())
 }
 
@@ -45,18 +45,18 @@ fn size(value: &str, unit: u64) -> Result<u64, String> {
 }
 
 /// A size in bytes.
-pub fn bytes(value: &str) -> Result<u64, String> {
+pub(crate) fn bytes(value: &str) -> Result<u64, String> {
     size(value, 1)
 }
 
 /// The bytes of a size in megabytes.
-pub fn megabytes(value: &str) -> Result<u64, String> {
+pub(crate) fn megabytes(value: &str) -> Result<u64, String> {
     size(value, 1 << 20)
 }
 
 /// An entry of `-l`: `[notls: | btls: | mtls:][proto[…]:][tag[…]:]host[:port]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Address {
+pub(crate) struct Address {
     /// A name or an IP address, without brackets.
     pub host: String,
     /// The entry's own port.
@@ -69,7 +69,7 @@ pub struct Address {
 
 impl Address {
     /// The entries of all such options, each once.
-    pub fn all(values: &[String]) -> Result<Vec<Address>, String> {
+    pub(crate) fn all(values: &[String]) -> Result<Vec<Address>, String> {
         let mut all = Vec::new();
         let entries = values.iter().flat_map(|value| value.split([',', ';']));
         for entry in entries.map(str::trim).filter(|entry| !entry.is_empty()) {

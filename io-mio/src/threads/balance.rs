@@ -35,7 +35,7 @@ const MIN_LOAD_GAP: u32 = 250;
 
 /// Connections to move from one thread to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Shift {
+pub(crate) struct Shift {
     /// Index of the busiest thread.
     pub from: usize,
     /// Index of the least busy thread.
@@ -46,7 +46,7 @@ pub struct Shift {
 
 /// Decides when to use I/O threads, and moves connections from busy to idle ones.
 #[derive(Debug, Default)]
-pub struct Balance {
+pub(crate) struct Balance {
     /// Whether I/O threads serve connections.
     pub spread: bool,
     /// Whether I/O threads always serve connections (`io-threads-always-active`).
@@ -69,28 +69,28 @@ pub struct Balance {
 
 impl Balance {
     /// Sets whether I/O threads always serve connections, or only when that is worthwhile.
-    pub fn set_always(&mut self, always: bool) {
+    pub(crate) fn set_always(&mut self, always: bool) {
         self.always = always;
         self.spread |= always;
     }
 
     /// Sets whether the threads share CPUs with each other or with clients.
-    pub fn set_shares_cpus(&mut self, shares_cpus: bool) {
+    pub(crate) fn set_shares_cpus(&mut self, shares_cpus: bool) {
         self.shares_cpus = shares_cpus;
     }
 
     /// Whether I/O threads serve connections on CPUs that they share.
-    pub fn is_crowded(&self) -> bool {
+    pub(crate) fn is_crowded(&self) -> bool {
         self.spread && self.shares_cpus
     }
 
     /// Records time that the engine's thread spent executing requests.
-    pub fn executed(&mut self, took_us: u64) {
+    pub(crate) fn executed(&mut self, took_us: u64) {
         self.executing_us += took_us;
     }
 
     /// Records a turn of the engine's thread: its end, its duration, and the number of sockets that it read or wrote.
-    pub fn turn(&mut self, now_us: u64, took_us: u64, active: usize) {
+    pub(crate) fn turn(&mut self, now_us: u64, took_us: u64, active: usize) {
         self.busy_us += took_us;
         self.turns += 1;
         self.active += active as u64;
@@ -116,7 +116,7 @@ impl Balance {
 
     /// Records that the connection with this index was read or written.
     #[inline]
-    pub fn note_active(&mut self, index: usize) {
+    pub(crate) fn note_active(&mut self, index: usize) {
         self.recent[index / 64 % self.recent.len()] |= 1 << (index % 64);
     }
 
@@ -128,7 +128,7 @@ impl Balance {
     }
 
     /// Records the load of the engine's thread (`home`) and of the I/O threads, and decides again.
-    pub fn measured(&mut self, home: &ThreadReport, others: &[ThreadReport]) {
+    pub(crate) fn measured(&mut self, home: &ThreadReport, others: &[ThreadReport]) {
         let all = home.load_permille + others.iter().map(|t| t.load_permille).sum::<u32>();
         let enough = if self.shares_cpus {
             STILL_MANY_CLIENTS

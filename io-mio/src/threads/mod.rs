@@ -48,7 +48,7 @@ const TURN: usize = 256 * 1024;
 /// Number of cache lines of a batch that are prefetched before output is copied to it.
 const AHEAD: usize = 7;
 /// Maximum number of connections that move in one turn.
-pub const MOVES: usize = 128;
+pub(crate) const MOVES: usize = 128;
 
 /// Messages to an I/O thread.
 enum ToThread {
@@ -104,7 +104,7 @@ impl Jobs {
 }
 
 /// A request to accept connections.
-pub struct AcceptJob {
+pub(crate) struct AcceptJob {
     /// Index of the listener, which is returned with the report.
     pub slot: usize,
     /// What the listener is for.
@@ -118,7 +118,7 @@ pub struct AcceptJob {
 }
 
 /// The result of an [`AcceptJob`].
-pub struct AcceptReport {
+pub(crate) struct AcceptReport {
     /// Index of the listener.
     pub slot: usize,
     /// What the listener is for.
@@ -170,7 +170,7 @@ enum FromThread {
 }
 
 /// Events from I/O threads that the poll loop has to handle.
-pub enum ThreadEvent {
+pub(crate) enum ThreadEvent {
     /// Connections were accepted.
     Accepted(AcceptReport),
     /// A connection for the engine's thread to serve.
@@ -229,7 +229,7 @@ struct Thread {
 }
 
 /// The I/O threads, as the engine's thread sees them.
-pub struct IoThreads {
+pub(crate) struct IoThreads {
     threads: Vec<Thread>,
     reports: Arc<Mailbox<(usize, FromThread)>>,
     engine: Arc<Waker>,
@@ -259,7 +259,7 @@ pub struct IoThreads {
 
 impl IoThreads {
     /// Starts the configured number of threads. They wake the engine's thread by `engine`.
-    pub fn start(config: &Config, engine: Arc<Waker>) -> io::Result<IoThreads> {
+    pub(crate) fn start(config: &Config, engine: Arc<Waker>) -> io::Result<IoThreads> {
         let mut all = IoThreads {
             threads: Vec::new(),
             reports: Arc::default(),
@@ -283,7 +283,7 @@ impl IoThreads {
     }
 
     /// Starts or ends threads until there are as many as configured.
-    pub fn configure(&mut self, config: &Config) -> io::Result<()> {
+    pub(crate) fn configure(&mut self, config: &Config) -> io::Result<()> {
         self.balance.set_always(config.io_threads_always_active);
         let cpus = thread::available_parallelism().map_or(1, usize::from);
         let threads = match config.io_threads {
@@ -320,7 +320,7 @@ impl IoThreads {
     }
 
     /// Ends all threads, which write as much output as they can, and closes their connections.
-    pub fn end(&mut self) {
+    pub(crate) fn end(&mut self) {
         while self.any() {
             self.end_last();
         }
@@ -352,12 +352,12 @@ impl IoThreads {
 
     /// Whether I/O threads serve connections now.
     #[inline]
-    pub fn in_use(&self) -> bool {
+    pub(crate) fn in_use(&self) -> bool {
         self.any() && self.balance.spread
     }
 
     /// Fetches the messages of the threads for this turn.
-    pub fn fetch_reports(&mut self) {
+    pub(crate) fn fetch_reports(&mut self) {
         if self.any() {
             self.unread.append(&mut self.reports.items());
         }
@@ -365,26 +365,26 @@ impl IoThreads {
 
     /// Whether there are I/O threads.
     #[inline]
-    pub fn any(&self) -> bool {
+    pub(crate) fn any(&self) -> bool {
         !self.threads.is_empty()
     }
 
     /// Announces that the engine's thread is going to wait for events: a message will wake it. False if there is a
     /// message already.
-    pub fn may_sleep(&self) -> bool {
+    pub(crate) fn may_sleep(&self) -> bool {
         self.threads.is_empty()
             || (self.unread.is_empty() && self.reports.may_sleep(sleep::POLLING))
     }
 
     /// Announces that the engine's thread is awake.
-    pub fn woke(&self) {
+    pub(crate) fn woke(&self) {
         if self.any() {
             self.reports.woke();
         }
     }
 
     /// Sets the limits for handshakes.
-    pub fn set_limits(&mut self, limits: HandshakeLimits) {
+    pub(crate) fn set_limits(&mut self, limits: HandshakeLimits) {
         if self.limits != Some(limits) {
             self.limits = Some(limits);
             for thread in &mut self.threads {
@@ -394,7 +394,7 @@ impl IoThreads {
     }
 
     /// The next event from the threads that belongs to this turn. Requests are kept for [`IoThreads::arenas`].
-    pub fn news(&mut self) -> Option<ThreadEvent> {
+    pub(crate) fn news(&mut self) -> Option<ThreadEvent> {
         loop {
             let (number, report) = self.next_report()?;
             match report {
@@ -507,12 +507,12 @@ impl IoThreads {
     }
 
     /// The requests that the threads have read for this turn.
-    pub fn arenas(&self) -> impl Iterator<Item = &Arena> {
+    pub(crate) fn arenas(&self) -> impl Iterator<Item = &Arena> {
         self.taken.iter().map(|taken| &taken.arena)
     }
 
     /// Ends the turn: returns the arenas to the threads, and moves some of the active connections.
-    pub fn end_turn(&mut self) {
+    pub(crate) fn end_turn(&mut self) {
         (self.taken_bytes, self.at) = (0, 0);
         self.later.clear();
         self.has_read.clear();
@@ -554,20 +554,20 @@ impl IoThreads {
     }
 
     /// Sends the jobs of this turn to the threads.
-    pub fn submit(&mut self) {
+    pub(crate) fn submit(&mut self) {
         wake(self.threads.iter_mut().filter_map(Thread::submit).collect());
     }
 
     /// Whether an I/O thread serves this connection.
     #[inline]
-    pub fn serves(&self, id: ConnId) -> bool {
+    pub(crate) fn serves(&self, id: ConnId) -> bool {
         let place = self.places.get(id.index());
         place.is_some_and(|place| place.as_ref().is_some_and(|place| place.id == id))
     }
 
     /// Hands over a connection's output, as much as fits now. Returns whether there is more, which has to be offered
     /// again in the next turn.
-    pub fn write(&mut self, id: ConnId, engine: &mut Recorded) -> bool {
+    pub(crate) fn write(&mut self, id: ConnId, engine: &mut Recorded) -> bool {
         let Some(Some(place)) = self.places.get(id.index()) else {
             return false;
         };
@@ -616,7 +616,7 @@ impl IoThreads {
     }
 
     /// Whether a connection's output has to wait for a thread, rather than for its socket.
-    pub fn delays_output(&self, id: ConnId) -> bool {
+    pub(crate) fn delays_output(&self, id: ConnId) -> bool {
         let place = self.places.get(id.index()).and_then(Option::as_ref);
         place.filter(|place| place.id == id).is_some_and(|place| {
             place.moving.is_some() || self.threads[place.thread - 1].waiting.contains(&id)
@@ -624,12 +624,12 @@ impl IoThreads {
     }
 
     /// Closes a connection. False if no I/O thread serves it.
-    pub fn close(&mut self, id: ConnId) -> bool {
+    pub(crate) fn close(&mut self, id: ConnId) -> bool {
         self.add_job(id, Job::Close(id)) && self.forget(id).is_some()
     }
 
     /// Lets the kernel delay small writes of a connection. False if no I/O thread serves it.
-    pub fn delay(&mut self, id: ConnId) -> bool {
+    pub(crate) fn delay(&mut self, id: ConnId) -> bool {
         self.add_job(id, Job::Delay(id))
     }
 
@@ -644,25 +644,25 @@ impl IoThreads {
     }
 
     /// Records connections that the engine's thread has read or written itself.
-    pub fn note_active(&mut self, conns: impl Iterator<Item = ConnId>) {
+    pub(crate) fn note_active(&mut self, conns: impl Iterator<Item = ConnId>) {
         conns.for_each(|id| self.balance.note_active(id.index()));
     }
 
     /// Records time that the engine's thread spent executing requests.
-    pub fn executed(&mut self, took_us: u64) {
+    pub(crate) fn executed(&mut self, took_us: u64) {
         if self.any() {
             self.balance.executed(took_us);
         }
     }
 
     /// Records a turn of the engine's thread: see [`Balance::turn`].
-    pub fn turn(&mut self, now_us: u64, took_us: u64, active: usize) {
+    pub(crate) fn turn(&mut self, now_us: u64, took_us: u64, active: usize) {
         self.balance.turn(now_us, took_us, active);
     }
 
     /// Measures the load of all threads, for INFO and for [`Balance`]. `home` contains the counts of the engine's
     /// thread.
-    pub fn measure(&mut self, now_us: u64, home: ThreadReport) -> ThreadsReport {
+    pub(crate) fn measure(&mut self, now_us: u64, home: ThreadReport) -> ThreadsReport {
         let since_us = now_us.saturating_sub(mem::replace(&mut self.measured_us, now_us));
         self.home = ThreadReport {
             clients: home
@@ -704,14 +704,14 @@ impl IoThreads {
     }
 
     /// Moves a connection to the I/O thread with the fewest connections.
-    pub fn spread(&mut self, conn: Box<Conn>) {
+    pub(crate) fn spread(&mut self, conn: Box<Conn>) {
         if let Some(number) = self.least() {
             self.serve(number, conn);
         }
     }
 
     /// Lets the I/O thread with the fewest connections accept new ones.
-    pub fn accept(&mut self, job: AcceptJob) {
+    pub(crate) fn accept(&mut self, job: AcceptJob) {
         if let Some(number) = self.least() {
             let jobs = &mut self.threads[number - 1].next;
             jobs.list.push(Job::Accept(Box::new(job)));

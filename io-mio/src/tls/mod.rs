@@ -17,8 +17,8 @@ mod sessions;
 mod stream;
 mod watch;
 
-pub use stream::TlsStream;
-pub use watch::FileWatch;
+pub(crate) use stream::TlsStream;
+pub(crate) use watch::FileWatch;
 
 use crate::log::Logger;
 use reprise_engine::config::{Config, TlsAuthClients};
@@ -41,7 +41,7 @@ use std::sync::Arc;
 
 /// The contexts for new connections.
 #[derive(Clone)]
-pub struct Tls {
+pub(crate) struct Tls {
     clients: Arc<ServerConfig>,
     /// `None` without CA certificates, which the bus needs to authenticate its peers.
     bus: Option<Arc<ServerConfig>>,
@@ -51,7 +51,7 @@ pub struct Tls {
 }
 
 /// Whether any directive enables TLS.
-pub fn wanted(config: &Config) -> bool {
+pub(crate) fn wanted(config: &Config) -> bool {
     config.tls_port != 0
         || config.tls_replication
         || config.tls_cluster
@@ -60,12 +60,12 @@ pub fn wanted(config: &Config) -> bool {
 
 impl Tls {
     /// Creates the contexts, or logs why that failed.
-    pub fn load(config: &Config, log: &Logger) -> Option<Tls> {
+    pub(crate) fn load(config: &Config, log: &Logger) -> Option<Tls> {
         load(config, log).map_err(|why| log.warning(&why)).ok()
     }
 
     /// A server session for a connection from a client or on the cluster bus.
-    pub fn accept(&self, bus: bool) -> Result<ServerConnection, Error> {
+    pub(crate) fn accept(&self, bus: bool) -> Result<ServerConnection, Error> {
         let context = if bus {
             let without = || Error::General("no certificates of authorities".into());
             self.bus.as_ref().ok_or_else(without)?
@@ -76,7 +76,7 @@ impl Tls {
     }
 
     /// A client session for a connection to a peer.
-    pub fn connect(&self, peer: IpAddr) -> Result<ClientConnection, Error> {
+    pub(crate) fn connect(&self, peer: IpAddr) -> Result<ClientConnection, Error> {
         ClientConnection::new(Arc::clone(&self.outgoing), ServerName::from(peer))
     }
 }

@@ -11,7 +11,7 @@ const MAX_SESSIONS: u32 = 1 << 20;
 
 /// The cache. (The one in rustls has no timeout.)
 #[derive(Debug)]
-pub struct SessionCache {
+pub(crate) struct SessionCache {
     limit: usize,
     lifetime: Duration,
     entries: Mutex<Entries>,
@@ -26,7 +26,7 @@ struct Entries {
 
 impl SessionCache {
     /// An empty cache. With a lifetime of 0 seconds, sessions expire at once.
-    pub fn new(size: u32, lifetime_s: u32) -> SessionCache {
+    pub(crate) fn new(size: u32, lifetime_s: u32) -> SessionCache {
         SessionCache {
             limit: if size == 0 {
                 MAX_SESSIONS

@@ -12,7 +12,7 @@ use rustls::Connection;
 use std::io::{self, ErrorKind, IoSlice, Read, Write};
 
 /// A socket with its TLS session.
-pub struct TlsStream {
+pub(crate) struct TlsStream {
     socket: TcpStream,
     session: Connection,
     /// Encrypted data that was read, but not processed by the session yet.
@@ -25,7 +25,7 @@ pub struct TlsStream {
 
 impl TlsStream {
     /// Starts a session. Nothing is sent or read yet.
-    pub fn new(socket: TcpStream, session: impl Into<Connection>) -> TlsStream {
+    pub(crate) fn new(socket: TcpStream, session: impl Into<Connection>) -> TlsStream {
         TlsStream {
             socket,
             session: session.into(),
@@ -36,17 +36,17 @@ impl TlsStream {
     }
 
     /// The underlying socket.
-    pub fn socket(&self) -> &TcpStream {
+    pub(crate) fn socket(&self) -> &TcpStream {
         &self.socket
     }
 
     /// The underlying socket, for registration.
-    pub fn socket_mut(&mut self) -> &mut TcpStream {
+    pub(crate) fn socket_mut(&mut self) -> &mut TcpStream {
         &mut self.socket
     }
 
     /// Whom the peer's certificate names; `None` if it has sent none.
-    pub fn peer_names(&self) -> Option<CertificateNames> {
+    pub(crate) fn peer_names(&self) -> Option<CertificateNames> {
         let certificate = Certificate::read(self.session.peer_certificates()?.first()?)?;
         Some(CertificateNames {
             common_name: certificate.common_names().next(),
@@ -55,13 +55,17 @@ impl TlsStream {
     }
 
     /// Whether there may be more to read without another event.
-    pub fn has_more(&self) -> bool {
+    pub(crate) fn has_more(&self) -> bool {
         self.more || !self.inbox.is_empty() || self.failure.is_some()
     }
 
     /// Continues the handshake; true once it is complete. Its last messages may still be unsent then: see
     /// [`TlsStream::flush`]. With `read_until_end`, a short read does not mean that the socket is empty.
-    pub fn handshake(&mut self, scratch: &mut [u8], read_until_end: bool) -> io::Result<bool> {
+    pub(crate) fn handshake(
+        &mut self,
+        scratch: &mut [u8],
+        read_until_end: bool,
+    ) -> io::Result<bool> {
         let mut cipher = self.take_unprocessed(scratch);
         let mut short = false;
         loop {
@@ -89,7 +93,7 @@ impl TlsStream {
 
     /// Reads decrypted data into `room`. Returns 0 at the end, and WouldBlock if there is none. If the room was not
     /// filled, the socket is empty, unless [`TlsStream::has_more`].
-    pub fn read(&mut self, room: &mut [u8], scratch: &mut [u8]) -> io::Result<usize> {
+    pub(crate) fn read(&mut self, room: &mut [u8], scratch: &mut [u8]) -> io::Result<usize> {
         if let Some(failure) = self.failure.take() {
             return Err(failure);
         }
@@ -166,13 +170,13 @@ impl TlsStream {
 
     /// Encrypts and sends data. Returns how much was accepted, and whether the socket is full (then call
     /// [`TlsStream::flush`] when it is writable).
-    pub fn write(&mut self, slices: &[IoSlice<'_>]) -> io::Result<(usize, bool)> {
+    pub(crate) fn write(&mut self, slices: &[IoSlice<'_>]) -> io::Result<(usize, bool)> {
         let taken = self.session.writer().write_vectored(slices)?;
         Ok((taken, !self.flush()?))
     }
 
     /// Sends buffered data; true if nothing is left.
-    pub fn flush(&mut self) -> io::Result<bool> {
+    pub(crate) fn flush(&mut self) -> io::Result<bool> {
         while self.session.wants_write() {
             match self.session.write_tls(&mut self.socket) {
                 Ok(0) => return Err(ErrorKind::WriteZero.into()),

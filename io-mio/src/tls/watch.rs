@@ -9,7 +9,7 @@ type Stamp = (i128, u64, u64);
 
 /// The state of the files when they were last read.
 #[derive(Default)]
-pub struct FileWatch {
+pub(crate) struct FileWatch {
     due_us: u64,
     /// Empty until the first check.
     read: Vec<Stamp>,
@@ -17,14 +17,14 @@ pub struct FileWatch {
 
 impl FileWatch {
     /// The time of the next check, if there is one.
-    pub fn deadline(&self, config: &Config) -> Option<u64> {
+    pub(crate) fn deadline(&self, config: &Config) -> Option<u64> {
         let active = config.tls_auto_reload_interval > 0 && super::wanted(config);
         active.then_some(self.due_us)
     }
 
     /// The present state of the files, if a check is due and they have changed. Pass it to [`FileWatch::has_read`] after
     /// reading them; without that, the next check finds them changed again.
-    pub fn changed(&mut self, config: &Config, now_us: u64) -> Option<Vec<Stamp>> {
+    pub(crate) fn changed(&mut self, config: &Config, now_us: u64) -> Option<Vec<Stamp>> {
         if self.deadline(config)? > now_us {
             return None;
         }
@@ -38,7 +38,7 @@ impl FileWatch {
     }
 
     /// Files in this state have been read.
-    pub fn has_read(&mut self, state: Vec<Stamp>) {
+    pub(crate) fn has_read(&mut self, state: Vec<Stamp>) {
         self.read = state;
     }
 }

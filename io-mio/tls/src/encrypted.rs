@@ -9,7 +9,7 @@ use pkcs8::{AlgorithmIdentifierRef, EncryptedPrivateKeyInfoRef, ObjectIdentifier
 const PKCS12_3DES: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.12.1.3");
 
 /// The content of an `ENCRYPTED PRIVATE KEY`.
-pub fn pkcs8(der: &[u8], password: &[u8]) -> Result<Vec<u8>, String> {
+pub(crate) fn pkcs8(der: &[u8], password: &[u8]) -> Result<Vec<u8>, String> {
     if scheme(der) == Some(PKCS12_3DES) {
         return checked(decrypt::pkcs12(der, password));
     }
@@ -23,7 +23,11 @@ pub fn pkcs8(der: &[u8], password: &[u8]) -> Result<Vec<u8>, String> {
 }
 
 /// The content of a block with the header `DEK-Info`.
-pub fn traditional(dek_info: &str, data: Vec<u8>, password: &[u8]) -> Result<Vec<u8>, String> {
+pub(crate) fn traditional(
+    dek_info: &str,
+    data: Vec<u8>,
+    password: &[u8],
+) -> Result<Vec<u8>, String> {
     let (name, _) = dek_info.split_once(',').unwrap_or((dek_info, ""));
     if !["AES-128-CBC", "AES-192-CBC", "AES-256-CBC", "DES-EDE3-CBC"].contains(&name) {
         return Err(unsupported(name));

@@ -10,7 +10,7 @@ mod p521;
 mod pem;
 mod pss;
 mod signatures;
-pub mod suites;
+mod suites;
 pub mod verify;
 
 pub use authorities::Authorities;

@@ -9,7 +9,7 @@ use rustls::{Error, NamedGroup, PeerMisbehaved};
 const UNCOMPRESSED: u8 = 4;
 
 #[derive(Debug)]
-pub struct Group;
+pub(crate) struct Group;
 
 impl SupportedKxGroup for Group {
     fn start(&self) -> Result<Box<dyn ActiveKeyExchange>, Error> {

@@ -15,7 +15,7 @@ use base64::engine::general_purpose::STANDARD;
 
 /// A block, not decoded yet.
 #[derive(Default)]
-pub struct Block {
+pub(crate) struct Block {
     pub label: String,
     /// The header `DEK-Info`: the cipher, a comma, and its initialisation vector.
     pub cipher: Option<String>,
@@ -24,7 +24,7 @@ pub struct Block {
 }
 
 impl Block {
-    pub fn bytes(&self) -> Result<Vec<u8>, String> {
+    pub(crate) fn bytes(&self) -> Result<Vec<u8>, String> {
         let Block { label, .. } = self;
         if !self.is_whole {
             return Err(format!("the line -----END {label}----- is missing"));
@@ -33,7 +33,7 @@ impl Block {
     }
 }
 
-pub fn blocks(text: &[u8]) -> Vec<Block> {
+pub(crate) fn blocks(text: &[u8]) -> Vec<Block> {
     let mut found: Vec<Block> = Vec::new();
     for line in String::from_utf8_lossy(text).split(['\n', '\r']) {
         let line = line.trim_start_matches('\u{feff}').trim();

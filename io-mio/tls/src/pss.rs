@@ -19,7 +19,7 @@ use rustls::{Error, SignatureAlgorithm, SignatureScheme};
 use std::sync::Arc;
 
 /// id-RSASSA-PSS.
-pub const NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.10");
+pub(crate) const NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.10");
 
 /// The names of the SHA-2 and SHA-3 functions are below this one.
 const NIST_HASHES: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.4.2");
@@ -54,12 +54,12 @@ static HASHES: [Hash; 3] = [
 ];
 
 /// TLS's signature schemes for keys of RSA-PSS.
-pub fn schemes() -> impl Iterator<Item = SignatureScheme> {
+pub(crate) fn schemes() -> impl Iterator<Item = SignatureScheme> {
     HASHES.iter().map(|hash| hash.scheme)
 }
 
 /// Whether the algorithm of a signature, in DER, is RSA-PSS with SHA-1, which is its default, or with an older hash.
-pub fn has_weak_hash(algorithm: &[u8]) -> bool {
+pub(crate) fn has_weak_hash(algorithm: &[u8]) -> bool {
     let Ok(algorithm) = AlgorithmIdentifierRef::from_der(algorithm) else {
         return true;
     };
@@ -77,14 +77,14 @@ fn hash_name(algorithm: AlgorithmIdentifierRef<'_>) -> Option<ObjectIdentifier> 
 }
 
 /// What verifies a handshake that a key of RSA-PSS has signed.
-pub fn handshake_verifier(scheme: SignatureScheme) -> Option<&'static RsaParameters> {
+pub(crate) fn handshake_verifier(scheme: SignatureScheme) -> Option<&'static RsaParameters> {
     let found = HASHES.iter().find(|hash| hash.scheme == scheme);
     found.map(|hash| hash.verifier)
 }
 
 /// A private key of RSA-PSS: an ordinary one that signs under other names.
 #[derive(Debug)]
-pub struct Key {
+pub(crate) struct Key {
     ordinary: Arc<dyn SigningKey>,
     /// The only scheme, if the certificate names a hash.
     only: Option<SignatureScheme>,
@@ -92,7 +92,10 @@ pub struct Key {
 
 impl Key {
     /// `None` unless the key is usable, and its certificate names RSA-PSS as its `algorithm`.
-    pub fn read(key: &PrivateKeyDer<'_>, algorithm: AlgorithmIdentifierRef<'_>) -> Option<Key> {
+    pub(crate) fn read(
+        key: &PrivateKeyDer<'_>,
+        algorithm: AlgorithmIdentifierRef<'_>,
+    ) -> Option<Key> {
         let inner = match key {
             _ if algorithm.oid != NAME => return None,
             PrivateKeyDer::Pkcs1(key) => key.secret_pkcs1_der(),

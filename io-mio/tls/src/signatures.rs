@@ -12,7 +12,7 @@ use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_
 use rustls::{DigitallySignedStruct, Error, ProtocolVersion};
 
 /// Checks that the peer has the private key of its certificate.
-pub fn verify_handshake(
+pub(crate) fn verify_handshake(
     version: ProtocolVersion,
     message: &[u8],
     certificate: &[u8],

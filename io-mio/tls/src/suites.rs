@@ -108,7 +108,10 @@ static TLS13: [(&str, SupportedCipherSuite); 3] = [
 ];
 
 /// The suites that the two directives select, or an error message for the log.
-pub fn selected(ciphers: &str, ciphersuites: &str) -> Result<Vec<SupportedCipherSuite>, String> {
+pub(crate) fn selected(
+    ciphers: &str,
+    ciphersuites: &str,
+) -> Result<Vec<SupportedCipherSuite>, String> {
     let mut found = tls13(ciphersuites)
         .ok_or_else(|| format!("Failed to configure ciphersuites: {ciphersuites}"))?;
     let tls12 = tls12(ciphers).ok_or_else(|| format!("Failed to configure ciphers: {ciphers}"))?;

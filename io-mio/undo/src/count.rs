@@ -7,7 +7,7 @@ use crate::select::Selector;
 use reprise_engine::resp::Output;
 use reprise_record::past::{Order, Past, Point};
 
-pub fn answer(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
+pub(crate) fn answer(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
     let selector = Selector::new(request);
     let (choice, filter) = (selector.choose(past)?, selector.by_target());
     let (mut changes, mut times_us) = (0, None);

@@ -8,7 +8,7 @@ use reprise_engine::undo::{Rights, is_label, is_receipt};
 use reprise_record::past::{RecordedChange, Target};
 
 /// The number of a change's fields.
-pub const FIELDS: usize = 13;
+pub(crate) const FIELDS: usize = 13;
 
 /// The most effects of a change that are shown, the most keys and words of each, and the most bytes of a word.
 const EFFECTS: usize = 20;
@@ -16,35 +16,35 @@ const WORDS: usize = 16;
 const WORD_BYTES: usize = 256;
 
 /// Writes the fields of a map.
-pub struct Map<'a>(pub &'a mut Output);
+pub(crate) struct Map<'a>(pub &'a mut Output);
 
 impl<'a> Map<'a> {
-    pub fn new(out: &'a mut Output, fields: usize) -> Map<'a> {
+    pub(crate) fn new(out: &'a mut Output, fields: usize) -> Map<'a> {
         out.map(fields);
         Map(out)
     }
 
     /// Begins a field; the caller writes its value.
-    pub fn field(&mut self, name: &str) -> &mut Output {
+    pub(crate) fn field(&mut self, name: &str) -> &mut Output {
         self.0.bulk(name.as_bytes());
         self.0
     }
 
-    pub fn text(&mut self, name: &str, text: Option<impl AsRef<[u8]>>) {
+    pub(crate) fn text(&mut self, name: &str, text: Option<impl AsRef<[u8]>>) {
         match (self.field(name), text) {
             (out, Some(text)) => out.bulk(text.as_ref()),
             (out, None) => out.null(),
         }
     }
 
-    pub fn number(&mut self, name: &str, number: Option<u64>) {
+    pub(crate) fn number(&mut self, name: &str, number: Option<u64>) {
         match (self.field(name), number) {
             (out, Some(number)) => out.int(number.try_into().unwrap_or(i64::MAX)),
             (out, None) => out.null(),
         }
     }
 
-    pub fn list(&mut self, name: &str, texts: &[impl AsRef<[u8]>]) {
+    pub(crate) fn list(&mut self, name: &str, texts: &[impl AsRef<[u8]>]) {
         let out = self.field(name);
         out.array(texts.len());
         texts.iter().for_each(|text| out.bulk(text.as_ref()));
@@ -52,7 +52,7 @@ impl<'a> Map<'a> {
 }
 
 /// The beginning of a text.
-pub fn cut(text: &[u8], most: usize) -> Vec<u8> {
+pub(crate) fn cut(text: &[u8], most: usize) -> Vec<u8> {
     match text.split_at_checked(most) {
         Some((first, [_, ..])) => [first, b"..."].concat(),
         _ => text.into(),
@@ -60,7 +60,7 @@ pub fn cut(text: &[u8], most: usize) -> Vec<u8> {
 }
 
 /// The [`FIELDS`] of a change without the head of their map, as far as a user may see them.
-pub fn change(found: &RecordedChange<'_>, rights: &Rights, resp3: bool) -> Vec<u8> {
+pub(crate) fn change(found: &RecordedChange<'_>, rights: &Rights, resp3: bool) -> Vec<u8> {
     let mut out = Output::default();
     out.resp3 = resp3;
     let (change, author, mut map) = (found.change, found.change.author.as_deref(), Map(&mut out));
@@ -129,7 +129,7 @@ fn effect(effect: &VisibleEffect<'_>, out: &mut Output) {
 }
 
 /// Who has made a change and how, in a few words.
-pub fn author(change: &Change<'_>) -> String {
+pub(crate) fn author(change: &Change<'_>) -> String {
     let command = change
         .command
         .to_ascii_uppercase()

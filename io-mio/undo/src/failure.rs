@@ -8,17 +8,17 @@ const OUT_OF_MEMORY: &str = "OOM Reading the recording for this needs more memor
 
 /// The text of an error reply, with its code.
 #[derive(Debug)]
-pub struct Failure(pub String);
+pub(crate) struct Failure(pub String);
 
-pub type Result<T = ()> = std::result::Result<T, Failure>;
+pub(crate) type Result<T = ()> = std::result::Result<T, Failure>;
 
 impl Failure {
-    pub fn is_out_of_memory(&self) -> bool {
+    pub(crate) fn is_out_of_memory(&self) -> bool {
         self.0 == OUT_OF_MEMORY
     }
 
     /// Whether the recording could not be read, for lack of data or of memory.
-    pub fn is_about_recording(&self) -> bool {
+    pub(crate) fn is_about_recording(&self) -> bool {
         self.is_out_of_memory() || self.0.starts_with("NOHISTORY")
     }
 }

@@ -17,7 +17,7 @@ const ELEMENTS_MAX: usize = 20_000;
 const NAME_BYTES: usize = 1 << 10;
 
 /// `HISTORY INFO`.
-pub fn info(past: &Past, request: &Request<'_>, out: &mut Output) {
+pub(crate) fn info(past: &Past, request: &Request<'_>, out: &mut Output) {
     let (gaps, mut map) = (past.gaps(), Map::new(out, 3));
     map.number("since", past.since_us());
     map.number("now", Some(request.question.now.unix_us));
@@ -30,7 +30,7 @@ pub fn info(past: &Past, request: &Request<'_>, out: &mut Output) {
 }
 
 /// `HISTORY CHANGES`.
-pub fn changes(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
+pub(crate) fn changes(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
     if request.elements.is_some() {
         return key(past, request, out);
     }
@@ -66,7 +66,7 @@ struct Entry {
 }
 
 /// `HISTORY KEY`; and `HISTORY CHANGES` with ELEMENTS, which any node of a cluster answers, also after the key's slot has moved.
-pub fn key(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
+pub(crate) fn key(past: &Past, request: &Request<'_>, out: &mut Output) -> Result {
     let (selector, question) = (Selector::new(request), request.question);
     let key = request.only_key().expect("the request was checked");
     let (count, elements) = (request.count.unwrap_or(20), request.elements.unwrap_or(100));

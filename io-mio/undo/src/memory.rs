@@ -18,13 +18,13 @@ pub struct Process {
 }
 
 /// Shared by the engine's thread and those that answer.
-pub struct Memory {
+pub(crate) struct Memory {
     process: Process,
     limit_bytes: AtomicU64,
 }
 
 impl Memory {
-    pub fn new(process: Process) -> Memory {
+    pub(crate) fn new(process: Process) -> Memory {
         let limit_bytes = u64::MAX.into();
         Memory {
             process,
@@ -32,12 +32,12 @@ impl Memory {
         }
     }
 
-    pub fn set_limit(&self, bytes: u64) {
+    pub(crate) fn set_limit(&self, bytes: u64) {
         self.limit_bytes.store(bytes, Relaxed);
     }
 
     /// The meter of a question that begins now: see [`Past::limit_memory`](reprise_record::past::Past::limit_memory).
-    pub fn meter(self: &Arc<Memory>) -> impl Fn(u64) -> u64 + use<> {
+    pub(crate) fn meter(self: &Arc<Memory>) -> impl Fn(u64) -> u64 + use<> {
         let memory = Arc::clone(self);
         let least_limit = (memory.process.resident_bytes)() + ALLOWANCE_BYTES;
         move |wanted| {
@@ -53,7 +53,7 @@ impl Memory {
         }
     }
 
-    pub fn purge(&self) {
+    pub(crate) fn purge(&self) {
         (self.process.purge)();
     }
 }

@@ -19,21 +19,21 @@ use reprise_record::past::{EventId, Filter, Order, Past, Point, RecordedChange};
 use std::str::FromStr;
 
 /// The receipt of a change that is a step of an undo, if it has one.
-pub fn receipt_of<'a>(change: &Change<'a>) -> Option<&'a [u8]> {
+pub(crate) fn receipt_of<'a>(change: &Change<'a>) -> Option<&'a [u8]> {
     let mut scripts = change.scripts.split(|byte| *byte == b' ');
     scripts.find(|word| is_receipt(word))
 }
 
 /// Where a change is.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Position {
+pub(crate) struct Position {
     pub id: EventId,
     pub unix_us: u64,
     pub offset: u64,
 }
 
 impl Position {
-    pub fn of(found: &RecordedChange<'_>) -> Position {
+    pub(crate) fn of(found: &RecordedChange<'_>) -> Position {
         Position {
             id: found.id,
             unix_us: found.change.unix_us,
@@ -44,7 +44,7 @@ impl Position {
 
 /// The changes that a plan has chosen.
 #[derive(Debug, PartialEq)]
-pub struct Receipt {
+pub(crate) struct Receipt {
     ids: [EventId; 2],
     last_us: u64,
     offsets: [u64; 2],
@@ -54,7 +54,7 @@ pub struct Receipt {
 
 impl Receipt {
     /// The changes from the first to the last that have this client and this command. Empty ones stand for any.
-    pub fn new([first, last]: [Position; 2], client: &[u8], command: &[u8]) -> Receipt {
+    pub(crate) fn new([first, last]: [Position; 2], client: &[u8], command: &[u8]) -> Receipt {
         Receipt {
             ids: [first.id, last.id],
             last_us: last.unix_us,
@@ -64,7 +64,7 @@ impl Receipt {
         }
     }
 
-    pub fn word(&self) -> String {
+    pub(crate) fn word(&self) -> String {
         let hex = |bytes: &[u8]| String::from_iter(bytes.iter().map(|it| format!("{it:02x}")));
         let ([first, last], [from, to]) = (self.ids, self.offsets);
         let (unix_us, client, command) = (self.last_us, hex(&self.client), hex(&self.command));
@@ -91,7 +91,7 @@ impl Receipt {
 }
 
 /// The receipts of the steps that a plan has come across, as far as they can be understood. Each has a number.
-pub struct Receipts<'a> {
+pub(crate) struct Receipts<'a> {
     question: &'a Question,
     all: Vec<Known<'a>>,
 }
@@ -105,7 +105,7 @@ struct Known<'a> {
 
 impl<'a> Receipts<'a> {
     /// Each word comes with the replication offset of a step that has it.
-    pub fn read(
+    pub(crate) fn read(
         past: &Past,
         question: &'a Question,
         words: impl Iterator<Item = (&'a [u8], u64)>,
@@ -135,13 +135,13 @@ impl<'a> Receipts<'a> {
     }
 
     /// The number of a step's receipt.
-    pub fn number_of(&self, change: &Change<'_>) -> Option<usize> {
+    pub(crate) fn number_of(&self, change: &Change<'_>) -> Option<usize> {
         let word = receipt_of(change)?;
         self.all.iter().position(|it| it.word == word)
     }
 
     /// The numbers of the receipts whose plans have chosen a change.
-    pub fn covering(&self, found: &RecordedChange<'_>) -> Vec<usize> {
+    pub(crate) fn covering(&self, found: &RecordedChange<'_>) -> Vec<usize> {
         let covers = |Known {
                           receipt, is_own, ..
                       }: &Known<'_>| {

@@ -14,7 +14,7 @@ const FILTERS: [&str; 8] = [
 ];
 
 /// A question with its options. Which of them it may have depends on its command.
-pub struct Request<'a> {
+pub(crate) struct Request<'a> {
     pub question: &'a Question,
     /// The patterns, and one set of names. A key must be in one of them, unless there are none.
     pub keys: Vec<Keys>,
@@ -37,7 +37,7 @@ pub struct Request<'a> {
 
 impl<'a> Request<'a> {
     /// A request without options.
-    pub fn blank(question: &'a Question) -> Request<'a> {
+    pub(crate) fn blank(question: &'a Question) -> Request<'a> {
         Request {
             question,
             keys: Vec::new(),
@@ -59,7 +59,7 @@ impl<'a> Request<'a> {
         }
     }
 
-    pub fn parse(question: &'a Question) -> Result<Request<'a>> {
+    pub(crate) fn parse(question: &'a Question) -> Result<Request<'a>> {
         let mut request = Request::blank(question);
         let mut names = HashSet::new();
         let (words, filters, own): (_, &[&str], &[&str]) =
@@ -124,7 +124,7 @@ impl<'a> Request<'a> {
     }
 
     /// The request's key, if it is about exactly one.
-    pub fn only_key(&self) -> Option<Key<'_>> {
+    pub(crate) fn only_key(&self) -> Option<Key<'_>> {
         let [Keys::Names(names)] = &self.keys[..] else {
             return None;
         };

@@ -13,30 +13,30 @@ use std::collections::{BTreeMap, BTreeSet};
 const TOOL: &[u8] = b"reprise-undo";
 
 /// The label of the undo that a change is a part of.
-pub fn label_of<'a>(change: &Change<'a>) -> Option<&'a [u8]> {
+pub(crate) fn label_of<'a>(change: &Change<'a>) -> Option<&'a [u8]> {
     let mut scripts = change.scripts.split(|byte| *byte == b' ');
     scripts.find(|name| is_label(name))
 }
 
 /// Whether a change came from a primary that has not told who made it.
-pub fn is_from_primary(change: &Change<'_>) -> bool {
+pub(crate) fn is_from_primary(change: &Change<'_>) -> bool {
     (change.author.as_ref()).is_some_and(|author| author.protocol == Protocol::Replication)
 }
 
 /// The name of an effect's command, which is the third line of its request.
-pub fn is_command(effect: &Effect<'_>, names: &[&str]) -> bool {
+pub(crate) fn is_command(effect: &Effect<'_>, names: &[&str]) -> bool {
     let line = effect.request.split(|byte| *byte == b'\n').nth(2);
     let name = line.unwrap_or_default().trim_ascii_end();
     (names.iter()).any(|it| name.eq_ignore_ascii_case(it.as_bytes()))
 }
 
 /// Whether an effect is `TOUCH linked key`: it says that a write on a key has changed another, such as a compaction's destination.
-pub fn is_linked_write(effect: &Effect<'_>) -> bool {
+pub(crate) fn is_linked_write(effect: &Effect<'_>) -> bool {
     is_command(effect, &["touch"])
 }
 
 /// Tests changes against the filter of a request.
-pub struct Selector<'a> {
+pub(crate) struct Selector<'a> {
     pub request: &'a Request<'a>,
     /// A change must pass all of the first, and one of the second unless there are none.
     commands: Vec<Filter>,
@@ -46,7 +46,7 @@ pub struct Selector<'a> {
 }
 
 impl<'a> Selector<'a> {
-    pub fn new(request: &'a Request<'a>) -> Selector<'a> {
+    pub(crate) fn new(request: &'a Request<'a>) -> Selector<'a> {
         let with = |set: &dyn Fn(&mut Filter)| {
             let mut filter = Filter::default();
             set(&mut filter);
@@ -77,7 +77,7 @@ impl<'a> Selector<'a> {
     }
 
     /// Whether the keys and the database of the request let a target pass. It is never about keys that its user may not read.
-    pub fn has_target(&self, target: Target<'_>) -> bool {
+    pub(crate) fn has_target(&self, target: Target<'_>) -> bool {
         let Request { keys, db, .. } = self.request;
         let rights = &self.request.question.rights;
         let has_db = |other| db.is_none_or(|db| db == other);
@@ -97,7 +97,7 @@ impl<'a> Selector<'a> {
     }
 
     /// Lets pass at least all changes that have such a target.
-    pub fn by_target(&self) -> Filter {
+    pub(crate) fn by_target(&self) -> Filter {
         let keys = &self.request.keys;
         Filter {
             keys: keys.first().filter(|_| keys.len() == 1).cloned(),
@@ -139,20 +139,20 @@ impl<'a> Selector<'a> {
     }
 
     /// Whether a list has a change.
-    pub fn lists(&self, found: &RecordedChange<'_>) -> bool {
+    pub(crate) fn lists(&self, found: &RecordedChange<'_>) -> bool {
         self.has_time(found.change)
             && self.has_origin(found)
             && found.targets().into_iter().any(|it| self.is_shown(it))
     }
 
     /// Whether keys only come to this node of a cluster by a change, or leave it.
-    pub fn is_move(&self, change: &Change<'_>) -> bool {
+    pub(crate) fn is_move(&self, change: &Change<'_>) -> bool {
         self.request.question.in_cluster
             && (change.author.is_none() || matches!(change.command, b"migrate" | b"restore-asking"))
     }
 
     /// Whether a change is one to undo, if it is not too early or too late.
-    pub fn undoes(&self, found: &RecordedChange<'_>) -> bool {
+    pub(crate) fn undoes(&self, found: &RecordedChange<'_>) -> bool {
         let (request, change) = (self.request, found.change);
         let is_meant = |label| {
             self.names_undos
@@ -174,7 +174,7 @@ impl<'a> Selector<'a> {
     }
 
     /// The newest changes before a point that `take` makes something of, the newest first.
-    pub fn newest<T>(
+    pub(crate) fn newest<T>(
         &self,
         past: &Past,
         (before, count): (Point, usize),
@@ -212,7 +212,7 @@ impl<'a> Selector<'a> {
     }
 
     /// The changes that the request is to undo.
-    pub fn choose(&'a self, past: &Past) -> Result<Choice<'a>> {
+    pub(crate) fn choose(&'a self, past: &Past) -> Result<Choice<'a>> {
         let request = self.request;
         let mut choice = Choice {
             selector: self,
@@ -241,7 +241,7 @@ impl<'a> Selector<'a> {
     }
 
     /// Whether the request is about something that a change writes, and its user may know of that.
-    pub fn is_visible(&self, found: &RecordedChange<'_>) -> bool {
+    pub(crate) fn is_visible(&self, found: &RecordedChange<'_>) -> bool {
         found.targets().into_iter().any(|it| self.is_shown(it))
     }
 }
@@ -277,7 +277,7 @@ fn check_reach(past: &Past, to: Point, question: &Question) -> Result {
 }
 
 /// The changes to undo.
-pub struct Choice<'a> {
+pub(crate) struct Choice<'a> {
     pub selector: &'a Selector<'a>,
     /// None of them is before this.
     pub from: Point,
@@ -293,7 +293,7 @@ enum Which {
 }
 
 impl Choice<'_> {
-    pub fn has(&self, found: &RecordedChange<'_>) -> bool {
+    pub(crate) fn has(&self, found: &RecordedChange<'_>) -> bool {
         match &self.which {
             Which::Matching => self.selector.undoes(found),
             Which::Undo(label) => {
@@ -304,7 +304,7 @@ impl Choice<'_> {
     }
 
     /// The client and the command that tell its changes from the others between the first and the last. Empty ones stand for any.
-    pub fn origin(&self) -> [&[u8]; 2] {
+    pub(crate) fn origin(&self) -> [&[u8]; 2] {
         let request = self.selector.request;
         match &self.which {
             Which::Matching => [request.client, request.command].map(Option::unwrap_or_default),

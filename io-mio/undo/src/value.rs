@@ -14,7 +14,7 @@ const ELEMENT_BYTES: usize = 1 << 10;
 type Element = (Vec<u8>, Option<Vec<u8>>);
 
 #[derive(Clone, PartialEq)]
-pub enum Value {
+pub(crate) enum Value {
     /// The recording lacks it.
     Unknown,
     /// There is not enough memory to work it out.
@@ -34,7 +34,12 @@ pub enum Value {
 impl Value {
     /// Reads a key's value. Of a large hash, set or sorted set it has the elements that are among `named`. With `only_named`,
     /// no other values of a hash are known.
-    pub fn of(state: &mut State<'_>, named: &[Vec<u8>], most: usize, only_named: bool) -> Value {
+    pub(crate) fn of(
+        state: &mut State<'_>,
+        named: &[Vec<u8>],
+        most: usize,
+        only_named: bool,
+    ) -> Value {
         let Some(preview) = state.preview() else {
             return Value::Absent;
         };
@@ -99,13 +104,13 @@ impl Value {
     }
 
     /// False only if both are known to be the same, or nothing is known to have been there.
-    pub fn differs_from(&self, other: &Value) -> bool {
+    pub(crate) fn differs_from(&self, other: &Value) -> bool {
         let is_present = |value: &Value| matches!(value, Value::Present { .. });
         let is_hidden = *self == Value::TooLarge || *other == Value::TooLarge;
         is_hidden || self != other && (is_present(self) || is_present(other))
     }
 
-    pub fn write(&self, out: &mut Output) {
+    pub(crate) fn write(&self, out: &mut Output) {
         match self {
             Value::Unknown => out.bulk(b"unknown"),
             Value::TooLarge => out.bulk(b"too-large"),

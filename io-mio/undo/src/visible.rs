@@ -6,7 +6,7 @@ use reprise_record::past::{RecordedChange, Target};
 use std::borrow::Cow;
 
 /// Whether a user may know that something was written.
-pub fn may_see(rights: &Rights, target: Target<'_>) -> bool {
+pub(crate) fn may_see(rights: &Rights, target: Target<'_>) -> bool {
     match target {
         Target::Key(key) => rights.may_read(key.db, key.name),
         Target::Database(db) => rights.may_use(db),
@@ -20,13 +20,17 @@ pub fn may_see(rights: &Rights, target: Target<'_>) -> bool {
 }
 
 /// Whether a user may know of an effect at all.
-pub fn may_see_effect(rights: &Rights, found: &RecordedChange<'_>, effect: &Effect<'_>) -> bool {
+pub(crate) fn may_see_effect(
+    rights: &Rights,
+    found: &RecordedChange<'_>,
+    effect: &Effect<'_>,
+) -> bool {
     let targets = found.targets_of(effect);
     targets.iter().any(|it| may_see(rights, *it)) || targets.is_empty() && rights.may_read_all(None)
 }
 
 /// The part of an effect that a user may see.
-pub struct VisibleEffect<'a> {
+pub(crate) struct VisibleEffect<'a> {
     pub db: usize,
     pub cause: Cause,
     /// The keys that it writes.
@@ -35,7 +39,7 @@ pub struct VisibleEffect<'a> {
 }
 
 impl<'a> VisibleEffect<'a> {
-    pub fn of(
+    pub(crate) fn of(
         rights: &Rights,
         found: &RecordedChange<'a>,
         effect: &Effect<'a>,

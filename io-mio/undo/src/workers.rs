@@ -29,13 +29,13 @@ thread_local! {
 }
 
 /// Work that gets the state of its thread.
-pub struct Job<S> {
+pub(crate) struct Job<S> {
     pub work: Box<dyn FnOnce(&mut S) + Send>,
     pub rescue: Rescue,
 }
 
 /// Each thread keeps an `S` from job to job. There are none until the first job.
-pub struct Workers<S> {
+pub(crate) struct Workers<S> {
     jobs: Sender<Job<S>>,
     shared: Arc<Shared<S>>,
 }
@@ -49,7 +49,7 @@ struct Shared<S> {
 
 impl<S: Default + 'static> Workers<S> {
     /// The threads begin with `bind_thread`. The program's own hook for panics must be set before the first job.
-    pub fn new(bind_thread: impl Fn() + Send + Sync + 'static) -> Workers<S> {
+    pub(crate) fn new(bind_thread: impl Fn() + Send + Sync + 'static) -> Workers<S> {
         let (jobs, inbox) = channel();
         let shared = Arc::new(Shared {
             inbox: Mutex::new(inbox),
@@ -61,7 +61,7 @@ impl<S: Default + 'static> Workers<S> {
     }
 
     /// Has a job done, while `open` jobs are open, this one included.
-    pub fn send(&self, job: Job<S>, open: usize) {
+    pub(crate) fn send(&self, job: Job<S>, open: usize) {
         let shared = &self.shared;
         if shared.panics.load(Relaxed) >= PANICS {
             return (job.rescue)("it has failed too often, and is off until the server restarts");

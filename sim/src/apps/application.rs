@@ -17,7 +17,7 @@ use crate::rng::Rng;
 use crate::time::Micros;
 
 /// A client with a job and checks of its own.
-pub trait Application {
+pub(crate) trait Application {
     /// When to call [`Application::tick`] next.
     fn wake_at(&self) -> Option<Micros>;
 
@@ -47,7 +47,7 @@ pub trait Application {
 }
 
 /// An application of a world, on this host. It begins nothing after the end of chaos.
-pub fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dyn Application> {
+pub(crate) fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dyn Application> {
     match plan.job {
         Job::Blunder => Box::new(CarelessOperator::new(world, host)),
         Job::Cache => Box::new(CachingClient::new(plan, world, host, rng)),

@@ -267,7 +267,7 @@ fn invalidated_keys(reply: &Reply) -> Option<&Reply> {
 }
 
 impl CachingClient {
-    pub fn new(plan: AppPlan, world: &Plan, host: Host, mut rng: Rng) -> CachingClient {
+    pub(crate) fn new(plan: AppPlan, world: &Plan, host: Host, mut rng: Rng) -> CachingClient {
         // (The first client uses these groups.)
         let group = rng.below(3) as u16 * 2 % world.groups.max(1);
         let mut reads = workload::audit(group);

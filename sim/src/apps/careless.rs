@@ -52,7 +52,7 @@ struct Pipeline {
 }
 
 impl CarelessOperator {
-    pub fn new(world: &Plan, host: Host) -> CarelessOperator {
+    pub(crate) fn new(world: &Plan, host: Host) -> CarelessOperator {
         CarelessOperator {
             host,
             until: world.chaos_until,

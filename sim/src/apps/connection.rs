@@ -31,11 +31,11 @@ pub(super) struct Received {
 }
 
 impl Connection {
-    pub fn open(env: &mut Context<'_>, host: Host, node: u16) -> Connection {
+    pub(crate) fn open(env: &mut Context<'_>, host: Host, node: u16) -> Connection {
         Connection::open_at(env, host, node, CLIENT_PORT)
     }
 
-    pub fn open_at(env: &mut Context<'_>, host: Host, node: u16, port: u16) -> Connection {
+    pub(crate) fn open_at(env: &mut Context<'_>, host: Host, node: u16, port: u16) -> Connection {
         Connection {
             node,
             end: env.net.connect(env.now, host, node, port),
@@ -47,43 +47,48 @@ impl Connection {
         }
     }
 
-    pub fn close(self, env: &mut Context<'_>) {
+    pub(crate) fn close(self, env: &mut Context<'_>) {
         env.net.close(env.now, self.end);
     }
 
     /// Drops all that arrives from now on.
-    pub fn ignore_replies(&mut self) {
+    pub(crate) fn ignore_replies(&mut self) {
         self.speaks_resp = false;
     }
 
-    pub fn conn(&self) -> ConnRef {
+    pub(crate) fn conn(&self) -> ConnRef {
         self.end.conn
     }
 
     /// Whether this is its end.
-    pub fn is_at(&self, end: EndRef) -> bool {
+    pub(crate) fn is_at(&self, end: EndRef) -> bool {
         self.end == end
     }
 
     /// Whether it is open, and the network has taken all that was to be sent.
-    pub fn has_sent_all(&self) -> bool {
+    pub(crate) fn has_sent_all(&self) -> bool {
         self.is_open && self.unsent.is_empty()
     }
 
     /// Sends a command, as soon as the connection is open.
-    pub fn send(&mut self, env: &mut Context<'_>, argv: &[impl AsRef<[u8]>]) {
+    pub(crate) fn send(&mut self, env: &mut Context<'_>, argv: &[impl AsRef<[u8]>]) {
         resp::encode_request(&mut self.unsent, argv);
         self.flush(env);
     }
 
     /// Sends bytes, as soon as the connection is open.
-    pub fn send_bytes(&mut self, env: &mut Context<'_>, bytes: &[u8]) {
+    pub(crate) fn send_bytes(&mut self, env: &mut Context<'_>, bytes: &[u8]) {
         self.unsent.extend_from_slice(bytes);
         self.flush(env);
     }
 
     /// Handles an event; those of other connections bring nothing.
-    pub fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) -> Received {
+    pub(crate) fn on_notice(
+        &mut self,
+        env: &mut Context<'_>,
+        end: EndRef,
+        notice: &Notice,
+    ) -> Received {
         match notice {
             _ if end != self.end => Received::default(),
             Notice::Connected | Notice::Writable | Notice::Accepted { .. } => {

@@ -35,7 +35,7 @@ struct Request {
 }
 
 impl DurableWriter {
-    pub fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> DurableWriter {
+    pub(crate) fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> DurableWriter {
         DurableWriter {
             pause_us: plan.pause_us,
             host,

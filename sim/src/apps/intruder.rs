@@ -86,7 +86,7 @@ struct Attempt {
 }
 
 impl Intruder {
-    pub fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Intruder {
+    pub(crate) fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Intruder {
         Intruder {
             pause_us: plan.pause_us,
             host,

@@ -51,7 +51,7 @@ struct Subscriber {
 }
 
 impl Messages {
-    pub fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Messages {
+    pub(crate) fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Messages {
         Messages {
             pause_us: plan.pause_us,
             host,

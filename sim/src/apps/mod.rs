@@ -18,8 +18,8 @@ mod search;
 mod slot_mover;
 mod tickets;
 
-pub use application::{Application, start};
-pub use queue::QUEUE;
+pub(crate) use application::{Application, start};
+pub(crate) use queue::QUEUE;
 
 use crate::checkers::copies::Copies;
 use crate::checkers::primary_terms::PrimaryTerms;

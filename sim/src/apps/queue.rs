@@ -10,7 +10,7 @@ use crate::resp::Reply;
 use crate::time::Micros;
 
 /// The list on which consumers block.
-pub const QUEUE: &str = "{app}queue";
+pub(crate) const QUEUE: &str = "{app}queue";
 const CONSUMED: &str = "{app}consumed";
 const COUNT: &str = "{app}count";
 

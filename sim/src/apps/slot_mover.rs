@@ -64,7 +64,7 @@ enum MoveStage {
 }
 
 impl SlotMover {
-    pub fn new(plan: AppPlan, world: &Plan, host: Host, mut rng: Rng) -> SlotMover {
+    pub(crate) fn new(plan: AppPlan, world: &Plan, host: Host, mut rng: Rng) -> SlotMover {
         let targets = |group| (0..SHARDS).map(move |target| (group, target));
         // Several operators, whose hosts follow each other, divide the groups among them.
         let movers = world.apps.iter().filter(|app| app.job == plan.job).count() as u16;

@@ -98,7 +98,7 @@ const SPARED: &[&str] = &[
 const VALUES: &str = "yes no -1 0 1 2 10 100 1024 65535 1048576 2147483647 4294967295 9223372036854775807 18446744073709551615";
 
 /// In place of a command: the rest is sent together with the next blunder.
-pub const PAUSE: &str = "...";
+pub(crate) const PAUSE: &str = "...";
 
 /// Executes the command in `ARGV`.
 const SCRIPT: &str = "return(redis.pcall(unpack(ARGV)))";
@@ -127,7 +127,7 @@ pub struct Blunder {
     pub at_us: Micros,
     /// To which node.
     pub node: u16,
-    /// The commands, separated by ` ; `, and perhaps [`PAUSE`]. Some words stand for others when they are sent:
+    /// The commands, separated by ` ; `, and perhaps `PAUSE`. Some words stand for others when they are sent:
     ///
     /// | word | stands for |
     /// |---|---|

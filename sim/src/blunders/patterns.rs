@@ -5,7 +5,7 @@
 
 /// Parts that several patterns have.
 #[rustfmt::skip]
-pub const RULES: &[(&str, &str)] = &[
+pub(crate) const RULES: &[(&str, &str)] = &[
     ("address", "($host 6379|$host 6379|$host 6379|$host 6379|$host (16379|11211|1|0|65535)|(10.0.9.9|nowhere|::1|0.0.0.0) 6379)"),
     ("slot", "($used|$used|$used|0|16383|<0..16383>)"),
     ("range", "($around|$around|0 16383|0 5460|5461 10922|10923 16383|<0..8000> <8000..16383>)"),
@@ -28,7 +28,7 @@ pub const RULES: &[(&str, &str)] = &[
 
 /// For any server with data.
 #[rustfmt::skip]
-pub const ANY: &[&str] = &[
+pub(crate) const ANY: &[&str] = &[
     r"ACL SETUSER peer (on|off|reset|>secret +\@all ~* &*|-\@admin)",
     "ACL (DELUSER peer|SAVE|LOAD)",
     "BGREWRITEAOF",
@@ -68,7 +68,7 @@ pub const ANY: &[&str] = &[
 
 /// What a faulty tool sends that poses as a replica, or as the source of a migration.
 #[rustfmt::skip]
-pub const TOOL: &[&str] = &[
+pub(crate) const TOOL: &[&str] = &[
     "$ack",
     "$mode",
     "$mode ; $mode ; (... ;|) $mode",
@@ -85,11 +85,11 @@ pub const TOOL: &[&str] = &[
 ];
 
 /// Writes that come between the orders.
-pub const WRITE: &str = "(INCR {g0}any:n0|SET {g0}any:n0 1 PX <1..300>|RPUSH {g0}any:l0 x|HSETEX {g0}any:h0 PX <1..300> FIELDS 1 m0 1)";
+pub(crate) const WRITE: &str = "(INCR {g0}any:n0|SET {g0}any:n0 1 PX <1..300>|RPUSH {g0}any:l0 x|HSETEX {g0}any:h0 PX <1..300> FIELDS 1 m0 1)";
 
 /// For the nodes of a cluster.
 #[rustfmt::skip]
-pub const CLUSTER: &[&str] = &[
+pub(crate) const CLUSTER: &[&str] = &[
     "CLUSTER (ADDSLOTS|DELSLOTS) $slot",
     "CLUSTER (ADDSLOTSRANGE|DELSLOTSRANGE) $range",
     "CLUSTER BUMPEPOCH",
@@ -120,7 +120,7 @@ pub const CLUSTER: &[&str] = &[
 
 /// For Sentinels.
 #[rustfmt::skip]
-pub const SENTINEL: &[&str] = &[
+pub(crate) const SENTINEL: &[&str] = &[
     "CLIENT KILL TYPE (normal|pubsub)",
     "CLIENT PAUSE <0..1500>",
     "INFO",

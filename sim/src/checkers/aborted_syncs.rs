@@ -10,7 +10,7 @@ const ABORTS_MAX: u32 = 10;
 
 /// Follows the log of one process.
 #[derive(Clone, Debug, Default)]
-pub struct AbortedSyncs {
+pub(crate) struct AbortedSyncs {
     /// The last line was about an output limit: the next one names the replica.
     is_overrun: bool,
     /// For each replica's address: how often that has happened since it last synchronised.
@@ -19,7 +19,7 @@ pub struct AbortedSyncs {
 
 impl AbortedSyncs {
     /// The node has logged a line.
-    pub fn on_log(&mut self, node: u16, at: Micros, line: &str) -> Option<Violation> {
+    pub(crate) fn on_log(&mut self, node: u16, at: Micros, line: &str) -> Option<Violation> {
         let is_overrun = line.ends_with("for overcoming of output buffer limits.");
         let was_overrun = std::mem::replace(&mut self.is_overrun, is_overrun);
         let between = |start: &str, end: &str| Some(line.strip_prefix(start)?.split_once(end)?.0);

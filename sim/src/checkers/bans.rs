@@ -9,7 +9,7 @@ const BAN_US: Micros = 990 * MS;
 
 /// Follows the members that each node knows.
 #[derive(Debug, Default)]
-pub struct Bans {
+pub(crate) struct Bans {
     /// For a node and one that it has forgotten: when it did.
     since: BTreeMap<(u16, u16), Micros>,
     /// The nodes that an operator has introduced. The order may take effect at any later time, and in both directions.
@@ -20,25 +20,25 @@ pub struct Bans {
 
 impl Bans {
     /// The node's process ended. Bans are kept only in memory.
-    pub fn gone(&mut self, node: u16) {
+    pub(crate) fn gone(&mut self, node: u16) {
         self.since.retain(|(own, _), _| *own != node);
     }
 
     /// An operator tells some node to meet this one, at this address.
-    pub fn on_meet(&mut self, node: u16, address: u16) {
+    pub(crate) fn on_meet(&mut self, node: u16, address: u16) {
         self.introduced.insert(node);
         self.addresses.insert(address);
     }
 
     /// A node gets another address. A late order introduces whoever has the one that it names.
-    pub fn on_new_address(&mut self, node: u16, address: u16) {
+    pub(crate) fn on_new_address(&mut self, node: u16, address: u16) {
         if self.addresses.contains(&address) {
             self.introduced.insert(node);
         }
     }
 
     /// Checks a change of the members that a node knows.
-    pub fn observe(
+    pub(crate) fn observe(
         &mut self,
         node: u16,
         at: Micros,

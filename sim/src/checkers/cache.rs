@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 /// What one connection has read, and was not told to forget.
 #[derive(Debug, Default)]
-pub struct Cache {
+pub(crate) struct Cache {
     values: BTreeMap<Vec<u8>, Reply>,
     /// The keys of `values` that have been read with another value, and that value.
     stale: BTreeMap<Vec<u8>, Reply>,
@@ -16,7 +16,7 @@ pub struct Cache {
 
 impl Cache {
     /// A key was read.
-    pub fn on_read(&mut self, key: &[u8], value: Reply) {
+    pub(crate) fn on_read(&mut self, key: &[u8], value: Reply) {
         if *self
             .values
             .entry(key.into())
@@ -28,7 +28,7 @@ impl Cache {
     }
 
     /// The keys of an invalidation message; null for all. Returns whether the cache had any of them.
-    pub fn on_invalidation(&mut self, keys: &Reply) -> bool {
+    pub(crate) fn on_invalidation(&mut self, keys: &Reply) -> bool {
         let stays = |key: &Vec<u8>, _: &mut Reply| match keys {
             Reply::Array(keys) => !keys.contains(&Reply::bulk(&key[..])),
             other => *other != Reply::Nil,
@@ -40,7 +40,7 @@ impl Cache {
     }
 
     /// Describes a stale value. It breaks the invariant if it is still there after a round trip without reads.
-    pub fn stale_value(&self) -> Option<String> {
+    pub(crate) fn stale_value(&self) -> Option<String> {
         let (key, new) = self.stale.first_key_value()?;
         let [old, new] = [&self.values[key], new].map(crate::history::show);
         Some(format!(

@@ -12,7 +12,7 @@ const SLACK_US: Micros = 20 * MS;
 
 /// What decides whether one process may stand.
 #[derive(Clone, Debug, Default)]
-pub struct Candidacy {
+pub(crate) struct Candidacy {
     failure: Option<Failure>,
     /// Since when it has been a replica without a link.
     unlinked_since: Option<Micros>,
@@ -30,7 +30,7 @@ struct Failure {
 impl Candidacy {
     /// Notes that the replica's view has changed. `failed`: its primary, if that counts as failed. `rank`: how many siblings
     /// have newer data.
-    pub fn on_view(&mut self, now: Micros, failed: Option<u16>, rank: u64) {
+    pub(crate) fn on_view(&mut self, now: Micros, failed: Option<u16>, rank: u64) {
         if self.failure.map(|failure| failure.primary) != failed {
             self.failure = failed.map(|primary| Failure {
                 primary,
@@ -41,12 +41,18 @@ impl Candidacy {
     }
 
     /// Says whether it is a replica without a link.
-    pub fn set_unlinked(&mut self, now: Micros, is_unlinked: bool) {
+    pub(crate) fn set_unlinked(&mut self, now: Micros, is_unlinked: bool) {
         self.unlinked_since = is_unlinked.then(|| self.unlinked_since.unwrap_or(now));
     }
 
     /// Checks an election that it has begun by itself. `max_age`: for how long it may have been without a link.
-    pub fn judge(&self, node: u16, now: Micros, rank: u64, max_age: Micros) -> Option<Violation> {
+    pub(crate) fn judge(
+        &self,
+        node: u16,
+        now: Micros,
+        rank: u64,
+        max_age: Micros,
+    ) -> Option<Violation> {
         let failure = self.failure?;
         let (waited, rank) = (now - failure.since, rank.min(failure.rank));
         let age = self

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks bus messages and the nodes' views.
 #[derive(Debug, Default)]
-pub struct Cluster {
+pub(crate) struct Cluster {
     /// For each voter and epoch: the candidate that got its vote.
     votes: BTreeMap<(u16, u64), Host>,
     /// For each node: the epochs to which its present process is bound, and those of earlier processes.
@@ -36,7 +36,7 @@ struct Bound {
 
 impl Cluster {
     /// The node's process ended: its successors are bound to the same epochs.
-    pub fn gone(&mut self, node: u16) {
+    pub(crate) fn gone(&mut self, node: u16) {
         let [now, before] = self.bound.entry(node).or_default();
         before.current = before.current.max(now.current);
         before.config = before.config.max(now.config);
@@ -44,20 +44,20 @@ impl Cluster {
     }
 
     /// The node was reset: it is a primary without slots, in any epoch.
-    pub fn on_reset(&mut self, node: u16) {
+    pub(crate) fn on_reset(&mut self, node: u16) {
         for bound in self.bound.entry(node).or_default() {
             bound.config = 0;
         }
     }
 
     /// The node has got an older `nodes.conf`: nothing binds it.
-    pub fn on_rollback(&mut self, node: u16) {
+    pub(crate) fn on_rollback(&mut self, node: u16) {
         self.bound.remove(&node);
         self.votes.retain(|(voter, _), _| *voter != node);
     }
 
     /// Checks a packet that a node sent to a peer.
-    pub fn on_packet(
+    pub(crate) fn on_packet(
         &mut self,
         node: u16,
         peer: Host,
@@ -99,7 +99,12 @@ impl Cluster {
     }
 
     /// Checks the view of a node.
-    pub fn observe(&mut self, node: u16, at: Micros, probe: &ClusterProbe) -> Option<Violation> {
+    pub(crate) fn observe(
+        &mut self,
+        node: u16,
+        at: Micros,
+        probe: &ClusterProbe,
+    ) -> Option<Violation> {
         if !probe.primary {
             return None;
         }
@@ -123,13 +128,13 @@ impl Cluster {
     }
 
     /// Whether all nodes report `ok` and the same slot owners (C5).
-    pub fn converged(views: &[ClusterProbe]) -> bool {
+    pub(crate) fn converged(views: &[ClusterProbe]) -> bool {
         views.iter().all(|view| view.state_ok)
             && views.windows(2).all(|pair| pair[0].slots == pair[1].slots)
     }
 
     /// Names two owners of slots that have the same epoch (C2).
-    pub fn collision(views: &[ClusterProbe]) -> Option<String> {
+    pub(crate) fn collision(views: &[ClusterProbe]) -> Option<String> {
         let owners: BTreeSet<&str> = views
             .iter()
             .flat_map(|view| view.slots.iter().map(|(.., owner)| owner.as_str()))

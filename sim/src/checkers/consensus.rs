@@ -16,11 +16,11 @@ type Term = [u64; 2];
 type Position = [u64; 4];
 
 /// A broken invariant, and what the member has done.
-pub type Breach = (Invariant, String);
+pub(crate) type Breach = (Invariant, String);
 
 /// See the module's documentation. Members are known by their names.
 #[derive(Debug, Default)]
-pub struct Consensus {
+pub(crate) struct Consensus {
     /// The terms that each member has shown as its vote.
     votes: BTreeMap<u64, BTreeSet<Term>>,
     /// The newest position that each member has ever had.
@@ -40,7 +40,7 @@ struct Office {
 
 impl Consensus {
     /// Notes what a member may have told the others. Returns whether its vote has gone back (G3).
-    pub fn note(&mut self, member: &GroupProbe) -> Option<Breach> {
+    pub(crate) fn note(&mut self, member: &GroupProbe) -> Option<Breach> {
         let reached = self.reached.entry(member.name).or_default();
         *reached = member.position.max(*reached);
         let votes = self.votes.entry(member.name).or_default();
@@ -52,7 +52,7 @@ impl Consensus {
     }
 
     /// G4 and G5 for a member that a turn has changed like this.
-    pub fn check_leader(&mut self, before: &GroupProbe, after: &GroupProbe) -> Vec<Breach> {
+    pub(crate) fn check_leader(&mut self, before: &GroupProbe, after: &GroupProbe) -> Vec<Breach> {
         let Some(group) = after.group.filter(|_| after.leads) else {
             return Vec::new();
         };

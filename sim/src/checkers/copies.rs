@@ -36,7 +36,7 @@ impl Progress {
 
 impl Copies {
     /// A replica has applied the stream of a term up to this offset.
-    pub fn observe(&mut self, term: u32, node: u16, at: Micros, offset: u64) {
+    pub(crate) fn observe(&mut self, term: u32, node: u16, at: Micros, offset: u64) {
         self.0.entry((term, node)).or_default().add(at, offset);
     }
 
@@ -49,7 +49,11 @@ impl Copies {
     }
 
     /// Looks for a write that too few replicas had when it was acknowledged. `needed`: how many a node waits for.
-    pub fn judge(&self, history: &History, needed: impl Fn(u16) -> usize) -> Option<Violation> {
+    pub(crate) fn judge(
+        &self,
+        history: &History,
+        needed: impl Fn(u16) -> usize,
+    ) -> Option<Violation> {
         let mut by_term: BTreeMap<usize, Vec<&Op>> = BTreeMap::new();
         for op in &history.ops {
             if let Some(term) = history.executed_in(op) {

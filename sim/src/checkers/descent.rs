@@ -9,21 +9,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Remembers which slots each history of data was written for.
 #[derive(Debug, Default)]
-pub struct Descent {
+pub(crate) struct Descent {
     /// For each replication id: the ranges of slots that a primary has owned under it.
     owned: BTreeMap<[u8; 40], BTreeSet<(u16, u16)>>,
 }
 
 impl Descent {
     /// Records the ranges of slots that a node owns.
-    pub fn observe(&mut self, standing: &Standing, slots: &[(u16, u16)]) {
+    pub(crate) fn observe(&mut self, standing: &Standing, slots: &[(u16, u16)]) {
         if standing.primary {
             self.owned.entry(standing.replid).or_default().extend(slots);
         }
     }
 
     /// Checks a replica that has been elected to own these slots. It gets none if they have just left its shard.
-    pub fn judge(
+    pub(crate) fn judge(
         &self,
         node: u16,
         at: Micros,

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 const MAX_LINES: usize = 20;
 
 /// A line for each key that differs, each after a line break. `places` say where the dumps are from, as in "on n0".
-pub fn describe(dumps: [&[DumpedKey]; 2], places: [&str; 2]) -> String {
+pub(crate) fn describe(dumps: [&[DumpedKey]; 2], places: [&str; 2]) -> String {
     let mut pairs: BTreeMap<_, [Option<&DumpedKey>; 2]> = BTreeMap::new();
     for (side, dump) in dumps.into_iter().enumerate() {
         for key in dump {

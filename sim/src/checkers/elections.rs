@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// The ledger of votes.
 #[derive(Debug, Default)]
-pub struct Elections {
+pub(crate) struct Elections {
     /// For each candidate and epoch: its voters, and whether each was a primary.
     votes: BTreeMap<(u16, u64), BTreeMap<u16, bool>>,
 }
@@ -17,7 +17,7 @@ pub struct Elections {
 impl Elections {
     /// A node has sent a packet to a peer. `is_primary`: it is one now. (A packet shows the role that was durable when
     /// it was made, and a node that has just been elected votes at once.)
-    pub fn on_packet(&mut self, node: u16, is_primary: bool, peer: u16, packet: &Packet) {
+    pub(crate) fn on_packet(&mut self, node: u16, is_primary: bool, peer: u16, packet: &Packet) {
         if packet.kind == VOTE && !packet.is_trial {
             let voters = self.votes.entry((peer, packet.current_epoch)).or_default();
             voters.insert(node, is_primary || packet.from_primary);
@@ -25,7 +25,13 @@ impl Elections {
     }
 
     /// Checks a node that has become a primary in this epoch. `primaries`: how many have slots, the replaced one included.
-    pub fn judge(&self, node: u16, at: Micros, epoch: u64, primaries: usize) -> Option<Violation> {
+    pub(crate) fn judge(
+        &self,
+        node: u16,
+        at: Micros,
+        epoch: u64,
+        primaries: usize,
+    ) -> Option<Violation> {
         let voters = self.votes.get(&(node, epoch)).cloned().unwrap_or_default();
         let of_primaries = voters.values().filter(|is_primary| **is_primary).count();
         (of_primaries <= primaries / 2).then(|| {

@@ -18,7 +18,7 @@ type Image = BTreeMap<String, Vec<u8>>;
 
 /// Follows the replicas through their full synchronisations.
 #[derive(Debug, Default)]
-pub struct FullSyncs {
+pub(crate) struct FullSyncs {
     replicas: BTreeMap<u16, Replica>,
     /// The ids that primaries have had, and whether each began a history instead of continuing one.
     primary_ids: BTreeMap<Id, bool>,
@@ -38,12 +38,12 @@ struct Replica {
 
 impl FullSyncs {
     /// The node's process ended.
-    pub fn gone(&mut self, node: u16) {
+    pub(crate) fn gone(&mut self, node: u16) {
         self.replicas.remove(&node);
     }
 
     /// Handles a line of a node's log.
-    pub fn on_log(&mut self, node: u16, line: &str) -> Option<SyncMoment> {
+    pub(crate) fn on_log(&mut self, node: u16, line: &str) -> Option<SyncMoment> {
         if line.starts_with("REPLICAOF ") || line.starts_with("MASTER MODE enabled") {
             self.replicas.get_mut(&node)?.is_unordered = false;
         }
@@ -51,14 +51,14 @@ impl FullSyncs {
     }
 
     /// A node is a primary.
-    pub fn observe_primary(&mut self, node: u16, standing: &Standing) {
+    pub(crate) fn observe_primary(&mut self, node: u16, standing: &Standing) {
         self.replicas.remove(&node);
         (self.primary_ids.entry(standing.replid)).or_insert(standing.previous.is_none());
     }
 
     /// Checks a replica after a turn. `disk` is `None` if operators or faults have changed its files. Returns whether it has
     /// just ended a full synchronisation.
-    pub fn observe_replica(
+    pub(crate) fn observe_replica(
         &mut self,
         (node, at): (u16, Micros),
         standing: &Standing,

@@ -11,19 +11,19 @@ const AFTERMATH_US: Micros = 4 * SEC;
 
 /// The times in which a server could not answer.
 #[derive(Debug, Default)]
-pub struct Hangs {
+pub(crate) struct Hangs {
     excuses: Vec<(u16, Range<Micros>)>,
 }
 
 impl Hangs {
     /// In this time a node does not run, or clients may not reach it.
-    pub fn excuse(&mut self, node: u16, time: Range<Micros>) {
+    pub(crate) fn excuse(&mut self, node: u16, time: Range<Micros>) {
         self.excuses
             .push((node, time.start..time.end + AFTERMATH_US));
     }
 
     /// Looks for an operation that was the first on its connection for longer than this. Only `is_eager` clients count.
-    pub fn judge(
+    pub(crate) fn judge(
         &self,
         history: &History,
         bound_us: Micros,

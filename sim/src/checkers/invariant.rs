@@ -177,7 +177,7 @@ invariants! {
 
 impl Invariant {
     /// The code that comments cite, such as `D2`.
-    pub fn code(self) -> &'static str {
+    pub(crate) fn code(self) -> &'static str {
         self.row().0
     }
 

@@ -27,7 +27,7 @@ mod parts;
 mod search;
 mod states;
 
-pub use effect::reads_only;
+pub(crate) use effect::reads_only;
 
 use super::Violation;
 use crate::history::{Fork, History, OPERATOR, Op, Outcome};
@@ -38,7 +38,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Limits of the search.
 #[derive(Clone, Copy, Debug)]
-pub struct Limits {
+pub(crate) struct Limits {
     /// The most configurations to try for one group in one term.
     pub configurations: usize,
     /// A term with more possible initial states is not searched: it would take long, and everything would be possible.
@@ -51,7 +51,7 @@ pub struct Limits {
 
 /// Which keys the servers may evict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Evictable {
+pub(crate) enum Evictable {
     /// No key.
     None,
     /// The keys with a deadline.
@@ -83,7 +83,7 @@ impl Default for Limits {
 
 /// The result of the search.
 #[derive(Debug, Default)]
-pub struct Verdict {
+pub(crate) struct Verdict {
     /// The first group whose history has no explanation, if any.
     pub violations: Vec<Violation>,
     /// Number of the clients' answered operations for which an order was found, for the whole group or for each part.
@@ -98,7 +98,7 @@ enum Finding {
 }
 
 /// Checks a whole history.
-pub fn check(history: &History, limits: Limits) -> Verdict {
+pub(crate) fn check(history: &History, limits: Limits) -> Verdict {
     let mut groups: BTreeMap<u16, Vec<&Op>> = BTreeMap::new();
     for op in &history.ops {
         groups.entry(op.group).or_default().push(op);

@@ -3,10 +3,10 @@
 use crate::resp::Reply;
 
 /// A mebibyte of requests, some replies, and what buffers are rounded up to.
-pub const MEMORY_MAX: usize = 1280 << 10;
+pub(crate) const MEMORY_MAX: usize = 1280 << 10;
 
 /// What is wrong with a reply to such a client, which may have sent `QUIT`.
-pub fn judge_reply(reply: &Reply, has_quit: bool) -> Option<String> {
+pub(crate) fn judge_reply(reply: &Reply, has_quit: bool) -> Option<String> {
     match reply {
         Reply::Error(_) => None,
         Reply::Simple(text) if text == b"RESET" || has_quit && text == b"OK" => None,
@@ -15,7 +15,7 @@ pub fn judge_reply(reply: &Reply, has_quit: bool) -> Option<String> {
 }
 
 /// What is wrong with the memory that a server has for it.
-pub fn judge_memory(bytes: usize) -> Option<String> {
+pub(crate) fn judge_memory(bytes: usize) -> Option<String> {
     (bytes > MEMORY_MAX).then(|| format!("takes {bytes} bytes"))
 }
 

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The losses of data among the members of a group. Members are known by their names.
 #[derive(Clone, Debug, Default)]
-pub struct Losses {
+pub(crate) struct Losses {
     /// The last roster that a leader has settled on, at which position, and all later ones.
     rosters: BTreeSet<Vec<u64>>,
     settled_at: [u64; 4],
@@ -31,7 +31,7 @@ struct Loss {
 
 impl Losses {
     /// A member is like this after its turn.
-    pub fn observe(&mut self, now: Micros, member: &GroupProbe) {
+    pub(crate) fn observe(&mut self, now: Micros, member: &GroupProbe) {
         (self.positions).insert(member.name, (member.is_witness, member.position));
         let doubts_itself = member.group.is_none() && !member.is_intact;
         if doubts_itself && !self.lost.contains_key(&member.name) {
@@ -58,7 +58,7 @@ impl Losses {
     }
 
     /// A member has lost its latest writes, or with `is_total` all.
-    pub fn add(&mut self, now: Micros, name: u64, is_total: bool) {
+    pub(crate) fn add(&mut self, now: Micros, name: u64, is_total: bool) {
         let is_total = is_total || self.is_gone(name);
         let healed_at = None;
         self.lost.insert(
@@ -72,14 +72,14 @@ impl Losses {
     }
 
     /// Whether nothing acknowledged is lost, and no operator is needed once all servers run.
-    pub fn are_bearable(&self) -> bool {
+    pub(crate) fn are_bearable(&self) -> bool {
         self.excessive_since.is_none() && self.can_elect(|name| !self.is_gone(name))
     }
 
     /// Whether these members make a leader: a majority with its data does, and so do all together.
     ///
     /// A witness may know that a leader has gone on alone. Then it votes for none of the others.
-    pub fn can_elect(&self, is_present: impl Fn(u64) -> bool) -> bool {
+    pub(crate) fn can_elect(&self, is_present: impl Fn(u64) -> bool) -> bool {
         let is_member = |name: &u64| self.rosters.iter().any(|roster| roster.contains(name));
         let with_data = (self.positions.iter())
             .filter(|(name, (is_witness, _))| !is_witness && is_present(**name) && is_member(name));

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 /// The reason for a promotion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mandate {
+pub(crate) enum Mandate {
     /// The primary has failed.
     Automatic,
     /// `CLUSTER FAILOVER`, which the replica accepted at this time.
@@ -19,7 +19,7 @@ pub enum Mandate {
 
 /// Follows the orders that nodes accept. Only their logs say when they do.
 #[derive(Debug, Default)]
-pub struct Mandates(BTreeMap<u16, Order>);
+pub(crate) struct Mandates(BTreeMap<u16, Order>);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Order {
@@ -33,7 +33,7 @@ struct Order {
 
 impl Mandates {
     /// A node has logged a line.
-    pub fn on_log(&mut self, node: u16, at: Micros, line: &str) {
+    pub(crate) fn on_log(&mut self, node: u16, at: Micros, line: &str) {
         let order = self.0.entry(node).or_default();
         if line.ends_with("failover user request accepted.") {
             (order.accepted_at, order.has_caught_up) = (at, false);
@@ -44,24 +44,24 @@ impl Mandates {
     }
 
     /// A node has sent a packet.
-    pub fn on_packet(&mut self, node: u16, packet: &Packet) {
+    pub(crate) fn on_packet(&mut self, node: u16, packet: &Packet) {
         if packet.kind == REQUEST && !packet.is_trial {
             self.0.entry(node).or_default().has_asked = packet.is_forced;
         }
     }
 
     /// When the node has last accepted an order, if it has not been promoted since.
-    pub fn ordered_at(&self, node: u16) -> Option<Micros> {
+    pub(crate) fn ordered_at(&self, node: u16) -> Option<Micros> {
         Some(self.0.get(&node)?.accepted_at).filter(|at| *at > 0)
     }
 
     /// The node's process ended.
-    pub fn gone(&mut self, node: u16) {
+    pub(crate) fn gone(&mut self, node: u16) {
         self.0.remove(&node);
     }
 
     /// The node has become a primary: why.
-    pub fn take(&mut self, node: u16) -> Mandate {
+    pub(crate) fn take(&mut self, node: u16) -> Mandate {
         match self.0.remove(&node).unwrap_or_default() {
             order if order.is_takeover => Mandate::Takeover,
             order if !order.has_asked => Mandate::Automatic,

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The situation of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Position {
+pub(crate) struct Position {
     /// Owners of slots in this node's view.
     pub owners: BTreeSet<u16>,
     /// The owners, this node included, that run and can be reached in both directions.
@@ -20,11 +20,11 @@ pub struct Position {
 
 /// The primaries that are cut off from the majority, and since when.
 #[derive(Debug, Default)]
-pub struct Minority(BTreeMap<u16, (Micros, Position)>);
+pub(crate) struct Minority(BTreeMap<u16, (Micros, Position)>);
 
 impl Minority {
     /// Updates a node's situation. If this ends a time without a majority, returns when that began.
-    pub fn observe(&mut self, node: u16, now: Micros, position: Position) -> Option<Micros> {
+    pub(crate) fn observe(&mut self, node: u16, now: Micros, position: Position) -> Option<Micros> {
         let have = position.reached.intersection(&position.owners).count();
         let cut_off = position.healthy
             && position.owners.contains(&node)

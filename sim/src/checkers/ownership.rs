@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 /// For each node: the slots that it has claimed, in the order of time.
 #[derive(Debug, Default)]
-pub struct Ownership(BTreeMap<u16, Vec<Claim>>);
+pub(crate) struct Ownership(BTreeMap<u16, Vec<Claim>>);
 
 #[derive(Debug)]
 struct Claim {
@@ -21,7 +21,7 @@ struct Claim {
 
 impl Ownership {
     /// After a turn that began at `at`, a node has these slots.
-    pub fn observe(&mut self, node: u16, at: Micros, ranges: Vec<(u16, u16)>) {
+    pub(crate) fn observe(&mut self, node: u16, at: Micros, ranges: Vec<(u16, u16)>) {
         let claims = self.0.entry(node).or_default();
         if claims.last().is_none_or(|last| last.ranges != ranges) {
             claims.push(Claim { since: at, ranges });
@@ -29,7 +29,7 @@ impl Ownership {
     }
 
     /// Looks for an operation that was executed elsewhere.
-    pub fn judge(&self, history: &History) -> Option<Violation> {
+    pub(crate) fn judge(&self, history: &History) -> Option<Violation> {
         let mut answered = (history.ops.iter()).filter(|op| matches!(op.outcome, Outcome::Done(_)));
         let op = answered.find(|op| !self.has_had_slot(op))?;
         let (node, slot) = (op.node, slot(op.group));

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// The term in the stamp of a node that is no primary.
-pub const NO_TERM: u32 = u32::MAX;
+pub(crate) const NO_TERM: u32 = u32::MAX;
 
 /// Follows the roles of all nodes.
 #[derive(Debug)]
@@ -53,7 +53,7 @@ impl PrimaryTerms {
     }
 
     /// Records the state of a node. Returns its term, or [`NO_TERM`].
-    pub fn observe(
+    pub(crate) fn observe(
         &mut self,
         history: &mut History,
         node: u16,
@@ -135,7 +135,7 @@ impl PrimaryTerms {
     }
 
     /// The node was promoted in this turn. If it is a replica again, nobody has seen its term, but it may have written in it.
-    pub fn note_unseen_term(
+    pub(crate) fn note_unseen_term(
         &mut self,
         history: &mut History,
         node: u16,
@@ -152,26 +152,26 @@ impl PrimaryTerms {
     }
 
     /// The offset that a copy of a term's data must have, to contain for certain all that the term did until `offset`.
-    pub fn certain_offset(&self, term: u32, offset: u64) -> u64 {
+    pub(crate) fn certain_offset(&self, term: u32, offset: u64) -> u64 {
         let stream = self.streams.get(term as usize);
         offset + u64::from(stream.is_some_and(|stream| stream.stood_at == Some(offset)))
     }
 
     /// Whether all writes of a term have moved its offset, since the [certain offset](Self::certain_offset) was `since`.
-    pub fn has_counted_writes(&self, term: u32, since: u64) -> bool {
+    pub(crate) fn has_counted_writes(&self, term: u32, since: u64) -> bool {
         let stood_at = self.streams.get(term as usize).and_then(|s| s.stood_at);
         stood_at.is_none_or(|offset| offset + 1 < since)
     }
 
     /// The node is about to be promoted. `pause`: the failover is coordinated, was ordered at the start of this time,
     /// and the old primary accepts no new write before its end.
-    pub fn on_promotion(&mut self, node: u16, pause: Option<Range<Micros>>) {
+    pub(crate) fn on_promotion(&mut self, node: u16, pause: Option<Range<Micros>>) {
         self.nodes[usize::from(node)].handover = pause;
     }
 
     /// The node has become a primary in its cluster. If it had handed over just before, and its demotion had not taken effect
     /// yet, its term goes on, but no longer in the pause.
-    pub fn end_pause(&self, history: &mut History, node: u16, now: Micros) {
+    pub(crate) fn end_pause(&self, history: &mut History, node: u16, now: Micros) {
         for term in &mut history.terms {
             if let Some((parent, Fork::Handover { until, .. })) = &mut term.parent
                 && self.of(node) == Some(*parent)
@@ -182,7 +182,7 @@ impl PrimaryTerms {
     }
 
     /// The node has deleted the data with which its term began: for `CLUSTER RESET`, or because it has no slots.
-    pub fn on_data_deleted(&self, history: &mut History, node: u16) {
+    pub(crate) fn on_data_deleted(&self, history: &mut History, node: u16) {
         let state = &self.nodes[usize::from(node)];
         if let Some(term) = state.term
             && let Some((_, fork)) = &mut history.terms[term as usize].parent
@@ -192,7 +192,7 @@ impl PrimaryTerms {
     }
 
     /// The node has deleted its copy of these key groups. That shows if a `TAKEOVER` carries its data to their shard.
-    pub fn on_copies_deleted(&self, history: &mut History, node: u16, groups: &[u16]) {
+    pub(crate) fn on_copies_deleted(&self, history: &mut History, node: u16, groups: &[u16]) {
         let state = &self.nodes[usize::from(node)];
         if let Some(term) = state.term {
             (history.deleted_copies).extend(groups.iter().map(|group| (term as usize, *group)));
@@ -200,7 +200,7 @@ impl PrimaryTerms {
     }
 
     /// The node's process ended. After its restart it may lack the operations of `fork`.
-    pub fn gone(&mut self, history: &mut History, node: u16, now: Micros, fork: Fork) {
+    pub(crate) fn gone(&mut self, history: &mut History, node: u16, now: Micros, fork: Fork) {
         let state = &mut self.nodes[usize::from(node)];
         state.handover = None;
         let ruled = state.term.take();
@@ -220,7 +220,7 @@ impl PrimaryTerms {
 
     /// Like [`PrimaryTerms::gone`], if the page cache stays and has all that was acknowledged: `fork` is lost only if that
     /// goes, too, before the next process has synced it.
-    pub fn killed(&mut self, history: &mut History, node: u16, now: Micros, fork: Fork) {
+    pub(crate) fn killed(&mut self, history: &mut History, node: u16, now: Micros, fork: Fork) {
         let state = &self.nodes[usize::from(node)];
         let has_all = state.term.is_some() || state.durable.is_some();
         self.gone(history, node, now, fork);
@@ -231,12 +231,12 @@ impl PrimaryTerms {
     }
 
     /// The newest term with this replication id.
-    pub fn with_id(&self, replid: &[u8; 40]) -> Option<u32> {
+    pub(crate) fn with_id(&self, replid: &[u8; 40]) -> Option<u32> {
         self.by_replid.get(replid).copied()
     }
 
     /// The last primary with this replication id.
-    pub fn last_primary(&self, replid: &[u8; 40], history: &History) -> Option<u16> {
+    pub(crate) fn last_primary(&self, replid: &[u8; 40], history: &History) -> Option<u16> {
         Some(history.terms[self.with_id(replid)? as usize].node)
     }
 

@@ -17,7 +17,7 @@ const STEPS_PER_BYTE: u32 = 4;
 
 /// Counts the turns of one node since its engine last wanted to sleep.
 #[derive(Clone, Copy, Debug)]
-pub struct Progress {
+pub(crate) struct Progress {
     steps_max: u32,
     steps: u32,
     busy_turns: u32,
@@ -25,7 +25,7 @@ pub struct Progress {
 
 impl Progress {
     /// For a world whose largest values have `value_bytes` bytes.
-    pub fn new(value_bytes: u32) -> Progress {
+    pub(crate) fn new(value_bytes: u32) -> Progress {
         Progress {
             steps_max: STEPS_MAX + STEPS_PER_BYTE * value_bytes,
             steps: 0,
@@ -34,12 +34,17 @@ impl Progress {
     }
 
     /// The engine sleeps, or its process has ended.
-    pub fn on_rest(&mut self) {
+    pub(crate) fn on_rest(&mut self) {
         (self.steps, self.busy_turns) = (0, 0);
     }
 
     /// A turn has ended. `due` is a timer that is due again already.
-    pub fn on_turn(&mut self, node: u16, at: Micros, due: Option<Timer>) -> Option<Violation> {
+    pub(crate) fn on_turn(
+        &mut self,
+        node: u16,
+        at: Micros,
+        due: Option<Timer>,
+    ) -> Option<Violation> {
         let Some(timer) = due else {
             self.on_rest();
             return None;

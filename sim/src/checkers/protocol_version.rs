@@ -6,13 +6,13 @@ use crate::resp::Reply;
 
 /// The protocol of one connection.
 #[derive(Debug, Default)]
-pub struct ProtocolVersion {
+pub(crate) struct ProtocolVersion {
     is_resp3: bool,
 }
 
 impl ProtocolVersion {
     /// Takes the next reply or push, and its bytes. Returns what is wrong with it.
-    pub fn on_reply(&mut self, reply: &Reply, bytes: &[u8]) -> Option<&'static str> {
+    pub(crate) fn on_reply(&mut self, reply: &Reply, bytes: &[u8]) -> Option<&'static str> {
         self.is_resp3 = announced(reply).unwrap_or(self.is_resp3);
         let parts = match reply {
             Reply::Array(parts) => &parts[..],

@@ -60,7 +60,7 @@ impl Recording {
     }
 
     /// Whether the data was compared since the last call.
-    pub fn take_compared(&mut self) -> bool {
+    pub(crate) fn take_compared(&mut self) -> bool {
         std::mem::take(&mut self.has_compared)
     }
 
@@ -73,7 +73,7 @@ impl Recording {
     ///
     /// # Errors
     /// How the recording differs from the run.
-    pub fn update(&mut self, engine: &mut Engine, now: Now) -> Result<(), String> {
+    pub(crate) fn update(&mut self, engine: &mut Engine, now: Now) -> Result<(), String> {
         let mut changes = Vec::new();
         if engine.drain_changes(&mut changes) {
             engine.handle(now, Input::AbortCheckpoint);

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 /// Why a node must refuse operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reason {
+pub(crate) enum Reason {
     /// The node is a primary that has paused its writes for a failover.
     Handover,
     /// The node is a primary that has not reached a majority for longer than its lease.
@@ -59,25 +59,25 @@ impl Reason {
 
 /// For each node and reason: the times.
 #[derive(Debug, Default)]
-pub struct Refusals(BTreeMap<(u16, Reason), Vec<Range<Micros>>>);
+pub(crate) struct Refusals(BTreeMap<(u16, Reason), Vec<Range<Micros>>>);
 
 impl Refusals {
     /// A reason holds for a node during this time, unless it is ended earlier.
-    pub fn add(&mut self, node: u16, reason: Reason, during: Range<Micros>) {
+    pub(crate) fn add(&mut self, node: u16, reason: Reason, during: Range<Micros>) {
         if !during.is_empty() {
             self.0.entry((node, reason)).or_default().push(during);
         }
     }
 
     /// A reason does not hold any more.
-    pub fn end(&mut self, node: u16, reason: Reason, now: Micros) {
+    pub(crate) fn end(&mut self, node: u16, reason: Reason, now: Micros) {
         for during in self.0.get_mut(&(node, reason)).into_iter().flatten() {
             during.end = during.end.min(now);
         }
     }
 
     /// Says whether a reason holds from now on.
-    pub fn set(&mut self, node: u16, reason: Reason, now: Micros, holds: bool) {
+    pub(crate) fn set(&mut self, node: u16, reason: Reason, now: Micros, holds: bool) {
         let last = self.0.get(&(node, reason)).and_then(|times| times.last());
         match (last.is_some_and(|during| during.end > now), holds) {
             (false, true) => self.add(node, reason, now..Micros::MAX),
@@ -87,7 +87,7 @@ impl Refusals {
     }
 
     /// The node's process ended.
-    pub fn gone(&mut self, node: u16, now: Micros) {
+    pub(crate) fn gone(&mut self, node: u16, now: Micros) {
         let own = self.0.iter_mut().filter(|((of, _), _)| *of == node);
         for during in own.flat_map(|(_, times)| times) {
             during.end = during.end.min(now);
@@ -95,12 +95,12 @@ impl Refusals {
     }
 
     /// Whether a reason has ever held for some node.
-    pub fn has_held(&self, reason: Reason) -> bool {
+    pub(crate) fn has_held(&self, reason: Reason) -> bool {
         self.0.keys().any(|(_, known)| *known == reason)
     }
 
     /// Looks for operations that should have been refused: at most one for each node and reason.
-    pub fn judge(&self, history: &History) -> Vec<Violation> {
+    pub(crate) fn judge(&self, history: &History) -> Vec<Violation> {
         let judge = |(&(node, reason), times): (&(u16, Reason), &Vec<Range<Micros>>)| {
             let is_suspect = |op: &&Op| {
                 op.node == node && matches!(op.outcome, Outcome::Done(_)) && reason.forbids(op)

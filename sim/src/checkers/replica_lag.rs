@@ -11,7 +11,7 @@ const SLACK_US: Micros = 600 * MS;
 
 /// When one process has last heard from its replicas.
 #[derive(Debug)]
-pub struct ReplicaLag {
+pub(crate) struct ReplicaLag {
     needed: usize,
     /// For how long a replica counts after it has spoken.
     counts_us: Micros,
@@ -23,7 +23,7 @@ pub struct ReplicaLag {
 
 impl ReplicaLag {
     /// For a process that starts now with these values of the two directives.
-    pub fn new(needed: usize, max_lag_s: u64, now: Micros) -> ReplicaLag {
+    pub(crate) fn new(needed: usize, max_lag_s: u64, now: Micros) -> ReplicaLag {
         ReplicaLag {
             needed,
             // (Lag is counted in whole seconds.)
@@ -34,13 +34,13 @@ impl ReplicaLag {
     }
 
     /// Whether a line of its log says that a replica has been synchronised.
-    pub fn is_new_replica(line: &str) -> bool {
+    pub(crate) fn is_new_replica(line: &str) -> bool {
         line.starts_with("Synchronization with replica")
             || line.starts_with("Partial resynchronization request from")
     }
 
     /// Notes that the primary has heard from a replica in a turn. Returns the time before, in which it had too few.
-    pub fn on_heard(&mut self, end: Option<EndRef>, turn: Range<Micros>) -> Range<Micros> {
+    pub(crate) fn on_heard(&mut self, end: Option<EndRef>, turn: Range<Micros>) -> Range<Micros> {
         let lacked = self.lacks_until(turn.start);
         self.heard
             .retain(|(known, _)| end.is_none() || *known != end);
@@ -54,7 +54,7 @@ impl ReplicaLag {
     }
 
     /// The time until now in which it has had too few replicas; empty if it has enough.
-    pub fn lacks_until(&self, now: Micros) -> Range<Micros> {
+    pub(crate) fn lacks_until(&self, now: Micros) -> Range<Micros> {
         self.enough_until..now
     }
 }

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Remembers the data of each id and offset.
 #[derive(Debug, Default)]
-pub struct Replication {
+pub(crate) struct Replication {
     /// For each id and offset: the first node that was seen there, and its data.
     data: BTreeMap<([u8; 40], u64), (u16, Vec<DumpedKey>)>,
     last: BTreeMap<u16, Standing>,
@@ -24,12 +24,17 @@ pub struct Replication {
 
 impl Replication {
     /// The node's process ended: the next one may start at a lower offset.
-    pub fn gone(&mut self, node: u16) {
+    pub(crate) fn gone(&mut self, node: u16) {
         self.last.remove(&node);
     }
 
     /// Checks the replication state of a node.
-    pub fn observe(&mut self, node: u16, at: Micros, standing: &Standing) -> Option<Violation> {
+    pub(crate) fn observe(
+        &mut self,
+        node: u16,
+        at: Micros,
+        standing: &Standing,
+    ) -> Option<Violation> {
         if standing.loading {
             return None;
         }
@@ -94,7 +99,7 @@ impl Replication {
     }
 
     /// Whether the position of a node in this state stands for its data.
-    pub fn compares(standing: &Standing) -> bool {
+    pub(crate) fn compares(standing: &Standing) -> bool {
         let is_settled = match standing.primary {
             true => standing.journalling,
             false => standing.link_up,
@@ -103,7 +108,7 @@ impl Replication {
     }
 
     /// Compares the node's whole data with that of others at the same position.
-    pub fn sample(
+    pub(crate) fn sample(
         &mut self,
         node: u16,
         at: Micros,

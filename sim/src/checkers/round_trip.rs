@@ -5,7 +5,7 @@ use crate::probe::DumpedKey;
 use crate::time::Micros;
 
 /// Compares the dumps before and after the restart. Keys that have expired since may be missing, or lack a field.
-pub fn compare(
+pub(crate) fn compare(
     node: u16,
     at: Micros,
     unix_ms: u64,

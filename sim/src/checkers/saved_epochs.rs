@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// Compares what nodes do with their platters.
 #[derive(Debug, Default)]
-pub struct SavedEpochs {
+pub(crate) struct SavedEpochs {
     /// For each node: the highest epochs that were seen on its platter. A packet may leave long after it was made.
     saved: BTreeMap<u16, Epochs>,
     /// For each replica that has won its primary's slots: the lowest epoch in which it may have saved that.
@@ -26,7 +26,7 @@ struct Epochs {
 
 impl SavedEpochs {
     /// Checks a packet that a node sends. `is_primary`: it is one now. `file` gives the `nodes.conf` on its platter.
-    pub fn on_packet(
+    pub(crate) fn on_packet(
         &mut self,
         node: u16,
         at: Micros,
@@ -52,7 +52,7 @@ impl SavedEpochs {
     }
 
     /// A node has started with this `nodes.conf`, and has warned that it cannot sync it.
-    pub fn on_unsynced_start(&mut self, node: u16, file: &[u8]) {
+    pub(crate) fn on_unsynced_start(&mut self, node: u16, file: &[u8]) {
         self.saved
             .entry(node)
             .or_default()
@@ -60,12 +60,12 @@ impl SavedEpochs {
     }
 
     /// A replica has become a primary in its own view, in this epoch or a later one.
-    pub fn on_victory(&mut self, node: u16, epoch: u64) {
+    pub(crate) fn on_victory(&mut self, node: u16, epoch: u64) {
         self.victories.insert(node, epoch);
     }
 
     /// Checks a replica that has begun to accept writes.
-    pub fn on_promotion(
+    pub(crate) fn on_promotion(
         &mut self,
         node: u16,
         at: Micros,

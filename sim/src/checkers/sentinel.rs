@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The ledger of all votes and failovers.
 #[derive(Debug, Default)]
-pub struct Sentinels {
+pub(crate) struct Sentinels {
     /// The IDs of all Sentinels, by node.
     ids: BTreeMap<u16, Vec<u8>>,
     /// How many of them must find the primary down, and at least vote for a leader.
@@ -42,7 +42,7 @@ pub struct Sentinels {
 
 impl Sentinels {
     /// For these Sentinels, whose quorum is a majority.
-    pub fn new(ids: BTreeMap<u16, Vec<u8>>) -> Sentinels {
+    pub(crate) fn new(ids: BTreeMap<u16, Vec<u8>>) -> Sentinels {
         Sentinels {
             quorum: ids.len() / 2 + 1,
             ids,
@@ -52,7 +52,7 @@ impl Sentinels {
 
     /// Takes the quorum that this Sentinel is configured with.
     #[must_use]
-    pub fn with_quorum_of(mut self, program: Option<&Program>) -> Sentinels {
+    pub(crate) fn with_quorum_of(mut self, program: Option<&Program>) -> Sentinels {
         if let Some(Program::Sentinel(directives)) = program {
             let monitor = (directives.iter()).find(|(_, line)| line.starts_with("monitor "));
             let quorum = monitor.and_then(|(_, line)| line.rsplit(' ').next()?.parse().ok());
@@ -62,12 +62,12 @@ impl Sentinels {
     }
 
     /// How many failovers there were.
-    pub fn failovers(&self) -> usize {
+    pub(crate) fn failovers(&self) -> usize {
         self.leaders.len()
     }
 
     /// The process of a Sentinel has ended.
-    pub fn gone(&mut self, node: u16) {
+    pub(crate) fn gone(&mut self, node: u16) {
         self.candidates.remove(&node);
         self.forgetful.extend(self.unsaved.take(&node));
         let own = self.announced.iter().filter(|((from, _), _)| *from == node);
@@ -76,7 +76,7 @@ impl Sentinels {
     }
 
     /// A Sentinel has logged a line. With an operator's order it needs neither witnesses nor votes.
-    pub fn on_log(&mut self, node: u16, line: &str) {
+    pub(crate) fn on_log(&mut self, node: u16, line: &str) {
         if line.starts_with("Executing user requested FAILOVER") {
             self.told.insert(node);
         } else if line.starts_with("+try-failover") {
@@ -93,17 +93,17 @@ impl Sentinels {
     }
 
     /// Whether any Sentinel has ever found this server as a replica.
-    pub fn have_found(&self, server: u16) -> bool {
+    pub(crate) fn have_found(&self, server: u16) -> bool {
         self.found.contains(&server)
     }
 
     /// Whether the latest failover of a Sentinel was ordered.
-    pub fn obeys_order(&self, node: u16) -> bool {
+    pub(crate) fn obeys_order(&self, node: u16) -> bool {
         self.obeying.contains(&node)
     }
 
     /// Reads what a Sentinel sends to another node.
-    pub fn sniff(
+    pub(crate) fn sniff(
         &mut self,
         [node, peer]: [u16; 2],
         at: Micros,

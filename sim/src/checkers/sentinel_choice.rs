@@ -15,7 +15,7 @@ const RECENT_S: u64 = 3;
 
 /// What one process of a Sentinel knows of the servers.
 #[derive(Debug, Default)]
-pub struct SentinelChoice {
+pub(crate) struct SentinelChoice {
     /// For each connection that has brought something: its server, and what is not parsed yet.
     connections: BTreeMap<EndRef, (u16, Vec<u8>)>,
     /// For each server: its last two reports, the latest first.
@@ -36,7 +36,7 @@ type Merit = (Reverse<i64>, u64);
 
 impl SentinelChoice {
     /// Notes that the Sentinel has read these bytes from a server.
-    pub fn on_read(&mut self, server: u16, at: Micros, end: EndRef, bytes: &[u8]) {
+    pub(crate) fn on_read(&mut self, server: u16, at: Micros, end: EndRef, bytes: &[u8]) {
         let (_, unparsed) = self.connections.entry(end).or_insert((server, Vec::new()));
         unparsed.extend_from_slice(bytes);
         while let Ok(Some((reply, length))) = resp::parse(unparsed) {
@@ -49,7 +49,7 @@ impl SentinelChoice {
     }
 
     /// Checks a line of its log. `is_open`: whether it still has a connection.
-    pub fn on_log(
+    pub(crate) fn on_log(
         &mut self,
         node: u16,
         at: Micros,

@@ -22,7 +22,7 @@ type Id = [u8; 40];
 
 /// Follows all replication connections and stores their bytes.
 #[derive(Debug, Default)]
-pub struct Stream {
+pub(crate) struct Stream {
     links: BTreeMap<ConnRef, Link>,
     histories: BTreeMap<Id, Ledger>,
     /// For each id: the id that it continues, and the position at which its own part starts.
@@ -68,7 +68,7 @@ struct Ledger {
 impl Stream {
     /// Records the replication state of a node: a primary's shows which history it continues. So does a replica's
     /// with an id of its own: that of a restarted primary that was demoted while it was loading.
-    pub fn observe(&mut self, standing: &Standing) {
+    pub(crate) fn observe(&mut self, standing: &Standing) {
         if !standing.loading
             && (self.observed.insert(standing.replid) || standing.primary)
             && let Some(previous) = standing.previous
@@ -78,14 +78,14 @@ impl Stream {
     }
 
     /// A node has logged a line. Only that shows an id which it has had as a primary for less than a turn.
-    pub fn on_log(&mut self, line: &str) {
+    pub(crate) fn on_log(&mut self, line: &str) {
         if let Some((id, parent)) = promotion(line) {
             self.parents.entry(id).or_insert(parent);
         }
     }
 
     /// Checks bytes that a node sent to another one. `standing` is the sender's replication state.
-    pub fn sniff(
+    pub(crate) fn sniff(
         &mut self,
         node: u16,
         at: Micros,

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Follows which nodes had a reason to suspect which.
 #[derive(Debug)]
-pub struct Suspicion {
+pub(crate) struct Suspicion {
     nodes: u16,
     timeout_us: Micros,
     /// For each pair of nodes, the lower one first: how long they were apart.
@@ -23,7 +23,7 @@ pub struct Suspicion {
 
 impl Suspicion {
     /// For `nodes` nodes with this `cluster-node-timeout`.
-    pub fn new(nodes: u16, timeout_us: Micros) -> Suspicion {
+    pub(crate) fn new(nodes: u16, timeout_us: Micros) -> Suspicion {
         Suspicion {
             nodes,
             timeout_us,
@@ -34,13 +34,13 @@ impl Suspicion {
     }
 
     /// The owners of slots in some node's view.
-    pub fn on_view(&mut self, owners: &BTreeSet<u16>) {
+    pub(crate) fn on_view(&mut self, owners: &BTreeSet<u16>) {
         self.voters.extend(owners);
         self.fewest_voters = self.fewest_voters.min(owners.len());
     }
 
     /// A fault strikes these nodes. The end of a process is reported to [`Suspicion::on_absence`].
-    pub fn on_fault(&mut self, fault: Fault, nodes: &[u16]) {
+    pub(crate) fn on_fault(&mut self, fault: Fault, nodes: &[u16]) {
         let has = |node| nodes.contains(&node);
         match fault {
             Fault::Pause { for_us, .. }
@@ -61,12 +61,12 @@ impl Suspicion {
     }
 
     /// A node has ended, or is kept away from all others.
-    pub fn on_absence(&mut self, node: u16) {
+    pub(crate) fn on_absence(&mut self, node: u16) {
         self.separate(Micros::MAX, |a, b| a == node || b == node);
     }
 
     /// Checks a node's announcement that another one has failed.
-    pub fn judge(&mut self, node: u16, at: Micros, failed: u16) -> Option<Violation> {
+    pub(crate) fn judge(&mut self, node: u16, at: Micros, failed: u16) -> Option<Violation> {
         let has_reason = |voter: &&u16| {
             let apart = self.apart.get(&[failed.min(**voter), failed.max(**voter)]);
             apart.is_some_and(|us| *us >= self.timeout_us / 4)

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Follows one write to the disks.
 #[derive(Debug)]
-pub struct SyncedWrite {
+pub(crate) struct SyncedWrite {
     key: String,
     /// The nodes on which it has been durable. (A disk may be lost, or the data replaced, before the reply arrives.)
     nodes: BTreeSet<u16>,
@@ -15,7 +15,7 @@ pub struct SyncedWrite {
 
 impl SyncedWrite {
     /// For the write of this key.
-    pub fn new(key: String) -> SyncedWrite {
+    pub(crate) fn new(key: String) -> SyncedWrite {
         SyncedWrite {
             key,
             nodes: BTreeSet::new(),
@@ -23,7 +23,7 @@ impl SyncedWrite {
     }
 
     /// `files` gives what a node has after a power failure in which all unsynced data is lost.
-    pub fn observe(&mut self, node: u16, files: impl FnOnce() -> BTreeMap<String, Vec<u8>>) {
+    pub(crate) fn observe(&mut self, node: u16, files: impl FnOnce() -> BTreeMap<String, Vec<u8>>) {
         let has_key = |part: &[u8]| memchr::memmem::find(part, self.key.as_bytes()).is_some();
         if !self.nodes.contains(&node) && log_parts(&files()).any(has_key) {
             self.nodes.insert(node);
@@ -31,7 +31,7 @@ impl SyncedWrite {
     }
 
     /// Checks the two numbers with which a primary has answered.
-    pub fn judge(&self, primary: u16, local: i64, replicas: i64) -> Option<String> {
+    pub(crate) fn judge(&self, primary: u16, local: i64, replicas: i64) -> Option<String> {
         let has_it = i64::from(self.nodes.contains(&primary));
         (local > has_it || replicas > self.nodes.len() as i64 - has_it).then(|| {
             format!(

@@ -13,21 +13,21 @@ const EVENTS: [&str; 4] = ["+sdown", "+odown", "+try-failover", "+selected-slave
 
 /// Follows the turns of one process.
 #[derive(Debug, Default)]
-pub struct Tilt {
+pub(crate) struct Tilt {
     last_turn: Option<Micros>,
     until: Micros,
 }
 
 impl Tilt {
     /// Notes that the Sentinel has run during this time.
-    pub fn on_turn(&mut self, turn: Range<Micros>) {
+    pub(crate) fn on_turn(&mut self, turn: Range<Micros>) {
         if (self.last_turn.replace(turn.end)).is_some_and(|last| turn.start > last + PAUSE_US) {
             self.until = turn.start + TILT_US;
         }
     }
 
     /// Checks a line of its log.
-    pub fn on_log(&self, node: u16, at: Micros, line: &str) -> Option<Violation> {
+    pub(crate) fn on_log(&self, node: u16, at: Micros, line: &str) -> Option<Violation> {
         (at < self.until && EVENTS.iter().any(|event| line.starts_with(event))).then(|| {
             let ms = (at + TILT_US - self.until) / MS;
             let text = format!("n{node} stood still until {ms} ms ago, and now reports {line}");

@@ -9,7 +9,7 @@ use crate::time::{MS, Micros};
 const SLACK_US: Micros = 2 * MS;
 
 /// Looks for a command that was given up early.
-pub fn judge(history: &History) -> Option<Violation> {
+pub(crate) fn judge(history: &History) -> Option<Violation> {
     history.ops.iter().find_map(|op| {
         let ended = op.ended?;
         (ended + SLACK_US < op.invoke + reached_timeout(op)?).then(|| {

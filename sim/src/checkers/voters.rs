@@ -11,11 +11,11 @@ use crate::time::Micros;
 use std::collections::BTreeMap;
 
 /// What a voter knows: its view, and the members in it.
-pub type Knowledge<'a> = (&'a ClusterProbe, &'a [MemberProbe]);
+pub(crate) type Knowledge<'a> = (&'a ClusterProbe, &'a [MemberProbe]);
 
 /// The ledger of requests for votes.
 #[derive(Debug)]
-pub struct Voters {
+pub(crate) struct Voters {
     /// By voter, candidate and epoch.
     requests: BTreeMap<(u16, u16, u64), Request>,
     /// Then a view may name an owner that has given a slot away, and whose epoch says nothing about it.
@@ -31,7 +31,7 @@ struct Request {
 
 impl Voters {
     /// For a cluster whose slots move between shards, or do not.
-    pub fn new(slots_move: bool) -> Voters {
+    pub(crate) fn new(slots_move: bool) -> Voters {
         Voters {
             requests: BTreeMap::new(),
             slots_move,
@@ -39,7 +39,7 @@ impl Voters {
     }
 
     /// Checks a packet that a node has sent to a peer. `known`: what the peer knows, if it runs.
-    pub fn on_packet(
+    pub(crate) fn on_packet(
         &mut self,
         [node, peer]: [u16; 2],
         at: Micros,
@@ -65,7 +65,7 @@ impl Voters {
     }
 
     /// What a node knows has changed.
-    pub fn on_view(&mut self, node: u16, known: Knowledge<'_>) {
+    pub(crate) fn on_view(&mut self, node: u16, known: Knowledge<'_>) {
         let own = self.requests.range_mut((node, 0, 0)..(node + 1, 0, 0));
         for ((_, candidate, _), request) in own.filter(|(_, request)| request.objection.is_some()) {
             // (Between two reasons there may have been none, in the middle of a turn.)

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Follows the disks of all nodes.
 #[derive(Debug, Default)]
-pub struct WriteErrorChecker {
+pub(crate) struct WriteErrorChecker {
     nodes: BTreeMap<u16, State>,
     windows: Vec<Window>,
 }
@@ -50,7 +50,7 @@ impl State {
 
 impl WriteErrorChecker {
     /// Handles an answer of a node's disk.
-    pub fn observe(&mut self, node: u16, at: Micros, seen: &DiskEvent) {
+    pub(crate) fn observe(&mut self, node: u16, at: Micros, seen: &DiskEvent) {
         let state = self.nodes.entry(node).or_default();
         match seen {
             DiskEvent::Write { path, ok: false } if increment(path) => {
@@ -83,19 +83,19 @@ impl WriteErrorChecker {
     }
 
     /// The node's process ended.
-    pub fn gone(&mut self, node: u16, at: Micros) {
+    pub(crate) fn gone(&mut self, node: u16, at: Micros) {
         if let Some(mut state) = self.nodes.remove(&node) {
             self.windows.extend(state.end_failures(node, at));
         }
     }
 
     /// How many times a server could not write or sync its log.
-    pub fn windows(&self) -> usize {
+    pub(crate) fn windows(&self) -> usize {
         self.windows.len()
     }
 
     /// Looks for writes that were acknowledged during an error.
-    pub fn judge(mut self, history: &History, now: Micros) -> Option<Violation> {
+    pub(crate) fn judge(mut self, history: &History, now: Micros) -> Option<Violation> {
         for node in self.nodes.keys().copied().collect::<Vec<_>>() {
             self.gone(node, now);
         }

@@ -20,11 +20,11 @@ const SHUTDOWN_ENDS: [&str; 2] = ["Shutdown manually aborted", "Errors trying to
 
 /// When which primary may have paused its writes: node, start and end.
 #[derive(Debug, Default)]
-pub struct WritePauses(Vec<(u16, Micros, Micros)>);
+pub(crate) struct WritePauses(Vec<(u16, Micros, Micros)>);
 
 impl WritePauses {
     /// A node has logged a line.
-    pub fn on_log(&mut self, node: u16, at: Micros, line: &str) {
+    pub(crate) fn on_log(&mut self, node: u16, at: Micros, line: &str) {
         if let Some((_, us)) = PAUSES.iter().find(|(start, _)| line.starts_with(start)) {
             self.0.push((node, at, at.saturating_add(*us)));
         } else if SHUTDOWN_ENDS.iter().any(|end| line.starts_with(end)) {
@@ -42,7 +42,7 @@ impl WritePauses {
     }
 
     /// Removes the reads that may have seen such a key: those in a pause, of keys that had a deadline.
-    pub fn remove_hidden_keys(&self, history: &mut History) {
+    pub(crate) fn remove_hidden_keys(&self, history: &mut History) {
         let mut volatile = BTreeSet::new();
         for argv in history.ops.iter().flat_map(|op| &op.cmds) {
             if argv[0] == b"PEXPIRE" || argv.iter().any(|word| word == b"PX") {

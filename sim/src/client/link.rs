@@ -38,7 +38,7 @@ pub(super) enum Awaited {
 }
 
 impl Link {
-    pub fn new(end: EndRef, now: Micros) -> Link {
+    pub(crate) fn new(end: EndRef, now: Micros) -> Link {
         Link {
             end,
             connected: false,
@@ -51,7 +51,7 @@ impl Link {
         }
     }
 
-    pub fn expect(&mut self, what: Awaited, want: usize, at: Micros) {
+    pub(crate) fn expect(&mut self, what: Awaited, want: usize, at: Micros) {
         self.sent.push_back(Sent {
             what,
             want,
@@ -61,22 +61,22 @@ impl Link {
     }
 
     /// Whether the connection, or the next reply, has not come in time.
-    pub fn is_late(&self, now: Micros, timeout_us: u64) -> bool {
+    pub(crate) fn is_late(&self, now: Micros, timeout_us: u64) -> bool {
         let is_over = |since: Micros| since + timeout_us <= now;
         self.sent.front().is_some_and(|sent| is_over(sent.at))
             || !self.connected && is_over(self.opened)
     }
 
     /// Holds back what is added to the output from now on, unless it is behind a pause already.
-    pub fn pause_until(&mut self, until: Micros) {
+    pub(crate) fn pause_until(&mut self, until: Micros) {
         self.pause.get_or_insert((until, self.out.len()));
     }
 
-    pub fn paused_until(&self) -> Option<Micros> {
+    pub(crate) fn paused_until(&self) -> Option<Micros> {
         self.pause.map(|(until, _)| until)
     }
 
-    pub fn flush(&mut self, env: &mut Context<'_>) {
+    pub(crate) fn flush(&mut self, env: &mut Context<'_>) {
         self.pause.take_if(|(until, _)| *until <= env.now);
         let allowed = self.pause.map_or(usize::MAX, |(_, bytes)| bytes);
         let len = self.out.len().min(allowed);

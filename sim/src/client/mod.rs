@@ -20,10 +20,10 @@ use std::collections::{BTreeMap, VecDeque};
 mod link;
 
 /// The port on which every node serves clients.
-pub const CLIENT_PORT: u16 = 6379;
+pub(crate) const CLIENT_PORT: u16 = 6379;
 
 /// The name under which Sentinels know the primary.
-pub const PRIMARY_NAME: &str = "mymaster";
+pub(crate) const PRIMARY_NAME: &str = "mymaster";
 
 /// How a client behaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,7 +61,7 @@ pub struct ClientSettings {
 
 /// One client.
 #[derive(Debug)]
-pub struct Client {
+pub(crate) struct Client {
     id: u16,
     host: Host,
     settings: ClientSettings,
@@ -86,7 +86,7 @@ pub struct Client {
 }
 
 /// The parts of the world that a client uses.
-pub struct Context<'a> {
+pub(crate) struct Context<'a> {
     /// World time.
     pub now: Micros,
     /// The network.
@@ -103,7 +103,7 @@ pub struct Context<'a> {
 
 /// The errors that are no violation in a world, beside those of a server that cannot serve now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ExpectedErrors {
+pub(crate) enum ExpectedErrors {
     /// No others.
     None,
     /// Nodes refuse the commands that others forward.
@@ -114,7 +114,7 @@ pub enum ExpectedErrors {
 
 impl ExpectedErrors {
     /// The errors that clients expect in this world.
-    pub fn of(plan: &Plan) -> ExpectedErrors {
+    pub(crate) fn of(plan: &Plan) -> ExpectedErrors {
         match (plan.has_careless_operator(), plan.has_lockouts()) {
             (true, _) => ExpectedErrors::Any,
             (false, true) => ExpectedErrors::Lockouts,
@@ -138,7 +138,7 @@ impl ExpectedErrors {
 
 impl Client {
     /// A client that will execute `plan`.
-    pub fn new(
+    pub(crate) fn new(
         id: u16,
         host: Host,
         settings: ClientSettings,
@@ -166,12 +166,12 @@ impl Client {
     }
 
     /// Whether all operations have ended.
-    pub fn idle(&self) -> bool {
+    pub(crate) fn idle(&self) -> bool {
         self.plan.is_empty() && self.audits.is_empty() && self.in_flight == 0
     }
 
     /// What it still waits for, for a failure report.
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let waits = self
             .links
             .values()
@@ -188,17 +188,22 @@ impl Client {
     }
 
     /// From now on it sends `ASKING` only when it is told to.
-    pub fn stop_stray_asking(&mut self) {
+    pub(crate) fn stop_stray_asking(&mut self) {
         self.settings.always_asks = false;
     }
 
     /// Whether all groups of the audit were read.
-    pub fn audited(&self) -> bool {
+    pub(crate) fn audited(&self) -> bool {
         self.audits.is_empty()
     }
 
     /// Drops the rest of the plan, and reads these groups until each was answered once.
-    pub fn audit(&mut self, now: Micros, groups: impl IntoIterator<Item = u16>, timeout_us: u64) {
+    pub(crate) fn audit(
+        &mut self,
+        now: Micros,
+        groups: impl IntoIterator<Item = u16>,
+        timeout_us: u64,
+    ) {
         self.plan.clear();
         self.auditor = true;
         self.settings.slow = None;
@@ -210,12 +215,12 @@ impl Client {
     }
 
     /// Drops the rest of the plan.
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         self.plan.clear();
     }
 
     /// Handles an event of one of its connections.
-    pub fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) {
+    pub(crate) fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) {
         if let Some(index) = self.garbage_conns.iter().position(|conn| *conn == end) {
             match notice {
                 Notice::Connected => {
@@ -257,7 +262,7 @@ impl Client {
     }
 
     /// Handles timeouts, reads if the client is a slow reader, and sends the next operations.
-    pub fn tick(&mut self, env: &mut Context<'_>) {
+    pub(crate) fn tick(&mut self, env: &mut Context<'_>) {
         for end in std::mem::take(&mut self.garbage_conns) {
             env.net.close(env.now, end);
         }

@@ -21,7 +21,7 @@ pub(super) struct Inode {
 
 /// What a power failure leaves of data that was not synced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Survival {
+pub(crate) enum Survival {
     /// Nothing.
     Nothing,
     /// Everything: it had just been written back.

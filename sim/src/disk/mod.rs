@@ -14,7 +14,7 @@
 
 mod file;
 
-pub use file::Survival;
+pub(crate) use file::Survival;
 use file::{Files, Inode};
 use serde::{Deserialize, Serialize};
 
@@ -127,7 +127,7 @@ pub enum DiskEvent {
 
 impl DiskEvent {
     /// Whether the operation failed.
-    pub fn is_failure(&self) -> bool {
+    pub(crate) fn is_failure(&self) -> bool {
         match self {
             DiskEvent::Rename { .. } => false,
             DiskEvent::Sync { ok, .. }
@@ -139,7 +139,7 @@ impl DiskEvent {
 
 /// The effects of a power failure.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct CrashReport {
+pub(crate) struct CrashReport {
     /// Files of whose unsynced part something survived behind a hole or a torn sector, with the offset of the first
     /// wrong byte. The operator truncates a log there.
     pub damaged: Vec<(String, u64)>,
@@ -169,7 +169,7 @@ impl Disk {
     }
 
     /// Replaces all files by durable ones: an initial image, an older image (NODE-5), or nothing (NODE-4).
-    pub fn restore(&mut self, image: &BTreeMap<String, Vec<u8>>) {
+    pub(crate) fn restore(&mut self, image: &BTreeMap<String, Vec<u8>>) {
         self.open.clear();
         self.locks.clear();
         self.queue.clear();
@@ -178,22 +178,22 @@ impl Disk {
     }
 
     /// The files after a power failure in which all unsynced data is lost.
-    pub fn durable_image(&self) -> BTreeMap<String, Vec<u8>> {
+    pub(crate) fn durable_image(&self) -> BTreeMap<String, Vec<u8>> {
         self.files.durable_image()
     }
 
     /// The files that a process sees.
-    pub fn visible_image(&self) -> BTreeMap<String, Vec<u8>> {
+    pub(crate) fn visible_image(&self) -> BTreeMap<String, Vec<u8>> {
         self.files.visible_image()
     }
 
     /// The paths of those files.
-    pub fn paths(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &str> {
         self.files.paths()
     }
 
     /// Whether this file exists, or may exist again after a power failure.
-    pub fn has(&self, path: &str) -> bool {
+    pub(crate) fn has(&self, path: &str) -> bool {
         self.files.has(path)
     }
 
@@ -203,14 +203,14 @@ impl Disk {
     }
 
     /// Limits the space to the used bytes plus `extra`.
-    pub fn limit_space(&mut self, extra: u64) {
+    pub(crate) fn limit_space(&mut self, extra: u64) {
         self.faults.space = Some(extra);
     }
 
     /// Queues a request. Returns when it will be done if it waits for no other: call [`Disk::complete`] then. Otherwise its
     /// turn comes after those before it.
     #[must_use]
-    pub fn submit(&mut self, now: Micros, op: OpId, request: DiskRequest) -> Option<Micros> {
+    pub(crate) fn submit(&mut self, now: Micros, op: OpId, request: DiskRequest) -> Option<Micros> {
         let may_pass = || !self.queue.iter().any(|(_, earlier, _)| earlier.is_append());
         let is_busy = !self.queue.is_empty() || !self.appends.is_empty();
         if request.is_append() && is_busy && may_pass() {
@@ -225,7 +225,7 @@ impl Disk {
 
     /// Executes an append that is due, or else the first request of the queue. Also returns when the next one of the queue
     /// will be done, if it begins now.
-    pub fn complete(
+    pub(crate) fn complete(
         &mut self,
         now: Micros,
     ) -> Option<(OpId, Result<DiskReply, DiskError>, Option<Micros>)> {
@@ -287,7 +287,7 @@ impl Disk {
     }
 
     /// The longest time that a request took or has waited within the last minute.
-    pub fn recent_delay(&mut self, now: Micros) -> Micros {
+    pub(crate) fn recent_delay(&mut self, now: Micros) -> Micros {
         while self
             .delays
             .front()
@@ -308,19 +308,19 @@ impl Disk {
     }
 
     /// The start of the request in progress.
-    pub fn waiting_since(&self) -> Option<Micros> {
+    pub(crate) fn waiting_since(&self) -> Option<Micros> {
         self.queue.front().map(|&(.., since)| since)
     }
 
     /// Number of unanswered requests.
-    pub fn backlog(&self) -> usize {
+    pub(crate) fn backlog(&self) -> usize {
         self.queue.len() + self.appends.len()
     }
 
     /// The process was killed. The request in progress may be half done. The page cache remains, but clean pages may be
     /// read again from the platter: returns the files that were changed by that after a failed sync, as in
     /// [`CrashReport::damaged`].
-    pub fn process_died(&mut self) -> Vec<(String, u64)> {
+    pub(crate) fn process_died(&mut self) -> Vec<(String, u64)> {
         self.half_done();
         self.open.clear();
         self.locks.clear();
@@ -328,7 +328,7 @@ impl Disk {
     }
 
     /// Power failed: the platter remains, and a part of the unsynced data.
-    pub fn power_failed(&mut self) -> CrashReport {
+    pub(crate) fn power_failed(&mut self) -> CrashReport {
         self.half_done();
         self.open.clear();
         self.locks.clear();
@@ -343,7 +343,7 @@ impl Disk {
     /// Corrupts a bit or a sector while no process runs, at a place where a server must notice it: in a snapshot, a
     /// manifest, or a part of an increment with a checksum. Returns the place, if there is one. Does nothing while an
     /// earlier corruption has not been found: only one file's old content is kept.
-    pub fn corrupt(&mut self, pick: u64, sector: bool) -> Option<(String, u64)> {
+    pub(crate) fn corrupt(&mut self, pick: u64, sector: bool) -> Option<(String, u64)> {
         if self.corrupted.is_some() {
             return None;
         }
@@ -385,22 +385,22 @@ impl Disk {
     }
 
     /// A process has loaded the files without finding the corruption: it was in nothing that matters.
-    pub fn forget_corruption(&mut self) {
+    pub(crate) fn forget_corruption(&mut self) {
         self.corrupted = None;
     }
 
     /// Whether a file is corrupted, and no server has found that yet.
-    pub fn is_corrupted(&self) -> bool {
+    pub(crate) fn is_corrupted(&self) -> bool {
         self.corrupted.is_some()
     }
 
     /// Whether a file was corrupted, and has not been restored.
-    pub fn has_corruption(&self) -> bool {
+    pub(crate) fn has_corruption(&self) -> bool {
         self.corrupted.is_some()
     }
 
     /// Restores the corrupted file; returns whether there was one.
-    pub fn restore_corrupted(&mut self) -> bool {
+    pub(crate) fn restore_corrupted(&mut self) -> bool {
         let Some((path, bytes)) = self.corrupted.take() else {
             return false;
         };
@@ -409,7 +409,7 @@ impl Disk {
     }
 
     /// Whether a file has only zeros from this offset on.
-    pub fn ends_in_zeros(&self, path: &str, from: u64) -> bool {
+    pub(crate) fn ends_in_zeros(&self, path: &str, from: u64) -> bool {
         let end = self
             .files
             .visible(path)
@@ -418,7 +418,7 @@ impl Disk {
     }
 
     /// Truncates a file durably, as an operator's repair does.
-    pub fn repair(&mut self, path: &str, len: u64) {
+    pub(crate) fn repair(&mut self, path: &str, len: u64) {
         self.files.repair(path, len as usize);
     }
 

@@ -6,7 +6,7 @@ use crate::time::{MS, Micros, SEC};
 
 impl Network {
     /// Handles an event that was scheduled in [`Network::schedule`].
-    pub fn on_event(&mut self, now: Micros, event: NetEvent) {
+    pub(crate) fn on_event(&mut self, now: Micros, event: NetEvent) {
         match event {
             NetEvent::Arrive(end) => self.arrive(now, end),
             NetEvent::Keepalive(end) => {

@@ -6,7 +6,7 @@ use crate::time::{Micros, SEC};
 
 impl Network {
     /// Blocks all traffic from one host to another, or unblocks it. Calls are counted: each block needs its unblock.
-    pub fn block(&mut self, now: Micros, from: Host, to: Host, blocked: bool) {
+    pub(crate) fn block(&mut self, now: Micros, from: Host, to: Host, blocked: bool) {
         let index = self.link_index(from, to);
         let link = &mut self.links[index];
         if blocked {
@@ -20,23 +20,23 @@ impl Network {
     }
 
     /// Whether a direction is blocked.
-    pub fn is_blocked(&self, from: Host, to: Host) -> bool {
+    pub(crate) fn is_blocked(&self, from: Host, to: Host) -> bool {
         self.links[self.link_index(from, to)].blocks > 0
     }
 
     /// Changes a link's behaviour; `None` restores the initial settings.
-    pub fn shape(&mut self, from: Host, to: Host, settings: Option<LinkSettings>) {
+    pub(crate) fn shape(&mut self, from: Host, to: Host, settings: Option<LinkSettings>) {
         let index = self.link_index(from, to);
         self.links[index].settings = settings.unwrap_or(self.settings.link);
     }
 
     /// Makes a host refuse connections (NET-1), or accept them again.
-    pub fn refuse(&mut self, host: Host, refusing: bool) {
+    pub(crate) fn refuse(&mut self, host: Host, refusing: bool) {
         self.hosts[usize::from(host)].refusing = refusing;
     }
 
     /// Stalls one connection in both directions while others work (NET-11).
-    pub fn stall(&mut self, conn: ConnRef, until: Micros) {
+    pub(crate) fn stall(&mut self, conn: ConnRef, until: Micros) {
         if let Some(conn) = self.conn_mut(conn) {
             for pipe in &mut conn.pipes {
                 pipe.hold_until = pipe.hold_until.max(until);
@@ -45,7 +45,7 @@ impl Network {
     }
 
     /// Resets a connection. Each direction still delivers a random prefix of the data in transit (NET-8).
-    pub fn reset(&mut self, now: Micros, conn: ConnRef) {
+    pub(crate) fn reset(&mut self, now: Micros, conn: ConnRef) {
         for side in 0..2 {
             let keep = self.rng.next_u64();
             let Some(found) = self.conn_mut(conn) else {
@@ -67,7 +67,7 @@ impl Network {
     }
 
     /// The process on `host` died: its kernel closes all its connections and listeners.
-    pub fn process_died(&mut self, now: Micros, host: Host) {
+    pub(crate) fn process_died(&mut self, now: Micros, host: Host) {
         self.hosts[usize::from(host)].ports.clear();
         for end in self.ends_of(host) {
             let abrupt = self.rng.chance(300);
@@ -97,7 +97,7 @@ impl Network {
     }
 
     /// The machine lost power: its peers notice only by their keepalive, or when it returns (NET-7).
-    pub fn machine_died(&mut self, now: Micros, host: Host) {
+    pub(crate) fn machine_died(&mut self, now: Micros, host: Host) {
         let state = &mut self.hosts[usize::from(host)];
         state.up = false;
         state.ports.clear();
@@ -118,7 +118,7 @@ impl Network {
     }
 
     /// The machine is back: it answers packets of old connections with RST.
-    pub fn machine_up(&mut self, now: Micros, host: Host) {
+    pub(crate) fn machine_up(&mut self, now: Micros, host: Host) {
         self.hosts[usize::from(host)].up = true;
         for end in self.ends_of(host) {
             if self
@@ -132,7 +132,7 @@ impl Network {
     }
 
     /// Ends all network faults, and removes the links' bandwidth limits.
-    pub fn heal(&mut self, now: Micros) {
+    pub(crate) fn heal(&mut self, now: Micros) {
         self.settings.link.bandwidth = 0;
         for link in &mut self.links {
             link.blocks = 0;

@@ -8,8 +8,8 @@
 //! The window limits the data that was sent and not yet read: a sender notices a slow reader or a stalled link by short
 //! writes.
 //!
-//! Each end that was reported by [`Notice::Accepted`] or returned by [`Network::connect`] must be closed exactly once
-//! with [`Network::close`].
+//! Each end that was reported by [`Notice::Accepted`] or returned by `Network::connect` must be closed exactly once
+//! with `Network::close`.
 
 mod delivery;
 mod faults;
@@ -59,7 +59,7 @@ impl std::str::FromStr for ConnRef {
 #[cfg(test)]
 impl ConnRef {
     /// A name for tests without a network.
-    pub fn for_test(index: u32) -> ConnRef {
+    pub(crate) fn for_test(index: u32) -> ConnRef {
         ConnRef { index, serial: 0 }
     }
 }
@@ -75,7 +75,7 @@ pub struct EndRef {
 
 impl EndRef {
     /// The other end of the connection.
-    pub fn peer(self) -> EndRef {
+    pub(crate) fn peer(self) -> EndRef {
         EndRef {
             conn: self.conn,
             side: 1 - self.side,
@@ -101,7 +101,7 @@ pub enum Notice {
     Readable,
     /// After a short write: more can be sent.
     Writable,
-    /// The connection ended; data delivered before can still be read. Call [`Network::close`].
+    /// The connection ended; data delivered before can still be read. Call `Network::close`.
     Closed {
         /// The operating system's error message; empty for an orderly end.
         reason: &'static str,
@@ -268,24 +268,24 @@ impl Network {
     }
 
     /// The number of a host's address. At first it is the host's own.
-    pub fn address_of(&self, host: Host) -> u16 {
+    pub(crate) fn address_of(&self, host: Host) -> u16 {
         self.hosts[usize::from(host)].address
     }
 
     /// The host that has the address with this number.
-    pub fn host_at(&self, address: u16) -> Option<Host> {
+    pub(crate) fn host_at(&self, address: u16) -> Option<Host> {
         let index = self.hosts.iter().position(|host| host.address == address);
         index.map(|index| index as Host)
     }
 
     /// Gives a machine that is down an address that no other one has.
-    pub fn set_address(&mut self, host: Host, address: u16) {
+    pub(crate) fn set_address(&mut self, host: Host, address: u16) {
         debug_assert_eq!(self.host_at(address), None);
         self.hosts[usize::from(host)].address = address;
     }
 
     /// A process on `host` listens on these ports.
-    pub fn listen(&mut self, host: Host, ports: &[u16]) {
+    pub(crate) fn listen(&mut self, host: Host, ports: &[u16]) {
         self.hosts[usize::from(host)].ports = ports.to_vec();
     }
 
@@ -373,7 +373,7 @@ impl Network {
     }
 
     /// Data that was delivered and not consumed yet.
-    pub fn readable(&self, end: EndRef) -> &[u8] {
+    pub(crate) fn readable(&self, end: EndRef) -> &[u8] {
         self.conn(end.conn).map_or(&[], |conn| {
             let pipe = &conn.pipes[usize::from(end.side)];
             &pipe.buf[pipe.head..pipe.head + pipe.ready]
@@ -381,7 +381,7 @@ impl Network {
     }
 
     /// Whether data is on its way to this end.
-    pub fn is_arriving(&self, end: EndRef) -> bool {
+    pub(crate) fn is_arriving(&self, end: EndRef) -> bool {
         self.conn(end.conn).is_some_and(|conn| {
             let pipe = &conn.pipes[usize::from(end.side)];
             !pipe.void && pipe.buf.len() > pipe.head + pipe.ready
@@ -389,13 +389,13 @@ impl Network {
     }
 
     /// The stamps of the data that is [readable](Self::readable).
-    pub fn stamps(&self, end: EndRef) -> Stamps {
+    pub(crate) fn stamps(&self, end: EndRef) -> Stamps {
         let stamps = |conn: &Conn| conn.pipes[usize::from(end.side)].stamps();
         self.conn(end.conn).map(stamps).unwrap_or_default()
     }
 
     /// Consumes `n` bytes; the sender's window opens.
-    pub fn consume(&mut self, end: EndRef, n: usize) {
+    pub(crate) fn consume(&mut self, end: EndRef, n: usize) {
         let Some(conn) = self.conn_mut(end.conn) else {
             return;
         };
@@ -435,19 +435,19 @@ impl Network {
     }
 
     /// The host at the other end.
-    pub fn peer_host(&self, end: EndRef) -> Option<Host> {
+    pub(crate) fn peer_host(&self, end: EndRef) -> Option<Host> {
         self.conn(end.conn)
             .map(|conn| conn.ends[usize::from(1 - end.side)].host)
     }
 
     /// The ports of a connection: the listener's, and the client's.
-    pub fn ports(&self, end: EndRef) -> (u16, u16) {
+    pub(crate) fn ports(&self, end: EndRef) -> (u16, u16) {
         self.conn(end.conn)
             .map_or((0, 0), |conn| (conn.port, conn.peer_port))
     }
 
     /// Connections that are not fully closed.
-    pub fn live(&self) -> impl Iterator<Item = ConnRef> {
+    pub(crate) fn live(&self) -> impl Iterator<Item = ConnRef> {
         (0u32..)
             .zip(&self.conns)
             .filter(|(_, conn)| conn.live)
@@ -458,7 +458,7 @@ impl Network {
     }
 
     /// The two hosts of a connection, side 0 first.
-    pub fn hosts_of(&self, conn: ConnRef) -> Option<[Host; 2]> {
+    pub(crate) fn hosts_of(&self, conn: ConnRef) -> Option<[Host; 2]> {
         self.conn(conn)
             .map(|conn| [conn.ends[0].host, conn.ends[1].host])
     }

@@ -28,11 +28,11 @@ pub(super) struct Pipe {
 
 /// The stamps of the readable bytes of a connection, each with the index from which it holds.
 #[derive(Debug, Default)]
-pub struct Stamps(Vec<(usize, u32)>);
+pub(crate) struct Stamps(Vec<(usize, u32)>);
 
 impl Stamps {
     /// The stamp with which the byte at `index` was sent.
-    pub fn at(&self, index: usize) -> u32 {
+    pub(crate) fn at(&self, index: usize) -> u32 {
         let run = self.0.iter().rev().find(|(from, _)| *from <= index);
         run.map_or(0, |(_, stamp)| *stamp)
     }

@@ -30,13 +30,13 @@ pub(super) struct Allocator {
 }
 
 impl Allocator {
-    pub fn new(seed: u64) -> Allocator {
+    pub(crate) fn new(seed: u64) -> Allocator {
         let (rng, waste) = (Rng::from_state(seed), Waste::None);
         Allocator { rng, waste }
     }
 
     /// Reports to an engine that has a `maxmemory`.
-    pub fn report(&mut self, engine: &mut Engine, now: Now) {
+    pub(crate) fn report(&mut self, engine: &mut Engine, now: Now) {
         let (limit, data, rng) = (
             engine.config().maxmemory,
             engine.data_bytes(),

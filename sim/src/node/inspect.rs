@@ -13,7 +13,7 @@ use std::ops::Range;
 
 impl Node {
     /// The node's state, for a failure report.
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         format!(
             "n{} wakes at {:?}, busy until {}, paused until {}, {} inputs, {} readable, {} disk requests, deadline {:?}",
             self.id,
@@ -28,17 +28,17 @@ impl Node {
     }
 
     /// The time that its last turn took, which began at `start`.
-    pub fn last_turn(&self, start: Micros) -> Range<Micros> {
+    pub(crate) fn last_turn(&self, start: Micros) -> Range<Micros> {
         start..self.busy_until.max(start)
     }
 
     /// Whether its process has this connection.
-    pub fn has_connection(&self, end: EndRef) -> bool {
+    pub(crate) fn has_connection(&self, end: EndRef) -> bool {
         self.conns.contains_key(&end)
     }
 
     /// The memory that its process has for the client on this connection, in bytes.
-    pub fn memory_for(&self, end: EndRef) -> usize {
+    pub(crate) fn memory_for(&self, end: EndRef) -> usize {
         match (&self.process, self.conns.get(&end)) {
             (Some(Process::Engine(engine)), Some(conn)) => engine.client_memory(*conn),
             _ => 0,
@@ -46,7 +46,7 @@ impl Node {
     }
 
     /// See [`Standing`]; `None` for a Sentinel.
-    pub fn standing(&self) -> Option<Standing> {
+    pub(crate) fn standing(&self) -> Option<Standing> {
         let process = self
             .process
             .as_ref()
@@ -55,7 +55,7 @@ impl Node {
     }
 
     /// See [`ReplicaProbe`].
-    pub fn replica(&self) -> Option<ReplicaProbe> {
+    pub(crate) fn replica(&self) -> Option<ReplicaProbe> {
         match &self.process {
             Some(Process::Engine(engine)) => Some(engine.replica_probe()),
             Some(Process::Toy(_)) | None => None,
@@ -63,13 +63,13 @@ impl Node {
     }
 
     /// Whether it is loading, and has been told to take its time.
-    pub fn loads_slowly(&self) -> bool {
+    pub(crate) fn loads_slowly(&self) -> bool {
         self.program.directive("key-load-delay").is_some()
             && self.standing().is_some_and(|standing| standing.loading)
     }
 
     /// The node that this Sentinel gives as the primary.
-    pub fn named_primary(&self) -> Option<Host> {
+    pub(crate) fn named_primary(&self) -> Option<Host> {
         let Some(Process::Engine(engine)) = &self.process else {
             return None;
         };
@@ -78,7 +78,7 @@ impl Node {
     }
 
     /// Overdue work of the engine at a time of the world: expired keys, memory to free.
-    pub fn backlog(&self, now: Micros) -> Option<Backlog> {
+    pub(crate) fn backlog(&self, now: Micros) -> Option<Backlog> {
         match &self.process {
             Some(Process::Engine(engine)) => Some(engine.backlog(self.clock.now(now))),
             Some(Process::Toy(_)) | None => None,
@@ -86,7 +86,7 @@ impl Node {
     }
 
     /// The bytes of `maxmemory` that it keeps free because of waste.
-    pub fn reserve_bytes(&self) -> u64 {
+    pub(crate) fn reserve_bytes(&self) -> u64 {
         match &self.process {
             Some(Process::Engine(engine)) => engine.reserve_bytes(),
             Some(Process::Toy(_)) | None => 0,
@@ -94,17 +94,17 @@ impl Node {
     }
 
     /// All keys, in order; `None` in the middle of a script or transaction.
-    pub fn dump(&self) -> Option<Vec<DumpedKey>> {
+    pub(crate) fn dump(&self) -> Option<Vec<DumpedKey>> {
         self.whole_data().map(Engine::dump)
     }
 
     /// What its replicas and its files must have; `None` like its [keys](Node::dump).
-    pub fn content(&self) -> Option<Vec<DumpedKey>> {
+    pub(crate) fn content(&self) -> Option<Vec<DumpedKey>> {
         self.whole_data().map(content_of)
     }
 
     /// The definitions of its indexes; `None` like its [keys](Node::dump).
-    pub fn definitions(&self) -> Option<Vec<Vec<u8>>> {
+    pub(crate) fn definitions(&self) -> Option<Vec<Vec<u8>>> {
         self.whole_data().map(Engine::definitions)
     }
 
@@ -118,12 +118,12 @@ impl Node {
     }
 
     /// Whether it has this key, be it expired or not.
-    pub fn stores(&self, key: &[u8]) -> bool {
+    pub(crate) fn stores(&self, key: &[u8]) -> bool {
         matches!(&self.process, Some(Process::Engine(engine)) if engine.stores(key))
     }
 
     /// Whether it is to sync each write to an append-only file that it could not start from.
-    pub fn lacks_synced_log(&self) -> bool {
+    pub(crate) fn lacks_synced_log(&self) -> bool {
         let Some(Process::Engine(engine)) = &self.process else {
             return false;
         };
@@ -142,7 +142,7 @@ impl Node {
     }
 
     /// The node's group, as `GROUP STATUS` shows it.
-    pub fn group_view(&self, now: Micros) -> GroupView {
+    pub(crate) fn group_view(&self, now: Micros) -> GroupView {
         match &self.process {
             Some(Process::Engine(engine)) => engine.group_view(self.clock.now(now)),
             Some(Process::Toy(_)) | None => GroupView::default(),
@@ -150,7 +150,7 @@ impl Node {
     }
 
     /// Whether it is a primary that is not the established leader of its shard's group.
-    pub fn lacks_quorum(&self) -> bool {
+    pub(crate) fn lacks_quorum(&self) -> bool {
         matches!(&self.process, Some(Process::Engine(engine)) if engine.lacks_quorum())
     }
 
@@ -171,7 +171,7 @@ impl Node {
     }
 
     /// Whether it is the primary of this slot by its own view. Outside a cluster, any node may be.
-    pub fn owns(&self, slot: u16) -> bool {
+    pub(crate) fn owns(&self, slot: u16) -> bool {
         self.cluster().is_none_or(|view| {
             let mut ranges = view.slots.iter();
             ranges.any(|(first, last, owner)| {
@@ -181,7 +181,7 @@ impl Node {
     }
 
     /// A number that grows with each change of its view of the cluster, if it is in one.
-    pub fn cluster_version(&self) -> Option<u64> {
+    pub(crate) fn cluster_version(&self) -> Option<u64> {
         match &self.process {
             Some(Process::Engine(engine)) if !self.is_stranger() => engine.cluster_version(),
             _ => None,
@@ -197,14 +197,14 @@ impl Node {
     }
 
     /// Checks those of the engine's internal invariants that take little time.
-    pub fn quick_invariants(&self) {
+    pub(crate) fn quick_invariants(&self) {
         if let Some(Process::Engine(engine)) = &self.process {
             engine.quick_invariants();
         }
     }
 
     /// Checks the engine's internal invariants.
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         if let Some(Process::Engine(engine)) = &self.process {
             engine.invariants();
         }

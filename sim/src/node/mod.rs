@@ -9,7 +9,8 @@ mod process;
 mod program;
 
 pub(crate) use inspect::content_of;
-pub use program::{CONFIG_FILE, Program, config_text};
+pub use program::Program;
+pub(crate) use program::{CONFIG_FILE, config_text};
 
 use crate::bus_damage::{Damage, DamagedBus};
 use crate::checkers::recording::Recording;
@@ -37,11 +38,11 @@ use std::ops::Range;
 use std::sync::LazyLock;
 
 /// The port on which nodes serve clients.
-pub const PORT: u16 = crate::client::CLIENT_PORT;
+pub(crate) const PORT: u16 = crate::client::CLIENT_PORT;
 /// The port of the cluster bus.
-pub const BUS_PORT: u16 = PORT + 10_000;
+pub(crate) const BUS_PORT: u16 = PORT + 10_000;
 /// The port for memcached's clients.
-pub const MEMCACHED_PORT: u16 = 11_211;
+pub(crate) const MEMCACHED_PORT: u16 = 11_211;
 
 /// Finds the command that changes a server's role.
 static ROLE_CHANGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("REPLICAOF"));
@@ -147,7 +148,7 @@ pub struct Node {
 
 /// The result of a turn.
 #[derive(Debug, PartialEq, Eq)]
-pub enum TurnResult {
+pub(crate) enum TurnResult {
     /// The node continues to run.
     Alive,
     /// The node reached the point where a fault ends it.
@@ -157,7 +158,7 @@ pub enum TurnResult {
 }
 
 /// The parts of the world that a node uses.
-pub struct NodeContext<'a> {
+pub(crate) struct NodeContext<'a> {
     /// World time.
     pub now: Micros,
     /// The network.
@@ -228,7 +229,7 @@ impl Node {
     }
 
     /// Whether it has persistence.
-    pub fn persists(&self) -> bool {
+    pub(crate) fn persists(&self) -> bool {
         match &self.program {
             program @ Program::Engine(_) => {
                 program.directive("appendonly") == Some("yes")
@@ -242,33 +243,33 @@ impl Node {
     }
 
     /// Whether an operator has turned off the append-only file, which the next process will load.
-    pub fn has_log_off(&self) -> bool {
+    pub(crate) fn has_log_off(&self) -> bool {
         self.log_is_switched
             && matches!(&self.process, Some(Process::Engine(engine)) if !engine.config().appendonly)
     }
 
     /// Whether it is a Sentinel, which has no data.
-    pub fn is_sentinel(&self) -> bool {
+    pub(crate) fn is_sentinel(&self) -> bool {
         matches!(self.program, Program::Sentinel(_))
     }
 
     /// Whether it is the witness of a group, which has no data either.
-    pub fn is_witness(&self) -> bool {
+    pub(crate) fn is_witness(&self) -> bool {
         self.program.directive("group-witness").is_some()
     }
 
     /// Whether a stranger runs in its place. That shows the checkers no data, role or view.
-    pub fn is_stranger(&self) -> bool {
+    pub(crate) fn is_stranger(&self) -> bool {
         self.own_disk.is_some()
     }
 
     /// Whether its process runs.
-    pub fn running(&self) -> bool {
+    pub(crate) fn running(&self) -> bool {
         self.process.is_some()
     }
 
     /// Starts a process.
-    pub fn boot(&mut self, now: Micros, net: &mut Network) {
+    pub(crate) fn boot(&mut self, now: Micros, net: &mut Network) {
         let local = self.clock.now(now);
         let seed = self.seeds.seed32();
         self.boots += 1;
@@ -305,7 +306,7 @@ impl Node {
     }
 
     /// Drops the process and its memory. The caller informs disk and network.
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         self.process = None;
         self.recording = None;
         self.inbox.clear();
@@ -324,19 +325,19 @@ impl Node {
     }
 
     /// When it can handle an event that arrives now: later if it is busy or paused.
-    pub fn ready_at(&self, now: Micros) -> Micros {
+    pub(crate) fn ready_at(&self, now: Micros) -> Micros {
         now.max(self.busy_until).max(self.paused_until)
     }
 
     /// Handles an answer of its disk. Returns when the next one is due.
-    pub fn on_disk(&mut self, now: Micros) -> Option<Micros> {
+    pub(crate) fn on_disk(&mut self, now: Micros) -> Option<Micros> {
         let (op, result, next) = self.disk.complete(now)?;
         self.inbox.push(Input::Disk { op, result });
         next
     }
 
     /// Makes this process and later ones find no room for some writes (MEM-2): see [`Engine::refuse_room`].
-    pub fn refuse_room(&mut self, pattern: u64) {
+    pub(crate) fn refuse_room(&mut self, pattern: u64) {
         let before = std::mem::replace(&mut self.room_refusals, pattern);
         if let Some(Process::Engine(engine)) = &mut self.process
             && before | pattern != 0
@@ -346,20 +347,20 @@ impl Node {
     }
 
     /// Sends SIGTERM.
-    pub fn shutdown(&mut self) {
+    pub(crate) fn shutdown(&mut self) {
         self.shutdown_requested = true;
         self.inbox.push(Input::Shutdown { signal: "SIGTERM" });
     }
 
     /// Edits the file and sends SIGHUP: the directives that it starts with get the values that a new process would have.
-    pub fn reload(&mut self) {
+    pub(crate) fn reload(&mut self) {
         if let Program::Engine(directives) | Program::Sentinel(directives) = &self.program {
             self.reload_directives(&Vec::from_iter(directives.iter().map(|(name, _)| *name)));
         }
     }
 
     /// Gives all directives the values that a new process would have.
-    pub fn restore_settings(&mut self) {
+    pub(crate) fn restore_settings(&mut self) {
         self.reload_directives(&Vec::from_iter(Config::names()));
     }
 
@@ -392,7 +393,13 @@ impl Node {
     }
 
     /// Handles an event of one of its connections.
-    pub fn on_notice(&mut self, now: Micros, net: &mut Network, end: EndRef, notice: &Notice) {
+    pub(crate) fn on_notice(
+        &mut self,
+        now: Micros,
+        net: &mut Network,
+        end: EndRef,
+        notice: &Notice,
+    ) {
         if self.process.is_none() {
             return;
         }
@@ -461,7 +468,7 @@ impl Node {
     }
 
     /// Runs one turn of the event loop.
-    pub fn wake(&mut self, machine: &mut NodeContext<'_>) -> TurnResult {
+    pub(crate) fn wake(&mut self, machine: &mut NodeContext<'_>) -> TurnResult {
         self.ran.mark(machine.now);
         let Some(mut process) = self.process.take() else {
             return TurnResult::Alive;
@@ -742,7 +749,7 @@ impl Node {
     }
 
     /// When to run the next turn, if there is a reason to.
-    pub fn next_wake(&self, now: Micros) -> Option<Micros> {
+    pub(crate) fn next_wake(&self, now: Micros) -> Option<Micros> {
         let process = self.process.as_ref()?;
         let has_room = |end| process.room(self.conns[end], self.read_bytes) > 0;
         let at_once = !self.writers.is_empty()
@@ -762,7 +769,7 @@ impl Node {
     }
 
     /// A timer of its engine that is due at once after the last turn.
-    pub fn due_timer(&self) -> Option<Timer> {
+    pub(crate) fn due_timer(&self) -> Option<Timer> {
         let is_due = self.deadline? <= self.clock.now(self.busy_until).mono_us + 1;
         match &self.process {
             Some(Process::Engine(engine)) if is_due => Some(engine.next_timer()?.0),
@@ -781,7 +788,7 @@ fn number_of(host: &str) -> Option<u16> {
 }
 
 /// The address with this number: at first, that of the host with this number.
-pub fn ip(number: u16) -> Ipv4Addr {
+pub(crate) fn ip(number: u16) -> Ipv4Addr {
     let [high, low] = (number + 1).to_be_bytes();
     Ipv4Addr::new(10, 0, high, low)
 }

@@ -10,26 +10,26 @@ pub(super) enum Process {
 }
 
 impl Process {
-    pub fn handle(&mut self, now: Now, input: Input) {
+    pub(crate) fn handle(&mut self, now: Now, input: Input) {
         match self {
             Process::Engine(engine) => engine.handle(now, input),
             Process::Toy(toy) => toy.handle(now, input),
         }
     }
 
-    pub fn room(&self, conn: ConnId, room: usize) -> usize {
+    pub(crate) fn room(&self, conn: ConnId, room: usize) -> usize {
         match self {
             Process::Engine(engine) => engine.room(conn, room),
             Process::Toy(_) => room,
         }
     }
 
-    pub fn works_for(&self, conn: ConnId) -> bool {
+    pub(crate) fn works_for(&self, conn: ConnId) -> bool {
         matches!(self, Process::Engine(engine) if engine.works_for(conn))
     }
 
     /// Returns for how many microseconds the node must pause, if at all.
-    pub fn receive(
+    pub(crate) fn receive(
         &mut self,
         reads: &[(ConnId, &[u8])],
         single_steps: bool,
@@ -51,21 +51,21 @@ impl Process {
         }
     }
 
-    pub fn poll_effect(&mut self) -> Option<Effect> {
+    pub(crate) fn poll_effect(&mut self) -> Option<Effect> {
         match self {
             Process::Engine(engine) => engine.poll_effect(),
             Process::Toy(toy) => toy.poll_effect(),
         }
     }
 
-    pub fn add_outputs(&mut self, conns: &mut impl Extend<ConnId>) {
+    pub(crate) fn add_outputs(&mut self, conns: &mut impl Extend<ConnId>) {
         match self {
             Process::Engine(engine) => conns.extend(std::iter::from_fn(|| engine.poll_output())),
             Process::Toy(toy) => conns.extend(toy.outputs()),
         }
     }
 
-    pub fn write(&mut self, conn: ConnId, mut send: impl FnMut(&[u8]) -> usize) {
+    pub(crate) fn write(&mut self, conn: ConnId, mut send: impl FnMut(&[u8]) -> usize) {
         let mut total = 0;
         match self {
             Process::Engine(engine) => {
@@ -89,14 +89,14 @@ impl Process {
         }
     }
 
-    pub fn deadline(&self) -> Option<u64> {
+    pub(crate) fn deadline(&self) -> Option<u64> {
         match self {
             Process::Engine(engine) => engine.deadline(),
             Process::Toy(_) => None,
         }
     }
 
-    pub fn standing(&self) -> Standing {
+    pub(crate) fn standing(&self) -> Standing {
         match self {
             Process::Engine(engine) => engine.standing(),
             Process::Toy(toy) => toy.standing(),

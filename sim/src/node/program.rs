@@ -5,7 +5,7 @@ use reprise_engine::config::file::Loader;
 use reprise_engine::config::{Config, DataConfig};
 
 /// The configuration file, in worlds in which servers rewrite it.
-pub const CONFIG_FILE: &str = "reprise.conf";
+pub(crate) const CONFIG_FILE: &str = "reprise.conf";
 
 /// What runs on a node.
 #[derive(Clone, Debug, PartialEq)]
@@ -35,7 +35,7 @@ impl Program {
     }
 
     /// Whether it is a node of a cluster that takes over only when it is told to.
-    pub fn is_passive(&self) -> bool {
+    pub(crate) fn is_passive(&self) -> bool {
         self.directive("cluster-replica-no-failover").is_some()
     }
 
@@ -61,7 +61,7 @@ impl Program {
 }
 
 /// The directives as the text of a configuration file.
-pub fn config_text(directives: &[(&'static str, String)]) -> String {
+pub(crate) fn config_text(directives: &[(&'static str, String)]) -> String {
     let lines = directives.iter();
     lines
         .map(|(name, value)| format!("{name} {value}\n"))

@@ -6,7 +6,7 @@ mod recorder;
 mod timeline;
 
 pub use filter::Filter;
-pub use recorder::Recorder;
+pub(crate) use recorder::Recorder;
 pub use timeline::timeline;
 
 use crate::checkers::Violation;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// The story of a run so far.
 #[derive(Debug, Default)]
-pub struct Recorder {
+pub(crate) struct Recorder {
     events: Vec<Event>,
     states: BTreeMap<u16, State>,
     bus: bus::Reader,
@@ -27,19 +27,19 @@ struct Flow {
 
 impl Recorder {
     /// Adds an event.
-    pub fn add(&mut self, at: Micros, what: What) {
+    pub(crate) fn add(&mut self, at: Micros, what: What) {
         self.events.push(Event { at, what });
     }
 
     /// Adds the state of a node, if it has changed.
-    pub fn on_state(&mut self, at: Micros, node: u16, state: State) {
+    pub(crate) fn on_state(&mut self, at: Micros, node: u16, state: State) {
         if self.states.insert(node, state.clone()).as_ref() != Some(&state) {
             self.add(at, What::State(node, state));
         }
     }
 
     /// A node has sent bytes to another one, through its `end` of a connection.
-    pub fn on_send(&mut self, at: Micros, [from, to]: [u16; 2], end: EndRef, bytes: &[u8]) {
+    pub(crate) fn on_send(&mut self, at: Micros, [from, to]: [u16; 2], end: EndRef, bytes: &[u8]) {
         let mut messages = Vec::new();
         let add = |packet: bus::Packet| messages.push((packet.name().into(), describe(&packet)));
         if !self.bus.read(end, bytes, add) {
@@ -62,7 +62,7 @@ impl Recorder {
     }
 
     /// A node has read `count` bytes from its `end` of a connection.
-    pub fn on_read(&mut self, at: Micros, end: EndRef, count: usize) {
+    pub(crate) fn on_read(&mut self, at: Micros, end: EndRef, count: usize) {
         let Some(flow) = self.flows.get_mut(&end.peer()) else {
             return;
         };
@@ -76,7 +76,7 @@ impl Recorder {
     }
 
     /// The events in the order of their time.
-    pub fn finish(mut self) -> Vec<Event> {
+    pub(crate) fn finish(mut self) -> Vec<Event> {
         self.events.sort_by_key(|event| event.at);
         self.events
     }

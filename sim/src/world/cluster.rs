@@ -119,7 +119,7 @@ impl View {
 }
 
 impl ClusterCheckers {
-    pub fn new(plan: &Plan) -> ClusterCheckers {
+    pub(crate) fn new(plan: &Plan) -> ClusterCheckers {
         ClusterCheckers {
             bans: Bans::default(),
             bus: bus::Reader::default(),
@@ -139,7 +139,7 @@ impl ClusterCheckers {
     }
 
     /// Of the running nodes that claim this slot, the one with the highest epoch.
-    pub fn newest_owner(&self, slot: u16) -> Option<u16> {
+    pub(crate) fn newest_owner(&self, slot: u16) -> Option<u16> {
         let has_slot = |(first, last): (u16, u16)| (first..=last).contains(&slot);
         (self.views.iter())
             .filter(|(_, view)| view.own_slots().into_iter().any(has_slot))
@@ -148,13 +148,13 @@ impl ClusterCheckers {
     }
 
     /// The node has got an older `nodes.conf`: it has forgotten epochs and votes, and may use them again.
-    pub fn on_rollback(&mut self, node: u16) {
+    pub(crate) fn on_rollback(&mut self, node: u16) {
         self.epochs.on_rollback(node);
         self.has_unelected_epochs = true;
     }
 
     /// The node's process ended.
-    pub fn gone(&mut self, node: u16) {
+    pub(crate) fn gone(&mut self, node: u16) {
         self.bans.gone(node);
         self.mandates.gone(node);
         self.suspicion.on_absence(node);

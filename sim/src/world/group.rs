@@ -52,15 +52,15 @@ pub(super) struct GroupState {
 }
 
 impl GroupState {
-    pub fn member(&self, node: u16) -> Option<&GroupProbe> {
+    pub(crate) fn member(&self, node: u16) -> Option<&GroupProbe> {
         self.members.get(&node)
     }
 
-    pub fn on_heard(&mut self, node: u16, mono_us: u64) {
+    pub(crate) fn on_heard(&mut self, node: u16, mono_us: u64) {
         self.heard_us.insert(node, mono_us);
     }
 
-    pub fn on_backup(&mut self, node: u16) {
+    pub(crate) fn on_backup(&mut self, node: u16) {
         let position = self.member(node).map(|member| member.position);
         self.backed_up.insert(node, position.unwrap_or_default());
     }

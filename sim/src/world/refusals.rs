@@ -30,7 +30,7 @@ pub(super) struct RefusalCheckers {
 
 impl RefusalCheckers {
     /// A node has started.
-    pub fn on_boot(&mut self, node: &Node, now: Micros) {
+    pub(crate) fn on_boot(&mut self, node: &Node, now: Micros) {
         let number = |name| node.program.directive(name)?.parse::<u64>().ok();
         if let Some(needed) = number("min-replicas-to-write") {
             let max_lag_s = number("min-replicas-max-lag").unwrap_or(10);
@@ -44,7 +44,7 @@ impl RefusalCheckers {
     }
 
     /// A node's process ended.
-    pub fn gone(&mut self, node: u16, now: Micros) {
+    pub(crate) fn gone(&mut self, node: u16, now: Micros) {
         if let Some(lag) = self.lags.remove(&node) {
             self.times
                 .add(node, Reason::TooFewReplicas, lag.lacks_until(now));
@@ -53,7 +53,7 @@ impl RefusalCheckers {
     }
 
     /// In its last turn a node has heard from a replica, on this connection if that is known.
-    pub fn on_replica_heard(&mut self, node: &Node, now: Micros, end: Option<EndRef>) {
+    pub(crate) fn on_replica_heard(&mut self, node: &Node, now: Micros, end: Option<EndRef>) {
         if let Some(lag) = self.lags.get_mut(&node.id) {
             let lacked = lag.on_heard(end, node.last_turn(now));
             self.times.add(node.id, Reason::TooFewReplicas, lacked);
@@ -61,7 +61,7 @@ impl RefusalCheckers {
     }
 
     /// In its last turn a node has logged a line.
-    pub fn on_log(&mut self, node: &Node, now: Micros, line: &str) {
+    pub(crate) fn on_log(&mut self, node: &Node, now: Micros, line: &str) {
         if ReplicaLag::is_new_replica(line) {
             self.on_replica_heard(node, now, None);
         } else if line.starts_with("Manual failover requested by replica") {

@@ -8,7 +8,7 @@ use reprise_sim::plan::Plan;
 use reprise_sim::time::{MS, SEC};
 
 /// Requests pile up at a paused leader, while the others go on.
-pub fn with_paused_leader(plan: &mut Plan) {
+pub(crate) fn with_paused_leader(plan: &mut Plan) {
     let pause = Blow::Pause.after_leader(0, 1500 * MS);
     stage(plan, 3, "always", &[(0, pause)]);
     for client in &mut plan.clients {
@@ -16,25 +16,25 @@ pub fn with_paused_leader(plan: &mut Plan) {
     }
 }
 
-pub fn with_isolated_leader(plan: &mut Plan) {
+pub(crate) fn with_isolated_leader(plan: &mut Plan) {
     let isolation = Blow::Isolation.after_leader(0, 2 * SEC);
     stage(plan, 3, "always", &[(0, isolation)]);
 }
 
 /// One clock runs as much slower than the others as leases allow.
-pub fn with_slow_clock(plan: &mut Plan) {
+pub(crate) fn with_slow_clock(plan: &mut Plan) {
     with_isolated_leader(plan);
     plan.clocks = vec![(0, -110_000), (0, 110_000), (0, 110_000)];
     plan.clock_slack_us = u64::MAX;
 }
 
-pub fn with_suspended_member(plan: &mut Plan) {
+pub(crate) fn with_suspended_member(plan: &mut Plan) {
     let (node, for_us) = (0, 1500 * MS);
     stage(plan, 3, "always", &[(0, Fault::Suspend { node, for_us })]);
 }
 
 /// The followers restart just when their leader is cut off.
-pub fn with_followers_restarting(plan: &mut Plan) {
+pub(crate) fn with_followers_restarting(plan: &mut Plan) {
     let faults = [
         Blow::Isolation.after_leader(0, 2 * SEC),
         Blow::Crash.after_leader(1, 5 * MS),
@@ -44,7 +44,7 @@ pub fn with_followers_restarting(plan: &mut Plan) {
 }
 
 /// All lose power while syncs are slow on the followers, and the leader is the last to return.
-pub fn with_leader_returning_last(plan: &mut Plan) {
+pub(crate) fn with_leader_returning_last(plan: &mut Plan) {
     let round = [
         (0, Blow::SlowSync.after_leader(1, 400 * MS)),
         (0, Blow::SlowSync.after_leader(2, 400 * MS)),
@@ -56,14 +56,14 @@ pub fn with_leader_returning_last(plan: &mut Plan) {
 }
 
 /// The last thing that happens is that all get SIGTERM.
-pub fn with_orderly_stop_of_all(plan: &mut Plan) {
+pub(crate) fn with_orderly_stop_of_all(plan: &mut Plan) {
     stage(plan, 3, "everysec", &[]);
     let at = plan.chaos_until - 500 * MS;
     plan.faults = Vec::from_iter((0..3).map(|node| (at, Blow::Shutdown.on(node, SEC))));
 }
 
 /// The first leader removes itself, and the other two restart before it can hand over.
-pub fn with_removed_leader(plan: &mut Plan) {
+pub(crate) fn with_removed_leader(plan: &mut Plan) {
     stage(plan, 3, "always", &[]);
     let (order, node) = (Order::Remove, 0);
     plan.faults = vec![(SEC, Fault::Order { order, node })];
@@ -72,7 +72,7 @@ pub fn with_removed_leader(plan: &mut Plan) {
 }
 
 /// A member misses how its leader is elected again, and connections come back in any order.
-pub fn with_missed_election(plan: &mut Plan) {
+pub(crate) fn with_missed_election(plan: &mut Plan) {
     let order = |node| Fault::Order {
         order: Order::HandOver,
         node,
@@ -89,7 +89,7 @@ pub fn with_missed_election(plan: &mut Plan) {
 }
 
 /// Only the first member wants to lead. Its disk is slow if it is the one that stays away after the faults.
-pub fn with_reluctant_followers(plan: &mut Plan) {
+pub(crate) fn with_reluctant_followers(plan: &mut Plan) {
     stage(plan, 3, "always", &[]);
     plan.chaos_until = SEC;
     plan.configure("replica-priority", "0");
@@ -99,7 +99,7 @@ pub fn with_reluctant_followers(plan: &mut Plan) {
 }
 
 /// Five members, of which two are impaired after the faults.
-pub fn with_five_members(plan: &mut Plan) {
+pub(crate) fn with_five_members(plan: &mut Plan) {
     stage(plan, 5, "always", &[]);
     plan.chaos_until = 500 * MS;
 }

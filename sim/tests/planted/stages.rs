@@ -11,11 +11,11 @@ use reprise_sim::rng::Rng;
 use reprise_sim::time::{MS, SEC};
 use reprise_sim::workload::{self, Act, Verb};
 
-pub type Stage = fn(&mut Plan);
+pub(crate) type Stage = fn(&mut Plan);
 
 /// A process is killed while it writes its log; the next one reads the log and serves clients; then power fails. Syncs
 /// are slow and only one client writes: a sync after any write covers all earlier writes.
-pub fn killed_before_power_failure(plan: &mut Plan) {
+pub(crate) fn killed_before_power_failure(plan: &mut Plan) {
     plan.disk.sync_us = 100 * MS;
     let readers = plan.clients.len() - 1;
     for client in &mut plan.clients[..readers] {
@@ -38,10 +38,10 @@ pub fn killed_before_power_failure(plan: &mut Plan) {
     plan.faults = rounds.flat_map(pair).collect();
 }
 
-pub fn unchanged(_: &mut Plan) {}
+pub(crate) fn unchanged(_: &mut Plan) {}
 
 /// A client debugs scripts while slow snapshots are made all the time.
-pub fn with_script_debugger(plan: &mut Plan) {
+pub(crate) fn with_script_debugger(plan: &mut Plan) {
     plan.script_debug_client = true;
     plan.configure("rdb-key-save-delay", "5000");
     plan.configure("auto-aof-rewrite-percentage", "0");
@@ -53,7 +53,7 @@ pub fn with_script_debugger(plan: &mut Plan) {
 }
 
 /// The disks of a group's followers are slow. Then power fails everywhere, and they go on without the leader.
-pub fn with_replicas_left_alone(plan: &mut Plan) {
+pub(crate) fn with_replicas_left_alone(plan: &mut Plan) {
     reprise_sim::group::stage(plan, 3, "always", &[]);
     let crash = |node, for_us| Fault::Crash {
         node,
@@ -75,7 +75,7 @@ pub fn with_replicas_left_alone(plan: &mut Plan) {
 
 /// Slots move to the first shard from one whose disk is slow. While they wait for that disk, the target is cut off from
 /// its replicas. It is told to take the slots, and loses power before its group has gone on without them.
-pub fn with_target_cut_off(plan: &mut Plan) {
+pub(crate) fn with_target_cut_off(plan: &mut Plan) {
     let (order, cut, end) = (3000 * MS, 3200 * MS, 3650 * MS);
     (plan.chaos_until, plan.apps) = (6 * SEC, Vec::new());
     let slow = Fault::SlowSync {
@@ -107,7 +107,7 @@ pub fn with_target_cut_off(plan: &mut Plan) {
 }
 
 /// While slots move over slow links, an operator opens each on every primary for a move key by key, and closes it again.
-pub fn with_slots_opened_during_moves(plan: &mut Plan) {
+pub(crate) fn with_slots_opened_during_moves(plan: &mut Plan) {
     let rng = &mut Rng::from_state(plan.seed);
     plan.net.link.latency_min_us = 50 * MS;
     plan.faults.clear();
@@ -133,7 +133,7 @@ pub fn with_slots_opened_during_moves(plan: &mut Plan) {
 
 /// The first primary is cut off from its replicas while operators begin to move its slots key by key, and then loses
 /// power.
-pub fn with_source_cut_off(plan: &mut Plan) {
+pub(crate) fn with_source_cut_off(plan: &mut Plan) {
     let (cut, end) = (2100 * MS, 3900 * MS);
     plan.apps.iter_mut().for_each(|app| app.pause_us = MS);
     let crash = Fault::Crash {
@@ -150,7 +150,7 @@ pub fn with_source_cut_off(plan: &mut Plan) {
 }
 
 /// The first primary crashes while slow operators have slots open, and takes seconds to load its data.
-pub fn with_source_loading(plan: &mut Plan) {
+pub(crate) fn with_source_loading(plan: &mut Plan) {
     plan.configure("key-load-delay", "200000");
     let (job, pause_us) = (Job::MoveSlots, 1500 * MS);
     plan.apps = vec![AppPlan { job, pause_us }; plan.groups.into()];
@@ -169,7 +169,7 @@ pub fn with_source_loading(plan: &mut Plan) {
 
 /// The replicas of a cluster lose their links and cannot open new ones, while the bus goes on. Then they are told to
 /// take over.
-pub fn with_lagging_replicas(plan: &mut Plan) {
+pub(crate) fn with_lagging_replicas(plan: &mut Plan) {
     plan.faults.clear();
     for primary in 0..3 {
         let (node, order) = (primary + 3, |node, line| Fault::Command { node, line });
@@ -188,7 +188,7 @@ pub fn with_lagging_replicas(plan: &mut Plan) {
 }
 
 /// The bank works as fast as it can, and nobody else does, while power fails again and again.
-pub fn with_bank_alone(plan: &mut Plan) {
+pub(crate) fn with_bank_alone(plan: &mut Plan) {
     plan.set_operations(&[]);
     plan.apps = vec![AppPlan {
         job: Job::Bank,
@@ -209,7 +209,7 @@ pub fn with_bank_alone(plan: &mut Plan) {
 }
 
 /// The bank works on a server at which one request for room in four fails.
-pub fn with_bank_short_of_room(plan: &mut Plan) {
+pub(crate) fn with_bank_short_of_room(plan: &mut Plan) {
     with_bank_alone(plan);
     let lack = Fault::NoRoom {
         node: 0,
@@ -220,18 +220,18 @@ pub fn with_bank_short_of_room(plan: &mut Plan) {
 }
 
 /// The first client sends `ASKING` wherever it goes.
-pub fn with_asking_client(plan: &mut Plan) {
+pub(crate) fn with_asking_client(plan: &mut Plan) {
     plan.clients[0].settings.always_asks = true;
 }
 
 /// Like `with_tight_memory`, without the queue: only the ordinary clients can miss a key.
-pub fn with_tight_memory_alone(plan: &mut Plan) {
+pub(crate) fn with_tight_memory_alone(plan: &mut Plan) {
     with_tight_memory(plan);
     plan.apps.clear();
 }
 
 /// A client caches a key that nobody touches until it expires.
-pub fn with_expiring_key(plan: &mut Plan) {
+pub(crate) fn with_expiring_key(plan: &mut Plan) {
     plan.set_operations(&[]);
     plan.groups = 1;
     plan.apps = vec![AppPlan {
@@ -243,12 +243,12 @@ pub fn with_expiring_key(plan: &mut Plan) {
 }
 
 /// Gives the plan one of the seeds that are run twice.
-pub fn run_twice(plan: &mut Plan) {
+pub(crate) fn run_twice(plan: &mut Plan) {
     plan.seed = plan.seed * 100 + 7;
 }
 
 /// Clients send their operations in groups, each as one pipeline.
-pub fn in_bursts(plan: &mut Plan) {
+pub(crate) fn in_bursts(plan: &mut Plan) {
     let mut operations = plan.operations();
     for op in &mut operations {
         op.at_us = op.at_us.next_multiple_of(500 * MS);
@@ -257,7 +257,7 @@ pub fn in_bursts(plan: &mut Plan) {
 }
 
 /// A command counts as slow if it takes fifty times as long as usual.
-pub fn with_slow_log(plan: &mut Plan) {
+pub(crate) fn with_slow_log(plan: &mut Plan) {
     in_bursts(plan);
     plan.configure("slowlog-log-slower-than", "250");
 }
@@ -272,13 +272,13 @@ fn repeat(plan: &mut Plan, acts: &[Act]) {
 }
 
 /// All clients together write more than a link carries.
-pub fn with_narrow_links(plan: &mut Plan) {
+pub(crate) fn with_narrow_links(plan: &mut Plan) {
     repeat(plan, &[Act::One(Verb::Set)]);
     (plan.net.window, plan.net.link.bandwidth) = (1500, 3000);
 }
 
 /// A client asks for more than it reads.
-pub fn with_slow_reader(plan: &mut Plan) {
+pub(crate) fn with_slow_reader(plan: &mut Plan) {
     repeat(plan, &[Act::Audit]);
     plan.net.window = 1000;
     let client = &mut plan.clients[0].settings;
@@ -286,7 +286,7 @@ pub fn with_slow_reader(plan: &mut Plan) {
 }
 
 /// Clients watch keys expire, and the clocks are right.
-pub fn with_short_lives(plan: &mut Plan) {
+pub(crate) fn with_short_lives(plan: &mut Plan) {
     repeat(
         plan,
         &[Verb::SetPx, Verb::Get, Verb::Get, Verb::Get].map(Act::One),
@@ -302,7 +302,7 @@ pub fn with_short_lives(plan: &mut Plan) {
 }
 
 /// Most of the append-only file is values, which stay.
-pub fn with_long_lists(plan: &mut Plan) {
+pub(crate) fn with_long_lists(plan: &mut Plan) {
     repeat(plan, &[Act::One(Verb::RPush)]);
     plan.configure("auto-aof-rewrite-percentage", "0");
     plan.clients.truncate(1);
@@ -310,7 +310,7 @@ pub fn with_long_lists(plan: &mut Plan) {
 }
 
 /// The clients' values fill the memory, while the queue's keys must stay.
-pub fn with_tight_memory(plan: &mut Plan) {
+pub(crate) fn with_tight_memory(plan: &mut Plan) {
     repeat(plan, &[Act::One(Verb::RPush)]);
     plan.clients[0].settings.large = 60_000;
     plan.configure("maxmemory", "300kb");
@@ -323,14 +323,14 @@ pub fn with_tight_memory(plan: &mut Plan) {
 }
 
 /// A client caches a key that nobody touches until all keys are deleted.
-pub fn with_flushed_key(plan: &mut Plan) {
+pub(crate) fn with_flushed_key(plan: &mut Plan) {
     with_expiring_key(plan);
     plan.drops_keys = true;
     order(plan, 1200 * MS, [0], "FLUSHALL");
 }
 
 /// Primaries are flushed while their slots move, which takes a while.
-pub fn with_flushes_during_moves(plan: &mut Plan) {
+pub(crate) fn with_flushes_during_moves(plan: &mut Plan) {
     plan.net.link.latency_min_us = 50 * MS;
     plan.drops_keys = true;
     plan.apps.clear();
@@ -341,7 +341,7 @@ pub fn with_flushes_during_moves(plan: &mut Plan) {
 }
 
 /// Commands go to all primaries, while the first one closes its connections.
-pub fn with_forwarded_flushes(plan: &mut Plan) {
+pub(crate) fn with_forwarded_flushes(plan: &mut Plan) {
     plan.configure("cluster-forward", "yes");
     plan.drops_keys = true;
     plan.apps.clear();
@@ -352,12 +352,12 @@ pub fn with_forwarded_flushes(plan: &mut Plan) {
 }
 
 /// The nodes write no other file than `nodes.conf`, unless they are told to.
-pub fn without_logs(plan: &mut Plan) {
+pub(crate) fn without_logs(plan: &mut Plan) {
     plan.configure("appendonly", "no");
 }
 
 /// No request is longer than one read.
-pub fn with_small_values(plan: &mut Plan) {
+pub(crate) fn with_small_values(plan: &mut Plan) {
     plan.net.window = 100_000;
     for client in &mut plan.clients {
         client.settings.large = 0;
@@ -365,17 +365,17 @@ pub fn with_small_values(plan: &mut Plan) {
 }
 
 /// Disks take no time.
-pub fn with_fast_disks(plan: &mut Plan) {
+pub(crate) fn with_fast_disks(plan: &mut Plan) {
     (plan.disk.op_us, plan.disk.sync_us) = (0, 0);
 }
 
 /// Most of the time a write is under way.
-pub fn with_slow_disks(plan: &mut Plan) {
+pub(crate) fn with_slow_disks(plan: &mut Plan) {
     plan.disk.op_us = 20 * MS;
 }
 
 /// Servers have snapshots, and no append-only file.
-pub fn with_save_points(plan: &mut Plan) {
+pub(crate) fn with_save_points(plan: &mut Plan) {
     plan.configure("appendonly", "no");
     plan.configure("save", "1 1");
 }
@@ -390,7 +390,7 @@ fn order(plan: &mut Plan, at: u64, nodes: impl IntoIterator<Item = u16>, line: L
 
 /// Only a replica that loses its link needs the backlog: there is no channel for snapshots, no chain for the operator to undo,
 /// and no file with which it could continue after a restart.
-pub fn with_plain_links(plan: &mut Plan) {
+pub(crate) fn with_plain_links(plan: &mut Plan) {
     for program in &mut plan.programs[1..] {
         if let Program::Engine(directives) = program {
             directives.push(("replicaof", "10.0.0.1 6379".into()));
@@ -402,14 +402,14 @@ pub fn with_plain_links(plan: &mut Plan) {
 }
 
 /// The replicas lose their links twice a second.
-pub fn with_killed_links(plan: &mut Plan) {
+pub(crate) fn with_killed_links(plan: &mut Plan) {
     for at in (SEC..plan.chaos_until).step_by(500_000) {
         order(plan, at, [0], "CLIENT KILL TYPE replica");
     }
 }
 
 /// The replicas of a cluster are told to take over, while some connections stand still.
-pub fn with_stalled_handovers(plan: &mut Plan) {
+pub(crate) fn with_stalled_handovers(plan: &mut Plan) {
     with_fast_disks(plan);
     let (at, for_us) = (4 * SEC, 900 * MS);
     let picks = (plan.seed as u32 % 6..48).step_by(6);
@@ -420,13 +420,13 @@ pub fn with_stalled_handovers(plan: &mut Plan) {
 }
 
 /// All replicas of a cluster take over at once, without an election.
-pub fn with_takeovers(plan: &mut Plan) {
+pub(crate) fn with_takeovers(plan: &mut Plan) {
     plan.faults.clear();
     order(plan, 4 * SEC, 3..6, "CLUSTER FAILOVER TAKEOVER");
 }
 
 /// The first primary has the clients on its side of a long partition.
-pub fn with_primary_in_minority(plan: &mut Plan) {
+pub(crate) fn with_primary_in_minority(plan: &mut Plan) {
     let split = Fault::Split {
         mask: 1 | 1 << 15,
         one_way: false,
@@ -436,7 +436,7 @@ pub fn with_primary_in_minority(plan: &mut Plan) {
 }
 
 /// As [`with_replicas_left_alone`], by one fault for all machines.
-pub fn with_blackout(plan: &mut Plan) {
+pub(crate) fn with_blackout(plan: &mut Plan) {
     with_replicas_left_alone(plan);
     plan.faults
         .retain(|(_, fault)| !matches!(fault, Fault::Crash { .. }));
@@ -449,7 +449,7 @@ pub fn with_blackout(plan: &mut Plan) {
 }
 
 /// As [`with_bank_alone`], for tickets.
-pub fn with_tickets_alone(plan: &mut Plan) {
+pub(crate) fn with_tickets_alone(plan: &mut Plan) {
     with_bank_alone(plan);
     plan.apps[0] = AppPlan {
         job: Job::Tickets,
@@ -458,7 +458,7 @@ pub fn with_tickets_alone(plan: &mut Plan) {
 }
 
 /// The only client writes keys with seals.
-pub fn with_seals_alone(plan: &mut Plan) {
+pub(crate) fn with_seals_alone(plan: &mut Plan) {
     plan.set_operations(&[]);
     plan.apps = vec![AppPlan {
         job: Job::SealedCommands,
@@ -467,26 +467,26 @@ pub fn with_seals_alone(plan: &mut Plan) {
 }
 
 /// The only client sends random commands, and all servers are recorded.
-pub fn with_recorded_random_commands(plan: &mut Plan) {
+pub(crate) fn with_recorded_random_commands(plan: &mut Plan) {
     with_seals_alone(plan);
     plan.apps[0].job = Job::RandomCommands;
     plan.configure("record", "yes");
 }
 
 /// The only clients are a publisher and its subscribers.
-pub fn with_messages_alone(plan: &mut Plan) {
+pub(crate) fn with_messages_alone(plan: &mut Plan) {
     with_seals_alone(plan);
     plan.apps[0].job = Job::Messages;
 }
 
 /// The only client searches.
-pub fn with_search_alone(plan: &mut Plan) {
+pub(crate) fn with_search_alone(plan: &mut Plan) {
     with_seals_alone(plan);
     plan.apps[0].job = Job::Search;
 }
 
 /// The only client has no password, and the first server is paused for a while.
-pub fn with_intruder_alone(plan: &mut Plan) {
+pub(crate) fn with_intruder_alone(plan: &mut Plan) {
     with_seals_alone(plan);
     plan.apps[0].job = Job::Intrude;
     (plan.acl_client, plan.script_debug_client) = (false, false);
@@ -496,13 +496,13 @@ pub fn with_intruder_alone(plan: &mut Plan) {
 }
 
 /// An operator blunders, and the only client sends random commands.
-pub fn with_careless_operator(plan: &mut Plan) {
+pub(crate) fn with_careless_operator(plan: &mut Plan) {
     plan.set_operations(&[]);
     blunders::add(plan, &mut Rng::from_state(plan.seed));
 }
 
 /// A client with a cache sees one flush after the other.
-pub fn with_many_flushes(plan: &mut Plan) {
+pub(crate) fn with_many_flushes(plan: &mut Plan) {
     with_flushed_key(plan);
     for at in (2 * SEC..plan.chaos_until).step_by(300_000) {
         order(plan, at, [0], "FLUSHALL");
@@ -510,7 +510,7 @@ pub fn with_many_flushes(plan: &mut Plan) {
 }
 
 /// All writes go to another database than the first.
-pub fn with_bank_elsewhere(plan: &mut Plan) {
+pub(crate) fn with_bank_elsewhere(plan: &mut Plan) {
     plan.set_operations(&[]);
     (plan.acl_client, plan.script_debug_client) = (false, false);
     plan.apps = vec![AppPlan {
@@ -520,7 +520,7 @@ pub fn with_bank_elsewhere(plan: &mut Plan) {
 }
 
 /// While a snapshot is made, the clients write more than the output limit of a replica allows.
-pub fn with_writes_beyond_the_output_limit(plan: &mut Plan) {
+pub(crate) fn with_writes_beyond_the_output_limit(plan: &mut Plan) {
     with_small_values(plan);
     plan.configure("repl-backlog-size", "16kb");
     plan.configure("client-output-buffer-limit", "replica 16kb 0 0");
@@ -541,7 +541,7 @@ pub fn with_writes_beyond_the_output_limit(plan: &mut Plan) {
 }
 
 /// A primary stays away until it is replaced, and another one restarts at its address.
-pub fn with_passed_address(plan: &mut Plan) {
+pub(crate) fn with_passed_address(plan: &mut Plan) {
     let readdress = |node, address, for_us| Fault::Readdress {
         node,
         address,

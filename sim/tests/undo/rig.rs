@@ -25,7 +25,7 @@ const PATIENCE_US: u64 = 30_000_000;
 
 /// A connection of the test's own.
 #[derive(Clone, Copy)]
-pub struct Client(usize);
+pub(crate) struct Client(usize);
 
 /// What is at the other end of a server's connection.
 #[derive(Clone, Copy)]
@@ -55,7 +55,7 @@ struct Machine {
     running: Option<Running>,
 }
 
-pub struct Rig {
+pub(crate) struct Rig {
     now: Now,
     seeds: Rng,
     machines: Vec<Machine>,
@@ -69,7 +69,7 @@ fn address(host: usize, port: u16) -> Address {
 
 impl Rig {
     /// Starts servers with these directives, one in a line. Their addresses are 10.0.0.1, 10.0.0.2 and so on.
-    pub fn start(servers: usize, directives: &str, seeds: Rng) -> Rig {
+    pub(crate) fn start(servers: usize, directives: &str, seeds: Rng) -> Rig {
         let machine = |_| {
             let mut loader = Loader::new(Config::default());
             for (number, line) in directives.lines().enumerate() {
@@ -97,7 +97,7 @@ impl Rig {
         rig
     }
 
-    pub fn boot(&mut self, server: usize) {
+    pub(crate) fn boot(&mut self, server: usize) {
         let (machine, seed) = (&mut self.machines[server], self.seeds.seed32());
         let mut engine = Recorded::new(machine.config.clone(), seed, self.now, |_| {}).unwrap();
         let process = Process {
@@ -117,7 +117,7 @@ impl Rig {
     }
 
     /// Ends a process as a crash does: without a word to anybody, but with its recording complete.
-    pub fn crash(&mut self, server: usize) {
+    pub(crate) fn crash(&mut self, server: usize) {
         let mut running = self.machines[server].running.take().expect("it runs");
         running.engine.end_recording();
         (running.peers.values()).for_each(|peer| self.close(*peer));
@@ -129,11 +129,11 @@ impl Rig {
         recording.unwrap().lock().unwrap();
     }
 
-    pub fn is_up(&self, server: usize) -> bool {
+    pub(crate) fn is_up(&self, server: usize) -> bool {
         self.machines[server].running.is_some()
     }
 
-    pub fn connect(&mut self, server: usize) -> Client {
+    pub(crate) fn connect(&mut self, server: usize) -> Client {
         let client = self.clients.len();
         let conn = self.accept(
             server,
@@ -146,7 +146,7 @@ impl Rig {
     }
 
     /// Sends a command, and lets time pass until it has its reply.
-    pub fn call(&mut self, Client(client): Client, words: &[impl AsRef<[u8]>]) -> Reply {
+    pub(crate) fn call(&mut self, Client(client): Client, words: &[impl AsRef<[u8]>]) -> Reply {
         let ((server, conn, _), mut request) = (&self.clients[client], Vec::new());
         encode_request(&mut request, words);
         self.send(*server, Event::Bytes(*conn, request));
@@ -164,7 +164,7 @@ impl Rig {
         }
     }
 
-    pub fn pass(&mut self, ms: u64) {
+    pub(crate) fn pass(&mut self, ms: u64) {
         let end_us = self.now.mono_us + ms * 1000;
         while self.now.mono_us < end_us {
             self.advance_to_deadline(end_us);

@@ -3,10 +3,10 @@
 use reprise_sim::rng::Rng;
 
 /// The clients that write. Their names also name what is their own.
-pub const WRITERS: [&str; 3] = ["job", "cron", "shop"];
+pub(crate) const WRITERS: [&str; 3] = ["job", "cron", "shop"];
 
 /// What all begin with. The keys with an `anchor` are never empty, so the job may change their deadlines.
-pub const FIRST_DATA: &str = r#"MSET n 100 f 0.5
+pub(crate) const FIRST_DATA: &str = r#"MSET n 100 f 0.5
 HSET h anchor 1 n 100 n2 0 job0 a cron0 b shop0 c
 HSET loose job0 a shop0 c
 SADD s anchor job0 cron0 shop0
@@ -61,7 +61,7 @@ const OF_JOB: &[&str] = &[
 ];
 
 /// A command of a writer, or the commands of a transaction.
-pub fn draw(writer: usize, rng: &mut Rng) -> Vec<String> {
+pub(crate) fn draw(writer: usize, rng: &mut Rng) -> Vec<String> {
     let patterns = match rng.below(10) {
         0 => vec![*rng.pick(ALONE)],
         1 | 2 if writer == 0 => vec![*rng.pick(OF_JOB)],

@@ -15,7 +15,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// Keys in the cluster; a quarter of them moves
@@ -33,7 +33,7 @@ pub struct Options {
 const CLIENTS: u64 = 4;
 const PAUSE: Duration = Duration::from_micros(500);
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
     let taken = medians(setup, |spec| measure(options, spec))?;

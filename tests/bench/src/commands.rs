@@ -7,7 +7,7 @@ use crate::workload::{RunOptions, USUAL, WORKLOADS, Workload, compare};
 use clap::builder::PossibleValuesParser;
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// Commands, separated by commas
@@ -32,7 +32,7 @@ pub struct Options {
 }
 
 /// The names of workloads, as the command line takes them.
-pub fn names() -> PossibleValuesParser {
+pub(crate) fn names() -> PossibleValuesParser {
     WORKLOADS
         .iter()
         .map(|workload| workload.name)
@@ -40,7 +40,7 @@ pub fn names() -> PossibleValuesParser {
         .into()
 }
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let mut setup = options.setup.clone();
     if options.same_core {
         setup.client_cores.clone_from(&setup.server_cores);

@@ -10,7 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// Number of values
@@ -31,7 +31,7 @@ const KINDS: [(&str, &[&str], &str); 2] = [
     ("JSON documents", &["JSON.SET", "$"], "JSON.GET"),
 ];
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
     let mut table = Table::new("", &setup.servers);

@@ -4,13 +4,13 @@ use crate::Result;
 use redis::{Cmd, Connection, Pipeline, cmd};
 
 /// A value of 100 bytes that does not compress.
-pub const VALUE: &str = "OhbVrpoiVgRV5IfLBcbfnoGMbJmTPSIAoCLrZ3aWZkSBvrjn9Wvgfygw2wMqZcUDIh7yfJs1ON43xKmTecQoXsf2o3gyrDO1xkxw";
+pub(crate) const VALUE: &str = "OhbVrpoiVgRV5IfLBcbfnoGMbJmTPSIAoCLrZ3aWZkSBvrjn9Wvgfygw2wMqZcUDIh7yfJs1ON43xKmTecQoXsf2o3gyrDO1xkxw";
 
 /// Number of requests that are sent at once.
 const BATCH: usize = 1000;
 
 /// Maps numbers to pseudo-random ones; different for each `n`.
-pub fn scatter(n: u64) -> u64 {
+pub(crate) fn scatter(n: u64) -> u64 {
     // SplitMix64 by Sebastiano Vigna, which is a bijection.
     let mut mixed = n.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
@@ -19,7 +19,7 @@ pub fn scatter(n: u64) -> u64 {
 }
 
 /// Sends commands in batches, up to the first error.
-pub fn load(conn: &mut Connection, commands: impl Iterator<Item = Cmd>) -> Result<()> {
+pub(crate) fn load(conn: &mut Connection, commands: impl Iterator<Item = Cmd>) -> Result<()> {
     let mut commands = commands.peekable();
     while commands.peek().is_some() {
         let mut batch = Pipeline::with_capacity(BATCH);
@@ -32,7 +32,7 @@ pub fn load(conn: &mut Connection, commands: impl Iterator<Item = Cmd>) -> Resul
 }
 
 /// Commands that fill one collection, many elements at a time. `element` adds the arguments for one element.
-pub fn collection<'a>(
+pub(crate) fn collection<'a>(
     name: &'a str,
     key: &'a str,
     elements: u64,
@@ -48,7 +48,7 @@ pub fn collection<'a>(
 }
 
 /// Many collections of the same size.
-pub fn collections<'a>(
+pub(crate) fn collections<'a>(
     name: &'a str,
     count: u64,
     size: u64,
@@ -63,7 +63,7 @@ pub fn collections<'a>(
 }
 
 /// Strings under keys of 16 bytes.
-pub fn strings(keys: u64, value: &str) -> impl Iterator<Item = Cmd> {
+pub(crate) fn strings(keys: u64, value: &str) -> impl Iterator<Item = Cmd> {
     (0..keys).map(move |n| {
         let mut command = cmd("SET");
         command.arg(format!("key:{n:012}")).arg(value);

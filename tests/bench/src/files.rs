@@ -14,7 +14,7 @@ use std::{fs, ptr};
 use tempfile::TempDir;
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// Keys that are saved, loaded and written to
@@ -40,7 +40,7 @@ const POLICIES: [(&str, &[&str]); 3] = [
     ),
 ];
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
     start_with_mixed_keys(options)?;

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// maxmemory in megabytes
@@ -31,7 +31,7 @@ const LENGTHS: [usize; 4] = [400, 200, 20_000, 400];
 /// Requests that are sent at once.
 const BATCH: u64 = 100;
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
     let mut table = Table::new("while", &setup.servers);

@@ -4,17 +4,17 @@ use crate::Result;
 use reprise_client::benchmark::Generator;
 
 /// The generator replaces this by a number of twelve digits in each request.
-pub const RANDOM: &str = "__rand_int__";
+pub(crate) const RANDOM: &str = "__rand_int__";
 
 /// A generator for a port of this machine, with these options of `reprise benchmark`.
-pub fn generator(port: u16, options: &str) -> Result<Generator> {
+pub(crate) fn generator(port: u16, options: &str) -> Result<Generator> {
     Ok(Generator::new(&format!(
         "-h 127.0.0.1 -p {port} {options}"
     ))?)
 }
 
 /// Calls `work` while there are `connections` further connections, each of which has sent this command.
-pub fn with_crowd<T>(
+pub(crate) fn with_crowd<T>(
     port: u16,
     connections: usize,
     command: &[&str],

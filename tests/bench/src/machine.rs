@@ -9,7 +9,7 @@ use std::{env, fs};
 
 /// What all measurements have in common.
 #[derive(clap::Args, Clone, Debug)]
-pub struct Setup {
+pub(crate) struct Setup {
     /// Servers as [NAME=]COMMAND; ratios are to the first
     #[arg(required = true, value_name = "SERVER")]
     pub servers: Vec<Spec>,
@@ -46,7 +46,7 @@ fn positive(text: &str) -> std::result::Result<f64, String> {
 impl Setup {
     /// A command that runs on these cores and is killed with this program. Each of the wrappers replaces itself by the
     /// next program, so the process id remains the same.
-    pub fn command(&self, cores: &str, program: impl AsRef<OsStr>) -> Command {
+    pub(crate) fn command(&self, cores: &str, program: impl AsRef<OsStr>) -> Command {
         let mut command = Command::new("setpriv");
         command.args(["--pdeathsig", "KILL"]);
         command.args(["taskset", "-c", cores]);
@@ -61,7 +61,7 @@ impl Setup {
     }
 
     /// Makes this program a client. It starts itself once more by [`Setup::command`], and returns only in that process.
-    pub fn move_here(&self) -> Result<()> {
+    pub(crate) fn move_here(&self) -> Result<()> {
         const MOVED: &str = "REPRISE_BENCH_MOVED";
         if env::var_os(MOVED).is_none() {
             let mut again = self.command(&self.client_cores, env::current_exe()?);
@@ -76,7 +76,7 @@ impl Setup {
     }
 
     /// With `--boost`, also raises the priority of a process's session. `process` was started by [`Setup::command`].
-    pub fn promote(&self, process: u32) {
+    pub(crate) fn promote(&self, process: u32) {
         if self.boost {
             // The file exists only if the kernel schedules by sessions.
             let _ = fs::write(format!("/proc/{process}/autogroup"), "-20");

@@ -11,7 +11,7 @@ use std::thread;
 use std::time::Duration;
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// Elements of each kind; there are a hundredth as many connections
@@ -135,7 +135,7 @@ fn entry(key: &str, n: u64) -> Cmd {
     command
 }
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
     let mut table = Table::new("one …", &setup.servers);

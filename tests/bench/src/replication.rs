@@ -12,7 +12,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// Keys that are synchronised and written to
@@ -25,7 +25,7 @@ pub struct Options {
 
 const AT_ONCE: &[&str] = &["--repl-diskless-sync-delay", "0"];
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
     let mut times = Table::new("time of", &setup.servers);
@@ -173,7 +173,7 @@ fn follow(replica: &Server, primary: &Server) -> Result<()> {
     })
 }
 
-pub fn wait_until(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
+pub(crate) fn wait_until(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
     let began = Instant::now();
     while !holds()? {
         if began.elapsed() > Duration::from_secs(120) {

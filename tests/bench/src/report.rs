@@ -7,7 +7,7 @@ use reprise_client::benchmark::comparison::{self, Figures, ratio};
 
 /// Measures each server `--runs` times, in turn, and returns its medians. A figure that is NaN is unknown. If a server
 /// fails, the error is printed and all its figures are unknown.
-pub fn medians<const N: usize>(
+pub(crate) fn medians<const N: usize>(
     setup: &Setup,
     mut measure: impl FnMut(&Spec) -> Result<[f64; N]>,
 ) -> Result<Vec<Figures<N>>> {
@@ -33,7 +33,7 @@ pub fn medians<const N: usize>(
 }
 
 /// A number with three significant digits.
-pub fn figure(value: Option<f64>) -> String {
+pub(crate) fn figure(value: Option<f64>) -> String {
     match value {
         None => "-".into(),
         Some(value) if value >= 100.0 => format!("{value:.0}"),
@@ -43,14 +43,14 @@ pub fn figure(value: Option<f64>) -> String {
 }
 
 /// A table with a column for each server, and a column with the ratio to the first for each of the others.
-pub struct Table {
+pub(crate) struct Table {
     head: Vec<String>,
     rows: Vec<Vec<String>>,
 }
 
 impl Table {
     /// An empty table. `what` is the title of the first column.
-    pub fn new(what: &str, servers: &[Spec]) -> Table {
+    pub(crate) fn new(what: &str, servers: &[Spec]) -> Table {
         let mut head = vec![what.to_owned()];
         head.extend(servers.iter().map(|spec| spec.name.clone()));
         head.extend((servers.iter().skip(1)).map(|spec| format!("{}, ratio", spec.name)));
@@ -61,7 +61,7 @@ impl Table {
     }
 
     /// Adds a row with the figure at this index of each server's [`medians`].
-    pub fn row<const N: usize>(
+    pub(crate) fn row<const N: usize>(
         &mut self,
         name: impl Into<String>,
         found: &[Figures<N>],
@@ -79,7 +79,7 @@ impl Table {
     }
 
     /// Prints it to standard output.
-    pub fn print(&self, title: &str) {
+    pub(crate) fn print(&self, title: &str) {
         println!("\n{title}\n");
         print!(
             "{}",

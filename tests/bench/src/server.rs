@@ -19,7 +19,7 @@ const TICKS: f64 = 100.0;
 
 /// A server's name and command line.
 #[derive(Clone, Debug)]
-pub struct Spec {
+pub(crate) struct Spec {
     /// The server's name in tables.
     pub name: String,
     words: Vec<String>,
@@ -27,7 +27,7 @@ pub struct Spec {
 
 impl Spec {
     /// Whether its command line has this option.
-    pub fn has_option(&self, name: &str) -> bool {
+    pub(crate) fn has_option(&self, name: &str) -> bool {
         self.words.iter().any(|word| word == name)
     }
 }
@@ -55,13 +55,13 @@ impl FromStr for Spec {
 
 /// CPU time of one thread.
 #[derive(Clone, Debug)]
-pub struct ThreadTime {
+pub(crate) struct ThreadTime {
     pub id: u32,
     pub seconds: f64,
 }
 
 /// A running server.
-pub struct Server {
+pub(crate) struct Server {
     child: Child,
     /// The port for clients.
     pub port: u16,
@@ -72,12 +72,12 @@ pub struct Server {
 
 impl Server {
     /// Starts a server without data, with additional options.
-    pub fn start(setup: &Setup, spec: &Spec, options: &[&str]) -> Result<Server> {
+    pub(crate) fn start(setup: &Setup, spec: &Spec, options: &[&str]) -> Result<Server> {
         Server::start_on(setup, spec, options, setup.port, new_dir()?)
     }
 
     /// Starts a server with the data of a directory.
-    pub fn start_on(
+    pub(crate) fn start_on(
         setup: &Setup,
         spec: &Spec,
         options: &[&str],
@@ -103,7 +103,12 @@ impl Server {
     }
 
     /// Starts the server's program as a sentinel with this configuration.
-    pub fn start_sentinel(setup: &Setup, spec: &Spec, text: &str, port: u16) -> Result<Server> {
+    pub(crate) fn start_sentinel(
+        setup: &Setup,
+        spec: &Spec,
+        text: &str,
+        port: u16,
+    ) -> Result<Server> {
         let dir = new_dir()?;
         let file = dir.path().join("sentinel.conf");
         fs::write(&file, format!("bind 127.0.0.1\nport {port}\n{text}"))?;
@@ -154,12 +159,12 @@ impl Server {
     }
 
     /// A new connection.
-    pub fn connect(&self) -> Result<Connection> {
+    pub(crate) fn connect(&self) -> Result<Connection> {
         connect(self.port)
     }
 
     /// Kills the server and returns its directory.
-    pub fn kill(mut self) -> TempDir {
+    pub(crate) fn kill(mut self) -> TempDir {
         self.end();
         self.dir.take().expect("a directory until it is dropped")
     }
@@ -170,12 +175,12 @@ impl Server {
     }
 
     /// The process id.
-    pub fn id(&self) -> u32 {
+    pub(crate) fn id(&self) -> u32 {
         self.child.id()
     }
 
     /// CPU time in seconds, in user mode and in the kernel. Children count, too: Redis rewrites its files in those.
-    pub fn cpu(&self) -> Result<f64> {
+    pub(crate) fn cpu(&self) -> Result<f64> {
         let of = |process: u32| CpuTime::read(Path::new(&format!("/proc/{process}/stat")));
         let server = of(self.id())?;
         // A child may have ended.
@@ -203,7 +208,7 @@ impl Server {
     }
 
     /// CPU time of each thread. The main thread's id is that of the process.
-    pub fn threads(&self) -> Result<Vec<ThreadTime>> {
+    pub(crate) fn threads(&self) -> Result<Vec<ThreadTime>> {
         let entries = fs::read_dir(format!("/proc/{}/task", self.id()))?;
         let mut threads = Vec::new();
         for entry in entries {
@@ -218,14 +223,14 @@ impl Server {
     }
 
     /// Memory in bytes, without code. Pages that it shares with a child that writes a snapshot count once.
-    pub fn memory(&self) -> Result<u64> {
+    pub(crate) fn memory(&self) -> Result<u64> {
         // A child may have ended.
         let children: u64 = self.children()?.into_iter().flat_map(share_of).sum();
         Ok(share_of(self.id())? + children)
     }
 
     /// Like [`Server::memory`], once it no longer changes: servers return memory to the system with a delay.
-    pub fn settled_memory(&self) -> Result<u64> {
+    pub(crate) fn settled_memory(&self) -> Result<u64> {
         let mut last = self.memory()?;
         for _ in 0..40 {
             thread::sleep(Duration::from_millis(250));
@@ -246,20 +251,20 @@ impl Drop for Server {
 }
 
 /// An empty directory for a server.
-pub fn new_dir() -> Result<TempDir> {
+pub(crate) fn new_dir() -> Result<TempDir> {
     Ok(tempfile::Builder::new()
         .prefix("reprise-bench-")
         .tempdir()?)
 }
 
 /// A connection to a server of this machine.
-pub fn connect(port: u16) -> Result<Connection> {
+pub(crate) fn connect(port: u16) -> Result<Connection> {
     let client = redis::Client::open(("127.0.0.1", port))?;
     Ok(client.get_connection()?)
 }
 
 /// A field of INFO; empty if there is none.
-pub fn info(conn: &mut Connection, section: &str, field: &str) -> Result<String> {
+pub(crate) fn info(conn: &mut Connection, section: &str, field: &str) -> Result<String> {
     let text: String = redis::cmd("INFO").arg(section).query(conn)?;
     let value = text
         .lines()
@@ -268,7 +273,7 @@ pub fn info(conn: &mut Connection, section: &str, field: &str) -> Result<String>
 }
 
 /// The longest turn since CONFIG RESETSTAT in milliseconds of CPU time; NaN if the server does not report it.
-pub fn longest_turn(setup: &Setup, conn: &mut Connection) -> Result<f64> {
+pub(crate) fn longest_turn(setup: &Setup, conn: &mut Connection) -> Result<f64> {
     // INFO is updated ten times a second.
     thread::sleep(Duration::from_secs_f64(setup.seconds.min(0.25)));
     let mut micros = info(conn, "everything", "longest_turn_cpu_us")?;

@@ -14,7 +14,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// Keys in the snapshot
@@ -69,7 +69,7 @@ const PERCENTILES: [(&str, f64); 4] = [
 /// Timeout for a snapshot.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
 

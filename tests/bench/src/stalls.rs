@@ -13,7 +13,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// Elements of each collection; there are twice as many keys
@@ -160,7 +160,7 @@ fn longest_wait(port: u16, command: &str) -> Result<f64> {
     Ok(longest.as_secs_f64() * 1000.0)
 }
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
     let found = medians(setup, |spec| {

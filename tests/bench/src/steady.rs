@@ -13,7 +13,7 @@ use reprise_client::benchmark::comparison::table;
 use reprise_client::benchmark::{Batch, Measurement};
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
 }
@@ -136,7 +136,7 @@ fn keeps_up(setup: &Setup, spec: &Spec, case: &Case, lines: &mut Vec<Vec<String>
     Ok(keeps_up)
 }
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
     let mut lines = Vec::new();

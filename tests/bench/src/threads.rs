@@ -11,7 +11,7 @@ use crate::server::{Server, ThreadTime};
 use crate::workload::{RunOptions, Workload};
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// Commands, separated by commas
@@ -33,7 +33,7 @@ pub struct Options {
 
 const COLUMNS: [&str; 3] = ["main thread", "busiest thread", "all threads"];
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let mut setup = options.setup.clone();
     // Threads need all cores, so the server shares them with the clients.
     let cores = format!("{},{}", setup.server_cores, setup.client_cores);

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 /// A command that clients repeat.
-pub struct Workload {
+pub(crate) struct Workload {
     pub name: &'static str,
     words: &'static [&'static str],
     /// [`RANDOM`] is less than this; 0 stands for the number of keys.
@@ -43,7 +43,7 @@ const PLAIN: Workload = Workload {
 };
 
 /// The default workloads of `reprise-bench commands`.
-pub const USUAL: [&str; 11] = [
+pub(crate) const USUAL: [&str; 11] = [
     "SET",
     "GET",
     "INCR",
@@ -58,7 +58,7 @@ pub const USUAL: [&str; 11] = [
 ];
 
 /// All workloads.
-pub static WORKLOADS: &[Workload] = &[
+pub(crate) static WORKLOADS: &[Workload] = &[
     Workload {
         name: "SET",
         words: &["SET", KEY, VALUE],
@@ -254,7 +254,7 @@ fn await_rewrites(conn: &mut Connection) -> Result<()> {
 
 /// How to run a workload.
 #[derive(Clone, Copy, Debug)]
-pub struct RunOptions<'a> {
+pub(crate) struct RunOptions<'a> {
     pub keys: u64,
     pub pipeline: u32,
     pub clients: u32,
@@ -271,7 +271,7 @@ fn tls_port(setup: &Setup) -> u16 {
 
 impl Workload {
     /// The workload with this name.
-    pub fn named(name: &str) -> Result<&'static Workload> {
+    pub(crate) fn named(name: &str) -> Result<&'static Workload> {
         let found = WORKLOADS
             .iter()
             .find(|workload| workload.name.eq_ignore_ascii_case(name));
@@ -279,7 +279,7 @@ impl Workload {
     }
 
     /// Measures a fresh server with the data for `requests` requests.
-    pub fn with_server<T>(
+    pub(crate) fn with_server<T>(
         &self,
         setup: &Setup,
         spec: &Spec,
@@ -316,7 +316,7 @@ impl Workload {
     }
 
     /// Sends this number of requests to the server.
-    pub fn send(
+    pub(crate) fn send(
         &self,
         setup: &Setup,
         manner: &RunOptions<'_>,
@@ -326,7 +326,7 @@ impl Workload {
     }
 
     /// The server's CPU time for each of this number of requests in microseconds, and thousands of them in a second.
-    pub fn cost(
+    pub(crate) fn cost(
         &self,
         setup: &Setup,
         server: &Server,
@@ -362,7 +362,7 @@ impl Workload {
     }
 
     /// The number of requests for a run of the wanted length, from a short run on the first server that has the command.
-    pub fn requests(&self, setup: &Setup, manner: &RunOptions<'_>) -> Result<u64> {
+    pub(crate) fn requests(&self, setup: &Setup, manner: &RunOptions<'_>) -> Result<u64> {
         let in_flight = u64::from(manner.clients * manner.pipeline);
         let seconds = (setup.seconds / 4.0).clamp(0.001, 1.0);
         let most = self.most.min((seconds * 4_000_000.0) as u64);
@@ -377,7 +377,7 @@ impl Workload {
 }
 
 /// Each server's medians of [`Workload::cost`].
-pub fn compare(
+pub(crate) fn compare(
     setup: &Setup,
     workload: &Workload,
     manner: &RunOptions<'_>,

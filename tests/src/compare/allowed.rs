@@ -4,7 +4,7 @@ use crate::peers::{Maker, Release};
 use crate::resp::Value;
 
 /// An intended difference.
-pub struct Allowed {
+pub(crate) struct Allowed {
     /// The command's name, lower case (`config|get`); `*` for all.
     pub command: &'static str,
     /// The reason.
@@ -14,7 +14,7 @@ pub struct Allowed {
 }
 
 /// All intended differences.
-pub const ALLOWED: &[Allowed] = &[
+pub(crate) const ALLOWED: &[Allowed] = &[
     Allowed {
         command: "*",
         why: "effects are written as commands that Redis 7.0 knows",
@@ -417,7 +417,7 @@ fn is_field_list_error(reply: &Value) -> bool {
 }
 
 /// Whether this difference to a release is intended.
-pub fn is_allowed(
+pub(crate) fn is_allowed(
     release: Release,
     command: &str,
     args: &[Vec<u8>],

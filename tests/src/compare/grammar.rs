@@ -107,7 +107,7 @@ impl Row {
     }
 
     /// Whether the command may block its connection.
-    pub fn blocks(&self) -> bool {
+    pub(crate) fn blocks(&self) -> bool {
         let mut names = self.arguments.iter().map(|argument| argument.name.as_str());
         names.any(|name| name == "timeout") || self.name.starts_with("xread")
     }

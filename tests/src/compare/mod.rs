@@ -3,7 +3,7 @@
 //! Commands are made from the grammar in the oracle's COMMAND DOCS, so a new command of the subject is compared without
 //! changes here. The tables have what the grammar cannot say: how to compare replies that may differ
 //! ([`table::POLICIES`]), which commands are left out and why ([`table::EXCUSED`]), which differences are intended
-//! ([`allowed::ALLOWED`]), and the values to draw from ([`pool`]).
+//! (`allowed::ALLOWED`), and the values to draw from ([`pool`]).
 //!
 //! Where Redis and Valkey disagree, the subject follows Redis: so a difference to Valkey counts only if Redis does not
 //! answer like the subject.
@@ -12,15 +12,15 @@
 //! servers, uses RESP2 or RESP3, and ends with a comparison of all keys. A script that shows a difference is shrunk to
 //! the shortest one that still does.
 
-pub mod allowed;
+mod allowed;
 pub mod grammar;
-pub mod policy;
+pub(crate) mod policy;
 pub mod pool;
 pub mod run;
 pub mod script;
 pub mod shrink;
 pub mod table;
-pub mod witness;
+mod witness;
 
 use grammar::Grammar;
 pub use run::Pair;

@@ -5,7 +5,7 @@ use crate::resp::Value;
 use std::mem::discriminant;
 
 /// Whether the replies are equal under the policy.
-pub fn agree(policy: Policy, subject: &Value, oracle: &Value) -> bool {
+pub(crate) fn agree(policy: Policy, subject: &Value, oracle: &Value) -> bool {
     if subject.is_error()
         || oracle.is_error()
         || *subject == Value::Closed

@@ -32,13 +32,13 @@ impl Draw {
 }
 
 /// A time to live that is over after [`super::run::Pair`] has waited for expiry.
-pub const SHORT_MS: &str = "13";
+pub(crate) const SHORT_MS: &str = "13";
 
 /// Placeholder for the other server's last DUMP reply, so that each restores the other's payload.
-pub const DUMPED: &[u8] = b"\0what the other server dumped\0";
+pub(crate) const DUMPED: &[u8] = b"\0what the other server dumped\0";
 
 /// The databases in use.
-pub const DATABASES: &[&str] = &["0", "1", "9"];
+pub(crate) const DATABASES: &[&str] = &["0", "1", "9"];
 
 const I64_MAX: &str = "9223372036854775807";
 const I64_MIN: &str = "-9223372036854775808";
@@ -264,7 +264,7 @@ const TYPES: &[&str] = &[
 ];
 
 /// Values to which `DIRECTIVES` are reset before each script.
-pub const DEFAULTS: &[(&str, &str)] = &[
+pub(crate) const DEFAULTS: &[(&str, &str)] = &[
     ("hash-max-listpack-entries", "128"),
     ("hash-max-listpack-value", "64"),
     ("zset-max-listpack-entries", "128"),
@@ -287,7 +287,7 @@ pub fn keys() -> Vec<Vec<u8>> {
 }
 
 /// A random key, in most cases one with the type of the command's group.
-pub fn key(draw: &mut Draw, group: &str) -> Vec<u8> {
+pub(crate) fn key(draw: &mut Draw, group: &str) -> Vec<u8> {
     let letter = match group {
         "string" | "bitmap" | "hyperloglog" => "s",
         "hash" => "h",
@@ -306,7 +306,7 @@ pub fn key(draw: &mut Draw, group: &str) -> Vec<u8> {
 }
 
 /// A value that is valid nowhere.
-pub fn nonsense(draw: &mut Draw) -> Vec<u8> {
+pub(crate) fn nonsense(draw: &mut Draw) -> Vec<u8> {
     draw.pick(NONSENSE).to_vec()
 }
 
@@ -423,7 +423,13 @@ fn stream_id(draw: &mut Draw, command: &str) -> Vec<u8> {
 }
 
 /// A value for an argument, depending on the command, its group, and the argument's kind and name.
-pub fn value(draw: &mut Draw, command: &str, group: &str, kind: &str, name: &str) -> Vec<u8> {
+pub(crate) fn value(
+    draw: &mut Draw,
+    command: &str,
+    group: &str,
+    kind: &str,
+    name: &str,
+) -> Vec<u8> {
     let waits = matches!(name, "timeout" | "milliseconds") || command.starts_with("wait");
     if draw.chance(2) && !waits {
         // An id from the clock would differ between the servers.

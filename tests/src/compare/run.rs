@@ -55,14 +55,14 @@ impl Pair {
     /// Where Redis and Valkey disagree, the subject follows Redis. So a difference to Valkey is intended if this pair,
     /// another subject and a Redis, agrees after the same commands.
     #[must_use]
-    pub fn following(mut self, redis: Pair) -> Pair {
+    pub(crate) fn following(mut self, redis: Pair) -> Pair {
         self.redis.push(redis);
         self
     }
 
     /// Also compares keyspace events and replicated commands.
     #[must_use]
-    pub fn witnessed(self) -> Pair {
+    pub(crate) fn witnessed(self) -> Pair {
         let classes = match self.release.maker == Maker::Redis && self.release.version >= [8, 8, 0]
         {
             true => "KEAnmocSTIV",
@@ -88,7 +88,7 @@ impl Pair {
     }
 
     /// A new connection to the oracle.
-    pub fn oracle(&self) -> Conn {
+    pub(crate) fn oracle(&self) -> Conn {
         connect(self.ports[1])
     }
 

@@ -32,7 +32,7 @@ pub enum ScriptStep {
     Audit,
     /// Nothing: the command or audit that was here shows an intended difference.
     Omitted,
-    /// Wait until keys with a time to live of [`SHORT_MS`] have expired.
+    /// Wait until keys with a time to live of `SHORT_MS` have expired.
     Expire,
 }
 
@@ -73,13 +73,13 @@ impl fmt::Display for ScriptStep {
 
 impl Script {
     /// Leaves a step out; with an EXEC, its whole transaction.
-    pub fn omit(&mut self, at: usize) {
+    pub(crate) fn omit(&mut self, at: usize) {
         let start = self.multi_of(at).unwrap_or(at);
         self.steps[start..=at].fill(ScriptStep::Omitted);
     }
 
     /// If this step is an EXEC, has the commands of its transaction executed one by one, and returns true.
-    pub fn take_apart(&mut self, at: usize) -> bool {
+    pub(crate) fn take_apart(&mut self, at: usize) -> bool {
         let Some(start) = self.multi_of(at) else {
             return false;
         };
@@ -104,7 +104,7 @@ impl Script {
     }
 
     /// Whether keys expire while it runs, at times that differ between the servers.
-    pub fn is_timed(&self) -> bool {
+    pub(crate) fn is_timed(&self) -> bool {
         !self.lazy
             && self.steps.iter().any(|step| match step {
                 ScriptStep::Command { args, .. } => {

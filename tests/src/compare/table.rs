@@ -22,7 +22,7 @@ pub enum Policy {
     /// Any reply of the same type.
     Type,
     /// Equal, except that recent Unix times in milliseconds may differ by less than a minute; with excluded fields as
-    /// for `Masked`, and without those in [`OPTIONAL`].
+    /// for `Masked`, and without those in `OPTIONAL`.
     Times(&'static [&'static str]),
     /// Arrays in any order, at any depth.
     Unordered,
@@ -43,7 +43,7 @@ const SLICES: &[&str] = &[
 ];
 
 /// Fields that only some releases have: those of XADD's IDMP option and of XNACK.
-pub const OPTIONAL: &[&str] = &[
+pub(crate) const OPTIONAL: &[&str] = &[
     "idmp-duration",
     "idmp-maxsize",
     "iids-added",
@@ -118,7 +118,7 @@ pub const POLICIES: &[(&str, Policy)] = &[
 ];
 
 /// How to compare the replies of a command (`get`, `config|set`).
-pub fn policy(command: &str) -> Policy {
+pub(crate) fn policy(command: &str) -> Policy {
     POLICIES
         .iter()
         .find(|(name, _)| *name == command)
@@ -217,7 +217,7 @@ pub fn excuse(command: &str) -> Option<&'static str> {
 }
 
 /// Commands that delete what a script has built: drawn with a twentieth of the usual frequency.
-pub const RARE: &[&str] = &[
+pub(crate) const RARE: &[&str] = &[
     "client|no-evict",
     "flushall",
     "flushdb",

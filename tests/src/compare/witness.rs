@@ -11,7 +11,7 @@ use crate::resp::Value;
 const MARK: &str = "(the witness's mark)";
 
 /// The observer of one server.
-pub struct Witness {
+pub(crate) struct Witness {
     control: Conn,
     listener: Conn,
     replica: Conn,
@@ -22,7 +22,7 @@ pub struct Witness {
 
 /// The events and replicated commands since the last call.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Seen {
+pub(crate) struct Seen {
     /// Channel and message of each keyspace event.
     pub events: Vec<Value>,
     /// The replicated commands, each preceded by its database.
@@ -34,7 +34,7 @@ impl Witness {
     ///
     /// # Panics
     /// If the server does not accept a replica.
-    pub fn attach(port: u16, classes: &str) -> Witness {
+    pub(crate) fn attach(port: u16, classes: &str) -> Witness {
         let (mut control, mut listener, mut replica) =
             (connect(port), connect(port), connect(port));
         control.ok(&format!("CONFIG SET notify-keyspace-events {classes}"));
@@ -54,7 +54,7 @@ impl Witness {
     }
 
     /// Sends a marker message.
-    pub fn mark(&mut self) {
+    pub(crate) fn mark(&mut self) {
         self.marks += 1;
         self.listener.send(&["PING"]);
         self.replica.send(&["REPLCONF", "ACK", "0"]);
@@ -66,7 +66,7 @@ impl Witness {
     ///
     /// # Panics
     /// If the marker does not arrive.
-    pub fn seen(&mut self) -> Seen {
+    pub(crate) fn seen(&mut self) -> Seen {
         let mut seen = Seen::default();
         self.control.reply();
         loop {
@@ -107,7 +107,7 @@ impl Witness {
 
 /// The first difference, as values to print. With `timed`, keys expired at times that differ between the servers: these
 /// events are ignored, and replicated commands are not compared. With `unordered`, both may come in any order.
-pub fn differ(
+pub(crate) fn differ(
     timed: bool,
     unordered: bool,
     mut subject: Seen,

@@ -8,14 +8,14 @@ use std::fs;
 
 /// Replaces a text in a file, which must have it.
 #[track_caller]
-pub fn replace(server: &Server, file: &str, old: &str, new: &str) {
+pub(crate) fn replace(server: &Server, file: &str, old: &str, new: &str) {
     let text = read(server, file);
     assert!(text.contains(old), "{old}: {text}");
     fs::write(server.path(file), text.replacen(old, new, 1)).expect("a file");
 }
 
 /// Sends SIGHUP, and waits until the directives are applied.
-pub fn reload(server: &Server) {
+pub(crate) fn reload(server: &Server) {
     let reloads = || server.log().matches("Configuration reloaded").count();
     let before = reloads();
     server.signal("HUP");
@@ -23,7 +23,7 @@ pub fn reload(server: &Server) {
 }
 
 /// Whether these arguments of `AUTH` log in.
-pub fn accepts(server: &Server, login: &str) -> bool {
+pub(crate) fn accepts(server: &Server, login: &str) -> bool {
     !server.run(&format!("AUTH {login}")).is_error()
 }
 

@@ -10,23 +10,23 @@ use std::io::{Read, Write};
 use std::net::UdpSocket;
 use std::os::unix::net::UnixStream;
 
-pub const GET: u8 = 0x00;
-pub const SET: u8 = 0x01;
-pub const DELETE: u8 = 0x04;
-pub const INCREMENT: u8 = 0x05;
-pub const APPEND: u8 = 0x0e;
+pub(crate) const GET: u8 = 0x00;
+pub(crate) const SET: u8 = 0x01;
+pub(crate) const DELETE: u8 = 0x04;
+pub(crate) const INCREMENT: u8 = 0x05;
+pub(crate) const APPEND: u8 = 0x0e;
 const NOOP: u8 = 0x0a;
 const STAT: u8 = 0x10;
 const SET_QUIETLY: u8 = 0x11;
 const MECHANISMS: u8 = 0x20;
 const LOGIN: u8 = 0x21;
 
-pub const DENIED: u16 = 0x20;
+pub(crate) const DENIED: u16 = 0x20;
 
 /// The opaque number of the no-op that ends an exchange.
 const LAST: [u8; 4] = *b"last";
 
-pub fn request(opcode: u8, extras: &[u8], key: &str, value: &[u8], cas: u64) -> Vec<u8> {
+pub(crate) fn request(opcode: u8, extras: &[u8], key: &str, value: &[u8], cas: u64) -> Vec<u8> {
     let rest = (extras.len() + key.len() + value.len()) as u32;
     let parts: [&[u8]; 9] = [
         &[0x80, opcode],
@@ -42,21 +42,21 @@ pub fn request(opcode: u8, extras: &[u8], key: &str, value: &[u8], cas: u64) -> 
     parts.concat()
 }
 
-pub fn set(key: &str, value: &[u8]) -> Vec<u8> {
+pub(crate) fn set(key: &str, value: &[u8]) -> Vec<u8> {
     request(SET, &[0; 8], key, value, 0)
 }
 
-pub fn get(key: &str) -> Vec<u8> {
+pub(crate) fn get(key: &str) -> Vec<u8> {
     request(GET, &[], key, b"", 0)
 }
 
-pub fn login(user: &str, password: &str) -> Vec<u8> {
+pub(crate) fn login(user: &str, password: &str) -> Vec<u8> {
     let value = format!("\0{user}\0{password}");
     request(LOGIN, &[], "PLAIN", value.as_bytes(), 0)
 }
 
 /// The extras of an increment or decrement.
-pub fn counter(delta: u64, initial: u64, time: u32) -> Vec<u8> {
+pub(crate) fn counter(delta: u64, initial: u64, time: u32) -> Vec<u8> {
     [
         &delta.to_be_bytes()[..],
         &initial.to_be_bytes(),
@@ -66,7 +66,7 @@ pub fn counter(delta: u64, initial: u64, time: u32) -> Vec<u8> {
 }
 
 #[derive(Debug, PartialEq)]
-pub struct Response {
+pub(crate) struct Response {
     /// Up to the version.
     header: [u8; 16],
     pub status: u16,
@@ -108,7 +108,7 @@ impl Client {
     }
 
     /// The response to one request.
-    pub fn call(&mut self, request: &[u8]) -> Response {
+    pub(crate) fn call(&mut self, request: &[u8]) -> Response {
         self.0.get_mut().write_all(request).unwrap();
         read_response(&mut self.0).expect("a response")
     }

@@ -4,7 +4,7 @@ use super::{named, run, start, values};
 use reprise_tests::{Conn, Value};
 
 #[track_caller]
-pub fn field(map: &Value, name: &str) -> Value {
+pub(crate) fn field(map: &Value, name: &str) -> Value {
     let items = map.items();
     let pair = items.chunks(2).find(|pair| pair[0].text() == name);
     pair.unwrap_or_else(|| panic!("no {name} in {map:?}"))[1].clone()
@@ -22,7 +22,7 @@ fn commands(conn: &mut Conn, line: &str) -> String {
     Vec::from_iter(column(conn, line, "command").iter().map(Value::text)).join(" ")
 }
 
-pub fn elements(value: &Value) -> String {
+pub(crate) fn elements(value: &Value) -> String {
     if value.is_null() {
         return "-".into();
     }

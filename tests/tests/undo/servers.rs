@@ -108,7 +108,7 @@ fn the_clients_of_a_primary_that_did_not_record_are_said_to_be_unknown() {
     assert!(history.contains(&author), "{history}");
 }
 
-pub fn cluster() -> Option<Cluster> {
+pub(crate) fn cluster() -> Option<Cluster> {
     (!subject_is_oracle()).then(|| Cluster::create(vec![recorded(), recorded(), recorded()], 0))
 }
 

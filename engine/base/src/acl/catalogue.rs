@@ -16,7 +16,7 @@ pub struct Bits([u64; CAPACITY / 64]);
 
 impl Bits {
     /// The empty set.
-    pub const NONE: Bits = Bits([0; CAPACITY / 64]);
+    pub(crate) const NONE: Bits = Bits([0; CAPACITY / 64]);
     /// All commands, including those of future versions.
     pub const ALL: Bits = Bits([u64::MAX; CAPACITY / 64]);
 
@@ -33,7 +33,7 @@ impl Bits {
     }
 
     /// Whether commands of future versions are allowed.
-    pub fn has_future(&self) -> bool {
+    pub(crate) fn has_future(&self) -> bool {
         self.0[CAPACITY / 64 - 1] >> 63 == 1
     }
 
@@ -48,7 +48,7 @@ impl Bits {
     }
 
     /// Adds all commands of another set, or removes them.
-    pub fn put_all(&mut self, others: &Bits, on: bool) {
+    pub(crate) fn put_all(&mut self, others: &Bits, on: bool) {
         for (word, other) in self.0.iter_mut().zip(others.0) {
             *word = if on { *word | other } else { *word & !other };
         }
@@ -184,7 +184,7 @@ impl Catalogue {
     }
 
     /// The command with this number.
-    pub fn row(&self, number: u16) -> Option<&Row> {
+    pub(crate) fn row(&self, number: u16) -> Option<&Row> {
         self.rows.get(usize::from(number))
     }
 

@@ -22,11 +22,11 @@ impl Rule {
 
 /// The rules after the last `+@all` or `-@all`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct CommandRules(Vec<Rule>);
+pub(crate) struct CommandRules(Vec<Rule>);
 
 impl CommandRules {
     /// Adds a rule in place of those that it replaces.
-    pub fn add(&mut self, name: &[u8], allows: bool) {
+    pub(crate) fn add(&mut self, name: &[u8], allows: bool) {
         let name = name.to_ascii_lowercase();
         self.0.retain(|rule| !rule.is_replaced_by(&name));
         self.0.push(Rule {
@@ -36,12 +36,12 @@ impl CommandRules {
     }
 
     /// Removes all rules.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.0.clear();
     }
 
     /// Appends the rules, each after a blank.
-    pub fn write(&self, out: &mut Vec<u8>) {
+    pub(crate) fn write(&self, out: &mut Vec<u8>) {
         for rule in &self.0 {
             out.extend_from_slice(if rule.allows { b" +" } else { b" -" });
             out.extend_from_slice(&rule.name);

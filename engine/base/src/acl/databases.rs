@@ -16,7 +16,7 @@ pub struct DatabaseUse {
 
 /// The permitted databases.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Databases {
+pub(crate) enum Databases {
     /// All of them, at first.
     #[default]
     All,
@@ -26,12 +26,12 @@ pub enum Databases {
 
 impl Databases {
     /// Whether all databases are permitted.
-    pub fn is_all(&self) -> bool {
+    pub(crate) fn is_all(&self) -> bool {
         *self == Databases::All
     }
 
     /// The first use that is not permitted.
-    pub fn first_denied(&self, uses: &[DatabaseUse]) -> Option<DatabaseUse> {
+    pub(crate) fn first_denied(&self, uses: &[DatabaseUse]) -> Option<DatabaseUse> {
         let Databases::Listed(allowed) = self else {
             return None;
         };
@@ -46,7 +46,7 @@ impl Databases {
     ///
     /// # Errors
     /// It is not a list of numbers, or one is too great.
-    pub fn parse(list: &[u8]) -> Result<Databases, RuleError> {
+    pub(crate) fn parse(list: &[u8]) -> Result<Databases, RuleError> {
         let numbers: Result<Vec<u32>, RuleError> = list.split(|&b| b == b',').map(number).collect();
         let mut numbers = numbers?;
         numbers.sort_unstable();
@@ -55,7 +55,7 @@ impl Databases {
     }
 
     /// The rule that permits these databases: `alldbs`, `db=…`, or nothing if there are none.
-    pub fn rule(&self) -> Vec<u8> {
+    pub(crate) fn rule(&self) -> Vec<u8> {
         match self {
             Databases::All => b"alldbs".to_vec(),
             Databases::Listed(numbers) if numbers.is_empty() => Vec::new(),

@@ -8,7 +8,7 @@ use super::selector::{KeyPattern, READ, Selector, WRITE};
 
 impl Selector {
     /// Appends the rules that turn a new selector into this one.
-    pub fn describe(&self, line: &mut Vec<u8>) {
+    pub(crate) fn describe(&self, line: &mut Vec<u8>) {
         // Redis writes patterns after `~*`, too, but cannot load such a line. So nothing follows `~*` here.
         let all = |key: &KeyPattern| key.allows == READ | WRITE && &*key.pattern == b"*";
         let keys = if self.keys.iter().any(all) {

@@ -35,7 +35,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 pub use catalogue::{Bits, Catalogue, Category, Row};
-pub use databases::{DatabaseUse, Databases};
+pub use databases::DatabaseUse;
+pub(crate) use databases::Databases;
 pub use declared::{Edits, PASSWORD_CONFLICT, has_other_passwords};
 pub use key_rights::{KeyRights, LimitedUser};
 pub use log::{Context, Entry, Log, Reason};
@@ -162,7 +163,7 @@ impl Acl {
     }
 
     /// Whether a user has all permissions.
-    pub fn is_all_powerful(&self, id: UserId) -> bool {
+    pub(crate) fn is_all_powerful(&self, id: UserId) -> bool {
         self.user(id).is_some_and(User::is_all_powerful)
     }
 

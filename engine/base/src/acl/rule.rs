@@ -62,7 +62,7 @@ pub fn has_spaces(text: &[u8]) -> bool {
 ///
 /// # Errors
 /// Index of the word that opens a selector that is never closed.
-pub fn merge_selectors<'a>(words: &[&'a [u8]]) -> Result<Vec<Cow<'a, [u8]>>, usize> {
+pub(crate) fn merge_selectors<'a>(words: &[&'a [u8]]) -> Result<Vec<Cow<'a, [u8]>>, usize> {
     let mut merged: Vec<Cow<'a, [u8]>> = Vec::new();
     let mut open: Option<(usize, Vec<u8>)> = None;
     for (at, &word) in words.iter().enumerate() {

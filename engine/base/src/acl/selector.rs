@@ -170,7 +170,7 @@ impl Selector {
     }
 
     /// Whether the selector permits everything.
-    pub fn is_all(&self) -> bool {
+    pub(crate) fn is_all(&self) -> bool {
         self.all_commands && self.all_keys && self.all_channels && self.databases.is_all()
     }
 

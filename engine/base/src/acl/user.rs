@@ -38,7 +38,7 @@ impl User {
     }
 
     /// The initial user `default`: no password, all permissions.
-    pub fn all_powerful() -> User {
+    pub(crate) fn all_powerful() -> User {
         let mut user = User::new(true);
         user.enabled = true;
         user.no_password = true;

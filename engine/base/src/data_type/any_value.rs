@@ -35,7 +35,7 @@ impl AnyValue {
 
     /// The value, to change it. If it is shared, a copy takes its place first.
     #[inline]
-    pub fn make_mut(&mut self) -> &mut dyn DataType {
+    pub(crate) fn make_mut(&mut self) -> &mut dyn DataType {
         if Rc::get_mut(&mut self.0).is_none() {
             self.0 = self.0.copy().into();
         }

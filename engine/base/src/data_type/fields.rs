@@ -127,7 +127,7 @@ impl FieldWriter<'_> {
     }
 
     /// Writes a float.
-    pub fn float(&mut self, number: f32) {
+    pub(crate) fn float(&mut self, number: f32) {
         self.tag(FLOAT);
         self.raw(&number.to_le_bytes());
     }
@@ -248,7 +248,7 @@ impl FieldReader<'_, '_> {
     }
 
     /// Reads a float.
-    pub fn float(&mut self) -> ReadResult<f32> {
+    pub(crate) fn float(&mut self) -> ReadResult<f32> {
         self.tag(FLOAT)?;
         self.reader.array().map(f32::from_le_bytes)
     }

@@ -173,12 +173,12 @@ impl Journal {
 
     /// Appends the header of a command with `args` arguments; that many calls of [`Journal::append_arg`] must follow.
     /// For commands whose arguments are not available as a slice.
-    pub fn append_header(&mut self, args: usize) {
+    fn append_header(&mut self, args: usize) {
         self.append_number(b'*', args);
     }
 
     /// Appends one argument after [`Journal::append_header`].
-    pub fn append_arg(&mut self, arg: &[u8]) {
+    fn append_arg(&mut self, arg: &[u8]) {
         self.append_number(b'$', arg.len());
         self.make_room(arg.len() + 2);
         self.tail.extend_from_slice(arg);

@@ -291,7 +291,7 @@ fn take_up_to<'a>(rest: &mut &'a [u8], bytes: usize) -> &'a [u8] {
 }
 
 /// Checks the footer and returns the payload without it.
-pub fn verify(payload: &[u8]) -> Result<&[u8], DumpError> {
+pub(crate) fn verify(payload: &[u8]) -> Result<&[u8], DumpError> {
     verified(payload).map(|(body, _)| body)
 }
 

@@ -143,7 +143,7 @@ pub enum RdbErrorKind {
     /// The file does not start with `REDIS` or `VALKEY`.
     #[error("Wrong signature trying to load DB from file")]
     Signature,
-    /// The version is invalid or newer than [`super::MAX_VERSION`].
+    /// The version is invalid or newer than `MAX_VERSION`.
     #[error("Can't handle RDB format version {0}")]
     Version(u32),
     /// The checksum is wrong.

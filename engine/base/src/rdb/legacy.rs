@@ -18,10 +18,10 @@ use alloc::format;
 use alloc::vec::Vec;
 
 /// Fields and values in stored order.
-pub type Pairs = Vec<(Vec<u8>, Vec<u8>)>;
+pub(crate) type Pairs = Vec<(Vec<u8>, Vec<u8>)>;
 
 /// The pairs of a hash stored as a ziplist; `None` if it is corrupt.
-pub fn ziplist_pairs(blob: &[u8]) -> Option<Pairs> {
+pub(crate) fn ziplist_pairs(blob: &[u8]) -> Option<Pairs> {
     let mut entries = ziplist(blob)?.into_iter();
     let mut pairs = Pairs::new();
     while let Some(field) = entries.next() {
@@ -31,7 +31,7 @@ pub fn ziplist_pairs(blob: &[u8]) -> Option<Pairs> {
 }
 
 /// The entries of a ziplist; `None` if it is corrupt.
-pub fn ziplist(blob: &[u8]) -> Option<Vec<Vec<u8>>> {
+pub(crate) fn ziplist(blob: &[u8]) -> Option<Vec<Vec<u8>>> {
     let mut rest = blob;
     let total = length_u32(&mut rest)?;
     let tail = length_u32(&mut rest)?;
@@ -52,10 +52,10 @@ pub fn ziplist(blob: &[u8]) -> Option<Vec<Vec<u8>>> {
 }
 
 /// Members and scores in stored order.
-pub type Members = Vec<(Vec<u8>, f64)>;
+pub(crate) type Members = Vec<(Vec<u8>, f64)>;
 
 /// The members of a sorted set stored as a ziplist; `None` if it is corrupt.
-pub fn ziplist_members(blob: &[u8]) -> Option<Members> {
+pub(crate) fn ziplist_members(blob: &[u8]) -> Option<Members> {
     let scored = ziplist_pairs(blob)?.into_iter().map(|(member, text)| {
         let score = score(&text)?;
         Some((member, score))
@@ -64,12 +64,12 @@ pub fn ziplist_members(blob: &[u8]) -> Option<Members> {
 }
 
 /// Parses a decimal score.
-pub fn score(text: &[u8]) -> Option<f64> {
+pub(crate) fn score(text: &[u8]) -> Option<f64> {
     parse_f64_bound(text).filter(|_| !text.is_empty())
 }
 
 /// The pairs of a hash stored as a zipmap; `None` if it is corrupt.
-pub fn zipmap_pairs(blob: &[u8]) -> Option<Pairs> {
+pub(crate) fn zipmap_pairs(blob: &[u8]) -> Option<Pairs> {
     let mut rest = blob;
     let declared = *rest.split_off_first()?;
     let mut pairs = Pairs::new();

@@ -92,13 +92,13 @@ pub const INDEX_AUX: &str = "reprise-index";
 /// The name of the [`Event::Aux`] with a [`ModuleAux`]. Only a decoder with the server's types reports it.
 pub const MODULE_AUX: &str = "module-aux";
 /// The version for hashes with expiring fields; Redis 7.4 and later read it.
-pub const VERSION_WITH_TIMES: u32 = 12;
+pub(crate) const VERSION_WITH_TIMES: u32 = 12;
 /// The newest Redis version of the format that [`Decoder`] reads.
-pub const MAX_VERSION: u32 = 14;
+pub(crate) const MAX_VERSION: u32 = 14;
 /// The version for streams with released entries; Redis 8.8 and later read it.
-pub const VERSION_OF_STREAMS: u32 = 14;
+pub(crate) const VERSION_OF_STREAMS: u32 = 14;
 /// The version for streams that remember messages; Redis 8.6 and later read it.
-pub const VERSION_WITH_MESSAGES: u32 = 13;
+pub(crate) const VERSION_WITH_MESSAGES: u32 = 13;
 /// Valkey's versions start here, to avoid confusion with future versions of Redis.
 const VALKEY_VERSION: u32 = 80;
 
@@ -140,58 +140,58 @@ pub(crate) fn module_name(number: u64) -> [u8; 9] {
 }
 
 mod op {
-    pub const SLOT_IMPORT: u8 = 0xF3;
-    pub const KEY_META: u8 = 0xF3;
-    pub const SLOT_INFO: u8 = 0xF4;
-    pub const FUNCTION: u8 = 0xF5;
-    pub const FUNCTION_PRE_GA: u8 = 0xF6;
-    pub const MODULE_AUX: u8 = 0xF7;
-    pub const IDLE: u8 = 0xF8;
-    pub const FREQUENCY: u8 = 0xF9;
-    pub const AUX: u8 = 0xFA;
-    pub const RESIZE_DB: u8 = 0xFB;
-    pub const EXPIRE_MS: u8 = 0xFC;
-    pub const EXPIRE_S: u8 = 0xFD;
-    pub const SELECT_DB: u8 = 0xFE;
-    pub const EOF: u8 = 0xFF;
+    pub(crate) const SLOT_IMPORT: u8 = 0xF3;
+    pub(crate) const KEY_META: u8 = 0xF3;
+    pub(crate) const SLOT_INFO: u8 = 0xF4;
+    pub(crate) const FUNCTION: u8 = 0xF5;
+    pub(crate) const FUNCTION_PRE_GA: u8 = 0xF6;
+    pub(crate) const MODULE_AUX: u8 = 0xF7;
+    pub(crate) const IDLE: u8 = 0xF8;
+    pub(crate) const FREQUENCY: u8 = 0xF9;
+    pub(crate) const AUX: u8 = 0xFA;
+    pub(crate) const RESIZE_DB: u8 = 0xFB;
+    pub(crate) const EXPIRE_MS: u8 = 0xFC;
+    pub(crate) const EXPIRE_S: u8 = 0xFD;
+    pub(crate) const SELECT_DB: u8 = 0xFE;
+    pub(crate) const EOF: u8 = 0xFF;
 }
 
 pub(crate) mod kind {
-    pub const STRING: u8 = 0;
-    pub const LIST: u8 = 1;
-    pub const SET: u8 = 2;
-    pub const ZSET: u8 = 3;
-    pub const HASH: u8 = 4;
-    pub const ZSET_2: u8 = 5;
-    pub const MODULE_PRE_GA: u8 = 6;
-    pub const MODULE_2: u8 = 7;
-    pub const HASH_ZIPMAP: u8 = 9;
-    pub const LIST_ZIPLIST: u8 = 10;
-    pub const SET_INTSET: u8 = 11;
-    pub const ZSET_ZIPLIST: u8 = 12;
-    pub const HASH_ZIPLIST: u8 = 13;
-    pub const LIST_QUICKLIST: u8 = 14;
-    pub const HASH_LISTPACK: u8 = 16;
-    pub const ZSET_LISTPACK: u8 = 17;
-    pub const LIST_QUICKLIST_2: u8 = 18;
-    pub const SET_LISTPACK: u8 = 20;
-    pub const STREAM: u8 = 15;
-    pub const STREAM_2: u8 = 19;
-    pub const STREAM_3: u8 = 21;
-    pub const STREAM_4: u8 = 26;
-    pub const STREAM_5: u8 = 27;
-    pub const HASH_TIMED_PRE_GA: u8 = 22;
-    pub const HASH_LISTPACK_TIMED_PRE_GA: u8 = 23;
-    pub const HASH_TIMED: u8 = 24;
-    pub const HASH_LISTPACK_TIMED: u8 = 25;
-    pub const HASH_TIMED_VALKEY: u8 = 22;
-    pub const ARRAY: u8 = 28;
+    pub(crate) const STRING: u8 = 0;
+    pub(crate) const LIST: u8 = 1;
+    pub(crate) const SET: u8 = 2;
+    pub(crate) const ZSET: u8 = 3;
+    pub(crate) const HASH: u8 = 4;
+    pub(crate) const ZSET_2: u8 = 5;
+    pub(crate) const MODULE_PRE_GA: u8 = 6;
+    pub(crate) const MODULE_2: u8 = 7;
+    pub(crate) const HASH_ZIPMAP: u8 = 9;
+    pub(crate) const LIST_ZIPLIST: u8 = 10;
+    pub(crate) const SET_INTSET: u8 = 11;
+    pub(crate) const ZSET_ZIPLIST: u8 = 12;
+    pub(crate) const HASH_ZIPLIST: u8 = 13;
+    pub(crate) const LIST_QUICKLIST: u8 = 14;
+    pub(crate) const HASH_LISTPACK: u8 = 16;
+    pub(crate) const ZSET_LISTPACK: u8 = 17;
+    pub(crate) const LIST_QUICKLIST_2: u8 = 18;
+    pub(crate) const SET_LISTPACK: u8 = 20;
+    pub(crate) const STREAM: u8 = 15;
+    pub(crate) const STREAM_2: u8 = 19;
+    pub(crate) const STREAM_3: u8 = 21;
+    pub(crate) const STREAM_4: u8 = 26;
+    pub(crate) const STREAM_5: u8 = 27;
+    pub(crate) const HASH_TIMED_PRE_GA: u8 = 22;
+    pub(crate) const HASH_LISTPACK_TIMED_PRE_GA: u8 = 23;
+    pub(crate) const HASH_TIMED: u8 = 24;
+    pub(crate) const HASH_LISTPACK_TIMED: u8 = 25;
+    pub(crate) const HASH_TIMED_VALKEY: u8 = 22;
+    pub(crate) const ARRAY: u8 = 28;
 }
 
 /// First bytes of specially encoded strings.
 mod special {
-    pub const INT8: u8 = 0xC0;
-    pub const INT16: u8 = 0xC1;
-    pub const INT32: u8 = 0xC2;
-    pub const LZF: u8 = 0xC3;
+    pub(crate) const INT8: u8 = 0xC0;
+    pub(crate) const INT16: u8 = 0xC1;
+    pub(crate) const INT32: u8 = 0xC2;
+    pub(crate) const LZF: u8 = 0xC3;
 }

@@ -460,7 +460,7 @@ fn listpacks_with_uncounted_entries_are_decoded() {
 }
 
 /// A payload of this version with a valid checksum.
-pub fn with_footer(body: &[u8], version: u8) -> Vec<u8> {
+pub(crate) fn with_footer(body: &[u8], version: u8) -> Vec<u8> {
     let summed = [body, &[version, 0]].concat();
     let sum = super::checksum(&summed).to_le_bytes();
     [&summed[..], &sum].concat()

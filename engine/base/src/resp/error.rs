@@ -7,7 +7,7 @@
 use alloc::vec::Vec;
 
 /// How many bytes of a word errors about commands and subcommands show.
-pub const SHOWN: usize = 128;
+pub(crate) const SHOWN: usize = 128;
 
 /// Joins the pieces of a message.
 pub fn error_text(pieces: &[&[u8]]) -> Vec<u8> {

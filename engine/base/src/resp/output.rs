@@ -15,7 +15,7 @@ use crate::value::long_text::LongText;
 use crate::value::number;
 
 /// Strings of at least this many bytes are sent by reference, not copied.
-pub const BY_REFERENCE: usize = 16 * 1024;
+pub(crate) const BY_REFERENCE: usize = 16 * 1024;
 
 /// A tail of this size is queued and a new one started, so that growing never copies more.
 const TAIL_MAX: usize = 64 * 1024;
@@ -232,7 +232,7 @@ impl Output {
     }
 
     /// Frees the buffer of an idle connection.
-    pub fn shrink(&mut self) {
+    pub(crate) fn shrink(&mut self) {
         if self.tail.is_empty() {
             self.tail = Vec::new();
         }

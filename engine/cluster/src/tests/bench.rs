@@ -7,19 +7,19 @@ use crate::slots::SlotSet;
 use alloc::format;
 use alloc::vec::Vec;
 
-pub const TIMEOUT: u64 = 2000;
+pub(crate) const TIMEOUT: u64 = 2000;
 
 /// Nodes are numbered in the order of their names. Primaries are 0 to 9, and the replicas of primary 0 begin here.
-pub const REPLICA: usize = 10;
-pub const SIBLING: usize = 11;
-pub const THIRD: usize = 12;
+pub(crate) const REPLICA: usize = 10;
+pub(crate) const SIBLING: usize = 11;
+pub(crate) const THIRD: usize = 12;
 /// A replica of primary 1.
-pub const STRANGER: usize = 20;
+pub(crate) const STRANGER: usize = 20;
 
 /// Of the data of all replicas.
-pub const OFFSET: u64 = 500;
+pub(crate) const OFFSET: u64 = 500;
 
-pub struct Bench {
+pub(crate) struct Bench {
     pub c: Cluster,
     pub now: Now,
     pub log: Vec<String>,
@@ -33,30 +33,30 @@ pub struct Bench {
 
 /// A packet of the node.
 #[derive(Clone, Debug)]
-pub struct Sent {
+pub(crate) struct Sent {
     pub to: NodeId,
     pub kind: Kind,
     pub message: MessageFlags,
     pub bytes: bytes::Bytes,
 }
 
-pub fn id(node: usize) -> NodeId {
+pub(crate) fn id(node: usize) -> NodeId {
     NodeId::parse(format!("{:040x}", node + 1).as_bytes()).unwrap()
 }
 
 /// The slots of a primary, whose epoch is its number plus one.
-pub fn slots_of(primary: usize) -> SlotSet {
+pub(crate) fn slots_of(primary: usize) -> SlotSet {
     (100 * primary as u16..100 * (primary as u16 + 1)).collect()
 }
 
 impl Bench {
     /// Node `me` among three primaries, of which the first has two replicas.
-    pub fn new(me: usize) -> Bench {
+    pub(crate) fn new(me: usize) -> Bench {
         Bench::with(me, 3, &[REPLICA, SIBLING, STRANGER])
     }
 
     /// Node `me` among `primaries` primaries and the `replicas`. All have just answered it, and it serves.
-    pub fn with(me: usize, primaries: usize, replicas: &[usize]) -> Bench {
+    pub(crate) fn with(me: usize, primaries: usize, replicas: &[usize]) -> Bench {
         let line = |node: usize| {
             let role = match node {
                 ..REPLICA => format!(
@@ -112,28 +112,28 @@ impl Bench {
         bench
     }
 
-    pub fn key(&self, node: usize) -> NodeKey {
+    pub(crate) fn key(&self, node: usize) -> NodeKey {
         self.c.nodes.find(&id(node)).unwrap()
     }
 
-    pub fn node(&mut self, node: usize) -> &mut Node {
+    pub(crate) fn node(&mut self, node: usize) -> &mut Node {
         self.c.nodes.node_mut(self.key(node))
     }
 
-    pub fn owns(&self, node: usize, slot: u16) -> bool {
+    pub(crate) fn owns(&self, node: usize, slot: u16) -> bool {
         self.c.nodes.slots.owner(slot) == Some(self.key(node))
     }
 
-    pub fn follows(&self, node: usize) -> bool {
+    pub(crate) fn follows(&self, node: usize) -> bool {
         self.c.nodes.me().primary == Some(self.key(node))
     }
 
-    pub fn epoch(&self) -> u64 {
+    pub(crate) fn epoch(&self) -> u64 {
         self.c.nodes.me().config_epoch
     }
 
     /// Calls the node, and performs its actions.
-    pub fn run<T>(&mut self, call: impl FnOnce(&mut Cluster, Now) -> T) -> T {
+    pub(crate) fn run<T>(&mut self, call: impl FnOnce(&mut Cluster, Now) -> T) -> T {
         let result = call(&mut self.c, self.now);
         self.c.settle(self.now);
         loop {
@@ -170,19 +170,19 @@ impl Bench {
     }
 
     /// Whether a request waits for the disk.
-    pub fn is_saving(&self) -> bool {
+    pub(crate) fn is_saving(&self) -> bool {
         !self.requests.is_empty()
     }
 
     /// Forgets what the node has done so far.
-    pub fn forget(&mut self) {
+    pub(crate) fn forget(&mut self) {
         self.log.clear();
         self.decisions.clear();
         self.sent.clear();
     }
 
     /// Replication has this offset, and has heard from the primary so long ago.
-    pub fn observe(&mut self, offset: u64, data_age_ms: Option<u64>) {
+    pub(crate) fn observe(&mut self, offset: u64, data_age_ms: Option<u64>) {
         let view = View {
             offset,
             synced: true,
@@ -193,13 +193,13 @@ impl Bench {
     }
 
     /// Lets time pass, and runs the timers of elections.
-    pub fn pass(&mut self, ms: u64) {
+    pub(crate) fn pass(&mut self, ms: u64) {
         self.now.mono_us += ms * 1000;
         self.run(|c, _| c.todo.manual = true);
     }
 
     /// Lets time pass, millisecond by millisecond, until the node logs `text`; returns how long that took.
-    pub fn until(&mut self, text: &str, limit_ms: u64) -> Option<u64> {
+    pub(crate) fn until(&mut self, text: &str, limit_ms: u64) -> Option<u64> {
         let before = self.log.len();
         (1..=limit_ms).find(|_| {
             self.pass(1);
@@ -207,23 +207,28 @@ impl Bench {
         })
     }
 
-    pub fn logged(&self, text: &str) -> bool {
+    pub(crate) fn logged(&self, text: &str) -> bool {
         self.log.iter().any(|line| line.contains(text))
     }
 
     /// Removes the packets of a kind from those that were sent, and returns them.
-    pub fn take(&mut self, kind: Kind) -> Vec<Sent> {
+    pub(crate) fn take(&mut self, kind: Kind) -> Vec<Sent> {
         self.sent.extract_if(.., |sent| sent.kind == kind).collect()
     }
 
     /// A majority has found that a node has failed.
-    pub fn fail(&mut self, node: usize) {
+    pub(crate) fn fail(&mut self, node: usize) {
         let key = self.key(node);
         self.run(|c, now| c.mark_failed(now, key));
     }
 
     /// A packet arrives. Its header agrees with the node's map, except for `change`.
-    pub fn hear(&mut self, from: usize, body: Body<'_>, change: impl FnOnce(&mut Header<'_>)) {
+    pub(crate) fn hear(
+        &mut self,
+        from: usize,
+        body: Body<'_>,
+        change: impl FnOnce(&mut Header<'_>),
+    ) {
         let (nodes, key) = (&self.c.nodes, self.key(from));
         let (node, primary) = (nodes.node(key), nodes.node(nodes.primary_of(key).unwrap()));
         let (slots, conn) = (primary.slots.clone(), node.link.unwrap());
@@ -247,7 +252,7 @@ impl Bench {
     }
 
     /// A node asks for a vote, with these flags, in the next epoch unless it is a trial.
-    pub fn request(&mut self, from: usize, flags: MessageFlags) {
+    pub(crate) fn request(&mut self, from: usize, flags: MessageFlags) {
         self.hear(from, Body::AuthRequest, |header| {
             header.current_epoch += u64::from(!flags.any(MessageFlags::TRIAL));
             header.message.set(flags);
@@ -255,7 +260,7 @@ impl Bench {
     }
 
     /// Delivers votes of `voters` for our node, in the epoch that it knows.
-    pub fn votes(&mut self, voters: impl IntoIterator<Item = usize>, flags: MessageFlags) {
+    pub(crate) fn votes(&mut self, voters: impl IntoIterator<Item = usize>, flags: MessageFlags) {
         for voter in voters {
             self.hear(voter, Body::AuthAck, |header| header.message.set(flags));
         }
@@ -263,4 +268,4 @@ impl Bench {
 }
 
 /// The flags of a request or vote that is no trial.
-pub const REAL: MessageFlags = MessageFlags(0);
+pub(crate) const REAL: MessageFlags = MessageFlags(0);

@@ -441,7 +441,7 @@ fn votes_against_one_primary_do_not_count_against_the_next() {
 }
 
 /// Makes the shard of the bench's node a group with this leader.
-pub fn led_by(bench: &mut Bench, leader: usize) {
+pub(crate) fn led_by(bench: &mut Bench, leader: usize) {
     let role = GroupRole {
         group: Some(1),
         seated: Vec::from([0, REPLICA, SIBLING].map(id)),

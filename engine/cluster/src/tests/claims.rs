@@ -6,7 +6,7 @@ use crate::epoch::Claim;
 use crate::slots::SlotSet;
 
 /// A node claims these slots, and those that it has. It is a primary from then on.
-pub fn claim(bench: &mut Bench, from: usize, epoch: u64, slots: &str) {
+pub(crate) fn claim(bench: &mut Bench, from: usize, epoch: u64, slots: &str) {
     let mut slots = SlotSet::parse(slots.as_bytes()).unwrap();
     slots.unite(&bench.node(from).slots);
     claim_only(bench, from, epoch, &slots);

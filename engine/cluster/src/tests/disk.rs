@@ -7,7 +7,7 @@ use reprise_base::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId};
 
 /// Names refer to inodes; a crash reverts names and bytes that were not synced.
 #[derive(Default)]
-pub struct Disk {
+pub(crate) struct Disk {
     inodes: Vec<(Vec<u8>, Vec<u8>)>,
     names: BTreeMap<String, usize>,
     durable_names: BTreeMap<String, usize>,
@@ -19,14 +19,14 @@ pub struct Disk {
 }
 
 impl Disk {
-    pub fn empty() -> Disk {
+    pub(crate) fn empty() -> Disk {
         Disk {
             slow_ms: 1,
             ..Disk::default()
         }
     }
 
-    pub fn with_nodes_conf(text: &str) -> Disk {
+    pub(crate) fn with_nodes_conf(text: &str) -> Disk {
         let names = BTreeMap::from([("nodes.conf".into(), 0)]);
         Disk {
             inodes: Vec::from([(text.into(), text.into())]),
@@ -36,7 +36,7 @@ impl Disk {
         }
     }
 
-    pub fn execute(&mut self, request: DiskRequest) -> Result<DiskReply, DiskError> {
+    pub(crate) fn execute(&mut self, request: DiskRequest) -> Result<DiskReply, DiskError> {
         self.requests += 1;
         if self.failing {
             return Err(DiskError {
@@ -88,7 +88,7 @@ impl Disk {
     }
 
     /// A crash; the kernel may have written the directory on its own.
-    pub fn crash(&mut self, names_survive: bool) {
+    pub(crate) fn crash(&mut self, names_survive: bool) {
         if !names_survive {
             self.names = self.durable_names.clone();
         }
@@ -99,7 +99,7 @@ impl Disk {
         }
     }
 
-    pub fn nodes_conf(&self) -> Option<String> {
+    pub(crate) fn nodes_conf(&self) -> Option<String> {
         let inode = self.names.get("nodes.conf")?;
         Some(String::from_utf8(self.inodes[*inode].0.clone()).unwrap())
     }

@@ -7,7 +7,7 @@ use alloc::collections::BTreeMap;
 
 /// The record of all sent packets, against which each new one is checked.
 #[derive(Default)]
-pub struct Ledger {
+pub(crate) struct Ledger {
     /// Do not check claims, because the test creates two owners of a slot in one epoch.
     pub claims_unchecked: bool,
     /// (voter, epoch) → candidate: one vote per epoch (C3).
@@ -22,7 +22,7 @@ pub struct Ledger {
 
 impl Ledger {
     /// Records a packet that a host sends to another.
-    pub fn enter(&mut self, to: Option<usize>, bytes: &[u8]) {
+    pub(crate) fn enter(&mut self, to: Option<usize>, bytes: &[u8]) {
         let packet = bus::decode(bytes).expect("what we send is well-formed");
         let header = &packet.header;
         let (sender, epoch) = (header.sender, header.current_epoch);
@@ -55,14 +55,14 @@ impl Ledger {
     }
 
     /// Whether a primary's last packet claimed a slot.
-    pub fn last_claimed(&self, node: NodeId, slot: u16) -> bool {
+    pub(crate) fn last_claimed(&self, node: NodeId, slot: u16) -> bool {
         self.last
             .get(&node)
             .is_some_and(|(_, slots)| slots.contains(slot))
     }
 
     /// The highest epoch that a node has sent.
-    pub fn told(&self, node: NodeId) -> Option<u64> {
+    pub(crate) fn told(&self, node: NodeId) -> Option<u64> {
         self.told.get(&node).copied()
     }
 }

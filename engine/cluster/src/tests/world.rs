@@ -13,10 +13,10 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use reprise_base::DiskRequest;
 
-pub const TIMEOUT: u64 = 2000;
+pub(crate) const TIMEOUT: u64 = 2000;
 const MS: u64 = 1000;
 
-pub struct Host {
+pub(crate) struct Host {
     pub cluster: Option<Box<Cluster>>,
     pub disk: Disk,
     pub offset: u64,
@@ -66,7 +66,7 @@ enum Event {
     },
 }
 
-pub struct World {
+pub(crate) struct World {
     pub now_us: u64,
     pub hosts: Vec<Host>,
     events: BTreeMap<(u64, u64), Event>,
@@ -88,19 +88,19 @@ pub struct World {
 }
 
 impl World {
-    pub fn new(hosts: usize, seed: u64) -> World {
+    pub(crate) fn new(hosts: usize, seed: u64) -> World {
         let mut world = World::without_processes(hosts, seed);
         (0..hosts).for_each(|host| world.start(host));
         world
     }
 
     /// A cluster that starts from its files: the primaries, and then a replica for each.
-    pub fn formed(primaries: usize, seed: u64) -> World {
+    pub(crate) fn formed(primaries: usize, seed: u64) -> World {
         World::formed_with(primaries, 2 * primaries, TIMEOUT, seed)
     }
 
     /// Like `formed`, with any number of nodes, and a node timeout.
-    pub fn formed_with(primaries: usize, nodes: usize, timeout_ms: u64, seed: u64) -> World {
+    pub(crate) fn formed_with(primaries: usize, nodes: usize, timeout_ms: u64, seed: u64) -> World {
         let mut world = World::without_processes(nodes, seed);
         let names: Vec<NodeId> = (0..nodes).map(|_| NodeId::draw(&mut world.rng)).collect();
         let line = |host: usize, flag: &str| {
@@ -170,13 +170,13 @@ impl World {
     }
 
     /// Changes a host's settings, also for later starts.
-    pub fn configure(&mut self, host: usize, change: impl FnOnce(&mut Settings)) {
+    pub(crate) fn configure(&mut self, host: usize, change: impl FnOnce(&mut Settings)) {
         change(&mut self.hosts[host].settings);
         let settings = self.hosts[host].settings.clone();
         self.order(host, |c, now| c.set_settings(now, settings));
     }
 
-    pub fn now(&self) -> Now {
+    pub(crate) fn now(&self) -> Now {
         let wall = 1_700_000_000_000_000i64 + self.now_us as i64 + self.wall_shift;
         Now {
             mono_us: self.now_us,
@@ -184,11 +184,11 @@ impl World {
         }
     }
 
-    pub fn random(&mut self, below: u64) -> u64 {
+    pub(crate) fn random(&mut self, below: u64) -> u64 {
         self.rng.next_u64() % below
     }
 
-    pub fn start(&mut self, host: usize) {
+    pub(crate) fn start(&mut self, host: usize) {
         let mut seed = [host as u8; 32];
         self.rng.fill_bytes(&mut seed[..16]);
         let now = self.now();
@@ -214,7 +214,7 @@ impl World {
         self.drain(host);
     }
 
-    pub fn crash(&mut self, host: usize) {
+    pub(crate) fn crash(&mut self, host: usize) {
         let survive = self.random(2) == 0;
         self.hosts[host].cluster = None;
         self.hosts[host].incarnation += 1;
@@ -239,12 +239,12 @@ impl World {
         }
     }
 
-    pub fn is_up(&self, host: usize) -> bool {
+    pub(crate) fn is_up(&self, host: usize) -> bool {
         self.hosts[host].cluster.is_some()
     }
 
     /// Stops all bytes between two groups, in both directions. Connections hang.
-    pub fn partition(&mut self, group: &[usize]) {
+    pub(crate) fn partition(&mut self, group: &[usize]) {
         for a in 0..self.hosts.len() {
             for b in 0..self.hosts.len() {
                 if group.contains(&a) != group.contains(&b) {
@@ -255,27 +255,31 @@ impl World {
     }
 
     /// Stops bytes from one host to another.
-    pub fn cut_one_way(&mut self, from: usize, to: usize) {
+    pub(crate) fn cut_one_way(&mut self, from: usize, to: usize) {
         self.cut.insert((from, to));
     }
 
-    pub fn heal(&mut self) {
+    pub(crate) fn heal(&mut self) {
         self.cut.clear();
     }
 
     /// The text of a host's CLUSTER INFO.
-    pub fn info(&self, host: usize) -> alloc::string::String {
+    pub(crate) fn info(&self, host: usize) -> alloc::string::String {
         let mut fields = reprise_base::info::Fields::default();
         self.c(host).info(self.now(), &mut fields);
         alloc::format!("{fields}")
     }
 
-    pub fn c(&self, host: usize) -> &Cluster {
+    pub(crate) fn c(&self, host: usize) -> &Cluster {
         self.hosts[host].cluster.as_ref().expect("a running host")
     }
 
     /// Runs a command on a host's cluster.
-    pub fn order<T>(&mut self, host: usize, order: impl FnOnce(&mut Cluster, Now) -> T) -> T {
+    pub(crate) fn order<T>(
+        &mut self,
+        host: usize,
+        order: impl FnOnce(&mut Cluster, Now) -> T,
+    ) -> T {
         let now = self.now();
         let answer = order(
             self.hosts[host].cluster.as_mut().expect("a running host"),
@@ -285,7 +289,7 @@ impl World {
         answer
     }
 
-    pub fn id(&self, host: usize) -> NodeId {
+    pub(crate) fn id(&self, host: usize) -> NodeId {
         self.c(host).my_name()
     }
 
@@ -539,7 +543,7 @@ impl World {
     }
 
     /// Advances the clock.
-    pub fn run(&mut self, ms: u64) {
+    pub(crate) fn run(&mut self, ms: u64) {
         let end = self.now_us + ms * MS;
         while self.now_us < end {
             self.now_us += 5 * MS;
@@ -575,7 +579,12 @@ impl World {
     }
 
     /// Advances the clock until a condition holds; panics after a limit. Returns the milliseconds that it took.
-    pub fn until(&mut self, limit_ms: u64, what: &str, holds: impl Fn(&World) -> bool) -> u64 {
+    pub(crate) fn until(
+        &mut self,
+        limit_ms: u64,
+        what: &str,
+        holds: impl Fn(&World) -> bool,
+    ) -> u64 {
         let start = self.now_us;
         while !holds(self) {
             assert!(
@@ -589,13 +598,13 @@ impl World {
     }
 
     /// Advances the clock, and returns the bytes that a node has sent in a second meanwhile.
-    pub fn traffic(&mut self, ms: u64) -> u64 {
+    pub(crate) fn traffic(&mut self, ms: u64) -> u64 {
         let before = self.bytes_sent;
         self.run(ms);
         (self.bytes_sent - before) * 1000 / ms / self.hosts.len() as u64
     }
 
-    pub fn log_text(&self) -> String {
+    pub(crate) fn log_text(&self) -> String {
         let mut text = String::new();
         for (number, host) in self.hosts.iter().enumerate() {
             text += &format!("--- host {number}\n");
@@ -644,7 +653,7 @@ impl World {
     }
 
     /// Three primaries; the first has two replicas, 3 and 4, which do not migrate to another primary.
-    pub fn with_two_replicas(seed: u64) -> World {
+    pub(crate) fn with_two_replicas(seed: u64) -> World {
         let mut world = World::new(5, seed);
         for host in 0..5 {
             world.hosts[host].settings.migration_barrier = 9;
@@ -664,7 +673,7 @@ impl World {
     }
 
     /// Starts moving a slot from one primary to another.
-    pub fn open_slot(&mut self, slot: u16, from: usize, to: usize) {
+    pub(crate) fn open_slot(&mut self, slot: u16, from: usize, to: usize) {
         let [source, target] = [from, to].map(|host| self.id(host));
         self.order(to, |c, now| {
             c.set_slot_importing(now, slot, source.as_bytes())
@@ -677,7 +686,7 @@ impl World {
     }
 
     /// Does what `redis-cli --cluster create` does: slots, epochs, MEET, and replicas once all nodes know each other.
-    pub fn create(&mut self, primaries: usize) {
+    pub(crate) fn create(&mut self, primaries: usize) {
         let all = self.hosts.len();
         self.run(50);
         for host in 0..all {
@@ -719,7 +728,7 @@ impl World {
 
     /// Whether every running host serves or follows, all have the same owners for all slots, and no two primaries
     /// have the same epoch.
-    pub fn settled(&self) -> bool {
+    pub(crate) fn settled(&self) -> bool {
         let up: Vec<&Cluster> = self
             .hosts
             .iter()
@@ -747,18 +756,18 @@ impl World {
                 .all(|c| c.nodes().me().is_primary() || c.nodes().me().primary.is_some())
     }
 
-    pub fn is_primary(&self, host: usize) -> bool {
+    pub(crate) fn is_primary(&self, host: usize) -> bool {
         self.is_up(host) && self.c(host).nodes().me().is_primary()
     }
 
-    pub fn owner(&self, host: usize, slot: u16) -> Option<usize> {
+    pub(crate) fn owner(&self, host: usize, slot: u16) -> Option<usize> {
         let nodes = self.c(host).nodes();
         let id = nodes.node(nodes.slots.owner(slot)?).id;
         (0..self.hosts.len()).find(|other| self.is_up(*other) && self.id(*other) == id)
     }
 
     /// Whether a host accepts writes to a slot.
-    pub fn writable(&self, host: usize, slot: u16) -> bool {
+    pub(crate) fn writable(&self, host: usize, slot: u16) -> bool {
         let request = RouteRequest {
             slot,
             write: true,
@@ -770,21 +779,21 @@ impl World {
             && self.c(host).route(self.now(), &request) == Route::Local
     }
 
-    pub fn flags_of(&self, seen_by: usize, host: &NodeId) -> Option<Flags> {
+    pub(crate) fn flags_of(&self, seen_by: usize, host: &NodeId) -> Option<Flags> {
         let nodes = self.c(seen_by).nodes();
         nodes.find(host).map(|key| nodes.node(key).flags)
     }
 
-    pub fn logged(&self, host: usize, text: &str) -> bool {
+    pub(crate) fn logged(&self, host: usize, text: &str) -> bool {
         self.hosts[host].log.iter().any(|line| line.contains(text))
     }
 
-    pub fn decided(&self, host: usize, decision: &Decision) -> bool {
+    pub(crate) fn decided(&self, host: usize, decision: &Decision) -> bool {
         self.hosts[host].decisions.contains(decision)
     }
 
     /// A host's own line in CLUSTER NODES.
-    pub fn my_line(&self, host: usize) -> String {
+    pub(crate) fn my_line(&self, host: usize) -> String {
         self.c(host)
             .nodes_text(Default::default())
             .lines()

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use reprise_base::resp::{is_one_line, quote};
 
 /// Why a value was refused: Redis's error message.
-pub type Reason = Cow<'static, str>;
+pub(crate) type Reason = Cow<'static, str>;
 
 /// A check of a value's text beyond type and bounds.
 pub(crate) type Check = fn(&[u8]) -> Result<(), Reason>;
@@ -50,7 +50,7 @@ pub(crate) struct Rule {
 }
 
 impl Rule {
-    pub const NONE: Rule = Rule {
+    pub(crate) const NONE: Rule = Rule {
         min: i128::MIN,
         max: i128::MAX,
         unit: Unit::Plain,
@@ -58,7 +58,7 @@ impl Rule {
         check: None,
     };
 
-    pub const fn range(min: i128, max: i128) -> Rule {
+    pub(crate) const fn range(min: i128, max: i128) -> Rule {
         Rule {
             min,
             max,
@@ -66,7 +66,7 @@ impl Rule {
         }
     }
 
-    pub const fn memory(min: i128, max: i128) -> Rule {
+    pub(crate) const fn memory(min: i128, max: i128) -> Rule {
         Rule {
             min,
             max,
@@ -76,21 +76,21 @@ impl Rule {
     }
 
     /// For strings where empty is an ordinary value.
-    pub const fn may_be_empty() -> Rule {
+    pub(crate) const fn may_be_empty() -> Rule {
         Rule {
             empty_is_unset: false,
             ..Rule::NONE
         }
     }
 
-    pub const fn with_check(self, check: Check) -> Rule {
+    pub(crate) const fn with_check(self, check: Check) -> Rule {
         Rule {
             check: Some(check),
             ..self
         }
     }
 
-    pub const fn with_unit(self, unit: Unit) -> Rule {
+    pub(crate) const fn with_unit(self, unit: Unit) -> Rule {
         Rule { unit, ..self }
     }
 }
@@ -113,7 +113,7 @@ pub(crate) struct RewrittenLine {
 }
 
 impl Rewritten {
-    pub fn one(value: Vec<u8>, forced: bool) -> Rewritten {
+    pub(crate) fn one(value: Vec<u8>, forced: bool) -> Rewritten {
         Rewritten::Lines(vec![RewrittenLine { value, forced }])
     }
 }

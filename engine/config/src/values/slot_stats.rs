@@ -17,7 +17,7 @@ pub struct SlotStatsEnabled {
 
 impl SlotStatsEnabled {
     /// Whether requests have to be measured.
-    pub fn measures(self) -> bool {
+    pub(crate) fn measures(self) -> bool {
         self.cpu || self.net
     }
 }

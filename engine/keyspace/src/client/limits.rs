@@ -31,7 +31,7 @@ pub fn idle(session: &Session, timeout_s: u32, now: Now) -> bool {
 const MAX_UNAUTHENTICATED_OUTPUT: u64 = 32 << 10;
 
 /// Output that no limit concerns: that of Redis's buffer for short replies, so that a low limit admits them.
-pub const EXEMPT_OUTPUT: u64 = 16 << 10;
+pub(crate) const EXEMPT_OUTPUT: u64 = 16 << 10;
 
 /// Further output counts in blocks of this size, as it does in Redis, so that the same replies exceed a limit.
 const OUTPUT_BLOCK: u64 = 20 << 10;

@@ -147,7 +147,7 @@ impl Waits {
     }
 
     /// Serves the clients that wait for a key also at this time, or earlier if that was wanted before.
-    pub fn touch_at(&mut self, db: usize, key: &[u8], mono_us: u64) {
+    pub(crate) fn touch_at(&mut self, db: usize, key: &[u8], mono_us: u64) {
         let key = (db, key.to_vec());
         if self.due.get(&key).is_none_or(|at_us| mono_us < *at_us) {
             self.forget_due(&key);
@@ -281,7 +281,7 @@ impl Waits {
     ///
     /// # Panics
     /// It is not.
-    pub fn check_waiting(&self, conn: ConnId, waiting: &Waiting) {
+    pub(crate) fn check_waiting(&self, conn: ConnId, waiting: &Waiting) {
         let ticket = self
             .tickets
             .get(&conn)

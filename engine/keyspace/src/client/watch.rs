@@ -197,7 +197,7 @@ impl Watches {
     }
 
     /// The watched keys of a database.
-    pub fn in_database(&self, db: usize) -> Vec<Vec<u8>> {
+    pub(crate) fn in_database(&self, db: usize) -> Vec<Vec<u8>> {
         self.keys
             .range((db, Vec::new())..(db + 1, Vec::new()))
             .map(|((_, key), _)| key.clone())
@@ -232,7 +232,7 @@ impl Watches {
     ///
     /// # Panics
     /// The numbers differ.
-    pub fn check_counts(&self, watchers: &BTreeMap<(usize, &Vec<u8>), usize>) {
+    pub(crate) fn check_counts(&self, watchers: &BTreeMap<(usize, &Vec<u8>), usize>) {
         let own = (self.keys.iter()).map(|((db, key), entry)| ((*db, key), entry.watchers));
         assert!(own.eq(watchers.iter().map(|(key, n)| (*key, *n))));
     }

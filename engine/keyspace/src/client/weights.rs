@@ -35,14 +35,14 @@ pub(super) struct Weight {
 
 impl Weight {
     /// Memory in bytes.
-    pub fn bytes(self) -> u64 {
+    pub(crate) fn bytes(self) -> u64 {
         self.bytes as u64
     }
 }
 
 impl Weights {
     /// Removes a session's entry.
-    pub fn remove(&mut self, id: u64, weight: &mut Weight) {
+    pub(crate) fn remove(&mut self, id: u64, weight: &mut Weight) {
         self.total -= weight.bytes as u64;
         self.backlog_total -= weight.backlog_bytes as u64;
         if weight.ordered {
@@ -53,7 +53,7 @@ impl Weights {
 
     /// Replaces a session's entry. `is_behind` tells whether a backlog begins.
     #[inline]
-    pub fn update(
+    pub(crate) fn update(
         &mut self,
         (id, weight): (u64, &mut Weight),
         (bytes, evictable): (usize, bool),
@@ -97,17 +97,17 @@ impl Weights {
         *weight = new;
     }
 
-    pub fn backlog_total(&self) -> u64 {
+    pub(crate) fn backlog_total(&self) -> u64 {
         self.backlog_total
     }
 
     /// The total in bytes.
-    pub fn total(&self) -> u64 {
+    pub(crate) fn total(&self) -> u64 {
         self.total
     }
 
     /// The client that uses the most memory, among those that can be evicted.
-    pub fn heaviest(&self) -> Option<u64> {
+    pub(crate) fn heaviest(&self) -> Option<u64> {
         self.order.last().map(|&(_, id)| id)
     }
 }

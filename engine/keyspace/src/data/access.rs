@@ -111,7 +111,7 @@ fn minutes(now: Now) -> u32 {
 }
 
 /// The LFU access field with this counter, or with that of a new entry.
-pub fn counted(now: Now, counter: Option<u32>) -> u32 {
+pub(crate) fn counted(now: Now, counter: Option<u32>) -> u32 {
     minutes(now) << 8 | counter.unwrap_or(INITIAL_COUNTER).min(255)
 }
 
@@ -163,7 +163,7 @@ impl Data<'_> {
 
     /// The access field for an entry that is about to be overwritten at `place`, or created.
     #[inline(always)]
-    pub fn access_at(&mut self, place: Option<Place>) -> u32 {
+    pub(crate) fn access_at(&mut self, place: Option<Place>) -> u32 {
         match place {
             Some(place) if is_lfu(self.config) => {
                 let access = self.keyspace.store.entry(self.db, place).access();
@@ -179,7 +179,7 @@ impl Data<'_> {
 
     /// Records a use of the entry at `place`.
     #[inline]
-    pub fn used(&mut self, place: Place) {
+    pub(crate) fn used(&mut self, place: Place) {
         if !self.touches {
             return;
         }

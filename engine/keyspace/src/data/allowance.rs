@@ -22,7 +22,7 @@ pub const NO_MEMORY: CommandError =
     CommandError::fixed("OOM command needs more memory than 'maxmemory' leaves.");
 
 /// Every command may take this many bytes, like any short write.
-pub const ALWAYS_BYTES: usize = 64 << 10;
+const ALWAYS_BYTES: usize = 64 << 10;
 
 /// An element of a reply has at most about this many bytes more than in memory: its header, and the digits of a number.
 pub const FRAMING_BYTES: usize = 32;
@@ -149,7 +149,7 @@ impl Allowance {
     }
 
     /// Lets [`Allowance::grow_to`] count from 0 again, for a result that needs memory beside what was taken so far.
-    pub fn begin_next_result(&mut self) {
+    pub(crate) fn begin_next_result(&mut self) {
         if self.is_limited() {
             self.covered = 0;
         }

@@ -22,7 +22,7 @@ impl Blocks {
     ///
     /// `None` also if the string is held already: with a second holder a write would copy it, which takes longer than
     /// to read it at once.
-    pub fn of(
+    pub(crate) fn of(
         text: &Text<'_>,
         wanted: Range<usize>,
         bytes_per_unit: usize,
@@ -43,12 +43,12 @@ impl Blocks {
     }
 
     /// The units of reading them all.
-    pub fn units(&self) -> usize {
+    pub(crate) fn units(&self) -> usize {
         self.wanted.len() / self.bytes_per_unit
     }
 
     /// Calls `look` with the next bytes, at least one, and their index in the string; `None` at the end.
-    pub async fn next<R>(
+    pub(crate) async fn next<R>(
         &mut self,
         pace: &mut Pace,
         look: impl FnOnce(usize, &[u8]) -> R,

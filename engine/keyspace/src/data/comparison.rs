@@ -34,7 +34,7 @@ impl Comparison {
     ///
     /// # Errors
     /// The value is not a string, or the argument is not as long as a digest.
-    pub fn holds(
+    pub(crate) fn holds(
         self,
         d: &mut Data<'_>,
         place: Option<Place>,

@@ -121,7 +121,7 @@ impl Data<'_> {
 
     /// Looks up a key to inspect it: counts a hit or miss, but records no use.
     #[inline]
-    pub fn lookup_no_touch(&mut self, key: Key<'_>) -> Option<Place> {
+    pub(crate) fn lookup_no_touch(&mut self, key: Key<'_>) -> Option<Place> {
         let found = self.lookup_no_stats(key);
         match found {
             Some(_) => self.hit(key),
@@ -151,7 +151,7 @@ impl Data<'_> {
     /// Before a key is written: publishes the event `new` if it does not exist. (The lookup deletes an expired key,
     /// with its event `expired`.)
     #[inline(always)]
-    pub fn notify_if_new(&mut self, db: usize, key: Key<'_>) {
+    pub(crate) fn notify_if_new(&mut self, db: usize, key: Key<'_>) {
         let chosen = self.config.notify_keyspace_events;
         if !chosen.is_empty() {
             self.notify_unless_found(db, key);
@@ -197,7 +197,7 @@ impl Data<'_> {
 
     /// Publishes the event `new` for a key, also if it replaces another.
     #[inline]
-    pub fn notify_new(&mut self, db: usize, key: Key<'_>) {
+    pub(crate) fn notify_new(&mut self, db: usize, key: Key<'_>) {
         self.notify_in(db, NotifyEvents::NEW, "new", key.bytes);
     }
 
@@ -302,7 +302,7 @@ impl Data<'_> {
 
     /// Whether the database has expired hash fields that this command may delete.
     #[inline]
-    pub fn has_due_fields(&self) -> bool {
+    pub(crate) fn has_due_fields(&self) -> bool {
         let next = self.keyspace.store.database(self.db).next_field_time();
         self.overdue == Overdue::Delete && next.is_some_and(|at| at < self.now.unix_ms())
     }
@@ -315,7 +315,7 @@ impl Data<'_> {
 
     /// Like [`Data::lookup_no_stats`], in another database.
     #[inline]
-    pub fn lookup_no_stats_in(&mut self, db: usize, key: Key<'_>) -> Option<Place> {
+    pub(crate) fn lookup_no_stats_in(&mut self, db: usize, key: Key<'_>) -> Option<Place> {
         let (place, entry) = self.keyspace.store.find_entry(db, key)?;
         if self.is_due(entry.deadline()) {
             self.found_expired(db, key, place);
@@ -333,7 +333,7 @@ impl Data<'_> {
     }
 
     /// Deletes an expired key, and journals the deletion.
-    pub fn expire(&mut self, db: usize, key: Key<'_>, place: Place) {
+    pub(crate) fn expire(&mut self, db: usize, key: Key<'_>, place: Place) {
         let counted = (self.config, &mut *self.stats);
         self.keyspace
             .remove(counted, db, key, place, DeletionCause::Expired);
@@ -362,7 +362,13 @@ impl Data<'_> {
 
     /// Like [`Data::notify`], for another database.
     #[inline]
-    pub fn notify_in(&mut self, db: usize, class: NotifyEvents, name: &'static str, key: &[u8]) {
+    pub(crate) fn notify_in(
+        &mut self,
+        db: usize,
+        class: NotifyEvents,
+        name: &'static str,
+        key: &[u8],
+    ) {
         let chosen = self.config.notify_keyspace_events;
         self.keyspace.events.note(chosen, class, db, name, key);
     }

@@ -188,7 +188,7 @@ impl Draft {
     }
 
     /// The draft's clones of the values, if it is not to take effect.
-    pub fn into_values(self) -> Vec<Object> {
+    pub(crate) fn into_values(self) -> Vec<Object> {
         self.values
     }
 }

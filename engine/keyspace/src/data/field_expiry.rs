@@ -22,11 +22,11 @@ use crate::value::number::ItoaBuffer;
 
 /// Reply codes for one field.
 mod reply_code {
-    pub const NO_FIELD: i64 = -2;
-    pub const NO_TIME: i64 = -1;
-    pub const REFUSED: i64 = 0;
-    pub const DONE: i64 = 1;
-    pub const DELETED: i64 = 2;
+    pub(crate) const NO_FIELD: i64 = -2;
+    pub(crate) const NO_TIME: i64 = -1;
+    pub(crate) const REFUSED: i64 = 0;
+    pub(crate) const DONE: i64 = 1;
+    pub(crate) const DELETED: i64 = 2;
 }
 
 /// Whether a field with this new time is deleted at once. (On a replica, and while a file is loaded, only the primary's

@@ -131,7 +131,7 @@ impl Condition {
     }
 
     /// Whether the option allows the new time. For GT and LT, no old time counts as an infinitely late one.
-    pub fn allows(self, old: Option<u64>, new: u64) -> bool {
+    pub(crate) fn allows(self, old: Option<u64>, new: u64) -> bool {
         match (self, old) {
             (Condition::Always, _) => true,
             (Condition::Absent, old) => old.is_none(),
@@ -153,7 +153,7 @@ pub(super) struct ExpireOptions<'a, 'b> {
 
 impl<'a, 'b> ExpireOptions<'a, 'b> {
     /// Parses `[NX | [XX] [GT|LT]] FIELDS n field …`.
-    pub fn parse(args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
+    pub(crate) fn parse(args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
         let mut o = ExpireOptions {
             condition: Condition::Always,
             condition_word: None,
@@ -217,7 +217,7 @@ pub(super) struct ExOptions<'a, 'b> {
 
 impl<'a, 'b> ExOptions<'a, 'b> {
     /// Parses `[EX s|PX ms|EXAT s|PXAT ms|PERSIST] FIELDS n field …`.
-    pub fn parse_hgetex(d: &Data<'_>, args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
+    pub(crate) fn parse_hgetex(d: &Data<'_>, args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
         ExOptions::parse(d, args, "hgetex", 1, |o, word| {
             if !word.eq_ignore_ascii_case(b"persist") {
                 return Err(unknown_argument(word));
@@ -227,7 +227,7 @@ impl<'a, 'b> ExOptions<'a, 'b> {
     }
 
     /// Parses `[NX|XX] [FNX|FXX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL] FIELDS n field value …`.
-    pub fn parse_hsetex(d: &Data<'_>, args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
+    pub(crate) fn parse_hsetex(d: &Data<'_>, args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
         ExOptions::parse(d, args, "hsetex", 2, |o, word| {
             let is = |name: &str| word.eq_ignore_ascii_case(name.as_bytes());
             if is("keepttl") {

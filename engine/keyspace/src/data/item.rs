@@ -105,7 +105,7 @@ pub(crate) struct Before {
 impl Before {
     /// `None` if the string at this place is no item.
     #[inline]
-    pub fn edit(d: &Data<'_>, place: Place, part: Range<usize>) -> Option<Before> {
+    pub(crate) fn edit(d: &Data<'_>, place: Place, part: Range<usize>) -> Option<Before> {
         let meta = d.keyspace.store.entry(d.db, place).item()?;
         let text = text(d, place);
         let part = part.start.min(text.len())..part.end.min(text.len());
@@ -119,7 +119,7 @@ impl Before {
 
     /// Gives the metadata back if the edit has changed nothing.
     #[cold]
-    pub fn restore_if_unchanged(self, d: &mut Data<'_>, key: Key<'_>) {
+    pub(crate) fn restore_if_unchanged(self, d: &mut Data<'_>, key: Key<'_>) {
         let is_same = |place: &Place| {
             let text = text(d, *place);
             text.len() == self.len && text[self.part] == self.bytes

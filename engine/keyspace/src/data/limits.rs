@@ -6,7 +6,7 @@ use crate::value::hash::Limits;
 use crate::value::list as list_value;
 
 /// Limits of a hash's compact encoding.
-pub fn hash_limits(config: &DataConfig, store: &Store) -> Limits {
+pub(crate) fn hash_limits(config: &DataConfig, store: &Store) -> Limits {
     Limits {
         max_entries: config.hash_max_listpack_entries as usize,
         max_value: config.hash_max_listpack_value as usize,
@@ -15,7 +15,7 @@ pub fn hash_limits(config: &DataConfig, store: &Store) -> Limits {
 }
 
 /// Limits of a sorted set's compact encoding.
-pub fn zset_limits(config: &DataConfig, store: &Store) -> Limits {
+pub(crate) fn zset_limits(config: &DataConfig, store: &Store) -> Limits {
     Limits {
         max_entries: config.zset_max_listpack_entries as usize,
         max_value: config.zset_max_listpack_value as usize,
@@ -24,7 +24,7 @@ pub fn zset_limits(config: &DataConfig, store: &Store) -> Limits {
 }
 
 /// Sizes of a list's nodes, and their compression.
-pub fn list_limits(config: &DataConfig) -> list_value::Limits {
+pub(crate) fn list_limits(config: &DataConfig) -> list_value::Limits {
     let limits = list_value::Limits {
         fill: config.list_max_listpack_size,
         compress_depth: config.list_compress_depth as usize,

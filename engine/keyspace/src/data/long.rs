@@ -5,7 +5,7 @@
 //!
 //! - A read has then taken effect, and only its reply is still to be written: [`reply`].
 //! - A write has not: its result is prepared, and then the command is executed once more and finds it: [`build`],
-//!   [`edit`], [`decode`] and `prepare_string`.
+//!   [`edit`], `decode` and `prepare_string`.
 //! - A pop is first such a write, and then replies from a [`view`] of the old value.
 //! - A write whose reply and effects arise with its work is a draft.
 //!
@@ -70,7 +70,7 @@ impl From<Object> for Product {
 
 impl Product {
     /// The collection that a task has made.
-    pub fn into_collection<C: Collection>(self) -> Option<C> {
+    pub(crate) fn into_collection<C: Collection>(self) -> Option<C> {
         match self {
             Product::Value(OwnedValue::Object(mut object)) => {
                 C::of_mut(&mut object).map(core::mem::take)
@@ -244,7 +244,7 @@ fn values_of<'a>(
 ///
 /// # Errors
 /// [`CommandError::WRONG_TYPE`], for the first value that `accepts` does not.
-pub fn look_up(d: &mut Data<'_>, keys: &[&[u8]], accepts: fn(&Object) -> bool) -> Outcome {
+pub(crate) fn look_up(d: &mut Data<'_>, keys: &[&[u8]], accepts: fn(&Object) -> bool) -> Outcome {
     for names in keys.chunks(16) {
         let keys: SmallVec<_, 16> = names.iter().map(|name| d.key(name)).collect();
         d.prefetch(&keys);
@@ -360,7 +360,7 @@ pub fn reply_from<C: Collection + 'static>(
     })
 }
 
-/// Looks up keys like [`look_up`], and returns what `make` makes of their values.
+/// Looks up keys like `look_up`, and returns what `make` makes of their values.
 ///
 /// `None` if that takes more than a step: the handler must then return without any effect, and will be called again
 /// when the result is there. If a value has changed by then after all, `make` starts anew, and is not interrupted.
@@ -582,7 +582,7 @@ pub fn edit<C: Collection + 'static>(
 ///
 /// # Errors
 /// Those of `make`.
-pub fn decode(
+pub(crate) fn decode(
     d: &mut Data<'_>,
     (args, at): (&[&[u8]], usize),
     is_long: bool,

@@ -45,7 +45,7 @@ impl Lookups {
 
     /// Whether the running command would get the same answers, and so would whoever repeats it from the journal. They
     /// would not if a key has expired: its deletion has to be journalled first.
-    pub fn are_current(&self, d: &Data<'_>) -> bool {
+    pub(crate) fn are_current(&self, d: &Data<'_>) -> bool {
         self.old.borrow().are_current_in(d.db)
             && self.first_deadline.get() >= d.due_before().max(self.old.borrow().due_before)
     }

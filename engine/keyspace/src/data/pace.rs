@@ -61,7 +61,7 @@ impl Pace {
     }
 
     /// For work that is known to be long: its first step is as short as the others.
-    pub fn of_long_work(at_once: usize) -> Pace {
+    pub(crate) fn of_long_work(at_once: usize) -> Pace {
         let step = step_units(at_once);
         Pace { step, left: step }
     }
@@ -72,7 +72,7 @@ impl Pace {
     }
 
     /// Whether the work is never interrupted.
-    pub fn is_endless(&self) -> bool {
+    pub(crate) fn is_endless(&self) -> bool {
         self.step == usize::MAX
     }
 
@@ -97,7 +97,7 @@ impl Pace {
     }
 
     /// Ends the step, whose units are used up.
-    pub async fn end_step(&mut self) {
+    pub(crate) async fn end_step(&mut self) {
         self.left = self.step;
         let mut has_paused = false;
         poll_fn(|_| match mem::replace(&mut has_paused, true) {
@@ -119,7 +119,7 @@ impl Pace {
     }
 
     /// The units that are left in this step; at least one.
-    pub fn left(&self) -> usize {
+    pub(crate) fn left(&self) -> usize {
         self.left.max(1)
     }
 

@@ -160,14 +160,14 @@ impl<'a> ScanResults<'a> {
     }
 
     /// Counts an element; returns whether its name matches the pattern.
-    pub fn meets(&mut self, name: &[u8]) -> bool {
+    pub(crate) fn meets(&mut self, name: &[u8]) -> bool {
         self.met += 1;
         self.units += 2 + name.len() / 16;
         self.pattern.is_none_or(|p| glob_match(p, name, false))
     }
 
     /// Adds a name, value or score to the reply.
-    pub fn reply(&mut self, text: &[u8]) {
+    pub(crate) fn reply(&mut self, text: &[u8]) {
         self.texts.bulk(text);
         self.replied += 1;
         self.units += 2 + text.len() / BYTES_PER_UNIT;

@@ -86,14 +86,14 @@ pub(crate) struct Options<'a> {
 
 impl<'a> Options<'a> {
     /// Parses `[NX|XX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL]` (MSETEX).
-    pub fn parse_msetex(args: &[&'a [u8]]) -> Result<Options<'a>, CommandError> {
+    pub(crate) fn parse_msetex(args: &[&'a [u8]]) -> Result<Options<'a>, CommandError> {
         Options::parse(args, |o, word, _| o.set_present(word) || o.set_keep(word))
     }
 
     /// Parses `[NX|XX|IFEQ value|IFNE value|IFDEQ digest|IFDNE digest] [GET] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL]` (SET).
     ///
     /// As in Redis, NX or XX may follow a comparison, and then both conditions must hold.
-    pub fn parse_set(args: &[&'a [u8]]) -> Result<Options<'a>, CommandError> {
+    pub(crate) fn parse_set(args: &[&'a [u8]]) -> Result<Options<'a>, CommandError> {
         Options::parse(args, |o, word, rest| {
             if word.eq_ignore_ascii_case(b"get") {
                 o.get = true;
@@ -104,7 +104,7 @@ impl<'a> Options<'a> {
     }
 
     /// Parses `[EX s|PX ms|EXAT s|PXAT ms|PERSIST]` (GETEX).
-    pub fn parse_getex(args: &[&'a [u8]]) -> Result<Options<'a>, CommandError> {
+    pub(crate) fn parse_getex(args: &[&'a [u8]]) -> Result<Options<'a>, CommandError> {
         Options::parse(args, |o, word, _| {
             let is_persist = word.eq_ignore_ascii_case(b"persist") && o.time.is_none();
             o.persist |= is_persist;
@@ -172,7 +172,11 @@ impl<'a> Options<'a> {
     ///
     /// # Errors
     /// See [`Comparison::holds`].
-    pub fn allow(&self, d: &mut Data<'_>, found: Option<Place>) -> Result<bool, CommandError> {
+    pub(crate) fn allow(
+        &self,
+        d: &mut Data<'_>,
+        found: Option<Place>,
+    ) -> Result<bool, CommandError> {
         if self.present.is_some_and(|wanted| found.is_some() != wanted) {
             return Ok(false);
         }

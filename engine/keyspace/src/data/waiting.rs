@@ -16,7 +16,7 @@ pub struct Wait<'a> {
     pub keys: &'a [&'a [u8]],
     /// What must happen to one of them.
     pub kind: WaitKind,
-    /// The monotonic time, in microseconds, of the timeout; `None`: never. See [`timeout_seconds`].
+    /// The monotonic time, in microseconds, of the timeout; `None`: never. See `timeout_seconds`.
     pub until_us: Option<u64>,
     /// The reply after a timeout.
     pub null: Null,
@@ -59,7 +59,7 @@ pub fn write_timeout_reply(out: &mut crate::resp::Output, null: Null) {
 ///
 /// # Errors
 /// It is not a number, negative, or too large.
-pub fn timeout_seconds(arg: &[u8], now: Now) -> Result<Option<u64>, CommandError> {
+pub(crate) fn timeout_seconds(arg: &[u8], now: Now) -> Result<Option<u64>, CommandError> {
     let seconds = crate::value::number::parse_f64(arg)
         .or_else(|| out_of_f64_range(arg))
         .ok_or(CommandError::fixed(

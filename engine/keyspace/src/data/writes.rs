@@ -40,14 +40,14 @@ impl Data<'_> {
     }
 
     /// Deletes a key whose last elements the command has removed. That is no further change.
-    pub fn delete_emptied(&mut self, key: Key<'_>, place: Place) {
+    pub(crate) fn delete_emptied(&mut self, key: Key<'_>, place: Place) {
         self.keyspace.store.delete(self.db, key, place);
         self.notify(NotifyEvents::GENERIC, "del", key.bytes);
     }
 
     /// Deletes the destination of a command whose result is empty, even if the key has expired: as a deletion by the
     /// command, not as an expiry.
-    pub fn clear_destination(&mut self, key: Key<'_>) {
+    pub(crate) fn clear_destination(&mut self, key: Key<'_>) {
         if let Some(place) = self.keyspace.store.find(self.db, key) {
             self.delete(key, place);
         }

@@ -110,7 +110,7 @@ impl Database {
 
     /// The earliest expiry of any hash field.
     #[inline]
-    pub fn next_field_time(&self) -> Option<u64> {
+    pub(crate) fn next_field_time(&self) -> Option<u64> {
         self.field_times.first().map(|first| first.0)
     }
 

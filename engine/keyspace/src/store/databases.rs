@@ -15,7 +15,7 @@ pub(super) struct Databases {
 
 impl Databases {
     /// Makes `count` empty databases.
-    pub fn new(count: usize) -> Databases {
+    pub(crate) fn new(count: usize) -> Databases {
         let all: Vec<Database> = (0..count).map(|_| Database::new()).collect();
         Databases {
             other_bytes: all.iter().skip(1).map(Database::memory).sum(),
@@ -26,17 +26,17 @@ impl Databases {
 
     /// The memory of all of them.
     #[inline]
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.other_bytes + self.all.get(self.open).map_or(0, Database::memory)
     }
 
-    pub fn swap(&mut self, a: usize, b: usize) {
+    pub(crate) fn swap(&mut self, a: usize, b: usize) {
         self.open(a);
         self.all.swap(a, b);
         self.open = b;
     }
 
-    pub fn into_vec(self) -> Vec<Database> {
+    pub(crate) fn into_vec(self) -> Vec<Database> {
         self.all
     }
 

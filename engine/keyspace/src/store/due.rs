@@ -36,7 +36,7 @@ impl Store {
 
     /// Deletes up to `most` keys of `db` that expired before `now_ms`, and passes their names to `deleted`. Returns
     /// their number.
-    pub fn delete_due(
+    pub(crate) fn delete_due(
         &mut self,
         db: usize,
         now_ms: u64,

@@ -305,7 +305,7 @@ pub struct Parts {
     pub deadline: Option<u64>,
     /// The LRU time or LFU counter.
     pub access: u32,
-    /// See [`EntryRef::is_raw`].
+    /// See `EntryRef::is_raw`.
     pub raw: bool,
     /// See [`EntryRef::item`].
     pub item: Option<ItemMeta>,
@@ -506,7 +506,7 @@ impl<'a> EntryRef<'a> {
     }
 
     /// Whether a short string has the encoding `raw`, because a command like APPEND, SETRANGE or BITOP wrote it.
-    pub fn is_raw(self) -> bool {
+    pub(crate) fn is_raw(self) -> bool {
         self.header().flags & FLAG_RAW != 0
     }
 

@@ -22,7 +22,7 @@ const SMALLEST_BLOCK_BYTES: usize = 16;
 
 /// Deleted data that is not freed yet.
 #[derive(Default)]
-pub struct Garbage {
+pub(crate) struct Garbage {
     pieces: VecDeque<Piece>,
     /// Total approximate memory of `pieces`.
     bytes: usize,
@@ -68,7 +68,7 @@ fn chunks(object: &Object) -> usize {
 
 impl Garbage {
     /// Frees an entry that was removed from its table; a large value is freed later.
-    pub fn add_entry(&mut self, entry: Entry) {
+    pub(crate) fn add_entry(&mut self, entry: Entry) {
         if let Some(object) = entry.view().resident_object()
             && object.memory() > LARGE_VALUE
         {
@@ -79,7 +79,7 @@ impl Garbage {
     }
 
     /// Frees a value, later if it is large.
-    pub fn add_object(&mut self, object: Object) {
+    pub(crate) fn add_object(&mut self, object: Object) {
         let bytes = object.memory();
         if bytes > LARGE_VALUE {
             let partly_freed = false;
@@ -94,13 +94,13 @@ impl Garbage {
     }
 
     /// Frees a table and its entries later; `entry_bytes` is the entries' memory.
-    pub fn add_table(&mut self, table: Table, entry_bytes: usize) {
+    pub(crate) fn add_table(&mut self, table: Table, entry_bytes: usize) {
         let bytes = entry_bytes + table.bytes();
         self.add(Contents::Table(table), bytes);
     }
 
     /// Frees an expiry index later.
-    pub fn add_times(&mut self, times: ExpiryIndex) {
+    pub(crate) fn add_times(&mut self, times: ExpiryIndex) {
         if times.len() > 0 {
             // The index's memory is included in that of the entries.
             self.add(Contents::Times(times), 0);
@@ -122,13 +122,13 @@ impl Garbage {
     }
 
     /// Takes over another store's pending garbage, but not its count of freed values.
-    pub fn append(&mut self, mut other: Garbage) {
+    pub(crate) fn append(&mut self, mut other: Garbage) {
         self.bytes += other.bytes;
         self.pieces.append(&mut other.pieces);
     }
 
     /// Frees about `budget` keys and chunks of values (some kilobytes each). Returns whether nothing is left.
-    pub fn free_some(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_some(&mut self, budget: usize) -> bool {
         self.spares.clear();
         let mut budget = budget;
         while budget > 0
@@ -209,12 +209,12 @@ impl Garbage {
     }
 
     /// Approximate memory of the pending data.
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }
 
     /// Number of pending keys and values.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         let count = |piece: &Piece| match &piece.what {
             Contents::Table(table) => table.len(),
             Contents::Times(_) | Contents::Index(_) => 0,
@@ -224,19 +224,19 @@ impl Garbage {
     }
 
     /// Number of keys and values freed in steps since startup or [`Garbage::reset_freed`].
-    pub fn freed(&self) -> u64 {
+    pub(crate) fn freed(&self) -> u64 {
         self.freed
     }
 
     /// Frees everything at once, which does not count for [`Garbage::freed`].
-    pub fn free_all(&mut self) {
+    pub(crate) fn free_all(&mut self) {
         let freed = self.freed;
         self.free_some(usize::MAX);
         self.freed = freed;
     }
 
     /// Resets [`Garbage::freed`] to 0.
-    pub fn reset_freed(&mut self) {
+    pub(crate) fn reset_freed(&mut self) {
         self.freed = 0;
     }
 }

@@ -68,7 +68,7 @@ pub(super) struct Indexes {
 impl Indexes {
     /// Whether changes of this value have to be told.
     #[inline(always)]
-    pub fn follow(&self, value: &Object) -> bool {
+    pub(crate) fn follow(&self, value: &Object) -> bool {
         matches!(value, Object::Module(_)) || self.follow_core_types
     }
 
@@ -89,13 +89,18 @@ impl Indexes {
     }
 
     #[inline(never)]
-    pub fn before_change(&mut self, key: &[u8], value: &Object) {
+    pub(crate) fn before_change(&mut self, key: &[u8], value: &Object) {
         (self.all.iter_mut()).for_each(|index| index.before_change(key, value));
     }
 
     /// `accounted` is the database's memory.
     #[inline(never)]
-    pub fn after_change(&mut self, key: &[u8], new: Option<EntryRef<'_>>, accounted: &mut usize) {
+    pub(crate) fn after_change(
+        &mut self,
+        key: &[u8],
+        new: Option<EntryRef<'_>>,
+        accounted: &mut usize,
+    ) {
         let value = new.and_then(|entry| entry.object());
         let deadline = new.and_then(|entry| entry.deadline());
         (self.all.iter_mut()).for_each(|index| index.after_change(key, value, deadline));
@@ -103,7 +108,12 @@ impl Indexes {
     }
 
     #[inline]
-    pub fn after_new_deadline(&mut self, key: &[u8], deadline: Option<u64>, accounted: &mut usize) {
+    pub(crate) fn after_new_deadline(
+        &mut self,
+        key: &[u8],
+        deadline: Option<u64>,
+        accounted: &mut usize,
+    ) {
         if self.follow_core_types {
             (self.all.iter_mut()).for_each(|index| index.after_new_deadline(key, deadline));
             self.account(accounted);
@@ -111,7 +121,7 @@ impl Indexes {
     }
 
     /// The indexes for the database after a flush.
-    pub fn after_flush(&self, modules: &[&Module], hasher: &Hasher) -> Indexes {
+    pub(crate) fn after_flush(&self, modules: &[&Module], hasher: &Hasher) -> Indexes {
         let mut next = Indexes::default();
         for (at, index) in self.all.iter().enumerate() {
             if let Some(successor) = index.after_flush() {
@@ -122,13 +132,13 @@ impl Indexes {
         next
     }
 
-    pub fn before_defrag(&mut self, entry: EntryRef<'_>) {
+    pub(crate) fn before_defrag(&mut self, entry: EntryRef<'_>) {
         if let Some(value) = entry.resident_object().filter(|value| self.follow(value)) {
             (self.all.iter_mut()).for_each(|index| index.before_defrag(entry.key(), value));
         }
     }
 
-    pub fn defrag_key(&mut self, entry: EntryRef<'_>, mover: &mut Mover<'_>) {
+    pub(crate) fn defrag_key(&mut self, entry: EntryRef<'_>, mover: &mut Mover<'_>) {
         if self.follow_entry(entry) {
             let value = entry.resident_object();
             (self.all.iter_mut()).for_each(|index| index.defrag_key(entry.key(), value, mover));
@@ -136,7 +146,7 @@ impl Indexes {
     }
 
     /// The indexes' memory, as it is included in the database's.
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }
 
@@ -145,12 +155,12 @@ impl Indexes {
         *accounted = *accounted + bytes - core::mem::replace(&mut self.bytes, bytes);
     }
 
-    pub fn into_vec(self) -> Vec<Box<dyn Index>> {
+    pub(crate) fn into_vec(self) -> Vec<Box<dyn Index>> {
         self.all
     }
 
     /// Checks them, and returns their memory.
-    pub fn invariants(&self, table: &Table) -> usize {
+    pub(crate) fn invariants(&self, table: &Table) -> usize {
         self.all.iter().for_each(|index| index.invariants(table));
         self.all.iter().map(|index| index.memory()).sum()
     }

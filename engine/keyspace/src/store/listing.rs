@@ -176,13 +176,13 @@ fn tell<T>(all: &mut Vec<Weak<RefCell<T>>>, mut tell: impl FnMut(&mut T)) {
 
 impl Listings {
     #[inline]
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.all.is_empty() && self.old_values.is_empty() && self.old_objects.is_empty()
     }
 
     /// To be called before a key is changed or removed, with its entry, and before one is created.
     #[cold]
-    pub fn settle(&mut self, db: usize, key: Key<'_>, entry: Option<EntryRef<'_>>) {
+    pub(crate) fn settle(&mut self, db: usize, key: Key<'_>, entry: Option<EntryRef<'_>>) {
         tell(&mut self.old_values, |old| {
             if old.db == db {
                 old.settle(key.bytes, entry);
@@ -206,7 +206,7 @@ impl Listings {
     }
 
     /// To be called before a database loses its table.
-    pub fn complete(&mut self, db: usize, table: &Table, hasher: &Hasher) {
+    pub(crate) fn complete(&mut self, db: usize, table: &Table, hasher: &Hasher) {
         tell(&mut self.old_values, |old| {
             if old.db == db {
                 old.complete(table);
@@ -223,7 +223,7 @@ impl Listings {
     }
 
     /// Two databases have changed their numbers.
-    pub fn swapped(&mut self, a: usize, b: usize) {
+    pub(crate) fn swapped(&mut self, a: usize, b: usize) {
         let swap = |db: &mut usize| {
             *db = match *db {
                 db if db == a => b,

@@ -84,7 +84,7 @@ pub(super) struct Notices {
 impl Notices {
     /// Queues a notice for a key. The caller has checked that notices are wanted.
     #[cold]
-    pub fn add_key(&mut self, db: usize, key: &[u8], write: Write) {
+    pub(crate) fn add_key(&mut self, db: usize, key: &[u8], write: Write) {
         // A command may write one long key once for each of many fields.
         let name = match self.queue.last() {
             Some((Subject::Key(_, last, _), _)) if self.keys[last.clone()] == *key => last.clone(),
@@ -97,7 +97,7 @@ impl Notices {
     }
 
     /// Queues a notice for a database, or for all of them.
-    pub fn add_database(&mut self, db: Option<usize>) {
+    pub(crate) fn add_database(&mut self, db: Option<usize>) {
         if self.are_wanted {
             (self.queue).push((db.map_or(Subject::All, Subject::Database), Signal::All));
         }
@@ -166,7 +166,11 @@ impl Store {
 
     /// Calls `write`, whose notices get this signal.
     #[inline]
-    pub fn with_signal<R>(&mut self, signal: Signal, write: impl FnOnce(&mut Store) -> R) -> R {
+    pub(crate) fn with_signal<R>(
+        &mut self,
+        signal: Signal,
+        write: impl FnOnce(&mut Store) -> R,
+    ) -> R {
         let before = self.queued_notices();
         let result = write(self);
         self.set_signal(before, signal);

@@ -30,7 +30,7 @@ pub(crate) struct OldObjects {
 }
 
 impl OldObjects {
-    pub fn new(db: usize, due_before: u64, is_wanted: fn(&Object) -> bool) -> OldObjects {
+    pub(crate) fn new(db: usize, due_before: u64, is_wanted: fn(&Object) -> bool) -> OldObjects {
         OldObjects {
             db,
             due_before,
@@ -41,7 +41,7 @@ impl OldObjects {
     }
 
     /// A clone of an entry's value, if that is wanted and had not expired at the beginning.
-    pub fn shown(&self, entry: EntryRef<'_>) -> Option<Object> {
+    pub(crate) fn shown(&self, entry: EntryRef<'_>) -> Option<Object> {
         self.wanted(entry).flatten()
     }
 
@@ -54,7 +54,7 @@ impl OldObjects {
     }
 
     /// A key's old value, or `Some(None)` if it had none. `None` if the table still has it as it was.
-    pub fn settled(&self, key: &[u8]) -> Option<Option<Object>> {
+    pub(crate) fn settled(&self, key: &[u8]) -> Option<Option<Object>> {
         let value = |settled: &Settled| match settled {
             Settled::Object(value) => value.clone(),
             Settled::Cold(entry) => self.shown(entry.view()),
@@ -87,7 +87,7 @@ impl OldObjects {
     }
 
     /// Takes out one of the settled values, to be freed. No further ones are kept.
-    pub fn take(&mut self) -> Option<Option<Object>> {
+    pub(crate) fn take(&mut self) -> Option<Option<Object>> {
         self.is_complete = true;
         Some(match self.settled.pop_first()?.1 {
             Settled::Object(value) => value,

@@ -70,7 +70,7 @@ pub(crate) struct OldValues {
 }
 
 impl OldValues {
-    pub fn new(db: usize, due_before: u64, patterns: Vec<KeyPattern>) -> OldValues {
+    pub(crate) fn new(db: usize, due_before: u64, patterns: Vec<KeyPattern>) -> OldValues {
         OldValues {
             db,
             due_before,
@@ -81,23 +81,23 @@ impl OldValues {
     }
 
     /// Whether one of the patterns can name this key.
-    pub fn matches(&self, key: &[u8]) -> bool {
+    pub(crate) fn matches(&self, key: &[u8]) -> bool {
         self.patterns.iter().any(|pattern| pattern.matches(key))
     }
 
     /// Whether all matching keys are in this database as they were.
-    pub fn are_current_in(&self, db: usize) -> bool {
+    pub(crate) fn are_current_in(&self, db: usize) -> bool {
         self.db == db && self.settled.is_empty() && !self.is_complete
     }
 
     /// Whether an entry had not expired at the beginning.
-    pub fn shows(&self, entry: EntryRef<'_>) -> bool {
+    pub(crate) fn shows(&self, entry: EntryRef<'_>) -> bool {
         entry.deadline().is_none_or(|at| at >= self.due_before)
     }
 
     /// What the pattern with this index finds in a key, or `Some(None)` if the key did not exist. `None` if the table still
     /// has it as it was.
-    pub fn settled(&self, key: &[u8], pattern: usize) -> Option<Option<PatternValue>> {
+    pub(crate) fn settled(&self, key: &[u8], pattern: usize) -> Option<Option<PatternValue>> {
         let find = |value: ValueRef<'_>| self.patterns[pattern].find(value, self.due_before);
         let found = |settled: &Settled| match settled {
             Settled::PatternValue(all) => all[pattern].clone(),
@@ -132,7 +132,7 @@ impl OldValues {
     }
 
     /// Forgets up to `keys` settled keys; returns whether all are forgotten.
-    pub fn forget_some(&mut self, keys: usize) -> bool {
+    pub(crate) fn forget_some(&mut self, keys: usize) -> bool {
         self.is_complete = true;
         (0..keys).any(|_| self.settled.pop_first().is_none())
     }

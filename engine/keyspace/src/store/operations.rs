@@ -134,7 +134,7 @@ impl Store {
     /// An argument of the current request as a string that reuses the request's buffer. `None` unless the argument
     /// fills nearly the whole buffer.
     #[inline]
-    pub fn lent_text(&self, word: &[u8]) -> Option<LongText> {
+    pub(crate) fn lent_text(&self, word: &[u8]) -> Option<LongText> {
         self.lent.as_ref()?.part(word)
     }
 
@@ -291,7 +291,7 @@ impl Store {
         self.databases[db].table.entry_mut(place).set_access(access);
     }
 
-    /// Marks a short string as having the `raw` encoding (see [`EntryRef::is_raw`]).
+    /// Marks a short string as having the `raw` encoding (see `EntryRef::is_raw`).
     pub fn set_raw(&mut self, db: usize, place: Place) {
         self.databases[db].table.entry_mut(place).set_raw();
     }
@@ -534,7 +534,7 @@ impl Store {
     }
 
     /// Records that an item was read. That is no change of the data.
-    pub fn note_fetched(&mut self, db: usize, place: Place) {
+    pub(crate) fn note_fetched(&mut self, db: usize, place: Place) {
         let mut entry = self.databases[db].table.entry_mut(place);
         if let Some(item) = entry.item().filter(|item| !item.fetched) {
             entry.overwrite_item(ItemMeta {

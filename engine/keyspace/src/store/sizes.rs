@@ -49,13 +49,13 @@ impl Bin {
 
     /// The bin of an object.
     #[inline(always)]
-    pub fn of_object(object: &Object) -> Bin {
+    fn of_object(object: &Object) -> Bin {
         Bin::with_len(object, object.len())
     }
 
     /// The bin of an object whose length is known.
     #[inline(always)]
-    pub fn with_len(object: &Object, len: usize) -> Bin {
+    pub(crate) fn with_len(object: &Object, len: usize) -> Bin {
         match object {
             Object::Str(_) => Bin::new(0, len),
             Object::List(_) => Bin::new(1, len),
@@ -68,7 +68,7 @@ impl Bin {
 
     /// The bin of a stored value.
     #[inline(always)]
-    pub fn of(value: ValueRef<'_>) -> Bin {
+    pub(crate) fn of(value: ValueRef<'_>) -> Bin {
         match value {
             ValueRef::Inline(bytes) => Bin::new(0, bytes.len()),
             ValueRef::Int(n) => Bin::integer(n),
@@ -78,7 +78,7 @@ impl Bin {
 
     /// The bin of an entry's value.
     #[inline(always)]
-    pub fn of_entry(entry: EntryRef<'_>) -> Bin {
+    pub(crate) fn of_entry(entry: EntryRef<'_>) -> Bin {
         match entry.resident() {
             Ok(value) => Bin::of(value),
             Err(cold) if cold.is_string() => Bin::new(0, cold.shape().len),
@@ -88,7 +88,7 @@ impl Bin {
 
     /// The bin of a value to be stored.
     #[inline]
-    pub fn of_new(value: &Value<'_>) -> Bin {
+    pub(crate) fn of_new(value: &Value<'_>) -> Bin {
         match value {
             Value::Bytes(bytes) => Bin::new(0, bytes.len()),
             Value::Int(n) => Bin::integer(*n),

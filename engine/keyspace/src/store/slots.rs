@@ -30,7 +30,7 @@ pub(super) struct SlotSizes(Vec<Option<Box<Page>>>);
 
 impl SlotSizes {
     /// Counts a new key, in cluster mode.
-    pub fn add(&mut self, hash: u64, bytes: usize) {
+    pub(crate) fn add(&mut self, hash: u64, bytes: usize) {
         if self.0.is_empty() {
             self.0 = vec![None; usize::from(SLOTS) / PAGE_SLOTS];
         }
@@ -50,7 +50,7 @@ impl SlotSizes {
 
     /// The memory of a key has changed.
     #[inline]
-    pub fn resize(&mut self, hash: u64, before: usize, after: usize) {
+    pub(crate) fn resize(&mut self, hash: u64, before: usize, after: usize) {
         if let Some(size) = self.of_hash(hash) {
             size.bytes = size.bytes + after - before;
         }
@@ -58,7 +58,7 @@ impl SlotSizes {
 
     /// A key was removed.
     #[inline]
-    pub fn remove(&mut self, hash: u64, bytes: usize) {
+    pub(crate) fn remove(&mut self, hash: u64, bytes: usize) {
         if let Some(size) = self.of_hash(hash) {
             size.keys -= 1;
             size.bytes -= bytes;
@@ -85,7 +85,7 @@ impl SlotSizes {
     }
 
     /// Whether both count the same.
-    pub fn agrees_with(&self, other: &SlotSizes) -> bool {
+    pub(crate) fn agrees_with(&self, other: &SlotSizes) -> bool {
         self.0 == other.0 || self.counted().eq(other.counted())
     }
 }
@@ -119,7 +119,7 @@ impl Store {
     }
 
     /// The number of keys in a database that are not hidden.
-    pub fn visible_len(&self, db: usize) -> usize {
+    pub(crate) fn visible_len(&self, db: usize) -> usize {
         let database = &self.databases[db];
         if self.hidden.is_none() {
             return database.len();
@@ -130,7 +130,7 @@ impl Store {
     }
 
     /// A key of the first slot from `from` on that has one and is not hidden, or else of the first such slot of all.
-    pub fn visible_key(&self, db: usize, from: u16) -> Option<Vec<u8>> {
+    pub(crate) fn visible_key(&self, db: usize, from: u16) -> Option<Vec<u8>> {
         let mut slots = (from..SLOTS).chain(0..from);
         let slot = slots.find(|&slot| {
             self.slot_size_in(db, slot) > 0 && !self.hides_hash(u64::from(slot) << SLOT_SHIFT)

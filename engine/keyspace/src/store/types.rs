@@ -69,7 +69,7 @@ impl Kind {
 
     /// `None` for a string.
     #[inline(always)]
-    pub fn of(object: &Object) -> Option<Kind> {
+    pub(crate) fn of(object: &Object) -> Option<Kind> {
         Some(match object {
             Object::Str(_) => return None,
             Object::List(_) => Kind::Core(0),
@@ -93,7 +93,7 @@ pub(super) struct TypeSizes {
 impl TypeSizes {
     /// Counts an entry that was put into the table.
     #[inline]
-    pub fn add(&mut self, entry: EntryRef<'_>) {
+    pub(crate) fn add(&mut self, entry: EntryRef<'_>) {
         if let Some(kind) = Kind::of_entry(entry) {
             *self.of(kind) += Footprint::of(entry);
         }
@@ -101,7 +101,7 @@ impl TypeSizes {
 
     /// An entry has left the table.
     #[inline]
-    pub fn remove(&mut self, entry: EntryRef<'_>) {
+    pub(crate) fn remove(&mut self, entry: EntryRef<'_>) {
         if let Some(kind) = Kind::of_entry(entry) {
             *self.of(kind) -= Footprint::of(entry);
         }
@@ -109,7 +109,7 @@ impl TypeSizes {
 
     /// The memory of an object has changed, but not its type.
     #[inline(always)]
-    pub fn resize(&mut self, kind: Option<Kind>, before: usize, after: usize) {
+    pub(crate) fn resize(&mut self, kind: Option<Kind>, before: usize, after: usize) {
         if let Some(kind) = kind.filter(|_| before != after) {
             let footprint = self.of(kind);
             footprint.bytes = footprint.bytes + after - before;
@@ -118,7 +118,7 @@ impl TypeSizes {
 
     /// The object of an entry has taken the place of one with another type, and this much memory.
     #[cold]
-    pub fn convert(&mut self, entry: EntryRef<'_>, old: Option<Kind>, old_bytes: usize) {
+    pub(crate) fn convert(&mut self, entry: EntryRef<'_>, old: Option<Kind>, old_bytes: usize) {
         self.add(entry);
         if let Some(kind) = old {
             let mut footprint = Footprint::of(entry);
@@ -129,7 +129,7 @@ impl TypeSizes {
     }
 
     /// The types that have keys, by the names that TYPE replies. `all` is the footprint of the whole database.
-    pub fn list(&self, all: Footprint) -> Vec<(&'static str, Footprint)> {
+    pub(crate) fn list(&self, all: Footprint) -> Vec<(&'static str, Footprint)> {
         let mut strings = all;
         self.counted()
             .for_each(|(_, footprint)| strings -= footprint);
@@ -138,7 +138,7 @@ impl TypeSizes {
     }
 
     /// Like `list`, without strings.
-    pub fn counted(&self) -> impl Iterator<Item = (&'static str, Footprint)> {
+    pub(crate) fn counted(&self) -> impl Iterator<Item = (&'static str, Footprint)> {
         let all = (CORE.into_iter().zip(self.core)).chain(self.registered.iter().copied());
         all.filter(|(_, footprint)| *footprint != Footprint::default())
     }

@@ -15,7 +15,7 @@ use reprise_base::face::{DiskRequest, Now, OpenMode};
 
 impl Aof {
     /// Opens the files at startup, after loading. `offset` is the journal offset that the files contain.
-    pub fn open(
+    pub(crate) fn open(
         &mut self,
         now: Now,
         offset: u64,
@@ -101,7 +101,7 @@ impl Aof {
 
     /// At startup without any append-only files, when the data came from a snapshot file: a rewrite writes the first
     /// base. No clients are served before that, because their writes would not be in any file.
-    pub fn begin_with_snapshot(&mut self, offset: u64, outbox: &mut Outbox) {
+    pub(crate) fn begin_with_snapshot(&mut self, offset: u64, outbox: &mut Outbox) {
         (self.sealed, self.durable) = (offset, offset);
         self.state = State::Waiting;
         self.scheduled = true;
@@ -110,7 +110,7 @@ impl Aof {
     }
 
     /// `appendonly yes` at run time: the first rewrite creates the files.
-    pub fn enable(&mut self, snapshotting: bool, settings: &Settings, outbox: &mut Outbox) {
+    pub(crate) fn enable(&mut self, snapshotting: bool, settings: &Settings, outbox: &mut Outbox) {
         match self.state {
             State::On | State::Starting | State::Waiting => {}
             State::Closing => self.scheduled = true,
@@ -130,7 +130,7 @@ impl Aof {
 
     /// `dir` was changed: continues in the new directory, beginning with a rewrite. False if that is not possible
     /// now.
-    pub fn change_dir(&mut self, settings: &Settings, outbox: &mut Outbox) -> bool {
+    pub(crate) fn change_dir(&mut self, settings: &Settings, outbox: &mut Outbox) -> bool {
         if self.chain.is_some() || self.retry.is_some() {
             self.lock_refusal = Some("The append-only file is being rewritten".into());
             return false;
@@ -155,7 +155,7 @@ impl Aof {
         }
     }
 
-    pub fn locking(&self) -> bool {
+    pub(crate) fn locking(&self) -> bool {
         self.lock_requested || matches!(self.chain, Some((Purpose::Lock, _)))
     }
 
@@ -174,7 +174,7 @@ impl Aof {
     }
 
     /// `appendonly no` at run time: makes the journal durable up to `sealed`, then closes the file.
-    pub fn disable(&mut self, sealed: u64, outbox: &mut Outbox) {
+    pub(crate) fn disable(&mut self, sealed: u64, outbox: &mut Outbox) {
         self.sealed = sealed;
         self.scheduled = false;
         self.first_base_error = None;
@@ -194,7 +194,7 @@ impl Aof {
 
     /// The journal restarts at `offset` with another history, after a full synchronisation: the existing files are
     /// obsolete. If on, the append-only file restarts with a rewrite.
-    pub fn rebase(&mut self, offset: u64, outbox: &mut Outbox) {
+    pub(crate) fn rebase(&mut self, offset: u64, outbox: &mut Outbox) {
         let error = self.error().map(String::from);
         self.cancel_rewrite(outbox);
         (self.sealed, self.durable) = (offset, offset);

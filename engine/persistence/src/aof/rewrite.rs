@@ -16,13 +16,13 @@ use reprise_base::face::{DiskRequest, Now};
 
 impl Aof {
     /// Requests a rewrite as soon as possible, ignoring the backoff after failures (BGREWRITEAOF).
-    pub fn schedule(&mut self) {
+    pub(crate) fn schedule(&mut self) {
         self.scheduled = true;
         self.figures.consecutive_failures = 0;
     }
 
     /// Whether a rewrite was requested, and only waits for work on the files, such as deleting those of the last one.
-    pub fn rewrite_is_imminent(&self) -> bool {
+    pub(crate) fn rewrite_is_imminent(&self) -> bool {
         self.scheduled && self.chain.is_some() && self.backoff_since_ms.is_none()
     }
 
@@ -35,7 +35,7 @@ impl Aof {
     }
 
     /// Whether a rewrite should start now. Call only while no snapshot is being written.
-    pub fn due(&mut self, now: Now, settings: &Settings, outbox: &mut Outbox) -> bool {
+    pub(crate) fn due(&mut self, now: Now, settings: &Settings, outbox: &mut Outbox) -> bool {
         if self.is_busy() {
             return false;
         }
@@ -111,7 +111,7 @@ impl Aof {
     /// Starts a rewrite whose base is a snapshot at journal offset `at`, which must be the sealed end; `db` is the
     /// journal's selected database there. Returns false while something else is running, or if the next increment must
     /// be created first, which this call then starts.
-    pub fn begin_rewrite(
+    pub(crate) fn begin_rewrite(
         &mut self,
         now: Now,
         at: u64,
@@ -195,7 +195,7 @@ impl Aof {
         self.start_chain(Purpose::Prepare { target, file, path }, steps, outbox);
     }
 
-    pub fn push_base(&mut self, piece: Bytes, outbox: &mut Outbox) {
+    pub(crate) fn push_base(&mut self, piece: Bytes, outbox: &mut Outbox) {
         let Some(Rewrite { base, commands, .. }) = &mut self.rewrite else {
             return;
         };
@@ -209,7 +209,7 @@ impl Aof {
         }
     }
 
-    pub fn end_base(&mut self, outbox: &mut Outbox) {
+    pub(crate) fn end_base(&mut self, outbox: &mut Outbox) {
         let Some(Rewrite { base, commands, .. }) = &mut self.rewrite else {
             return;
         };
@@ -222,7 +222,7 @@ impl Aof {
 
     /// Aborts the rewrite on request, without counting a failure. If no complete base exists yet, another rewrite
     /// follows.
-    pub fn abort(&mut self, outbox: &mut Outbox) {
+    pub(crate) fn abort(&mut self, outbox: &mut Outbox) {
         if self.preparing() {
             (self.scheduled, self.start_logged) = (false, false);
         } else if self.rewriting() {

@@ -50,7 +50,7 @@ impl Persistence {
 
 impl Aof {
     /// Measures the free space if that is due, and decides whether writes wait.
-    pub fn watch_room(&mut self, now: Now, settings: &Settings, outbox: &mut Outbox) {
+    pub(crate) fn watch_room(&mut self, now: Now, settings: &Settings, outbox: &mut Outbox) {
         if self.chain.is_some() && !self.rewriting() {
             // The files that a rewrite has replaced are still being deleted.
             self.room.size_when_due = None;

@@ -352,7 +352,7 @@ impl Load {
     }
 
     /// Whether the data that is being loaded only serves for a comparison.
-    pub fn is_trial(&self) -> bool {
+    pub(crate) fn is_trial(&self) -> bool {
         self.comparison == Some(Comparison::First)
     }
 
@@ -363,7 +363,7 @@ impl Load {
     }
 
     /// Takes the digest of the data that was just loaded.
-    pub fn on_digest(&mut self, digest: [u8; 20], settings: &Settings, outbox: &mut Outbox) {
+    pub(crate) fn on_digest(&mut self, digest: [u8; 20], settings: &Settings, outbox: &mut Outbox) {
         // (The engine may have rejected the last item.)
         let (Stage::Digest, Some(comparison)) = (&self.stage, self.comparison) else {
             return;

@@ -373,7 +373,7 @@ impl Load {
     }
 
     /// The names of all increments that the manifest does not list.
-    pub fn stray_increments(&self, settings: &Settings) -> BTreeSet<String> {
+    pub(crate) fn stray_increments(&self, settings: &Settings) -> BTreeSet<String> {
         let found = self.newer_files(settings, "incr.aof", 0).into_iter();
         let names = found.map(|(_, name)| name);
         names.filter(|name| !self.manifest.lists(name)).collect()

@@ -108,7 +108,7 @@ impl Load {
     }
 
     /// Handles the answer to the read of a piece.
-    pub fn on_piece(&mut self, result: Answer, outbox: &mut Outbox) {
+    pub(crate) fn on_piece(&mut self, result: Answer, outbox: &mut Outbox) {
         let decompressed = core::mem::take(&mut self.offered);
         let Some(reading) = &mut self.reading else {
             return;
@@ -131,7 +131,12 @@ impl Load {
     }
 
     /// The next item; `None` while waiting for the disk, or at the end.
-    pub fn poll(&mut self, now: Now, settings: &Settings, outbox: &mut Outbox) -> Option<LoadItem> {
+    pub(crate) fn poll(
+        &mut self,
+        now: Now,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) -> Option<LoadItem> {
         while let Stage::Reading = self.stage {
             match self.parse(now, settings, outbox) {
                 ParseOutcome::Item(item) => return Some(item),
@@ -155,12 +160,12 @@ impl Load {
     }
 
     /// Whether the snapshot being read is the base of an append-only file, or is compared with one.
-    pub fn is_base(&self) -> bool {
+    pub(crate) fn is_base(&self) -> bool {
         self.append_only || self.comparison.is_some()
     }
 
     /// The next batch, if a snapshot is being read.
-    pub fn next_batch(&mut self, last: &mut Figures) -> Option<Batch<'_>> {
+    pub(crate) fn next_batch(&mut self, last: &mut Figures) -> Option<Batch<'_>> {
         let batch = decoder(&self.stage, &mut self.reading)?.next_batch()?;
         self.figures.keys += batch.keys.len() as u64;
         *last = self.figures;
@@ -168,7 +173,7 @@ impl Load {
     }
 
     /// The next keys with short strings, if a snapshot is being read.
-    pub fn plain_keys(&mut self, last: &mut Figures) -> SmallVec<Plain<'_>, PLAIN_KEYS> {
+    pub(crate) fn plain_keys(&mut self, last: &mut Figures) -> SmallVec<Plain<'_>, PLAIN_KEYS> {
         let decoder = decoder(&self.stage, &mut self.reading);
         let keys = decoder.map(Decoder::plain_keys).unwrap_or_default();
         self.figures.keys += keys.len() as u64;

@@ -37,12 +37,12 @@ pub(super) fn unreadable_snapshot(why: &str) -> String {
 
 impl Load {
     /// Ends loading with this error in the log: the engine could not apply an item.
-    pub fn reject(&mut self, text: String, outbox: &mut Outbox) {
+    pub(crate) fn reject(&mut self, text: String, outbox: &mut Outbox) {
         self.refuse([text], outbox);
     }
 
     /// Ends loading: there is no command of this name.
-    pub fn reject_command(&mut self, name: &[u8], settings: &Settings, outbox: &mut Outbox) {
+    pub(crate) fn reject_command(&mut self, name: &[u8], settings: &Settings, outbox: &mut Outbox) {
         let name = reprise_base::resp::user_data(name);
         let text = format!(
             "Unknown command '{name}' reading the append only file {}",

@@ -24,7 +24,7 @@ pub(super) struct Tail {
 
 impl Tail {
     /// What follows from offset `at` on.
-    pub fn new(starts: &[u64], at: u64) -> Tail {
+    pub(crate) fn new(starts: &[u64], at: u64) -> Tail {
         Tail {
             starts: starts.to_vec(),
             at,
@@ -33,7 +33,7 @@ impl Tail {
     }
 
     /// Reads on. Returns the range of a checksum, if there is one.
-    pub fn feed(&mut self, bytes: &[u8]) -> Option<(u64, u64)> {
+    pub(crate) fn feed(&mut self, bytes: &[u8]) -> Option<(u64, u64)> {
         self.window.extend_from_slice(bytes);
         let mut done = self.window.len().saturating_sub(NOTE_MAX);
         let mut found = None;

@@ -15,10 +15,10 @@ use reprise_base::journal::Journal;
 use reprise_base::rdb::{Encoder, Event, Header, KeyMeta, Options, Value, ValueView};
 use reprise_test_disk::{Disk, Loss};
 
-pub type State = BTreeMap<String, u64>;
+pub(crate) type State = BTreeMap<String, u64>;
 
 /// The state after this many operations.
-pub fn state_after(count: u64) -> State {
+pub(crate) fn state_after(count: u64) -> State {
     let mut state = State::new();
     (1..=count).for_each(|i| execute(&mut state, i));
     state
@@ -31,7 +31,7 @@ fn execute(state: &mut State, i: u64) {
     }
 }
 
-pub fn snapshot(state: &State, base: bool) -> Vec<Bytes> {
+pub(crate) fn snapshot(state: &State, base: bool) -> Vec<Bytes> {
     let mut encoder = Encoder::new(Options::default());
     encoder.begin(&Header {
         redis_version: "7.0.15",
@@ -56,7 +56,7 @@ pub fn snapshot(state: &State, base: bool) -> Vec<Bytes> {
 }
 
 /// Commands that create this state.
-pub fn commands(state: &State) -> Vec<Bytes> {
+pub(crate) fn commands(state: &State) -> Vec<Bytes> {
     let set = |(key, value): (&String, &u64)| {
         let value = format!("{value}");
         let (key_len, value_len) = (key.len(), value.len());
@@ -68,7 +68,7 @@ pub fn commands(state: &State) -> Vec<Bytes> {
 }
 
 #[derive(Debug)]
-pub struct World {
+pub(crate) struct World {
     pub disk: Disk,
     pub persistence: Persistence,
     pub journal: Journal,
@@ -104,7 +104,7 @@ pub struct World {
 }
 
 impl World {
-    pub fn new(settings: Settings, disk: Disk) -> World {
+    pub(crate) fn new(settings: Settings, disk: Disk) -> World {
         let now = Now {
             mono_us: 1_000_000,
             unix_us: 1_700_000_000_000_000,
@@ -138,11 +138,11 @@ impl World {
     }
 
     /// Loads the files and opens the append-only file.
-    pub fn start(settings: Settings, disk: Disk) -> World {
+    pub(crate) fn start(settings: Settings, disk: Disk) -> World {
         World::start_crashing(settings, disk, None)
     }
 
-    pub fn start_crashing(settings: Settings, disk: Disk, crash_at: Option<u64>) -> World {
+    pub(crate) fn start_crashing(settings: Settings, disk: Disk, crash_at: Option<u64>) -> World {
         let mut world = World::new(settings, disk);
         world.crash_at = crash_at;
         world.persistence.begin_load(world.now, Source::Configured);
@@ -154,12 +154,12 @@ impl World {
         world
     }
 
-    pub fn crashed(&self) -> bool {
+    pub(crate) fn crashed(&self) -> bool {
         self.exited || self.crash_at.is_some_and(|at| self.disk.operations >= at)
     }
 
     /// Restarts on the same disk after a crash.
-    pub fn restart(self, loss: Loss) -> World {
+    pub(crate) fn restart(self, loss: Loss) -> World {
         let settings = self.persistence.settings().clone();
         let mut disk = self.disk;
         disk.crash(loss);
@@ -167,7 +167,7 @@ impl World {
         World::start(settings, disk)
     }
 
-    pub fn operate(&mut self) {
+    pub(crate) fn operate(&mut self) {
         let i = self.state.get("n").copied().unwrap_or(0) + 1;
         execute(&mut self.state, i);
         let text = format!("{i}");
@@ -188,12 +188,12 @@ impl World {
         self.ends.push((self.journal.sealed(), self.now.mono_us));
     }
 
-    pub fn executed(&self) -> u64 {
+    pub(crate) fn executed(&self) -> u64 {
         self.state.get("n").copied().unwrap_or(0)
     }
 
     /// Whether the rewrite started, at once or after creating the next increment.
-    pub fn begin_rewrite(&mut self) -> bool {
+    pub(crate) fn begin_rewrite(&mut self) -> bool {
         let begun = self.rewrites_begun;
         self.try_rewrite();
         self.settle();
@@ -214,19 +214,19 @@ impl World {
         }
     }
 
-    pub fn begin_save(&mut self) {
+    pub(crate) fn begin_save(&mut self) {
         let changes = self.executed();
         assert!(self.persistence.begin_save(self.now, true, changes));
         self.save = snapshot(&self.state, false).into();
     }
 
-    pub fn advance_ms(&mut self, ms: u64) {
+    pub(crate) fn advance_ms(&mut self, ms: u64) {
         self.now.mono_us += ms * 1000;
         self.now.unix_us += ms * 1000;
     }
 
     /// One turn: at most one piece of each snapshot, then all disk requests, unless answers are held back.
-    pub fn turn(&mut self) {
+    pub(crate) fn turn(&mut self) {
         if self.crashed() {
             return;
         }
@@ -249,7 +249,7 @@ impl World {
         self.answer_held(self.pace);
     }
 
-    pub fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         loop {
             if self.ready && !self.crashed() {
                 self.persistence.pump(self.now, &self.journal, false);
@@ -272,7 +272,7 @@ impl World {
     }
 
     /// Gives this many of the answers that were held back.
-    pub fn answer_held(&mut self, count: usize) {
+    pub(crate) fn answer_held(&mut self, count: usize) {
         for _ in 0..count {
             let Some(request) = self.held.pop_front() else {
                 break;
@@ -284,7 +284,7 @@ impl World {
     }
 
     /// Answers the append that was held back, before all other requests; false if there is none.
-    pub fn answer_append(&mut self) -> bool {
+    pub(crate) fn answer_append(&mut self) -> bool {
         let at = self.held.iter().position(DiskRequest::is_append);
         let Some(request) = at.and_then(|at| self.held.remove(at)) else {
             return false;
@@ -295,11 +295,11 @@ impl World {
         true
     }
 
-    pub fn held(&self) -> Vec<&DiskRequest> {
+    pub(crate) fn held(&self) -> Vec<&DiskRequest> {
         self.held.iter().collect()
     }
 
-    pub fn logged(&self, part: &str) -> usize {
+    pub(crate) fn logged(&self, part: &str) -> usize {
         self.log
             .iter()
             .filter(|(_, text)| text.contains(part))
@@ -399,7 +399,7 @@ impl World {
 
     /// Asserts that the loaded state contains at least `at_least` and at most `at_most` operations, and that the
     /// server accepts writes.
-    pub fn check_recovered(&self, at_least: u64, at_most: u64, context: &str) {
+    pub(crate) fn check_recovered(&self, at_least: u64, at_most: u64, context: &str) {
         assert!(
             !self.failed && self.ready,
             "refused to start: {:?} {:?} {context}",
@@ -427,7 +427,7 @@ impl World {
     }
 }
 
-pub fn settings(fsync: Fsync) -> Settings {
+pub(crate) fn settings(fsync: Fsync) -> Settings {
     Settings {
         append_only: true,
         fsync,

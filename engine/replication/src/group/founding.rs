@@ -13,20 +13,20 @@ use reprise_config::Endpoint;
 
 /// A group that can be founded.
 #[derive(Debug)]
-pub struct Founding {
+pub(crate) struct Founding {
     pub founder: Id,
     seats: Vec<Seat>,
 }
 
 /// The same for any order of the same addresses.
-pub fn digest(addresses: &[Endpoint]) -> Id {
+pub(crate) fn digest(addresses: &[Endpoint]) -> Id {
     let mut texts: Vec<String> = addresses.iter().map(ToString::to_string).collect();
     texts.sort_unstable();
     Id(Random::of_text(&texts.join(" "), "group").word())
 }
 
 /// The first stamp of a group or a generation.
-pub fn charter(group: Id, roster: Vec<Id>, seats: Seats) -> Stamp {
+pub(crate) fn charter(group: Id, roster: Vec<Id>, seats: Seats) -> Stamp {
     Stamp {
         group,
         position: Position::default(),
@@ -38,7 +38,11 @@ pub fn charter(group: Id, roster: Vec<Id>, seats: Seats) -> Stamp {
 
 impl Founding {
     /// How these servers can found a group, or else why they cannot yet.
-    pub fn of(addresses: &[Endpoint], peers: &Peers, own: &Status) -> Result<Founding, String> {
+    pub(crate) fn of(
+        addresses: &[Endpoint],
+        peers: &Peers,
+        own: &Status,
+    ) -> Result<Founding, String> {
         let mut addresses: Vec<&Endpoint> = addresses.iter().collect();
         addresses.sort_unstable();
         let status_at = |address: &Endpoint| match peers.at(address)? {
@@ -102,18 +106,18 @@ impl Founding {
     }
 
     /// The holder of this seat founds a group alone.
-    pub fn alone(seat: Seat) -> Founding {
+    pub(crate) fn alone(seat: Seat) -> Founding {
         let founder = seat.holder.expect("the founder holds it");
         let seats = Vec::from([seat]);
         Founding { founder, seats }
     }
 
-    pub fn members(&self) -> impl Iterator<Item = Id> {
+    pub(crate) fn members(&self) -> impl Iterator<Item = Id> {
         self.seats.iter().filter_map(|seat| seat.holder)
     }
 
     /// The first stamp of the group with this name.
-    pub fn charter(self, group: Id) -> Stamp {
+    pub(crate) fn charter(self, group: Id) -> Stamp {
         let roster = self.members().collect();
         let seats = Seats {
             generation: 0,

@@ -60,7 +60,7 @@ pub fn round_trips(data: &[u8]) -> usize {
 ///
 /// It starts with the record in these lines, if there is one, and with the data of the first line, if that is a stamp.
 /// Each line is a status from the address in it, a mark from its leader, an order such as `add d:4`, or only passes time.
-pub fn play(data: &[u8]) -> usize {
+pub(crate) fn play(data: &[u8]) -> usize {
     let lines = || data.split(|&byte| byte == b'\n');
     let mut server = Server::start(parse(data).ok(), lines().next().unwrap_or_default());
     let mut led = 0;

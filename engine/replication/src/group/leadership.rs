@@ -18,7 +18,7 @@ const HANDOVER_PAUSE: u64 = 10;
 
 /// The state of a term of office. Times are monotonic microseconds.
 #[derive(Debug)]
-pub struct Leadership {
+pub(crate) struct Leadership {
     since_us: u64,
     /// When a mark was last committed, or none was waiting.
     progress_us: u64,
@@ -34,13 +34,13 @@ pub struct Leadership {
 
 /// A leader has stepped down.
 #[derive(Debug)]
-pub struct Resignation {
+pub(crate) struct Resignation {
     /// Up to where its journal is committed.
     pub committed: u64,
 }
 
 impl Leadership {
-    pub fn new(now_us: u64, first_mark: u64) -> Leadership {
+    pub(crate) fn new(now_us: u64, first_mark: u64) -> Leadership {
         Leadership {
             since_us: now_us,
             progress_us: now_us,
@@ -52,7 +52,7 @@ impl Leadership {
         }
     }
 
-    pub fn is_handing_over(&self) -> bool {
+    pub(crate) fn is_handing_over(&self) -> bool {
         self.handover.is_some()
     }
 }
@@ -63,12 +63,12 @@ impl Member {
     }
 
     /// For how long marks have waited without any being committed.
-    pub fn stalled_us(&self, now_us: u64) -> u64 {
+    pub(crate) fn stalled_us(&self, now_us: u64) -> u64 {
         (self.leadership.as_ref()).map_or(0, |office| now_us.saturating_sub(office.progress_us))
     }
 
     /// For how much longer we may execute commands without hearing from anybody, in microseconds.
-    pub fn serves_for_us(&self, now: Now) -> u64 {
+    pub(crate) fn serves_for_us(&self, now: Now) -> u64 {
         let may = self
             .leadership
             .as_ref()
@@ -91,7 +91,7 @@ impl Member {
     }
 
     /// The status of a server that is present and follows us.
-    pub fn follower(&self, member: Id) -> Option<&Status> {
+    pub(crate) fn follower(&self, member: Id) -> Option<&Status> {
         let status = self.peers.get(member)?;
         let follows =
             status.supports == Some(self.voter.name()) && status.ballot.term == self.voter.term();
@@ -99,7 +99,7 @@ impl Member {
     }
 
     /// Whether a server follows us and has caught up.
-    pub fn is_ready(&self, member: Id, serving: &Serving) -> bool {
+    pub(crate) fn is_ready(&self, member: Id, serving: &Serving) -> bool {
         let recent = self.leadership.as_ref().map_or(u64::MAX, |o| o.recent);
         let is_kin =
             |status: &Status| status.ballot.stamp.is_some() && self.voter.is_kin(&status.ballot);
@@ -113,7 +113,7 @@ impl Member {
     }
 
     /// Marks the writes of the last turn, and commits what enough members have.
-    pub fn commit(&mut self, cx: &mut Context<'_>, serving: &Serving) {
+    pub(crate) fn commit(&mut self, cx: &mut Context<'_>, serving: &Serving) {
         let now_us = cx.now.mono_us;
         let Some(marks) = self.voter.marks() else {
             return;
@@ -149,12 +149,12 @@ impl Member {
     }
 
     /// Whether a leader has more to do than [`Member::commit`], even if no status has come.
-    pub fn has_duties(&self) -> bool {
+    pub(crate) fn has_duties(&self) -> bool {
         (self.leadership.as_ref()).is_some_and(|o| o.is_handing_over() || !self.voter.is_settled())
     }
 
     /// Whether a new leader still waits for members that are there to follow it. Until then it would take them for unfit.
-    pub fn is_gathering(&self, now_us: u64, serving: &Serving) -> bool {
+    pub(crate) fn is_gathering(&self, now_us: u64, serving: &Serving) -> bool {
         let is_new = |office: &Leadership| now_us < office.since_us + self.settings.timeout_us;
         self.leadership.as_ref().is_some_and(is_new)
             && (self.peers.present().map(Status::member)).any(|id| {
@@ -163,7 +163,7 @@ impl Member {
     }
 
     /// The rest of a leader's work.
-    pub fn lead(&mut self, cx: &mut Context<'_>, serving: &Serving) -> Option<Resignation> {
+    pub(crate) fn lead(&mut self, cx: &mut Context<'_>, serving: &Serving) -> Option<Resignation> {
         let now_us = cx.now.mono_us;
         let marks = self.voter.marks()?;
         let (last, committed) = (marks.last, marks.committed);
@@ -218,7 +218,7 @@ impl Member {
     // ── Handing over ────────────────────────────────────────────────────────────────────────────
 
     /// The member that could take over best, or this one if it could. It has to be fitter than `worse`.
-    pub fn successor(
+    pub(crate) fn successor(
         &self,
         wanted: Option<&Endpoint>,
         worse: Fitness,
@@ -236,7 +236,7 @@ impl Member {
         holders.max_by_key(|id| (fitness(*id), serving.acknowledged_by(*id)))
     }
 
-    pub fn begin_handover(&mut self, cx: &mut Context<'_>, successor: Id) {
+    pub(crate) fn begin_handover(&mut self, cx: &mut Context<'_>, successor: Id) {
         if let Some(address) = self
             .address_of(successor)
             .filter(|_| successor != self.voter.name())
@@ -370,7 +370,7 @@ impl Member {
     }
 
     /// `GROUP ADD`, and with `removes` `GROUP REMOVE`. The leader has to be settled.
-    pub fn change_seats(
+    pub(crate) fn change_seats(
         &mut self,
         cx: &mut Context<'_>,
         serving: &Serving,

@@ -6,13 +6,13 @@
 use reprise_base::Now;
 
 /// No lease is longer, in microseconds, whatever the configuration. A member that has started waits so long before it votes.
-pub const LONGEST_US: u64 = 1_000_000;
+pub(crate) const LONGEST_US: u64 = 1_000_000;
 
 /// Unix time has jumped if it has gained this many microseconds on the monotonic clock between two readings.
 const JUMP_US: i128 = 10_000;
 
 /// The part of a lease of this length on which its holder relies.
-pub fn usable(length_us: u64) -> u64 {
+pub(crate) fn usable(length_us: u64) -> u64 {
     length_us / 5 * 4
 }
 
@@ -20,7 +20,7 @@ pub fn usable(length_us: u64) -> u64 {
 ///
 /// A monotonic clock stands still while its machine is suspended. Unix time shows the gap afterwards.
 #[derive(Debug)]
-pub struct Clock {
+pub(crate) struct Clock {
     ahead_us: u64,
     /// Unix time less monotonic time, at the last reading.
     difference_us: i128,
@@ -31,14 +31,14 @@ fn difference(now: Now) -> i128 {
 }
 
 impl Clock {
-    pub fn new(now: Now) -> Clock {
+    pub(crate) fn new(now: Now) -> Clock {
         Clock {
             ahead_us: 0,
             difference_us: difference(now),
         }
     }
 
-    pub fn read(&self, now: Now) -> u64 {
+    pub(crate) fn read(&self, now: Now) -> u64 {
         let gain = difference(now) - self.difference_us;
         // A longer jump ends no more leases.
         let jump = (gain > JUMP_US).then(|| gain.min(LONGEST_US.into()) as u64);
@@ -46,7 +46,7 @@ impl Clock {
     }
 
     /// Makes a jump last, also if Unix time is set back again.
-    pub fn update(&mut self, now: Now) {
+    pub(crate) fn update(&mut self, now: Now) {
         self.ahead_us = self.read(now) - now.mono_us;
         self.difference_us = difference(now);
     }

@@ -7,7 +7,7 @@ use reprise_base::journal::Journal;
 
 /// The marks of a leader's term. Offsets are the journal's, and each is the end of a mark.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Marks {
+pub(crate) struct Marks {
     /// The marks that too few members have yet.
     pending: VecDeque<u64>,
     /// The offset of the last mark.
@@ -19,7 +19,7 @@ pub struct Marks {
 }
 
 /// Where marks go.
-pub trait Log {
+pub(crate) trait Log {
     /// Appends a mark. Returns the offset after it.
     fn append_mark(&mut self, mark: &Mark) -> u64;
 }
@@ -33,7 +33,7 @@ impl Log for Journal {
 
 impl Marks {
     /// Appends the first mark of a term.
-    pub fn begin(stamp: &mut Stamp, term: Term, log: &mut impl Log) -> Marks {
+    pub(crate) fn begin(stamp: &mut Stamp, term: Term, log: &mut impl Log) -> Marks {
         stamp.position = Position { term, index: 0 };
         let first = log.append_mark(&Mark::Whole(stamp.clone()));
         Marks {
@@ -45,20 +45,20 @@ impl Marks {
     }
 
     /// Appends a mark for the writes since the last one.
-    pub fn mark_writes(&mut self, stamp: &mut Stamp, log: &mut impl Log) {
+    pub(crate) fn mark_writes(&mut self, stamp: &mut Stamp, log: &mut impl Log) {
         stamp.position.index += 1;
         self.last = log.append_mark(&Mark::Index(stamp.position.index));
         self.pending.push_back(self.last);
     }
 
     /// Appends a mark from which on this roster counts, too. No other change may be under way.
-    pub fn begin_change(&mut self, stamp: &mut Stamp, roster: Roster, log: &mut impl Log) {
+    pub(crate) fn begin_change(&mut self, stamp: &mut Stamp, roster: Roster, log: &mut impl Log) {
         stamp.next = Some(roster).filter(|next| *next != stamp.roster);
         self.mark_change(stamp, log);
     }
 
     /// Ends a change whose beginning is committed; false if there is none.
-    pub fn end_change(&mut self, stamp: &mut Stamp, log: &mut impl Log) -> bool {
+    pub(crate) fn end_change(&mut self, stamp: &mut Stamp, log: &mut impl Log) -> bool {
         let Some(next) = stamp.next.take_if(|_| self.allow_change()) else {
             return false;
         };
@@ -75,7 +75,7 @@ impl Marks {
     }
 
     /// Commits the marks that enough members of each roster have. `held`: up to where a member has the journal.
-    pub fn commit(&mut self, stamp: &Stamp, held: impl Fn(Id) -> u64) {
+    pub(crate) fn commit(&mut self, stamp: &Stamp, held: impl Fn(Id) -> u64) {
         if self.pending.is_empty() {
             return;
         }
@@ -93,12 +93,12 @@ impl Marks {
     }
 
     /// The first mark that is not committed.
-    pub fn first_pending(&self) -> Option<u64> {
+    pub(crate) fn first_pending(&self) -> Option<u64> {
         self.pending.front().copied()
     }
 
     /// One change at a time, and none before our own term is committed: every quorum then knows the last one.
-    pub fn allow_change(&self) -> bool {
+    pub(crate) fn allow_change(&self) -> bool {
         self.committed >= self.changed
     }
 }

@@ -24,7 +24,7 @@ use reprise_config::Endpoint;
 
 /// What the server around a member is like now.
 #[derive(Clone, Copy, Debug)]
-pub struct Local {
+pub(crate) struct Local {
     pub facts: Facts,
     /// The server's disk fails, or does not keep up.
     pub is_stuck: bool,
@@ -41,7 +41,7 @@ pub struct Local {
 
 /// This server as a member of its group. Times are monotonic microseconds.
 #[derive(Debug)]
-pub struct Member {
+pub(crate) struct Member {
     pub voter: Voter,
     pub peers: Peers,
     pub settings: GroupSettings,
@@ -73,7 +73,7 @@ pub struct Member {
 }
 
 impl Member {
-    pub fn new(
+    pub(crate) fn new(
         now: Now,
         voter: Voter,
         settings: GroupSettings,
@@ -105,14 +105,14 @@ impl Member {
     }
 
     /// Randomness for another member in this process.
-    pub fn split_random(&mut self) -> Random {
+    pub(crate) fn split_random(&mut self) -> Random {
         Random::new(self.random.seed(), "witness")
     }
 
     // ── Statuses ────────────────────────────────────────────────────────────────────────────────
 
     /// Our status, without advancing `serial`; `None` until our name is durable.
-    pub fn status(&self, now: Now) -> Option<Status> {
+    pub(crate) fn status(&self, now: Now) -> Option<Status> {
         let ballot = self.voter.ballot()?;
         let (term, lease_us) = self.granted;
         let applicant = ballot.stamp.is_none().then(|| Applicant {
@@ -141,7 +141,7 @@ impl Member {
         })
     }
 
-    pub fn next_status(&mut self, now: Now) -> Option<Status> {
+    pub(crate) fn next_status(&mut self, now: Now) -> Option<Status> {
         self.clock.update(now);
         self.serial += 1;
         self.status(now)
@@ -151,7 +151,7 @@ impl Member {
     ///
     /// # Errors
     /// It is from another server that has our name.
-    pub fn hear(
+    pub(crate) fn hear(
         &mut self,
         now: Now,
         from: Option<&Endpoint>,
@@ -175,7 +175,7 @@ impl Member {
     }
 
     /// The addresses to call.
-    pub fn addresses(&self) -> Vec<Endpoint> {
+    pub(crate) fn addresses(&self) -> Vec<Endpoint> {
         let mut addresses = self.settings.addresses.clone();
         let leaders = self.peers.present().filter(|status| status.leads());
         let stamps = leaders.filter_map(|status| status.ballot.stamp.as_ref());
@@ -198,7 +198,7 @@ impl Member {
     }
 
     /// A node of a cluster knows its own address without calling it.
-    pub fn note_own_address(&mut self) {
+    pub(crate) fn note_own_address(&mut self) {
         if let Some(shard) = &self.shard {
             self.peers.note_answer(&shard.me, Some(self.voter.name()));
         }
@@ -206,22 +206,22 @@ impl Member {
 
     // ── What it knows ───────────────────────────────────────────────────────────────────────────
 
-    pub fn seats(&self) -> Option<&Seats> {
+    pub(crate) fn seats(&self) -> Option<&Seats> {
         Some(&self.voter.stamp()?.seats)
     }
 
     /// Where a server answers; its seat's address, if it does so there.
-    pub fn address_of(&self, member: Id) -> Option<&Endpoint> {
+    pub(crate) fn address_of(&self, member: Id) -> Option<&Endpoint> {
         let seat = self.seats().and_then(|seats| seats.of(member));
         (self.peers).address_of(member, seat.map(|seat| &seat.address))
     }
 
     /// Whether each of our rosters fulfils this.
-    pub fn all_rosters(&self, holds: impl Fn(&Roster) -> bool) -> bool {
+    pub(crate) fn all_rosters(&self, holds: impl Fn(&Roster) -> bool) -> bool {
         (self.voter.stamp()).is_some_and(|stamp| stamp.rosters().all(holds))
     }
 
-    pub fn fitness(&self) -> Fitness {
+    pub(crate) fn fitness(&self) -> Fitness {
         let (local, name) = (&self.local, self.voter.name());
         let is_fit = local.is_healthy
             && !local.facts.is_retiring
@@ -238,7 +238,7 @@ impl Member {
     }
 
     /// Whether a server that is present, or this one, has a disk on which nobody can count.
-    pub fn is_stuck(&self, member: Id) -> bool {
+    pub(crate) fn is_stuck(&self, member: Id) -> bool {
         match member == self.voter.name() {
             true => self.local.is_stuck,
             false => (self.peers.get(member)).is_some_and(|s| s.fitness == Fitness::Stuck),
@@ -250,7 +250,7 @@ impl Member {
     }
 
     /// The latest leader of our group that is present, other than ourselves.
-    pub fn other_leader(&self) -> Option<&Status> {
+    pub(crate) fn other_leader(&self) -> Option<&Status> {
         let lineage = |status: &Status| status.ballot.stamp.as_ref().map(Stamp::lineage);
         let is_ours = |stamp: &Stamp| match self.voter.stamp() {
             Some(_) => self.voter.may_take(stamp),
@@ -267,14 +267,14 @@ impl Member {
     }
 
     /// Whether a group names us, or has a seat at our address.
-    pub fn is_invited(&self, stamp: &Stamp) -> bool {
+    pub(crate) fn is_invited(&self, stamp: &Stamp) -> bool {
         let name = self.voter.name();
         let mut seats = stamp.seats.all.iter();
         stamp.names(name) || seats.any(|seat| self.peers.at(&seat.address) == Some(name))
     }
 
     /// The leader whose data we take.
-    pub fn followed(&self) -> Option<&Endpoint> {
+    pub(crate) fn followed(&self) -> Option<&Endpoint> {
         let (term, address) = self.followed.as_ref()?;
         (Some(*term) == self.voter.durable_term() && !self.voter.is_witness()).then_some(address)
     }
@@ -282,7 +282,7 @@ impl Member {
     // ── Without an office ───────────────────────────────────────────────────────────────────────
 
     /// Does all that a member has to do while it does not lead.
-    pub fn update(&mut self, now: Now, out: &mut Outbox) {
+    pub(crate) fn update(&mut self, now: Now, out: &mut Outbox) {
         let now_us = now.mono_us;
         if self.has_to_give_up_data() {
             out.notice("This node has left its shard, and gives up its place in that one's group");
@@ -450,7 +450,7 @@ impl Member {
     }
 
     /// The addresses, or else the names, of the members that are not present with the group's data.
-    pub fn absent_members(&self) -> Vec<String> {
+    pub(crate) fn absent_members(&self) -> Vec<String> {
         let rosters = self.voter.stamp().into_iter().flat_map(Stamp::rosters);
         let is_absent = |id: &Id| {
             *id != self.voter.name()
@@ -521,7 +521,7 @@ impl Member {
 
     // ── Changes of office ───────────────────────────────────────────────────────────────────────
 
-    pub fn on_took_office(&mut self, now_us: u64) {
+    pub(crate) fn on_took_office(&mut self, now_us: u64) {
         let first = self.voter.marks().map_or(0, |marks| marks.last);
         self.leadership = Some(Leadership::new(now_us, first));
         (self.supports, self.can_win) = (Some(self.voter.name()), false);
@@ -529,14 +529,14 @@ impl Member {
     }
 
     /// Stops leading, in favour of this member if there is one.
-    pub fn step_down(&mut self, now_us: u64, successor: Option<Id>) {
+    pub(crate) fn step_down(&mut self, now_us: u64, successor: Option<Id>) {
         self.voter.resign();
         self.leadership = None;
         self.successor = successor.map(|id| (id, now_us + self.settings.timeout_us));
     }
 
     /// `GROUP RECOVER FORCE`: stands for a new generation, of which we are the only member at first.
-    pub fn recover(&mut self) -> Result<(), &'static str> {
+    pub(crate) fn recover(&mut self) -> Result<(), &'static str> {
         let name = self.voter.name();
         let (Some(stamp), Some(mut seats)) = (self.voter.stamp(), self.seats().cloned()) else {
             return Err("ERR This server has no data of a group");
@@ -563,7 +563,7 @@ impl Member {
     }
 
     /// `GROUP JOIN`: any group may replace our data. Without a group's data we keep our name, on which ours may count.
-    pub fn join(&mut self) {
+    pub(crate) fn join(&mut self) {
         match self.voter.stamp() {
             Some(_) => self.give_up_data(),
             None => self.yields = true,
@@ -571,7 +571,7 @@ impl Member {
     }
 
     /// Becomes a new server, whose data any group may replace.
-    pub fn give_up_data(&mut self) {
+    pub(crate) fn give_up_data(&mut self) {
         let fresh = Id(self.random.word());
         self.voter = Voter::start(None, None, self.voter.is_witness(), fresh);
         (self.yields, self.followed, self.recovers) = (true, None, false);

@@ -13,14 +13,14 @@ use core::fmt;
 use core::str::FromStr;
 
 /// The option of REPLCONF that carries a report.
-pub const GROUP: &[u8] = b"group";
+pub(crate) const GROUP: &[u8] = b"group";
 
 /// The error for a follower whose term this server does not lead. The follower asks again.
-pub const NOT_NOW: &str = "NOMASTERLINK The replication group is not ready";
+pub(crate) const NOT_NOW: &str = "NOMASTERLINK The replication group is not ready";
 
 /// What a follower says of itself before PSYNC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Report {
+pub(crate) struct Report {
     pub position: Position,
     pub member: Id,
     pub group: Id,
@@ -30,7 +30,7 @@ pub struct Report {
 
 /// What the leader answers to a report of its own term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub(crate) struct Answer {
     pub group: Id,
     pub position: Position,
     pub term: Term,

@@ -285,7 +285,7 @@ impl Group {
 
     /// Whether the group decides this server's role, and is a shard of a cluster.
     #[inline]
-    pub fn is_active_shard(&self) -> bool {
+    pub(crate) fn is_active_shard(&self) -> bool {
         self.is_active && self.settings.is_shard
     }
 

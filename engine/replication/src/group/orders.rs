@@ -37,7 +37,7 @@ pub enum GroupOrder {
 
 /// An order that has no outcome yet.
 #[derive(Debug)]
-pub struct Pending {
+pub(crate) struct Pending {
     pub order: GroupOrder,
     /// The ID of the client.
     pub client: u64,
@@ -49,7 +49,7 @@ pub struct Pending {
 type Outcome = Result<(), String>;
 
 impl Pending {
-    pub fn advance(
+    pub(crate) fn advance(
         &mut self,
         member: &mut Member,
         cx: &mut Context<'_>,

@@ -9,7 +9,7 @@ use reprise_config::{Endpoint, MAX_GROUP_MEMBERS};
 const MAX_PEERS: usize = 4 * MAX_GROUP_MEMBERS;
 
 #[derive(Debug)]
-pub struct Peer {
+pub(crate) struct Peer {
     /// The latest.
     pub status: Status,
     /// When it came, in monotonic microseconds.
@@ -19,7 +19,7 @@ pub struct Peer {
 }
 
 #[derive(Debug, Default)]
-pub struct Peers {
+pub(crate) struct Peers {
     by_name: BTreeMap<Id, Peer>,
     /// For each address, the last to answer there, which may be ourselves; `None` once that connection has ended.
     answers: BTreeMap<Endpoint, Option<Id>>,
@@ -27,7 +27,7 @@ pub struct Peers {
 
 impl Peers {
     /// Keeps a status, unless a later one of its process is here.
-    pub fn hear(&mut self, now_us: u64, status: Status) {
+    pub(crate) fn hear(&mut self, now_us: u64, status: Status) {
         let known = self.by_name.get(&status.member()).map(|peer| &peer.status);
         if known.is_some_and(|k| k.process == status.process && k.serial >= status.serial) {
             return;
@@ -47,16 +47,16 @@ impl Peers {
         self.by_name.insert(peer.status.member(), peer);
     }
 
-    pub fn note_answer(&mut self, address: &Endpoint, member: Option<Id>) {
+    pub(crate) fn note_answer(&mut self, address: &Endpoint, member: Option<Id>) {
         self.answers.insert(address.clone(), member);
     }
 
-    pub fn forget_addresses_except(&mut self, called: &[Endpoint]) {
+    pub(crate) fn forget_addresses_except(&mut self, called: &[Endpoint]) {
         self.answers.retain(|address, _| called.contains(address));
     }
 
     /// Takes those for absent who have been silent for so long. Returns when the next one will be.
-    pub fn expire(&mut self, now_us: u64, timeout_us: u64) -> Option<u64> {
+    pub(crate) fn expire(&mut self, now_us: u64, timeout_us: u64) -> Option<u64> {
         for peer in self.by_name.values_mut() {
             peer.is_present &= now_us < peer.heard_us + timeout_us;
         }
@@ -64,28 +64,28 @@ impl Peers {
         present.map(|peer| peer.heard_us + timeout_us).min()
     }
 
-    pub fn known(&self, member: Id) -> Option<&Peer> {
+    pub(crate) fn known(&self, member: Id) -> Option<&Peer> {
         self.by_name.get(&member)
     }
 
     /// The status of a server that is present.
-    pub fn get(&self, member: Id) -> Option<&Status> {
+    pub(crate) fn get(&self, member: Id) -> Option<&Status> {
         let peer = self.known(member).filter(|peer| peer.is_present);
         peer.map(|peer| &peer.status)
     }
 
-    pub fn present(&self) -> impl Iterator<Item = &Status> {
+    pub(crate) fn present(&self) -> impl Iterator<Item = &Status> {
         let present = self.by_name.values().filter(|peer| peer.is_present);
         present.map(|peer| &peer.status)
     }
 
     /// Who answers at an address.
-    pub fn at(&self, address: &Endpoint) -> Option<Id> {
+    pub(crate) fn at(&self, address: &Endpoint) -> Option<Id> {
         self.answers.get(address).copied().flatten()
     }
 
     /// Where a server answers: at `preferred`, if it does so there.
-    pub fn address_of(&self, member: Id, preferred: Option<&Endpoint>) -> Option<&Endpoint> {
+    pub(crate) fn address_of(&self, member: Id, preferred: Option<&Endpoint>) -> Option<&Endpoint> {
         let theirs = self.answers.iter().filter(|(_, at)| **at == Some(member));
         let addresses = theirs.map(|(address, _)| address);
         addresses.max_by_key(|address| Some(*address) == preferred)

@@ -17,7 +17,7 @@ const COMMENT: &str = "# This server's place in its replication group.\n\
 
 /// The content of a member's file.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Record {
+pub(crate) struct Record {
     pub member: Id,
     pub term: Term,
     pub floor: Position,
@@ -28,7 +28,7 @@ pub struct Record {
 
 impl Record {
     /// The record of a server that has promised and acknowledged nothing.
-    pub fn new(member: Id, is_witness: bool) -> Record {
+    pub(crate) fn new(member: Id, is_witness: bool) -> Record {
         Record {
             member,
             term: Term::default(),

@@ -8,7 +8,7 @@ use super::stamp::Position;
 
 /// When a member's disk gets what it acknowledges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Policy {
+pub(crate) enum Policy {
     /// Perhaps only after the acknowledgement.
     Lazy,
     /// Before the acknowledgement.
@@ -19,7 +19,7 @@ pub enum Policy {
 
 /// What this process knows of the writes that its member has acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Retention {
+pub(crate) struct Retention {
     policy: Policy,
     /// A crash may bring back a file that calls our data files complete.
     may_seem_complete: bool,
@@ -36,7 +36,7 @@ enum Memory {
 }
 
 impl Policy {
-    pub fn of(acks_when_durable: bool, is_stopping: bool) -> Policy {
+    pub(crate) fn of(acks_when_durable: bool, is_stopping: bool) -> Policy {
         match (is_stopping, acks_when_durable) {
             (true, _) => Policy::Stopping,
             (false, true) => Policy::Always,
@@ -47,7 +47,7 @@ impl Policy {
 
 impl Retention {
     /// A process starts with data of this position, and a file that calls it complete or not.
-    pub fn start(is_complete: bool, is_intact: bool, position: Position) -> Retention {
+    pub(crate) fn start(is_complete: bool, is_intact: bool, position: Position) -> Retention {
         Retention {
             policy: Policy::Always,
             may_seem_complete: is_complete,
@@ -59,23 +59,23 @@ impl Retention {
         }
     }
 
-    pub fn is_intact(&self) -> bool {
+    pub(crate) fn is_intact(&self) -> bool {
         self.memory == Memory::Intact
     }
 
     /// Whether we may acknowledge only what is on our disk.
-    pub fn syncs_first(&self) -> bool {
+    pub(crate) fn syncs_first(&self) -> bool {
         self.policy != Policy::Lazy || self.may_seem_complete
     }
 
     /// The file has been saved, and no other save is under way. `is_complete`: it says so, or the next one will.
-    pub fn on_saved(&mut self, is_complete: bool) {
+    pub(crate) fn on_saved(&mut self, is_complete: bool) {
         self.may_seem_complete = is_complete;
     }
 
     /// Our files have the data up to `synced`, and get the rest by this policy. Updates what the file is to say.
     /// `data`: our position, if we may have acknowledged anything.
-    pub fn on_synced(
+    pub(crate) fn on_synced(
         &mut self,
         is_complete: &mut bool,
         data: Option<Position>,
@@ -94,7 +94,7 @@ impl Retention {
     }
 
     /// The leader of our term has told this process that it has the position `leaders`. Ours is `position`.
-    pub fn on_admitted(&mut self, leaders: Position, position: Position) {
+    pub(crate) fn on_admitted(&mut self, leaders: Position, position: Position) {
         if let Memory::Restarted(from) = &mut self.memory {
             *from = Some(leaders);
         }
@@ -102,21 +102,21 @@ impl Retention {
     }
 
     /// Notes that our data has reached this position.
-    pub fn on_position(&mut self, position: Position) {
+    pub(crate) fn on_position(&mut self, position: Position) {
         if matches!(self.memory, Memory::Restarted(Some(from)) if position >= from) {
             (self.memory, self.complete_from) = (Memory::Intact, position);
         }
     }
 
     /// We were elected, so we have all that was committed. Our first mark has this position.
-    pub fn on_elected(&mut self, first: Position) {
+    pub(crate) fn on_elected(&mut self, first: Position) {
         (self.memory, self.complete_from) = (Memory::Intact, first);
     }
 }
 
 /// Follows which position the append-only file has reached.
 #[derive(Debug, Default)]
-pub struct Synced {
+pub(crate) struct Synced {
     pub position: Position,
     /// A position that the file will have reached when it is synced up to this offset.
     next: Option<(Position, u64)>,
@@ -124,7 +124,7 @@ pub struct Synced {
 
 impl Synced {
     /// The data has this position, and ends at this offset; the disk has the journal up to `synced`.
-    pub fn update(&mut self, (position, end): (Position, u64), synced: Option<u64>) {
+    pub(crate) fn update(&mut self, (position, end): (Position, u64), synced: Option<u64>) {
         // Without a complete file, offsets may be those of another history.
         let Some(synced) = synced else {
             self.next = None;
@@ -140,7 +140,7 @@ impl Synced {
     }
 
     /// The offset of data that is known to wait for the disk.
-    pub fn awaited(&self) -> Option<u64> {
+    pub(crate) fn awaited(&self) -> Option<u64> {
         self.next.map(|(_, offset)| offset)
     }
 }

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use reprise_config::{Endpoint, MAX_GROUP_MEMBERS};
 
 /// What a leader knows of the others.
-pub struct Attendance<'a> {
+pub(crate) struct Attendance<'a> {
     pub leader: Id,
     pub peers: &'a Peers,
     /// Whether a server follows us and has caught up, so that it may become a member.
@@ -22,7 +22,7 @@ impl Attendance<'_> {
     }
 
     /// A seat follows its holder to another address. One whose holder is gone goes to the server at its address.
-    pub fn update_seats(&self, seats: &mut Seats) {
+    pub(crate) fn update_seats(&self, seats: &mut Seats) {
         for index in 0..seats.all.len() {
             let seat = &seats.all[index];
             let (old, there) = (seat.address.clone(), self.peers.at(&seat.address));
@@ -47,7 +47,7 @@ impl Attendance<'_> {
     ///
     /// A witness holds no writes, so it only helps to agree on who does: if those in step are no majority without it, the
     /// others leave the roster until they have caught up. Witnesses are in it only as long as they are a minority.
-    pub fn roster(&self, seats: &Seats, current: &Roster) -> Option<Roster> {
+    pub(crate) fn roster(&self, seats: &Seats, current: &Roster) -> Option<Roster> {
         let counts = |id: &Id| current.contains(*id) || (self.is_ready)(*id);
         let holders = seats.all.iter().filter_map(|seat| seat.holder);
         let (mut witnesses, mut members): (Vec<Id>, Vec<Id>) =
@@ -63,7 +63,7 @@ impl Attendance<'_> {
 }
 
 /// For a new generation: one vacant seat for each of these addresses, and the one of this member.
-pub fn reset(seats: &mut Seats, addresses: &[Endpoint], (member, own): (Id, &Endpoint)) {
+pub(crate) fn reset(seats: &mut Seats, addresses: &[Endpoint], (member, own): (Id, &Endpoint)) {
     let others = addresses.iter().filter(|address| *address != own);
     let others = others
         .take(MAX_GROUP_MEMBERS - 1)

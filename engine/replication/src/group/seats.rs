@@ -18,7 +18,7 @@ const MAX_SEATS: usize = 2 * MAX_GROUP_MEMBERS;
 
 /// All seats of a group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Seats {
+pub(crate) struct Seats {
     /// How often an operator has made the group go on without its majority. Later generations replace earlier ones.
     pub generation: u64,
     /// At least one, and with different addresses and holders.
@@ -26,7 +26,7 @@ pub struct Seats {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Seat {
+pub(crate) struct Seat {
     pub address: Endpoint,
     pub holder: Option<Id>,
     /// The holder has no data.
@@ -34,7 +34,7 @@ pub struct Seat {
 }
 
 impl Seat {
-    pub fn vacant(address: Endpoint) -> Seat {
+    pub(crate) fn vacant(address: Endpoint) -> Seat {
         Seat {
             address,
             holder: None,
@@ -44,15 +44,15 @@ impl Seat {
 }
 
 impl Seats {
-    pub fn of(&self, member: Id) -> Option<&Seat> {
+    pub(crate) fn of(&self, member: Id) -> Option<&Seat> {
         self.all.iter().find(|seat| seat.holder == Some(member))
     }
 
-    pub fn index_of(&self, address: &Endpoint) -> Option<usize> {
+    pub(crate) fn index_of(&self, address: &Endpoint) -> Option<usize> {
         self.all.iter().position(|seat| seat.address == *address)
     }
 
-    pub fn is_witness(&self, member: Id) -> bool {
+    pub(crate) fn is_witness(&self, member: Id) -> bool {
         self.of(member).is_some_and(|seat| seat.is_witness)
     }
 }

@@ -63,12 +63,12 @@ impl Shard {
 
 impl Member {
     /// Whether our data may be that of a shard which we have left. Then we vote, but do not lead.
-    pub fn has_left_shard(&self) -> bool {
+    pub(crate) fn has_left_shard(&self) -> bool {
         self.voter.stamp().is_some() && self.shard.as_ref().is_some_and(|s| !s.has_shard_data)
     }
 
     /// Why the cluster keeps us from standing.
-    pub fn reason_not_to_stand(&self) -> Option<&'static str> {
+    pub(crate) fn reason_not_to_stand(&self) -> Option<&'static str> {
         let shard = self.shard.as_ref()?;
         // Our own marks may be on no other node, which then cannot be elected.
         let has_led_last = self.voter.position().term.leader == self.voter.name();
@@ -82,7 +82,7 @@ impl Member {
     }
 
     /// Whether our data is of no use any more: we have been reset, or the shard that we are in now has a leader.
-    pub fn has_to_give_up_data(&self) -> bool {
+    pub(crate) fn has_to_give_up_data(&self) -> bool {
         let is_reset = self.shard.as_ref().is_some_and(Shard::is_primary);
         let primary = self.shard.as_ref().and_then(|shard| shard.primary.as_ref());
         let leader = primary.and_then(|primary| self.status_at(primary));
@@ -98,7 +98,7 @@ impl Member {
     }
 
     /// A primary founds its shard's group alone, when all other nodes have said that no data would be lost by that.
-    pub fn shard_founder(&self, shard: &Shard) -> Result<Seat, String> {
+    pub(crate) fn shard_founder(&self, shard: &Shard) -> Result<Seat, String> {
         if !shard.is_primary() {
             return Err("this node is empty, and waits for the leader of its shard".into());
         }
@@ -126,7 +126,7 @@ impl Member {
         })
     }
 
-    pub fn shard_role(&self, now: Now) -> ShardRole {
+    pub(crate) fn shard_role(&self, now: Now) -> ShardRole {
         let seats = self.seats().into_iter().flat_map(|seats| &seats.all);
         let leader = match self.leadership {
             Some(_) => (self.serves_for_us(now) > 0).then(|| self.voter.name()),
@@ -144,7 +144,7 @@ impl Member {
 
 impl Attendance<'_> {
     /// The roster after that of this stamp, and the seats for it.
-    pub fn plan_shard(&self, shard: &Shard, stamp: &Stamp, seats: &mut Seats) -> Roster {
+    pub(crate) fn plan_shard(&self, shard: &Shard, stamp: &Stamp, seats: &mut Seats) -> Roster {
         let current = &stamp.roster;
         // A leader that is not the primary yet may know the shard less well than its data does.
         let is_wanted = |seat: &Seat| {

@@ -22,26 +22,26 @@ use core::str::FromStr;
 const MARK: [&[u8]; 4] = [b"REPLCONF", b"GETACK", b"*", b"MARK"];
 
 /// Larger numbers from peers and files are refused, because counting on could overflow.
-pub const MAX_NUMBER: u64 = 1 << 62;
+pub(crate) const MAX_NUMBER: u64 = 1 << 62;
 
 /// The error for a text that cannot be parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Malformed;
+pub(crate) struct Malformed;
 
 /// Names a group or a member. It is chosen at random.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Id(pub u64);
+pub(crate) struct Id(pub u64);
 
 /// One attempt of one member to lead. Later terms are greater.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Term {
+pub(crate) struct Term {
     pub number: u64,
     pub leader: Id,
 }
 
 /// How new data is. The default is that of data without a stamp.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Position {
+pub(crate) struct Position {
     pub term: Term,
     /// Counts the marks of the term.
     pub index: u64,
@@ -49,7 +49,7 @@ pub struct Position {
 
 /// The members of a group, and how many of them make a leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Roster {
+pub(crate) struct Roster {
     /// The members in ascending order; at least one.
     members: Vec<Id>,
     /// In ascending order. If there are any, a majority of them counts as one more member.
@@ -59,7 +59,7 @@ pub struct Roster {
 
 /// The group, position and members that a copy of the data belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Stamp {
+pub(crate) struct Stamp {
     pub group: Id,
     pub position: Position,
     pub roster: Roster,
@@ -70,7 +70,7 @@ pub struct Stamp {
 
 /// What a mark says.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Mark {
+pub(crate) enum Mark {
     /// The data belongs to no group any more.
     End,
     /// Only the index has changed.
@@ -81,12 +81,12 @@ pub enum Mark {
 
 impl Roster {
     /// The roster in which more than half of the members make a leader.
-    pub fn majority(members: Vec<Id>) -> Roster {
+    pub(crate) fn majority(members: Vec<Id>) -> Roster {
         Roster::with_panel(members, Vec::new())
     }
 
     /// The roster in which more than half of the votes make a leader. The panel may have some of the members in it.
-    pub fn with_panel(members: Vec<Id>, panel: Vec<Id>) -> Roster {
+    pub(crate) fn with_panel(members: Vec<Id>, panel: Vec<Id>) -> Roster {
         let [members, panel] = [members, panel].map(|mut ids| {
             ids.sort_unstable();
             ids.dedup();
@@ -107,57 +107,57 @@ impl Roster {
     }
 
     /// How many votes the servers have for which `counts` holds.
-    pub fn votes_of(&self, counts: impl Fn(Id) -> bool) -> usize {
+    pub(crate) fn votes_of(&self, counts: impl Fn(Id) -> bool) -> usize {
         let among = |ids: &[Id]| ids.iter().filter(|id| counts(**id)).count();
         among(&self.members) + usize::from(2 * among(&self.panel) > self.panel.len())
     }
 
     /// Whether enough intact members have voted, or else all members: then no better data can turn up.
     /// `vote` tells whether a member that has voted is intact.
-    pub fn elects(&self, vote: impl Fn(Id) -> Option<bool>) -> bool {
+    pub(crate) fn elects(&self, vote: impl Fn(Id) -> Option<bool>) -> bool {
         self.has_quorum(|id| vote(id) == Some(true)) || self.has_all(|id| vote(id).is_some())
     }
 
-    pub fn has_quorum(&self, counts: impl Fn(Id) -> bool) -> bool {
+    pub(crate) fn has_quorum(&self, counts: impl Fn(Id) -> bool) -> bool {
         self.votes_of(counts) >= self.quorum
     }
 
-    pub fn has_all(&self, counts: impl Fn(Id) -> bool) -> bool {
+    pub(crate) fn has_all(&self, counts: impl Fn(Id) -> bool) -> bool {
         self.votes_of(counts) == self.votes()
     }
 
-    pub fn contains(&self, member: Id) -> bool {
+    pub(crate) fn contains(&self, member: Id) -> bool {
         self.voters().any(|id| id == member)
     }
 
     /// The members, and then the panel.
-    pub fn voters(&self) -> impl Iterator<Item = Id> + Clone {
+    pub(crate) fn voters(&self) -> impl Iterator<Item = Id> + Clone {
         self.members.iter().chain(&self.panel).copied()
     }
 
-    pub fn members(&self) -> &[Id] {
+    pub(crate) fn members(&self) -> &[Id] {
         &self.members
     }
 
     /// How many members make a leader.
-    pub fn quorum(&self) -> usize {
+    pub(crate) fn quorum(&self) -> usize {
         self.quorum
     }
 }
 
 impl Stamp {
     /// The rosters that count now.
-    pub fn rosters(&self) -> impl Iterator<Item = &Roster> {
+    pub(crate) fn rosters(&self) -> impl Iterator<Item = &Roster> {
         core::iter::once(&self.roster).chain(&self.next)
     }
 
     /// Whether a member is in a roster, or holds a seat.
-    pub fn names(&self, member: Id) -> bool {
+    pub(crate) fn names(&self, member: Id) -> bool {
         self.rosters().any(|roster| roster.contains(member)) || self.seats.of(member).is_some()
     }
 
     /// The group and its generation. Only positions of the same lineage say which data is newer.
-    pub fn lineage(&self) -> (Id, u64) {
+    pub(crate) fn lineage(&self) -> (Id, u64) {
         (self.group, self.seats.generation)
     }
 }
@@ -175,7 +175,7 @@ pub fn mark_command(text: &str) -> [&[u8]; 5] {
 }
 
 /// Parses text from a peer or a file.
-pub fn parse<T: FromStr<Err = Malformed>>(text: &[u8]) -> Result<T, Malformed> {
+pub(crate) fn parse<T: FromStr<Err = Malformed>>(text: &[u8]) -> Result<T, Malformed> {
     core::str::from_utf8(text).map_err(|_| Malformed)?.parse()
 }
 

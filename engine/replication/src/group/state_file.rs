@@ -15,7 +15,7 @@ const RETRY_MS: u64 = 1000;
 
 /// The file, and the one request for the disk that may be under way for it.
 #[derive(Debug)]
-pub struct StateFile {
+pub(crate) struct StateFile {
     id: FileId,
     path: String,
     state: State,
@@ -39,7 +39,7 @@ enum State {
 
 /// What an answer of the disk has completed.
 #[derive(Debug)]
-pub enum Done {
+pub(crate) enum Done {
     /// The file has this text, which is empty if there is no file.
     Read(String),
     /// The text that was last asked for is durable.
@@ -47,7 +47,7 @@ pub enum Done {
 }
 
 impl StateFile {
-    pub fn new(id: FileId) -> StateFile {
+    pub(crate) fn new(id: FileId) -> StateFile {
         StateFile {
             id,
             path: String::new(),
@@ -57,12 +57,12 @@ impl StateFile {
         }
     }
 
-    pub fn is_failing(&self) -> bool {
+    pub(crate) fn is_failing(&self) -> bool {
         self.is_failing
     }
 
     /// The saver of the file's versions, once the file has been read.
-    pub fn saver(&self) -> Option<&Saver> {
+    pub(crate) fn saver(&self) -> Option<&Saver> {
         match &self.state {
             State::Read(saver) => Some(saver),
             _ => None,
@@ -70,7 +70,7 @@ impl StateFile {
     }
 
     /// Has the file saved again, if it has been read. Returns the new version.
-    pub fn touch(&mut self) -> Option<u64> {
+    pub(crate) fn touch(&mut self) -> Option<u64> {
         match &mut self.state {
             State::Read(saver) => Some(saver.touch(true)),
             _ => None,
@@ -78,12 +78,12 @@ impl StateFile {
     }
 
     /// The next request for the disk.
-    pub fn poll(&mut self) -> Option<DiskRequest> {
+    pub(crate) fn poll(&mut self) -> Option<DiskRequest> {
         self.request.take()
     }
 
     /// Begins to read the file, or to save a change, for which it asks for the text.
-    pub fn advance(&mut self, now_ms: u64, path: &str, text: impl FnOnce() -> String) {
+    pub(crate) fn advance(&mut self, now_ms: u64, path: &str, text: impl FnOnce() -> String) {
         let request = match &mut self.state {
             State::Unread(from_ms) if now_ms >= *from_ms => {
                 (self.path, self.state) = (path.into(), State::Opening);
@@ -100,7 +100,7 @@ impl StateFile {
     }
 
     /// Handles the answer to the last request.
-    pub fn on_disk(
+    pub(crate) fn on_disk(
         &mut self,
         now_ms: u64,
         result: Result<DiskReply, DiskError>,

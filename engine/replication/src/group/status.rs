@@ -12,7 +12,7 @@ use reprise_config::Endpoint;
 
 /// Only the ballot and the lease matter for safety. The rest decides who tries to lead.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Status {
+pub(crate) struct Status {
     /// Names the sender's process, and counts its statuses: they come over two connections.
     pub process: Id,
     pub serial: u64,
@@ -46,7 +46,7 @@ pub struct Status {
 
 /// How well a server would do as the leader. A leader hands over to any member that would do better.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fitness {
+pub(crate) enum Fitness {
     /// The server's disk fails or does not keep up, so nobody can count on its votes and acknowledgements either.
     Stuck,
     /// The server is no member with data, it sees too few others to be elected, its files are not complete yet, or it is about to exit.
@@ -60,7 +60,7 @@ pub enum Fitness {
 
 /// What counts when a group is founded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Applicant {
+pub(crate) struct Applicant {
     /// A digest of the addresses in the server's `group` directive.
     pub list: Id,
     /// The replication ID of the server's data.
@@ -71,16 +71,16 @@ pub struct Applicant {
 }
 
 impl Status {
-    pub fn member(&self) -> Id {
+    pub(crate) fn member(&self) -> Id {
         self.ballot.member
     }
 
-    pub fn leads(&self) -> bool {
+    pub(crate) fn leads(&self) -> bool {
         self.ballot.role == Role::Leader
     }
 
     /// Whether the others should hear of this at once, given that they know `earlier`.
-    pub fn is_news_after(&self, earlier: &Status) -> bool {
+    pub(crate) fn is_news_after(&self, earlier: &Status) -> bool {
         let gist = |s: &Status| {
             let witnessed = s.ballot.is_witness.then(|| s.ballot.position());
             let offered = s.for_witness.as_ref().map(|stamp| stamp.position);

@@ -60,14 +60,14 @@ pub struct MemberView {
 
 impl Member {
     /// The leader of our group, if we know of one now.
-    pub fn leader(&self) -> Option<Id> {
+    pub(crate) fn leader(&self) -> Option<Id> {
         match self.voter.role() {
             Role::Leader => Some(self.voter.name()),
             _ => self.other_leader().map(Status::member),
         }
     }
 
-    pub fn view(&self, now: Now) -> GroupView {
+    pub(crate) fn view(&self, now: Now) -> GroupView {
         let (leader, own) = (self.leader(), self.status(now));
         // A follower's own stamp may be old.
         let leaders = self.other_leader().filter(|_| self.leadership.is_none());

@@ -20,7 +20,7 @@ use alloc::collections::BTreeMap;
 
 /// What a member shows of itself. If its term is a candidate's, it is a vote for that one.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Ballot {
+pub(crate) struct Ballot {
     pub member: Id,
     /// The term that the member has promised on its disk.
     pub term: Term,
@@ -33,7 +33,7 @@ pub struct Ballot {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Role {
+pub(crate) enum Role {
     Follower,
     Candidate,
     Leader,
@@ -41,7 +41,7 @@ pub enum Role {
 
 /// The state on which a member's votes and commits depend.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Voter {
+pub(crate) struct Voter {
     /// The record as it is to be. `saved` has it as it was last saved.
     record: Record,
     saved: Option<Record>,
@@ -72,7 +72,7 @@ enum RoleState {
 }
 
 impl Ballot {
-    pub fn position(&self) -> Position {
+    pub(crate) fn position(&self) -> Position {
         position_of(self.stamp.as_ref())
     }
 }
@@ -83,7 +83,7 @@ fn position_of(stamp: Option<&Stamp>) -> Position {
 
 impl Voter {
     /// A server starts with this record and data of this stamp. If they do not fit, it is a new member named `fresh`.
-    pub fn start(
+    pub(crate) fn start(
         saved: Option<Record>,
         stamp: Option<Stamp>,
         is_witness: bool,
@@ -115,42 +115,42 @@ impl Voter {
 
     // ── What it is ──────────────────────────────────────────────────────────────────────────────
 
-    pub fn name(&self) -> Id {
+    pub(crate) fn name(&self) -> Id {
         self.record.member
     }
 
-    pub fn is_witness(&self) -> bool {
+    pub(crate) fn is_witness(&self) -> bool {
         self.record.is_witness
     }
 
-    pub fn is_intact(&self) -> bool {
+    pub(crate) fn is_intact(&self) -> bool {
         self.retention.is_intact()
     }
 
-    pub fn is_bound(&self) -> bool {
+    pub(crate) fn is_bound(&self) -> bool {
         self.is_bound
     }
 
-    pub fn stamp(&self) -> Option<&Stamp> {
+    pub(crate) fn stamp(&self) -> Option<&Stamp> {
         self.stamp.as_ref()
     }
 
-    pub fn position(&self) -> Position {
+    pub(crate) fn position(&self) -> Position {
         position_of(self.stamp())
     }
 
     /// The term that we have promised, or are about to.
-    pub fn term(&self) -> Term {
+    pub(crate) fn term(&self) -> Term {
         self.record.term
     }
 
     /// The promised term, once it is durable.
-    pub fn durable_term(&self) -> Option<Term> {
+    pub(crate) fn durable_term(&self) -> Option<Term> {
         let saved = self.saved.as_ref()?;
         (saved.term == self.record.term).then_some(saved.term)
     }
 
-    pub fn role(&self) -> Role {
+    pub(crate) fn role(&self) -> Role {
         match self.role_state {
             RoleState::Follower => Role::Follower,
             RoleState::Candidate { .. } => Role::Candidate,
@@ -159,7 +159,7 @@ impl Voter {
     }
 
     /// Our ballot; `None` until our name is durable.
-    pub fn ballot(&self) -> Option<Ballot> {
+    pub(crate) fn ballot(&self) -> Option<Ballot> {
         let saved = self.saved.as_ref()?;
         Some(Ballot {
             member: saved.member,
@@ -175,13 +175,13 @@ impl Voter {
     }
 
     /// Whether a server's position can be compared with ours.
-    pub fn is_kin(&self, ballot: &Ballot) -> bool {
+    pub(crate) fn is_kin(&self, ballot: &Ballot) -> bool {
         (self.stamp.as_ref().zip(ballot.stamp.as_ref()))
             .is_none_or(|(ours, theirs)| ours.lineage() == theirs.lineage())
     }
 
     /// Whether data with this stamp may replace ours: it is of our group, and not of an earlier generation.
-    pub fn may_take(&self, theirs: &Stamp) -> bool {
+    pub(crate) fn may_take(&self, theirs: &Stamp) -> bool {
         (self.stamp.as_ref())
             .is_none_or(|ours| ours.group == theirs.group && ours.lineage() <= theirs.lineage())
     }
@@ -189,16 +189,16 @@ impl Voter {
     // ── Its disk ────────────────────────────────────────────────────────────────────────────────
 
     /// The record that the member's file should have.
-    pub fn record(&self) -> &Record {
+    pub(crate) fn record(&self) -> &Record {
         &self.record
     }
 
-    pub fn is_saved(&self) -> bool {
+    pub(crate) fn is_saved(&self) -> bool {
         self.saved.as_ref() == Some(&self.record)
     }
 
     /// This earlier result of [`Voter::record`] is durable, and no other save is under way.
-    pub fn on_saved(&mut self, saved: Record) {
+    pub(crate) fn on_saved(&mut self, saved: Record) {
         if saved.member == self.record.member {
             (self.retention).on_saved(saved.is_complete || self.record.is_complete);
             self.saved = Some(saved);
@@ -206,7 +206,7 @@ impl Voter {
     }
 
     /// Our files have the data up to this position, and get the rest by this policy.
-    pub fn on_synced(&mut self, synced: Position, policy: Policy) {
+    pub(crate) fn on_synced(&mut self, synced: Position, policy: Policy) {
         if self.is_witness() {
             return;
         }
@@ -220,14 +220,14 @@ impl Voter {
     }
 
     /// Whether we may acknowledge only what is on our disk.
-    pub fn syncs_first(&self) -> bool {
+    pub(crate) fn syncs_first(&self) -> bool {
         self.retention.syncs_first() || self.synced < self.changed
     }
 
     // ── Following ───────────────────────────────────────────────────────────────────────────────
 
     /// Promises a candidate's term, unless we may not.
-    pub fn vote(&mut self, candidate: &Ballot) -> bool {
+    pub(crate) fn vote(&mut self, candidate: &Ballot) -> bool {
         let may = candidate.role == Role::Candidate
             && candidate.term > self.record.term
             && !self.is_bound;
@@ -238,7 +238,7 @@ impl Voter {
     }
 
     /// Promises a leader's term and grants it a lease, unless we may not. Its election has ended all earlier leases.
-    pub fn follow(&mut self, leader: &Ballot) -> bool {
+    pub(crate) fn follow(&mut self, leader: &Ballot) -> bool {
         let may = leader.role == Role::Leader
             && leader.term >= self.record.term
             && leader.member != self.name()
@@ -251,24 +251,24 @@ impl Voter {
     }
 
     /// Notes that the leases we have granted have run out.
-    pub fn unbind(&mut self) {
+    pub(crate) fn unbind(&mut self) {
         self.is_bound = false;
     }
 
     /// Whether this ballot shows that the leader of our term has stopped leading, and so holds no lease.
-    pub fn shows_resignation(&self, ballot: &Ballot) -> bool {
+    pub(crate) fn shows_resignation(&self, ballot: &Ballot) -> bool {
         let term = self.record.term;
         ballot.member == term.leader
             && (ballot.term > term || ballot.term == term && ballot.role == Role::Follower)
     }
 
     /// Notes that the leader of our term has told this process that it has this position.
-    pub fn on_admitted(&mut self, leaders: Position) {
+    pub(crate) fn on_admitted(&mut self, leaders: Position) {
         self.retention.on_admitted(leaders, self.position());
     }
 
     /// Our data has reached a mark with this stamp, or was replaced by a snapshot that has it.
-    pub fn on_stamp(&mut self, stamp: Option<Stamp>) {
+    pub(crate) fn on_stamp(&mut self, stamp: Option<Stamp>) {
         self.stamp = stamp;
         self.changed = self.position();
         // A primary that founds a shard's group asks its replicas for no vote.
@@ -277,7 +277,7 @@ impl Voter {
     }
 
     /// Notes that our data has reached a mark with this index.
-    pub fn on_index(&mut self, index: u64) {
+    pub(crate) fn on_index(&mut self, index: u64) {
         if let Some(stamp) = &mut self.stamp {
             stamp.position.index = index;
         }
@@ -285,7 +285,7 @@ impl Voter {
     }
 
     /// As a witness: keeps a stamp of our term's leader. We then count as a holder of all data up to it.
-    pub fn witness(&mut self, stamp: &Stamp) {
+    pub(crate) fn witness(&mut self, stamp: &Stamp) {
         let is_next = stamp.position.term == self.record.term && stamp.position > self.position();
         if self.is_witness() && is_next {
             self.record.witnessed = Some(stamp.clone());
@@ -296,7 +296,7 @@ impl Voter {
     // ── Standing ────────────────────────────────────────────────────────────────────────────────
 
     /// Stands for a term after `seen` and our own, unless we may not. Only a charter lets us without the group's data.
-    pub fn stand(&mut self, seen: Term, charter: Option<Stamp>) -> bool {
+    pub(crate) fn stand(&mut self, seen: Term, charter: Option<Stamp>) -> bool {
         let (number, leader) = (seen.max(self.record.term).number + 1, self.name());
         let may = !self.is_bound
             && !self.is_witness()
@@ -311,12 +311,12 @@ impl Voter {
     }
 
     /// Whether this would be a vote for us if it had our term: no voter may have newer data.
-    pub fn would_count(&self, ballot: &Ballot) -> bool {
+    pub(crate) fn would_count(&self, ballot: &Ballot) -> bool {
         self.is_kin(ballot) && ballot.position() <= self.position()
     }
 
     /// Counts a ballot, if it is a vote for us.
-    pub fn count(&mut self, ballot: &Ballot) {
+    pub(crate) fn count(&mut self, ballot: &Ballot) {
         let is_vote = ballot.term == self.record.term && self.would_count(ballot);
         if let (RoleState::Candidate { votes, .. }, true) = (&mut self.role_state, is_vote) {
             votes.insert(ballot.member, ballot.is_intact);
@@ -324,7 +324,7 @@ impl Voter {
     }
 
     /// Whether we may [take office](Voter::take_office).
-    pub fn is_elected(&self) -> bool {
+    pub(crate) fn is_elected(&self) -> bool {
         let RoleState::Candidate { votes, charter } = &self.role_state else {
             return false;
         };
@@ -341,7 +341,7 @@ impl Voter {
     }
 
     /// Begins to lead, if we are elected.
-    pub fn take_office(&mut self, log: &mut impl Log) {
+    pub(crate) fn take_office(&mut self, log: &mut impl Log) {
         let is_elected = self.is_elected();
         let (RoleState::Candidate { charter, .. }, true) = (&mut self.role_state, is_elected)
         else {
@@ -358,13 +358,13 @@ impl Voter {
     }
 
     /// Stops standing or leading.
-    pub fn resign(&mut self) {
+    pub(crate) fn resign(&mut self) {
         self.role_state = RoleState::Follower;
     }
 
     // ── Leading ─────────────────────────────────────────────────────────────────────────────────
 
-    pub fn marks(&self) -> Option<&Marks> {
+    pub(crate) fn marks(&self) -> Option<&Marks> {
         match &self.role_state {
             RoleState::Leader { marks, .. } => Some(marks),
             _ => None,
@@ -379,33 +379,33 @@ impl Voter {
     }
 
     /// Whether we lead, and the data that we have inherited is committed.
-    pub fn is_established(&self) -> bool {
+    pub(crate) fn is_established(&self) -> bool {
         matches!(&self.role_state, RoleState::Leader { marks, first } if marks.committed >= *first)
     }
 
     /// Whether we lead and no other member can be elected, given who has granted us a lease in this term that still runs.
     /// The next roster need not agree: once our term is committed, it elects nobody alone before we have ended the change.
-    pub fn has_lease(&self, has_granted: impl Fn(Id) -> bool) -> bool {
+    pub(crate) fn has_lease(&self, has_granted: impl Fn(Id) -> bool) -> bool {
         let counts = |id| id == self.name() || has_granted(id);
         self.is_established() && (self.stamp()).is_some_and(|stamp| stamp.roster.has_quorum(counts))
     }
 
     /// Marks the writes since the last mark.
-    pub fn mark_writes(&mut self, log: &mut impl Log) {
+    pub(crate) fn mark_writes(&mut self, log: &mut impl Log) {
         if let Some((marks, stamp)) = self.leading() {
             marks.mark_writes(stamp, log);
         }
     }
 
     /// Commits what enough members have. `held`: up to which offset a member, or we, have acknowledged this term's journal.
-    pub fn commit(&mut self, held: impl Fn(Id) -> u64) {
+    pub(crate) fn commit(&mut self, held: impl Fn(Id) -> u64) {
         if let Some((marks, stamp)) = self.leading() {
             marks.commit(stamp, held);
         }
     }
 
     /// The stamp of our last mark with a term or members, once it is on our disk.
-    pub fn synced_change(&self) -> Option<Stamp> {
+    pub(crate) fn synced_change(&self) -> Option<Stamp> {
         let stamp = self.stamp.as_ref().filter(|_| self.marks().is_some())?;
         (self.synced >= self.changed).then(|| Stamp {
             position: self.changed,
@@ -414,19 +414,19 @@ impl Voter {
     }
 
     /// Up to which offset a witness with this ballot counts as a holder.
-    pub fn held_by_witness(&self, ballot: &Ballot) -> u64 {
+    pub(crate) fn held_by_witness(&self, ballot: &Ballot) -> u64 {
         let has_change = ballot.is_witness && ballot.position() == self.changed;
         (self.marks().filter(|_| has_change)).map_or(0, |marks| marks.changed)
     }
 
     /// Whether we lead, and no change of members is under way.
-    pub fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         self.marks().is_some_and(Marks::allow_change)
             && self.stamp.as_ref().is_some_and(|s| s.next.is_none())
     }
 
     /// Begins a change to these members, if we are [settled](Voter::is_settled). Until it ends, both rosters count.
-    pub fn begin_change(&mut self, roster: Roster, seats: Seats, log: &mut impl Log) {
+    pub(crate) fn begin_change(&mut self, roster: Roster, seats: Seats, log: &mut impl Log) {
         let is_settled = self.is_settled();
         if let Some((marks, stamp)) = self.leading().filter(|_| is_settled) {
             stamp.seats = seats;
@@ -436,7 +436,7 @@ impl Voter {
     }
 
     /// Ends a change whose beginning is committed; false if there is none.
-    pub fn end_change(&mut self, log: &mut impl Log) -> bool {
+    pub(crate) fn end_change(&mut self, log: &mut impl Log) -> bool {
         let has_ended = (self.leading()).is_some_and(|(marks, stamp)| marks.end_change(stamp, log));
         if has_ended {
             self.changed = self.position();

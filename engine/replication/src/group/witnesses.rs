@@ -22,15 +22,15 @@ const MAX_WITNESSES: usize = 64;
 const SECTION: &str = "\nshard ";
 
 /// The records of witnesses, each with its group.
-pub type Records = Vec<(Id, Record)>;
+pub(crate) type Records = Vec<(Id, Record)>;
 
 /// By group, each with the time of its last call in monotonic microseconds.
 #[derive(Debug, Default)]
-pub struct Witnesses(BTreeMap<Id, (Member, u64)>);
+pub(crate) struct Witnesses(BTreeMap<Id, (Member, u64)>);
 
 impl Witnesses {
     /// The witnesses of a node that has started as this member, with these records.
-    pub fn start(now: Now, host: &mut Member, records: Records) -> Witnesses {
+    pub(crate) fn start(now: Now, host: &mut Member, records: Records) -> Witnesses {
         let mut witnesses = Witnesses::default();
         for (group, record) in records {
             witnesses.add(now, host, group, Some(record));
@@ -53,7 +53,7 @@ impl Witnesses {
     ///
     /// # Errors
     /// The caller has no group.
-    pub fn answer(
+    pub(crate) fn answer(
         &mut self,
         now: Now,
         host: &mut Member,
@@ -79,11 +79,11 @@ impl Witnesses {
         (self.0.iter()).map(|(group, (member, _))| (*group, &member.voter))
     }
 
-    pub fn are_saved(&self) -> bool {
+    pub(crate) fn are_saved(&self) -> bool {
         self.voters().all(|(_, voter)| voter.is_saved())
     }
 
-    pub fn records(&self) -> Records {
+    pub(crate) fn records(&self) -> Records {
         let records = self
             .voters()
             .map(|(id, voter)| (id, voter.record().clone()));
@@ -91,7 +91,7 @@ impl Witnesses {
     }
 
     /// This earlier result of [`Witnesses::records`] is durable.
-    pub fn on_saved(&mut self, records: Records) {
+    pub(crate) fn on_saved(&mut self, records: Records) {
         for (group, record) in records {
             if let Some((member, _)) = self.0.get_mut(&group) {
                 member.voter.on_saved(record);
@@ -101,7 +101,7 @@ impl Witnesses {
 }
 
 /// The text of a member's file.
-pub fn write_file(own: &Record, witnesses: &Records) -> String {
+pub(crate) fn write_file(own: &Record, witnesses: &Records) -> String {
     let mut text = own.to_string();
     for (group, record) in witnesses {
         let _ = write!(text, "{SECTION}{group}\n{record}");
@@ -110,7 +110,7 @@ pub fn write_file(own: &Record, witnesses: &Records) -> String {
 }
 
 /// The member's own record in such a text, and those of witnesses that can be read.
-pub fn read_file(text: &str) -> (Result<Record, Malformed>, Records) {
+pub(crate) fn read_file(text: &str) -> (Result<Record, Malformed>, Records) {
     let mut sections = text.split(SECTION);
     let own = sections.next().unwrap_or_default().parse();
     let witness = |section: &str| {

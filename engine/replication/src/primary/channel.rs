@@ -49,12 +49,12 @@ pub(super) fn common_way(settings: &Settings, options: &ReplconfOptions) -> Opti
 impl Link {
     /// Whether this connection gets only the snapshot, and the stream goes over another one. Such a snapshot is
     /// always streamed: a client that cannot read that gets a file, like any that only wants the snapshot.
-    pub fn is_channel(&self) -> bool {
+    pub(crate) fn is_channel(&self) -> bool {
         self.replconf.is_channel && self.replconf.eof
     }
 
     /// Whether this link is the second connection of a replica that is shown by its link (Redis's protocol).
-    pub fn is_hidden(&self) -> bool {
+    pub(crate) fn is_hidden(&self) -> bool {
         self.replconf.link_client.is_some()
     }
 
@@ -202,7 +202,7 @@ impl Serving {
     }
 
     /// How many replicas have yet to ask for the stream after their snapshot.
-    pub fn reservation_count(&self) -> usize {
+    pub(crate) fn reservation_count(&self) -> usize {
         self.reservations.len()
     }
 }

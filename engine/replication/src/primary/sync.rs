@@ -72,7 +72,7 @@ pub(crate) enum FullSyncReason {
 
 impl FullSyncReason {
     /// The name in INFO.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             FullSyncReason::Backlog => "backlog_too_short",
             FullSyncReason::Diverged => "diverged",
@@ -84,7 +84,7 @@ impl FullSyncReason {
 }
 
 impl Serving {
-    pub fn sync(&mut self, cx: &mut Context<'_>, request: &SyncRequest<'_>) -> SyncReply {
+    pub(crate) fn sync(&mut self, cx: &mut Context<'_>, request: &SyncRequest<'_>) -> SyncReply {
         if request.output_pending {
             return SyncReply::Error("ERR SYNC and PSYNC are invalid with pending output".into());
         }
@@ -271,7 +271,7 @@ impl Serving {
     }
 
     /// The first replica has come: creates the backlog. Earlier writes were not counted, so a new ID is needed.
-    pub fn create_first_backlog(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn create_first_backlog(&mut self, cx: &mut Context<'_>) {
         if self.backlog.is_none() {
             cx.ids.renew();
             self.create_backlog(cx.journal.end());

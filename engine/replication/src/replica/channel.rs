@@ -94,7 +94,7 @@ impl Channel {
 
 impl Dialect {
     /// The primary's offer to send the snapshot over a second connection, in its reply to PSYNC.
-    pub fn offered(line: &[u8]) -> Option<Dialect> {
+    pub(crate) fn offered(line: &[u8]) -> Option<Dialect> {
         if let Some(client) = line.strip_prefix(b"+RDBCHANNELSYNC ") {
             let client = String::from_utf8_lossy(client).into_owned();
             return Some(Dialect::Redis { client });
@@ -107,7 +107,7 @@ impl Following {
     // ── Queries ─────────────────────────────────────────────────────────────────────────────────
 
     /// Whether a connection is the one for the snapshot.
-    pub fn is_channel(&self, conn: ConnId) -> bool {
+    pub(crate) fn is_channel(&self, conn: ConnId) -> bool {
         self.channel_conn() == Some(conn)
     }
 
@@ -116,7 +116,7 @@ impl Following {
     }
 
     /// Whether the link carries the stream while the snapshot comes over another connection.
-    pub fn streams_beside(&self) -> bool {
+    pub(crate) fn streams_beside(&self) -> bool {
         self.channel.is_some() && !self.is_connected()
     }
 
@@ -135,7 +135,7 @@ impl Following {
     }
 
     /// The ID of a connection that is being opened: the link's, or the one for the snapshot.
-    pub fn connecting(&mut self, conn: ConnId) {
+    pub(crate) fn connecting(&mut self, conn: ConnId) {
         match &mut self.channel {
             Some(channel) => channel.conn = Some(conn),
             None => self.link = Some(conn),

@@ -24,7 +24,7 @@ pub(super) struct FullSync {
 }
 
 impl Following {
-    pub fn is_unsaved(&self) -> bool {
+    pub(crate) fn is_unsaved(&self) -> bool {
         self.full_sync.is_unsaved
     }
 

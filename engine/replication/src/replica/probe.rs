@@ -24,7 +24,7 @@ pub(crate) struct Probe {
 }
 
 impl Probe {
-    pub fn parse(text: &[u8]) -> Option<Probe> {
+    pub(crate) fn parse(text: &[u8]) -> Option<Probe> {
         let (sender, hops) = core::str::from_utf8(text).ok()?.split_once(':')?;
         Some(Probe {
             sender: ReplId::parse(sender.as_bytes())?,
@@ -47,7 +47,7 @@ impl fmt::Display for Probe {
 
 impl Following {
     /// A probe from one of our replicas.
-    pub fn on_probe(&mut self, cx: &mut Context<'_>, probe: Probe) {
+    pub(crate) fn on_probe(&mut self, cx: &mut Context<'_>, probe: Probe) {
         let State::Connected {
             pre_psync: false, ..
         } = self.state

@@ -32,7 +32,7 @@ pub(super) struct Received {
 }
 
 impl Received {
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         let peak_bytes = self.peak_bytes;
         *self = Received {
             peak_bytes,
@@ -41,15 +41,15 @@ impl Received {
     }
 
     /// All bytes that are not applied yet.
-    pub fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         self.handed_bytes + self.waiting_bytes
     }
 
-    pub fn waiting_bytes(&self) -> u64 {
+    pub(crate) fn waiting_bytes(&self) -> u64 {
         self.waiting_bytes
     }
 
-    pub fn is_waiting(&self) -> bool {
+    pub(crate) fn is_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }
 
@@ -181,12 +181,12 @@ impl Following {
     }
 
     /// Whether [`Following::continue_stream`] has something to do.
-    pub fn stream_waits(&self) -> bool {
+    pub(crate) fn stream_waits(&self) -> bool {
         self.is_connected() && (self.received.is_waiting() || self.link.is_none())
     }
 
     /// Hands the engine the next piece of what has waited.
-    pub fn continue_stream(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn continue_stream(&mut self, cx: &mut Context<'_>) {
         if self.is_connected() && self.received.is_waiting() {
             self.hand_over_piece(cx);
         } else if self.is_connected() && self.link.is_none() {
@@ -194,7 +194,7 @@ impl Following {
         }
     }
 
-    pub fn applied(&mut self, cx: &mut Context<'_>, bytes: u64, db: u32) {
+    pub(crate) fn applied(&mut self, cx: &mut Context<'_>, bytes: u64, db: u32) {
         let State::Connected { db: current, .. } = &mut self.state else {
             panic!("stream applied without a link");
         };
@@ -214,7 +214,7 @@ impl Following {
         });
     }
 
-    pub fn stream_corrupt(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn stream_corrupt(&mut self, cx: &mut Context<'_>) {
         if !self.is_connected() {
             return;
         }

@@ -64,7 +64,12 @@ impl Following {
         };
     }
 
-    pub fn loaded(&mut self, cx: &mut Context<'_>, serving: &mut Serving, stream_db: Option<u32>) {
+    pub(crate) fn loaded(
+        &mut self,
+        cx: &mut Context<'_>,
+        serving: &mut Serving,
+        stream_db: Option<u32>,
+    ) {
         let State::Loading {
             origin,
             marked,
@@ -100,7 +105,7 @@ impl Following {
         }
     }
 
-    pub fn load_failed(&mut self, cx: &mut Context<'_>, reason: &str) {
+    pub(crate) fn load_failed(&mut self, cx: &mut Context<'_>, reason: &str) {
         if !matches!(self.state, State::Transfer(..) | State::Loading { .. }) {
             return;
         }

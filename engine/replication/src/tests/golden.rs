@@ -22,14 +22,14 @@ const FILE: &str = include_str!("golden/file.txt");
 const VERSION: &[u8] =
     b"*5\r\n$8\r\nREPLCONF\r\n$4\r\ncapa\r\n$14\r\nall-hash-times\r\n$7\r\nversion\r\n$5\r\n9.0.0\r\n";
 
-pub enum Line {
+pub(crate) enum Line {
     Cut,
     Primary(Vec<u8>),
     Replica(Vec<u8>),
     Write(u32, String, String),
 }
 
-pub fn unescape(text: &str) -> Vec<u8> {
+pub(crate) fn unescape(text: &str) -> Vec<u8> {
     let mut out = Vec::new();
     let mut bytes = text.bytes();
     while let Some(byte) = bytes.next() {
@@ -51,7 +51,7 @@ pub fn unescape(text: &str) -> Vec<u8> {
     out
 }
 
-pub fn recording(text: &str) -> Vec<Line> {
+pub(crate) fn recording(text: &str) -> Vec<Line> {
     text.lines()
         .map(|line| {
             let (mark, rest) = line.split_at(2);
@@ -70,7 +70,7 @@ pub fn recording(text: &str) -> Vec<Line> {
         .collect()
 }
 
-pub fn recorded() -> [Vec<Line>; 2] {
+pub(crate) fn recorded() -> [Vec<Line>; 2] {
     [recording(STREAMED), recording(FILE)]
 }
 

@@ -13,11 +13,11 @@ use core::net::SocketAddr;
 use reprise_base::journal::Journal;
 use reprise_base::{Address, ConnId, Now};
 
-pub const SECOND: u64 = 1_000_000;
+pub(crate) const SECOND: u64 = 1_000_000;
 
 /// The data of a server: a hash of all effective writes, in order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Data {
+pub(crate) struct Data {
     pub hash: u64,
     pub writes: u64,
 }
@@ -34,7 +34,7 @@ impl Data {
 }
 
 /// Parses one command from the start of a buffer: its arguments and its length. Empty lines have no arguments.
-pub fn decode(buffer: &[u8]) -> Option<(Vec<Vec<u8>>, usize)> {
+pub(crate) fn decode(buffer: &[u8]) -> Option<(Vec<Vec<u8>>, usize)> {
     let line = |at: usize| -> Option<(&[u8], usize)> {
         let end = at + buffer.get(at..)?.iter().position(|b| *b == b'\n')?;
         let text = &buffer[at..end];
@@ -81,7 +81,7 @@ struct Making {
     diskless: bool,
 }
 
-pub struct Node {
+pub(crate) struct Node {
     pub repl: Replication,
     pub journal: Journal,
     pub data: Data,
@@ -118,12 +118,12 @@ struct Pipe {
 }
 
 #[derive(Default)]
-pub struct Ledger {
+pub(crate) struct Ledger {
     bytes: BTreeMap<(String, u64), u8>,
     states: BTreeMap<(String, u64), Data>,
 }
 
-pub struct World {
+pub(crate) struct World {
     pub nodes: Vec<Node>,
     pipes: Vec<Pipe>,
     pub now: Now,
@@ -133,7 +133,7 @@ pub struct World {
     random: u64,
 }
 
-pub fn settings() -> Settings {
+pub(crate) fn settings() -> Settings {
     Settings {
         diskless_sync_delay_s: 0,
         backlog_bytes: 16 << 10,
@@ -174,7 +174,7 @@ fn new_node(n: usize, settings: Settings, now: Now) -> Node {
 }
 
 impl World {
-    pub fn new(nodes: usize, settings: Settings) -> World {
+    pub(crate) fn new(nodes: usize, settings: Settings) -> World {
         let now = Now {
             mono_us: 1000 * SECOND,
             unix_us: 0,
@@ -192,14 +192,14 @@ impl World {
         }
     }
 
-    pub fn seeded(nodes: usize, settings: Settings, seed: u64) -> World {
+    pub(crate) fn seeded(nodes: usize, settings: Settings, seed: u64) -> World {
         let mut world = World::new(nodes, settings);
         world.random = seed | 1;
         world
     }
 
     /// A random number below `n`.
-    pub fn random(&mut self, n: u64) -> u64 {
+    pub(crate) fn random(&mut self, n: u64) -> u64 {
         self.random ^= self.random << 13;
         self.random ^= self.random >> 7;
         self.random ^= self.random << 17;
@@ -208,7 +208,7 @@ impl World {
 
     // ── Operators and clients ───────────────────────────────────────────────────────────────────
 
-    pub fn follow(&mut self, n: usize, primary: usize) {
+    pub(crate) fn follow(&mut self, n: usize, primary: usize) {
         let node = &mut self.nodes[n];
         let port = 7000 + primary as u16;
         node.repl
@@ -216,19 +216,19 @@ impl World {
         self.drain(n);
     }
 
-    pub fn promote(&mut self, n: usize) {
+    pub(crate) fn promote(&mut self, n: usize) {
         let node = &mut self.nodes[n];
         node.repl.unset_primary(self.now, &mut node.journal);
         self.drain(n);
     }
 
     /// A client's write on a primary; false if the node is a replica.
-    pub fn write(&mut self, n: usize, db: u32, value: &str) -> bool {
+    pub(crate) fn write(&mut self, n: usize, db: u32, value: &str) -> bool {
         self.transaction(n, &[(db, value)])
     }
 
     /// Several writes, as a transaction if there are several.
-    pub fn transaction(&mut self, n: usize, writes: &[(u32, &str)]) -> bool {
+    pub(crate) fn transaction(&mut self, n: usize, writes: &[(u32, &str)]) -> bool {
         let node = &mut self.nodes[n];
         if node.repl.following() || !node.up {
             return false;
@@ -257,7 +257,7 @@ impl World {
 
     // ── Time and network ────────────────────────────────────────────────────────────────────────
 
-    pub fn advance(&mut self, us: u64) {
+    pub(crate) fn advance(&mut self, us: u64) {
         self.now.mono_us += us;
         for n in 0..self.nodes.len() {
             let node = &mut self.nodes[n];
@@ -269,7 +269,7 @@ impl World {
     }
 
     /// Delivers everything in pieces of at most `piece` bytes, until nothing moves.
-    pub fn settle(&mut self, piece: usize) {
+    pub(crate) fn settle(&mut self, piece: usize) {
         for _ in 0..1_000_000 {
             if !self.step_all(piece) {
                 return;
@@ -279,7 +279,7 @@ impl World {
     }
 
     /// Settles and advances the clock second by second.
-    pub fn run(&mut self, seconds: u64, piece: usize) {
+    pub(crate) fn run(&mut self, seconds: u64, piece: usize) {
         for _ in 0..seconds {
             self.settle(piece);
             self.advance(SECOND);
@@ -302,12 +302,12 @@ impl World {
         moved
     }
 
-    pub fn pipes(&self) -> usize {
+    pub(crate) fn pipes(&self) -> usize {
         self.pipes.len()
     }
 
     /// Delivers up to `piece` bytes, or the opening, or the end, of one direction.
-    pub fn deliver(&mut self, index: usize, piece: usize) -> bool {
+    pub(crate) fn deliver(&mut self, index: usize, piece: usize) -> bool {
         let Some(pipe) = self.pipes.get_mut(index) else {
             return false;
         };
@@ -381,7 +381,7 @@ impl World {
     }
 
     /// Breaks the link of a replica to its primary; `keep` bytes in flight still reach the replica.
-    pub fn cut_link(&mut self, n: usize, keep: usize) -> bool {
+    pub(crate) fn cut_link(&mut self, n: usize, keep: usize) -> bool {
         let repl = &self.nodes[n].repl;
         let is_link =
             |pipe: &Pipe| pipe.to.0 == n && repl.is_primary_link(pipe.to.1) && !pipe.ended;
@@ -396,13 +396,13 @@ impl World {
     }
 
     /// Breaks a random connection.
-    pub fn cut_any(&mut self) {
+    pub(crate) fn cut_any(&mut self) {
         let index = self.random(self.pipes.len() as u64) as usize;
         self.cut(index);
     }
 
     /// Breaks the connection that a pipe belongs to.
-    pub fn cut(&mut self, index: usize) {
+    pub(crate) fn cut(&mut self, index: usize) {
         if let Some(pipe) = self.pipes.get(index)
             && !pipe.ended
         {
@@ -415,7 +415,12 @@ impl World {
     }
 
     /// The process dies and restarts: from its snapshot file (written at the end), or empty.
-    pub fn restart(&mut self, n: usize, file: Option<(Data, Option<RdbInfo>)>, settings: Settings) {
+    pub(crate) fn restart(
+        &mut self,
+        n: usize,
+        file: Option<(Data, Option<RdbInfo>)>,
+        settings: Settings,
+    ) {
         for pipe in &mut self.pipes {
             if pipe.from.0 == n {
                 pipe.ended = true;
@@ -445,7 +450,7 @@ impl World {
         self.checked[n] = (String::new(), self.nodes[n].journal.end());
     }
 
-    pub fn file(&self, n: usize) -> (Data, Option<RdbInfo>) {
+    pub(crate) fn file(&self, n: usize) -> (Data, Option<RdbInfo>) {
         let node = &self.nodes[n];
         (node.data, node.repl.rdb_info(&node.journal))
     }
@@ -531,7 +536,7 @@ impl World {
         }
     }
 
-    pub fn drain(&mut self, n: usize) {
+    pub(crate) fn drain(&mut self, n: usize) {
         loop {
             let node = &mut self.nodes[n];
             let Some(action) = node.repl.poll_action(self.now, &mut node.journal) else {
@@ -635,7 +640,7 @@ impl World {
     }
 
     /// Executes complete commands of the stream, and transactions as a whole.
-    pub fn execute(&mut self, n: usize) {
+    pub(crate) fn execute(&mut self, n: usize) {
         let now = self.now;
         let node = &mut self.nodes[n];
         while !node.paused
@@ -683,7 +688,7 @@ impl World {
     }
 
     /// Completes a waiting load.
-    pub fn load(&mut self, n: usize) {
+    pub(crate) fn load(&mut self, n: usize) {
         let now = self.now;
         let node = &mut self.nodes[n];
         if !core::mem::take(&mut node.loading) {
@@ -702,7 +707,7 @@ impl World {
     }
 
     /// Snapshots make a step.
-    pub fn produce(&mut self) {
+    pub(crate) fn produce(&mut self) {
         for n in 0..self.nodes.len() {
             self.make_snapshot(n);
         }
@@ -750,7 +755,7 @@ impl World {
     }
 
     /// The running snapshot fails.
-    pub fn break_snapshot(&mut self, n: usize) {
+    pub(crate) fn break_snapshot(&mut self, n: usize) {
         let node = &mut self.nodes[n];
         if node.making.take().is_some() {
             node.repl.snapshot_ended(self.now, &mut node.journal, false);
@@ -758,7 +763,7 @@ impl World {
         }
     }
 
-    pub fn background(&mut self, n: usize, work: Background) {
+    pub(crate) fn background(&mut self, n: usize, work: Background) {
         let node = &mut self.nodes[n];
         node.repl.background(self.now, &mut node.journal, work);
         self.drain(n);
@@ -797,12 +802,12 @@ impl World {
         let _ = self.info(n);
     }
 
-    pub fn logged(&self, n: usize, text: &str) -> usize {
+    pub(crate) fn logged(&self, n: usize, text: &str) -> usize {
         let lines = self.nodes[n].log.iter();
         lines.filter(|line| line.contains(text)).count()
     }
 
-    pub fn assert_same(&self, nodes: &[usize]) {
+    pub(crate) fn assert_same(&self, nodes: &[usize]) {
         let first = &self.nodes[nodes[0]];
         for n in nodes {
             let node = &self.nodes[*n];
@@ -816,7 +821,7 @@ impl World {
         }
     }
 
-    pub fn info(&self, n: usize) -> String {
+    pub(crate) fn info(&self, n: usize) -> String {
         let mut out = reprise_base::info::Fields::default();
         let node = &self.nodes[n];
         node.repl.info(self.now, &node.journal, &mut out);

@@ -145,7 +145,7 @@ impl Debugger {
     }
 
     /// Shows a line.
-    pub fn say(&mut self, mut line: Vec<u8>) {
+    pub(crate) fn say(&mut self, mut line: Vec<u8>) {
         line.truncate(MAX_LINE_BYTES);
         if self.waiting.saturating_add(line.len()) <= MAX_PENDING_BYTES {
             self.waiting += line.len() + size_of::<Vec<u8>>();

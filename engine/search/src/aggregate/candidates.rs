@@ -19,7 +19,7 @@ use super::part::{INVALID, PartReader, PartWriter};
 use crate::expression::Value;
 use crate::query::key_order;
 
-pub struct Candidate {
+pub(crate) struct Candidate {
     pub key: Rc<[u8]>,
     pub score: f64,
     /// 0 if the list is not that of a vector.
@@ -29,7 +29,7 @@ pub struct Candidate {
 
 /// A list of candidates.
 #[derive(Default)]
-pub struct Candidates {
+pub(crate) struct Candidates {
     pub all: Vec<Candidate>,
     /// What the candidates' scores are still to be divided by, unless it is 0.
     norm: f64,
@@ -38,14 +38,14 @@ pub struct Candidates {
 
 /// What ranks candidates.
 #[derive(Clone, Copy)]
-pub enum Ranking {
+pub(crate) enum Ranking {
     HighestScore,
     LeastDistance,
 }
 
 impl Candidates {
     /// For hits whose scores have been divided by `norm`.
-    pub fn new(norm: Option<f64>, allowance: &Allowance) -> Candidates {
+    pub(crate) fn new(norm: Option<f64>, allowance: &Allowance) -> Candidates {
         Candidates {
             all: Vec::new(),
             norm: norm.unwrap_or(0.0),
@@ -53,7 +53,7 @@ impl Candidates {
         }
     }
 
-    pub fn add(&mut self, mut candidate: Candidate) -> Outcome {
+    pub(crate) fn add(&mut self, mut candidate: Candidate) -> Outcome {
         self.held
             .add(memory_of(&candidate.row) + size_of::<Candidate>())?;
         if self.norm > 0.0 {
@@ -63,7 +63,7 @@ impl Candidates {
         Ok(())
     }
 
-    pub async fn write(self, part: &mut PartWriter, pace: &mut Pace) {
+    pub(crate) async fn write(self, part: &mut PartWriter, pace: &mut Pace) {
         part.value(&self.norm.into());
         part.count(self.all.len());
         for Candidate {
@@ -79,7 +79,7 @@ impl Candidates {
     }
 
     /// Joins the next list of each part. Its rows have `width` slots.
-    pub async fn read(
+    pub(crate) async fn read(
         parts: &mut [PartReader<'_>],
         width: usize,
         pace: &mut Pace,
@@ -109,7 +109,12 @@ impl Candidates {
     }
 
     /// The best `most` candidates in their order, with their final scores.
-    pub async fn best(self, most: usize, ranking: Ranking, pace: &mut Pace) -> Vec<Candidate> {
+    pub(crate) async fn best(
+        self,
+        most: usize,
+        ranking: Ranking,
+        pace: &mut Pace,
+    ) -> Vec<Candidate> {
         let (mut all, norm) = (self.all, self.norm);
         let most = most.min(all.len());
         let compare = |a: &Candidate, b: &Candidate| match ranking {
@@ -131,6 +136,6 @@ impl Candidates {
     }
 }
 
-pub fn readers(parts: &[Bytes]) -> Result<Vec<PartReader<'_>>, CommandError> {
+pub(crate) fn readers(parts: &[Bytes]) -> Result<Vec<PartReader<'_>>, CommandError> {
     parts.iter().map(|part| PartReader::new(part)).collect()
 }

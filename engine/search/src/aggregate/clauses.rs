@@ -11,12 +11,12 @@ use crate::words::{Words, bad_arguments};
 const CLAUSES_MAX: usize = 256;
 
 /// The most words in a list, and the most properties that an aggregation may use.
-pub const PROPERTIES_MAX: usize = 4096;
+pub(crate) const PROPERTIES_MAX: usize = 4096;
 
-pub const TOO_MANY_PROPERTIES: CommandError =
+pub(crate) const TOO_MANY_PROPERTIES: CommandError =
     CommandError::fixed("The aggregation has more than 4096 properties");
 
-pub enum Clause<'a> {
+pub(crate) enum Clause<'a> {
     /// Identifiers, each with the name that it gets.
     Load(Vec<(&'a [u8], &'a [u8])>),
     LoadAll,
@@ -34,21 +34,21 @@ pub enum Clause<'a> {
     },
 }
 
-pub struct Reduce<'a> {
+pub(crate) struct Reduce<'a> {
     pub function: &'a [u8],
     pub args: &'a [&'a [u8]],
     pub name: Option<&'a [u8]>,
 }
 
 /// A property, and whether it is sorted in descending order.
-pub type Sorted<'a> = (&'a [u8], bool);
+pub(crate) type Sorted<'a> = (&'a [u8], bool);
 
 #[derive(Default)]
-pub struct Clauses<'a>(pub Vec<Clause<'a>>);
+pub(crate) struct Clauses<'a>(pub Vec<Clause<'a>>);
 
 impl<'a> Clauses<'a> {
     /// Reads a step, if one is next.
-    pub fn take_option(&mut self, words: &mut Words<'a>) -> Result<bool, CommandError> {
+    pub(crate) fn take_option(&mut self, words: &mut Words<'a>) -> Result<bool, CommandError> {
         let clause = if words.take("LOAD") {
             load(words)?
         } else if words.take("APPLY") {
@@ -86,17 +86,20 @@ impl<'a> Clauses<'a> {
 }
 
 /// The name of a property, whose `@` may be left out.
-pub fn property(word: &[u8]) -> &[u8] {
+pub(crate) fn property(word: &[u8]) -> &[u8] {
     word.strip_prefix(b"@").unwrap_or(word)
 }
 
-pub fn list<'a>(words: &mut Words<'a>, option: &str) -> Result<&'a [&'a [u8]], CommandError> {
+pub(crate) fn list<'a>(
+    words: &mut Words<'a>,
+    option: &str,
+) -> Result<&'a [&'a [u8]], CommandError> {
     (Some(words.list(option)?).filter(|list| list.len() <= PROPERTIES_MAX))
         .ok_or(TOO_MANY_PROPERTIES)
 }
 
 /// Properties, each of which ASC or DESC may follow.
-pub fn order<'a>(list: &'a [&'a [u8]]) -> Result<Vec<Sorted<'a>>, CommandError> {
+pub(crate) fn order<'a>(list: &'a [&'a [u8]]) -> Result<Vec<Sorted<'a>>, CommandError> {
     let (words, mut order) = (&mut Words(list), Vec::new());
     while let Some(word) = words.next() {
         if is(word, "ASC") || is(word, "DESC") {

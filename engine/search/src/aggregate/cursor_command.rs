@@ -78,7 +78,7 @@ pub(super) fn open(
 }
 
 /// `FT.CURSOR READ|DEL|GC index id …` <https://redis.io/commands/ft.cursor-read/>
-pub fn cursor(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn cursor(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let definition = catalog::definition(d, args[2])?;
     let (owner, now_ms, words) = (
         owner(d, &definition),

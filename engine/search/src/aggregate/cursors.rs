@@ -30,7 +30,7 @@ type Rest = Rc<RefCell<Option<Results>>>;
 
 /// The cursors of a database.
 #[derive(Default)]
-pub struct Cursors {
+pub(crate) struct Cursors {
     open: BTreeMap<u64, Cursor>,
     /// The rows of closed cursors, which are freed in steps.
     closed: Vec<Results>,
@@ -40,14 +40,14 @@ pub struct Cursors {
 
 /// Whose a cursor is. Nobody else finds it.
 #[derive(PartialEq, Eq)]
-pub struct Owner {
+pub(crate) struct Owner {
     pub index: Box<[u8]>,
     pub user: Box<[u8]>,
 }
 
 /// How a cursor is read.
 #[derive(Clone, Copy)]
-pub struct Reading {
+pub(crate) struct Reading {
     /// The rows in one reply.
     pub count: usize,
     pub idle_ms: u64,
@@ -75,7 +75,7 @@ impl Cursor {
 }
 
 /// The limits on a new cursor.
-pub struct Limits {
+pub(crate) struct Limits {
     pub per_index: usize,
     /// For the rows of all.
     pub bytes: usize,
@@ -83,7 +83,7 @@ pub struct Limits {
 
 impl Cursors {
     /// Opens a cursor whose rows are still to be made. `random` gives its id.
-    pub fn open(
+    pub(crate) fn open(
         &mut self,
         owner: Owner,
         reading: Reading,
@@ -121,7 +121,7 @@ impl Cursors {
     }
 
     /// Takes the rows of a cursor to read them, unless somebody else does. `change` may alter how it is read from now on.
-    pub fn lease(
+    pub(crate) fn lease(
         &mut self,
         id: u64,
         owner: &Owner,
@@ -142,7 +142,7 @@ impl Cursors {
     }
 
     /// Closes a cursor; false if there is none.
-    pub fn close(&mut self, id: u64, owner: &Owner, now_ms: u64) -> bool {
+    pub(crate) fn close(&mut self, id: u64, owner: &Owner, now_ms: u64) -> bool {
         self.find(id, owner, now_ms).is_some() && self.close_all(|own, _| own == id) > 0
     }
 
@@ -151,7 +151,7 @@ impl Cursors {
     }
 
     /// Closes those that are over; returns how many of them had rows left.
-    pub fn close_idle(&mut self, now_ms: u64) -> usize {
+    pub(crate) fn close_idle(&mut self, now_ms: u64) -> usize {
         let before = self.closed.len();
         for cursor in self.open.values_mut().filter(|it| it.is_leased()) {
             cursor.used_ms = now_ms;
@@ -160,7 +160,7 @@ impl Cursors {
         self.closed.len() - before
     }
 
-    pub fn drop_index(&mut self, index: &[u8]) {
+    pub(crate) fn drop_index(&mut self, index: &[u8]) {
         self.close_all(|_, cursor| *cursor.owner.index == *index);
     }
 
@@ -188,39 +188,39 @@ impl Cursors {
         }
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.open.len()
     }
 
-    pub fn of_index(&self, index: &[u8]) -> usize {
+    pub(crate) fn of_index(&self, index: &[u8]) -> usize {
         self.open
             .values()
             .filter(|it| *it.owner.index == *index)
             .count()
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.memory
     }
 
     /// Whether [`Cursors::upkeep`] will never have anything to do.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.open.is_empty() && self.closed.is_empty()
     }
 
     /// Whether there are rows to be freed.
-    pub fn has_upkeep(&self) -> bool {
+    pub(crate) fn has_upkeep(&self) -> bool {
         !self.closed.is_empty()
     }
 
     /// Closes idle cursors, and does `units` units of freeing.
-    pub fn upkeep(&mut self, now_ms: u64, units: usize) {
+    pub(crate) fn upkeep(&mut self, now_ms: u64, units: usize) {
         self.free_closed(units);
         self.close_idle(now_ms);
     }
 
     /// Closes all, and frees some of their rows; returns whether those were the last.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         self.close_all(|_, _| true);
         self.free_closed(budget);
         self.is_empty()
@@ -239,7 +239,7 @@ impl Cursors {
 }
 
 /// The right to read a cursor. If it is dropped without a reply, the cursor is closed.
-pub struct Lease {
+pub(crate) struct Lease {
     id: u64,
     count: usize,
     /// The rows that are left may have this much memory.
@@ -249,7 +249,12 @@ pub struct Lease {
 
 impl Lease {
     /// Replies the next rows and the cursor's id, or 0 if they are the last.
-    pub async fn reply(self, mut results: Results, out: &mut Output, pace: &mut Pace) -> Outcome {
+    pub(crate) async fn reply(
+        self,
+        mut results: Results,
+        out: &mut Output,
+        pace: &mut Pace,
+    ) -> Outcome {
         if results.rows.len() > self.count && results.memory > self.room {
             return Err(NO_ROOM);
         }

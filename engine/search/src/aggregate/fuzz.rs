@@ -17,7 +17,7 @@ use crate::schema::Definition;
 use crate::words::Words;
 
 /// The words of an FT.AGGREGATE or FT.HYBRID after the index on the first line; then the values of a shard's part.
-pub fn steps(input: &[u8]) {
+pub(crate) fn steps(input: &[u8]) {
     let mut pieces = input.splitn(2, |byte| *byte == b'\n');
     let words = Vec::from_iter(
         pieces

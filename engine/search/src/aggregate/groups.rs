@@ -21,13 +21,13 @@ const TOO_MANY_COMBINATIONS: CommandError =
     CommandError::fixed("A row belongs to more than 1048576 groups");
 
 /// A GROUPBY with its reducers. The rows that it makes have the properties, then the reducers' results.
-pub struct Grouping {
+pub(crate) struct Grouping {
     pub slots: Vec<usize>,
     pub reducers: Vec<Reducer>,
 }
 
 /// The groups so far, in the order of their values.
-pub struct Groups<'a> {
+pub(crate) struct Groups<'a> {
     grouping: &'a Grouping,
     all: BTreeMap<Row, Box<[State]>>,
     most: usize,
@@ -37,7 +37,7 @@ pub struct Groups<'a> {
 }
 
 impl<'a> Groups<'a> {
-    pub fn new(grouping: &'a Grouping, most: usize, seed: u64) -> Groups<'a> {
+    pub(crate) fn new(grouping: &'a Grouping, most: usize, seed: u64) -> Groups<'a> {
         Groups {
             grouping,
             all: BTreeMap::new(),
@@ -47,7 +47,7 @@ impl<'a> Groups<'a> {
         }
     }
 
-    pub async fn add(&mut self, row: &[Value], held: &mut Held, pace: &mut Pace) -> Outcome {
+    pub(crate) async fn add(&mut self, row: &[Value], held: &mut Held, pace: &mut Pace) -> Outcome {
         let choices = |slot: &usize| match row[*slot].items() {
             [] => &[Value::Null],
             items => items,
@@ -77,7 +77,7 @@ impl<'a> Groups<'a> {
     }
 
     /// Writes each group: its values, and the states of its reducers.
-    pub async fn write(self, part: &mut PartWriter, pace: &mut Pace) {
+    pub(crate) async fn write(self, part: &mut PartWriter, pace: &mut Pace) {
         for (key, states) in self.all {
             part.row(&key, pace).await;
             for state in states {
@@ -87,7 +87,7 @@ impl<'a> Groups<'a> {
     }
 
     /// Adds the groups of a shard.
-    pub async fn read(
+    pub(crate) async fn read(
         &mut self,
         part: &mut PartReader<'_>,
         held: &mut Held,
@@ -106,7 +106,7 @@ impl<'a> Groups<'a> {
     }
 
     /// From here on the next steps count what they keep.
-    pub fn finish(self, held: &mut Held) -> GroupRows<'a> {
+    pub(crate) fn finish(self, held: &mut Held) -> GroupRows<'a> {
         held.remove(self.bytes);
         GroupRows {
             reducers: &self.grouping.reducers,
@@ -138,17 +138,17 @@ fn states_of<'g>(
 }
 
 /// Makes a row of each group.
-pub struct GroupRows<'a> {
+pub(crate) struct GroupRows<'a> {
     reducers: &'a [Reducer],
     groups: IntoIter<Row, Box<[State]>>,
 }
 
 impl GroupRows<'_> {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.groups.len()
     }
 
-    pub async fn next(&mut self, pace: &mut Pace) -> Option<Row> {
+    pub(crate) async fn next(&mut self, pace: &mut Pace) -> Option<Row> {
         let (mut row, states) = self.groups.next()?;
         for (reducer, state) in self.reducers.iter().zip(states) {
             row.push(reducer.finish(state, pace).await);

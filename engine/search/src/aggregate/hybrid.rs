@@ -29,7 +29,7 @@ use crate::vector::VectorOptions;
 use crate::words::Words;
 
 /// `FT.HYBRID index SEARCH query … VSIM @field $vector …` <https://redis.io/commands/ft.hybrid/>
-pub fn hybrid(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn hybrid(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (hybrid, start_ms) = (Hybrid::begin(d, args)?, d.now.mono_ms());
     catalog::query(
         d,
@@ -53,7 +53,7 @@ pub fn hybrid(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// See [`Merge`](reprise_keyspace::module::query::Merge).
-pub fn merge(
+pub(crate) fn merge(
     d: &mut Data<'_>,
     args: &[&[u8]],
     parts: Vec<Bytes>,

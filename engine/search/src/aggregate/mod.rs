@@ -7,12 +7,12 @@ mod candidates;
 mod clauses;
 mod cursor_command;
 mod cursors;
-pub mod fuzz;
+pub(crate) mod fuzz;
 mod groups;
 mod held;
-pub mod hybrid;
+pub(crate) mod hybrid;
 mod order;
-pub mod part;
+pub(crate) mod part;
 mod pipeline;
 mod plan;
 mod reducers;
@@ -36,8 +36,8 @@ use reprise_keyspace::module::query::{Finder, Reply};
 
 use candidates::{Candidate, Candidates, Ranking};
 use clauses::Clauses;
-pub use cursor_command::cursor;
-pub use cursors::Cursors;
+pub(crate) use cursor_command::cursor;
+pub(crate) use cursors::Cursors;
 use cursors::{Lease, Reading};
 use part::PartWriter;
 use pipeline::{Pipeline, Settings};
@@ -51,7 +51,7 @@ use crate::schema::Definition;
 use crate::words::Words;
 
 /// `FT.AGGREGATE index query …` <https://redis.io/commands/ft.aggregate/>
-pub fn aggregate(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn aggregate(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let aggregation = Aggregation::begin(d, args[1], &args[2..])?;
     catalog::query(
         d,
@@ -62,7 +62,7 @@ pub fn aggregate(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// See [`Merge`](reprise_keyspace::module::query::Merge).
-pub fn merge(
+pub(crate) fn merge(
     d: &mut Data<'_>,
     args: &[&[u8]],
     parts: Vec<Bytes>,
@@ -77,7 +77,7 @@ pub fn merge(
 }
 
 /// An FT.AGGREGATE that is ready to run.
-pub struct Aggregation {
+pub(crate) struct Aggregation {
     pub query: Query,
     pub timeout_ms: Option<u64>,
     plan: Plan,
@@ -92,7 +92,7 @@ const SCORE_MEASURE: usize = 0;
 
 impl Aggregation {
     /// Reads the query and what follows it, and opens the cursor if one is asked for.
-    pub fn begin(
+    pub(crate) fn begin(
         d: &mut Data<'_>,
         index: &[u8],
         words: &[&[u8]],
@@ -167,7 +167,7 @@ impl Aggregation {
     }
 
     /// Writes the client's reply, or a shard's part.
-    pub async fn reply(
+    pub(crate) async fn reply(
         self,
         view: &View,
         finder: &Finder,
@@ -229,7 +229,7 @@ impl Aggregation {
     }
 
     /// Writes the client's reply from the shards' parts.
-    pub async fn merge(self, parts: &[Bytes], out: &mut Output, pace: &mut Pace) -> Outcome {
+    pub(crate) async fn merge(self, parts: &[Bytes], out: &mut Output, pace: &mut Pace) -> Outcome {
         let (mut parts, origins) = (candidates::readers(parts)?, &self.plan.origins[..]);
         if !self.needs_candidates() {
             let mut pipeline =

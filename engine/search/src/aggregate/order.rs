@@ -13,14 +13,14 @@ use crate::expression::Value;
 
 /// A property by which rows are sorted.
 #[derive(Clone, Copy, Debug)]
-pub struct SortBy {
+pub(crate) struct SortBy {
     pub slot: usize,
     pub descending: bool,
 }
 
 /// A value that is compared in a direction. Null is last in both.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Directed {
+pub(crate) struct Directed {
     pub value: Value,
     pub descending: bool,
 }
@@ -41,9 +41,9 @@ impl PartialOrd for Directed {
 }
 
 /// What decides the place of a row.
-pub type SortKey = SmallVec<Directed, 2>;
+pub(crate) type SortKey = SmallVec<Directed, 2>;
 
-pub fn sort_key(order: &[SortBy], row: &[Value]) -> SortKey {
+pub(crate) fn sort_key(order: &[SortBy], row: &[Value]) -> SortKey {
     let directed = |by: &SortBy| Directed {
         value: row[by.slot].clone(),
         descending: by.descending,
@@ -52,7 +52,7 @@ pub fn sort_key(order: &[SortBy], row: &[Value]) -> SortKey {
 }
 
 /// An item with its place. Of two with the same key, the one that came first is first.
-pub struct Ranked<T> {
+pub(crate) struct Ranked<T> {
     pub key: SortKey,
     arrival: usize,
     /// What the item counts for in [`Held`].
@@ -81,7 +81,7 @@ impl<T> PartialEq for Ranked<T> {
 impl<T> Eq for Ranked<T> {}
 
 /// Keeps the first `most` of the items that it is offered.
-pub struct First<T> {
+pub(crate) struct First<T> {
     /// The last of them is on top.
     heap: BinaryHeap<Ranked<T>>,
     most: usize,
@@ -89,7 +89,7 @@ pub struct First<T> {
 }
 
 impl<T> First<T> {
-    pub fn new(most: usize) -> First<T> {
+    pub(crate) fn new(most: usize) -> First<T> {
         First {
             heap: BinaryHeap::with_capacity(most.min(1)),
             most,
@@ -98,7 +98,13 @@ impl<T> First<T> {
     }
 
     /// `bytes` is the item's memory.
-    pub fn offer(&mut self, key: SortKey, item: T, bytes: usize, held: &mut Held) -> Outcome {
+    pub(crate) fn offer(
+        &mut self,
+        key: SortKey,
+        item: T,
+        bytes: usize,
+        held: &mut Held,
+    ) -> Outcome {
         let own = (key.iter().map(|it| it.value.memory())).fold(bytes, usize::saturating_add);
         let bytes = own.saturating_add(size_of::<Ranked<T>>());
         self.arrivals += 1;
@@ -119,7 +125,7 @@ impl<T> First<T> {
         held.add(bytes)
     }
 
-    pub async fn into_sorted(self, pace: &mut Pace) -> Vec<Ranked<T>> {
+    pub(crate) async fn into_sorted(self, pace: &mut Pace) -> Vec<Ranked<T>> {
         let mut all = self.heap.into_vec();
         let len = all.len();
         pace.sort(&mut all, 0..len, Ranked::cmp).await;

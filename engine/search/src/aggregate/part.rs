@@ -16,7 +16,7 @@ use reprise_keyspace::data::pace::Pace;
 use super::held::{Row, spend};
 use crate::expression::Value;
 
-pub const INVALID: CommandError = CommandError::fixed("ERR A node's reply is not valid");
+pub(crate) const INVALID: CommandError = CommandError::fixed("ERR A node's reply is not valid");
 
 const NULL: u8 = 0;
 const NUMBER: u8 = 1;
@@ -31,19 +31,19 @@ const CHUNK_BYTES: usize = 8 << 10;
 const DEPTH_MAX: usize = 8;
 
 #[derive(Default)]
-pub struct PartWriter {
+pub(crate) struct PartWriter {
     chunks: Output,
     count: usize,
     open: Vec<u8>,
 }
 
 impl PartWriter {
-    pub fn count(&mut self, count: usize) {
+    pub(crate) fn count(&mut self, count: usize) {
         self.value(&Value::Number(count as f64));
     }
 
     /// Writes the values as a list.
-    pub async fn row(&mut self, row: &[Value], pace: &mut Pace) {
+    pub(crate) async fn row(&mut self, row: &[Value], pace: &mut Pace) {
         let before = self.open.len();
         self.head(LIST, row.len());
         row.iter().for_each(|value| self.value(value));
@@ -53,7 +53,7 @@ impl PartWriter {
         }
     }
 
-    pub fn value(&mut self, value: &Value) {
+    pub(crate) fn value(&mut self, value: &Value) {
         for value in value.walk() {
             match value {
                 Value::Null => self.open.push(NULL),
@@ -83,20 +83,20 @@ impl PartWriter {
         self.count += 1;
     }
 
-    pub fn reply(mut self, out: &mut Output) {
+    pub(crate) fn reply(mut self, out: &mut Output) {
         self.end_chunk();
         out.array(self.count);
         out.append(self.chunks);
     }
 }
 
-pub struct PartReader<'a> {
+pub(crate) struct PartReader<'a> {
     /// The next one is last.
     chunks: Vec<&'a [u8]>,
 }
 
 impl<'a> PartReader<'a> {
-    pub fn new(part: &'a [u8]) -> Result<PartReader<'a>, CommandError> {
+    pub(crate) fn new(part: &'a [u8]) -> Result<PartReader<'a>, CommandError> {
         let chunks = RawReply(part).array().ok_or(INVALID)?.into_iter().rev();
         let mut chunks: Vec<_> =
             (chunks.map(RawReply::bulk).collect::<Option<_>>()).ok_or(INVALID)?;
@@ -104,11 +104,11 @@ impl<'a> PartReader<'a> {
         Ok(PartReader { chunks })
     }
 
-    pub fn is_at_end(&self) -> bool {
+    pub(crate) fn is_at_end(&self) -> bool {
         self.chunks.is_empty()
     }
 
-    pub async fn next(&mut self, pace: &mut Pace) -> Result<Value, CommandError> {
+    pub(crate) async fn next(&mut self, pace: &mut Pace) -> Result<Value, CommandError> {
         let mut chunk = self.chunks.pop().ok_or(INVALID)?;
         let value = read_value(&mut chunk, 0).ok_or(INVALID)?;
         self.chunks
@@ -117,13 +117,13 @@ impl<'a> PartReader<'a> {
         Ok(value)
     }
 
-    pub async fn count(&mut self, pace: &mut Pace) -> Result<usize, CommandError> {
+    pub(crate) async fn count(&mut self, pace: &mut Pace) -> Result<usize, CommandError> {
         let count = self.next(pace).await?.to_number().ok_or(INVALID)?;
         Ok((count as u32) as usize)
     }
 
     /// Reads a row with `len` values.
-    pub async fn row(&mut self, len: usize, pace: &mut Pace) -> Result<Row, CommandError> {
+    pub(crate) async fn row(&mut self, len: usize, pace: &mut Pace) -> Result<Row, CommandError> {
         let row = self.next(pace).await?.into_items();
         row.filter(|row| row.len() == len).ok_or(INVALID)
     }

@@ -23,7 +23,7 @@ use super::results::Results;
 
 /// What a run takes from the server.
 #[derive(Clone, Copy)]
-pub struct Settings {
+pub(crate) struct Settings {
     pub groups_max: usize,
     pub results_max: usize,
     /// For random samples.
@@ -31,13 +31,13 @@ pub struct Settings {
 }
 
 impl Settings {
-    pub const UNLIMITED: Settings = Settings {
+    pub(crate) const UNLIMITED: Settings = Settings {
         groups_max: usize::MAX,
         results_max: usize::MAX,
         seed: 0,
     };
 
-    pub fn of(d: &mut Data<'_>, plan: &Plan) -> Settings {
+    pub(crate) fn of(d: &mut Data<'_>, plan: &Plan) -> Settings {
         Settings {
             groups_max: d.config.search_max_aggregate_groups as usize,
             results_max: d.config.search_max_aggregate_results as usize,
@@ -59,7 +59,7 @@ enum Stage<'a> {
     Limit { skip: usize, take: usize },
 }
 
-pub struct Pipeline<'a> {
+pub(crate) struct Pipeline<'a> {
     plan: &'a Plan,
     /// The stages that are not finished.
     stages: VecDeque<Stage<'a>>,
@@ -72,7 +72,7 @@ pub struct Pipeline<'a> {
 
 impl<'a> Pipeline<'a> {
     /// With all steps.
-    pub fn new(plan: &'a Plan, settings: Settings) -> Pipeline<'a> {
+    pub(crate) fn new(plan: &'a Plan, settings: Settings) -> Pipeline<'a> {
         let stage = |step: &'a PipelineStep| match step {
             PipelineStep::Apply(formula, slot) => Stage::Apply(formula, *slot),
             PipelineStep::Filter(formula) => Stage::Filter(formula),
@@ -96,7 +96,7 @@ impl<'a> Pipeline<'a> {
     }
 
     /// With the steps of a shard.
-    pub fn of_shard(plan: &'a Plan, settings: Settings) -> Pipeline<'a> {
+    pub(crate) fn of_shard(plan: &'a Plan, settings: Settings) -> Pipeline<'a> {
         let mut pipeline = Pipeline::new(plan, settings);
         pipeline
             .stages
@@ -109,14 +109,14 @@ impl<'a> Pipeline<'a> {
     }
 
     /// With the steps that follow those of the shards.
-    pub fn of_parts(plan: &'a Plan, settings: Settings) -> Pipeline<'a> {
+    pub(crate) fn of_parts(plan: &'a Plan, settings: Settings) -> Pipeline<'a> {
         let mut pipeline = Pipeline::new(plan, settings);
         pipeline.stages.drain(..pipeline.steps_on_single_rows());
         pipeline
     }
 
     /// Limits its memory by the allowance of its command, too.
-    pub fn within(self, allowance: &Allowance) -> Pipeline<'a> {
+    pub(crate) fn within(self, allowance: &Allowance) -> Pipeline<'a> {
         let held = Held::within(allowance);
         Pipeline { held, ..self }
     }
@@ -127,7 +127,7 @@ impl<'a> Pipeline<'a> {
     }
 
     /// How many more hits need rows; the rest are only [counted](Pipeline::count).
-    pub fn wanted(&self) -> usize {
+    pub(crate) fn wanted(&self) -> usize {
         match (self.stages.iter()).find(|stage| !matches!(stage, Stage::Apply(..))) {
             Some(Stage::Limit { take: 0, .. }) => 0,
             Some(Stage::Limit { skip, take }) => skip.saturating_add(*take),
@@ -135,12 +135,12 @@ impl<'a> Pipeline<'a> {
         }
     }
 
-    pub fn count(&mut self, hits: usize) {
+    pub(crate) fn count(&mut self, hits: usize) {
         self.total += hits;
     }
 
     /// Takes the row of a hit.
-    pub async fn add(&mut self, row: Row, pace: &mut Pace) -> Outcome {
+    pub(crate) async fn add(&mut self, row: Row, pace: &mut Pace) -> Outcome {
         self.total += 1;
         self.pass(row, pace).await
     }
@@ -212,7 +212,7 @@ impl<'a> Pipeline<'a> {
         Ok(())
     }
 
-    pub async fn finish(mut self, pace: &mut Pace) -> Result<Results, CommandError> {
+    pub(crate) async fn finish(mut self, pace: &mut Pace) -> Result<Results, CommandError> {
         while !self.stages.is_empty() {
             self.finish_stage(pace).await?;
         }
@@ -228,7 +228,7 @@ impl<'a> Pipeline<'a> {
     }
 
     /// Ends the pipeline of a shard: writes the total, then the groups or rows.
-    pub async fn write(mut self, part: &mut PartWriter, pace: &mut Pace) -> Outcome {
+    pub(crate) async fn write(mut self, part: &mut PartWriter, pace: &mut Pace) -> Outcome {
         part.count(self.total);
         self.stages.drain(..self.steps_on_single_rows());
         if !matches!(self.stages.front(), Some(Stage::Group(_))) {
@@ -244,7 +244,7 @@ impl<'a> Pipeline<'a> {
     }
 
     /// Takes what the pipeline of a shard has written.
-    pub async fn read(&mut self, part: &mut PartReader<'_>, pace: &mut Pace) -> Outcome {
+    pub(crate) async fn read(&mut self, part: &mut PartReader<'_>, pace: &mut Pace) -> Outcome {
         self.total += part.count(pace).await?;
         if let Some(Stage::Group(groups)) = self.stages.front_mut() {
             return groups.read(part, &mut self.held, pace).await;

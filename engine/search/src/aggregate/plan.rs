@@ -23,7 +23,7 @@ use crate::schema::{Definition, KeyType};
 use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, quoting};
 
 /// The property that holds a hit's score.
-pub const SCORE: &[u8] = b"__score";
+pub(crate) const SCORE: &[u8] = b"__score";
 
 /// As in Redis, a SORTBY gives this many rows unless something says otherwise.
 const SORTED_ROWS: usize = 10;
@@ -33,7 +33,7 @@ const SAMPLE_MAX: usize = 1000;
 /// All expressions of a plan have at most this many bytes.
 const EXPRESSION_BYTES_MAX: usize = 256 << 10;
 
-pub struct Plan {
+pub(crate) struct Plan {
     /// What is in each slot of the row of a hit.
     pub origins: Vec<Origin>,
     pub steps: Vec<PipelineStep>,
@@ -41,7 +41,7 @@ pub struct Plan {
     pub columns: Vec<Column>,
 }
 
-pub enum PipelineStep {
+pub(crate) enum PipelineStep {
     /// With the slot of its result.
     Apply(Formula, usize),
     Filter(Formula),
@@ -57,11 +57,11 @@ pub enum PipelineStep {
 }
 
 /// An expression with the slots of its properties.
-pub struct Formula(Expression, Vec<usize>);
+pub(crate) struct Formula(Expression, Vec<usize>);
 
 impl Formula {
     /// The formula's value, if that can be computed within `memory` bytes.
-    pub async fn evaluate(
+    pub(crate) async fn evaluate(
         &self,
         row: &[Value],
         memory: usize,
@@ -75,7 +75,7 @@ impl Formula {
 
 /// A slot that is shown.
 #[derive(Clone)]
-pub struct Column {
+pub(crate) struct Column {
     /// A text.
     name: Value,
     slot: usize,
@@ -91,7 +91,7 @@ enum Shown {
 }
 
 /// The names and values that these columns show of a row.
-pub fn shown_values<'a>(
+pub(crate) fn shown_values<'a>(
     columns: &'a [Column],
     row: &'a [Value],
 ) -> impl Iterator<Item = (&'a Value, &'a Value)> {
@@ -109,7 +109,7 @@ pub fn shown_values<'a>(
 }
 
 /// What a plan depends on besides its steps.
-pub struct Context<'a> {
+pub(crate) struct Context<'a> {
     pub definition: &'a Definition,
     pub request: &'a Request<'a>,
     /// The name of each [measure](Origin::Measure) that has one, and whether it is shown without being loaded.
@@ -119,7 +119,7 @@ pub struct Context<'a> {
 }
 
 impl Plan {
-    pub fn new(clauses: &Clauses<'_>, context: &Context<'_>) -> Result<Plan, CommandError> {
+    pub(crate) fn new(clauses: &Clauses<'_>, context: &Context<'_>) -> Result<Plan, CommandError> {
         let mut planner = Planner {
             context,
             plan: Plan {
@@ -146,11 +146,11 @@ impl Plan {
     }
 
     /// What the names of the columns add to each row of a reply.
-    pub fn name_bytes(&self) -> usize {
+    pub(crate) fn name_bytes(&self) -> usize {
         self.columns.iter().map(|it| it.name.memory()).sum()
     }
 
-    pub fn draws_samples(&self) -> bool {
+    pub(crate) fn draws_samples(&self) -> bool {
         let is_sample = |reducer: &Reducer| matches!(reducer, Reducer::RandomSample(..));
         (self.steps.iter()).any(
             |step| matches!(step, PipelineStep::Group(it) if it.reducers.iter().any(is_sample)),

@@ -18,7 +18,7 @@ use super::plan::{Column, shown_values};
 use crate::expression::Value;
 
 /// A reducer, with the slots of its arguments.
-pub enum Reducer {
+pub(crate) enum Reducer {
     Count,
     Statistic(Statistic, usize),
     CountDistinct(usize),
@@ -31,7 +31,7 @@ pub enum Reducer {
 }
 
 #[derive(Clone, Copy)]
-pub enum Statistic {
+pub(crate) enum Statistic {
     Sum,
     Min,
     Max,
@@ -39,7 +39,7 @@ pub enum Statistic {
     Deviation,
 }
 
-pub struct Collect {
+pub(crate) struct Collect {
     pub columns: Vec<Column>,
     pub is_distinct: bool,
     pub order: Vec<SortBy>,
@@ -48,7 +48,7 @@ pub struct Collect {
 }
 
 /// What a reducer has seen of one group.
-pub enum State {
+pub(crate) enum State {
     Moments(Moments),
     Distinct(BTreeSet<Value>),
     Numbers(Vec<f64>),
@@ -58,7 +58,7 @@ pub enum State {
 }
 
 /// Numbers for random samples.
-pub struct Draws {
+pub(crate) struct Draws {
     pub seed: u64,
     pub count: u64,
 }
@@ -71,7 +71,7 @@ impl Draws {
 }
 
 impl Reducer {
-    pub fn new_state(&self) -> State {
+    pub(crate) fn new_state(&self) -> State {
         match self {
             Reducer::Count | Reducer::Statistic(..) => State::Moments(Moments::NONE),
             Reducer::CountDistinct(_) | Reducer::ToList(_) => State::Distinct(BTreeSet::new()),
@@ -84,7 +84,7 @@ impl Reducer {
     }
 
     /// Adds a row to a state.
-    pub async fn add(
+    pub(crate) async fn add(
         &self,
         state: &mut State,
         row: &[Value],
@@ -131,7 +131,7 @@ impl Reducer {
     }
 
     /// Adds what [`State::write`] has written.
-    pub async fn read(
+    pub(crate) async fn read(
         &self,
         state: &mut State,
         part: &mut PartReader<'_>,
@@ -152,7 +152,7 @@ impl Reducer {
         }
     }
 
-    pub async fn finish(&self, state: State, pace: &mut Pace) -> Value {
+    pub(crate) async fn finish(&self, state: State, pace: &mut Pace) -> Value {
         let mut values = Vec::new();
         match (state, self) {
             (State::Moments(moments), Reducer::Statistic(which, _)) => {
@@ -241,7 +241,7 @@ impl State {
     }
 
     /// Writes its inputs, each as a list of a key's values and a value; then null.
-    pub async fn write(self, part: &mut PartWriter, pace: &mut Pace) {
+    pub(crate) async fn write(self, part: &mut PartWriter, pace: &mut Pace) {
         let input =
             |key: SortKey, value| Vec::from_iter(key.into_iter().map(|it| it.value).chain([value]));
         match self {
@@ -287,7 +287,7 @@ async fn quantile(mut numbers: Vec<f64>, share: f64, pace: &mut Pace) -> f64 {
 
 /// What the statistics of some numbers follow from.
 #[derive(Clone, Copy)]
-pub struct Moments {
+pub(crate) struct Moments {
     count: f64,
     sum: f64,
     min: f64,

@@ -11,7 +11,7 @@ use super::plan::{Column, shown_values};
 use crate::expression::{Value, number_text};
 
 #[derive(Default)]
-pub struct Results {
+pub(crate) struct Results {
     pub columns: Vec<Column>,
     /// The rows that have not been replied yet.
     pub rows: VecDeque<Row>,
@@ -23,7 +23,7 @@ pub struct Results {
 
 impl Results {
     /// Replies up to `most` rows as FT.AGGREGATE does.
-    pub async fn reply(&mut self, most: usize, out: &mut Output, pace: &mut Pace) {
+    pub(crate) async fn reply(&mut self, most: usize, out: &mut Output, pace: &mut Pace) {
         let count = most.min(self.rows.len());
         if !out.resp3 {
             out.array(1 + count);
@@ -54,7 +54,7 @@ impl Results {
     }
 
     /// Replies the next row as a map.
-    pub async fn reply_row(&mut self, out: &mut Output, pace: &mut Pace) {
+    pub(crate) async fn reply_row(&mut self, out: &mut Output, pace: &mut Pace) {
         let row = self.pop().unwrap_or_default();
         let mut count = 0;
         for _ in shown_values(&self.columns, &row) {
@@ -78,7 +78,7 @@ impl Results {
         free(row, pace).await;
     }
 
-    pub fn pop(&mut self) -> Option<Row> {
+    pub(crate) fn pop(&mut self) -> Option<Row> {
         let row = self.rows.pop_front()?;
         self.memory -= memory_of(&row);
         Some(row)

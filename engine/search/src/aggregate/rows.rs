@@ -21,7 +21,7 @@ use crate::source::{Locator, Source};
 
 /// Where the value of a slot comes from.
 #[derive(Clone)]
-pub enum Origin {
+pub(crate) enum Origin {
     /// A later step.
     Computed,
     Key,
@@ -39,7 +39,7 @@ pub enum Origin {
 
 impl Origin {
     /// The origin of a field which a step uses without a LOAD. As in Redis, the text of a SORTABLE one is then normalised.
-    pub fn of_unloaded(definition: &Definition, name: &[u8]) -> Origin {
+    pub(crate) fn of_unloaded(definition: &Definition, name: &[u8]) -> Origin {
         match definition.field_number(name) {
             Some(at)
                 if definition.key_type == KeyType::Hash && is_sortable_text(definition, at) =>
@@ -51,7 +51,7 @@ impl Origin {
     }
 
     /// The origin of a field's first value.
-    pub fn of_field(definition: &Definition, name: &[u8]) -> Origin {
+    pub(crate) fn of_field(definition: &Definition, name: &[u8]) -> Origin {
         let is_number = |at: &usize| {
             let field = &definition.fields[*at];
             field.kind == FieldKind::Numeric && (field.is_indexed || field.is_sortable)
@@ -74,7 +74,11 @@ fn is_sortable_text(definition: &Definition, at: usize) -> bool {
 }
 
 /// Fills the slots of scores and distances.
-pub fn set_measures(origins: &[Origin], row: &mut Row, measure: impl Fn(usize) -> Option<f64>) {
+pub(crate) fn set_measures(
+    origins: &[Origin],
+    row: &mut Row,
+    measure: impl Fn(usize) -> Option<f64>,
+) {
     for (origin, value) in origins.iter().zip(row) {
         if let Origin::Measure(number) = origin {
             *value = measure(*number).into();
@@ -83,7 +87,7 @@ pub fn set_measures(origins: &[Origin], row: &mut Row, measure: impl Fn(usize) -
 }
 
 /// Makes the rows of some documents, one after the other.
-pub struct Rows<'a, D> {
+pub(crate) struct Rows<'a, D> {
     origins: &'a [Origin],
     view: &'a View,
     finder: &'a Finder,
@@ -96,7 +100,7 @@ pub struct Rows<'a, D> {
 }
 
 impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
-    pub fn new(
+    pub(crate) fn new(
         origins: &'a [Origin],
         (view, finder): (&'a View, &'a Finder),
         (query, plan): (&query::Query, &query::Plan<'_>),
@@ -131,7 +135,7 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
     }
 
     /// The row of the next document, which must exist.
-    pub async fn next(
+    pub(crate) async fn next(
         &mut self,
         allowance: &Allowance,
         pace: &mut Pace,

@@ -33,18 +33,18 @@ const STALLED: CommandError = CommandError::fixed(
 const CHECKED_UNITS: usize = 1 << 14;
 
 /// `None` stands for an empty one.
-pub fn of<'a>(d: &'a Data<'_>) -> Option<&'a Catalog> {
+pub(crate) fn of<'a>(d: &'a Data<'_>) -> Option<&'a Catalog> {
     d.keyspace.store.index(d.db)
 }
 
 /// Changes what is not saved.
-pub fn with<R>(d: &mut Data<'_>, change: impl FnOnce(&mut Catalog) -> R) -> R {
+pub(crate) fn with<R>(d: &mut Data<'_>, change: impl FnOnce(&mut Catalog) -> R) -> R {
     let result = (d.keyspace.store).edit_index(d.db, |catalog, _| change(catalog));
     result.expect("the module is registered")
 }
 
 /// Changes definitions. Unless that fails, these words are journalled: they have to make the same change elsewhere.
-pub fn change<R>(
+pub(crate) fn change<R>(
     d: &mut Data<'_>,
     words: &[&[u8]],
     change: impl FnOnce(&mut Catalog) -> Result<R, CommandError>,
@@ -61,13 +61,13 @@ fn find<'a>(d: &'a Data<'_>, name: &[u8]) -> Result<&'a Entry, CommandError> {
 }
 
 /// The definition of the index with this name or alias.
-pub fn definition(d: &Data<'_>, name: &[u8]) -> Result<Rc<Definition>, CommandError> {
+pub(crate) fn definition(d: &Data<'_>, name: &[u8]) -> Result<Rc<Definition>, CommandError> {
     find(d, name).map(|entry| Rc::clone(entry.definition()))
 }
 
 /// Goes on with the build of an index for about `units` units; returns whether it is built. It fails if there is no memory
 /// for that, unless the command can wait for eviction.
-pub fn build(d: &mut Data<'_>, name: &[u8], units: usize) -> Result<bool, CommandError> {
+pub(crate) fn build(d: &mut Data<'_>, name: &[u8], units: usize) -> Result<bool, CommandError> {
     let entry = find(d, name)?;
     if entry.is_built() {
         return Ok(true);
@@ -88,14 +88,14 @@ pub fn build(d: &mut Data<'_>, name: &[u8], units: usize) -> Result<bool, Comman
 }
 
 /// Whether the build of an index waits for memory that eviction does not free.
-pub fn is_stalled(d: &Data<'_>, entry: &Entry) -> bool {
+pub(crate) fn is_stalled(d: &Data<'_>, entry: &Entry) -> bool {
     !(entry.is_built()
         || d.keyspace.memory.evicts
         || d.keyspace.has_room_for_indexes(d.config.maxmemory))
 }
 
 /// See `Definitions::is_building`.
-pub fn is_building(store: &Store, db: usize) -> bool {
+pub(crate) fn is_building(store: &Store, db: usize) -> bool {
     (store.index::<Catalog>(db)).is_some_and(|it| it.entries().any(|entry| !entry.is_built()))
 }
 
@@ -103,7 +103,7 @@ pub fn is_building(store: &Store, db: usize) -> bool {
 ///
 /// While the index is being built, this does a step of that instead, and the command is executed again. So its handler
 /// must have had no effect before.
-pub fn query(
+pub(crate) fn query(
     d: &mut Data<'_>,
     name: &[u8],
     timeout_ms: Option<u64>,
@@ -142,13 +142,13 @@ pub fn query(
 }
 
 /// See `Definitions::upkeep`.
-pub fn upkeep(store: &mut Store, db: usize, now: Now, upkeep: Upkeep) -> bool {
+pub(crate) fn upkeep(store: &mut Store, db: usize, now: Now, upkeep: Upkeep) -> bool {
     let step = |it: &mut Catalog, table: &_| it.upkeep(table, now.mono_ms(), upkeep);
     store.edit_index(db, step) == Some(true)
 }
 
 /// The command that drops a temporary index which has expired, with its keys.
-pub fn due(store: &Store, db: usize, _: Now) -> Option<Command> {
+pub(crate) fn due(store: &Store, db: usize, _: Now) -> Option<Command> {
     let name = store.index::<Catalog>(db)?.expired()?;
     Some(alloc::vec![b"FT.DROPINDEX".into(), name.to_vec()])
 }

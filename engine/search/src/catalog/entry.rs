@@ -18,7 +18,7 @@ use crate::vector::{DamagedGraph, GraphReader, VectorIndex};
 /// Above this many vectors that wait for their links, each write links one: a query compares with all of them.
 const UNLINKED_MAX: usize = 8192;
 
-pub struct Entry {
+pub(crate) struct Entry {
     pub name: Name,
     pub index: SearchIndex,
     scan: Option<Scan>,
@@ -98,23 +98,23 @@ impl Entry {
         }
     }
 
-    pub fn definition(&self) -> &Rc<Definition> {
+    pub(crate) fn definition(&self) -> &Rc<Definition> {
         self.index.definition()
     }
 
     /// Whether the index has all keys.
-    pub fn is_built(&self) -> bool {
+    pub(crate) fn is_built(&self) -> bool {
         self.scan.is_none()
     }
 
     /// The share of the keys that have been scanned.
-    pub fn progress(&self) -> f64 {
+    pub(crate) fn progress(&self) -> f64 {
         const END: f64 = (1u64 << 32) as f64;
         (self.scan).map_or(1.0, |scan| (scan.position >> 32) as f64 / END)
     }
 
     /// The number of vectors that are in no graph yet.
-    pub fn unlinked(&self) -> usize {
+    pub(crate) fn unlinked(&self) -> usize {
         self.index.vectors().map(|(_, it)| it.unlinked()).sum()
     }
 
@@ -162,7 +162,7 @@ impl Entry {
     }
 
     /// Keeps a chunk of a field's graph until the keys are there.
-    pub fn add_graph_chunk(&mut self, field: &[u8], chunk: &[u8]) {
+    pub(crate) fn add_graph_chunk(&mut self, field: &[u8], chunk: &[u8]) {
         if self
             .graphs
             .last()
@@ -181,7 +181,7 @@ impl Entry {
     }
 
     /// The chunks of a graph that was loaded, and is not in its field yet.
-    pub fn saved_graph(&self, field: &[u8]) -> Option<&[Rc<[u8]>]> {
+    pub(crate) fn saved_graph(&self, field: &[u8]) -> Option<&[Rc<[u8]>]> {
         let graph = self.graphs.iter().find(|graph| *graph.field == *field)?;
         Some(&graph.chunks)
     }
@@ -222,7 +222,7 @@ impl Entry {
         }
     }
 
-    pub fn accounted(&self) -> usize {
+    pub(crate) fn accounted(&self) -> usize {
         self.accounted
     }
 

@@ -25,18 +25,18 @@ pub(super) struct Expiry {
 }
 
 impl Expiry {
-    pub fn add(&mut self, entry: &Entry) {
+    pub(crate) fn add(&mut self, entry: &Entry) {
         if entry.definition().temporary_s.is_some() {
             self.checks.insert((entry.check_ms, Rc::clone(&entry.name)));
             self.is_due = false;
         }
     }
 
-    pub fn remove(&mut self, entry: &Entry) {
+    pub(crate) fn remove(&mut self, entry: &Entry) {
         self.is_due &= !(self.checks).remove(&(entry.check_ms, Rc::clone(&entry.name)));
     }
 
-    pub fn advance(
+    pub(crate) fn advance(
         &mut self,
         entries: &mut BTreeMap<Name, Entry>,
         now_ms: u64,
@@ -74,13 +74,13 @@ impl Expiry {
 
 impl Catalog {
     /// A temporary index that had expired at the last background step, and has not been used since.
-    pub fn expired(&self) -> Option<&Name> {
+    pub(crate) fn expired(&self) -> Option<&Name> {
         let (_, name) = self.expiry.checks.first().filter(|_| self.expiry.is_due)?;
         (self.named(name)?.used_ms.get() < self.expiry.now_ms).then_some(name)
     }
 
     /// The temporary indexes to which this node has written of late.
-    pub fn lately_written(&self, now_ms: u64) -> impl Iterator<Item = &Name> {
+    pub(crate) fn lately_written(&self, now_ms: u64) -> impl Iterator<Item = &Name> {
         let names = self.expiry.checks.iter().map(|(_, name)| name);
         names.filter(move |name| {
             let written_ms = self.named(name).and_then(|entry| entry.written_ms);

@@ -20,10 +20,11 @@ use reprise_keyspace::store::{Hasher, Index, Object, Table};
 use reprise_value::mover::Mover;
 use reprise_value::siphash::siphash;
 
-pub use access::{
-    build, change, definition, due, info, is_building, is_stalled, of, query, upkeep, with,
+pub use access::info;
+pub(crate) use access::{
+    build, change, definition, due, is_building, is_stalled, of, query, upkeep, with,
 };
-pub use entry::Entry;
+pub(crate) use entry::Entry;
 
 use crate::aggregate::Cursors;
 use crate::schema::Definition;
@@ -34,15 +35,15 @@ use expiry::Expiry;
 use prefixes::Prefixes;
 
 /// The name of an index or an alias.
-pub type Name = Rc<[u8]>;
+pub(crate) type Name = Rc<[u8]>;
 
 /// What a name in a map takes beside its bytes.
 const NAME_BYTES: usize = 64;
 
-pub const UNKNOWN_INDEX: CommandError = CommandError::fixed("Unknown index name");
+pub(crate) const UNKNOWN_INDEX: CommandError = CommandError::fixed("Unknown index name");
 
 /// All indexes of a database, with their aliases.
-pub struct Catalog {
+pub(crate) struct Catalog {
     hasher: Hasher,
     entries: BTreeMap<Name, Entry>,
     /// The name of the index for which each stands.
@@ -65,7 +66,7 @@ pub struct Catalog {
 }
 
 impl Catalog {
-    pub fn new(hasher: &Hasher) -> Catalog {
+    pub(crate) fn new(hasher: &Hasher) -> Catalog {
         Catalog {
             hasher: *hasher,
             entries: BTreeMap::new(),
@@ -82,27 +83,27 @@ impl Catalog {
         }
     }
 
-    pub fn boxed(hasher: &Hasher) -> Box<dyn Index> {
+    pub(crate) fn boxed(hasher: &Hasher) -> Box<dyn Index> {
         Box::new(Catalog::new(hasher))
     }
 
     /// In the order of their names.
-    pub fn entries(&self) -> impl ExactSizeIterator<Item = &Entry> {
+    pub(crate) fn entries(&self) -> impl ExactSizeIterator<Item = &Entry> {
         self.entries.values()
     }
 
     /// The index with this name, which is no alias.
-    pub fn named(&self, name: &[u8]) -> Option<&Entry> {
+    pub(crate) fn named(&self, name: &[u8]) -> Option<&Entry> {
         self.entries.get(name)
     }
 
     /// The index with this name or alias.
-    pub fn find(&self, name: &[u8]) -> Option<&Entry> {
+    pub(crate) fn find(&self, name: &[u8]) -> Option<&Entry> {
         (self.named(name)).or_else(|| self.named(self.aliases.get(name)?))
     }
 
     /// Each alias with the name of its index.
-    pub fn aliases(&self) -> impl Iterator<Item = (&Name, &Name)> {
+    pub(crate) fn aliases(&self) -> impl Iterator<Item = (&Name, &Name)> {
         self.aliases.iter()
     }
 
@@ -112,7 +113,7 @@ impl Catalog {
     }
 
     /// Adds an index. With `scans` it will get the keys that exist, too.
-    pub fn create(&mut self, definition: Definition, scans: bool) -> Outcome {
+    pub(crate) fn create(&mut self, definition: Definition, scans: bool) -> Outcome {
         if self.find(&definition.name).is_some() {
             return Err(CommandError::fixed("Index already exists"));
         }
@@ -126,7 +127,7 @@ impl Catalog {
     }
 
     /// Changes the definition of an index, by its name or alias: its synonyms, or further fields.
-    pub fn redefine(
+    pub(crate) fn redefine(
         &mut self,
         name: &[u8],
         change: impl FnOnce(&mut Definition) -> Outcome,
@@ -142,7 +143,7 @@ impl Catalog {
     }
 
     /// Drops an index, if there is one with this name, and its aliases.
-    pub fn drop_index(&mut self, name: &[u8]) {
+    pub(crate) fn drop_index(&mut self, name: &[u8]) {
         let Some(entry) = self.entries.remove(name) else {
             return;
         };
@@ -158,7 +159,7 @@ impl Catalog {
     }
 
     /// Lets an alias stand for an index, whatever it stood for before.
-    pub fn set_alias(&mut self, alias: &[u8], index: &[u8]) -> Outcome {
+    pub(crate) fn set_alias(&mut self, alias: &[u8], index: &[u8]) -> Outcome {
         let unknown = CommandError::fixed("Unknown index name (or name is an alias itself)");
         let index = Rc::clone(&self.named(index).ok_or(unknown)?.name);
         if self.named(alias).is_some() {
@@ -170,19 +171,19 @@ impl Catalog {
         Ok(())
     }
 
-    pub fn has_alias(&self, alias: &[u8]) -> bool {
+    pub(crate) fn has_alias(&self, alias: &[u8]) -> bool {
         self.aliases.contains_key(alias)
     }
 
     /// False if there is none.
-    pub fn remove_alias(&mut self, alias: &[u8]) -> bool {
+    pub(crate) fn remove_alias(&mut self, alias: &[u8]) -> bool {
         let was_there = self.aliases.remove(alias).is_some();
         self.bytes -= usize::from(was_there) * (NAME_BYTES + alias.len());
         was_there
     }
 
     /// Adds an index for existing keys, in the place of any other with its name. An equal one stays.
-    pub fn restore(&mut self, definition: Definition) -> Outcome {
+    pub(crate) fn restore(&mut self, definition: Definition) -> Outcome {
         if (self.named(&definition.name)).is_some_and(|old| **old.definition() == definition) {
             return Ok(());
         }
@@ -192,7 +193,7 @@ impl Catalog {
     }
 
     /// Takes the definitions of another catalog in the place of its own.
-    pub fn adopt(&mut self, other: Catalog) -> Outcome {
+    pub(crate) fn adopt(&mut self, other: Catalog) -> Outcome {
         for alias in Vec::from_iter(self.aliases.keys().cloned()) {
             self.remove_alias(&alias);
         }
@@ -208,7 +209,7 @@ impl Catalog {
     }
 
     /// Advances the version by a command that has changed the definitions.
-    pub fn note_change(&mut self, words: &[&[u8]]) {
+    pub(crate) fn note_change(&mut self, words: &[&[u8]]) {
         if !self.hasher.by_slot() {
             return;
         }
@@ -220,20 +221,20 @@ impl Catalog {
         self.last_change = Some((before, words.iter().map(|it| it.to_vec()).collect()));
     }
 
-    pub fn set_version(&mut self, version: Version) {
+    pub(crate) fn set_version(&mut self, version: Version) {
         if self.hasher.by_slot() {
             (self.version, self.last_change) = (version, None);
         }
     }
 
     /// The one command that leads from a version to the present one, if that is known.
-    pub fn change_since(&self, version: Version) -> Option<&Command> {
+    pub(crate) fn change_since(&self, version: Version) -> Option<&Command> {
         let (before, command) = self.last_change.as_ref()?;
         (*before == version).then_some(command)
     }
 
     /// Changes an index that exists.
-    pub fn edit<R>(&mut self, name: &[u8], change: impl FnOnce(&mut Entry) -> R) -> R {
+    pub(crate) fn edit<R>(&mut self, name: &[u8], change: impl FnOnce(&mut Entry) -> R) -> R {
         let entry = self.entries.get_mut(name).expect("it was found before");
         let result = change(entry);
         entry.settle(&mut self.bytes, &mut self.busy);
@@ -241,7 +242,7 @@ impl Catalog {
     }
 
     /// Does a step of background work; returns whether another can follow at once.
-    pub fn upkeep(&mut self, table: &Table, now_ms: u64, step: Upkeep) -> bool {
+    pub(crate) fn upkeep(&mut self, table: &Table, now_ms: u64, step: Upkeep) -> bool {
         let Upkeep {
             units,
             expires,

@@ -13,14 +13,14 @@ use crate::schema::Definition;
 pub(super) struct Prefixes(BTreeMap<usize, BTreeMap<Box<[u8]>, BTreeSet<Name>>>);
 
 impl Prefixes {
-    pub fn add(&mut self, name: &Name, definition: &Definition) {
+    pub(crate) fn add(&mut self, name: &Name, definition: &Definition) {
         for prefix in shortest(definition) {
             let of_length = self.0.entry(prefix.len()).or_default();
             (of_length.entry(prefix.into()).or_default()).insert(Rc::clone(name));
         }
     }
 
-    pub fn remove(&mut self, name: &Name, definition: &Definition) {
+    pub(crate) fn remove(&mut self, name: &Name, definition: &Definition) {
         for prefix in shortest(definition) {
             let of_length = self.0.get_mut(&prefix.len()).expect("it was added");
             let names = of_length.get_mut(prefix).expect("it was added");
@@ -36,7 +36,7 @@ impl Prefixes {
 
     /// Each of them once.
     #[inline]
-    pub fn covering(&self, key: &[u8]) -> impl Iterator<Item = &Name> {
+    pub(crate) fn covering(&self, key: &[u8]) -> impl Iterator<Item = &Name> {
         (self.0.iter())
             .map_while(|(len, of_length)| Some(of_length.get(key.get(..*len)?)))
             .flatten()

@@ -7,7 +7,7 @@ use reprise_keyspace::data::options::is;
 use crate::words::quoting;
 
 /// Checks the words of `FT.CONFIG GET|HELP option`. <https://redis.io/commands/ft.config-get/>
-pub fn check(_: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn check(_: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if !is(args[1], "HELP") && !is(args[1], "GET") {
         return Err(quoting("No such configuration action: ", args[1], ""));
     }

@@ -40,7 +40,7 @@ fn has_alias(d: &Data<'_>, alias: &[u8]) -> bool {
 }
 
 /// A command's name without the `_` that it may have in the stream or the file of a Redis.
-pub fn public_name(name: &[u8]) -> &[u8] {
+pub(crate) fn public_name(name: &[u8]) -> &[u8] {
     name.strip_prefix(b"_").unwrap_or(name)
 }
 
@@ -59,14 +59,14 @@ fn begin_scan(d: &mut Data<'_>, name: &[u8]) -> Outcome {
 }
 
 /// `FT.CREATE index [option …] SCHEMA field …`. <https://redis.io/commands/ft.create/>
-pub fn create(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn create(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let definition = Definition::parse(&args[1..])?;
     let scans = !definition.skips_initial_scan;
     catalog::change(d, args, |catalog| catalog.create(definition, scans))?;
     begin_scan(d, args[1])
 }
 
-pub fn create_if_absent(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn create_if_absent(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     match find(d, args[1]) {
         Some(_) => ok(d),
         None => create(d, args),
@@ -74,7 +74,7 @@ pub fn create_if_absent(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `FT.ALTER index [SKIPINITIALSCAN] SCHEMA ADD field …`. <https://redis.io/commands/ft.alter/>
-pub fn alter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn alter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let fields = added_fields(args)?;
     catalog::change(d, args, |catalog| {
         catalog.redefine(args[1], |definition| definition.add_fields(fields))
@@ -82,7 +82,7 @@ pub fn alter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     begin_scan(d, args[1])
 }
 
-pub fn alter_if_absent(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn alter_if_absent(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let name = match added_fields(args)? {
         [_, keyword, name, ..] if is(keyword, "AS") => Some(name),
         fields => fields.first(),
@@ -108,7 +108,7 @@ fn added_fields<'a>(args: &'a [&'a [u8]]) -> Result<&'a [&'a [u8]], CommandError
 }
 
 /// `FT._LIST`. <https://redis.io/commands/ft._list/>
-pub fn list(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn list(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key_rights = d.key_rights(args);
     let entries = (catalog::of(d).into_iter().flat_map(Catalog::entries))
         .filter(|entry| rights::permits(&key_rights, entry.definition(), READ));
@@ -137,7 +137,7 @@ fn takes_keys_along(entry: Option<&Entry>, args: &[&[u8]]) -> Option<bool> {
 }
 
 /// See `Definitions::deletes_keys`.
-pub fn deletes_keys(store: &Store, db: usize, args: &[&[u8]]) -> bool {
+pub(crate) fn deletes_keys(store: &Store, db: usize, args: &[&[u8]]) -> bool {
     let entry = store.index::<Catalog>(db).and_then(|it| it.find(args[1]));
     takes_keys_along(entry, args) == Some(true)
 }
@@ -146,7 +146,7 @@ pub fn deletes_keys(store: &Store, db: usize, args: &[&[u8]]) -> bool {
 ///
 /// Keys are deleted in steps, each journalled by itself, and the index goes when it is empty. A shard that is asked for its
 /// part only deletes.
-pub fn drop_index(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn drop_index(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let scope = Scope::take(d);
     let entry = find(d, args[1]);
     let deletes = takes_keys_along(entry, args).ok_or(CommandError::fixed("Unknown argument"))?;
@@ -167,7 +167,7 @@ pub fn drop_index(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     ok(d)
 }
 
-pub fn drop_if_present(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn drop_if_present(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     match find(d, args[1]) {
         Some(_) => drop_index(d, args),
         None => ok(d),
@@ -206,14 +206,14 @@ fn delete_some(d: &mut Data<'_>, name: &[u8]) -> Result<bool, CommandError> {
 }
 
 /// `FT.ALIASADD alias index`. <https://redis.io/commands/ft.aliasadd/>
-pub fn alias_add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn alias_add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     match has_alias(d, args[1]) {
         true => Err(CommandError::fixed("Alias already exists")),
         false => alias_update(d, args),
     }
 }
 
-pub fn alias_add_if_absent(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn alias_add_if_absent(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     match has_alias(d, args[1]) {
         true => ok(d),
         false => alias_update(d, args),
@@ -221,13 +221,13 @@ pub fn alias_add_if_absent(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `FT.ALIASUPDATE alias index`. <https://redis.io/commands/ft.aliasupdate/>
-pub fn alias_update(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn alias_update(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     catalog::change(d, args, |catalog| catalog.set_alias(args[1], args[2]))?;
     ok(d)
 }
 
 /// `FT.ALIASDEL alias`. <https://redis.io/commands/ft.aliasdel/>
-pub fn alias_del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn alias_del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     catalog::change(d, args, |catalog| match catalog.remove_alias(args[1]) {
         true => Ok(()),
         false => Err(CommandError::fixed("Alias does not exist")),
@@ -235,7 +235,7 @@ pub fn alias_del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     ok(d)
 }
 
-pub fn alias_del_if_present(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn alias_del_if_present(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     match has_alias(d, args[1]) {
         true => alias_del(d, args),
         false => ok(d),
@@ -243,7 +243,7 @@ pub fn alias_del_if_present(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `FT.ALIASLIST index`.
-pub fn alias_list(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn alias_list(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let catalog = catalog::of(d).ok_or(UNKNOWN_INDEX)?;
     let index = &catalog.named(args[1]).ok_or(UNKNOWN_INDEX)?.name;
     let own = catalog.aliases().filter(|(_, of)| *of == index);

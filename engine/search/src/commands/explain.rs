@@ -8,14 +8,14 @@ use alloc::vec::Vec;
 use super::search::Search;
 use crate::catalog;
 
-pub fn explain(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn explain(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let text = explanation(d, args)?;
     d.out.bulk(&text);
     Ok(())
 }
 
 /// FT.EXPLAINCLI: the explanation of a query, line by line.
-pub fn explain_cli(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn explain_cli(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let text = explanation(d, args)?;
     let lines = text.split(|byte| *byte == b'\n');
     d.out.array(lines.clone().count());

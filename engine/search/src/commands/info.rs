@@ -53,7 +53,7 @@ struct Report {
 }
 
 /// `FT.INFO index`. <https://redis.io/commands/ft.info/>
-pub fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let scope = Scope::take(d);
     let entry = catalog::of(d).and_then(|catalog| catalog.find(args[1]));
     let entry = entry.ok_or(UNKNOWN_INDEX)?;
@@ -89,7 +89,7 @@ async fn count(view: &View, pace: &mut Pace) -> u64 {
 }
 
 /// See [`query::Merge`].
-pub fn merge(
+pub(crate) fn merge(
     d: &mut Data<'_>,
     args: &[&[u8]],
     parts: Vec<Bytes>,

@@ -1,13 +1,13 @@
 //! The commands.
 
 mod config;
-pub mod create;
+pub(crate) mod create;
 mod explain;
 mod info;
 mod profile;
-pub mod rows;
-pub mod search;
-pub mod sync;
+pub(crate) mod rows;
+pub(crate) mod search;
+pub(crate) mod sync;
 mod tagvals;
 
 use alloc::boxed::Box;
@@ -25,7 +25,7 @@ use crate::{aggregate, spelling};
 const INVALID_PART: CommandError = CommandError::fixed("ERR A node's reply is not valid");
 
 /// Makes a query's reply from the parts of all shards.
-pub fn merge(
+pub(crate) fn merge(
     d: &mut Data<'_>,
     args: &[&[u8]],
     parts: Vec<Bytes>,

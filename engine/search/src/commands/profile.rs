@@ -45,7 +45,7 @@ impl<'a> Profiled<'a> {
     }
 }
 
-pub fn profile(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn profile(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let profiled = Profiled::parse(args)?;
     if profiled.is_search {
         let search = Search::parse(profiled.words, &*catalog::definition(d, args[1])?, d.config)?;
@@ -108,7 +108,7 @@ fn run(
     )
 }
 
-pub fn merge(
+pub(crate) fn merge(
     d: &mut Data<'_>,
     args: &[&[u8]],
     parts: Vec<Bytes>,

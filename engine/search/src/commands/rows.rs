@@ -9,7 +9,7 @@ use super::{config, create, explain, info, profile, search, sync, tagvals};
 use crate::spelling::{self, dictionaries};
 use crate::{aggregate, suggest, synonyms};
 
-pub const COMMANDS: &[ModuleCommand] = module_commands! {
+pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft._aliasaddifnx" 3 [WRITE DENYOOM] [WRITE "search"] [] [DEFINES] create::alias_add_if_absent
         => "FT._ALIASADDIFNX" "2.0.0" "O(1)" "Like FT.ALIASADD, unless the alias exists. Redis sends it to replicas."
         "alias index=string";

@@ -28,7 +28,7 @@ use crate::saved;
 
 const NAME: &[u8] = b"FT._SYNC";
 
-pub fn version(store: &Store, db: usize) -> Version {
+pub(crate) fn version(store: &Store, db: usize) -> Version {
     (store.index::<Catalog>(db)).map_or_else(Version::default, |catalog| catalog.version)
 }
 
@@ -40,7 +40,7 @@ fn command(action: &str, versions: &[Version]) -> Command {
         .collect()
 }
 
-pub fn question(store: &Store, db: usize, now: Now) -> Command {
+pub(crate) fn question(store: &Store, db: usize, now: Now) -> Command {
     let catalog = store.index::<Catalog>(db).into_iter();
     let written = catalog.flat_map(|catalog| catalog.lately_written(now.mono_ms()));
     let mut words = command("ASK", &[]);
@@ -48,7 +48,7 @@ pub fn question(store: &Store, db: usize, now: Now) -> Command {
     words
 }
 
-pub fn update(store: &Store, db: usize, from: Version) -> Command {
+pub(crate) fn update(store: &Store, db: usize, from: Version) -> Command {
     let catalog: &Catalog = store.index(db).expect("it has a version");
     if let Some(change) = catalog.change_since(from) {
         return [command("NEXT", &[from]), change.clone()].concat();
@@ -62,11 +62,11 @@ pub fn update(store: &Store, db: usize, from: Version) -> Command {
 }
 
 /// The command that only sets the version.
-pub fn set_version(version: Version) -> Command {
+pub(crate) fn set_version(version: Version) -> Command {
     command("SET", &[version])
 }
 
-pub fn sync(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn sync(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let parse = |text| Version::parse(text).ok_or(CommandError::SYNTAX);
     let own = version(&d.keyspace.store, d.db);
     match (&args[1].to_ascii_uppercase()[..], &args[2..]) {

@@ -13,7 +13,7 @@ use crate::catalog;
 use crate::index::{Postings, Stored};
 use crate::query::View;
 
-pub fn tagvals(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn tagvals(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let field = catalog::definition(d, args[1])?.field_number(args[2]);
     let field = field.ok_or(CommandError::fixed("No such field"))?;
     catalog::query(d, args[1], None, async move |view, _, out, pace| {
@@ -49,7 +49,7 @@ async fn is_shown(view: &View, field: usize, postings: &Postings, pace: &mut Pac
     false
 }
 
-pub async fn merge(
+pub(crate) async fn merge(
     parts: Vec<Bytes>,
     mut out: Output,
     mut pace: Pace,

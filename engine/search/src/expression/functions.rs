@@ -14,10 +14,10 @@ use super::{Handled, Value, time};
 use crate::text::lower_case;
 
 /// `matched_terms()` gives at most this many terms.
-pub const MATCHED_TERMS_MAX: usize = 100;
+pub(crate) const MATCHED_TERMS_MAX: usize = 100;
 
 #[derive(Debug)]
-pub struct Function {
+pub(crate) struct Function {
     pub name: &'static str,
     arguments: RangeInclusive<usize>,
     body: Body,
@@ -81,11 +81,11 @@ static FUNCTIONS: [Function; 32] = [
 ];
 
 impl Function {
-    pub fn named(name: &[u8]) -> Option<&'static Function> {
+    pub(crate) fn named(name: &[u8]) -> Option<&'static Function> {
         (FUNCTIONS.iter()).find(|it| it.name.as_bytes().eq_ignore_ascii_case(name))
     }
 
-    pub fn check_count(&self, count: usize) -> Outcome {
+    pub(crate) fn check_count(&self, count: usize) -> Outcome {
         let expected = match self.arguments.clone().into_inner() {
             _ if self.arguments.contains(&count) => return Ok(()),
             (least, usize::MAX) => format!("at least {least}"),

@@ -3,7 +3,7 @@
 use super::{Expression, Value};
 
 /// An expression on the first line. The other lines are the values of its properties.
-pub fn evaluate(input: &[u8]) {
+pub(crate) fn evaluate(input: &[u8]) {
     let mut lines = input.split(|byte| *byte == b'\n');
     let parameter = |name: &[u8]| Some(Value::text(name));
     let Ok(expression) = Expression::parse(lines.next().unwrap_or_default(), &parameter) else {

@@ -4,7 +4,7 @@
 //! suit it gives null, and null is neither true nor false, as in SQL.
 
 mod functions;
-pub mod fuzz;
+pub(crate) mod fuzz;
 mod parse;
 #[cfg(test)]
 mod tests;
@@ -22,14 +22,14 @@ use reprise_keyspace::data::pace::BYTES_PER_UNIT;
 use smallvec::SmallVec;
 
 use functions::Function;
-pub use functions::MATCHED_TERMS_MAX;
-pub use value::{Value, number_text};
+pub(crate) use functions::MATCHED_TERMS_MAX;
+pub(crate) use value::{Value, number_text};
 
 /// The property that holds the name of a document's key.
-pub const KEY: &[u8] = b"__key";
+pub(crate) const KEY: &[u8] = b"__key";
 
 /// The property from which `matched_terms()` takes its list.
-pub const MATCHED_TERMS: &[u8] = b"matched_terms()";
+pub(crate) const MATCHED_TERMS: &[u8] = b"matched_terms()";
 
 /// An expression may read and write this many bytes for one row.
 const HANDLED_BYTES_MAX: usize = 64 << 20;
@@ -38,11 +38,11 @@ const TOO_MUCH_TEXT: CommandError =
     CommandError::fixed("The expression handles more than 64 MB of text for one row");
 
 /// Finds the value of `$name`.
-pub type Parameters<'a> = &'a dyn Fn(&[u8]) -> Option<Value>;
+pub(crate) type Parameters<'a> = &'a dyn Fn(&[u8]) -> Option<Value>;
 
 /// A parsed expression.
 #[derive(Clone, Debug, Default)]
-pub struct Expression {
+pub(crate) struct Expression {
     operations: Vec<Operation>,
     properties: Vec<Box<[u8]>>,
 }
@@ -100,13 +100,13 @@ impl Handled {
 
 impl Expression {
     /// The names of the properties that it reads, each once.
-    pub fn properties(&self) -> &[Box<[u8]>] {
+    pub(crate) fn properties(&self) -> &[Box<[u8]>] {
         &self.properties
     }
 
     /// The expression's value, and the units of work that were done. `property` gets an index into
     /// [`Expression::properties`].
-    pub fn evaluate<'v>(
+    pub(crate) fn evaluate<'v>(
         &self,
         property: impl Fn(usize) -> &'v Value,
     ) -> Result<(Value, usize), CommandError> {
@@ -114,7 +114,7 @@ impl Expression {
     }
 
     /// Like `evaluate`, within about `memory` bytes.
-    pub fn evaluate_within<'v>(
+    pub(crate) fn evaluate_within<'v>(
         &self,
         memory: usize,
         property: impl Fn(usize) -> &'v Value,
@@ -200,7 +200,7 @@ fn compare(left: &Value, right: &Value) -> Option<Ordering> {
 
 /// The FILTER of an index: which of the keys with its prefixes it covers.
 #[derive(Clone, Debug)]
-pub struct KeyFilter {
+pub(crate) struct KeyFilter {
     text: Box<[u8]>,
     expression: Expression,
 }
@@ -215,7 +215,7 @@ impl Deref for KeyFilter {
 }
 
 impl KeyFilter {
-    pub fn parse(text: &[u8]) -> Result<KeyFilter, CommandError> {
+    pub(crate) fn parse(text: &[u8]) -> Result<KeyFilter, CommandError> {
         let expression = Expression::parse(text, &|_| None)?;
         Ok(KeyFilter {
             text: text.into(),
@@ -224,7 +224,7 @@ impl KeyFilter {
     }
 
     /// Whether the filter is true for a key, whose fields `field` finds by name.
-    pub fn accepts(&self, key: &[u8], field: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> bool {
+    pub(crate) fn accepts(&self, key: &[u8], field: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> bool {
         let values = Vec::from_iter(self.expression.properties.iter().map(|name| match &**name {
             KEY => Value::text(key),
             name => field(name).map(|text| Value::text(&text)).into(),

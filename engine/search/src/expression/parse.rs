@@ -47,7 +47,10 @@ const OPERATORS: [(&str, Operator, u8); 14] = [
 const OPERAND: u8 = 8;
 
 impl Expression {
-    pub fn parse(text: &[u8], parameters: Parameters<'_>) -> Result<Expression, CommandError> {
+    pub(crate) fn parse(
+        text: &[u8],
+        parameters: Parameters<'_>,
+    ) -> Result<Expression, CommandError> {
         if text.len() > TEXT_BYTES_MAX {
             return Err(TOO_LONG);
         }

@@ -28,36 +28,36 @@ fn seconds(time: DateTime, offset: Offset) -> Option<f64> {
 }
 
 /// The start of its minute, hour or day.
-pub fn start_of<const SECONDS: i64>(time: f64) -> Option<f64> {
+pub(crate) fn start_of<const SECONDS: i64>(time: f64) -> Option<f64> {
     let time = timestamp(time)?.as_second();
     Some((time - time.rem_euclid(SECONDS)) as f64)
 }
 
-pub fn start_of_month(time: f64) -> Option<f64> {
+pub(crate) fn start_of_month(time: f64) -> Option<f64> {
     seconds(date(time)?.first_of_month().into(), Offset::UTC)
 }
 
 /// From 0 for Sunday.
-pub fn day_of_week(time: f64) -> Option<f64> {
+pub(crate) fn day_of_week(time: f64) -> Option<f64> {
     Some(date(time)?.weekday().to_sunday_zero_offset().into())
 }
 
 /// From 1.
-pub fn day_of_month(time: f64) -> Option<f64> {
+pub(crate) fn day_of_month(time: f64) -> Option<f64> {
     Some(date(time)?.day().into())
 }
 
 /// From 0.
-pub fn day_of_year(time: f64) -> Option<f64> {
+pub(crate) fn day_of_year(time: f64) -> Option<f64> {
     Some((date(time)?.day_of_year() - 1).into())
 }
 
 /// From 0.
-pub fn month_of_year(time: f64) -> Option<f64> {
+pub(crate) fn month_of_year(time: f64) -> Option<f64> {
     Some((date(time)?.month() - 1).into())
 }
 
-pub fn year(time: f64) -> Option<f64> {
+pub(crate) fn year(time: f64) -> Option<f64> {
     Some(date(time)?.year().into())
 }
 
@@ -69,7 +69,7 @@ fn format_of(args: &[Value]) -> Option<Cow<'_, [u8]>> {
 }
 
 /// As C's `strftime`.
-pub fn format(args: &[Value]) -> Option<Value> {
+pub(crate) fn format(args: &[Value]) -> Option<Value> {
     let time = timestamp(args[0].to_number()?)?.to_zoned_datetime(TimeZone::UTC);
     let config = Config::new().custom(PosixCustom::new()).lenient(true);
     let text = BrokenDownTime::from(&time).to_string_with_config(&config, format_of(args)?);
@@ -77,7 +77,7 @@ pub fn format(args: &[Value]) -> Option<Value> {
 }
 
 /// As C's `strptime`, which ignores what follows. A time without a zone is in UTC.
-pub fn parse(args: &[Value]) -> Option<Value> {
+pub(crate) fn parse(args: &[Value]) -> Option<Value> {
     let (mut time, _) = BrokenDownTime::parse_prefix(format_of(args)?, args[0].to_text()?).ok()?;
     if let Some(timestamp) = time.timestamp() {
         return Some((timestamp.as_second() as f64).into());

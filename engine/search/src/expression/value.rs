@@ -14,7 +14,7 @@ const ALLOCATION_BYTES: usize = 24;
 
 /// A value. Clones are cheap. In their order numbers come first, then texts, lists, and null.
 #[derive(Clone, Debug, Default)]
-pub enum Value {
+pub(crate) enum Value {
     Number(f64),
     Text(Rc<[u8]>),
     List(Rc<List>),
@@ -25,7 +25,7 @@ pub enum Value {
 
 /// Several values.
 #[derive(Debug)]
-pub struct List {
+pub(crate) struct List {
     pub items: Vec<Value>,
     /// Names and values alternate.
     pub is_map: bool,
@@ -34,16 +34,16 @@ pub struct List {
 }
 
 impl Value {
-    pub fn text(text: &[u8]) -> Value {
+    pub(crate) fn text(text: &[u8]) -> Value {
         Value::Text(text.into())
     }
 
-    pub fn list(items: Vec<Value>) -> Value {
+    pub(crate) fn list(items: Vec<Value>) -> Value {
         Value::several(items, false)
     }
 
     /// `items` are names and values in turn.
-    pub fn map(items: Vec<Value>) -> Value {
+    pub(crate) fn map(items: Vec<Value>) -> Value {
         Value::several(items, true)
     }
 
@@ -56,12 +56,12 @@ impl Value {
         }))
     }
 
-    pub fn is_null(&self) -> bool {
+    pub(crate) fn is_null(&self) -> bool {
         matches!(self, Value::Null)
     }
 
     /// The memory that it would take if it shared nothing. That also bounds its length in a reply.
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         let heap = match self {
             Value::Number(_) | Value::Null => 0,
             Value::Text(text) => text.len() + ALLOCATION_BYTES,
@@ -71,7 +71,7 @@ impl Value {
     }
 
     /// The items of a list; any other value is its own only item.
-    pub fn items(&self) -> &[Value] {
+    pub(crate) fn items(&self) -> &[Value] {
         match self {
             Value::List(list) if !list.is_map => &list.items,
             _ => slice::from_ref(self),
@@ -79,7 +79,7 @@ impl Value {
     }
 
     /// The items of a list or a map. They are copied only if it is shared.
-    pub fn into_items(self) -> Option<Vec<Value>> {
+    pub(crate) fn into_items(self) -> Option<Vec<Value>> {
         let Value::List(list) = self else {
             return None;
         };
@@ -87,7 +87,7 @@ impl Value {
     }
 
     /// A number, or a text that is one.
-    pub fn to_number(&self) -> Option<f64> {
+    pub(crate) fn to_number(&self) -> Option<f64> {
         /// No longer text is taken for a number, so that this takes constant time.
         const LONGEST: usize = 512;
         match self {
@@ -98,7 +98,7 @@ impl Value {
     }
 
     /// A text, or the digits of a number.
-    pub fn to_text(&self) -> Option<Cow<'_, [u8]>> {
+    pub(crate) fn to_text(&self) -> Option<Cow<'_, [u8]>> {
         match self {
             Value::Number(number) => Some(number_text(*number).into()),
             Value::Text(text) => Some(Cow::Borrowed(text)),
@@ -107,7 +107,7 @@ impl Value {
     }
 
     /// The value's truth as a condition; null has none.
-    pub fn truth(&self) -> Option<bool> {
+    pub(crate) fn truth(&self) -> Option<bool> {
         match self {
             Value::Number(number) => Some(*number != 0.0),
             Value::Text(text) => Some(!text.is_empty()),
@@ -117,7 +117,7 @@ impl Value {
     }
 
     /// This value and all that are in it, each list before its items.
-    pub fn walk(&self) -> impl Iterator<Item = &Value> {
+    pub(crate) fn walk(&self) -> impl Iterator<Item = &Value> {
         let mut open: SmallVec<_, 4> = SmallVec::from_iter([slice::from_ref(self).iter()]);
         core::iter::from_fn(move || {
             loop {
@@ -190,7 +190,7 @@ impl PartialEq for Value {
 impl Eq for Value {}
 
 /// A number as Redis shows it in aggregations: an integer with all its digits, any other as C's `%.12g`.
-pub fn number_text(number: f64) -> Vec<u8> {
+pub(crate) fn number_text(number: f64) -> Vec<u8> {
     let mut text = Vec::new();
     match number.abs() < i64::MAX as f64 && number as i64 as f64 == number {
         true => write_i64(&mut text, number as i64),

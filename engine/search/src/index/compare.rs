@@ -7,7 +7,7 @@ use super::{Document, Item, SearchIndex};
 impl SearchIndex {
     /// Panics unless both have the same documents. With their [invariants](SearchIndex::invariants), they then give the
     /// same answers.
-    pub fn assert_same(&self, fresh: &SearchIndex) {
+    pub(crate) fn assert_same(&self, fresh: &SearchIndex) {
         assert_eq!(self.len(), fresh.len(), "the numbers of documents differ");
         for (id, own) in self.documents.iter() {
             let key = own.key.escape_ascii();

@@ -22,7 +22,7 @@ const LENGTH_UNIT: f64 = 1.0 / 65536.0;
 
 /// The documents of an index, and what finds them. A clone shares all pages, blocks and nodes.
 #[derive(Clone)]
-pub struct Contents {
+pub(crate) struct Contents {
     pub definition: Rc<Definition>,
     pub documents: Slots<Document>,
     /// The words of all TEXT fields, and after them their stems and sounds.
@@ -57,7 +57,7 @@ pub(super) struct Totals {
 
 /// The value by which a field is sorted.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum SortValue<'a> {
+pub(crate) enum SortValue<'a> {
     Missing,
     Number(f64),
     Text(&'a [u8]),
@@ -65,7 +65,7 @@ pub enum SortValue<'a> {
 
 impl Totals {
     /// Counts a document in, or with -1, out.
-    pub fn count(&mut self, document: &Document, sign: isize) {
+    pub(crate) fn count(&mut self, document: &Document, sign: isize) {
         self.length += sign as i128 * (f64::from(document.length) / LENGTH_UNIT) as i128;
         self.bytes += sign * document.memory() as isize;
         self.with_extras += sign * isize::from(document.extras.is_some());
@@ -74,7 +74,7 @@ impl Totals {
 }
 
 impl FieldIndex {
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         match self {
             FieldIndex::Elsewhere => 0,
             FieldIndex::Tags(tags) => tags.memory(),
@@ -114,11 +114,11 @@ impl Contents {
     }
 
     /// The number of documents, also those that have expired.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.documents.len()
     }
 
-    pub fn find(&self, key: &[u8]) -> Option<DocumentId> {
+    pub(crate) fn find(&self, key: &[u8]) -> Option<DocumentId> {
         let hash = siphash(self.secret, key);
         (self.keys.iter_from(&(hash, 0)))
             .map_while(|(entry, ())| (entry.0 == hash).then_some(entry.1))
@@ -126,16 +126,16 @@ impl Contents {
     }
 
     #[inline]
-    pub fn document(&self, id: DocumentId) -> &Document {
+    pub(crate) fn document(&self, id: DocumentId) -> &Document {
         self.documents.at(id)
     }
 
-    pub fn key(&self, id: DocumentId) -> &Rc<[u8]> {
+    pub(crate) fn key(&self, id: DocumentId) -> &Rc<[u8]> {
         &self.document(id).key
     }
 
     /// The tags of a field, if it is a TAG field.
-    pub fn tags(&self, field: usize) -> Option<&Dictionary> {
+    pub(crate) fn tags(&self, field: usize) -> Option<&Dictionary> {
         match &self.fields[field] {
             FieldIndex::Tags(tags) => Some(tags),
             _ => None,
@@ -143,7 +143,7 @@ impl Contents {
     }
 
     /// The numbers of a field, if it is a NUMERIC or GEO field.
-    pub fn numbers(&self, field: usize) -> Option<&Numbers> {
+    pub(crate) fn numbers(&self, field: usize) -> Option<&Numbers> {
         match &self.fields[field] {
             FieldIndex::Numbers(numbers) => Some(numbers),
             _ => None,
@@ -151,14 +151,14 @@ impl Contents {
     }
 
     /// The words of all TEXT fields in order, each with the number of its documents.
-    pub fn words(&self) -> impl Iterator<Item = (&[u8], usize)> {
+    pub(crate) fn words(&self) -> impl Iterator<Item = (&[u8], usize)> {
         (self.text.iter_from(b""))
             .take_while(|(word, _)| word.first() != Some(&DERIVED))
             .map(|(word, id)| (word, self.text.term(id).postings.len()))
     }
 
     /// Whether the index has the values by which a field is sorted. Otherwise they have to be read from the keys.
-    pub fn has_sort_values(&self, field: usize) -> bool {
+    pub(crate) fn has_sort_values(&self, field: usize) -> bool {
         let field = &self.definition.fields[field];
         match field.kind {
             FieldKind::Numeric => true,
@@ -168,27 +168,32 @@ impl Contents {
     }
 
     /// The first value of [such a field](Contents::has_sort_values), unless it expires before a time.
-    pub fn sort_value(&self, id: DocumentId, field: usize, due_before: u64) -> SortValue<'_> {
+    pub(crate) fn sort_value(
+        &self,
+        id: DocumentId,
+        field: usize,
+        due_before: u64,
+    ) -> SortValue<'_> {
         let value = self.document(id).live_value(field, due_before);
         (value.numbers().first().copied().map(SortValue::Number))
             .or_else(|| value.terms()?.sort_text().map(SortValue::Text))
             .unwrap_or(SortValue::Missing)
     }
 
-    pub fn mean_length(&self) -> f64 {
+    pub(crate) fn mean_length(&self) -> f64 {
         self.totals.length as f64 * LENGTH_UNIT / self.len().max(1) as f64
     }
 
     /// If not, no document expires.
-    pub fn may_have_deadlines(&self) -> bool {
+    pub(crate) fn may_have_deadlines(&self) -> bool {
         self.totals.with_extras > 0
     }
 
-    pub fn has_timed_fields(&self) -> bool {
+    pub(crate) fn has_timed_fields(&self) -> bool {
         self.totals.with_timed_fields > 0
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.table_memory()
             + self.text.memory()
             + self.field_bytes
@@ -355,7 +360,7 @@ impl Contents {
     }
 
     /// Frees about `budget` blocks that no clone has; returns whether the rest can be dropped at once.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         let budget = &mut budget.max(1);
         let free_document = |document: &mut Document, budget: &mut usize| {
             *budget = budget.saturating_sub(1 + document.values().len());

@@ -10,14 +10,14 @@ use super::slots::Slots;
 use crate::text::Word;
 
 /// The number of a term in its dictionary, for as long as a document has it.
-pub type TermId = u32;
+pub(crate) type TermId = u32;
 
 /// A leaf of a tree has at most this many entries.
 pub(super) const LEAF_ENTRIES: usize = 32;
 
 /// The terms of an index's text, or the tags of one field, each with a number and its postings.
 #[derive(Clone, Default)]
-pub struct Dictionary {
+pub(crate) struct Dictionary {
     numbers: OrderedMap<Word, TermId>,
     terms: Slots<Term>,
     postings: usize,
@@ -26,7 +26,7 @@ pub struct Dictionary {
 }
 
 #[derive(Clone)]
-pub struct Term {
+pub(crate) struct Term {
     pub word: Word,
     pub postings: Postings,
     /// For a stem, how many of its documents also have it as a word.
@@ -37,26 +37,29 @@ pub struct Term {
 
 impl Dictionary {
     /// The number of terms.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.terms.len()
     }
 
     /// The number of all their postings.
-    pub fn postings(&self) -> usize {
+    pub(crate) fn postings(&self) -> usize {
         self.postings
     }
 
-    pub fn find(&self, word: &[u8]) -> Option<TermId> {
+    pub(crate) fn find(&self, word: &[u8]) -> Option<TermId> {
         self.numbers.get(word).copied()
     }
 
     #[inline]
-    pub fn term(&self, id: TermId) -> &Term {
+    pub(crate) fn term(&self, id: TermId) -> &Term {
         self.terms.at(id)
     }
 
     /// The terms from this one on, in order.
-    pub fn iter_from(&self, first: &[u8]) -> impl Iterator<Item = (&[u8], TermId)> + use<'_> {
+    pub(crate) fn iter_from(
+        &self,
+        first: &[u8],
+    ) -> impl Iterator<Item = (&[u8], TermId)> + use<'_> {
         (self.numbers.iter_from(&Word::from(first))).map(|(word, id)| (&word[..], *id))
     }
 
@@ -156,7 +159,7 @@ impl Dictionary {
         }
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.bytes + self.terms.memory() + self.len() * size_of::<(Word, TermId)>() * 3 / 2
     }
 

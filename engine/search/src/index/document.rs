@@ -12,7 +12,7 @@ use super::dictionary::TermId;
 
 /// An indexed key.
 #[derive(Clone)]
-pub struct Document {
+pub(crate) struct Document {
     pub key: Rc<[u8]>,
     /// Where two keys differ in this number, it orders them as [`key_order`](crate::query::key_order) does.
     pub order: u64,
@@ -39,7 +39,7 @@ pub(super) struct Extras {
 
 /// The value of a field.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub enum Stored {
+pub(crate) enum Stored {
     #[default]
     Missing,
 
@@ -54,17 +54,17 @@ impl Document {
         self.values.as_deref().unwrap_or_default()
     }
 
-    pub fn value(&self, field: usize) -> &Stored {
+    pub(crate) fn value(&self, field: usize) -> &Stored {
         self.values().get(field).unwrap_or(&Stored::Missing)
     }
 
-    pub fn payload(&self) -> Option<&[u8]> {
+    pub(crate) fn payload(&self) -> Option<&[u8]> {
         self.extras.as_ref()?.payload.as_deref()
     }
 
     /// Whether the key expires before this time.
     #[inline]
-    pub fn is_due(&self, before: u64) -> bool {
+    pub(crate) fn is_due(&self, before: u64) -> bool {
         self.extras.as_ref().is_some_and(|extras| {
             let deadlines = [extras.deadline, extras.last_field_deadline];
             deadlines.into_iter().flatten().any(|at| at < before)
@@ -72,20 +72,20 @@ impl Document {
     }
 
     /// Whether a field expires before this time.
-    pub fn is_field_due(&self, field: usize, before: u64) -> bool {
+    pub(crate) fn is_field_due(&self, field: usize, before: u64) -> bool {
         let deadline = (self.extras.as_ref()).and_then(|it| *it.field_deadlines.get(field)?);
         deadline.is_some_and(|at| at < before)
     }
 
     /// The value of a field, unless that expires before this time.
-    pub fn live_value(&self, field: usize, before: u64) -> &Stored {
+    pub(crate) fn live_value(&self, field: usize, before: u64) -> &Stored {
         match self.is_field_due(field, before) {
             true => &Stored::Missing,
             false => self.value(field),
         }
     }
 
-    pub fn has_timed_fields(&self) -> bool {
+    pub(crate) fn has_timed_fields(&self) -> bool {
         (self.extras.as_ref()).is_some_and(|it| !it.field_deadlines.is_empty())
     }
 
@@ -133,7 +133,7 @@ impl Document {
 }
 
 impl Stored {
-    pub fn numbers(&self) -> &[f64] {
+    pub(crate) fn numbers(&self) -> &[f64] {
         match self {
             Stored::Number(number) => core::slice::from_ref(number),
             Stored::Numbers(numbers) => numbers,
@@ -141,7 +141,7 @@ impl Stored {
         }
     }
 
-    pub fn terms(&self) -> Option<&Terms> {
+    pub(crate) fn terms(&self) -> Option<&Terms> {
         match self {
             Stored::Terms(terms) => Some(terms),
             _ => None,
@@ -149,7 +149,7 @@ impl Stored {
     }
 
     /// The stored field's words or tags.
-    pub fn items(&self) -> impl Iterator<Item = Item> {
+    pub(crate) fn items(&self) -> impl Iterator<Item = Item> {
         self.terms().into_iter().flat_map(Terms::items)
     }
 }
@@ -162,11 +162,11 @@ impl Stored {
 /// items         a varint each: 0 between two values, 2 × term + 1 for a word, 2 × term + 2 for its stem or sound
 /// ```
 #[derive(Clone, Debug, PartialEq)]
-pub struct Terms(Box<[u8]>);
+pub(crate) struct Terms(Box<[u8]>);
 
 /// A part of [`Terms`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Item {
+pub(crate) enum Item {
     /// The next string of a JSON array begins.
     Gap,
     Word(TermId),
@@ -175,7 +175,7 @@ pub enum Item {
 }
 
 impl Item {
-    pub fn term(self) -> Option<TermId> {
+    pub(crate) fn term(self) -> Option<TermId> {
         match self {
             Item::Gap => None,
             Item::Word(id) | Item::Derived(id) => Some(id),
@@ -211,11 +211,11 @@ impl Terms {
     }
 
     /// The text of a SORTABLE field.
-    pub fn sort_text(&self) -> Option<&[u8]> {
+    pub(crate) fn sort_text(&self) -> Option<&[u8]> {
         self.parts().0
     }
 
-    pub fn items(&self) -> impl Iterator<Item = Item> {
+    pub(crate) fn items(&self) -> impl Iterator<Item = Item> {
         let mut rest = self.parts().1;
         core::iter::from_fn(move || {
             Some(match varint::take(&mut rest)? {
@@ -227,7 +227,7 @@ impl Terms {
     }
 
     /// The size of the terms in bytes, which is a measure of the time to read it.
-    pub fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         self.0.len()
     }
 }

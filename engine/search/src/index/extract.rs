@@ -47,7 +47,7 @@ pub(super) struct Extract<'a> {
 impl<'a> Extract<'a> {
     /// # Errors
     /// Says which value does not fit its field.
-    pub fn of(source: Source<'a>, definition: &Definition) -> Result<Extract<'a>, String> {
+    pub(crate) fn of(source: Source<'a>, definition: &Definition) -> Result<Extract<'a>, String> {
         let room = &mut Room(BYTES_MAX);
         let values = definition.fields.iter().map(|field| match source {
             Source::Hash(hash) => of_hash(hash.whole(), field, room),
@@ -187,7 +187,7 @@ fn place(text: &[u8]) -> Result<f64, String> {
 }
 
 /// A position, if it is on the map.
-pub fn position(longitude: f64, latitude: f64) -> Option<Position> {
+pub(crate) fn position(longitude: f64, latitude: f64) -> Option<Position> {
     (longitude.abs() <= LONGITUDE_MAX && latitude.abs() <= LATITUDE_MAX).then_some(Position {
         longitude,
         latitude,

@@ -29,24 +29,24 @@ use reprise_value::copy_on_write::make_mut;
 use reprise_value::hash::Hash;
 use reprise_value::mover::Mover;
 
-pub use contents::{Contents, SortValue};
-pub use dictionary::{Dictionary, TermId};
-pub use document::{Document, Item, Stored};
-pub use extract::position;
+pub(crate) use contents::{Contents, SortValue};
+pub(crate) use dictionary::{Dictionary, TermId};
+pub(crate) use document::{Document, Item, Stored};
+pub(crate) use extract::position;
 use extract::{Extract, Extracted};
-pub use postings::{Posting, Postings, gallop};
-pub use terms::{sort_text, sound_term, stem_term};
+pub(crate) use postings::{Posting, Postings, gallop};
+pub(crate) use terms::{sort_text, sound_term, stem_term};
 
 use crate::schema::{Definition, FieldKind};
 use crate::source::Source;
 use crate::vector::VectorIndex;
 
 /// The number of a document in its index.
-pub type DocumentId = u32;
+pub(crate) type DocumentId = u32;
 
 /// One index: the keys that its definition covers, by the values of their fields. Clones are cheap.
 #[derive(Clone)]
-pub struct SearchIndex {
+pub(crate) struct SearchIndex {
     contents: Rc<Contents>,
     /// With the numbers of their fields.
     vectors: Vec<(usize, VectorIndex)>,
@@ -56,7 +56,7 @@ pub struct SearchIndex {
 
 /// The writes whose keys were left out because a value did not fit its field.
 #[derive(Clone, Debug, Default)]
-pub struct Failures {
+pub(crate) struct Failures {
     pub count: u64,
     /// The reason, and the beginning of the key.
     pub last: Option<(String, Vec<u8>)>,
@@ -64,7 +64,7 @@ pub struct Failures {
 
 /// Figures for FT.INFO.
 #[derive(Clone, Copy, Debug)]
-pub struct Statistics {
+pub(crate) struct Statistics {
     /// Words and stems.
     pub terms: usize,
     /// Postings of words, stems, tags and numbers.
@@ -87,7 +87,7 @@ impl Deref for SearchIndex {
 
 impl SearchIndex {
     /// An empty one. `secret` is the store's key for hashing.
-    pub fn new(definition: Rc<Definition>, secret: (u64, u64)) -> SearchIndex {
+    pub(crate) fn new(definition: Rc<Definition>, secret: (u64, u64)) -> SearchIndex {
         let mut index = SearchIndex {
             contents: Rc::new(Contents::new(Rc::clone(&definition), secret)),
             vectors: Vec::new(),
@@ -99,7 +99,7 @@ impl SearchIndex {
     }
 
     /// Takes a definition with further fields, or with other synonyms. For the fields, all keys have to be put again.
-    pub fn redefine(&mut self, definition: Rc<Definition>) {
+    pub(crate) fn redefine(&mut self, definition: Rc<Definition>) {
         for (at, field) in definition.fields.iter().enumerate() {
             if let FieldKind::Vector(options) = &field.kind
                 && self.vector(at).is_none()
@@ -111,17 +111,17 @@ impl SearchIndex {
         make_mut(&mut self.contents).redefine(definition);
     }
 
-    pub fn definition(&self) -> &Rc<Definition> {
+    pub(crate) fn definition(&self) -> &Rc<Definition> {
         &self.contents.definition
     }
 
-    pub fn contains(&self, key: &[u8]) -> bool {
+    pub(crate) fn contains(&self, key: &[u8]) -> bool {
         self.find(key).is_some()
     }
 
     /// A key was written: indexes it if the definition covers it, and otherwise forgets it. `deadline` is when it expires,
     /// in Unix milliseconds. Returns about the units of work that it took.
-    pub fn put(&mut self, key: &[u8], value: &Object, deadline: Option<u64>) -> usize {
+    pub(crate) fn put(&mut self, key: &[u8], value: &Object, deadline: Option<u64>) -> usize {
         if !self.definition.covers(key) {
             return 1;
         }
@@ -151,7 +151,7 @@ impl SearchIndex {
     }
 
     /// A key is gone. Returns about the units of work that it took.
-    pub fn remove(&mut self, key: &[u8]) -> usize {
+    pub(crate) fn remove(&mut self, key: &[u8]) -> usize {
         let Some(id) = (self.definition.covers(key).then(|| self.find(key))).flatten() else {
             return LOOKUP;
         };
@@ -168,14 +168,14 @@ impl SearchIndex {
     }
 
     /// A key's expiry was set or removed.
-    pub fn set_deadline(&mut self, key: &[u8], deadline: Option<u64>) {
+    pub(crate) fn set_deadline(&mut self, key: &[u8], deadline: Option<u64>) {
         if let Some(id) = (self.definition.covers(key).then(|| self.find(key))).flatten() {
             make_mut(&mut self.contents).set_deadline(id, deadline);
         }
     }
 
     /// Defragmentation has come to a key. While a query holds a clone, nothing moves.
-    pub fn defrag_key(&mut self, key: &[u8], mover: &mut Mover<'_>) {
+    pub(crate) fn defrag_key(&mut self, key: &[u8], mover: &mut Mover<'_>) {
         if let Some((id, contents)) = self.find(key).zip(Rc::get_mut(&mut self.contents)) {
             contents.defrag(id, mover);
         }
@@ -183,12 +183,17 @@ impl SearchIndex {
 
     /// Lets go of the vectors that it shares with a key's hash, so that they can move. [`SearchIndex::defrag_vectors`] must
     /// follow before anything else.
-    pub fn release_vectors(&mut self, key: &[u8], value: &Object) {
+    pub(crate) fn release_vectors(&mut self, key: &[u8], value: &Object) {
         self.each_vector_field(key, Some(value), VectorIndex::release);
     }
 
     /// Takes these vectors again, and moves the key's other vectors and their links.
-    pub fn defrag_vectors(&mut self, key: &[u8], value: Option<&Object>, mover: &mut Mover<'_>) {
+    pub(crate) fn defrag_vectors(
+        &mut self,
+        key: &[u8],
+        value: Option<&Object>,
+        mover: &mut Mover<'_>,
+    ) {
         self.each_vector_field(key, value, |index, id, leaf| index.defrag(id, leaf, mover));
     }
 
@@ -214,26 +219,26 @@ impl SearchIndex {
     }
 
     /// The vectors of a field, if it is a VECTOR field.
-    pub fn vector(&self, field: usize) -> Option<&VectorIndex> {
+    pub(crate) fn vector(&self, field: usize) -> Option<&VectorIndex> {
         (self.vectors.iter()).find_map(|(at, index)| (*at == field).then_some(index))
     }
 
     /// The name and the vectors of each VECTOR field.
-    pub fn vectors(&self) -> impl Iterator<Item = (&[u8], &VectorIndex)> {
+    pub(crate) fn vectors(&self) -> impl Iterator<Item = (&[u8], &VectorIndex)> {
         (self.vectors.iter()).map(|(at, index)| (&self.definition.fields[*at].name[..], index))
     }
 
-    pub fn vectors_mut(&mut self) -> impl Iterator<Item = (&[u8], &mut VectorIndex)> {
+    pub(crate) fn vectors_mut(&mut self) -> impl Iterator<Item = (&[u8], &mut VectorIndex)> {
         let fields = &self.contents.definition.fields;
         (self.vectors.iter_mut()).map(|(at, index)| (&fields[*at].name[..], index))
     }
 
-    pub fn needs_upkeep(&self) -> bool {
+    pub(crate) fn needs_upkeep(&self) -> bool {
         self.vectors.iter().any(|(_, index)| index.needs_upkeep())
     }
 
     /// Does about `units` units of background work; returns how many it has done.
-    pub fn upkeep(&mut self, units: usize) -> usize {
+    pub(crate) fn upkeep(&mut self, units: usize) -> usize {
         let mut used = 0;
         for (_, index) in &mut self.vectors {
             if used < units && index.needs_upkeep() {
@@ -243,11 +248,11 @@ impl SearchIndex {
         used
     }
 
-    pub fn failures(&self) -> &Failures {
+    pub(crate) fn failures(&self) -> &Failures {
         &self.failures
     }
 
-    pub fn statistics(&self) -> Statistics {
+    pub(crate) fn statistics(&self) -> Statistics {
         let fields = 0..self.definition.fields.len();
         let tags = fields.clone().filter_map(|at| self.tags(at));
         let numbers = fields.filter_map(|at| self.numbers(at));
@@ -269,19 +274,19 @@ impl SearchIndex {
     }
 
     /// The index's heap memory, in a time that does not depend on the documents.
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         size_of::<Contents>() + self.definition_bytes + self.contents.memory() + self.vector_bytes()
     }
 
     /// Frees about `budget` blocks that no clone has; returns whether the rest can be dropped at once. Nothing else may be
     /// done with it afterwards.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         Rc::get_mut(&mut self.contents).is_none_or(|contents| contents.free_step(budget))
             && (self.vectors.iter_mut()).all(|(_, index)| index.free_step(budget))
     }
 
     /// Checks the consistency; O(n).
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         self.contents.invariants();
         for (_, index) in &self.vectors {
             index.invariants();

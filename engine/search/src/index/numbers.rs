@@ -10,15 +10,15 @@ use super::dictionary::LEAF_ENTRIES;
 
 /// The numbers of one field with their documents, in order.
 #[derive(Clone, Default)]
-pub struct Numbers(OrderedMap<(u64, DocumentId), ()>);
+pub(crate) struct Numbers(OrderedMap<(u64, DocumentId), ()>);
 
 impl Numbers {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 
     /// The document of each number in a range.
-    pub fn within(
+    pub(crate) fn within(
         &self,
         range: &RangeInclusive<f64>,
     ) -> impl Iterator<Item = DocumentId> + use<'_> {
@@ -45,7 +45,7 @@ impl Numbers {
         }
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.len() * size_of::<(u64, DocumentId)>() * 3 / 2
     }
 

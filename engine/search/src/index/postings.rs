@@ -17,7 +17,7 @@ const BLOCK: usize = 256;
 
 /// A term in a document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Posting {
+pub(crate) struct Posting {
     pub document: DocumentId,
     /// From the highest bit: 20 of the frequency, as in a positive `f32`; [`Posting::has_stem`]; 11 for the fields.
     bits: u32,
@@ -25,10 +25,10 @@ pub struct Posting {
 
 impl Posting {
     /// This many TEXT fields have a bit of their own. The others share the next.
-    pub const OWN_FIELDS: u32 = 10;
+    pub(crate) const OWN_FIELDS: u32 = 10;
     const HAS_STEM: u32 = 1 << 11;
 
-    pub fn new(
+    pub(crate) fn new(
         document: DocumentId,
         frequency: f32,
         fields: TextFields,
@@ -40,7 +40,7 @@ impl Posting {
     }
 
     /// The bits of these fields.
-    pub fn mask(fields: TextFields) -> u32 {
+    pub(crate) fn mask(fields: TextFields) -> u32 {
         let has_others = fields >> Posting::OWN_FIELDS != 0;
         fields as u32 & ((1 << Posting::OWN_FIELDS) - 1)
             | u32::from(has_others) << Posting::OWN_FIELDS
@@ -48,24 +48,24 @@ impl Posting {
 
     /// The sum of the weights of its occurrences, to four digits.
     #[inline]
-    pub fn frequency(self) -> f32 {
+    pub(crate) fn frequency(self) -> f32 {
         f32::from_bits((self.bits & !0xfff) >> 1)
     }
 
     #[inline]
-    pub fn is_in(self, mask: u32) -> bool {
+    pub(crate) fn is_in(self, mask: u32) -> bool {
         self.bits & mask != 0
     }
 
     /// For a stem: whether the document also has it as a word.
-    pub fn has_stem(self) -> bool {
+    pub(crate) fn has_stem(self) -> bool {
         self.bits & Posting::HAS_STEM != 0
     }
 }
 
 /// The documents that have a term, in the order of their numbers.
 #[derive(Clone, Default)]
-pub struct Postings {
+pub(crate) struct Postings {
     form: Form,
     len: u32,
 }
@@ -84,7 +84,7 @@ enum Form {
 type Block = Rc<Vec<Posting>>;
 
 impl Postings {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len as usize
     }
 
@@ -99,17 +99,17 @@ impl Postings {
         }
     }
 
-    pub fn blocks(&self) -> impl Iterator<Item = &[Posting]> {
+    pub(crate) fn blocks(&self) -> impl Iterator<Item = &[Posting]> {
         (0..)
             .map(|at| self.block(at))
             .take_while(|it| !it.is_empty())
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = Posting> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = Posting> {
         self.blocks().flatten().copied()
     }
 
-    pub fn cursor(&self) -> Cursor<'_> {
+    pub(crate) fn cursor(&self) -> Cursor<'_> {
         Cursor {
             postings: self,
             block: 0,
@@ -118,7 +118,7 @@ impl Postings {
     }
 
     /// Inserts a posting, or replaces that of the same document and returns it.
-    pub fn insert(&mut self, posting: Posting) -> Option<Posting> {
+    pub(crate) fn insert(&mut self, posting: Posting) -> Option<Posting> {
         let replaced = match &mut self.form {
             Form::Empty => {
                 self.form = Form::One(posting);
@@ -152,7 +152,7 @@ impl Postings {
     }
 
     /// Removes the posting of a document, which must exist.
-    pub fn remove(&mut self, document: DocumentId) -> Posting {
+    pub(crate) fn remove(&mut self, document: DocumentId) -> Posting {
         self.len -= 1;
         let removed = match &mut self.form {
             Form::Empty => unreachable!("the document has the term"),
@@ -178,7 +178,7 @@ impl Postings {
     }
 
     /// Moves the block that begins with a document, if there is one.
-    pub fn defrag(&mut self, document: DocumentId, mover: &mut Mover<'_>) {
+    pub(crate) fn defrag(&mut self, document: DocumentId, mover: &mut Mover<'_>) {
         let block = match &mut self.form {
             Form::Empty | Form::One(_) => None,
             Form::Few(block) => Some(block),
@@ -196,7 +196,7 @@ impl Postings {
     }
 
     /// The memory, which follows from the length alone, with the room that blocks have on average.
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         match self.len() {
             0 | 1 => 0,
             len => 48 + len * (size_of::<Posting>() + 2),
@@ -204,7 +204,7 @@ impl Postings {
     }
 
     /// Frees up to `budget` blocks that no clone has; returns whether the rest can be dropped at once.
-    pub fn free_step(&mut self, budget: &mut usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: &mut usize) -> bool {
         let Form::Many(blocks) = &mut self.form else {
             return true;
         };
@@ -216,7 +216,7 @@ impl Postings {
         })
     }
 
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         assert_eq!(self.iter().count(), self.len());
         assert!(self.iter().is_sorted_by(|a, b| a.document < b.document));
         assert!(
@@ -279,7 +279,7 @@ fn merge_with_neighbour(blocks: &mut Vec<(DocumentId, Block)>, at: usize) {
 }
 
 /// Looks up documents in rising order.
-pub struct Cursor<'a> {
+pub(crate) struct Cursor<'a> {
     postings: &'a Postings,
     block: usize,
     rest: &'a [Posting],
@@ -288,7 +288,7 @@ pub struct Cursor<'a> {
 impl Cursor<'_> {
     /// The posting of a document, whose number is not below that of the last call.
     #[inline]
-    pub fn seek(&mut self, document: DocumentId) -> Option<Posting> {
+    pub(crate) fn seek(&mut self, document: DocumentId) -> Option<Posting> {
         if self.rest.last().is_none_or(|last| last.document < document) {
             let Form::Many(blocks) = &self.postings.form else {
                 return None;
@@ -310,7 +310,7 @@ impl Cursor<'_> {
 
 /// Like `partition_point`, but faster the nearer that is to the start.
 #[inline]
-pub fn gallop<T>(items: &[T], is_before: impl Fn(&T) -> bool) -> usize {
+pub(crate) fn gallop<T>(items: &[T], is_before: impl Fn(&T) -> bool) -> usize {
     let (mut start, mut end) = (0, 1);
     while end <= items.len() && is_before(&items[end - 1]) {
         (start, end) = (end, 2 * end);

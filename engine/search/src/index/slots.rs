@@ -13,7 +13,7 @@ const PAGE: usize = 256;
 
 /// Items with small numbers, in pages that clones share.
 #[derive(Clone)]
-pub struct Slots<T> {
+pub(crate) struct Slots<T> {
     pages: Vec<Rc<Page<T>>>,
     /// The pages that have room.
     open: OrderedMap<u32, ()>,
@@ -41,41 +41,41 @@ impl<T> Default for Slots<T> {
 }
 
 impl<T: Clone> Slots<T> {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 
     /// All numbers are below this.
-    pub fn end(&self) -> usize {
+    pub(crate) fn end(&self) -> usize {
         (self.pages.last()).map_or(0, |last| (self.pages.len() - 1) * PAGE + last.slots.len())
     }
 
-    pub fn get(&self, number: u32) -> Option<&T> {
+    pub(crate) fn get(&self, number: u32) -> Option<&T> {
         let page = self.pages.get(number as usize / PAGE)?;
         page.slots.get(number as usize % PAGE)?.as_ref()
     }
 
     /// The item with a number that is taken.
     #[inline]
-    pub fn at(&self, number: u32) -> &T {
+    pub(crate) fn at(&self, number: u32) -> &T {
         let slot = &self.pages[number as usize / PAGE].slots[number as usize % PAGE];
         slot.as_ref().expect("the number is taken")
     }
 
-    pub fn at_mut(&mut self, number: u32) -> &mut T {
+    pub(crate) fn at_mut(&mut self, number: u32) -> &mut T {
         let page = make_mut(&mut self.pages[number as usize / PAGE]);
         (page.slots[number as usize % PAGE].as_mut()).expect("the number is taken")
     }
 
     /// An item, to move its blocks; `None` if its page is shared.
-    pub fn unshared(&mut self, number: u32) -> Option<&mut T> {
+    pub(crate) fn unshared(&mut self, number: u32) -> Option<&mut T> {
         let page = Rc::get_mut(&mut self.pages[number as usize / PAGE])?;
         page.slots[number as usize % PAGE].as_mut()
     }
 
     /// Like `unshared`, and moves the page if this is its first item.
     #[expect(clippy::drain_collect, reason = "the new block is the purpose")]
-    pub fn defrag(&mut self, number: u32, mover: &mut Mover<'_>) -> Option<&mut T> {
+    pub(crate) fn defrag(&mut self, number: u32, mover: &mut Mover<'_>) -> Option<&mut T> {
         let (page, at) = (
             Rc::get_mut(&mut self.pages[number as usize / PAGE])?,
             number as usize % PAGE,
@@ -87,17 +87,17 @@ impl<T: Clone> Slots<T> {
     }
 
     /// The items of each page, with their numbers.
-    pub fn pages(&self) -> impl Iterator<Item = impl Iterator<Item = (u32, &T)>> {
+    pub(crate) fn pages(&self) -> impl Iterator<Item = impl Iterator<Item = (u32, &T)>> {
         (self.pages.iter().zip((0..).step_by(PAGE))).map(|(page, first)| {
             (page.slots.iter().zip(first..)).filter_map(|(slot, at)| Some((at, slot.as_ref()?)))
         })
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
         self.pages().flatten()
     }
 
-    pub fn insert(&mut self, item: T) -> u32 {
+    pub(crate) fn insert(&mut self, item: T) -> u32 {
         if self.open.is_empty() {
             self.open.insert(self.pages.len() as u32, ());
             let (slots, taken) = (Vec::new(), 0);
@@ -123,7 +123,7 @@ impl<T: Clone> Slots<T> {
         u32::try_from(number as usize * PAGE + at).expect("memory ends before the numbers do")
     }
 
-    pub fn remove(&mut self, number: u32) -> T {
+    pub(crate) fn remove(&mut self, number: u32) -> T {
         let page = make_mut(&mut self.pages[number as usize / PAGE]);
         let item = (page.slots[number as usize % PAGE].take()).expect("the number is taken");
         if page.taken == PAGE {
@@ -143,13 +143,13 @@ impl<T: Clone> Slots<T> {
     }
 
     /// Without what the items own.
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.slots * size_of::<Option<T>>() + self.pages.len() * (24 + size_of::<Page<T>>())
     }
 
     /// Hands about `budget` items that no clone has to `free`, which says whether one can be dropped. Returns whether
     /// none is left. Nothing else may be done with it afterwards.
-    pub fn free_step(
+    pub(crate) fn free_step(
         &mut self,
         budget: &mut usize,
         free: impl Fn(&mut T, &mut usize) -> bool,
@@ -168,7 +168,7 @@ impl<T: Clone> Slots<T> {
         self.pages.is_empty()
     }
 
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         assert_eq!(self.iter().count(), self.len);
         for (page, number) in self.pages.iter().zip(0..) {
             assert_eq!(page.slots.iter().flatten().count(), page.taken);

@@ -11,14 +11,14 @@ use crate::schema::{Definition, Field, FieldKind, TextFields};
 use crate::text::{DERIVED, Language, Word, lower_case, sound, tokens};
 
 /// The term of the words with this stem, other than the stem itself.
-pub fn stem_term(stem: &[u8]) -> Word {
+pub(crate) fn stem_term(stem: &[u8]) -> Word {
     let mut term = Word::from([DERIVED]);
     term.extend_from_slice_copy(stem);
     term
 }
 
 /// The term of the words that sound like this one.
-pub fn sound_term(word: &[u8]) -> Option<Word> {
+pub(crate) fn sound_term(word: &[u8]) -> Option<Word> {
     Some(stem_term(&stem_term(&sound(word)?)))
 }
 
@@ -78,7 +78,7 @@ pub(super) fn intern(
 }
 
 /// What a TEXT or TAG field with this value is sorted by.
-pub fn sort_text(field: &Field, text: &[u8]) -> Word {
+pub(crate) fn sort_text(field: &Field, text: &[u8]) -> Word {
     let is_case_sensitive = matches!(
         field.kind,
         FieldKind::Tag {
@@ -116,7 +116,7 @@ pub(super) struct Text {
 }
 
 impl Text {
-    pub fn of(
+    pub(crate) fn of(
         (document, values): (DocumentId, &[Stored]),
         definition: &Definition,
         dictionary: &Dictionary,

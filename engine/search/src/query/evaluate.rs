@@ -31,7 +31,7 @@ pub(super) struct Evaluator<'a> {
 
 impl Evaluator<'_> {
     /// The matches of a node, in the order of their documents. They may include keys that are not to be shown.
-    pub async fn matches(
+    pub(crate) async fn matches(
         &mut self,
         plan: &Plan<'_>,
         among: Among<'_>,
@@ -146,7 +146,7 @@ impl Evaluator<'_> {
     }
 
     /// The matches of a term, with its frequency for a score.
-    pub async fn frequencies(
+    pub(crate) async fn frequencies(
         &self,
         term: &Term<'_>,
         among: Among<'_>,

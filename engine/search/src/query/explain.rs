@@ -23,7 +23,7 @@ struct Printer<'a> {
 impl Query {
     /// # Errors
     /// The text is too long.
-    pub fn explain(&self, definition: &Definition) -> Result<Vec<u8>, CommandError> {
+    pub(crate) fn explain(&self, definition: &Definition) -> Result<Vec<u8>, CommandError> {
         let mut printer = Printer {
             query: self,
             definition,

@@ -25,7 +25,7 @@ struct Explanation {
 
 impl View {
     /// A line as a string, or an array of it and the array of its parts.
-    pub async fn explain_score(
+    pub(crate) async fn explain_score(
         &self,
         query: &Query,
         plan: &Plan<'_>,

@@ -11,7 +11,7 @@ pub(super) const CHUNK: usize = 256;
 
 /// A document that matches, with its score.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Match {
+pub(crate) struct Match {
     pub document: DocumentId,
     pub score: f64,
 }
@@ -21,7 +21,7 @@ pub(super) struct Lookup<'a>(pub &'a [Match]);
 
 impl Lookup<'_> {
     #[inline]
-    pub fn score(&mut self, document: DocumentId) -> Option<f64> {
+    pub(crate) fn score(&mut self, document: DocumentId) -> Option<f64> {
         self.0 = &self.0[gallop(self.0, |it| it.document < document)..];
         (self.0.first()).and_then(|it| (it.document == document).then_some(it.score))
     }
@@ -88,7 +88,7 @@ impl Union {
     /// With a match for one in this many documents, a table of all is faster than sorting.
     const DENSE_FROM: usize = 32;
 
-    pub fn new(end: usize, takes_max: bool) -> Union {
+    pub(crate) fn new(end: usize, takes_max: bool) -> Union {
         Union {
             sparse: Vec::new(),
             dense: Vec::new(),
@@ -97,7 +97,7 @@ impl Union {
         }
     }
 
-    pub async fn add(&mut self, matches: &[Match], pace: &mut Pace) {
+    pub(crate) async fn add(&mut self, matches: &[Match], pace: &mut Pace) {
         if self.dense.is_empty()
             && (self.sparse.len() + matches.len()) * Union::DENSE_FROM > self.end
         {
@@ -129,7 +129,7 @@ impl Union {
         *sum = combined(if *sum > 0.0 { *sum } else { 0.0 }, score, self.takes_max);
     }
 
-    pub async fn finish(mut self, pace: &mut Pace) -> Vec<Match> {
+    pub(crate) async fn finish(mut self, pace: &mut Pace) -> Vec<Match> {
         let (mut matches, all) = (Vec::<Match>::new(), 0..self.sparse.len());
         pace.sort(&mut self.sparse, all, |a, b| (a.0, a.1).cmp(&(b.0, b.1)))
             .await;

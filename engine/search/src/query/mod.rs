@@ -28,17 +28,17 @@ use alloc::boxed::Box;
 use core::cmp::Ordering;
 use core::pin::Pin;
 
-pub use matches::Match;
-pub use parse::circle;
-pub use plan::{MatchedTerms, Plan, PlanOperator};
-pub use profile::Profile;
-pub use request::Request;
-pub use score::Scorer;
-pub use tree::{Kind, Nearest, Query, Range};
-pub use view::{Hits, View};
+pub(crate) use matches::Match;
+pub(crate) use parse::circle;
+pub(crate) use plan::{MatchedTerms, Plan, PlanOperator};
+pub(crate) use profile::Profile;
+pub(crate) use request::Request;
+pub(crate) use score::Scorer;
+pub(crate) use tree::{Kind, Nearest, Query, Range};
+pub(crate) use view::{Hits, View};
 
 /// The order of hits that are equal otherwise. It is the same on every node, and has `doc:9` before `doc:10`.
-pub fn key_order(a: &[u8], b: &[u8]) -> Ordering {
+pub(crate) fn key_order(a: &[u8], b: &[u8]) -> Ordering {
     (a.len(), a).cmp(&(b.len(), b))
 }
 

@@ -21,7 +21,7 @@ const EXPANDED_MAX: usize = 1 << 20;
 const COUNTED_MAX: usize = 1024;
 
 /// A node of a query, for one view of an index.
-pub struct Plan<'a> {
+pub(crate) struct Plan<'a> {
     pub step: PlanOperator<'a>,
     pub weight: f64,
     /// About how many documents it matches.
@@ -30,7 +30,7 @@ pub struct Plan<'a> {
     pub matched: Cell<usize>,
 }
 
-pub enum PlanOperator<'a> {
+pub(crate) enum PlanOperator<'a> {
     Term(Term<'a>),
     And(Vec<Plan<'a>>, Proximity),
     Or(Vec<Plan<'a>>),
@@ -41,7 +41,7 @@ pub enum PlanOperator<'a> {
 }
 
 /// What counts as one term for a score: a tag, a word, or all words with one stem.
-pub struct Term<'a> {
+pub(crate) struct Term<'a> {
     pub word: &'a [u8],
     /// At least one. A document's frequency is the highest that it has in them.
     pub lists: SmallVec<List<'a>, 2>,
@@ -52,7 +52,7 @@ pub struct Term<'a> {
 }
 
 #[derive(Clone, Copy)]
-pub struct List<'a> {
+pub(crate) struct List<'a> {
     pub id: TermId,
     pub postings: &'a Postings,
     /// The fields in which the list counts.
@@ -80,7 +80,7 @@ impl<'a> Plan<'a> {
         planner.plan(&query.root, pace).await
     }
 
-    pub fn children(&self) -> &[Plan<'a>] {
+    pub(crate) fn children(&self) -> &[Plan<'a>] {
         match &self.step {
             PlanOperator::And(children, _) | PlanOperator::Or(children) => children,
             PlanOperator::Not(child) | PlanOperator::Optional(child) => {
@@ -327,7 +327,7 @@ fn list_of(dictionary: &Dictionary, id: TermId, fields: TextFields) -> List<'_> 
 }
 
 /// The words that a query looks for, with their stems, expansions and synonyms, but without negated ones.
-pub struct MatchedTerms<'a> {
+pub(crate) struct MatchedTerms<'a> {
     index: &'a Contents,
     language: Language,
     phonetic: TextFields,
@@ -336,7 +336,7 @@ pub struct MatchedTerms<'a> {
 }
 
 impl<'a> MatchedTerms<'a> {
-    pub fn new(index: &'a Contents, query: &Query, plan: &Plan<'_>) -> MatchedTerms<'a> {
+    pub(crate) fn new(index: &'a Contents, query: &Query, plan: &Plan<'_>) -> MatchedTerms<'a> {
         let mut terms = Vec::new();
         plan.visit_words(&mut |list| terms.push((list.id, list.fields)));
         terms.sort_unstable();
@@ -352,7 +352,7 @@ impl<'a> MatchedTerms<'a> {
     }
 
     /// Whether a word of a [token](crate::text::tokens) is one of them in one of these fields.
-    pub fn has(&self, word: &[u8], fields: TextFields) -> bool {
+    pub(crate) fn has(&self, word: &[u8], fields: TextFields) -> bool {
         let has = |term: &[u8]| {
             self.index.text.find(term).is_some_and(|id| {
                 let from = &self.terms[self.terms.partition_point(|it| it.0 < id)..];

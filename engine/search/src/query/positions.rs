@@ -25,7 +25,7 @@ pub(super) struct Positions {
 }
 
 impl Positions {
-    pub fn new(parts: &[Plan<'_>]) -> Positions {
+    pub(crate) fn new(parts: &[Plan<'_>]) -> Positions {
         let mut terms = Vec::new();
         for (at, part) in parts.iter().enumerate() {
             part.visit_words(&mut |list| terms.push((list.id, at, list.fields)));
@@ -39,7 +39,7 @@ impl Positions {
         }
     }
 
-    pub async fn read(
+    pub(crate) async fn read(
         &mut self,
         document: &Document,
         definition: &Definition,
@@ -87,7 +87,7 @@ impl Positions {
     }
 
     /// Whether the parts that the document has are near enough.
-    pub async fn satisfy(&mut self, proximity: Proximity, pace: &mut Pace) -> bool {
+    pub(crate) async fn satisfy(&mut self, proximity: Proximity, pace: &mut Pace) -> bool {
         let lists = Vec::from_iter(self.found.iter().filter(|it| !it.is_empty()));
         let Some(widest) = lists.len().checked_sub(1).filter(|it| *it > 0) else {
             return true;
@@ -118,7 +118,7 @@ impl Positions {
     }
 
     /// The root of the sum of the squares of the least distances of neighbouring parts, rounded down; at least 1.
-    pub fn spread(&self) -> f64 {
+    pub(crate) fn spread(&self) -> f64 {
         let lists = self.found.iter().filter(|it| !it.is_empty());
         let distances = lists
             .clone()

@@ -11,7 +11,7 @@ use super::plan::{Plan, PlanOperator};
 use super::tree::Kind;
 
 /// Gets the plan of the query that runs in a [view](super::View).
-pub struct Profile {
+pub(crate) struct Profile {
     /// LIMITED: a union of terms shows only their number.
     pub is_limited: bool,
     pub resp3: bool,

@@ -12,7 +12,7 @@ use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, quoting};
 
 /// See the module's documentation.
 #[derive(Clone, Debug)]
-pub struct Request<'a> {
+pub(crate) struct Request<'a> {
     pub text: &'a [u8],
     pub dialect: u8,
     pub params: BTreeMap<&'a [u8], &'a [u8]>,
@@ -35,7 +35,7 @@ pub struct Request<'a> {
 
 impl<'a> Request<'a> {
     /// Without any options, and with the defaults of the configuration.
-    pub fn new(text: &'a [u8], config: &DataConfig) -> Request<'a> {
+    pub(crate) fn new(text: &'a [u8], config: &DataConfig) -> Request<'a> {
         Request {
             dialect: config.search_default_dialect as u8,
             default_scorer: Scorer::named(config.search_default_scorer.as_bytes())
@@ -46,7 +46,7 @@ impl<'a> Request<'a> {
     }
 
     /// The same with the defaults of a server that is not configured.
-    pub fn plain(text: &'a [u8]) -> Request<'a> {
+    pub(crate) fn plain(text: &'a [u8]) -> Request<'a> {
         Request {
             text,
             dialect: 1,
@@ -67,7 +67,7 @@ impl<'a> Request<'a> {
     }
 
     /// Reads the next option if it is one of these; returns whether it was.
-    pub fn take_option(&mut self, words: &mut Words<'a>) -> Result<bool, CommandError> {
+    pub(crate) fn take_option(&mut self, words: &mut Words<'a>) -> Result<bool, CommandError> {
         if words.take("DIALECT") {
             self.dialect = match words.next().and_then(parse_i64) {
                 Some(dialect @ 1..=4) => dialect as u8,

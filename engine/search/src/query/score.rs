@@ -12,7 +12,7 @@ const OLD_K1: f64 = 1.2f32 as f64;
 const OLD_B: f64 = 0.5;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Scorer {
+pub(crate) enum Scorer {
     Bm25Std,
     /// Divided by the highest score of all hits.
     Bm25StdNorm,
@@ -42,7 +42,7 @@ const NAMES: [(Scorer, &str); 9] = [
 ];
 
 impl Scorer {
-    pub fn named(name: &[u8]) -> Option<Scorer> {
+    pub(crate) fn named(name: &[u8]) -> Option<Scorer> {
         NAMES.iter().find(|it| is(name, it.1)).map(|it| it.0)
     }
 
@@ -71,7 +71,7 @@ pub(super) struct Scoring {
 }
 
 impl Scoring {
-    pub fn new(scorer: Scorer, index: &Contents) -> Scoring {
+    pub(crate) fn new(scorer: Scorer, index: &Contents) -> Scoring {
         let mean_length = index.mean_length();
         let (fixed, per_length) = match scorer {
             Scorer::Bm25 => (OLD_K1 * (1.0 - OLD_B + OLD_B * mean_length), 0.0),
@@ -88,7 +88,7 @@ impl Scoring {
     }
 
     /// The inverse document frequency of a term that so many documents have.
-    pub fn idf(&self, documents: usize) -> f64 {
+    pub(crate) fn idf(&self, documents: usize) -> f64 {
         let (all, with_term) = (self.documents, documents as f64);
         match self.scorer {
             scorer if scorer.is_standard() => {
@@ -101,7 +101,7 @@ impl Scoring {
 
     /// The score of a term, apart from its idf. `length` gives that of the document.
     #[inline]
-    pub fn of_frequency(&self, frequency: f64, length: impl FnOnce() -> f32) -> f64 {
+    pub(crate) fn of_frequency(&self, frequency: f64, length: impl FnOnce() -> f32) -> f64 {
         match self.scorer {
             Scorer::Bm25Std | Scorer::Bm25StdNorm | Scorer::Bm25StdTanh => {
                 let length = f64::from(length()) * self.per_length;
@@ -113,7 +113,7 @@ impl Scoring {
     }
 
     /// The score of a match that is no term: a number, a place or a vector.
-    pub fn of_filter(&self) -> f64 {
+    pub(crate) fn of_filter(&self) -> f64 {
         match self.scorer.is_standard() {
             true => 0.0,
             false => self.of_frequency(1.0, || 0.0),
@@ -121,7 +121,7 @@ impl Scoring {
     }
 
     /// What the sum of TFIDF is divided by.
-    pub fn norm(&self, document: &Document) -> f64 {
+    pub(crate) fn norm(&self, document: &Document) -> f64 {
         let norm = match self.scorer {
             Scorer::TfIdf => document.max_frequency,
             Scorer::TfIdfDocNorm => document.length,
@@ -132,7 +132,7 @@ impl Scoring {
 
     /// The score of a document whose terms have this sum.
     #[inline]
-    pub fn of_document(&self, sum: f64, document: &Document, payload: Option<&[u8]>) -> f64 {
+    pub(crate) fn of_document(&self, sum: f64, document: &Document, payload: Option<&[u8]>) -> f64 {
         match self.scorer {
             Scorer::DisMax => sum,
             Scorer::DocScore => document.score.into(),

@@ -12,7 +12,7 @@ use crate::text::{Language, Pattern, Word};
 use crate::vector::VectorQuery;
 
 /// A parsed query. It depends on the schema, but not on the documents.
-pub struct Query {
+pub(crate) struct Query {
     /// With KNN, its filter.
     pub root: Node,
     pub nearest: Option<Nearest>,
@@ -28,20 +28,20 @@ pub struct Query {
 }
 
 /// A KNN clause.
-pub struct Nearest {
+pub(crate) struct Nearest {
     pub k: usize,
     pub field: usize,
     pub vector: VectorQuery,
 }
 
-pub struct Node {
+pub(crate) struct Node {
     pub kind: Kind,
     /// The node's score is multiplied by this.
     pub weight: f64,
 }
 
 /// Fields are given by their numbers.
-pub enum Kind {
+pub(crate) enum Kind {
     Nothing,
     All,
     /// A word. Unless it is verbatim, it stands for all with its stem, and for its synonyms.
@@ -73,14 +73,14 @@ pub enum Kind {
 
 /// How near to each other the words of an intersection have to be.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Proximity {
+pub(crate) struct Proximity {
     /// The most words between them, in all.
     pub slop: Option<u32>,
     pub in_order: bool,
 }
 
 impl Proximity {
-    pub const PHRASE: Proximity = Proximity {
+    pub(crate) const PHRASE: Proximity = Proximity {
         slop: Some(0),
         in_order: true,
     };
@@ -88,13 +88,13 @@ impl Proximity {
 
 /// A range of numbers: each end, and whether it is included.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Range {
+pub(crate) struct Range {
     pub min: (f64, bool),
     pub max: (f64, bool),
 }
 
 impl Range {
-    pub fn inclusive(self) -> RangeInclusive<f64> {
+    pub(crate) fn inclusive(self) -> RangeInclusive<f64> {
         match (self.min, self.max) {
             ((f64::INFINITY, false), _) | (_, (f64::NEG_INFINITY, false)) => 1.0..=0.0,
             ((min, has_min), (max, has_max)) => {
@@ -116,7 +116,7 @@ impl From<Kind> for Node {
 
 impl Node {
     /// The node's plain words in their order, also negated ones, each with the fields in which it is looked for.
-    pub fn words(&self) -> Vec<(&[u8], TextFields)> {
+    pub(crate) fn words(&self) -> Vec<(&[u8], TextFields)> {
         let (mut words, mut open) = (Vec::new(), alloc::vec![self]);
         while let Some(node) = open.pop() {
             if let Kind::Word { word, fields, .. } = &node.kind {
@@ -139,7 +139,7 @@ impl Node {
         }
     }
 
-    pub fn children(&self) -> &[Node] {
+    pub(crate) fn children(&self) -> &[Node] {
         match &self.kind {
             Kind::And(children, _) | Kind::Or(children) => children,
             Kind::Not(child) | Kind::Optional(child) => core::slice::from_ref(child),
@@ -150,12 +150,12 @@ impl Node {
 
 impl Query {
     /// See [`Node::words`].
-    pub fn words(&self) -> Vec<(&[u8], TextFields)> {
+    pub(crate) fn words(&self) -> Vec<(&[u8], TextFields)> {
         self.root.words()
     }
 
     /// Lets only those documents match that another node matches, too.
-    pub fn restrict(&mut self, kind: Kind) {
+    pub(crate) fn restrict(&mut self, kind: Kind) {
         let root = core::mem::replace(&mut self.root, Kind::Nothing.into());
         let filter = Node { kind, weight: 0.0 };
         self.root = Kind::And([root, filter].into(), Proximity::default()).into();

@@ -21,7 +21,7 @@ use crate::index::{DocumentId, SearchIndex};
 use crate::vector::{Candidates, Neighbour, VectorQuery};
 
 /// An index as it was when a command began, without the keys that the command may not show.
-pub struct View {
+pub(crate) struct View {
     pub index: SearchIndex,
     pub scope: Scope,
     /// Keys and fields that expire before this time, in Unix milliseconds, do not exist.
@@ -31,7 +31,7 @@ pub struct View {
 }
 
 /// All that a query has found.
-pub struct Hits {
+pub(crate) struct Hits {
     /// In no order that is the same on all nodes; with KNN, the nearest first.
     pub matches: Vec<Match>,
     /// What BM25STD.NORM has divided the scores by.
@@ -44,19 +44,19 @@ pub struct Hits {
 impl Hits {
     /// A hit's distance if the query has KNN.
     #[inline]
-    pub fn knn_distance(&self, document: DocumentId) -> Option<f64> {
+    pub(crate) fn knn_distance(&self, document: DocumentId) -> Option<f64> {
         (self.has_knn).then(|| self.distance(document, self.distances.len() - 1))?
     }
 
     /// A hit's distance with this index in [`Query::yields`]. It has none if it matched another part of a union.
-    pub fn distance(&self, document: DocumentId, yielded: usize) -> Option<f64> {
+    pub(crate) fn distance(&self, document: DocumentId, yielded: usize) -> Option<f64> {
         let all = &self.distances[yielded];
         Some(all[all.binary_search_by_key(&document, |it| it.doc).ok()?].distance)
     }
 }
 
 impl View {
-    pub fn new(index: SearchIndex, scope: Scope, due_before: u64) -> View {
+    pub(crate) fn new(index: SearchIndex, scope: Scope, due_before: u64) -> View {
         View {
             index,
             scope,
@@ -66,7 +66,7 @@ impl View {
     }
 
     /// Frees what only this view has kept of the index.
-    pub async fn end(mut self, pace: &mut Pace) {
+    pub(crate) async fn end(mut self, pace: &mut Pace) {
         const BLOCKS: usize = 128;
         while !self.index.free_step(BLOCKS) {
             pace.spend(4 * BLOCKS).await;
@@ -74,32 +74,32 @@ impl View {
     }
 
     /// Whether [`View::shows`] holds for all documents.
-    pub fn shows_all(&self) -> bool {
+    pub(crate) fn shows_all(&self) -> bool {
         self.scope.includes_all() && !self.index.may_have_deadlines()
     }
 
     /// Whether a key exists for this command.
-    pub fn shows(&self, id: DocumentId) -> bool {
+    pub(crate) fn shows(&self, id: DocumentId) -> bool {
         let document = self.index.document(id);
         !document.is_due(self.due_before) && self.scope.includes(&document.key)
     }
 
     /// The [order](key_order) of the keys of two documents.
     #[inline]
-    pub fn order(&self, a: DocumentId, b: DocumentId) -> Ordering {
+    pub(crate) fn order(&self, a: DocumentId, b: DocumentId) -> Ordering {
         let (a, b) = (self.index.document(a), self.index.document(b));
         (a.order.cmp(&b.order)).then_with(|| key_order(&a.key, &b.key))
     }
 
     /// # Errors
     /// The query's patterns match too many terms.
-    pub async fn run(&self, query: &Query, pace: &mut Pace) -> Result<Hits, CommandError> {
+    pub(crate) async fn run(&self, query: &Query, pace: &mut Pace) -> Result<Hits, CommandError> {
         let plan = self.plan(query, pace).await?;
         Ok(self.execute(query, &plan, pace).await)
     }
 
     /// The first half of [`View::run`], for those who also need the terms.
-    pub async fn plan<'a>(
+    pub(crate) async fn plan<'a>(
         &'a self,
         query: &'a Query,
         pace: &mut Pace,
@@ -108,7 +108,7 @@ impl View {
     }
 
     /// The second half.
-    pub async fn execute(&self, query: &Query, plan: &Plan<'_>, pace: &mut Pace) -> Hits {
+    pub(crate) async fn execute(&self, query: &Query, plan: &Plan<'_>, pace: &mut Pace) -> Hits {
         let mut evaluator = self.evaluator(query);
         let keys = match &query.in_keys {
             Some(keys) => Some(self.documents_of(keys, pace).await),

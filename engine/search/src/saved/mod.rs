@@ -32,12 +32,12 @@ use crate::commands::sync;
 use crate::schema::Definition;
 use crate::vector::GraphWriter;
 
-pub fn borrowed(command: &Command) -> Vec<&[u8]> {
+pub(crate) fn borrowed(command: &Command) -> Vec<&[u8]> {
     command.iter().map(Vec::as_slice).collect()
 }
 
 /// The words of each command in RESP.
-pub fn split(mut commands: &[u8]) -> Option<Vec<Vec<&[u8]>>> {
+pub(crate) fn split(mut commands: &[u8]) -> Option<Vec<Vec<&[u8]>>> {
     let mut all = Vec::new();
     while !commands.is_empty() {
         let len = ReplyFramer::default().frame(commands).ok()??;
@@ -53,7 +53,7 @@ pub fn split(mut commands: &[u8]) -> Option<Vec<Vec<&[u8]>>> {
 }
 
 /// The commands that make the definitions of a catalog.
-pub fn definitions(catalog: &Catalog) -> impl Iterator<Item = Command> {
+pub(crate) fn definitions(catalog: &Catalog) -> impl Iterator<Item = Command> {
     let create = |entry: &Entry| [vec![b"FT.CREATE".into()], entry.definition().words()].concat();
     let alias = |(alias, index): (&Rc<[u8]>, &Rc<[u8]>)| {
         [b"FT.ALIASADD", &alias[..], index].map(Vec::from).to_vec()
@@ -64,7 +64,7 @@ pub fn definitions(catalog: &Catalog) -> impl Iterator<Item = Command> {
 }
 
 /// The commands that make the definitions of a database's catalog, and set its version.
-pub fn commands(store: &Store, db: usize) -> Vec<Command> {
+pub(crate) fn commands(store: &Store, db: usize) -> Vec<Command> {
     let Some(catalog) = store.index::<Catalog>(db) else {
         return Vec::new();
     };
@@ -78,7 +78,7 @@ fn record(db: usize, words: &[&[u8]]) -> Vec<u8> {
     record
 }
 
-pub fn save(store: &Store) -> Records {
+pub(crate) fn save(store: &Store) -> Records {
     let mut all: Vec<Records> = Vec::new();
     for db in 0..store.databases().len() {
         let Some(catalog) = store.index::<Catalog>(db) else {
@@ -106,7 +106,7 @@ fn number(word: &[u8]) -> Option<usize> {
     parse_i64(word)?.try_into().ok()
 }
 
-pub fn load(store: &mut Store, record: &[u8]) -> Result<(), String> {
+pub(crate) fn load(store: &mut Store, record: &[u8]) -> Result<(), String> {
     const DAMAGED: &str = "a record of a search index is damaged";
     let commands = split(record).ok_or(DAMAGED)?;
     let Some([db, words @ ..]) = commands.first().map(Vec::as_slice) else {
@@ -127,7 +127,7 @@ fn restore_in(store: &mut Store, db: usize, words: &[&[u8]]) -> Outcome {
 }
 
 /// Applies the words of a record.
-pub fn restore(catalog: &mut Catalog, words: &[&[u8]]) -> Outcome {
+pub(crate) fn restore(catalog: &mut Catalog, words: &[&[u8]]) -> Outcome {
     match *words {
         [b"FT.CREATE", ref rest @ ..] => catalog.restore(Definition::parse(rest)?)?,
         [b"FT.ALIASADD", alias, index] => catalog.set_alias(alias, index)?,
@@ -158,7 +158,7 @@ pub fn restore(catalog: &mut Catalog, words: &[&[u8]]) -> Outcome {
 }
 
 /// Redis has indexes in database 0 only.
-pub fn take_over(store: &mut Store, aux: &ModuleAux) -> Vec<String> {
+pub(crate) fn take_over(store: &mut Store, aux: &ModuleAux) -> Vec<String> {
     let mut warnings = Vec::new();
     for commands in redis::commands_of(aux) {
         let Some(commands) = commands else {

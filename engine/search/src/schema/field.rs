@@ -19,7 +19,7 @@ const MATCHERS: [&str; 4] = ["dm:en", "dm:fr", "dm:pt", "dm:es"];
 
 /// A field of a schema.
 #[derive(Clone, Debug)]
-pub struct Field {
+pub(crate) struct Field {
     /// What queries call it: its `attribute` in FT.INFO.
     pub name: Box<[u8]>,
     /// Its `identifier` there.
@@ -41,7 +41,7 @@ pub struct Field {
 
 /// The type of a field, with the options that only it has.
 #[derive(Clone, Debug, PartialEq)]
-pub enum FieldKind {
+pub(crate) enum FieldKind {
     Text {
         weight: f64,
         /// Not NOSTEM.
@@ -60,7 +60,7 @@ pub enum FieldKind {
 }
 
 impl FieldKind {
-    pub fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         match self {
             FieldKind::Text { .. } => "TEXT",
             FieldKind::Tag { .. } => "TAG",
@@ -73,7 +73,7 @@ impl FieldKind {
 
 impl Field {
     /// Its bit if it is a TEXT field, else 0.
-    pub fn text_bit(&self) -> TextFields {
+    pub(crate) fn text_bit(&self) -> TextFields {
         match self.kind {
             FieldKind::Text { ordinal, .. } => 1 << ordinal,
             _ => 0,

@@ -12,29 +12,29 @@ mod tests;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-pub use field::{Field, FieldKind};
-pub use synonyms::Synonyms;
+pub(crate) use field::{Field, FieldKind};
+pub(crate) use synonyms::Synonyms;
 
 use crate::expression::KeyFilter;
 use crate::source::{Locator, Source};
 use crate::text::{Language, StopWords};
 
 /// The most fields of an index.
-pub const FIELDS_MAX: usize = 1024;
+pub(crate) const FIELDS_MAX: usize = 1024;
 
 /// Some of the TEXT fields of an index: a bit for each, in their order.
-pub type TextFields = u128;
+pub(crate) type TextFields = u128;
 
 /// The type of the keys that an index covers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum KeyType {
+pub(crate) enum KeyType {
     #[default]
     Hash,
     Json,
 }
 
 impl KeyType {
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             KeyType::Hash => "HASH",
             KeyType::Json => "JSON",
@@ -44,7 +44,7 @@ impl KeyType {
 
 /// What an index covers and how: all that FT.CREATE, FT.ALTER and FT.SYNUPDATE have said.
 #[derive(Clone, Debug, Default)]
-pub struct Definition {
+pub(crate) struct Definition {
     pub name: Box<[u8]>,
     pub key_type: KeyType,
     /// At least one; the empty one covers all keys.
@@ -82,28 +82,28 @@ impl PartialEq for Definition {
 
 impl Definition {
     /// The number of the field that queries call so.
-    pub fn field_number(&self, name: &[u8]) -> Option<usize> {
+    pub(crate) fn field_number(&self, name: &[u8]) -> Option<usize> {
         self.fields.iter().position(|field| *field.name == *name)
     }
 
-    pub fn field(&self, name: &[u8]) -> Option<&Field> {
+    pub(crate) fn field(&self, name: &[u8]) -> Option<&Field> {
         Some(&self.fields[self.field_number(name)?])
     }
 
     /// Whether a key has one of the prefixes.
-    pub fn covers(&self, key: &[u8]) -> bool {
+    pub(crate) fn covers(&self, key: &[u8]) -> bool {
         self.prefixes.iter().any(|prefix| key.starts_with(prefix))
     }
 
     /// Whether the value of a key is of the right type, and satisfies the filter.
-    pub fn accepts(&self, key: &[u8], source: Source<'_>) -> bool {
+    pub(crate) fn accepts(&self, key: &[u8], source: Source<'_>) -> bool {
         let field = |name: &[u8]| source.get(&self.locator(name));
         source.key_type() == self.key_type
             && (self.filter.as_ref()).is_none_or(|it| it.accepts(key, &field))
     }
 
     /// Where the value is that a client asks for by the name of a field, by a field of the hash, or by a path.
-    pub fn locator(&self, name: &[u8]) -> Locator {
+    pub(crate) fn locator(&self, name: &[u8]) -> Locator {
         match self.field(name) {
             Some(field) => field.locator.clone(),
             None if name.starts_with(b"$") => Locator::lenient(name, self.key_type),
@@ -112,13 +112,13 @@ impl Definition {
     }
 
     /// The TEXT fields for which `is_wanted` holds.
-    pub fn text_fields(&self, is_wanted: impl Fn(&Field) -> bool) -> TextFields {
+    pub(crate) fn text_fields(&self, is_wanted: impl Fn(&Field) -> bool) -> TextFields {
         let wanted = self.fields.iter().filter(|field| is_wanted(field));
         wanted.fold(0, |all, field| all | field.text_bit())
     }
 
     /// The TEXT fields with NOSTEM.
-    pub fn unstemmed_fields(&self) -> TextFields {
+    pub(crate) fn unstemmed_fields(&self) -> TextFields {
         self.text_fields(|field| {
             matches!(
                 field.kind,
@@ -131,7 +131,7 @@ impl Definition {
     }
 
     /// About the heap memory that it owns. It takes time for each field and prefix.
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         const BLOCK: usize = 32;
         let locators = [&self.language_field, &self.score_field, &self.payload_field];
         let texts = (self.fields.iter())

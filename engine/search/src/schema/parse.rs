@@ -18,7 +18,7 @@ const PREFIXES_MAX: usize = 1 << 16;
 
 impl Definition {
     /// Parses the words after `FT.CREATE`.
-    pub fn parse(words: &[&[u8]]) -> Result<Definition, CommandError> {
+    pub(crate) fn parse(words: &[&[u8]]) -> Result<Definition, CommandError> {
         let words = &mut Words(words);
         let mut definition = Definition {
             name: words.value("the index")?.into(),
@@ -48,7 +48,7 @@ impl Definition {
     }
 
     /// Appends the fields of a schema, as FT.ALTER does. After an error, some may have been added.
-    pub fn add_fields(&mut self, words: &[&[u8]]) -> Outcome {
+    pub(crate) fn add_fields(&mut self, words: &[&[u8]]) -> Outcome {
         let words = &mut Words(words);
         if words.is_empty() {
             return Err(CommandError::fixed("Fields arguments are missing"));
@@ -127,7 +127,7 @@ impl Definition {
     }
 
     /// The words from which [`Definition::parse`] makes an equal one.
-    pub fn words(&self) -> Vec<Vec<u8>> {
+    pub(crate) fn words(&self) -> Vec<Vec<u8>> {
         let mut words = alloc::vec![self.name.to_vec()];
         let text = |locator: &Option<Locator>| Some(locator.as_ref()?.text.to_vec());
         let options = [

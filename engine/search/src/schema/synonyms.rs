@@ -8,7 +8,7 @@ use crate::text::{Word, lower_case};
 
 /// The synonyms of an index. Clones are cheap.
 #[derive(Clone, Debug, Default)]
-pub struct Synonyms {
+pub(crate) struct Synonyms {
     /// (word, group).
     by_word: OrderedMap<(Word, Word), ()>,
     /// (group, word).
@@ -17,7 +17,7 @@ pub struct Synonyms {
 }
 
 impl Synonyms {
-    pub fn add(&mut self, group: &[u8], word: &[u8]) {
+    pub(crate) fn add(&mut self, group: &[u8], word: &[u8]) {
         let (group, word) = (Word::from(group), lower_case(word));
         let bytes = 2 * (2 * size_of::<(Word, Word)>() + group.len() + word.len());
         if (self.by_word.insert((word.clone(), group.clone()), ())).is_none() {
@@ -27,21 +27,21 @@ impl Synonyms {
     }
 
     /// Each word with each of its groups, in order.
-    pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
         (self.by_word.iter()).map(|((word, group), ())| (&word[..], &group[..]))
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.by_word.is_empty()
     }
 
     /// The groups of a word in lower case.
-    pub fn groups<'a>(&'a self, word: &'a [u8]) -> impl Iterator<Item = &'a Word> {
+    pub(crate) fn groups<'a>(&'a self, word: &'a [u8]) -> impl Iterator<Item = &'a Word> {
         partners(&self.by_word, word)
     }
 
     /// The other words in the groups of a word.
-    pub fn of<'a>(&'a self, word: &'a [u8]) -> Vec<&'a Word> {
+    pub(crate) fn of<'a>(&'a self, word: &'a [u8]) -> Vec<&'a Word> {
         if self.is_empty() {
             return Vec::new();
         }
@@ -52,7 +52,7 @@ impl Synonyms {
         others
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.bytes
     }
 }

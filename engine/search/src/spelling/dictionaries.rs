@@ -14,26 +14,26 @@ use crate::catalog;
 use crate::text::Word;
 
 /// Words as they were given. Clones are cheap.
-pub type Dictionary = OrderedMap<Word, ()>;
+pub(crate) type Dictionary = OrderedMap<Word, ()>;
 
 /// The dictionaries of a database. None is empty.
 #[derive(Clone, Default)]
-pub struct Dictionaries {
+pub(crate) struct Dictionaries {
     all: BTreeMap<Box<[u8]>, Dictionary>,
     bytes: usize,
 }
 
 impl Dictionaries {
-    pub fn get(&self, name: &[u8]) -> Option<&Dictionary> {
+    pub(crate) fn get(&self, name: &[u8]) -> Option<&Dictionary> {
         self.all.get(name)
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.all.is_empty()
     }
 
     /// The commands that make them, each of which is short. They are made as they are taken.
-    pub fn commands(&self) -> impl Iterator<Item = Command> + use<> {
+    pub(crate) fn commands(&self) -> impl Iterator<Item = Command> + use<> {
         const WORDS: usize = 256;
         self.all.clone().into_iter().flat_map(|(name, words)| {
             let mut next = Some(Word::new());
@@ -48,7 +48,7 @@ impl Dictionaries {
     }
 
     /// Returns whether the word is new.
-    pub fn add(&mut self, name: &[u8], word: &[u8]) -> bool {
+    pub(crate) fn add(&mut self, name: &[u8], word: &[u8]) -> bool {
         if !self.all.contains_key(name) {
             self.all.insert(name.into(), Dictionary::default());
             self.bytes += name_bytes(name);
@@ -60,7 +60,7 @@ impl Dictionaries {
     }
 
     /// Returns whether the word was there.
-    pub fn remove(&mut self, name: &[u8], word: &[u8]) -> bool {
+    pub(crate) fn remove(&mut self, name: &[u8], word: &[u8]) -> bool {
         let Some(words) = self.all.get_mut(name) else {
             return false;
         };
@@ -73,12 +73,12 @@ impl Dictionaries {
         was_there
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.bytes
     }
 
     /// Frees about `budget` allocations; returns whether they were the last. Nothing else may be done with it afterwards.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         if let Some(mut last) = self.all.last_entry()
             && last.get_mut().free_step(budget)
         {
@@ -100,12 +100,12 @@ fn word_bytes(word: &[u8]) -> usize {
 }
 
 /// `FT.DICTADD dictionary word…`
-pub fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     change(d, args, Dictionaries::add)
 }
 
 /// `FT.DICTDEL dictionary word…`
-pub fn delete(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn delete(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     change(d, args, Dictionaries::remove)
 }
 
@@ -125,7 +125,7 @@ fn change(
 }
 
 /// `FT.DICTDUMP dictionary`
-pub fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let words = catalog::of(d).and_then(|it| it.dictionaries.get(args[1]));
     let (words, views) = (
         words.cloned().unwrap_or_default(),

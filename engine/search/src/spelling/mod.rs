@@ -6,7 +6,7 @@
 //! a shard's part   documents, then for each word of the query: count (similar word, its documents)…
 //! ```
 
-pub mod dictionaries;
+pub(crate) mod dictionaries;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -20,7 +20,7 @@ use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_keyspace::module::query::Reply;
 
-pub use dictionaries::Dictionaries;
+pub(crate) use dictionaries::Dictionaries;
 use dictionaries::Dictionary;
 
 use crate::aggregate::part::{INVALID, PartReader, PartWriter};
@@ -37,7 +37,7 @@ const DICTIONARIES_MAX: usize = 64;
 const SUGGESTIONS_MAX: usize = 1 << 20;
 
 /// `FT.SPELLCHECK index query [DISTANCE edits] [TERMS INCLUDE|EXCLUDE dictionary]… [DIALECT dialect]`
-pub fn spellcheck(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn spellcheck(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let mut check = Check::parse(d, args)?;
     catalog::query(
         d,
@@ -55,7 +55,7 @@ pub fn spellcheck(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// See [`Merge`](reprise_keyspace::module::query::Merge).
-pub fn merge(
+pub(crate) fn merge(
     d: &mut Data<'_>,
     args: &[&[u8]],
     parts: Vec<Bytes>,

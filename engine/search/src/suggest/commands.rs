@@ -21,7 +21,7 @@ const INVALID_SCORE: CommandError = CommandError::fixed("ERR invalid score");
 const TOO_LONG: CommandError = CommandError::fixed("ERR a suggestion has at most 1024 bytes");
 
 /// `FT.SUGADD key text score [INCR] [PAYLOAD payload]`
-pub fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (words, mut increments, mut payload) = (&mut Words(&args[4..]), false, None);
     while !words.is_empty() {
         if words.take("INCR") {
@@ -60,7 +60,7 @@ pub fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `FT.SUGDEL key text`
-pub fn delete(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn delete(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (key, name) = (d.first_key(args[1]), name_of(args[2]));
     let has_it =
         |value| collection::of(value).is_ok_and(|it: &Suggestions| it.all.get(&name).is_some());
@@ -74,14 +74,14 @@ pub fn delete(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `FT.SUGLEN key`
-pub fn len(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn len(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let reading = read::<Suggestions>(d, args[1])?;
     (reading.out).int(reading.value.map_or(0, |it| it.all.len() as i64));
     Ok(())
 }
 
 /// `FT.SUGGET key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX count] [TRIM] [OPTIMIZE]`
-pub fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let options = Options::parse(&mut Words(&args[3..]))?;
     if args[2].len() > TEXT_BYTES_MAX {
         return Err(TOO_LONG);

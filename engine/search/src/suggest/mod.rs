@@ -1,7 +1,7 @@
 //! Suggestions: texts with scores, which complete what somebody has begun to type. They are keys of their own, of
 //! Redis's type `trietype0`, and have nothing to do with indexes.
 
-pub mod commands;
+pub(crate) mod commands;
 mod complete;
 mod rdb;
 
@@ -19,7 +19,7 @@ use reprise_value::size_class::size_class;
 use crate::text::lower_case;
 
 /// What the module registers.
-pub const TYPE: ModuleType = ModuleType {
+pub(crate) const TYPE: ModuleType = ModuleType {
     info: &rdb::SUGGESTIONS,
     key_letter: 'U',
     lua_reader: "return call('FT.SUGGET', key, '', 'MAX', 1000000, 'WITHSCORES', 'WITHPAYLOADS')",
@@ -50,7 +50,7 @@ type Name = (Rc<[u8]>, Rc<[u8]>);
 
 /// The value of a key.
 #[derive(Clone, Debug, Default)]
-pub struct Suggestions {
+pub(crate) struct Suggestions {
     all: OrderedMap<Name, Suggestion>,
     /// The memory of texts and payloads.
     bytes: usize,

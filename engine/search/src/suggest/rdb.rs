@@ -20,7 +20,7 @@ use super::{Name, Suggestion, Suggestions, name_of};
 const WITH_PAYLOADS: u16 = 1;
 const WITH_DOCUMENTS: u16 = 2;
 
-pub const SUGGESTIONS: TypeInfo = TypeInfo {
+pub(crate) const SUGGESTIONS: TypeInfo = TypeInfo {
     name: "trietype0",
     encoding: "raw",
     format: Format::Module {
@@ -31,7 +31,7 @@ pub const SUGGESTIONS: TypeInfo = TypeInfo {
     damaged: "A set of suggestions is damaged.",
 };
 
-pub fn saver(value: Rc<Suggestions>) -> Box<dyn Saver> {
+pub(crate) fn saver(value: Rc<Suggestions>) -> Box<dyn Saver> {
     Box::new(Saving { value, last: None })
 }
 

@@ -9,20 +9,20 @@ use core::ops::Range;
 
 use smallvec::SmallVec;
 
-pub use language::Language;
-pub use pattern::{Pattern, edit_distance};
-pub use phonetic::sound;
-pub use stop_words::StopWords;
+pub(crate) use language::Language;
+pub(crate) use pattern::{Pattern, edit_distance};
+pub(crate) use phonetic::sound;
+pub(crate) use stop_words::StopWords;
 
 /// A word or a tag. Most need no allocation.
-pub type Word = SmallVec<u8, 16>;
+pub(crate) type Word = SmallVec<u8, 16>;
 
 /// No word has this byte, and no UTF-8. In a dictionary, stems begin with it, and sounds with two of it.
-pub const DERIVED: u8 = 0xff;
+pub(crate) const DERIVED: u8 = 0xff;
 
 /// A word of a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Token {
+pub(crate) struct Token {
     /// In lower case, and without the backslashes of escapes.
     pub word: Word,
     /// Where the word is in the text.
@@ -30,7 +30,7 @@ pub struct Token {
 }
 
 /// The words of a text, with its stop words.
-pub fn tokens(text: &[u8]) -> impl Iterator<Item = Token> {
+pub(crate) fn tokens(text: &[u8]) -> impl Iterator<Item = Token> {
     let mut at = 0;
     core::iter::from_fn(move || {
         loop {
@@ -44,12 +44,12 @@ pub fn tokens(text: &[u8]) -> impl Iterator<Item = Token> {
     })
 }
 
-pub fn begins_word(byte: u8) -> bool {
+pub(crate) fn begins_word(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'\\' | 0x80..=0xfe)
 }
 
 /// The length of the word with which a text begins. A backslash makes the next byte a part of it.
-pub fn word_len(text: &[u8]) -> usize {
+pub(crate) fn word_len(text: &[u8]) -> usize {
     let mut len = 0;
     while let Some(&byte) = text.get(len).filter(|it| begins_word(**it)) {
         len += if byte == b'\\' { 2 } else { 1 };
@@ -58,7 +58,7 @@ pub fn word_len(text: &[u8]) -> usize {
 }
 
 /// A word as the index has it.
-pub fn normalized(written: &[u8]) -> Word {
+pub(crate) fn normalized(written: &[u8]) -> Word {
     if !written.iter().any(|it| matches!(*it, b'\\' | DERIVED)) {
         return lower_case(written);
     }
@@ -71,7 +71,7 @@ pub fn normalized(written: &[u8]) -> Word {
 }
 
 /// Letter by letter, so that a prefix stays one. What is not UTF-8 is kept.
-pub fn lower_case(text: &[u8]) -> Word {
+pub(crate) fn lower_case(text: &[u8]) -> Word {
     if text.is_ascii() {
         let mut word = Word::from(text);
         word.make_ascii_lowercase();

@@ -6,7 +6,7 @@ use super::{DERIVED, Word};
 
 /// What a word has to be like.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Pattern {
+pub(crate) enum Pattern {
     Exact(Word),
     Prefix(Word),
     Suffix(Word),
@@ -19,9 +19,9 @@ pub enum Pattern {
 
 impl Pattern {
     /// The longest pattern that is compared with every word, in bytes.
-    pub const SCANNED_MAX: usize = 256;
+    pub(crate) const SCANNED_MAX: usize = 256;
 
-    pub fn text(&self) -> &[u8] {
+    pub(crate) fn text(&self) -> &[u8] {
         let (Pattern::Exact(text)
         | Pattern::Prefix(text)
         | Pattern::Suffix(text)
@@ -32,7 +32,7 @@ impl Pattern {
     }
 
     /// What all of its words begin with.
-    pub fn prefix(&self) -> &[u8] {
+    pub(crate) fn prefix(&self) -> &[u8] {
         match self {
             Pattern::Exact(text) | Pattern::Prefix(text) => text,
             Pattern::Wildcard(text) => {
@@ -43,7 +43,7 @@ impl Pattern {
     }
 
     /// A word above this one, such that none from here up to there matches. So a walk through sorted words can leap.
-    pub fn leap(&self, word: &[u8]) -> Option<Word> {
+    pub(crate) fn leap(&self, word: &[u8]) -> Option<Word> {
         let Pattern::Fuzzy(text, most) = self else {
             return None;
         };
@@ -53,7 +53,7 @@ impl Pattern {
         is_text.then(|| prefix.iter().copied().chain([DERIVED]).collect())
     }
 
-    pub fn matches(&self, word: &[u8]) -> bool {
+    pub(crate) fn matches(&self, word: &[u8]) -> bool {
         match self {
             Pattern::Exact(text) => **text == *word,
             Pattern::Prefix(text) => word.starts_with(text),
@@ -104,7 +104,7 @@ fn matches_wildcard(mut pattern: &[u8], mut word: &[u8]) -> bool {
 }
 
 /// The Levenshtein distance of two words in letters, unless it is above `most`.
-pub fn edit_distance(a: &[u8], b: &[u8], most: usize) -> Option<usize> {
+pub(crate) fn edit_distance(a: &[u8], b: &[u8], most: usize) -> Option<usize> {
     let is_possible = letters(a).count().abs_diff(letters(b).count()) <= most;
     let distance = is_possible.then(|| edits(a, b, most).ok())??;
     (distance <= most).then_some(distance)

@@ -13,7 +13,7 @@ const CODE_MAX: usize = 4;
 type Sound = (&'static str, usize);
 
 /// The code of a word in lower case: up to four capitals, with `Q` for `th`. `None` if it has none.
-pub fn sound(word: &[u8]) -> Option<Word> {
+pub(crate) fn sound(word: &[u8]) -> Option<Word> {
     let has = |letters: &[u8]| word.windows(letters.len()).any(|it| it == letters);
     let is_slavic_or_german = has(b"w") || has(b"k") || has(b"cz");
     let (mut place, mut code) = (

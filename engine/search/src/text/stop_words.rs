@@ -6,13 +6,13 @@ use super::{Word, lower_case};
 
 /// The stop words of an index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StopWords {
+pub(crate) struct StopWords {
     /// In order; `None` for the English ones.
     own: Option<Vec<Word>>,
 }
 
 impl StopWords {
-    pub fn of(words: &[&[u8]]) -> StopWords {
+    pub(crate) fn of(words: &[&[u8]]) -> StopWords {
         let mut own = Vec::from_iter(words.iter().map(|word| lower_case(word)));
         own.sort_unstable();
         own.dedup();
@@ -20,13 +20,13 @@ impl StopWords {
     }
 
     /// The list that FT.CREATE was given, if any.
-    pub fn own(&self) -> Option<&[Word]> {
+    pub(crate) fn own(&self) -> Option<&[Word]> {
         self.own.as_deref()
     }
 
     /// Whether a word in lower case is one.
     #[rustfmt::skip]
-    pub fn contains(&self, word: &[u8]) -> bool {
+    pub(crate) fn contains(&self, word: &[u8]) -> bool {
         match &self.own {
             Some(own) => own.binary_search_by(|it| it[..].cmp(word)).is_ok(),
             None => matches!(

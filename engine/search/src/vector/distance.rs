@@ -18,7 +18,7 @@ pub(super) const BATCH: usize = 32;
 const TINY: f64 = 1e-30;
 
 /// A distance as clients get it.
-pub fn distance_text(distance: f64) -> Vec<u8> {
+pub(crate) fn distance_text(distance: f64) -> Vec<u8> {
     let mut text = Vec::new();
     write_significant(&mut text, distance, 12);
     text
@@ -46,7 +46,7 @@ pub(super) struct Space {
 
 impl Space {
     /// The size of a vector in bytes.
-    pub fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         self.dim * self.component.size()
     }
 
@@ -61,12 +61,12 @@ impl Space {
     }
 
     /// The units of work for this number of comparisons.
-    pub fn units(&self, comparisons: usize) -> usize {
+    pub(crate) fn units(&self, comparisons: usize) -> usize {
         comparisons * (2 + self.size() / 768)
     }
 
     /// One over the length of a vector, or 0 if it has none. `None` if a component is not finite.
-    pub fn inverse_length(&self, bytes: &[u8]) -> Option<f64> {
+    pub(crate) fn inverse_length(&self, bytes: &[u8]) -> Option<f64> {
         let mut squares = [0.0];
         self.component.dots(bytes, &[bytes], &mut squares);
         let is_ordinary = (TINY..f64::INFINITY).contains(&squares[0]);
@@ -85,14 +85,14 @@ impl Space {
         })
     }
 
-    pub fn between(&self, a: &Vector, b: &Vector) -> f64 {
+    pub(crate) fn between(&self, a: &Vector, b: &Vector) -> f64 {
         let [distance] = self.distances(a, &[b]);
         distance
     }
 
     /// The distances from up to `N` others, followed by filler.
     #[inline]
-    pub fn distances<const N: usize>(&self, from: &Vector, others: &[&Vector]) -> [f64; N] {
+    pub(crate) fn distances<const N: usize>(&self, from: &Vector, others: &[&Vector]) -> [f64; N] {
         let (size, mut batch, mut sums) = (self.size(), [&[][..]; N], [0.0; N]);
         for (bytes, other) in batch.iter_mut().zip(others) {
             *bytes = other.bytes(size);
@@ -136,7 +136,7 @@ impl Space {
     }
 
     /// Whether distances have more digits than the graph works with.
-    pub fn has_double_precision(&self) -> bool {
+    pub(crate) fn has_double_precision(&self) -> bool {
         self.component == Component::Float64
     }
 
@@ -154,7 +154,7 @@ impl Space {
         self.decode(a).zip(self.decode(b)).map(|(a, b)| a * b).sum()
     }
 
-    pub fn decode(&self, bytes: &[u8]) -> impl Iterator<Item = f64> {
+    pub(crate) fn decode(&self, bytes: &[u8]) -> impl Iterator<Item = f64> {
         let component = self.component;
         bytes.chunks_exact(component.size()).map(move |bytes| {
             let bits = (bytes.iter().rev()).fold(0, |bits, byte| bits << 8 | u64::from(*byte));
@@ -170,7 +170,7 @@ impl Space {
     }
 
     /// Appends a component. Floats are rounded; `None` for what is none of the integer type's values.
-    pub fn encode(&self, number: f64, out: &mut Vec<u8>) -> Option<()> {
+    pub(crate) fn encode(&self, number: f64, out: &mut Vec<u8>) -> Option<()> {
         match self.component {
             Component::BFloat16 => out.extend(bf16::from_f64(number).to_le_bytes()),
             // The CPU's own conversion, where there is one, rounds twice.
@@ -193,7 +193,7 @@ pub(super) struct Numbered<'a> {
 }
 
 impl<'a> Numbered<'a> {
-    pub fn new(space: Space, vectors: &'a Paged<Vector>) -> Numbered<'a> {
+    pub(crate) fn new(space: Space, vectors: &'a Paged<Vector>) -> Numbered<'a> {
         Numbered {
             space,
             vectors,
@@ -202,13 +202,13 @@ impl<'a> Numbered<'a> {
     }
 
     /// The units of work so far.
-    pub fn units(&self) -> usize {
+    pub(crate) fn units(&self) -> usize {
         self.space.units(self.comparisons.get())
     }
 
     /// Sets the distance of each of some vectors to that from a query's.
     #[inline]
-    pub fn measure_from(&self, from: &Vector, found: &mut [NearElement]) {
+    pub(crate) fn measure_from(&self, from: &Vector, found: &mut [NearElement]) {
         self.measure_in(&self.space, from, found);
     }
 

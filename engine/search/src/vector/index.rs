@@ -17,7 +17,7 @@ use super::value::{Vector, Vectors};
 
 /// The vectors that documents have in one field. A clone takes constant time, and shares all pages that neither changes.
 #[derive(Clone, Debug)]
-pub struct VectorIndex {
+pub(crate) struct VectorIndex {
     pub(super) state: Rc<State>,
     /// While a saved graph is being restored, that work's list of the documents that have changed since it began.
     pub(super) changed: Weak<RefCell<Vec<u32>>>,
@@ -39,17 +39,17 @@ pub(super) struct State {
 
 impl VectorIndex {
     /// An empty index.
-    pub fn new(options: &VectorOptions) -> VectorIndex {
+    pub(crate) fn new(options: &VectorOptions) -> VectorIndex {
         State::new(*options).into()
     }
 
     /// The number of vectors.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.state.vectors.len()
     }
 
     /// The number of vectors that wait to be linked into the graph.
-    pub fn unlinked(&self) -> usize {
+    pub(crate) fn unlinked(&self) -> usize {
         match self.state.options.hnsw {
             Some(_) => self.len() - self.state.graph.len(),
             None => 0,
@@ -57,23 +57,23 @@ impl VectorIndex {
     }
 
     /// Whether a document has a vector.
-    pub fn contains(&self, doc: u32) -> bool {
+    pub(crate) fn contains(&self, doc: u32) -> bool {
         self.state.numbers_of(doc).next().is_some()
     }
 
     /// Whether a document has the same vectors as one of another index.
-    pub fn same_vectors(&self, doc: u32, other: &VectorIndex, other_doc: u32) -> bool {
+    pub(crate) fn same_vectors(&self, doc: u32, other: &VectorIndex, other_doc: u32) -> bool {
         self.state.sorted_bytes(doc) == other.state.sorted_bytes(other_doc)
     }
 
     /// Removes the vectors of a document, and links their neighbours with each other.
-    pub fn remove(&mut self, doc: u32) {
+    pub(crate) fn remove(&mut self, doc: u32) {
         self.put(doc, Vectors::new());
     }
 
     /// Sets the vectors of a document whose key was written. Unchanged ones keep their places in the graph, and let go of
     /// the hash's former memory.
-    pub fn put(&mut self, doc: u32, mut vectors: Vectors) {
+    pub(crate) fn put(&mut self, doc: u32, mut vectors: Vectors) {
         let size = self.state.options.space.size();
         let mut numbers: SmallVec<u32, 1> = self.state.numbers_of(doc).collect();
         if numbers.is_empty() && vectors.is_empty() {
@@ -106,12 +106,12 @@ impl VectorIndex {
     }
 
     /// Whether [`VectorIndex::upkeep`] has work.
-    pub fn needs_upkeep(&self) -> bool {
+    pub(crate) fn needs_upkeep(&self) -> bool {
         self.unlinked() > 0
     }
 
     /// Links vectors into the graph, until `units` units are used or exceeded. Returns the units used.
-    pub fn upkeep(&mut self, units: usize) -> usize {
+    pub(crate) fn upkeep(&mut self, units: usize) -> usize {
         let mut used = 0;
         while used < units && self.needs_upkeep() {
             used += Rc::make_mut(&mut self.state).link_next();
@@ -120,7 +120,7 @@ impl VectorIndex {
     }
 
     /// Lets go of a document's vector, if it is in this leaf of a hash. [`VectorIndex::defrag`] must follow.
-    pub fn release(&mut self, doc: u32, leaf: Option<Rc<[u8]>>) {
+    pub(crate) fn release(&mut self, doc: u32, leaf: Option<Rc<[u8]>>) {
         if let Some((state, leaf)) = Rc::get_mut(&mut self.state).zip(leaf)
             && let Some(number) = { state.numbers_of(doc).next() }
             && let Some(vector) =
@@ -131,7 +131,7 @@ impl VectorIndex {
     }
 
     /// Moves the blocks of a document's vectors, unless a clone shares them. One that was released is now in `leaf`.
-    pub fn defrag(&mut self, doc: u32, mut leaf: Option<Rc<[u8]>>, mover: &mut Mover<'_>) {
+    pub(crate) fn defrag(&mut self, doc: u32, mut leaf: Option<Rc<[u8]>>, mover: &mut Mover<'_>) {
         let Some(state) = Rc::get_mut(&mut self.state) else {
             return;
         };
@@ -146,7 +146,7 @@ impl VectorIndex {
     }
 
     /// Heap memory, without the vectors that hashes account for.
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         let state = &*self.state;
         state.vectors.memory_bytes()
             + state.graph.memory_bytes()
@@ -155,13 +155,13 @@ impl VectorIndex {
     }
 
     /// Frees about `budget` allocations of an index that is given up; returns whether the rest can be dropped at once.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         // What a clone shares is left to it.
         Rc::get_mut(&mut self.state).is_none_or(|state| state.free_step(budget))
     }
 
     /// Checks the consistency; O(n).
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         let state = &*self.state;
         state.graph.invariants();
         assert!(state.graph.len() <= self.len());
@@ -187,7 +187,7 @@ impl From<State> for VectorIndex {
 }
 
 impl State {
-    pub fn new(options: VectorOptions) -> State {
+    pub(crate) fn new(options: VectorOptions) -> State {
         State {
             options,
             vectors: Paged::default(),
@@ -198,7 +198,7 @@ impl State {
         }
     }
 
-    pub fn vectors_of(&self, doc: u32) -> impl Iterator<Item = &Vector> {
+    pub(crate) fn vectors_of(&self, doc: u32) -> impl Iterator<Item = &Vector> {
         self.numbers_of(doc).map(|number| self.vectors.at(number))
     }
 
@@ -219,7 +219,7 @@ impl State {
     }
 
     /// Whether some document has several vectors.
-    pub fn has_several(&self) -> bool {
+    pub(crate) fn has_several(&self) -> bool {
         self.docs < self.by_doc.len()
     }
 
@@ -229,7 +229,7 @@ impl State {
     }
 
     /// Enters a vector into all that is derived from `vectors`.
-    pub fn register(&mut self, number: u32) {
+    pub(crate) fn register(&mut self, number: u32) {
         let vector = self.vectors.at(number);
         let is_first = self.numbers_of(vector.doc).next().is_none();
         self.docs += usize::from(is_first);

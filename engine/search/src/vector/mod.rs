@@ -17,10 +17,10 @@ mod search;
 mod tests;
 mod value;
 
-pub use distance::distance_text;
-pub use index::VectorIndex;
-pub use options::{InfoValue, VectorOptions};
-pub use query::VectorQuery;
-pub use saved::{DamagedGraph, GraphReader, GraphWriter};
-pub use search::{Candidates, Neighbour};
-pub use value::Vectors;
+pub(crate) use distance::distance_text;
+pub(crate) use index::VectorIndex;
+pub(crate) use options::{InfoValue, VectorOptions};
+pub(crate) use query::VectorQuery;
+pub(crate) use saved::{DamagedGraph, GraphReader, GraphWriter};
+pub(crate) use search::{Candidates, Neighbour};
+pub(crate) use value::Vectors;

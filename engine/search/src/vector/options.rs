@@ -36,7 +36,7 @@ pub(super) const POSITIVE: RangeInclusive<usize> = 1..=u32::MAX as usize;
 
 /// What FT.CREATE says about a VECTOR field.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct VectorOptions {
+pub(crate) struct VectorOptions {
     pub(super) space: Space,
     /// `None` for FLAT.
     pub(super) hnsw: Option<Hnsw>,
@@ -61,19 +61,19 @@ impl Hnsw {
     };
 
     /// How many links a new vector gets on each level. The graph needs a few to stay connected.
-    pub fn links(&self) -> usize {
+    pub(crate) fn links(&self) -> usize {
         self.m.max(*reprise_vector::M.start())
     }
 
     /// Among how many near vectors these links are chosen.
-    pub fn linking_effort(&self) -> usize {
+    pub(crate) fn linking_effort(&self) -> usize {
         self.ef_construction.max(self.links())
     }
 }
 
 /// The value of an option in FT.INFO.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum InfoValue {
+pub(crate) enum InfoValue {
     /// A name.
     Text(&'static str),
     /// A number.
@@ -85,7 +85,7 @@ impl VectorOptions {
     ///
     /// # Errors
     /// The message for the client.
-    pub fn parse(words: &[&[u8]]) -> Result<(VectorOptions, usize), String> {
+    pub(crate) fn parse(words: &[&[u8]]) -> Result<(VectorOptions, usize), String> {
         let (algorithm, mut hnsw) = parse_algorithm(words.first().copied())?;
         let pairs = parse_pairs(&words[1..])?;
         let (mut component, mut dim, mut distance) = (None, None, None);
@@ -127,7 +127,7 @@ impl VectorOptions {
     }
 
     /// The words that [`VectorOptions::parse`] turns into these options.
-    pub fn words(&self) -> Vec<Vec<u8>> {
+    pub(crate) fn words(&self) -> Vec<Vec<u8>> {
         let mut pairs = vec![
             ("TYPE", self.type_name().into()),
             ("DIM", self.space.dim.to_string()),
@@ -149,7 +149,7 @@ impl VectorOptions {
     }
 
     /// The options among the field's attributes in FT.INFO.
-    pub fn info(&self) -> Vec<(&'static str, InfoValue)> {
+    pub(crate) fn info(&self) -> Vec<(&'static str, InfoValue)> {
         let mut pairs = vec![
             ("algorithm", InfoValue::Text(self.algorithm())),
             ("data_type", InfoValue::Text(self.type_name())),
@@ -167,7 +167,7 @@ impl VectorOptions {
     }
 
     /// A distance as a score that grows with similarity, from 0 to 1 for vectors of length 1. FT.HYBRID combines these.
-    pub fn similarity(&self, distance: f64) -> f64 {
+    pub(crate) fn similarity(&self, distance: f64) -> f64 {
         match self.space.distance {
             Distance::Cosine | Distance::InnerProduct => 1.0 - distance / 2.0,
             Distance::Euclidean | Distance::Inverted => 1.0 / (1.0 + distance),

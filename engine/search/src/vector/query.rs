@@ -8,7 +8,7 @@ use super::value::Vector;
 
 /// What KNN and VECTOR_RANGE look for, and how hard.
 #[derive(Clone, Debug)]
-pub struct VectorQuery {
+pub(crate) struct VectorQuery {
     pub(super) vector: Vector,
     /// EF_RUNTIME.
     pub(super) effort: usize,
@@ -22,7 +22,7 @@ impl VectorQuery {
     ///
     /// # Errors
     /// The message for the client.
-    pub fn new(options: &VectorOptions, blob: &[u8]) -> Result<VectorQuery, String> {
+    pub(crate) fn new(options: &VectorOptions, blob: &[u8]) -> Result<VectorQuery, String> {
         const ERROR: &str = "Error parsing vector similarity query: query vector";
         let (len, size) = (blob.len(), options.space.size());
         if len != size {
@@ -44,7 +44,7 @@ impl VectorQuery {
     ///
     /// # Errors
     /// The message for the client.
-    pub fn set(&mut self, name: &[u8], value: &[u8]) -> Result<(), String> {
+    pub(crate) fn set(&mut self, name: &[u8], value: &[u8]) -> Result<(), String> {
         let name = String::from_utf8_lossy(name).to_ascii_uppercase();
         let error = |why| format!("Error parsing vector similarity parameters: {why} ({name})");
         let invalid = || error("Invalid value was given");

@@ -40,11 +40,11 @@ const CHUNK_BYTES: usize = 16 * 1024;
 /// Why a saved graph cannot be used. The index is whole without it, and builds another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct DamagedGraph(&'static str);
+pub(crate) struct DamagedGraph(&'static str);
 
 /// Gives the chunks of a graph as it was when the writer was made.
 #[derive(Debug)]
-pub struct GraphWriter {
+pub(crate) struct GraphWriter {
     state: Rc<State>,
     /// The next node; `None` before the first chunk.
     next: Option<u32>,
@@ -52,7 +52,7 @@ pub struct GraphWriter {
 
 impl GraphWriter {
     /// `None` if the index has no graph, or an empty one.
-    pub fn new(index: &VectorIndex) -> Option<GraphWriter> {
+    pub(crate) fn new(index: &VectorIndex) -> Option<GraphWriter> {
         (!index.state.graph.is_empty()).then(|| GraphWriter {
             state: Rc::clone(&index.state),
             next: None,
@@ -89,7 +89,7 @@ impl Iterator for GraphWriter {
 
 /// Reads a graph, and gives it to an index that has its vectors.
 #[derive(Default)]
-pub struct GraphReader {
+pub(crate) struct GraphReader {
     saved: Option<Saved>,
     stage: Stage,
     /// The documents that the index has changed since `Restoring` began.
@@ -123,7 +123,7 @@ impl GraphReader {
     ///
     /// # Errors
     /// It is malformed.
-    pub fn push(&mut self, mut chunk: &[u8]) -> Result<(), DamagedGraph> {
+    pub(crate) fn push(&mut self, mut chunk: &[u8]) -> Result<(), DamagedGraph> {
         let chunk = &mut chunk;
         if self.saved.is_none() && take(chunk)? != [VERSION] {
             return Err(DamagedGraph("its version is unknown"));
@@ -148,7 +148,7 @@ impl GraphReader {
     ///
     /// # Errors
     /// The graph is incomplete or inconsistent, or of a field with other options.
-    pub fn finish_step(
+    pub(crate) fn finish_step(
         &mut self,
         index: &mut VectorIndex,
         units: usize,

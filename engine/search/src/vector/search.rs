@@ -25,7 +25,7 @@ const WIDER: usize = 4;
 
 /// A document that was found.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Neighbour {
+pub(crate) struct Neighbour {
     /// The document's number.
     pub doc: u32,
     /// The distance of its nearest vector from the query's.
@@ -34,7 +34,7 @@ pub struct Neighbour {
 
 /// The documents that a search may find.
 #[derive(Clone, Copy)]
-pub struct Candidates<'a> {
+pub(crate) struct Candidates<'a> {
     /// The documents that match the query's filter, in ascending order; `None` if it has none.
     pub among: Option<&'a [u32]>,
     /// Whether a document exists for this client.
@@ -54,7 +54,7 @@ impl Candidates<'_> {
 
 impl VectorIndex {
     /// The `k` nearest candidates, the nearest first; fewer only if there are no more.
-    pub async fn nearest(
+    pub(crate) async fn nearest(
         &self,
         query: &VectorQuery,
         k: usize,
@@ -78,7 +78,7 @@ impl VectorIndex {
     }
 
     /// The candidates within a distance, the nearest first.
-    pub async fn within(
+    pub(crate) async fn within(
         &self,
         query: &VectorQuery,
         radius: f64,

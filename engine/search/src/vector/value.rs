@@ -15,11 +15,11 @@ use super::distance::Space;
 use super::options::VectorOptions;
 
 /// The vectors of one field of a document: none if it is missing, and several if a JSON path matches several.
-pub type Vectors = SmallVec<Vector, 1>;
+pub(crate) type Vectors = SmallVec<Vector, 1>;
 
 /// A vector of the right size, whose components are finite.
 #[derive(Clone, Debug)]
-pub struct Vector {
+pub(crate) struct Vector {
     /// A leaf of the hash's table, or else just the vector's bytes.
     block: Rc<[u8]>,
     /// Where the vector begins in the block.
@@ -101,7 +101,7 @@ impl VectorOptions {
     ///
     /// # Errors
     /// Why the key cannot be indexed.
-    pub fn read_hash(&self, hash: &Hash, field: &[u8]) -> Result<Vectors, String> {
+    pub(crate) fn read_hash(&self, hash: &Hash, field: &[u8]) -> Result<Vectors, String> {
         let Some(value) = hash.get(field) else {
             return Ok(Vectors::new());
         };
@@ -122,7 +122,7 @@ impl VectorOptions {
     ///
     /// # Errors
     /// Why the key cannot be indexed.
-    pub fn read_json(&self, matches: &[Value<'_>]) -> Result<Vectors, String> {
+    pub(crate) fn read_json(&self, matches: &[Value<'_>]) -> Result<Vectors, String> {
         let mut vectors = Vectors::new();
         for value in matches {
             match value.view() {

@@ -5,7 +5,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::resp::RawReply;
 
-pub struct Server {
+pub(crate) struct Server {
     pub ip: String,
     pub run_id: String,
     /// The server that it follows.
@@ -31,7 +31,7 @@ pub struct Server {
 
 /// What a command does beyond its reply.
 #[derive(PartialEq, Eq)]
-pub enum Effect {
+pub(crate) enum Effect {
     None,
     /// Subscribe the connection to hello messages.
     Subscribe,
@@ -44,7 +44,7 @@ pub enum Effect {
 }
 
 impl Server {
-    pub fn new(n: usize, primary: Option<&str>) -> Server {
+    pub(crate) fn new(n: usize, primary: Option<&str>) -> Server {
         Server {
             ip: ip(n),
             run_id: format!("{n:040}"),
@@ -62,7 +62,7 @@ impl Server {
         }
     }
 
-    pub fn follow(&mut self, now_ms: u64, primary: Option<(String, u16)>) {
+    pub(crate) fn follow(&mut self, now_ms: u64, primary: Option<(String, u16)>) {
         let order = primary
             .as_ref()
             .map_or("NO ONE".into(), |(ip, _)| ip.clone());
@@ -74,13 +74,13 @@ impl Server {
         }
     }
 
-    pub fn link_up(&self, now_ms: u64, servers: &[Server]) -> bool {
+    pub(crate) fn link_up(&self, now_ms: u64, servers: &[Server]) -> bool {
         let there = |s: &Server| Some((s.ip.clone(), 6379)) == self.primary && s.running;
         now_ms >= self.moved_ms + self.sync_ms && servers.iter().any(there)
     }
 
     /// The INFO of server `n`.
-    pub fn info(servers: &[Server], n: usize, now_ms: u64) -> String {
+    pub(crate) fn info(servers: &[Server], n: usize, now_ms: u64) -> String {
         let server = &servers[n];
         let mut text = format!("# Server\r\nrun_id:{}\r\n# Replication\r\n", server.run_id);
         let Some((host, port)) = &server.primary else {
@@ -108,7 +108,7 @@ impl Server {
     }
 
     /// Executes a command; returns its reply.
-    pub fn execute(&mut self, now_ms: u64, words: &[String]) -> (&'static str, Effect) {
+    pub(crate) fn execute(&mut self, now_ms: u64, words: &[String]) -> (&'static str, Effect) {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let effect = match words[..] {
             ["PING"] => return ("+PONG\r\n", Effect::None),
@@ -144,12 +144,12 @@ impl Server {
     }
 }
 
-pub fn ip(n: usize) -> String {
+pub(crate) fn ip(n: usize) -> String {
     format!("10.0.1.{}", n + 1)
 }
 
 /// The words of a request.
-pub fn words(request: RawReply<'_>) -> Vec<String> {
+pub(crate) fn words(request: RawReply<'_>) -> Vec<String> {
     let word = |word: RawReply<'_>| String::from_utf8_lossy(word.bulk().unwrap()).to_string();
     request.array().unwrap().into_iter().map(word).collect()
 }

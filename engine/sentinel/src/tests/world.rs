@@ -9,18 +9,18 @@ use reprise_base::resp::split_words;
 use reprise_config::SentinelLine;
 
 /// `down-after-milliseconds` and `failover-timeout` of the group.
-pub const DOWN_AFTER: u64 = 1000;
-pub const TIMEOUT: u64 = 5000;
+pub(crate) const DOWN_AFTER: u64 = 1000;
+pub(crate) const TIMEOUT: u64 = 5000;
 const LATENCY_US: u64 = 500;
 const DISK_US: u64 = 3000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Node {
+pub(crate) enum Node {
     Sentinel(usize),
     Server(usize),
 }
 
-pub struct Host {
+pub(crate) struct Host {
     pub sentinel: Option<Sentinel>,
     /// The lines that survive a crash.
     pub file: Vec<SentinelLine>,
@@ -53,7 +53,7 @@ enum Event {
     Saved(usize, u64),
 }
 
-pub struct World {
+pub(crate) struct World {
     pub now_us: u64,
     pub hosts: Vec<Host>,
     pub servers: Vec<Server>,
@@ -68,7 +68,7 @@ pub struct World {
     pub leaders: BTreeMap<u64, usize>,
 }
 
-pub fn line(text: &str) -> SentinelLine {
+pub(crate) fn line(text: &str) -> SentinelLine {
     SentinelLine {
         number: 1,
         text: text.into(),
@@ -78,7 +78,7 @@ pub fn line(text: &str) -> SentinelLine {
 
 impl World {
     /// Sentinels that watch the first of the servers, which the others follow.
-    pub fn new(sentinels: usize, servers: usize) -> World {
+    pub(crate) fn new(sentinels: usize, servers: usize) -> World {
         let first = server::ip(0);
         let follow = |n: usize| (n > 0).then_some(&*first);
         let mut world = World {
@@ -113,14 +113,14 @@ impl World {
         world
     }
 
-    pub fn now(&self) -> Now {
+    pub(crate) fn now(&self) -> Now {
         Now {
             mono_us: self.now_us,
             unix_us: 0,
         }
     }
 
-    pub fn start(&mut self, n: usize) {
+    pub(crate) fn start(&mut self, n: usize) {
         let now = self.now();
         let host = &mut self.hosts[n];
         host.incarnation += 1;
@@ -136,7 +136,7 @@ impl World {
     }
 
     /// Kills a sentinel: what its disk has not confirmed is lost.
-    pub fn kill(&mut self, n: usize) {
+    pub(crate) fn kill(&mut self, n: usize) {
         self.hosts[n].sentinel = None;
         self.hosts[n].waiting.clear();
         self.pipes.retain(|_, pipe| pipe.from != n);
@@ -144,12 +144,12 @@ impl World {
     }
 
     /// Kills a server.
-    pub fn kill_server(&mut self, n: usize) {
+    pub(crate) fn kill_server(&mut self, n: usize) {
         self.servers[n].running = false;
         self.close_all(Node::Server(n));
     }
 
-    pub fn revive_server(&mut self, n: usize) {
+    pub(crate) fn revive_server(&mut self, n: usize) {
         let server = &mut self.servers[n];
         server.running = true;
         server.run_id = server.run_id.replace('0', "a");
@@ -157,7 +157,7 @@ impl World {
     }
 
     /// Cuts or heals the network between two groups of nodes, in both directions.
-    pub fn partition(&mut self, one: &[Node], other: &[Node], cut: bool) {
+    pub(crate) fn partition(&mut self, one: &[Node], other: &[Node], cut: bool) {
         for (a, b) in one.iter().flat_map(|a| other.iter().map(move |b| (*a, *b))) {
             for pair in [(a, b), (b, a)] {
                 match cut {
@@ -198,7 +198,7 @@ impl World {
     }
 
     /// Performs the actions of a sentinel.
-    pub fn perform(&mut self, n: usize) {
+    pub(crate) fn perform(&mut self, n: usize) {
         while let Some(action) = self.hosts[n]
             .sentinel
             .as_mut()
@@ -284,7 +284,7 @@ impl World {
     }
 
     /// Lets time pass.
-    pub fn run(&mut self, ms: u64) {
+    pub(crate) fn run(&mut self, ms: u64) {
         let end = self.now_us + ms * 1000;
         loop {
             let event = self.events.keys().next().map(|(at, _)| *at);
@@ -313,7 +313,7 @@ impl World {
     }
 
     /// Lets time pass until something is true; returns after how many milliseconds.
-    pub fn until(&mut self, limit_ms: u64, done: impl Fn(&World) -> bool) -> u64 {
+    pub(crate) fn until(&mut self, limit_ms: u64, done: impl Fn(&World) -> bool) -> u64 {
         let begin = self.now_us;
         while !done(self) {
             let passed = (self.now_us - begin) / 1000;
@@ -327,14 +327,14 @@ impl World {
         (self.now_us - begin) / 1000
     }
 
-    pub fn logs(&self) -> String {
+    pub(crate) fn logs(&self) -> String {
         let logs = self.hosts.iter().enumerate();
         let lines = logs.flat_map(|(n, host)| host.log.iter().map(move |l| format!("{n}: {l}")));
         lines.collect::<Vec<_>>().join("\n")
     }
 
     /// Whether all running sentinels name this server as the primary, and it is one.
-    pub fn agree_on(&self, n: usize) -> bool {
+    pub(crate) fn agree_on(&self, n: usize) -> bool {
         let ip = server::ip(n);
         let mut sentinels = self.hosts.iter().filter_map(|h| h.sentinel.as_ref());
         let named = |s: &Sentinel| s.primary_address(b"main") == Some((&ip, 6379));
@@ -342,7 +342,7 @@ impl World {
     }
 
     /// How often a line that begins so is in any sentinel's log.
-    pub fn count(&self, begin: &str) -> usize {
+    pub(crate) fn count(&self, begin: &str) -> usize {
         let lines = self.hosts.iter().flat_map(|host| &host.log);
         lines.filter(|line| line.starts_with(begin)).count()
     }

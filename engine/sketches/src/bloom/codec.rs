@@ -52,7 +52,7 @@ pub(super) fn header(bloom: &Bloom) -> Vec<u8> {
 
 impl Bloom {
     /// A filter without bits; `None` if the header is invalid, or the filter too large.
-    pub fn of_header(mut header: &[u8], allowance: &mut Allowance) -> Option<Bloom> {
+    pub(crate) fn of_header(mut header: &[u8], allowance: &mut Allowance) -> Option<Bloom> {
         let rest = &mut header;
         let items = u64::from_le_bytes(field(rest)?);
         let [count, options, expansion] =

@@ -40,7 +40,7 @@ pub(super) struct Claimed {
 impl Shape {
     /// The smallest shape for `capacity` items; if it `is_rounded`, the next with a power of two of bits. `None` if it is too
     /// large.
-    pub fn new(capacity: u64, error_rate: f64, is_rounded: bool) -> Option<Shape> {
+    pub(crate) fn new(capacity: u64, error_rate: f64, is_rounded: bool) -> Option<Shape> {
         if capacity == 0 || error_rate <= 0.0 {
             return None;
         }
@@ -90,13 +90,13 @@ impl Shape {
         })
     }
 
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         (self.bits / 8) as usize
     }
 
     /// The bits of the item with these hashes.
     #[inline(always)]
-    pub fn bits_of(&self, (mut a, b): (u64, u64)) -> impl Iterator<Item = usize> + use<> {
+    pub(crate) fn bits_of(&self, (mut a, b): (u64, u64)) -> impl Iterator<Item = usize> + use<> {
         let used_bits = self.used_bits;
         (0..self.hashes).map(move |_| {
             let bit = used_bits.reduce(a);

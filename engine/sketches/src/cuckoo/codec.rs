@@ -49,7 +49,7 @@ pub(super) fn header(cuckoo: &Cuckoo) -> Vec<u8> {
 
 impl Cuckoo {
     /// A filter with free slots; `None` if the header is invalid, or the filter too large.
-    pub fn of_header(mut header: &[u8], allowance: &mut Allowance) -> Option<Cuckoo> {
+    pub(crate) fn of_header(mut header: &[u8], allowance: &mut Allowance) -> Option<Cuckoo> {
         let mut long = || field(&mut header).map(u64::from_le_bytes);
         let (items, buckets, deletions, count) = (long()?, long()?, long()?, long()?);
         let mut short = || field(&mut header).map(u16::from_le_bytes).map(u64::from);

@@ -31,7 +31,7 @@ pub(crate) struct BytesSaver {
 
 impl BytesSaver {
     /// Writes at least a page; returns whether all are written. Then it can begin with other bytes.
-    pub fn step(&mut self, bytes: &PagedBytes, out: &mut FieldWriter<'_>) -> bool {
+    pub(crate) fn step(&mut self, bytes: &PagedBytes, out: &mut FieldWriter<'_>) -> bool {
         let pages = match &bytes.storage {
             Storage::Long(tables) => tables.pages,
             Storage::Short(Some(all)) => {
@@ -89,7 +89,7 @@ pub(crate) struct BytesLoader {
 impl BytesLoader {
     /// Reads a part of the string, which must be as long as `bytes`; returns whether it was the last. Then it can begin
     /// with other bytes.
-    pub fn step(
+    pub(crate) fn step(
         &mut self,
         bytes: &mut PagedBytes,
         input: &mut FieldReader<'_, '_>,

@@ -23,13 +23,13 @@ pub(super) struct Centroid {
 }
 
 impl Centroid {
-    pub fn single(mean: f64) -> Centroid {
+    pub(crate) fn single(mean: f64) -> Centroid {
         Centroid { mean, weight: 1.0 }
     }
 
     /// Joins this centroid with a `next` whose mean is not less.
     #[inline]
-    pub fn joined_with(self, next: Centroid) -> Centroid {
+    pub(crate) fn joined_with(self, next: Centroid) -> Centroid {
         let weight = self.weight + next.weight;
         let mut mean = self.mean + (next.mean - self.mean) * next.weight / weight;
         if !mean.is_finite() {
@@ -73,11 +73,11 @@ pub(super) struct Centroids {
 }
 
 impl Centroids {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len as usize
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = Centroid> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = Centroid> {
         self.beginning_with(0)
     }
 
@@ -86,12 +86,12 @@ impl Centroids {
     }
 
     /// The centroids of the run with this number.
-    pub fn run(&self, number: usize) -> Option<&[Centroid]> {
+    pub(crate) fn run(&self, number: usize) -> Option<&[Centroid]> {
         Some(&self.runs.get(number)?.centroids)
     }
 
     /// The first and the last, if there are any.
-    pub fn ends(&self) -> Option<[Centroid; 2]> {
+    pub(crate) fn ends(&self) -> Option<[Centroid; 2]> {
         let last = self.runs.last()?.centroids.last()?;
         Some([self.runs[0].centroids[0], *last])
     }
@@ -104,13 +104,13 @@ impl Centroids {
     }
 
     /// The centroids from one below a value on, or all; and the weight before them.
-    pub fn near_value(&self, value: f64) -> (f64, impl Iterator<Item = Centroid>) {
+    pub(crate) fn near_value(&self, value: f64) -> (f64, impl Iterator<Item = Centroid>) {
         let (number, before) = self.run_below(value);
         (before, self.beginning_with(number))
     }
 
     /// Like `near_value`, from a centroid on whose observations are all below `rank`.
-    pub fn near_rank(&self, rank: f64) -> (f64, impl Iterator<Item = Centroid>) {
+    pub(crate) fn near_rank(&self, rank: f64) -> (f64, impl Iterator<Item = Centroid>) {
         let (mut number, mut before) = (0, 0.0);
         while let [run, next, ..] = &self.runs[number..]
             && before + run.weight + next.centroids[0].weight <= rank
@@ -121,7 +121,7 @@ impl Centroids {
     }
 
     /// Adds an observation to the nearer of its two neighbours that may take it, or between them. There are centroids.
-    pub fn insert(&mut self, value: f64, scale: Scale) {
+    pub(crate) fn insert(&mut self, value: f64, scale: Scale) {
         let (number, before) = self.run_below(value);
         let centroids = &self.runs[number].centroids;
         let at = centroids.partition_point(|centroid| centroid.mean < value);
@@ -168,26 +168,26 @@ impl Centroids {
         self.runs.splice(number..=number, counted);
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.run_bytes as usize + size_class(size_of_val(&*self.runs))
     }
 
-    pub fn allocations(&self) -> usize {
+    pub(crate) fn allocations(&self) -> usize {
         self.runs.len()
     }
 
     /// Frees `budget` runs; returns whether none is left.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         self.runs.truncate(self.runs.len().saturating_sub(budget));
         self.runs.is_empty()
     }
 
-    pub fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
         mover.move_slice(&mut self.runs.get_mut(from)?.centroids);
         Some(from + 1)
     }
 
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         for run in &self.runs {
             assert!((1..=RUN_MAX).contains(&run.centroids.len()));
             assert_eq!(run.weight, weight_of(&run.centroids));
@@ -210,7 +210,7 @@ pub(super) struct Builder {
 
 impl Builder {
     #[inline]
-    pub fn push(&mut self, centroid: Centroid) {
+    pub(crate) fn push(&mut self, centroid: Centroid) {
         if self.open.len() == RUN_MAX {
             self.close_run();
         }
@@ -222,7 +222,7 @@ impl Builder {
         self.open.clear();
     }
 
-    pub fn finish(mut self) -> Centroids {
+    pub(crate) fn finish(mut self) -> Centroids {
         if !self.open.is_empty() {
             self.runs.reserve_exact(1);
             self.close_run();

@@ -35,7 +35,7 @@ fn between(low: f64, high: f64, estimate: f64, share: f64) -> f64 {
 
 impl TDigest {
     /// The share of the observations that are less than a value; those equal to it count half. NaN if there are none.
-    pub fn cdf(&self, value: f64) -> f64 {
+    pub(crate) fn cdf(&self, value: f64) -> f64 {
         let (total, min, max) = (self.weight, self.min, self.max);
         let Some([first, last]) = self.centroids.ends() else {
             return f64::NAN;
@@ -76,7 +76,7 @@ impl TDigest {
     }
 
     /// The value below which this share of the observations is. NaN if there are none.
-    pub fn quantile(&self, quantile: f64) -> f64 {
+    pub(crate) fn quantile(&self, quantile: f64) -> f64 {
         let (total, min, max) = (self.weight, self.min, self.max);
         let Some([first, last]) = self.centroids.ends() else {
             return f64::NAN;
@@ -126,7 +126,7 @@ impl TDigest {
 
     /// How many observations are less than a value, or in `reverse` greater; those equal to it count half. −1 if it is
     /// beyond the end at which the counting begins, and −2 if there are none.
-    pub fn rank(&self, value: f64, reverse: bool) -> i64 {
+    pub(crate) fn rank(&self, value: f64, reverse: bool) -> i64 {
         let total = self.weight as i64;
         let below = || self.cdf(value) * self.weight;
         match (value < self.min, value > self.max, reverse) {
@@ -140,7 +140,7 @@ impl TDigest {
     }
 
     /// The observation with `rank` smaller ones, or in `reverse` greater ones. Beyond the last it is infinite.
-    pub fn by_rank(&self, rank: u64, reverse: bool) -> f64 {
+    pub(crate) fn by_rank(&self, rank: u64, reverse: bool) -> f64 {
         let (rank, total) = (rank as f64, self.weight);
         match reverse {
             _ if total == 0.0 => f64::NAN,
@@ -154,7 +154,7 @@ impl TDigest {
     }
 
     /// The mean of the observations between two quantiles. NaN if there are none.
-    pub async fn trimmed_mean(&self, low: f64, high: f64, pace: &mut Pace) -> f64 {
+    pub(crate) async fn trimmed_mean(&self, low: f64, high: f64, pace: &mut Pace) -> f64 {
         let (start, end) = (
             libm::floor(self.weight * low),
             libm::ceil(self.weight * high),

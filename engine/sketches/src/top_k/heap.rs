@@ -25,7 +25,7 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    pub fn new(item: &[u8], fingerprint: u32, count: u32) -> Entry {
+    pub(crate) fn new(item: &[u8], fingerprint: u32, count: u32) -> Entry {
         Entry {
             fingerprint,
             count,
@@ -33,12 +33,12 @@ impl Entry {
         }
     }
 
-    pub fn item(&self) -> &[u8] {
+    pub(crate) fn item(&self) -> &[u8] {
         self.item.as_deref().unwrap_or_default()
     }
 
     /// (The fingerprint of the empty item is not 0.)
-    pub fn is_vacant(&self) -> bool {
+    pub(crate) fn is_vacant(&self) -> bool {
         self.item.is_none() && self.fingerprint == 0
     }
 
@@ -57,7 +57,7 @@ pub(crate) struct Heap {
 }
 
 impl Heap {
-    pub fn new(len: usize) -> Heap {
+    pub(crate) fn new(len: usize) -> Heap {
         let vacant = |len| repeat_n(Entry::default(), len).collect::<Rc<[Entry]>>();
         let mut pages = Vec::with_capacity(len.div_ceil(PAGE));
         if len >= PAGE {
@@ -72,11 +72,11 @@ impl Heap {
         }
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 
-    pub fn at(&self, index: usize) -> &Entry {
+    pub(crate) fn at(&self, index: usize) -> &Entry {
         &self.pages[index / PAGE][index % PAGE]
     }
 
@@ -84,23 +84,23 @@ impl Heap {
         &mut Rc::make_mut(&mut self.pages[index / PAGE])[index % PAGE]
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &Entry> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Entry> {
         self.pages.iter().flat_map(|page| page.iter())
     }
 
     /// The count that an item needs to enter.
-    pub fn least(&self) -> u32 {
+    pub(crate) fn least(&self) -> u32 {
         self.at(0).count
     }
 
-    pub fn find(&self, item: &[u8], fingerprint: u32) -> Option<usize> {
+    pub(crate) fn find(&self, item: &[u8], fingerprint: u32) -> Option<usize> {
         let is_it = |entry: &Entry| entry.fingerprint == fingerprint && entry.item() == item;
         let mut pages = self.pages.iter().enumerate().rev();
         pages.find_map(|(number, page)| Some(number * PAGE + page.iter().rposition(is_it)?))
     }
 
     /// Returns the entry that was there. Nothing else moves.
-    pub fn replace(&mut self, index: usize, new: Entry) -> Entry {
+    pub(crate) fn replace(&mut self, index: usize, new: Entry) -> Entry {
         self.items += usize::from(new.item.is_some());
         self.item_bytes += new.memory();
         let old = mem::replace(self.at_mut(index), new);
@@ -110,7 +110,7 @@ impl Heap {
     }
 
     /// Gives an item its new count, if that is large enough; returns the entry that has to leave for it.
-    pub fn offer(&mut self, item: &[u8], fingerprint: u32, count: u32) -> Option<Entry> {
+    pub(crate) fn offer(&mut self, item: &[u8], fingerprint: u32, count: u32) -> Option<Entry> {
         if count < self.least() {
             return None;
         }
@@ -143,7 +143,7 @@ impl Heap {
     }
 
     /// As if no page were shared any more.
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         let page = |len: usize| match len {
             0 => 0,
             _ => size_class(COUNTS_BYTES + len * size_of::<Entry>()),
@@ -152,19 +152,19 @@ impl Heap {
         list + self.len / PAGE * page(PAGE) + page(self.len % PAGE) + self.item_bytes
     }
 
-    pub fn allocations(&self) -> usize {
+    pub(crate) fn allocations(&self) -> usize {
         self.pages.len() + self.items
     }
 
     /// Frees about `budget` items; returns whether nothing is left.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         let left = self.pages.len().saturating_sub(budget.div_ceil(PAGE));
         self.pages.truncate(left);
         left == 0
     }
 
     /// Moves the items of a few entries from this one on; returns the next. A page moves with its first entry.
-    pub fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> usize {
+    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> usize {
         const AT_ONCE: usize = 10;
         let (page, start) = (&mut self.pages[from / PAGE], from % PAGE);
         if start == 0 && Rc::get_mut(page).is_some() && mover.wants(&page[..]) {
@@ -180,7 +180,7 @@ impl Heap {
     }
 
     /// The order is not among them: a count that has decayed stays in its place.
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         assert!(self.len > 0 && self.iter().count() == self.len);
         assert_eq!(self.items, self.iter().flat_map(|it| &it.item).count());
         assert_eq!(self.item_bytes, self.iter().map(Entry::memory).sum());

@@ -87,7 +87,7 @@ impl ArgumentKind {
     }
 
     /// Whether COMMAND DOCS has a text for it as it appears in the command's syntax.
-    pub fn has_display_text(self) -> bool {
+    pub(crate) fn has_display_text(self) -> bool {
         !matches!(self, ArgumentKind::Block | ArgumentKind::OneOf)
     }
 

@@ -24,7 +24,7 @@ use crate::executor::table::{Command, Doc, Index, Properties};
 use crate::registry::{CATEGORIES, COMMANDS, category_bit};
 
 /// All commands of a data server. Their order gives them their numbers, and is that of the reply to COMMAND.
-pub static GROUPS: &[&[Command]] = &[
+pub(crate) static GROUPS: &[&[Command]] = &[
     strings::STRING,
     keys::GENERIC,
     keys::EXPIRE,

@@ -17,7 +17,7 @@ use reprise_test_disk::{Disk, Loss};
 /// After so many rounds without rest there must be an endless loop.
 const ROUNDS: usize = 100_000;
 
-pub struct Node {
+pub(crate) struct Node {
     pub engine: Engine,
     pub disk: Disk,
     pub now: Now,
@@ -40,7 +40,7 @@ pub struct Node {
 }
 
 /// A configuration of these lines; without save points unless they contain some.
-pub fn config(lines: &str) -> Config {
+pub(crate) fn config(lines: &str) -> Config {
     let mut loader = Loader::new(Config::default());
     for (number, line) in ["save \"\"", "enable-debug-command yes"]
         .into_iter()
@@ -53,23 +53,23 @@ pub fn config(lines: &str) -> Config {
 }
 
 /// The `n`th client.
-pub fn client(n: u32) -> ConnId {
+pub(crate) fn client(n: u32) -> ConnId {
     ConnId::accepted(n, 0)
 }
 
 impl Node {
-    pub fn start(config: Config, disk: Disk) -> Node {
+    pub(crate) fn start(config: Config, disk: Disk) -> Node {
         Node::start_at(config, disk, NOW)
     }
 
-    pub fn start_at(config: Config, disk: Disk, now: Now) -> Node {
+    pub(crate) fn start_at(config: Config, disk: Disk, now: Now) -> Node {
         let mut node = Node::cold(config, disk, now);
         node.settle();
         node
     }
 
     /// Starts a server, and leaves all its disk requests unanswered.
-    pub fn cold(config: Config, disk: Disk, now: Now) -> Node {
+    pub(crate) fn cold(config: Config, disk: Disk, now: Now) -> Node {
         let mut node = Node {
             engine: Engine::new(config.clone(), [7; 32], now),
             disk,
@@ -90,20 +90,20 @@ impl Node {
     }
 
     /// Starts a new process with the same disk after `after_ms`.
-    pub fn restart(self, loss: Loss, after_ms: u64) -> Node {
+    pub(crate) fn restart(self, loss: Loss, after_ms: u64) -> Node {
         let config = self.config.clone();
         self.restart_as(config, loss, after_ms)
     }
 
     /// The same with another configuration.
-    pub fn restart_as(mut self, config: Config, loss: Loss, after_ms: u64) -> Node {
+    pub(crate) fn restart_as(mut self, config: Config, loss: Loss, after_ms: u64) -> Node {
         self.disk.crash(loss);
         self.disk.faults.clear();
         let now = later(self.now, after_ms);
         Node::start_at(config, self.disk, now)
     }
 
-    pub fn join(&mut self, n: u32) {
+    pub(crate) fn join(&mut self, n: u32) {
         let ip = |port| Address::Ip(([127, 0, 0, 1], port).into());
         let accepted = Input::Accepted {
             conn: client(n),
@@ -115,17 +115,17 @@ impl Node {
     }
 
     /// Sends a command as the first client; returns the reply.
-    pub fn run(&mut self, line: &str) -> String {
+    pub(crate) fn run(&mut self, line: &str) -> String {
         self.send(0, line)
     }
 
     /// Sends a command as the `n`th client; returns what it has received.
-    pub fn send(&mut self, n: u32, line: &str) -> String {
+    pub(crate) fn send(&mut self, n: u32, line: &str) -> String {
         self.send_slowly(n, line, 0)
     }
 
     /// The same, with steps that take so many milliseconds each.
-    pub fn send_slowly(&mut self, n: u32, line: &str, ms: u64) -> String {
+    pub(crate) fn send_slowly(&mut self, n: u32, line: &str, ms: u64) -> String {
         let words = resp::split_words(line.as_bytes()).unwrap();
         let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
         let mut request = Vec::new();
@@ -136,12 +136,12 @@ impl Node {
     }
 
     /// Sends bytes as a client.
-    pub fn feed(&mut self, n: u32, bytes: &[u8], ms: u64) {
+    pub(crate) fn feed(&mut self, n: u32, bytes: &[u8], ms: u64) {
         self.feed_slowly(client(n), bytes, ms);
     }
 
     /// Sends bytes over a connection.
-    pub fn receive(&mut self, conn: ConnId, bytes: &[u8]) {
+    pub(crate) fn receive(&mut self, conn: ConnId, bytes: &[u8]) {
         self.feed_slowly(conn, bytes, 0);
         self.settle();
     }
@@ -155,17 +155,17 @@ impl Node {
     }
 
     /// What the `n`th client has received since the last call.
-    pub fn heard(&mut self, n: u32) -> String {
+    pub(crate) fn heard(&mut self, n: u32) -> String {
         shown(&self.sent(client(n)))
     }
 
     /// What was sent over a connection since the last call.
-    pub fn sent(&mut self, conn: ConnId) -> Vec<u8> {
+    pub(crate) fn sent(&mut self, conn: ConnId) -> Vec<u8> {
         self.replies.remove(&conn).unwrap_or_default()
     }
 
     /// Reads at most `most` bytes on a connection whose peer does not read by itself.
-    pub fn take(&mut self, conn: ConnId, most: usize) -> Vec<u8> {
+    pub(crate) fn take(&mut self, conn: ConnId, most: usize) -> Vec<u8> {
         let bytes = self.engine.output(conn).flatten().copied();
         let bytes: Vec<u8> = bytes.take(most).collect();
         self.engine.sent(conn, bytes.len());
@@ -174,7 +174,7 @@ impl Node {
     }
 
     /// Establishes the next connection that the server requests, within two seconds.
-    pub fn connected(&mut self) -> ConnId {
+    pub(crate) fn connected(&mut self) -> ConnId {
         for _ in 0..20 {
             if let Some(conn) = self.asked_for.pop_front() {
                 self.open(conn);
@@ -186,7 +186,7 @@ impl Node {
     }
 
     /// Establishes the requested connections, until the server sends this word on one.
-    pub fn called_with(&mut self, word: &str) -> ConnId {
+    pub(crate) fn called_with(&mut self, word: &str) -> ConnId {
         for _ in 0..20 {
             let conn = self.connected();
             if String::from_utf8_lossy(&self.sent(conn)).contains(word) {
@@ -197,7 +197,7 @@ impl Node {
     }
 
     /// Establishes a requested connection.
-    pub fn open(&mut self, conn: ConnId) {
+    pub(crate) fn open(&mut self, conn: ConnId) {
         let ip = |port| Address::Ip(([127, 0, 0, 1], port).into());
         let (local, peer) = (ip(40_000), ip(7000));
         self.engine
@@ -206,14 +206,14 @@ impl Node {
     }
 
     /// Closes a connection from the outside.
-    pub fn lose(&mut self, conn: ConnId) {
+    pub(crate) fn lose(&mut self, conn: ConnId) {
         let reason = String::new();
         self.engine.handle(self.now, Input::Closed { conn, reason });
         self.settle();
     }
 
     /// Lets time pass, and ticks whenever the engine wants to.
-    pub fn advance(&mut self, ms: u64) {
+    pub(crate) fn advance(&mut self, ms: u64) {
         let end = later(self.now, ms);
         while self.now < end {
             let due = self.engine.deadline().unwrap_or(u64::MAX);
@@ -226,7 +226,7 @@ impl Node {
     }
 
     /// Performs effects and ticks that are due until there is nothing left to do.
-    pub fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         for _ in 0..ROUNDS {
             let mut idle = true;
             while let Some(effect) = self.engine.poll_effect() {
@@ -261,14 +261,14 @@ impl Node {
     }
 
     /// One turn with a tick and without requests.
-    pub fn turn(&mut self) {
+    pub(crate) fn turn(&mut self) {
         self.engine.handle(self.now, Input::Tick);
         let mut turn = self.engine.receive(&[]);
         while turn.step(self.now) {}
     }
 
     /// Answers the oldest disk request; false if there is none.
-    pub fn answer_one(&mut self) -> bool {
+    pub(crate) fn answer_one(&mut self) -> bool {
         let Some((op, request)) = self.held.pop_front() else {
             return false;
         };
@@ -278,19 +278,19 @@ impl Node {
     }
 
     /// The number of log lines that contain `part`.
-    pub fn logged(&self, part: &str) -> usize {
+    pub(crate) fn logged(&self, part: &str) -> usize {
         self.log.iter().filter(|line| line.contains(part)).count()
     }
 
     /// A field of INFO.
-    pub fn info(&mut self, name: &str) -> String {
+    pub(crate) fn info(&mut self, name: &str) -> String {
         let text = self.run("INFO everything");
         let from = text.find(&alloc::format!(" {name}:"));
         let value = from.map_or("", |from| &text[from + name.len() + 2..]);
         value.split(' ').next().unwrap_or_default().into()
     }
 
-    pub fn apply_effect(&mut self, effect: Effect) {
+    pub(crate) fn apply_effect(&mut self, effect: Effect) {
         match effect {
             Effect::Disk { op, request } => self.held.push_back((op, request)),
             Effect::Log { text, .. } => self.log.push(text),
@@ -309,7 +309,7 @@ impl Node {
     }
 }
 
-pub fn later(now: Now, ms: u64) -> Now {
+pub(crate) fn later(now: Now, ms: u64) -> Now {
     Now {
         mono_us: now.mono_us + ms * 1000,
         unix_us: now.unix_us + ms * 1000,

@@ -11,25 +11,25 @@ use crate::cluster::slots::SlotSet;
 use crate::face::{Address, ConnId, Input, Listener};
 use reprise_test_disk::Disk;
 
-pub const OTHER: &str = "1111111111111111111111111111111111111111";
-pub const ME: &str = "2222222222222222222222222222222222222222";
-pub const REPLICA: &str = "3333333333333333333333333333333333333333";
-pub const MIGRATION: &str = "4444444444444444444444444444444444444444";
+pub(crate) const OTHER: &str = "1111111111111111111111111111111111111111";
+pub(crate) const ME: &str = "2222222222222222222222222222222222222222";
+pub(crate) const REPLICA: &str = "3333333333333333333333333333333333333333";
+pub(crate) const MIGRATION: &str = "4444444444444444444444444444444444444444";
 
 /// A primary beside another one, whose replica does not answer. (The slot of `{a}` is 15495, that of `{b}` 3300.)
-pub struct Pair {
+pub(crate) struct Pair {
     pub node: Node,
     pub link: ConnId,
 }
 
 impl Pair {
     /// The other primary has the slots from 8000 on.
-    pub fn new(settings: &str) -> Pair {
+    pub(crate) fn new(settings: &str) -> Pair {
         Pair::with_replica_of(OTHER, settings)
     }
 
     /// The same, where the replica is that of this primary.
-    pub fn with_replica_of(primary: &str, settings: &str) -> Pair {
+    pub(crate) fn with_replica_of(primary: &str, settings: &str) -> Pair {
         let conf = format!(
             "{OTHER} 127.0.0.1:1@10001 master - 0 0 1 connected 8000-16383\n\
              {ME} 127.0.0.1:6379@16379 myself,master - 0 0 2 connected 0-7999\n\
@@ -47,7 +47,7 @@ impl Pair {
     }
 
     /// Lets so many milliseconds pass, in which the other primary answers with this packet.
-    pub fn answer_for(&mut self, ms: u64, pong: &[u8]) {
+    pub(crate) fn answer_for(&mut self, ms: u64, pong: &[u8]) {
         for _ in 0..ms / 100 {
             self.node.receive(self.link, pong);
             self.node.advance(100);
@@ -56,7 +56,7 @@ impl Pair {
 
     /// The pings and pongs that the node has sent to the other primary since the last call: the slots that each claims, and
     /// whether it announces a question.
-    pub fn sent_pings(&mut self) -> Vec<(String, bool)> {
+    pub(crate) fn sent_pings(&mut self) -> Vec<(String, bool)> {
         let sent = self.node.sent(self.link);
         let (mut rest, mut pings) = (&sent[..], Vec::new());
         while let Some(len) = bus::frame_len(rest).unwrap() {
@@ -71,18 +71,18 @@ impl Pair {
     }
 
     /// Gives the node this ledger, as if it had found it in its data.
-    pub fn load_ledger(&mut self, text: &str) {
+    pub(crate) fn load_ledger(&mut self, text: &str) {
         let cluster = self.node.engine.state.in_cluster_mut();
         assert!(cluster.ledger_mut().load(text.as_bytes()));
     }
 
     /// Whether the node has keys in a slot, hidden or not.
-    pub fn has_keys_in(&self, slot: u16) -> bool {
+    pub(crate) fn has_keys_in(&self, slot: u16) -> bool {
         self.node.engine.state.keyspace.store.slot_size(slot) > 0
     }
 
     /// A packet arrives on a new connection.
-    pub fn hear(&mut self, packet: &[u8]) {
+    pub(crate) fn hear(&mut self, packet: &[u8]) {
         let ip = |port| Address::Ip(([127, 0, 0, 1], port).into());
         let accepted = Input::Accepted {
             conn: client(5),
@@ -97,13 +97,13 @@ impl Pair {
 }
 
 /// A PONG in which a primary of this shard claims slots.
-pub fn claim(sender: &str, slots: &str, epoch: u64, shard: &str) -> Vec<u8> {
+pub(crate) fn claim(sender: &str, slots: &str, epoch: u64, shard: &str) -> Vec<u8> {
     pong(sender, slots, epoch, shard, Says::Nothing)
 }
 
 /// What a primary says besides its claim.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Says {
+pub(crate) enum Says {
     Nothing,
     Down,
     AwaitsOutcome,
@@ -112,7 +112,7 @@ pub enum Says {
 }
 
 /// The same, with more.
-pub fn pong(sender: &str, slots: &str, epoch: u64, shard: &str, says: Says) -> Vec<u8> {
+pub(crate) fn pong(sender: &str, slots: &str, epoch: u64, shard: &str, says: Says) -> Vec<u8> {
     let id = |name: &str| NodeId::parse(name.as_bytes()).unwrap();
     let slots = SlotSet::parse(slots.as_bytes()).unwrap();
     let header = Header {

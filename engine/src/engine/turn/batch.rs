@@ -429,7 +429,7 @@ impl Turn<'_> {
 }
 
 impl Batch {
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.requests.clear();
         self.args.clear();
         self.lookups.clear();

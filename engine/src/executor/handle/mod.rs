@@ -77,68 +77,68 @@ feature_states! {
 
 /// State.
 impl<'a, Own: FeatureState> Executor<'a, Own> {
-    pub fn of(state: &'a mut ServerState) -> Self {
+    pub(crate) fn of(state: &'a mut ServerState) -> Self {
         Executor(state, PhantomData)
     }
 
-    pub fn own(&self) -> &Own {
+    pub(crate) fn own(&self) -> &Own {
         Own::of(self.0)
     }
 
-    pub fn own_mut(&mut self) -> &mut Own {
+    pub(crate) fn own_mut(&mut self) -> &mut Own {
         Own::of_mut(self.0)
     }
 
-    pub fn config(&self) -> &Config {
+    pub(crate) fn config(&self) -> &Config {
         &self.0.config
     }
 
-    pub fn commands(&self) -> &Index {
+    pub(crate) fn commands(&self) -> &Index {
         &self.0.index
     }
 
-    pub fn acl(&self) -> &Acl {
+    pub(crate) fn acl(&self) -> &Acl {
         &self.0.acl
     }
 
-    pub fn cluster(&self) -> Option<&Cluster> {
+    pub(crate) fn cluster(&self) -> Option<&Cluster> {
         self.0.cluster.as_deref()
     }
 
-    pub fn keyspace(&self) -> &Keyspace {
+    pub(crate) fn keyspace(&self) -> &Keyspace {
         &self.0.keyspace
     }
 
-    pub fn keyspace_mut(&mut self) -> &mut Keyspace {
+    pub(crate) fn keyspace_mut(&mut self) -> &mut Keyspace {
         &mut self.0.keyspace
     }
 
-    pub fn sessions(&self) -> &Sessions {
+    pub(crate) fn sessions(&self) -> &Sessions {
         &self.0.sessions
     }
 
-    pub fn sessions_mut(&mut self) -> &mut Sessions {
+    pub(crate) fn sessions_mut(&mut self) -> &mut Sessions {
         &mut self.0.sessions
     }
 
-    pub fn stats(&self) -> &Stats {
+    pub(crate) fn stats(&self) -> &Stats {
         &self.0.stats
     }
 
-    pub fn stats_mut(&mut self) -> &mut Stats {
+    pub(crate) fn stats_mut(&mut self) -> &mut Stats {
         &mut self.0.stats
     }
 
     /// Whether one of these conditions holds.
-    pub fn is(&self, conditions: Conditions) -> bool {
+    pub(crate) fn is(&self, conditions: Conditions) -> bool {
         self.0.is(conditions)
     }
 
-    pub fn set(&mut self, condition: Conditions, on: bool) {
+    pub(crate) fn set(&mut self, condition: Conditions, on: bool) {
         self.0.set(condition, on);
     }
 
-    pub fn log(&mut self, level: LogLevel, text: impl Into<String>) {
+    pub(crate) fn log(&mut self, level: LogLevel, text: impl Into<String>) {
         self.0.log(level, text);
     }
 }
@@ -146,7 +146,7 @@ impl<'a, Own: FeatureState> Executor<'a, Own> {
 /// Gates, execution and replies.
 impl<Own> Executor<'_, Own> {
     /// Checks whether a command may be executed now.
-    pub fn check_gates(
+    pub(crate) fn check_gates(
         &mut self,
         session: &mut Session,
         now: Now,
@@ -157,7 +157,7 @@ impl<Own> Executor<'_, Own> {
     }
 
     /// Whether the session's user may execute a command. A denial is not logged.
-    pub fn permits(
+    pub(crate) fn permits(
         &self,
         session: &Session,
         command: Numbered,
@@ -167,27 +167,32 @@ impl<Own> Executor<'_, Own> {
     }
 
     /// Evicts keys before a command. False if the memory is still over the limit and nothing is left to evict.
-    pub fn make_room(&mut self, now: Now) -> bool {
+    pub(crate) fn make_room(&mut self, now: Now) -> bool {
         evict::make_room(&mut Eviction!(self.0), now)
     }
 
     /// Why the append-only file allows no writes now.
-    pub fn disk_refusal(&self) -> Option<String> {
+    pub(crate) fn disk_refusal(&self) -> Option<String> {
         self.0.persistence.write_gate().map(|gate| gate.message())
     }
 
     /// Whether as many replicas are connected as writes need.
-    pub fn has_enough_replicas(&self, now: Now) -> bool {
+    pub(crate) fn has_enough_replicas(&self, now: Now) -> bool {
         self.0.replication.writes_allowed(now)
     }
 
     /// Executes, queues or refuses a command like a client's request.
-    pub fn process(&mut self, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
+    pub(crate) fn process(
+        &mut self,
+        session: &mut Session,
+        now: Now,
+        request: Request<'_>,
+    ) -> Gated {
         execute::process(self.0, session, now, request)
     }
 
     /// Executes a command without gates.
-    pub fn execute(
+    pub(crate) fn execute(
         &mut self,
         session: &mut Session,
         now: Now,
@@ -198,28 +203,32 @@ impl<Own> Executor<'_, Own> {
     }
 
     /// Releases the reply that begins at `start`, sends messages, and serves the clients that were blocked on changed keys.
-    pub fn after_command(&mut self, session: &mut Session, now: Now, start: u64) {
+    pub(crate) fn after_command(&mut self, session: &mut Session, now: Now, start: u64) {
         execute::after_command(self.0, session, now, start);
     }
 
     /// The context in which a session's commands use the data.
-    pub fn data<'d>(&'d mut self, session: &'d mut Session, now: Now) -> Data<'d> {
+    pub(crate) fn data<'d>(&'d mut self, session: &'d mut Session, now: Now) -> Data<'d> {
         self.0.data(session, now, None)
     }
 
     /// Journals and signs the effects of the transaction or script that the session has begun with this command.
-    pub fn close_effects(&mut self, session: &Session, command: &str) {
+    pub(crate) fn close_effects(&mut self, session: &Session, command: &str) {
         Authors!(self.0).close_effects(session, command);
     }
 
     /// Journals and signs effects that a command has after its end.
-    pub fn end_late_effects(&mut self, session: &Session, command: &str, db: usize) {
+    pub(crate) fn end_late_effects(&mut self, session: &Session, command: &str, db: usize) {
         Authors!(self.0).end_late_effects(session, command, db);
     }
 
     /// Answers and unblocks a session that was taken out. As after any write, the reply may wait for the disk and for
     /// replicas, and so does a `WAIT` that follows.
-    pub fn answer_write(&mut self, mut session: Box<Session>, reply: impl FnOnce(&mut Session)) {
+    pub(crate) fn answer_write(
+        &mut self,
+        mut session: Box<Session>,
+        reply: impl FnOnce(&mut Session),
+    ) {
         let start = session.out.position();
         reply(&mut session);
         session.last_offset = self.0.keyspace.journal.end();
@@ -229,12 +238,12 @@ impl<Own> Executor<'_, Own> {
 
 /// For memcached's requests, which are no commands but take their place.
 impl Executor<'_, memcached::State> {
-    pub fn process_facts(&self) -> &Process {
+    pub(crate) fn process_facts(&self) -> &Process {
         &self.0.process
     }
 
     /// Checks a command against the permissions of the session's user, and logs a denial.
-    pub fn check_permission(
+    pub(crate) fn check_permission(
         &mut self,
         session: &Session,
         now: Now,
@@ -246,7 +255,7 @@ impl Executor<'_, memcached::State> {
     }
 
     /// Runs `body` in place of the command's handler, and journals and counts it as that command.
-    pub fn call_in_place(
+    pub(crate) fn call_in_place(
         &mut self,
         session: &mut Session,
         now: Now,
@@ -257,7 +266,7 @@ impl Executor<'_, memcached::State> {
     }
 
     /// Closes the connection of an HTTP client, with a warning.
-    pub fn close_http(&mut self, session: &mut Session, now: Now) {
+    pub(crate) fn close_http(&mut self, session: &mut Session, now: Now) {
         http::close_http(
             &mut self.0.process,
             &mut self.0.pending,
@@ -281,24 +290,24 @@ impl Executor<'_, Transfers> {
     }
 
     /// Whether no command is executed, since files are read again.
-    pub fn is_reloading(&self) -> bool {
+    pub(crate) fn is_reloading(&self) -> bool {
         self.0.debug.reloading
     }
 }
 
 /// For imports of keys, which call other servers.
 impl Executor<'_, Vec<KeyImport>> {
-    pub fn calls(&mut self) -> &mut Calls {
+    pub(crate) fn calls(&mut self) -> &mut Calls {
         &mut self.0.calls
     }
 
     /// Whether neither the data nor the journal may be touched now.
-    pub fn is_data_frozen(&self) -> bool {
+    pub(crate) fn is_data_frozen(&self) -> bool {
         self.0.is_data_frozen()
     }
 
     /// Answers with an error.
-    pub fn fail(&mut self, caller: Caller, why: &str) {
+    pub(crate) fn fail(&mut self, caller: Caller, why: &str) {
         caller.answer(&mut self.0.sessions, &mut self.0.stats, Err(why));
     }
 }

@@ -35,27 +35,27 @@ use crate::persistence::WriteGate;
 impl Executor<'_, Scripts> {
     /// What other clients wait for: a script may be it, or a part of it.
     #[inline]
-    pub fn suspended(&self) -> &Suspended {
+    pub(crate) fn suspended(&self) -> &Suspended {
         &self.0.suspended
     }
 
     #[inline]
-    pub fn suspended_mut(&mut self) -> &mut Suspended {
+    pub(crate) fn suspended_mut(&mut self) -> &mut Suspended {
         &mut self.0.suspended
     }
 
     /// The keys that a replica has written itself, which a script with rollback keeps aside.
-    pub fn own_keys_mut(&mut self) -> &mut OwnKeys {
+    pub(crate) fn own_keys_mut(&mut self) -> &mut OwnKeys {
         &mut self.0.own_keys
     }
 
     /// The handle for a MIGRATE that a script calls.
-    pub fn for_migrate(&mut self) -> Executor<'_, Transfers> {
+    pub(crate) fn for_migrate(&mut self) -> Executor<'_, Transfers> {
         Executor::of(self.0)
     }
 
     /// A client's line of CLIENT LIST.
-    pub fn client_line(&self, session: &Session, now: Now) -> String {
+    pub(crate) fn client_line(&self, session: &Session, now: Now) -> String {
         ClientFacts!(self.0).client_line(session, now)
     }
 }
@@ -64,14 +64,14 @@ impl Executor<'_, Scripts> {
 impl Executor<'_, Scripts> {
     /// Finds the command or subcommand that a request names.
     #[inline]
-    pub fn find(&self, args: &[&[u8]]) -> Option<Numbered> {
+    pub(crate) fn find(&self, args: &[&[u8]]) -> Option<Numbered> {
         request::find(&self.0.index, args)
     }
 
     /// Checks a script's command against its user's permissions, and logs a denial.
     /// `caller` is the session of the script's client, while that is taken out.
     #[inline]
-    pub fn check_permission(
+    pub(crate) fn check_permission(
         &mut self,
         running: &Running,
         caller: Option<&Session>,
@@ -89,23 +89,28 @@ impl Executor<'_, Scripts> {
     }
 
     /// Counts a command that a cluster could not execute, if it belongs to the sample.
-    pub fn sample_compatibility(&mut self, session: &Session, command: &Command, args: &[&[u8]]) {
+    pub(crate) fn sample_compatibility(
+        &mut self,
+        session: &Session,
+        command: &Command,
+        args: &[&[u8]],
+    ) {
         compatibility::sample(&mut Sampling!(self.0), session, command, args);
     }
 
     /// Whether this server refuses writes as a replica, now or after the running transaction.
     #[inline]
-    pub fn is_read_only(&self) -> bool {
+    pub(crate) fn is_read_only(&self) -> bool {
         demotion::is_replica_or_about_to_be(self.0) && self.0.config.replica_read_only
     }
 
     /// Why the disk allows no writes now.
-    pub fn write_gate(&self) -> Option<WriteGate> {
+    pub(crate) fn write_gate(&self) -> Option<WriteGate> {
         self.0.persistence.write_gate()
     }
 
     /// The error for a command whose keys this node does not serve.
-    pub fn redirect(
+    pub(crate) fn redirect(
         &self,
         session: &Session,
         now: Now,
@@ -120,7 +125,7 @@ impl Executor<'_, Scripts> {
 impl Executor<'_, Scripts> {
     /// Executes a script's command, and notes the keys that it uses. Returns what it has left to do in steps.
     #[inline(always)]
-    pub fn call_nested(
+    pub(crate) fn call_nested(
         &mut self,
         running: &mut Running,
         (number, command): Numbered,
@@ -155,27 +160,32 @@ impl Executor<'_, Scripts> {
 
     /// Publishes the keyspace events of a script's command.
     #[inline]
-    pub fn after_nested(&mut self, now: Now) {
+    pub(crate) fn after_nested(&mut self, now: Now) {
         replies::after_nested(self.0, now);
     }
 
     /// Suspends the script for a long write, and lets other clients' commands pass meanwhile.
-    pub fn interleave(&mut self, now: Now, caller: ConnId, begun: Begun) {
+    pub(crate) fn interleave(&mut self, now: Now, caller: ConnId, begun: Begun) {
         interleaving::begin(&mut Interleaver!(self.0), now, caller, begun);
     }
 
     /// Prepares a long write in steps; then `request` is executed again.
-    pub fn prepare_write(&mut self, session: &mut Session, request: KeptRequest, write: Begun) {
+    pub(crate) fn prepare_write(
+        &mut self,
+        session: &mut Session,
+        request: KeptRequest,
+        write: Begun,
+    ) {
         inner::prepare(&mut LongWork!(self.0), session, request, write);
     }
 
     /// Releases the reply that begins at `start` as that of a write, and unblocks the session.
-    pub fn complete_write(&mut self, session: Box<Session>, start: u64) {
+    pub(crate) fn complete_write(&mut self, session: Box<Session>, start: u64) {
         replies::complete_write(self.0, session, start);
     }
 
     /// After a script that was suspended: tells subscribers, caches and blocked clients what it has changed.
-    pub fn announce_changes(&mut self, now: Now) {
+    pub(crate) fn announce_changes(&mut self, now: Now) {
         if !self.0.keyspace.events.is_empty() {
             pubsub::publish_events(&mut Delivery!(self.0), None, now);
         }
@@ -188,7 +198,7 @@ impl Executor<'_, Scripts> {
     }
 
     /// Ends CLIENT CACHING and sends invalidations, as after any request.
-    pub fn after_request(&mut self, session: &mut Session, now: Now, request: &Request<'_>) {
+    pub(crate) fn after_request(&mut self, session: &mut Session, now: Now, request: &Request<'_>) {
         execute::after_request(self.0, session, now, request);
     }
 }
@@ -196,19 +206,19 @@ impl Executor<'_, Scripts> {
 /// The times of scripts and of their commands.
 impl Executor<'_, Scripts> {
     #[inline]
-    pub fn nested(&mut self) -> &mut Nested {
+    pub(crate) fn nested(&mut self) -> &mut Nested {
         &mut self.0.running.nested
     }
 
     /// Gives the script's next command a step of its own, so that its time is measured.
-    pub fn measure_next_command(&mut self) {
+    pub(crate) fn measure_next_command(&mut self) {
         let tracking = self.0.config.latency_tracking;
         (self.0.running.nested).set_apart(&mut self.0.stats, tracking);
     }
 
     /// Distributes the time of a step among the commands that scripts have called in it.
     #[inline]
-    pub fn count_step_time(&mut self, micros: u64) {
+    pub(crate) fn count_step_time(&mut self, micros: u64) {
         if !self.0.running.nested.is_empty() {
             let tracking = self.0.config.latency_tracking;
             (self.0.running.nested).settle(&mut self.0.stats, micros, tracking);
@@ -216,7 +226,7 @@ impl Executor<'_, Scripts> {
     }
 
     /// Adds a client's script to the logs that have to remember it.
-    pub fn record(&mut self, ended: &Ended<'_>, now: Now, conn: ConnId) {
+    pub(crate) fn record(&mut self, ended: &Ended<'_>, now: Now, conn: ConnId) {
         let client = self.0.sessions.clients.get(conn);
         ended.record(&mut self.0.logs, now, &self.0.config, client);
     }

@@ -41,18 +41,18 @@ impl Suspended {
     }
 
     /// Whether the data may have a part of what a script or a transaction changes: it must not be saved now.
-    pub fn is_half_done(&self) -> bool {
+    pub(crate) fn is_half_done(&self) -> bool {
         self.script.as_ref().is_some_and(|running| running.wrote) || self.transaction.is_some()
     }
 
     /// The client that waits for the script or the transaction.
-    pub fn caller(&self) -> Option<ConnId> {
+    pub(crate) fn caller(&self) -> Option<ConnId> {
         let of_script = self.script.as_ref().map(|running| running.caller);
         of_script.or(self.transaction.as_ref().map(|running| running.conn))
     }
 
     /// Whether the transaction must wait for one of its scripts, a MIGRATE, a long write or the next turn.
-    pub fn delays_transaction(&self) -> bool {
+    pub(crate) fn delays_transaction(&self) -> bool {
         self.script.is_some()
             || self.transfers.suspends_server()
             || self.interleaving.is_some()
@@ -60,7 +60,7 @@ impl Suspended {
     }
 
     /// Whether the script can continue at once.
-    pub fn script_can_continue(&self) -> bool {
+    pub(crate) fn script_can_continue(&self) -> bool {
         self.script
             .as_ref()
             .is_some_and(|running| !running.is_stopped())

@@ -10,9 +10,9 @@ use smallvec::SmallVec;
 
 use super::server_state::Server;
 use crate::acl::Catalogue;
-pub use crate::data::context::DataHandler;
+pub(crate) use crate::data::context::DataHandler;
 pub use crate::data::error::Outcome;
-pub use crate::data::keys::ParsedKeys;
+pub(crate) use crate::data::keys::ParsedKeys;
 use crate::registry::CATEGORIES;
 pub use doc::Doc;
 pub use reprise_keyspace::command_spec::*;
@@ -157,7 +157,7 @@ impl Command {
 
     /// Whether this number of words, including the name, is allowed.
     #[inline]
-    pub fn arity_ok(&self, words: usize) -> bool {
+    pub(crate) fn arity_ok(&self, words: usize) -> bool {
         if self.arity >= 0 {
             words == self.arity as usize
         } else {
@@ -213,7 +213,7 @@ impl Command {
 
     /// The index of the first key, if it is the same in every call that has keys.
     #[inline]
-    pub fn first_key(&self) -> Option<usize> {
+    pub(crate) fn first_key(&self) -> Option<usize> {
         match self.keys.first()?.begin {
             // (That word may be empty, with the keys after KEYS.)
             Begin::Index(3) if self.has_key(key::SENT) => None,
@@ -246,12 +246,12 @@ impl Command {
     }
 
     /// The first word of a request: the container's name for a subcommand, else the command's name.
-    pub fn first_name(&self) -> &'static str {
+    pub(crate) fn first_name(&self) -> &'static str {
         self.name.split('|').next().unwrap_or(self.name)
     }
 
     /// The subcommand's own name, or the command's name.
-    pub fn last_name(&self) -> &'static str {
+    pub(crate) fn last_name(&self) -> &'static str {
         self.name.rsplit('|').next().unwrap_or(self.name)
     }
 }
@@ -337,7 +337,7 @@ impl Known {
 
 /// The name that was looked up last, and its command: many requests use the command of the one before.
 #[derive(Debug, Default)]
-pub struct Recent(Option<(Name, usize, &'static Command)>);
+pub(crate) struct Recent(Option<(Name, usize, &'static Command)>);
 
 /// Finds commands by name, and numbers them for statistics.
 #[derive(Debug)]
@@ -381,7 +381,7 @@ impl Index {
     }
 
     /// An index with some commands renamed or, if the new name is empty, disabled.
-    pub fn with_names(groups: &[&'static [Command]], names: &[(Vec<u8>, Vec<u8>)]) -> Index {
+    pub(crate) fn with_names(groups: &[&'static [Command]], names: &[(Vec<u8>, Vec<u8>)]) -> Index {
         let mut index = Index::new(groups);
         for (old, new) in names {
             let Some((number, _)) = index.find(old) else {
@@ -429,7 +429,7 @@ impl Index {
 
     /// Like [`Index::find`], but quicker if it is the same name as before.
     #[inline]
-    pub fn find_again(
+    pub(crate) fn find_again(
         &self,
         name: &[u8],
         recent: &mut Recent,
@@ -465,7 +465,7 @@ impl Index {
 
     /// Whether a command was called by its new name, which must not be propagated.
     #[inline]
-    pub fn is_renamed(&self, command: &Command, called: &[u8]) -> bool {
+    pub(crate) fn is_renamed(&self, command: &Command, called: &[u8]) -> bool {
         self.original.is_some() && !command.first_name().as_bytes().eq_ignore_ascii_case(called)
     }
 
@@ -477,7 +477,7 @@ impl Index {
     }
 
     /// The commands that clients can call, without subcommands.
-    pub fn callable(&self) -> impl Iterator<Item = &'static Command> {
+    pub(crate) fn callable(&self) -> impl Iterator<Item = &'static Command> {
         let all = self.all.iter().enumerate();
         let top_level = all.filter(|(_, command)| !command.name.contains('|'));
         let there = top_level.filter(|(number, _)| !self.removed.contains(&(*number as u16)));

@@ -30,7 +30,7 @@ pub(crate) enum Uses {
 }
 
 impl Shape {
-    pub fn of(command: &Command) -> Shape {
+    pub(crate) fn of(command: &Command) -> Shape {
         let has = |property, needs| if command.has(property) { needs } else { 0 };
         let all_keys = has(Properties::READS_ALL_KEYS, READ)
             | has(Properties::WRITES_ALL_KEYS, WRITE)

@@ -15,7 +15,7 @@ pub(crate) fn end_exec(pending: &PendingWork, session: &mut Session, start: u64)
 }
 
 /// Whether a transaction's reply waits for the runtime, or for the append-only file.
-pub fn waits_for_runtime(pending: &PendingWork, conn: ConnId) -> bool {
+pub(crate) fn waits_for_runtime(pending: &PendingWork, conn: ConnId) -> bool {
     let mut changes = (pending.config_changes.iter()).chain(&pending.awaiting_first_base);
     changes.any(|change| change.conn == Some(conn) && change.answered.is_some())
 }

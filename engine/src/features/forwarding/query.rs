@@ -46,7 +46,7 @@ pub(crate) struct Assignment<'a> {
 
 impl<'a> Assignment<'a> {
     /// The client's words and the assignment, if this is a request for a part.
-    pub fn split(args: &'a [&'a [u8]]) -> Option<(&'a [&'a [u8]], Assignment<'a>)> {
+    pub(crate) fn split(args: &'a [&'a [u8]]) -> Option<(&'a [&'a [u8]], Assignment<'a>)> {
         let [words @ .., slots, importable, counted, PART] = args else {
             return None;
         };
@@ -80,14 +80,14 @@ pub(crate) struct Coverage {
 
 impl Coverage {
     /// Those of which the node may have only some keys.
-    pub fn open(&self) -> SlotSet {
+    pub(crate) fn open(&self) -> SlotSet {
         let mut open = self.importing.clone();
         open.extend(self.migrating.iter().map(|(slot, _)| *slot));
         open
     }
 
     /// Writes what precedes the module's part.
-    pub fn begin_reply(&self, out: &mut Output) {
+    pub(crate) fn begin_reply(&self, out: &mut Output) {
         out.array(3);
         out.array(4 + 2 * self.migrating.len());
         out.int(self.epoch as i64);

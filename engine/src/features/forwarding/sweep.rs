@@ -41,7 +41,7 @@ pub(crate) struct Holdings {
 }
 
 impl Holdings {
-    pub fn write(&self, out: &mut Output) {
+    pub(crate) fn write(&self, out: &mut Output) {
         out.array(3 + 3 * self.shared.len());
         out.int(self.epoch as i64);
         out.bulk(self.settled.text().as_bytes());

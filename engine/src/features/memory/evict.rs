@@ -104,7 +104,7 @@ const PIECES_PER_COMMAND_MAX: usize = 256;
 
 /// The result of an eviction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Room {
+pub(crate) enum Room {
     /// The data fits, or may exceed the limit.
     Enough,
     /// The data does not fit yet: there is more to evict.
@@ -115,7 +115,7 @@ pub enum Room {
 
 /// Makes room before a command, as far as one command has to. False if nothing is left to evict: then a command that
 /// may need memory is refused.
-pub fn make_room(cx: &mut Eviction<'_>, now: Now) -> bool {
+pub(crate) fn make_room(cx: &mut Eviction<'_>, now: Now) -> bool {
     (cx.pool.adaptive).admit_new_keys(&mut cx.keyspace.store, now);
     let is_refused = cx.pool.refuses_next() && !may_exceed_limit(cx);
     let fits = !is_refused && free_and_evict(cx, now);

@@ -37,7 +37,7 @@ pub(crate) const CANNOT_CONNECT: &[u8] = b"IOERR error or timeout connecting to 
 
 /// The arguments of MIGRATE.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct MigrateOptions {
+pub(crate) struct MigrateOptions {
     /// The target's host.
     pub host: String,
     /// The target's port.
@@ -72,7 +72,7 @@ impl MigrateOptions {
 
 /// The result of a transfer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Outcome {
+pub(crate) struct Outcome {
     /// The client that sent MIGRATE; `None` in a transaction or script.
     pub client: Option<ConnId>,
     /// The database of the keys.

@@ -12,7 +12,7 @@ use crate::executor::table::{Command, flag, key};
 use crate::face::Now;
 
 /// A command that has ended, or was suspended.
-pub struct Ended<'a> {
+pub(crate) struct Ended<'a> {
     /// The command's row in the table.
     pub command: &'static Command,
     /// The words of the request.
@@ -30,7 +30,13 @@ pub struct Ended<'a> {
 impl Ended<'_> {
     /// Adds it to all logs that have to remember it.
     #[cold]
-    pub fn record(&self, logs: &mut Logs, now: Now, config: &Config, client: Option<&Session>) {
+    pub(crate) fn record(
+        &self,
+        logs: &mut Logs,
+        now: Now,
+        config: &Config,
+        client: Option<&Session>,
+    ) {
         let command = self.command;
         if let Some(micros) = self.micros {
             if is_spike(config, micros) && !self.waited {
@@ -114,7 +120,7 @@ fn is_spike(config: &Config, micros: u64) -> bool {
 
 /// Whether a request or its reply belongs into COMMANDLOG.
 #[inline]
-pub fn is_large(config: &Config, request_bytes: u64, reply_bytes: u64) -> bool {
+pub(crate) fn is_large(config: &Config, request_bytes: u64, reply_bytes: u64) -> bool {
     exceeds(config.commandlog_request_larger_than, request_bytes)
         || exceeds(config.commandlog_reply_larger_than, reply_bytes)
 }

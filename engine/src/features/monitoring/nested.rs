@@ -16,7 +16,7 @@ const FAST_ONE_IN: u64 = 1024;
 
 /// Whether a command that a script calls gets a step of its own, to be measured.
 #[inline]
-pub fn needs_own_step(stats: &CommandStats, command: &Command) -> bool {
+pub(crate) fn needs_own_step(stats: &CommandStats, command: &Command) -> bool {
     let fast = command.flags & flag::FAST != 0;
     let (timed, micros) = timed(stats);
     micros > timed.saturating_mul(LONG_US)

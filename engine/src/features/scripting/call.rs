@@ -22,7 +22,7 @@ use crate::script::{self, Event, Finished, Job, Vm};
 ///
 /// # Errors
 /// It is not an integer, or out of range.
-pub fn number_of_keys(word: &[u8], words_after: usize) -> Result<usize, CommandError> {
+pub(crate) fn number_of_keys(word: &[u8], words_after: usize) -> Result<usize, CommandError> {
     let n = crate::value::number::parse_i64(word).ok_or(CommandError::NOT_INTEGER)?;
     if n > words_after as i64 {
         return Err(CommandError::fixed(
@@ -48,7 +48,7 @@ pub(super) struct MemoryLimit {
 }
 
 impl MemoryLimit {
-    pub fn of(executor: &Executor<'_>, caller: &Session) -> MemoryLimit {
+    pub(crate) fn of(executor: &Executor<'_>, caller: &Session) -> MemoryLimit {
         let maxmemory = match caller.is(alert::TRUSTED) {
             true => 0,
             false => executor.config().maxmemory,
@@ -61,7 +61,7 @@ impl MemoryLimit {
 
     /// Limits the next job of an interpreter, which also needs `request_bytes` for what it is given. What functions have kept
     /// of the margin is not given again.
-    pub fn apply(self, vm: &Vm, request_bytes: usize) {
+    pub(crate) fn apply(self, vm: &Vm, request_bytes: usize) {
         // Lua counts its many small blocks without their padding, which adds up to a half.
         let bytes = (self.allowed_bytes / 3 * 2).saturating_add(request_bytes);
         let kept_bytes = vm.io.kept_bytes().min(self.excess_bytes) / 3 * 2;

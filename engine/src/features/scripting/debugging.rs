@@ -28,7 +28,7 @@ const ROLLBACK_SESSIONS_MAX: usize = 64;
 const DEFAULT_THRESHOLD_MS: u64 = 5000;
 
 /// `EVAL` of a client in debug mode: begins a session.
-pub fn begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
+pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
     if s.session.is(alert::MULTI) {
         return Err(CommandError::fixed(
             "ERR Scripts cannot be debugged in a transaction",
@@ -109,7 +109,12 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
 
 /// Takes the place of [`crate::executor::execute::process`] for a client whose script is being debugged.
 #[cold]
-pub fn process(executor: &mut Executor<'_>, session: &mut Session, now: Now, request: Request<'_>) {
+pub(crate) fn process(
+    executor: &mut Executor<'_>,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) {
     if executor.suspended().interleaving.is_some() {
         (executor.sessions_mut()).postpone(session, Until::Unlocked(Holder::Interleaving));
     } else {
@@ -288,7 +293,7 @@ pub(super) fn check_busy_threshold(executor: &Executor<'_>, running: &Running, e
 }
 
 /// Runs one slice of each script with rollback. Those whose client is gone are ended.
-pub fn advance(executor: &mut Executor<'_>, now: Now) {
+pub(crate) fn advance(executor: &mut Executor<'_>, now: Now) {
     if executor.own().with_rollback.is_empty() {
         return;
     }

@@ -25,7 +25,7 @@ const SLICES_MAX: u64 = 20_000;
 const REPEATED_US: u64 = 10_000;
 
 /// Why the interpreter stopped running.
-pub enum Driven {
+pub(crate) enum Driven {
     /// The script has ended.
     Done(Finished),
     /// It has used up its slice, asks for the time, or a command needs a step of its own.

@@ -126,7 +126,7 @@ pub(super) fn flush(executor: &mut Executor<'_>) {
 
 /// What FUNCTION RESTORE does with existing libraries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Policy {
+pub(crate) enum Policy {
     /// Keep them; one of the same name is an error.
     Append,
     /// Delete them.

@@ -9,12 +9,12 @@
 //! `debugging.rs` and `rollback.rs` are the debugger.
 
 mod call;
-pub mod debugging;
+pub(crate) mod debugging;
 mod drive;
-pub mod eval;
-pub mod function;
+pub(crate) mod eval;
+pub(crate) mod function;
 mod handle;
-pub mod libraries;
+pub(crate) mod libraries;
 mod parked;
 mod permit;
 mod rollback;
@@ -26,7 +26,7 @@ use alloc::boxed::Box;
 
 use drive::{Driven, drive};
 use handle::Executor;
-pub use parked::advance;
+pub(crate) use parked::advance;
 pub(crate) use parked::remember_slots;
 use parked::{kill, park};
 use permit::{Call, check_script};

@@ -51,7 +51,7 @@ pub(crate) fn remember_slots(executor: &mut Executor<'_>) {
 
 /// Runs one step of the suspended script. False if other clients still have to wait: until the script has ended, and
 /// for one more step, whose time tells how long the last one took.
-pub fn advance(executor: &mut Executor<'_>, now: Now) -> bool {
+pub(crate) fn advance(executor: &mut Executor<'_>, now: Now) -> bool {
     if executor.suspended().transfers.suspends_server() {
         return executor.suspended().busy().is_some();
     }

@@ -258,7 +258,7 @@ pub(super) fn acl_check_cmd(executor: &Executor<'_>, running: &Running, vm: &Vm)
 }
 
 /// A call of a script or function.
-pub struct Call<'a> {
+pub(crate) struct Call<'a> {
     /// The interpreter.
     pub kind: Kind,
     /// The function's number in the interpreter.

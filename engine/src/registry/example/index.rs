@@ -10,12 +10,12 @@ use crate::testing::{after_ms, engine, run, run_at};
 
 /// The number of fields of each hash.
 #[derive(Default)]
-pub struct HashLengths(Option<Lengths>);
+pub(crate) struct HashLengths(Option<Lengths>);
 
 type Lengths = BTreeMap<Vec<u8>, usize>;
 
 impl HashLengths {
-    pub fn boxed(_: &Hasher) -> Box<dyn Index> {
+    pub(crate) fn boxed(_: &Hasher) -> Box<dyn Index> {
         Box::<HashLengths>::default()
     }
 }

@@ -28,7 +28,7 @@ const DUPLICATE: CommandError = error!(
 
 /// What a series does with a sample.
 #[derive(Clone, Copy)]
-pub enum Decision {
+pub(crate) enum Decision {
     /// It becomes the last one.
     Append(Sample),
     /// It goes before the last one, or replaces one; with the value that the policy has chosen.
@@ -40,7 +40,7 @@ pub enum Decision {
 /// # Errors
 /// The series refuses the sample.
 #[inline]
-pub fn decide(
+pub(crate) fn decide(
     series: &Series,
     sample: Sample,
     policy: DuplicatePolicy,
@@ -65,7 +65,7 @@ pub fn decide(
 }
 
 /// The sample that results if the series has one at this time already.
-pub fn merged(
+pub(crate) fn merged(
     series: &Series,
     sample: Sample,
     policy: DuplicatePolicy,
@@ -159,7 +159,7 @@ fn journal_add(d: &mut Data<'_>, [key, value]: [&[u8]; 2], time: u64, policy: Du
 }
 
 /// `TS.ADD key timestamp value [options]`. <https://redis.io/commands/ts.add/>
-pub fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (key, words) = (d.first_key(args[1]), Words::new(args, 4));
     let mut sample = parse_sample(d.now.unix_ms(), args[2], args[3])?;
     let found = d.lookup_write(key);
@@ -196,7 +196,7 @@ pub fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `TS.MADD key timestamp value [key timestamp value …]`. <https://redis.io/commands/ts.madd/>
-pub fn madd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn madd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (triples, []) = args[1..].as_chunks::<3>() else {
         return Err(wrong_arity(args));
     };
@@ -268,12 +268,12 @@ fn additions<'a>(d: &Data<'_>, triples: &[[&'a [u8]; 3]]) -> Vec<Addition<'a>> {
 }
 
 /// `TS.INCRBY key addend [TIMESTAMP timestamp] [options]`. <https://redis.io/commands/ts.incrby/>
-pub fn incrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn incrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     change_last(d, args, 1.0, "ts.incrby")
 }
 
 /// `TS.DECRBY key subtrahend [TIMESTAMP timestamp] [options]`. <https://redis.io/commands/ts.decrby/>
-pub fn decrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn decrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     change_last(d, args, -1.0, "ts.decrby")
 }
 

@@ -18,10 +18,10 @@ use crate::samples::Sample;
 use crate::series::Series;
 
 /// New values of buckets, each with its destination.
-pub type Buckets = Vec<(Rc<[u8]>, Sample)>;
+pub(crate) type Buckets = Vec<(Rc<[u8]>, Sample)>;
 
 /// A sample that a command is to add to a series with rules.
-pub struct Addition<'a> {
+pub(crate) struct Addition<'a> {
     pub key: &'a [u8],
     pub sample: Sample,
     pub policy: DuplicatePolicy,
@@ -35,7 +35,7 @@ struct Correction {
 }
 
 /// What has been prepared for the running command.
-pub struct Corrections {
+pub(crate) struct Corrections {
     /// What `*` stands for: the time at which the command began.
     pub now_ms: u64,
     /// The next is last.
@@ -45,7 +45,7 @@ pub struct Corrections {
 impl Corrections {
     /// The corrections of a command that has none.
     #[inline]
-    pub fn none(d: &Data<'_>) -> Corrections {
+    pub(crate) fn none(d: &Data<'_>) -> Corrections {
         Corrections {
             now_ms: d.now.unix_ms(),
             prepared: Vec::new(),
@@ -54,7 +54,7 @@ impl Corrections {
 
     /// The corrections of a command with these additions. `None` if a rehearsal has begun: the handler must then return
     /// without any effect, and is called again.
-    pub fn of(
+    pub(crate) fn of(
         d: &mut Data<'_>,
         args: &[&[u8]],
         additions: Vec<Addition<'_>>,
@@ -89,7 +89,7 @@ impl Corrections {
     }
 
     /// The series has got a sample that is not after its last one. Has its rules follow.
-    pub fn apply(&mut self, series: &mut Series, sample: Sample) -> Buckets {
+    pub(crate) fn apply(&mut self, series: &mut Series, sample: Sample) -> Buckets {
         if series.rules().is_empty() {
             return Vec::new();
         }
@@ -161,7 +161,7 @@ async fn rehearse(
 
 /// Gives a series a new last sample. Returns the buckets that this has closed.
 #[inline]
-pub fn append(series: &mut Series, sample: Sample) -> Buckets {
+pub(crate) fn append(series: &mut Series, sample: Sample) -> Buckets {
     series.put(sample);
     let close = |rule: &mut Rule| {
         rule.on_append(sample)

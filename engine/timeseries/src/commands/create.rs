@@ -25,7 +25,7 @@ use crate::rule::Rule;
 use crate::series::{Ignore, Series};
 
 /// The settings that a command gives.
-pub struct Options {
+pub(crate) struct Options {
     labels: Option<Labels>,
     retention: Option<u64>,
     chunk_bytes: Option<u32>,
@@ -35,7 +35,7 @@ pub struct Options {
 }
 
 impl Options {
-    pub fn parse(words: Words<'_>) -> Result<Options, CommandError> {
+    pub(crate) fn parse(words: Words<'_>) -> Result<Options, CommandError> {
         let labels = words.after("LABELS").map(parse_labels).transpose()?;
         let retention = words.integer("RETENTION", error!("Couldn't parse RETENTION"))?;
         // (This one has no code in Redis.)
@@ -65,7 +65,7 @@ impl Options {
     }
 
     /// A series with these settings, and the others from the directives.
-    pub fn into_series(self, config: &DataConfig) -> Series {
+    pub(crate) fn into_series(self, config: &DataConfig) -> Series {
         let mut series = default_series(config);
         (series.retention, series.encoding) = (config.ts_retention_policy, self.encoding);
         series.set_ignore(Ignore {
@@ -110,7 +110,7 @@ fn parse_labels(words: &[&[u8]]) -> Result<Labels, CommandError> {
 }
 
 #[inline]
-pub fn parse_policy(
+pub(crate) fn parse_policy(
     words: Words<'_>,
     keyword: &str,
 ) -> Result<Option<DuplicatePolicy>, CommandError> {
@@ -141,7 +141,7 @@ fn parse_ignore(words: &[&[u8]]) -> Result<Ignore, CommandError> {
 }
 
 /// `TS.CREATE key [options]`. <https://redis.io/commands/ts.create/>
-pub fn create(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn create(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (options, key) = (Options::parse(Words::new(args, 2))?, d.first_key(args[1]));
     if d.lookup_write(key).is_some() {
         return Err(error!("key already exists"));
@@ -155,7 +155,7 @@ pub fn create(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `TS.ALTER key [options]`. <https://redis.io/commands/ts.alter/>
-pub fn alter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn alter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (options, key) = (Options::parse(Words::new(args, 2))?, d.first_key(args[1]));
     let place = find_to_write(d, key)?;
     edit(d, key, Some(place), |series| options.apply(series));
@@ -165,7 +165,7 @@ pub fn alter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// Creates a series for its first sample, with the destinations of `ts-compaction-policy` whose names are free.
-pub fn create_with_policy(d: &mut Data<'_>, key: Key<'_>, mut series: Series) {
+pub(crate) fn create_with_policy(d: &mut Data<'_>, key: Key<'_>, mut series: Series) {
     journal_creation(d, key.bytes, &series);
     let config = d.config;
     for (name, policy) in destinations(config, key.bytes) {
@@ -202,7 +202,7 @@ pub fn create_with_policy(d: &mut Data<'_>, key: Key<'_>, mut series: Series) {
 }
 
 /// The keys that `ts-compaction-policy` gives a new series, each with its rule. In a cluster, only those of its own slot.
-pub fn destinations<'a>(
+pub(crate) fn destinations<'a>(
     config: &'a DataConfig,
     key: &'a [u8],
 ) -> impl Iterator<Item = (Vec<u8>, &'a CompactionRule)> {

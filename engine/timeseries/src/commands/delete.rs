@@ -21,7 +21,7 @@ use crate::rule::{Deletion, Rule};
 use crate::series::Series;
 
 /// `TS.DEL key from to`. <https://redis.io/commands/ts.del/>
-pub fn del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (key, (from, to)) = (d.first_key(args[1]), parse_times(args[2], args[3])?);
     look_up_linked(d, key.bytes);
     let place = find_to_write(d, key)?;

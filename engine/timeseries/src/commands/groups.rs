@@ -19,7 +19,7 @@ use crate::series::Retained;
 
 /// By the value of the label.
 #[derive(Default)]
-pub struct Groups(BTreeMap<Box<[u8]>, Group>);
+pub(crate) struct Groups(BTreeMap<Box<[u8]>, Group>);
 
 #[derive(Default)]
 struct Group {
@@ -30,13 +30,13 @@ struct Group {
 
 impl Groups {
     /// Members come in the order of their keys.
-    pub fn add(&mut self, group: &[u8], key: Name, samples: Samples) {
+    pub(crate) fn add(&mut self, group: &[u8], key: Name, samples: Samples) {
         let Group { keys, members } = self.0.entry(group.into()).or_default();
         keys.push(key);
         members.push(samples);
     }
 
-    pub async fn reply(self, query: &Query, out: &mut Output, pace: &mut Pace) -> Outcome {
+    pub(crate) async fn reply(self, query: &Query, out: &mut Output, pace: &mut Pace) -> Outcome {
         let Shown::Groups(range, label, reducer) = &query.shown else {
             unreachable!("only such a query has groups");
         };

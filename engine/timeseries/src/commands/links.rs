@@ -18,7 +18,7 @@ use crate::rule::Rule;
 use crate::samples::Sample;
 use crate::series::Series;
 
-pub const LINKS: Links = Links {
+pub(crate) const LINKS: Links = Links {
     of_key,
     after_rename,
 };
@@ -40,7 +40,7 @@ fn names(series: &Series) -> impl Iterator<Item = &Rc<[u8]>> {
 }
 
 /// The rules of the series at `key` that are in force.
-pub fn live_rules<'a>(
+pub(crate) fn live_rules<'a>(
     d: &'a Data<'_>,
     key: &'a [u8],
     series: &'a Series,
@@ -51,18 +51,18 @@ pub fn live_rules<'a>(
 }
 
 /// The rule that leads to the series at `key`, if it is in force.
-pub fn live_source<'a>(d: &'a Data<'_>, key: &[u8], series: &Series) -> Option<&'a Rule> {
+pub(crate) fn live_source<'a>(d: &'a Data<'_>, key: &[u8], series: &Series) -> Option<&'a Rule> {
     peek(d, series.source()?)?.rule_to(key)
 }
 
 /// What `LATEST` adds to the series at `key`, from its source.
-pub fn latest_of(source: &Series, key: &[u8]) -> Option<Sample> {
+pub(crate) fn latest_of(source: &Series, key: &[u8]) -> Option<Sample> {
     source.samples.last().and(source.rule_to(key)?.latest())
 }
 
 /// For a write on `key`: looks up the keys that its series names. Those that have expired are deleted, so that a replica
 /// finds the same. Places are not valid afterwards.
-pub fn look_up_linked(d: &mut Data<'_>, key: &[u8]) {
+pub(crate) fn look_up_linked(d: &mut Data<'_>, key: &[u8]) {
     let linked = Vec::from_iter(peek(d, key).into_iter().flat_map(names).cloned());
     for name in linked {
         d.use_link(key, &name);
@@ -71,14 +71,14 @@ pub fn look_up_linked(d: &mut Data<'_>, key: &[u8]) {
 }
 
 /// Changes a series whose place is not known.
-pub fn change(d: &mut Data<'_>, key: &[u8], change: impl FnOnce(&mut Series)) {
+pub(crate) fn change(d: &mut Data<'_>, key: &[u8], change: impl FnOnce(&mut Series)) {
     let key = d.key(key);
     let found = d.keyspace.store.find(d.db, key);
     edit(d, key, Some(found.expect("it was looked up")), change);
 }
 
 /// Cuts those links of the series at `key` that are not in force. The other ends know it as `known_as`.
-pub fn cut_dead_links(d: &mut Data<'_>, key: &[u8], known_as: &[u8]) {
+pub(crate) fn cut_dead_links(d: &mut Data<'_>, key: &[u8], known_as: &[u8]) {
     let series = peek(d, key).expect("it was looked up");
     let is_other = |name: &[u8]| name != key;
     let rules = live_rules(d, known_as, series).filter(|rule| is_other(&rule.destination));
@@ -139,7 +139,7 @@ fn find_destination<'k>(
 }
 
 /// Gives a destination a bucket that was closed.
-pub fn add_bucket(d: &mut Data<'_>, source: &[u8], destination: &[u8], bucket: Sample) {
+pub(crate) fn add_bucket(d: &mut Data<'_>, source: &[u8], destination: &[u8], bucket: Sample) {
     let Some((key, place)) = find_destination(d, source, destination) else {
         return;
     };
@@ -154,7 +154,7 @@ pub fn add_bucket(d: &mut Data<'_>, source: &[u8], destination: &[u8], bucket: S
 }
 
 /// Gives it the new value of a bucket that was closed earlier.
-pub fn correct_bucket(d: &mut Data<'_>, source: &[u8], destination: &[u8], bucket: Sample) {
+pub(crate) fn correct_bucket(d: &mut Data<'_>, source: &[u8], destination: &[u8], bucket: Sample) {
     let Some((key, place)) = find_destination(d, source, destination) else {
         return;
     };
@@ -167,7 +167,7 @@ pub fn correct_bucket(d: &mut Data<'_>, source: &[u8], destination: &[u8], bucke
 }
 
 /// What a destination stores for the new value of a bucket, if it still retains that.
-pub fn corrected(series: &Series, bucket: Sample) -> Option<Sample> {
+pub(crate) fn corrected(series: &Series, bucket: Sample) -> Option<Sample> {
     let sample = merged(series, bucket, DuplicatePolicy::Last).ok();
     sample.filter(|_| bucket.time >= series.retained().oldest)
 }

@@ -30,19 +30,19 @@ const SHARED_BYTES: usize = 4096;
 
 /// A part that is being written.
 #[derive(Default)]
-pub struct Part {
+pub(crate) struct Part {
     records: Output,
     len: usize,
 }
 
 impl Part {
-    pub fn add_entry(&mut self, key: &[u8], entry: Output) {
+    pub(crate) fn add_entry(&mut self, key: &[u8], entry: Output) {
         self.begin(key, b"", entry.position() as usize);
         self.records.append(entry);
         self.records.raw(b"\r\n");
     }
 
-    pub async fn add_member(
+    pub(crate) async fn add_member(
         &mut self,
         key: &[u8],
         group: &[u8],
@@ -64,7 +64,7 @@ impl Part {
         self.records.raw(format!("${content_len}\r\n").as_bytes());
     }
 
-    pub fn reply(self, out: &mut Output) {
+    pub(crate) fn reply(self, out: &mut Output) {
         out.array(3 * self.len);
         out.append(self.records);
     }
@@ -79,7 +79,7 @@ struct Record<'a> {
 }
 
 /// See [`Merge`](reprise_keyspace::module::query::Merge).
-pub fn merge(args: &[&[u8]], parts: Vec<Bytes>, mut out: Output, mut pace: Pace) -> Reply {
+pub(crate) fn merge(args: &[&[u8]], parts: Vec<Bytes>, mut out: Output, mut pace: Pace) -> Reply {
     let query = Query::parse(args);
     Box::pin(async move {
         let (query, pace) = (query?, &mut pace);

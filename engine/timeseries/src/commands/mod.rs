@@ -5,13 +5,13 @@ mod corrections;
 mod create;
 mod delete;
 mod groups;
-pub mod links;
-pub mod merge;
+pub(crate) mod links;
+pub(crate) mod merge;
 mod query;
-pub mod range_options;
+pub(crate) mod range_options;
 mod read;
 mod reply;
-pub mod rows;
+pub(crate) mod rows;
 mod rules;
 mod words;
 

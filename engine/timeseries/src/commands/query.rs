@@ -21,7 +21,7 @@ use crate::samples::{Capacity, Sample, Samples};
 use crate::series::Series;
 
 /// `TS.QUERYINDEX`, `TS.MGET`, `TS.MRANGE` and `TS.MREVRANGE`. <https://redis.io/commands/ts.mrange/>
-pub fn query(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn query(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (scope, query) = (Scope::take(d), Query::parse(args)?);
     let rights = d.key_rights(args);
     let index: LabelIndex = d.keyspace.store.index(d.db).cloned().unwrap_or_default();
@@ -38,7 +38,7 @@ pub fn query(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// The header of a reply with `len` entries.
-pub fn begin_reply(out: &mut Output, shown: &Shown, len: usize) {
+pub(crate) fn begin_reply(out: &mut Output, shown: &Shown, len: usize) {
     match shown {
         Shown::Key => out.set(len),
         _ => reply::entries(out, len),

@@ -23,7 +23,7 @@ const AFTER_LABELS: &str =
 
 /// A command that finds its series by their labels.
 #[derive(Debug)]
-pub struct Query {
+pub(crate) struct Query {
     pub filter: Filter,
     pub shown: Shown,
     pub labels: ShownLabels,
@@ -33,7 +33,7 @@ pub struct Query {
 
 /// What a query shows of each series.
 #[derive(Debug)]
-pub enum Shown {
+pub(crate) enum Shown {
     Key,
     LastSample,
     Range(Range),
@@ -42,7 +42,7 @@ pub enum Shown {
 }
 
 #[derive(Debug)]
-pub enum ShownLabels {
+pub(crate) enum ShownLabels {
     None,
     All,
     Selected(Vec<Box<[u8]>>),
@@ -50,7 +50,7 @@ pub enum ShownLabels {
 
 impl Query {
     /// From the words of `TS.QUERYINDEX`, `TS.MGET`, `TS.MRANGE` or `TS.MREVRANGE`, which has its arity.
-    pub fn parse(args: &[&[u8]]) -> Result<Query, CommandError> {
+    pub(crate) fn parse(args: &[&[u8]]) -> Result<Query, CommandError> {
         if is(args[0], "TS.QUERYINDEX") {
             return Ok(Query {
                 filter: Filter::parse(&args[1..])?,
@@ -136,7 +136,7 @@ fn parse_labels(words: Words<'_>) -> Result<ShownLabels, CommandError> {
     }
 }
 
-pub fn parse_times(from: &[u8], to: &[u8]) -> Result<(u64, u64), CommandError> {
+pub(crate) fn parse_times(from: &[u8], to: &[u8]) -> Result<(u64, u64), CommandError> {
     let from = if from == b"-" {
         Some(0)
     } else {
@@ -153,7 +153,7 @@ pub fn parse_times(from: &[u8], to: &[u8]) -> Result<(u64, u64), CommandError> {
     ))
 }
 
-pub fn parse_range(
+pub(crate) fn parse_range(
     ends: [&[u8]; 2],
     words: Words<'_>,
     reverse: bool,
@@ -206,7 +206,7 @@ fn parse_count(words: Words<'_>) -> Result<usize, CommandError> {
 }
 
 /// The two words behind `AGGREGATION`: the aggregators, and the duration of a bucket.
-pub fn parse_aggregators(words: &[&[u8]]) -> Result<(Vec<Aggregator>, u64), CommandError> {
+pub(crate) fn parse_aggregators(words: &[&[u8]]) -> Result<(Vec<Aggregator>, u64), CommandError> {
     let parsed = words
         .first_chunk()
         .and_then(|[names, duration]| Some((*names, parse_i64(duration)?)));

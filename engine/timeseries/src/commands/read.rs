@@ -25,7 +25,7 @@ fn latest(d: &Data<'_>, args: &[&[u8]], place: Place) -> Option<Sample> {
 }
 
 /// `TS.GET key [LATEST]`. <https://redis.io/commands/ts.get/>
-pub fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if args.len() > 3 {
         return Err(wrong_arity(args));
     }
@@ -41,12 +41,12 @@ pub fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `TS.RANGE key from to [options]`. <https://redis.io/commands/ts.range/>
-pub fn range(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn range(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     read_range(d, args, false)
 }
 
 /// `TS.REVRANGE key from to [options]`. <https://redis.io/commands/ts.revrange/>
-pub fn revrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn revrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     read_range(d, args, true)
 }
 
@@ -82,7 +82,7 @@ fn read_range(d: &mut Data<'_>, args: &[&[u8]], reverse: bool) -> Outcome {
 }
 
 /// `TS.INFO key [DEBUG]`. <https://redis.io/commands/ts.info/>
-pub fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if args.len() > 3 {
         return Err(wrong_arity(args));
     }

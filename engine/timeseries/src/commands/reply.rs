@@ -12,7 +12,7 @@ use crate::samples::Sample;
 use crate::series::Retained;
 
 /// A time with its values.
-pub fn row(out: &mut Output, time: u64, values: &[f64]) {
+pub(crate) fn row(out: &mut Output, time: u64, values: &[f64]) {
     out.array(1 + values.len());
     out.int(time.min(i64::MAX as u64) as i64);
     for &value in values {
@@ -26,7 +26,7 @@ pub fn row(out: &mut Output, time: u64, values: &[f64]) {
     }
 }
 
-pub fn sample(out: &mut Output, sample: Option<Sample>) {
+pub(crate) fn sample(out: &mut Output, sample: Option<Sample>) {
     match sample {
         Some(Sample { time, value }) => row(out, time, &[value]),
         None => out.array(0),
@@ -34,7 +34,7 @@ pub fn sample(out: &mut Output, sample: Option<Sample>) {
 }
 
 /// The rows of a range. See [`Reader::read`].
-pub async fn range(
+pub(crate) async fn range(
     out: &mut Output,
     reader: &mut Reader,
     series: (Retained<'_>, Option<Sample>),
@@ -49,7 +49,7 @@ pub async fn range(
 }
 
 /// The header of a map, which in RESP2 is an array with an element for each entry.
-pub fn entries(out: &mut Output, len: usize) {
+pub(crate) fn entries(out: &mut Output, len: usize) {
     if out.resp3 {
         out.map(len)
     } else {
@@ -58,7 +58,7 @@ pub fn entries(out: &mut Output, len: usize) {
 }
 
 /// Begins an entry after [`entries`], with `fields` fields behind its name.
-pub fn entry(out: &mut Output, name: &[u8], fields: usize) {
+pub(crate) fn entry(out: &mut Output, name: &[u8], fields: usize) {
     if out.resp3 {
         out.bulk(name);
         out.array(fields);
@@ -68,7 +68,7 @@ pub fn entry(out: &mut Output, name: &[u8], fields: usize) {
     }
 }
 
-pub fn labels(out: &mut Output, labels: &Labels, shown: &ShownLabels) {
+pub(crate) fn labels(out: &mut Output, labels: &Labels, shown: &ShownLabels) {
     match shown {
         ShownLabels::None => entries(out, 0),
         ShownLabels::All => {
@@ -102,7 +102,7 @@ fn label(out: &mut Output, name: &[u8], value: Option<&[u8]>) {
 }
 
 /// A map with one entry, whose value is a list.
-pub fn named_list<'a>(
+pub(crate) fn named_list<'a>(
     out: &mut Output,
     name: &str,
     items: impl ExactSizeIterator<Item = &'a [u8]>,

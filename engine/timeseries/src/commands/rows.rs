@@ -7,7 +7,7 @@ use reprise_keyspace::module_commands;
 
 use super::{add, create, delete, query, read, rules};
 
-pub const COMMANDS: &[ModuleCommand] = module_commands! {
+pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "ts.add" -4 [WRITE DENYOOM] [WRITE "timeseries"] [at(1, RW | INSERT | UPDATE)] [QUICK] add::add
         => "TS.ADD" "1.0.0" "O(R) with R rules." "Adds a sample to a time series, which is created if it is absent."
         "key timestamp value=double [RETENTION retention=integer] [encoding: ENCODING <enc: COMPRESSED | UNCOMPRESSED>] [CHUNK_SIZE size=integer] [duplicate-policy: DUPLICATE_POLICY <policy: BLOCK | FIRST | LAST | MIN | MAX | SUM>] [ignore: IGNORE max-time-diff=integer max-value-diff=double] [on-duplicate: ON_DUPLICATE <override: BLOCK | FIRST | LAST | MIN | MAX | SUM>] [labels: LABELS label value [label value ...]]";

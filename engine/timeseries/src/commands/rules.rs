@@ -12,7 +12,7 @@ use crate::buckets::Buckets;
 use crate::rule::Rule;
 
 /// `TS.CREATERULE source destination AGGREGATION aggregator duration [alignment]`. <https://redis.io/commands/ts.createrule/>
-pub fn createrule(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn createrule(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let words = Words::new(args, 3).after("AGGREGATION");
     let words = words.filter(|_| (6..=7).contains(&args.len()));
     let (aggregators, duration) = parse_aggregators(words.ok_or_else(|| wrong_arity(args))?)?;
@@ -66,7 +66,7 @@ pub fn createrule(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `TS.DELETERULE source destination`. <https://redis.io/commands/ts.deleterule/>
-pub fn deleterule(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn deleterule(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (source, destination) = (args[1], args[2]);
     look_up_linked(d, source);
     let place = find_to_write(d, d.first_key(source))?;

@@ -15,7 +15,7 @@ pub(super) use error;
 
 /// The words in which options are searched.
 #[derive(Clone, Copy)]
-pub struct Words<'a> {
+pub(crate) struct Words<'a> {
     /// The whole command.
     pub args: &'a [&'a [u8]],
     pub options: &'a [&'a [u8]],
@@ -23,7 +23,7 @@ pub struct Words<'a> {
 
 impl<'a> Words<'a> {
     /// The options begin at `args[first]`.
-    pub fn new(args: &'a [&'a [u8]], first: usize) -> Words<'a> {
+    pub(crate) fn new(args: &'a [&'a [u8]], first: usize) -> Words<'a> {
         Words {
             args,
             options: &args[first..],
@@ -31,17 +31,17 @@ impl<'a> Words<'a> {
     }
 
     #[inline]
-    pub fn position(self, keyword: &str) -> Option<usize> {
+    pub(crate) fn position(self, keyword: &str) -> Option<usize> {
         self.options.iter().position(|word| is(word, keyword))
     }
 
-    pub fn has(self, keyword: &str) -> bool {
+    pub(crate) fn has(self, keyword: &str) -> bool {
         self.position(keyword).is_some()
     }
 
     /// All words behind a keyword.
     #[inline]
-    pub fn after(self, keyword: &str) -> Option<&'a [&'a [u8]]> {
+    pub(crate) fn after(self, keyword: &str) -> Option<&'a [&'a [u8]]> {
         after(self.options, keyword)
     }
 
@@ -49,13 +49,13 @@ impl<'a> Words<'a> {
     ///
     /// # Errors
     /// The keyword is the last word.
-    pub fn value(self, keyword: &str) -> Result<Option<&'a [u8]>, CommandError> {
+    pub(crate) fn value(self, keyword: &str) -> Result<Option<&'a [u8]>, CommandError> {
         let value = |rest: &[&'a [u8]]| rest.first().copied().ok_or_else(|| wrong_arity(self.args));
         self.after(keyword).map(value).transpose()
     }
 
     /// The same for an integer; `invalid` is the error.
-    pub fn integer(
+    pub(crate) fn integer(
         self,
         keyword: &str,
         invalid: CommandError,
@@ -66,6 +66,6 @@ impl<'a> Words<'a> {
 }
 
 /// A time in milliseconds.
-pub fn parse_time(word: &[u8]) -> Option<u64> {
+pub(crate) fn parse_time(word: &[u8]) -> Option<u64> {
     parse_i64(word)?.try_into().ok()
 }

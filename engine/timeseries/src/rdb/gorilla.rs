@@ -17,11 +17,11 @@ const ONES_MAX: u32 = 6;
 const WINDOW_BITS: u32 = 11;
 
 /// No sample takes more.
-pub const SAMPLE_BITS_MAX: u32 = ONES_MAX + 64 + 2 + WINDOW_BITS + 64;
+pub(crate) const SAMPLE_BITS_MAX: u32 = ONES_MAX + 64 + 2 + WINDOW_BITS + 64;
 
 /// What the writer and the reader know of the samples so far.
 #[derive(Clone, Copy, Debug)]
-pub struct Gorilla {
+pub(crate) struct Gorilla {
     pub last: Sample,
     pub step: u64,
     /// The zeros around the last window.
@@ -30,7 +30,7 @@ pub struct Gorilla {
 }
 
 impl Gorilla {
-    pub fn new(first: Sample) -> Gorilla {
+    pub(crate) fn new(first: Sample) -> Gorilla {
         Gorilla {
             last: first,
             step: 0,
@@ -43,7 +43,7 @@ impl Gorilla {
         64 - self.leading - self.trailing
     }
 
-    pub fn write(&mut self, out: &mut BitWriter, sample: Sample) {
+    pub(crate) fn write(&mut self, out: &mut BitWriter, sample: Sample) {
         let step = sample.time.wrapping_sub(self.last.time);
         let change = step.wrapping_sub(self.step);
         let too_short = |bits: &&u32| sign_extended(change, **bits) != change;
@@ -74,7 +74,7 @@ impl Gorilla {
     }
 
     /// `None` if the bits are no sample.
-    pub fn read(&mut self, input: &mut BitReader<'_>) -> Option<Sample> {
+    pub(crate) fn read(&mut self, input: &mut BitReader<'_>) -> Option<Sample> {
         let bits = CHANGE_BITS[input.ones(ONES_MAX) as usize];
         self.step = self
             .step

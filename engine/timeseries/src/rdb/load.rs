@@ -25,7 +25,7 @@ const UNORDERED_MAX: u32 = 1000;
 
 const PLAIN_SAMPLE_BITS: u32 = 128;
 
-pub fn loader(version: u16) -> Box<dyn Loader> {
+pub(crate) fn loader(version: u16) -> Box<dyn Loader> {
     Box::new(SeriesLoader {
         version,
         series: Series::default(),

@@ -22,9 +22,9 @@ use reprise_base::data_type::{Format, TypeInfo};
 use crate::aggregator::State;
 use crate::rule::Rule;
 use crate::samples::Sample;
-pub use save::saver;
+pub(crate) use save::saver;
 
-pub static SERIES: TypeInfo = TypeInfo {
+pub(crate) static SERIES: TypeInfo = TypeInfo {
     name: "TSDB-TYPE",
     encoding: "raw",
     format: Format::Module { version: WITH_NAN },
@@ -60,7 +60,7 @@ const POLICIES: [Option<DuplicatePolicy>; 7] = [
     Some(DuplicatePolicy::Sum),
 ];
 
-pub fn policy_number(policy: Option<DuplicatePolicy>) -> u64 {
+pub(crate) fn policy_number(policy: Option<DuplicatePolicy>) -> u64 {
     POLICIES
         .iter()
         .take_while(|known| **known != policy)
@@ -68,12 +68,12 @@ pub fn policy_number(policy: Option<DuplicatePolicy>) -> u64 {
 }
 
 /// A sample in a chunk that is not compressed.
-pub fn plain_bytes(sample: Sample) -> [u8; 16] {
+pub(crate) fn plain_bytes(sample: Sample) -> [u8; 16] {
     (u128::from(sample.time) | u128::from(sample.value.to_bits()) << 64).to_le_bytes()
 }
 
 /// Undoes [`plain_bytes`].
-pub fn plain_sample(bytes: [u8; 16]) -> Sample {
+pub(crate) fn plain_sample(bytes: [u8; 16]) -> Sample {
     let both = u128::from_le_bytes(bytes);
     Sample {
         time: both as u64,
@@ -83,14 +83,14 @@ pub fn plain_sample(bytes: [u8; 16]) -> Sample {
 
 /// A field that is a number.
 #[derive(Clone, Copy)]
-pub enum Field {
+pub(crate) enum Field {
     Unsigned(u64),
     Double(f64),
 }
 
 impl Field {
     /// The field's bits, which are the same on every processor.
-    pub fn bits(self) -> u64 {
+    pub(crate) fn bits(self) -> u64 {
         match self {
             Field::Unsigned(number) => number,
             Field::Double(number) => crate::aggregator::canonical(number).to_bits(),
@@ -99,7 +99,7 @@ impl Field {
 }
 
 /// The fields of a rule after its destination.
-pub fn rule_fields(rule: &Rule, mut write: impl FnMut(Field)) {
+pub(crate) fn rule_fields(rule: &Rule, mut write: impl FnMut(Field)) {
     use Field::{Double as D, Unsigned as U};
     let mut all = |fields: &[Field]| fields.iter().copied().for_each(&mut write);
     all(&[

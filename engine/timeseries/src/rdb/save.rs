@@ -16,7 +16,7 @@ use crate::series::Series;
 /// The size of a chunk without samples. Redis needs one, with room for its first samples.
 const EMPTY_CHUNK_BYTES: usize = 48;
 
-pub fn saver(series: Rc<Series>, key: &[u8], purpose: Purpose) -> Box<dyn Saver> {
+pub(crate) fn saver(series: Rc<Series>, key: &[u8], purpose: Purpose) -> Box<dyn Saver> {
     Box::new(SeriesSaver {
         series,
         head: Some((key.into(), purpose)),

@@ -8,7 +8,7 @@ use reprise_value::size_class::size_class;
 
 /// A string of bits that grows at its end.
 #[derive(Clone, Debug, Default)]
-pub struct BitWriter {
+pub(crate) struct BitWriter {
     /// Zero behind the end.
     words: Box<[u64]>,
     len: u32,
@@ -16,22 +16,22 @@ pub struct BitWriter {
 
 impl BitWriter {
     /// The number of bits.
-    pub fn len(&self) -> u32 {
+    pub(crate) fn len(&self) -> u32 {
         self.len
     }
 
     /// The words that have bits.
-    pub fn words(&self) -> &[u64] {
+    pub(crate) fn words(&self) -> &[u64] {
         &self.words[..self.len.div_ceil(64) as usize]
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         size_of_val(&*self.words)
     }
 
     /// Appends the lowest `bits` of `value`, up to 64.
     #[inline]
-    pub fn push(&mut self, value: u64, bits: u32) {
+    pub(crate) fn push(&mut self, value: u64, bits: u32) {
         if bits == 0 {
             return;
         }
@@ -56,7 +56,7 @@ impl BitWriter {
         self.words = words.into();
     }
 
-    pub fn defrag(&mut self, mover: &mut Mover<'_>) {
+    pub(crate) fn defrag(&mut self, mover: &mut Mover<'_>) {
         if mover.wants(&*self.words) {
             self.words = self.words.clone();
         }
@@ -65,7 +65,7 @@ impl BitWriter {
 
 /// Reads a string of bits. Behind its end it finds zeros.
 #[derive(Clone, Copy, Debug)]
-pub struct BitReader<'a> {
+pub(crate) struct BitReader<'a> {
     pub words: &'a [u64],
     /// The number of bits that were read.
     pub at: u32,
@@ -81,7 +81,7 @@ impl BitReader<'_> {
 
     /// Reads up to 64 bits.
     #[inline]
-    pub fn take(&mut self, bits: u32) -> u64 {
+    pub(crate) fn take(&mut self, bits: u32) -> u64 {
         let value = self.peek() & low_bits(bits);
         self.at += bits;
         value
@@ -89,7 +89,7 @@ impl BitReader<'_> {
 
     /// Counts up to `most` ones, and reads the zero that ends fewer.
     #[inline]
-    pub fn ones(&mut self, most: u32) -> u32 {
+    pub(crate) fn ones(&mut self, most: u32) -> u32 {
         let ones = self.peek().trailing_ones().min(most);
         self.at += ones + u32::from(ones < most);
         ones
@@ -98,6 +98,6 @@ impl BitReader<'_> {
 
 /// A word with `bits` ones, up to 64.
 #[inline]
-pub fn low_bits(bits: u32) -> u64 {
+pub(crate) fn low_bits(bits: u32) -> u64 {
     u64::MAX.checked_shr(64 - bits).unwrap_or(0)
 }

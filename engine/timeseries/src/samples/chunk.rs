@@ -14,25 +14,25 @@ const SAMPLES_MAX: u32 = 4096;
 
 /// When a chunk is full.
 #[derive(Clone, Copy, Debug)]
-pub struct Capacity {
+pub(crate) struct Capacity {
     bits: u32,
     samples: u32,
 }
 
 impl Capacity {
-    pub const LARGEST: Capacity = Capacity {
+    pub(crate) const LARGEST: Capacity = Capacity {
         bits: BITS_MAX,
         samples: SAMPLES_MAX,
     };
 
-    pub fn of_bytes(bytes: u32) -> Capacity {
+    pub(crate) fn of_bytes(bytes: u32) -> Capacity {
         Capacity {
             bits: bytes.saturating_mul(8).min(BITS_MAX),
             ..Capacity::LARGEST
         }
     }
 
-    pub fn of_samples(samples: u32) -> Capacity {
+    pub(crate) fn of_samples(samples: u32) -> Capacity {
         Capacity {
             samples: samples.clamp(1, SAMPLES_MAX),
             ..Capacity::LARGEST
@@ -42,7 +42,7 @@ impl Capacity {
 
 /// A chunk that is being written.
 #[derive(Clone, Debug, Default)]
-pub struct OpenChunk {
+pub(crate) struct OpenChunk {
     pub bits: BitWriter,
     coder: Coder,
     first: u64,
@@ -50,12 +50,12 @@ pub struct OpenChunk {
 }
 
 impl OpenChunk {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.count as usize
     }
 
     #[inline]
-    pub fn push(&mut self, sample: Sample) {
+    pub(crate) fn push(&mut self, sample: Sample) {
         if self.count == 0 {
             (self.first, self.coder) = (sample.time, Coder::new(sample.time));
         }
@@ -64,12 +64,12 @@ impl OpenChunk {
     }
 
     #[inline]
-    pub fn is_full(&self, capacity: Capacity) -> bool {
+    pub(crate) fn is_full(&self, capacity: Capacity) -> bool {
         self.bits.len() >= capacity.bits || self.count >= capacity.samples
     }
 
     /// The time of its last sample, and the chunk. It has samples.
-    pub fn close(self) -> (u64, ClosedChunk) {
+    pub(crate) fn close(self) -> (u64, ClosedChunk) {
         let chunk = ClosedChunk {
             words: self.bits.words().into(),
             first: self.first,
@@ -79,7 +79,7 @@ impl OpenChunk {
     }
 
     /// The chunk's samples, followed by one more.
-    pub fn view(&self, tail: Sample) -> Chunk<'_> {
+    pub(crate) fn view(&self, tail: Sample) -> Chunk<'_> {
         Chunk {
             first: if self.count > 0 {
                 self.first
@@ -96,23 +96,23 @@ impl OpenChunk {
 
 /// A chunk that is replaced as a whole.
 #[derive(Clone, Debug)]
-pub struct ClosedChunk {
+pub(crate) struct ClosedChunk {
     pub words: Rc<[u64]>,
     first: u64,
     count: u32,
 }
 
 impl ClosedChunk {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.count as usize
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         size_class(16 + size_of_val(&*self.words))
     }
 
     /// `last` is the time of its last sample.
-    pub fn view(&self, last: u64) -> Chunk<'_> {
+    pub(crate) fn view(&self, last: u64) -> Chunk<'_> {
         Chunk {
             first: self.first,
             last,
@@ -125,7 +125,7 @@ impl ClosedChunk {
 
 /// A chunk of either kind. It has samples.
 #[derive(Clone, Copy, Debug)]
-pub struct Chunk<'a> {
+pub(crate) struct Chunk<'a> {
     /// The times of its first and last samples.
     pub first: u64,
     pub last: u64,
@@ -135,16 +135,16 @@ pub struct Chunk<'a> {
 }
 
 impl<'a> Chunk<'a> {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.coded as usize + usize::from(self.tail.is_some())
     }
 
     /// The memory of its samples.
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         size_of_val(self.words) + self.tail.map_or(0, |tail| size_of_val(&tail))
     }
 
-    pub fn samples(self) -> ChunkSamples<'a> {
+    pub(crate) fn samples(self) -> ChunkSamples<'a> {
         ChunkSamples {
             coder: Coder::new(self.first),
             input: BitReader {
@@ -158,7 +158,7 @@ impl<'a> Chunk<'a> {
 }
 
 /// The samples of a chunk, in order.
-pub struct ChunkSamples<'a> {
+pub(crate) struct ChunkSamples<'a> {
     coder: Coder,
     input: BitReader<'a>,
     coded: u32,

@@ -26,7 +26,7 @@ use super::Sample;
 use super::bits::{BitReader, BitWriter, low_bits};
 
 /// No sample takes more bits.
-pub const SAMPLE_BITS_MAX: u32 = 2 * (ESCAPE + LENGTH_BITS + 64) + 12;
+pub(crate) const SAMPLE_BITS_MAX: u32 = 2 * (ESCAPE + LENGTH_BITS + 64) + 12;
 
 const ESCAPE: u32 = 8;
 const LENGTH_BITS: u32 = 7;
@@ -37,7 +37,7 @@ const POWERS_OF_TEN: [f64; 10] = [1.0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1
 
 /// What the writer and the reader of a chunk know of the samples so far.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Coder {
+pub(crate) struct Coder {
     time: u64,
     step: u64,
     bits: u64,
@@ -62,7 +62,7 @@ impl Default for Form {
 
 impl Coder {
     /// A coder for a chunk whose first sample has this time.
-    pub fn new(time: u64) -> Coder {
+    pub(crate) fn new(time: u64) -> Coder {
         Coder {
             time,
             ..Coder::default()
@@ -70,12 +70,12 @@ impl Coder {
     }
 
     /// The time of the last sample.
-    pub fn time(&self) -> u64 {
+    pub(crate) fn time(&self) -> u64 {
         self.time
     }
 
     #[inline]
-    pub fn write(&mut self, out: &mut BitWriter, sample: Sample) {
+    pub(crate) fn write(&mut self, out: &mut BitWriter, sample: Sample) {
         let step = sample.time - self.time;
         (self.steps).write(out, zigzag(step.wrapping_sub(self.step) as i64));
         (self.time, self.step) = (sample.time, step);
@@ -133,7 +133,7 @@ impl Coder {
 
     /// Reads what [`Coder::write`] has written.
     #[inline]
-    pub fn read(&mut self, input: &mut BitReader<'_>) -> Sample {
+    pub(crate) fn read(&mut self, input: &mut BitReader<'_>) -> Sample {
         let change = self.steps.read(input).expect("only values escape");
         self.step = self.step.wrapping_add(unzigzag(change) as u64);
         self.time += self.step;

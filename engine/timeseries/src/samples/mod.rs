@@ -7,11 +7,11 @@
 //! The last sample is not coded yet, because counters replace it again and again. Where chunks end depends on the history,
 //! and differs after a restart; so nothing but figures of memory may depend on it.
 
-pub mod bits;
+pub(crate) mod bits;
 mod chunk;
 mod coding;
 #[cfg(test)]
-pub mod tests;
+pub(crate) mod tests;
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
@@ -21,7 +21,7 @@ use reprise_base::data_type::Mover;
 use reprise_value::copy_on_write::make_mut;
 use reprise_value::ordered_map::OrderedMap;
 
-pub use chunk::{Capacity, Chunk};
+pub(crate) use chunk::{Capacity, Chunk};
 use chunk::{ClosedChunk, OpenChunk};
 
 /// A chunk's share of the tree, whose nodes are half full.
@@ -32,14 +32,14 @@ const LEAF_CHUNKS: usize = 32;
 
 /// A value at a time in milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Sample {
+pub(crate) struct Sample {
     pub time: u64,
     pub value: f64,
 }
 
 /// The samples of a series, in the order of their times.
 #[derive(Clone, Debug, Default)]
-pub struct Samples {
+pub(crate) struct Samples {
     closed: Option<Rc<Closed>>,
     open: OpenChunk,
     /// `None` if there are no samples at all.
@@ -57,23 +57,23 @@ struct Closed {
 
 /// Reading.
 impl Samples {
-    pub fn last(&self) -> Option<Sample> {
+    pub(crate) fn last(&self) -> Option<Sample> {
         self.last
     }
 
     /// The number of samples, with those that are gone but not freed.
-    pub fn stored(&self) -> usize {
+    pub(crate) fn stored(&self) -> usize {
         let closed = self.closed.as_ref().map_or(0, |closed| closed.samples);
         closed + self.open.len() + usize::from(self.last.is_some())
     }
 
     /// The number of chunks, with those that are gone but not freed.
-    pub fn stored_chunks(&self) -> usize {
+    pub(crate) fn stored_chunks(&self) -> usize {
         self.tree().map_or(0, OrderedMap::len) + usize::from(self.last.is_some())
     }
 
     /// The numbers of samples from this time on, and of the chunks that have them.
-    pub fn count_from(&self, time: u64) -> (usize, usize) {
+    pub(crate) fn count_from(&self, time: u64) -> (usize, usize) {
         let time = time.max(self.floor);
         let (mut samples, mut chunks) = (self.stored(), self.stored_chunks());
         for chunk in self.all_chunks().take_while(|chunk| chunk.first < time) {
@@ -87,7 +87,7 @@ impl Samples {
     }
 
     /// At least the number of samples with these times, or a number above `enough`.
-    pub fn estimate(&self, times: Range<u64>, enough: usize) -> usize {
+    pub(crate) fn estimate(&self, times: Range<u64>, enough: usize) -> usize {
         let mut count = 0;
         for chunk in self.chunks_from(times.start) {
             if chunk.first >= times.end || count > enough {
@@ -99,7 +99,7 @@ impl Samples {
     }
 
     /// The value at a time.
-    pub fn at(&self, time: u64) -> Option<f64> {
+    pub(crate) fn at(&self, time: u64) -> Option<f64> {
         let sample = match self.last? {
             last if last.time <= time => last,
             _ => self.iter_from(time).next()?,
@@ -108,14 +108,14 @@ impl Samples {
     }
 
     /// The samples from this time on.
-    pub fn iter_from(&self, time: u64) -> impl Iterator<Item = Sample> + use<'_> {
+    pub(crate) fn iter_from(&self, time: u64) -> impl Iterator<Item = Sample> + use<'_> {
         let time = time.max(self.floor);
         let samples = self.chunks_from(time).flat_map(Chunk::samples);
         samples.skip_while(move |sample| sample.time < time)
     }
 
     /// The last sample before this time.
-    pub fn before(&self, time: u64) -> Option<Sample> {
+    pub(crate) fn before(&self, time: u64) -> Option<Sample> {
         let samples = self.chunk_until(time.checked_sub(1)?)?.samples();
         let last = samples.take_while(|sample| sample.time < time).last();
         last.filter(|sample| sample.time >= self.floor)
@@ -123,7 +123,7 @@ impl Samples {
 
     /// Replaces `found` by what the first chunk has of these times, or in `reverse` order, the last one; and takes them
     /// out of `times`. Returns the size of that chunk, or `None` if there is no further one.
-    pub fn read(
+    pub(crate) fn read(
         &self,
         times: &mut RangeInclusive<u64>,
         reverse: bool,
@@ -149,7 +149,7 @@ impl Samples {
     }
 
     /// The chunks that end at this time or later. The first may have samples that are gone.
-    pub fn chunks_from(&self, time: u64) -> impl Iterator<Item = Chunk<'_>> {
+    pub(crate) fn chunks_from(&self, time: u64) -> impl Iterator<Item = Chunk<'_>> {
         self.stored_from(time.max(self.floor))
     }
 
@@ -185,7 +185,7 @@ impl Samples {
 impl Samples {
     /// Adds a sample, or replaces the one at its time.
     #[inline]
-    pub fn put(&mut self, sample: Sample, capacity: Capacity) {
+    pub(crate) fn put(&mut self, sample: Sample, capacity: Capacity) {
         match self.last {
             Some(last) if sample.time < last.time => return self.put_earlier(sample, capacity),
             Some(last) if sample.time > last.time => {
@@ -219,7 +219,7 @@ impl Samples {
 
     /// The samples before this time, which is not after the last one, are gone. Each call frees a few of their chunks.
     #[inline]
-    pub fn forget_before(&mut self, time: u64) {
+    pub(crate) fn forget_before(&mut self, time: u64) {
         const CHUNKS_PER_CALL: usize = 4;
         self.floor = self.floor.max(time);
         for _ in 0..CHUNKS_PER_CALL {
@@ -231,7 +231,7 @@ impl Samples {
     }
 
     /// Removes the samples with these times from the first chunk that has some. Returns where to go on.
-    pub fn remove_some(&mut self, from: u64, to: u64, capacity: Capacity) -> Option<u64> {
+    pub(crate) fn remove_some(&mut self, from: u64, to: u64, capacity: Capacity) -> Option<u64> {
         let from = from.max(self.floor);
         let chunk = self.stored_from(from).next();
         let chunk = chunk.filter(|chunk| from <= to && chunk.first <= to)?;
@@ -311,19 +311,19 @@ impl Samples {
 /// What the store asks of a value.
 impl Samples {
     #[inline]
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         let closed = |closed: &Rc<Closed>| 16 + size_of::<Closed>() + closed.bytes;
         self.open.bits.memory() + self.closed.as_ref().map_or(0, closed)
     }
 
     /// Frees about `chunks` chunks; returns whether the rest can be dropped at once.
-    pub fn free_step(&mut self, chunks: usize) -> bool {
+    pub(crate) fn free_step(&mut self, chunks: usize) -> bool {
         let own = self.closed.as_mut().and_then(Rc::get_mut);
         own.is_none_or(|closed| closed.chunks.free_step(chunks / LEAF_CHUNKS))
     }
 
     /// Moves the first chunk that ends at this time or later; returns a time for the next one.
-    pub fn defrag(&mut self, time: u64, mover: &mut Mover<'_>) -> Option<u64> {
+    pub(crate) fn defrag(&mut self, time: u64, mover: &mut Mover<'_>) -> Option<u64> {
         let closed = self.closed.as_mut().and_then(Rc::get_mut);
         let moved = closed.and_then(|closed| {
             let last = *closed.chunks.iter_from(&time).next()?.0;
@@ -338,7 +338,7 @@ impl Samples {
         moved
     }
 
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         let (mut previous, mut count) = (None, 0);
         for chunk in self.all_chunks() {
             assert_eq!(chunk.samples().next().map(|it| it.time), Some(chunk.first));

@@ -6,7 +6,7 @@ use proptest::test_runner::RngSeed;
 
 use super::*;
 
-pub fn seeded(cases: u32) -> ProptestConfig {
+pub(crate) fn seeded(cases: u32) -> ProptestConfig {
     ProptestConfig {
         rng_seed: RngSeed::Fixed(942_300_000),
         failure_persistence: None,
@@ -15,7 +15,7 @@ pub fn seeded(cases: u32) -> ProptestConfig {
 }
 
 /// Values of every form, and the changes between them.
-pub fn value() -> impl Strategy<Value = f64> {
+pub(crate) fn value() -> impl Strategy<Value = f64> {
     prop_oneof![
         4 => (-30_000..30_000i32, 0..4u8).prop_map(|(n, decimals)| f64::from(n) / libm::pow(10.0, decimals.into())),
         1 => any::<u64>().prop_map(f64::from_bits),
@@ -25,7 +25,7 @@ pub fn value() -> impl Strategy<Value = f64> {
 }
 
 /// Samples with steps of every size.
-pub fn ascending() -> impl Strategy<Value = Vec<Sample>> {
+pub(crate) fn ascending() -> impl Strategy<Value = Vec<Sample>> {
     let step = prop_oneof![
         Just(1000),
         1..1100u64,
@@ -43,7 +43,7 @@ pub fn ascending() -> impl Strategy<Value = Vec<Sample>> {
     })
 }
 
-pub fn bits(samples: impl IntoIterator<Item = Sample>) -> Vec<(u64, u64)> {
+pub(crate) fn bits(samples: impl IntoIterator<Item = Sample>) -> Vec<(u64, u64)> {
     (samples.into_iter().map(|it| (it.time, it.value.to_bits()))).collect()
 }
 

@@ -145,7 +145,7 @@ impl Chunk {
 
     /// Heap memory.
     #[inline]
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.buf.capacity()
     }
 
@@ -163,13 +163,13 @@ impl Chunk {
 
     /// The elements from `index` on.
     #[inline]
-    pub fn iter_from(&self, index: usize) -> Iter<'_> {
+    pub(crate) fn iter_from(&self, index: usize) -> Iter<'_> {
         Iter::between(&self.buf, self.offset(index), self.buf.len())
     }
 
     /// The elements before `index`.
     #[inline]
-    pub fn iter_to(&self, index: usize) -> Iter<'_> {
+    pub(crate) fn iter_to(&self, index: usize) -> Iter<'_> {
         Iter::between(&self.buf, self.start as usize, self.offset(index))
     }
 
@@ -194,7 +194,7 @@ impl Chunk {
     }
 
     /// Adds an element at the start.
-    pub fn push_front(&mut self, text: &[u8]) {
+    pub(crate) fn push_front(&mut self, text: &[u8]) {
         let element = Element::of_text(text);
         let len = linked_size(&element);
         let at = match (self.start as usize).checked_sub(len) {
@@ -250,7 +250,7 @@ impl Chunk {
     }
 
     /// Removes up to `count` elements that equal `needle`, after skipping the first `skip` such elements.
-    pub fn remove_equal(&mut self, needle: &Needle<'_>, skip: usize, count: usize) {
+    pub(crate) fn remove_equal(&mut self, needle: &Needle<'_>, skip: usize, count: usize) {
         self.remove_equal_from(self.start as usize, needle, skip, count);
     }
 
@@ -298,7 +298,7 @@ impl Chunk {
     }
 
     /// Moves the elements from `index` on to a new chunk.
-    pub fn split_off(&mut self, index: usize) -> Chunk {
+    pub(crate) fn split_off(&mut self, index: usize) -> Chunk {
         let at = self.offset(index);
         let mut buf = Vec::with_capacity(size_class(self.buf.len() - at));
         buf.extend_from_slice(&self.buf[at..]);
@@ -321,7 +321,7 @@ impl Chunk {
     }
 
     /// Frees unused capacity.
-    pub fn compact(&mut self) {
+    pub(crate) fn compact(&mut self) {
         let len = self.entries().len();
         if size_class(len) < self.buf.capacity() {
             let mut buf = Vec::with_capacity(size_class(len));

@@ -87,7 +87,7 @@ impl Node {
 
     /// Heap memory.
     #[inline]
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         match self {
             Node::Packed(chunk) => chunk.memory_bytes(),
             Node::Compressed(c) => c.lzf.len(),
@@ -117,7 +117,7 @@ impl Node {
 
     /// Whether an element of `len` bytes may be added.
     #[inline]
-    pub fn takes(&self, len: usize, limits: &Limits) -> bool {
+    pub(crate) fn takes(&self, len: usize, limits: &Limits) -> bool {
         match self {
             Node::Packed(chunk) => chunk.takes(len, limits),
             Node::Compressed(c) => limits.allow(c.listpack_bytes as usize, self.len(), len),
@@ -129,7 +129,7 @@ impl Node {
     /// Calls `visit` with the elements from index `from` to `to`, exclusive, in either direction, until it returns
     /// false. Returns whether it never did.
     #[inline]
-    pub fn visit(
+    pub(crate) fn visit(
         &self,
         from: usize,
         to: usize,
@@ -161,7 +161,7 @@ impl Node {
 
     /// Mutable access to the node's chunk, decompressed if necessary; `None` if it is a plain element.
     #[inline]
-    pub fn chunk_mut(&mut self) -> Option<&mut Chunk> {
+    pub(crate) fn chunk_mut(&mut self) -> Option<&mut Chunk> {
         if !matches!(self, Node::Packed(_)) {
             self.unpack();
         }
@@ -185,7 +185,7 @@ impl Node {
     }
 
     /// Compresses the node if that saves enough; otherwise frees unused capacity.
-    pub fn compress(&mut self) {
+    pub(crate) fn compress(&mut self) {
         let Node::Packed(chunk) = self else {
             return;
         };
@@ -215,7 +215,7 @@ impl Node {
     }
 
     /// Turns a compressed or factored node into a chunk.
-    pub fn decompress(&mut self) {
+    pub(crate) fn decompress(&mut self) {
         self.chunk_mut();
     }
 

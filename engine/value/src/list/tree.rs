@@ -608,22 +608,22 @@ pub(super) struct AdjacentNodes<'a> {
 
 impl AdjacentNodes<'_> {
     /// The `i`-th node.
-    pub fn node(&self, i: usize) -> &Node {
+    pub(crate) fn node(&self, i: usize) -> &Node {
         &self.slots[i].child
     }
 
     /// Number of nodes.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.slots.len()
     }
 
     /// Changes a node, which must not become empty.
-    pub fn change<R>(&mut self, i: usize, change: impl FnOnce(&mut Node) -> R) -> R {
+    pub(crate) fn change<R>(&mut self, i: usize, change: impl FnOnce(&mut Node) -> R) -> R {
         self.slots[i].change(self.t, change)
     }
 
     /// Inserts a node before the `i`-th.
-    pub fn insert(&mut self, i: usize, node: Node) {
+    pub(crate) fn insert(&mut self, i: usize, node: Node) {
         self.t.add(&node);
         self.slots.insert(i, Slot::<Node>::new(node));
     }
@@ -647,7 +647,7 @@ impl Tree {
     }
 
     /// A tree with a single node.
-    pub fn of(node: Node) -> Tree {
+    pub(crate) fn of(node: Node) -> Tree {
         let mut totals = Totals::default();
         totals.add(&node);
         Tree {
@@ -658,25 +658,25 @@ impl Tree {
 
     /// Number of elements.
     #[inline]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.totals.len
     }
 
     /// Number of nodes.
     #[inline]
-    pub fn nodes(&self) -> usize {
+    pub(crate) fn nodes(&self) -> usize {
         self.totals.nodes
     }
 
     /// Heap memory.
     #[inline]
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.totals.bytes
     }
 
     /// How much more memory it would take if all nodes were chunks.
     #[inline]
-    pub fn saved_bytes(&self) -> usize {
+    pub(crate) fn saved_bytes(&self) -> usize {
         self.totals.saved
     }
 
@@ -702,7 +702,7 @@ impl Tree {
 
     /// Adds an element at one end.
     #[inline]
-    pub fn push(&mut self, end: End, text: &[u8], limits: &Limits) {
+    pub(crate) fn push(&mut self, end: End, text: &[u8], limits: &Limits) {
         if self.totals.nodes == 0 {
             *self = Tree::of(Node::of(text, limits));
             return;
@@ -712,14 +712,14 @@ impl Tree {
     }
 
     /// Appends a node.
-    pub fn push_node(&mut self, node: Node) {
+    pub(crate) fn push_node(&mut self, node: Node) {
         let split = self.root.push_node(node, &mut self.totals);
         self.grow(split);
     }
 
     /// Calls `visit` with the elements from index `from` to `to`, exclusive, until it returns false.
     #[inline]
-    pub fn visit(
+    pub(crate) fn visit(
         &self,
         from: usize,
         to: usize,
@@ -757,7 +757,7 @@ impl Tree {
     }
 
     /// The node that contains the element at `index`, which must exist, and the element's index in it.
-    pub fn node_at(&self, mut index: usize) -> (&Node, usize) {
+    pub(crate) fn node_at(&self, mut index: usize) -> (&Node, usize) {
         let mut branch = &self.root;
         loop {
             match branch {
@@ -774,7 +774,7 @@ impl Tree {
     }
 
     /// The only node, if there is just one.
-    pub fn only_node(&self) -> Option<&Node> {
+    pub(crate) fn only_node(&self) -> Option<&Node> {
         match &self.root {
             Branch::AdjacentNodes(slots) if slots.len() == 1 => Some(&slots[0].child),
             _ => None,
@@ -782,13 +782,13 @@ impl Tree {
     }
 
     /// Removes the elements from index `from` to `to`, exclusive.
-    pub fn remove(&mut self, from: usize, to: usize) {
+    pub(crate) fn remove(&mut self, from: usize, to: usize) {
         self.root.remove(from, to, &mut self.totals);
         self.shrink();
     }
 
     /// Goes on with a sweep that removes the elements equal to `needle`, from the given end.
-    pub fn remove_equal(&mut self, needle: &Needle<'_>, end: End, sweep: &mut Sweep) {
+    pub(crate) fn remove_equal(&mut self, needle: &Needle<'_>, end: End, sweep: &mut Sweep) {
         let mut skip = sweep.kept;
         (self.root).remove_equal(needle, end, &mut skip, sweep, &mut self.totals);
         self.shrink();
@@ -796,7 +796,7 @@ impl Tree {
 
     /// Calls `change` with the nodes around the element at `index`, which must exist, the index of its node, and its
     /// index in that node.
-    pub fn edit(
+    pub(crate) fn edit(
         &mut self,
         index: usize,
         mut change: impl FnMut(&mut AdjacentNodes<'_>, usize, usize),
@@ -807,7 +807,7 @@ impl Tree {
 
     /// Removes up to `n` elements from one end.
     #[inline]
-    pub fn pop(&mut self, end: End, mut n: usize) {
+    pub(crate) fn pop(&mut self, end: End, mut n: usize) {
         while n > 0 && self.totals.len > 0 {
             n -= self.root.pop(end, n, &mut self.totals);
         }
@@ -816,7 +816,7 @@ impl Tree {
 
     /// Decompresses the first `depth` nodes at each end, and compresses the next few, which a previous operation may
     /// have moved there.
-    pub fn update_compression(&mut self, depth: usize) {
+    pub(crate) fn update_compression(&mut self, depth: usize) {
         /// Maximum number of nodes that one operation adds.
         const MAX_MOVED: usize = 4;
         for end in [End::Front, End::Back] {
@@ -831,7 +831,7 @@ impl Tree {
     }
 
     /// Factors the node that a new one at this end has pushed out of reach of both ends. A short queue never has one.
-    pub fn factor_behind(&mut self, end: End) {
+    pub(crate) fn factor_behind(&mut self, end: End) {
         /// This many nodes at each end stay chunks.
         const DEPTH: usize = 2;
         if self.totals.nodes > 2 * DEPTH {
@@ -842,14 +842,14 @@ impl Tree {
     }
 
     /// Empties the tree and frees up to `budget` nodes; returns whether everything is freed.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         self.totals = Totals::default();
         self.root.free(&mut { budget });
         self.root.children() == 0
     }
 
     /// Checks the consistency.
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         if self.root.children() == 0 {
             return assert_eq!(self.totals, Totals::default());
         }

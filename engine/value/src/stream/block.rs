@@ -50,7 +50,7 @@ pub struct Item<'a> {
 impl<'a> Item<'a> {
     /// Whether the entry is deleted.
     #[inline]
-    pub fn is_deleted(&self) -> bool {
+    pub(crate) fn is_deleted(&self) -> bool {
         self.flags & DELETED != 0
     }
 
@@ -182,20 +182,20 @@ impl Block {
 
     /// Heap memory.
     #[inline]
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         // Besides the listpack: the block itself in its `Rc`.
         self.list.memory_bytes() + size_of::<Block>() + 16
     }
 
     /// Number of entries that were not deleted.
     #[inline]
-    pub fn live(&self) -> u64 {
+    pub(crate) fn live(&self) -> u64 {
         self.list.iter().next_int().unwrap_or(0) as u64
     }
 
     /// Number of entries, including deleted ones.
     #[inline]
-    pub fn total(&self) -> u64 {
+    pub(crate) fn total(&self) -> u64 {
         let mut words = self.list.iter();
         let live = words.next_int().unwrap_or(0);
         let deleted = words.next_int().unwrap_or(0);

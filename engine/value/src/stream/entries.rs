@@ -109,7 +109,7 @@ impl Entries {
     }
 
     /// The id for an entry added at this time with `*`; `None` if the greatest id is used up.
-    pub fn next_id(&self, now_ms: u64) -> Option<StreamId> {
+    pub(crate) fn next_id(&self, now_ms: u64) -> Option<StreamId> {
         if now_ms > self.last_id.ms {
             Some(StreamId::new(now_ms, 0))
         } else {
@@ -567,7 +567,7 @@ impl Entries {
     }
 
     /// Removes all entries and frees about `budget` blocks; returns whether everything is freed.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         (self.length, self.block_bytes) = (0, 0);
         // A leaf of the tree contains up to 32 blocks.
         self.blocks.free_step(budget / 16)

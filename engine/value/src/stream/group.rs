@@ -140,7 +140,7 @@ impl Group {
     }
 
     /// Approximate heap memory.
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         // Each pending entry is also in its consumer's tree.
         let ids = self.pending.len() * size_of::<StreamId>() * 5 / 4;
         let orders = self.released.memory_bytes()
@@ -149,7 +149,7 @@ impl Group {
     }
 
     /// The shared name of a consumer; `None` if it does not exist.
-    pub fn consumer_name(&self, name: &[u8]) -> Option<Name> {
+    fn consumer_name(&self, name: &[u8]) -> Option<Name> {
         self.consumers.entry(name).map(|(name, _)| Rc::clone(name))
     }
 
@@ -453,12 +453,12 @@ impl Groups {
     }
 
     /// Approximate heap memory.
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.tree.memory_bytes() + self.bytes
     }
 
     /// Frees about `budget` chunks, group by group from the last; returns whether everything is freed.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         self.bytes = 0;
         match self.tree.last_mut() {
             None => true,

@@ -231,12 +231,12 @@ impl Idempotency {
     }
 
     /// Approximate heap memory.
-    pub fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         size_of::<Idempotency>() + self.bytes
     }
 
     /// Frees about `budget` chunks; returns whether everything is freed.
-    pub fn free_step(&mut self, budget: usize) -> bool {
+    pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         (self.messages, self.bytes) = (0, 0);
         match self.producers.last_mut() {
             None => true,

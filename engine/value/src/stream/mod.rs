@@ -1,13 +1,13 @@
 //! The stream type: entries ordered by id, and consumer groups.
 //!
-//! Entries are in [`block`]s of Redis's format, and these in an [ordered map](crate::ordered_map) by the id of their first entry. Groups,
+//! Entries are in `block`s of Redis's format, and these in an [ordered map](crate::ordered_map) by the id of their first entry. Groups,
 //! consumers and pending entries are in such maps, too. All data is in shared chunks, so clones are cheap, and writes
 //! copy only what they change.
 
-pub mod block;
-pub mod entries;
+pub(crate) mod block;
+pub(crate) mod entries;
 pub mod group;
-pub mod id;
+pub(crate) mod id;
 pub mod idempotency;
 
 #[cfg(test)]
@@ -90,7 +90,7 @@ impl Stream {
     }
 
     /// Whether some group has not read this entry yet, or has not acknowledged it.
-    pub fn is_needed(&self, id: StreamId) -> bool {
+    pub(crate) fn is_needed(&self, id: StreamId) -> bool {
         self.groups.iter().any(|(_, group)| group.needs(id))
     }
 

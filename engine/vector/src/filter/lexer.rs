@@ -46,7 +46,7 @@ pub(super) struct Lexer<'a> {
 }
 
 impl<'a> Lexer<'a> {
-    pub fn new(text: &'a [u8]) -> Lexer<'a> {
+    pub(crate) fn new(text: &'a [u8]) -> Lexer<'a> {
         Lexer {
             text,
             at: 0,
@@ -74,7 +74,7 @@ impl<'a> Lexer<'a> {
     }
 
     /// The next token.
-    pub fn token(&mut self) -> Result<Token, usize> {
+    pub(crate) fn token(&mut self) -> Result<Token, usize> {
         self.skip_space();
         let after_value = core::mem::replace(&mut self.after_value, true);
         Ok(Token::Value(match *self.rest() {

@@ -16,7 +16,7 @@ pub(super) struct Neon(());
 
 impl Neon {
     #[inline]
-    pub fn detect() -> Option<Neon> {
+    pub(crate) fn detect() -> Option<Neon> {
         Some(Neon(()))
     }
 }

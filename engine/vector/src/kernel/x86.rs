@@ -22,7 +22,7 @@ pub(super) struct Avx2(());
 
 impl Avx2 {
     #[inline]
-    pub fn detect() -> Option<Avx2> {
+    pub(crate) fn detect() -> Option<Avx2> {
         has_avx2::get().then_some(Avx2(()))
     }
 }
@@ -98,7 +98,7 @@ pub(super) struct Avx512(());
 
 impl Avx512 {
     #[inline]
-    pub fn detect() -> Option<Avx512> {
+    pub(crate) fn detect() -> Option<Avx512> {
         has_avx512::get().then_some(Avx512(()))
     }
 }

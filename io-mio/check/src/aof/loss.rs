@@ -30,7 +30,7 @@ pub(super) struct Loss {
 
 impl Loss {
     /// Reads a file from an offset to its end. After damage it goes on at the next line that may begin a command.
-    pub fn of(mut file: File, from: u64) -> io::Result<Loss> {
+    pub(crate) fn of(mut file: File, from: u64) -> io::Result<Loss> {
         let size = file.metadata()?.len();
         file.seek(SeekFrom::Start(from))?;
         let reader_at = |offset| CommandReader::new(offset, size).ignoring_checksums();

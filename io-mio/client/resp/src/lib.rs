@@ -12,7 +12,7 @@ pub use head::{Aggregate, Blob, Head, Scalar};
 pub use parser::{FromReply, Parser, parse};
 
 /// Replies that are nested more deeply are refused: they are printed and freed by recursion.
-pub const MAX_DEPTH: usize = 1_024;
+pub(crate) const MAX_DEPTH: usize = 1_024;
 
 /// What came is no reply. The connection cannot be used any more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -23,7 +23,7 @@ pub enum ProtocolError {
     /// This part of a reply is wrong.
     #[error("Protocol error, bad {0}")]
     Malformed(&'static str),
-    /// See [`MAX_DEPTH`].
+    /// See `MAX_DEPTH`.
     #[error("Protocol error, a reply is nested more than {MAX_DEPTH} levels deep")]
     TooDeep,
 }

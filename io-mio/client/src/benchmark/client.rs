@@ -12,7 +12,7 @@ use mio::{Registry, Token};
 use std::sync::Arc;
 
 /// A connection to a node.
-pub struct Client<'a> {
+pub(crate) struct Client<'a> {
     /// Counts the connections of the test, in all threads.
     pub number: usize,
     server: &'a Server,
@@ -31,7 +31,7 @@ pub struct Client<'a> {
 
 /// What a read has brought.
 #[derive(Default)]
-pub struct Received {
+pub(crate) struct Received {
     /// The replies to requests of the test, with the errors.
     pub replies: u64,
     /// The error replies that were tolerated.
@@ -42,7 +42,7 @@ pub struct Received {
 
 /// Which error replies count as answers. Any other ends the run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Tolerance {
+pub(crate) enum Tolerance {
     None,
     /// MOVED, ASK and TRYAGAIN.
     Redirections,
@@ -60,7 +60,11 @@ impl Tolerance {
 
 impl<'a> Client<'a> {
     /// Connects, and waits until the session has begun.
-    pub fn connect(server: &'a Server, number: usize, decodes: bool) -> Result<Client<'a>, Error> {
+    pub(crate) fn connect(
+        server: &'a Server,
+        number: usize,
+        decodes: bool,
+    ) -> Result<Client<'a>, Error> {
         let (node, version) = server.node_for(number);
         let link = Link::new(server.connect(&node.address)?, &node.address).map_err(lost)?;
         Ok(Client {
@@ -77,7 +81,7 @@ impl<'a> Client<'a> {
     }
 
     /// Begins a new connection without waiting; its first event is for [`Client::handle_connected`].
-    pub fn reconnect(&mut self) -> Result<(), Error> {
+    pub(crate) fn reconnect(&mut self) -> Result<(), Error> {
         let (address, greeting) = (&self.node.address, &self.server.greeting);
         let begun = self.link.reconnect(&self.server.target, address);
         begun.map_err(|error| not_connected(address, &error))?;
@@ -88,13 +92,13 @@ impl<'a> Client<'a> {
     }
 
     /// Fails if the new connection was not made.
-    pub fn handle_connected(&mut self, event: &Event) -> Result<(), Error> {
+    pub(crate) fn handle_connected(&mut self, event: &Event) -> Result<(), Error> {
         let made = self.link.connected(event);
         made.map_err(|error| not_connected(&self.node.address, &error))
     }
 
     /// Between pipelines: takes the slots that were fetched last, and moves to another node if they say so.
-    pub fn follow_slots(&mut self) -> Result<(), Error> {
+    pub(crate) fn follow_slots(&mut self) -> Result<(), Error> {
         if self.version != self.server.version() {
             let (node, version) = self.server.node_for(self.number);
             match node.address == self.node.address {
@@ -106,23 +110,27 @@ impl<'a> Client<'a> {
     }
 
     /// Has the slots fetched again, after MOVED.
-    pub fn refresh_slots(&self) -> Result<(), Error> {
+    pub(crate) fn refresh_slots(&self) -> Result<(), Error> {
         self.server.refresh(&self.node.address, self.version)
     }
 
     /// To be called after connecting and after writing.
-    pub fn watch(&mut self, registry: &Registry, token: Token) -> Result<(), Error> {
+    pub(crate) fn watch(&mut self, registry: &Registry, token: Token) -> Result<(), Error> {
         self.link.watch(registry, token).map_err(Error::System)
     }
 
     /// Until the next [`Client::watch`], its only event is that the socket is writable.
-    pub fn watch_writable(&mut self, registry: &Registry, token: Token) -> Result<(), Error> {
+    pub(crate) fn watch_writable(
+        &mut self,
+        registry: &Registry,
+        token: Token,
+    ) -> Result<(), Error> {
         let watched = self.link.watch_writable(registry, token);
         watched.map_err(Error::System)
     }
 
     /// Makes the pipeline with this number the one to [write](Client::write).
-    pub fn begin(&mut self, pipeline: &Pipeline, number: u64) {
+    pub(crate) fn begin(&mut self, pipeline: &Pipeline, number: u64) {
         let tag = match self.node.tags.as_slice() {
             [] => Tag::default(),
             tags => tags[pipeline.slot_choice(number).usize(..tags.len())],
@@ -131,17 +139,17 @@ impl<'a> Client<'a> {
     }
 
     /// Whether a part of the pipeline is not written.
-    pub fn is_writing(&self) -> bool {
+    pub(crate) fn is_writing(&self) -> bool {
         self.writing.is_some()
     }
 
     /// Whether a part of a reply has come.
-    pub fn is_inside_reply(&self) -> bool {
+    pub(crate) fn is_inside_reply(&self) -> bool {
         self.replies.is_inside_reply()
     }
 
     /// Writes as much as the socket takes; makes no system call if there is nothing to write.
-    pub fn write(&mut self, pipelines: &mut Pipelines) -> Result<(), Error> {
+    pub(crate) fn write(&mut self, pipelines: &mut Pipelines) -> Result<(), Error> {
         while let Some((variant, sent)) = &mut self.writing {
             let (pipeline, greeting) = (pipelines.get(variant.number), &mut self.greeting.0);
             let bytes = match greeting.is_empty() {
@@ -162,7 +170,7 @@ impl<'a> Client<'a> {
     }
 
     /// Reads what has arrived, and adds it to `received` even if the connection ends then.
-    pub fn read(
+    pub(crate) fn read(
         &mut self,
         buffer: &mut [u8],
         closing: bool,

@@ -26,7 +26,7 @@ struct Row {
 }
 
 /// Runs the tests, and prints a line of CSV after each, or a table after all.
-pub fn run(options: &Options, mut suite: Suite, servers: [&Server; 2]) -> Result<(), Error> {
+pub(crate) fn run(options: &Options, mut suite: Suite, servers: [&Server; 2]) -> Result<(), Error> {
     let csv = options.output.format() == Format::Csv;
     let mut seeds = options.seeds();
     let [a, b] = servers.map(|server| &server.target.address);

@@ -13,7 +13,7 @@ const PAUSE: Duration = Duration::from_millis(10);
 ///
 /// Reprise measures them ten times a second, and not when it is asked. Its first answer would lack the end of a test, so
 /// this waits until the answer changes, which on Redis it does at once.
-pub fn seconds(server: &Server) -> Option<f64> {
+pub(crate) fn seconds(server: &Server) -> Option<f64> {
     let mut nodes = Vec::new();
     for node in server.nodes() {
         let mut connection = server.log_in(&node.address).ok()?;

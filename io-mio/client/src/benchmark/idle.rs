@@ -14,7 +14,7 @@ use std::{panic, thread};
 const STOP: Token = Token(usize::MAX);
 
 /// Returns only with an error, as when the server ends a connection.
-pub fn run(options: &Options, server: &Server) -> Result<(), Error> {
+pub(crate) fn run(options: &Options, server: &Server) -> Result<(), Error> {
     let count = options.load.clients;
     print(format!(
         "Creating {count} idle connections and waiting forever (Ctrl+C when done)\n"
@@ -26,7 +26,10 @@ pub fn run(options: &Options, server: &Server) -> Result<(), Error> {
 }
 
 /// Reads from the connections for as long as `work` takes.
-pub fn hold_during<T>(mut clients: Vec<Client<'_>>, work: impl FnOnce() -> T) -> Result<T, Error> {
+pub(crate) fn hold_during<T>(
+    mut clients: Vec<Client<'_>>,
+    work: impl FnOnce() -> T,
+) -> Result<T, Error> {
     let mut poll = Poll::new().map_err(Error::System)?;
     let stop = Waker::new(poll.registry(), STOP).map_err(Error::System)?;
     thread::scope(|scope| {

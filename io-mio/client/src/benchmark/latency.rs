@@ -26,7 +26,7 @@ pub struct Measurement {
 
 /// A line of a distribution: `count` requests took at most `us`.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Percentile {
+pub(crate) struct Percentile {
     /// The share of all requests that the line stands for.
     pub percent: f64,
     /// The latency.
@@ -68,7 +68,7 @@ impl Measurement {
     }
 
     /// Adds requests that have waited for this time in vain.
-    pub fn add_unanswered(&mut self, waited: Duration, requests: u64) {
+    pub(crate) fn add_unanswered(&mut self, waited: Duration, requests: u64) {
         self.record(waited, requests);
         self.unanswered += requests;
     }
@@ -106,7 +106,7 @@ impl Measurement {
     }
 
     /// The mean, the minimum, the percentiles 50, 95 and 99, and the maximum, in milliseconds.
-    pub fn summary_ms(&self) -> [f64; 6] {
+    pub(crate) fn summary_ms(&self) -> [f64; 6] {
         let latencies = &self.latencies_us;
         let min = latencies.lowest_equivalent(latencies.min());
         let [p50, p95, p99, max] = [50.0, 95.0, 99.0, 100.0].map(|p| self.percentile_ms(p));
@@ -114,7 +114,7 @@ impl Measurement {
     }
 
     /// The percentiles 0, 50, 75, 87.5, … as far as they differ, and 100.
-    pub fn by_percentile(&self) -> Vec<Percentile> {
+    pub(crate) fn by_percentile(&self) -> Vec<Percentile> {
         let (mut steps, mut percent) = (Vec::new(), 0.0);
         for step in self.recorded() {
             if percent <= step.percent {
@@ -131,7 +131,7 @@ impl Measurement {
     }
 
     /// The share of requests up to each 0.1 ms, and from 2.1 ms on up to each millisecond, as far as it differs.
-    pub fn by_latency(&self) -> Vec<Percentile> {
+    pub(crate) fn by_latency(&self) -> Vec<Percentile> {
         let mut recorded = self.recorded().peekable();
         let mut steps: Vec<Percentile> = Vec::new();
         let (mut level, mut stride, mut count) = (100, 100, 0);
@@ -166,6 +166,6 @@ impl Measurement {
 }
 
 /// Microseconds as milliseconds.
-pub fn ms(us: u64) -> f64 {
+pub(crate) fn ms(us: u64) -> f64 {
     us as f64 / 1e3
 }

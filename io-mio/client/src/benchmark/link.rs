@@ -16,10 +16,10 @@ use std::io::{self, BufRead, ErrorKind, Read, Write};
 use std::os::fd::AsRawFd;
 
 /// The size of the buffer that [`Link::read`] is best given.
-pub const READ_BYTES: usize = 64 << 10;
+pub(crate) const READ_BYTES: usize = 64 << 10;
 
 /// The bytes of a connection.
-pub struct Link {
+pub(crate) struct Link {
     stream: Stream,
     /// The server's address, so that connecting again needs no lookup.
     peer: SockAddr,
@@ -31,7 +31,7 @@ pub struct Link {
 
 impl Link {
     /// Takes over a connection to this address.
-    pub fn new(stream: Stream, address: &Address) -> io::Result<Link> {
+    pub(crate) fn new(stream: Stream, address: &Address) -> io::Result<Link> {
         let peer = match address {
             Address::Tcp(..) => stream.socket.peer_addr()?,
             Address::Unix(path) => SockAddr::unix(path)?,
@@ -46,7 +46,7 @@ impl Link {
     }
 
     /// Replaces the connection by a new one to the same address, whose first event says that it is made or has failed.
-    pub fn reconnect(&mut self, target: &Target, address: &Address) -> io::Result<()> {
+    pub(crate) fn reconnect(&mut self, target: &Target, address: &Address) -> io::Result<()> {
         let socket = Socket::new(self.peer.domain(), Type::STREAM, None)?;
         let host = match address {
             Address::Tcp(host, _) => {
@@ -73,7 +73,7 @@ impl Link {
     }
 
     /// Whether the first event of a new connection says that it is made.
-    pub fn connected(&self, event: &Event) -> io::Result<()> {
+    pub(crate) fn connected(&self, event: &Event) -> io::Result<()> {
         match event.is_error() || event.is_write_closed() {
             true => self.stream.socket.take_error()?.map_or(Ok(()), Err),
             false => Ok(()),
@@ -81,7 +81,7 @@ impl Link {
     }
 
     /// Tells the poll what to wait for, if that has changed.
-    pub fn watch(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
+    pub(crate) fn watch(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
         let interest = match self.blocked {
             true => Interest::READABLE | Interest::WRITABLE,
             false => Interest::READABLE,
@@ -100,7 +100,7 @@ impl Link {
 
     /// Has the poll wait only until the socket is writable. One call would do, here and on the way back in
     /// [`Link::watch`]; the others are those of `redis-benchmark`, and are made for the time that they take.
-    pub fn watch_writable(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
+    pub(crate) fn watch_writable(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
         let mut source = SourceFd(&self.stream.socket.as_raw_fd());
         if let Some(old) = self.interest.replace(Interest::WRITABLE) {
             registry.reregister(&mut source, token, old)?;
@@ -110,7 +110,7 @@ impl Link {
     }
 
     /// Returns how many of the bytes were taken; after 0, the next event is the time to try again.
-    pub fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+    pub(crate) fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         // What TLS still holds goes first. Then it has room, except during a handshake, which ends with an event too.
         self.flush()?;
         if self.blocked {
@@ -127,7 +127,7 @@ impl Link {
     }
 
     /// Writes what TLS holds, as far as the socket takes it.
-    pub fn flush(&mut self) -> io::Result<()> {
+    pub(crate) fn flush(&mut self) -> io::Result<()> {
         self.blocked = false;
         if let Some(tls) = &mut self.stream.tls {
             while tls.wants_write() && !self.blocked {
@@ -139,7 +139,7 @@ impl Link {
     }
 
     /// Passes on all that has arrived. If the peer is `closing`, no further event will come, so the end is read too.
-    pub fn read(
+    pub(crate) fn read(
         &mut self,
         buffer: &mut [u8],
         closing: bool,
@@ -161,12 +161,12 @@ impl Link {
 }
 
 /// The error of a connection that was made.
-pub fn lost(error: io::Error) -> Error {
+pub(crate) fn lost(error: io::Error) -> Error {
     Error::Connection(error.into())
 }
 
 /// The error of a connection that was not made.
-pub fn not_connected(address: &Address, error: &io::Error) -> Error {
+pub(crate) fn not_connected(address: &Address, error: &io::Error) -> Error {
     Error::Connect(connection::Error::Connect {
         address: address.clone(),
         reason: words(error),

@@ -16,19 +16,19 @@ use std::time::Instant;
 use std::{io, iter, slice, thread};
 
 /// The threads that the report names; `None` for "multi-thread: no".
-pub fn threads(options: &Options, server: &Server) -> Option<usize> {
+pub(crate) fn threads(options: &Options, server: &Server) -> Option<usize> {
     let one_per_node = || server.is_cluster().then(|| server.nodes().len());
     options.load.threads().or_else(one_per_node)
 }
 
 /// The threads that have connections.
-pub fn workers(options: &Options, server: &Server) -> usize {
+pub(crate) fn workers(options: &Options, server: &Server) -> usize {
     let threads = threads(options, server).unwrap_or(1);
     threads.min(options.load.clients as usize)
 }
 
 /// The connections for one test.
-pub fn connect<'a>(options: &Options, server: &'a Server) -> Result<Vec<Client<'a>>, Error> {
+pub(crate) fn connect<'a>(options: &Options, server: &'a Server) -> Result<Vec<Client<'a>>, Error> {
     let numbers = 0..options.load.clients as usize;
     let decodes = Rhythm::of(options) == Rhythm::RedisBenchmark;
     numbers
@@ -37,7 +37,12 @@ pub fn connect<'a>(options: &Options, server: &'a Server) -> Result<Vec<Client<'
 }
 
 /// Runs the test for the time of `--warmup`, on connections of its own.
-pub fn warm_up(options: &Options, server: &Server, test: &Test, seed: u64) -> Result<(), Error> {
+pub(crate) fn warm_up(
+    options: &Options,
+    server: &Server,
+    test: &Test,
+    seed: u64,
+) -> Result<(), Error> {
     match options.load.for_warmup() {
         Some(load) => run_with(
             &load,
@@ -53,7 +58,7 @@ pub fn warm_up(options: &Options, server: &Server, test: &Test, seed: u64) -> Re
 }
 
 /// Runs the test. The same seed gives the same keys.
-pub fn run(
+pub(crate) fn run(
     options: &Options,
     server: &Server,
     clients: Vec<Client<'_>>,
@@ -77,7 +82,7 @@ fn run_with(
 }
 
 /// A test that is ready to begin.
-pub struct Run {
+pub(crate) struct Run {
     /// What the threads share.
     pub job: Job,
     /// Empty, with the resolution of its latencies.
@@ -91,7 +96,7 @@ type Results = Receiver<Result<(), Error>>;
 
 impl Run {
     /// Encodes a pipeline for each of the batches, of which there must be one or more.
-    pub fn new(
+    pub(crate) fn new(
         load: &Load,
         options: &Options,
         server: &Server,
@@ -125,7 +130,7 @@ impl Run {
     }
 
     /// Runs to the end of its schedule.
-    pub fn finish(
+    pub(crate) fn finish(
         self,
         clients: Vec<Client<'_>>,
         progress: Option<Progress>,
@@ -140,7 +145,7 @@ impl Run {
     }
 
     /// Runs for as long as `work` takes.
-    pub fn during<T>(
+    pub(crate) fn during<T>(
         mut self,
         clients: Vec<Client<'_>>,
         work: impl FnOnce() -> T,

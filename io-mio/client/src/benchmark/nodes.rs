@@ -5,11 +5,11 @@ use crate::target::Address;
 use std::sync::LazyLock;
 
 /// What stands in place of `tag` in `{tag}`. A shorter tag is filled up with `}`.
-pub type Tag = [u8; 3];
+pub(crate) type Tag = [u8; 3];
 
 /// A single server, or a primary of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Node {
+pub(crate) struct Node {
     /// Empty outside a cluster.
     pub id: String,
     /// Where clients connect.
@@ -22,7 +22,7 @@ pub struct Node {
 
 /// The directives that the report shows, because they affect its figures.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Persistence {
+pub(crate) struct Persistence {
     /// The value of `save`.
     pub save: String,
     /// The value of `appendonly`.
@@ -31,7 +31,7 @@ pub struct Persistence {
 
 impl Node {
     /// A server that is no cluster.
-    pub fn single(address: Address) -> Node {
+    pub(crate) fn single(address: Address) -> Node {
         Node {
             id: String::new(),
             address,
@@ -42,7 +42,7 @@ impl Node {
 }
 
 /// The primaries in the reply to CLUSTER NODES from the node at `asked`; `None` if it is malformed.
-pub fn primaries(reply: &str, asked: &Address) -> Option<Vec<Node>> {
+pub(crate) fn primaries(reply: &str, asked: &Address) -> Option<Vec<Node>> {
     let mut nodes = Vec::new();
     for line in reply.lines() {
         let fields: Vec<&str> = line.split(' ').collect();

@@ -7,10 +7,10 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 /// For connecting, and for each reply outside of the tests.
-pub const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The most that the requests of one pipeline may take together.
-pub const PIPELINE_MAX_BYTES: usize = 2 << 30;
+pub(crate) const PIPELINE_MAX_BYTES: usize = 2 << 30;
 const VALUE_MAX_BYTES: i64 = 1 << 30;
 /// A placeholder has room for 12 digits.
 const KEYSPACE_MAX: i64 = 1_000_000_000_000;
@@ -33,7 +33,7 @@ Examples:
     disable_version_flag = true,
     after_help = EXAMPLES
 )]
-pub struct Options {
+pub(crate) struct Options {
     /// A command to run instead of the tests; see -r and --cluster for its placeholders
     #[arg(value_name = "COMMAND", trailing_var_arg = true)]
     pub command: Vec<OsString>,
@@ -89,7 +89,7 @@ pub struct Options {
 /// How many requests are sent, and when.
 #[derive(Clone, clap::Args)]
 #[command(next_help_heading = "Load", about = None, long_about = None)]
-pub struct Load {
+pub(crate) struct Load {
     /// The number of connections
     #[arg(short = 'c', value_name = "CLIENTS", default_value_t = 50)]
     #[arg(value_parser = value_parser!(u32).range(1..))]
@@ -130,7 +130,7 @@ pub struct Load {
 /// How results are shown.
 #[derive(clap::Args)]
 #[command(next_help_heading = "Output", about = None, long_about = None)]
-pub struct Output {
+pub(crate) struct Output {
     /// Print one line for each test
     #[arg(short = 'q')]
     quiet: bool,
@@ -145,7 +145,7 @@ pub struct Output {
 /// The second server.
 #[derive(clap::Args)]
 #[command(next_help_heading = "Comparison", about = None, long_about = None)]
-pub struct Comparison {
+pub(crate) struct Comparison {
     /// Run the tests on this server as well, and print both results with their ratios
     #[arg(long, value_name = "HOST:PORT|URI")]
     pub compare: Option<String>,
@@ -158,7 +158,7 @@ pub struct Comparison {
 /// What a connection is set up for.
 #[derive(clap::Args)]
 #[command(next_help_heading = "Session", about = None, long_about = None)]
-pub struct Session {
+pub(crate) struct Session {
     /// The number of the database [default: 0]
     #[arg(long, value_name = "DB")]
     dbnum: Option<u32>,
@@ -176,7 +176,7 @@ pub struct Session {
 
 /// The form of the results.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Format {
+pub(crate) enum Format {
     /// With the distributions of latency.
     Full,
     /// `-q`
@@ -187,12 +187,12 @@ pub enum Format {
 
 impl Options {
     /// The server.
-    pub fn target(&self) -> Result<Target, Error> {
+    pub(crate) fn target(&self) -> Result<Target, Error> {
         self.resolve(&self.target)
     }
 
     /// The server of `--compare`. A URI brings its own password and scheme; a host and port have those of the first.
-    pub fn second_target(&self) -> Result<Option<Target>, Error> {
+    pub(crate) fn second_target(&self) -> Result<Option<Target>, Error> {
         let Some(text) = &self.comparison.compare else {
             return Ok(None);
         };
@@ -221,13 +221,13 @@ impl Options {
     }
 
     /// The source of a seed for each test.
-    pub fn seeds(&self) -> fastrand::Rng {
+    pub(crate) fn seeds(&self) -> fastrand::Rng {
         let seeded = |seed: i64| fastrand::Rng::with_seed(seed.cast_unsigned());
         self.seed.map(seeded).unwrap_or_default()
     }
 
     /// What to say about options that are accepted, but may not do what is expected.
-    pub fn warnings(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
         let own_command = !self.command.is_empty();
         let all = [
             (
@@ -258,19 +258,19 @@ impl Options {
 
 impl Load {
     /// The requests that are due each second, if that is fixed.
-    pub fn rate(&self) -> Option<f64> {
+    pub(crate) fn rate(&self) -> Option<f64> {
         self.rate.or(self.rps).filter(|&rate| rate > 0.0)
     }
 
     /// This load for the time of `--warmup`, if there is one.
-    pub fn for_warmup(&self) -> Option<Load> {
+    pub(crate) fn for_warmup(&self) -> Option<Load> {
         let mut load = self.clone();
         load.duration = Some(self.warmup.filter(|time| !time.is_zero())?);
         Some(load)
     }
 
     /// The threads that were asked for, if any.
-    pub fn threads(&self) -> Option<usize> {
+    pub(crate) fn threads(&self) -> Option<usize> {
         let asked = self.threads.filter(|&threads| threads > 0);
         asked.map(|threads| threads.min(THREADS_MAX))
     }
@@ -278,7 +278,7 @@ impl Load {
 
 impl Output {
     /// `--csv` wins over `-q`.
-    pub fn format(&self) -> Format {
+    pub(crate) fn format(&self) -> Format {
         match (self.csv, self.quiet) {
             (true, _) => Format::Csv,
             (false, true) => Format::Quiet,
@@ -287,7 +287,7 @@ impl Output {
     }
 
     /// The significant digits of latencies.
-    pub fn digits(&self) -> u8 {
+    pub(crate) fn digits(&self) -> u8 {
         self.precision.clamp(1, 4)
     }
 }
@@ -308,11 +308,11 @@ fn seconds(text: &str) -> Result<Duration, &'static str> {
 }
 
 #[cfg(test)]
-pub mod tests {
+pub(crate) mod tests {
     use super::*;
     use clap::{CommandFactory, Parser};
 
-    pub fn parse(line: &str) -> Options {
+    pub(crate) fn parse(line: &str) -> Options {
         Options::parse_from(["benchmark"].into_iter().chain(line.split_whitespace()))
     }
 

@@ -38,11 +38,11 @@ impl Batch {
 
 /// The pipelines of a test, which are sent in turn. There is at least one.
 #[derive(Clone)]
-pub struct Pipelines(pub Vec<Pipeline>);
+pub(crate) struct Pipelines(pub Vec<Pipeline>);
 
 impl Pipelines {
     /// The one that is sent when the test counts this number.
-    pub fn get(&mut self, number: u64) -> &mut Pipeline {
+    pub(crate) fn get(&mut self, number: u64) -> &mut Pipeline {
         let index = number % self.0.len() as u64;
         &mut self.0[index as usize]
     }
@@ -50,7 +50,7 @@ impl Pipelines {
 
 /// The bytes of a pipeline, and where its placeholders are.
 #[derive(Clone)]
-pub struct Pipeline {
+pub(crate) struct Pipeline {
     bytes: Vec<u8>,
     /// In the order of their offsets.
     places: Vec<Placeholder>,
@@ -66,7 +66,7 @@ pub struct Pipeline {
 
 /// What distinguishes one sending of the pipeline from the others.
 #[derive(Clone, Copy)]
-pub struct Variant {
+pub(crate) struct Variant {
     /// Counts the pipelines of a test.
     pub number: u64,
     /// For all keys.
@@ -84,7 +84,7 @@ struct Placeholder {
 
 impl Pipeline {
     /// A batch, repeated `times` times. Without a `keyspace` and outside a `cluster`, the placeholders are ordinary text.
-    pub fn new(
+    pub(crate) fn new(
         batch: &Batch,
         times: usize,
         keyspace: Option<u64>,
@@ -126,22 +126,22 @@ impl Pipeline {
     }
 
     /// The number of bytes.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.bytes.len()
     }
 
     /// Whether the pipeline's keys follow the slots of the node that they are sent to.
-    pub fn has_tags(&self) -> bool {
+    pub(crate) fn has_tags(&self) -> bool {
         self.places.iter().any(Placeholder::is_tag)
     }
 
     /// A random number for choosing the slot of a pipeline.
-    pub fn slot_choice(&self, number: u64) -> fastrand::Rng {
+    pub(crate) fn slot_choice(&self, number: u64) -> fastrand::Rng {
         random(!self.seed, number)
     }
 
     /// The bytes to write after the first `sent`: all that are left, or a large part.
-    pub fn unsent(&mut self, variant: Variant, sent: usize) -> &[u8] {
+    pub(crate) fn unsent(&mut self, variant: Variant, sent: usize) -> &[u8] {
         let first = self.places.partition_point(|place| place.end <= sent);
         let last = self.places.len().min(first + PLACES_PER_WRITE);
         let earlier = variant.number.wrapping_mul(self.places.len() as u64);

@@ -7,26 +7,26 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 /// How often the line changes.
-pub const INTERVAL: Duration = Duration::from_millis(250);
+pub(crate) const INTERVAL: Duration = Duration::from_millis(250);
 
 /// How far a thread has come. It has its own cache line, because it is written all the time.
 #[derive(Default)]
 #[repr(align(128))]
-pub struct Counters {
+pub(crate) struct Counters {
     answered: AtomicU64,
     total_us: AtomicU64,
 }
 
 impl Counters {
     /// Called by the thread.
-    pub fn publish(&self, measurement: &Measurement) {
+    pub(crate) fn publish(&self, measurement: &Measurement) {
         self.answered.store(measurement.answered, Relaxed);
         self.total_us.store(measurement.total_us, Relaxed);
     }
 }
 
 /// The line; it is erased when this is dropped.
-pub struct Progress {
+pub(crate) struct Progress {
     title: String,
     last: Sample,
     width: usize,
@@ -41,7 +41,7 @@ struct Sample {
 
 impl Progress {
     /// `None` if standard output is no terminal.
-    pub fn on_terminal(title: &[u8]) -> Option<Progress> {
+    pub(crate) fn on_terminal(title: &[u8]) -> Option<Progress> {
         io::stdout().is_terminal().then(|| Progress {
             title: String::from_utf8_lossy(title).into_owned(),
             last: Sample::default(),
@@ -50,7 +50,7 @@ impl Progress {
     }
 
     /// Shows the figures since the last call, and since the beginning.
-    pub fn show(&mut self, elapsed: Duration, threads: &[Counters]) {
+    pub(crate) fn show(&mut self, elapsed: Duration, threads: &[Counters]) {
         let sum = |read: fn(&Counters) -> u64| threads.iter().map(|c| read(c) as f64).sum::<f64>();
         let now = Sample {
             seconds: elapsed.as_secs_f64(),

@@ -8,7 +8,7 @@ const KEPT_BYTES: usize = 4 << 10;
 
 /// Finds the ends of replies that arrive in any pieces, in constant memory.
 #[derive(Default)]
-pub struct ReplyCounter {
+pub(crate) struct ReplyCounter {
     /// The part of a line that has arrived.
     line: Vec<u8>,
     /// The bytes that a string still has; an empty line follows them.
@@ -30,7 +30,7 @@ enum Kind {
 
 impl ReplyCounter {
     /// Returns how many replies end in these bytes. Those that are errors are also passed to `on_error`.
-    pub fn count<E: From<ProtocolError>>(
+    pub(crate) fn count<E: From<ProtocolError>>(
         &mut self,
         mut bytes: &[u8],
         mut on_error: impl FnMut(&[u8]) -> Result<(), E>,
@@ -50,7 +50,7 @@ impl ReplyCounter {
     }
 
     /// Whether the first line of a reply has come, but not its last.
-    pub fn is_inside_reply(&self) -> bool {
+    pub(crate) fn is_inside_reply(&self) -> bool {
         matches!(self.kind, Some(Kind::Error | Kind::Value))
     }
 

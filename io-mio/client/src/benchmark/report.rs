@@ -9,14 +9,14 @@ use super::suite::Test;
 use std::sync::Arc;
 
 /// The first line of `--csv`.
-pub const CSV_HEADER: &str = "\"test\",\"rps\",\"avg_latency_ms\",\"min_latency_ms\",\"p50_latency_ms\",\
+pub(crate) const CSV_HEADER: &str = "\"test\",\"rps\",\"avg_latency_ms\",\"min_latency_ms\",\"p50_latency_ms\",\
                               \"p95_latency_ms\",\"p99_latency_ms\",\"max_latency_ms\"\n";
 
 /// A rate counts as reached with this share of it.
 const RATE_REACHED: f64 = 0.99;
 
 /// What is printed before the tests of a cluster.
-pub fn cluster(nodes: &[Arc<Node>]) -> String {
+pub(crate) fn cluster(nodes: &[Arc<Node>]) -> String {
     let mut text = format!("Cluster has {} master nodes:\n\n", nodes.len());
     for (index, node) in nodes.iter().enumerate() {
         text += &format!("Master {index}: {} {}\n", node.id, node.address);
@@ -25,7 +25,12 @@ pub fn cluster(nodes: &[Arc<Node>]) -> String {
 }
 
 /// The report with the conditions and the distributions.
-pub fn full(test: &Test, options: &Options, server: &Server, result: &Measurement) -> Vec<u8> {
+pub(crate) fn full(
+    test: &Test,
+    options: &Options,
+    server: &Server,
+    result: &Measurement,
+) -> Vec<u8> {
     let (load, seconds) = (&options.load, result.elapsed.as_secs_f64());
     let mut text = format!(
         " ======\n  {} requests completed in {seconds:.2} seconds\n",
@@ -49,21 +54,21 @@ pub fn full(test: &Test, options: &Options, server: &Server, result: &Measuremen
 }
 
 /// The line of `-q`.
-pub fn quiet(test: &Test, result: &Measurement) -> Vec<u8> {
+pub(crate) fn quiet(test: &Test, result: &Measurement) -> Vec<u8> {
     let (rps, p50) = (result.throughput(), result.percentile_ms(50.0));
     let figures = format!(": {rps:.2} requests per second, p50={p50:.3} msec\n");
     titled("", test, &figures)
 }
 
 /// The line of `--csv`.
-pub fn csv(test: &Test, result: &Measurement) -> Vec<u8> {
+pub(crate) fn csv(test: &Test, result: &Measurement) -> Vec<u8> {
     let latencies = result.summary_ms().map(|ms| format!(",\"{ms:.3}\""));
     let figures = format!("\",\"{:.2}\"{}\n", result.throughput(), latencies.concat());
     titled("\"", test, &figures)
 }
 
 /// What a reader of the figures has to know.
-pub fn warnings(
+pub(crate) fn warnings(
     test: &Test,
     options: &Options,
     result: &Measurement,

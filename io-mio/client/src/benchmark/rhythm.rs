@@ -21,7 +21,7 @@ use super::options::Options;
 
 /// The work that the tool does for a pipeline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rhythm {
+pub(crate) enum Rhythm {
     /// A pipeline is sent when the poll reports that its socket is writable, and its replies are decoded.
     RedisBenchmark,
     /// One write and one read. All replies that a poll has found are read before the next requests are written;
@@ -31,7 +31,7 @@ pub enum Rhythm {
 
 impl Rhythm {
     /// A fixed rate and a second server have no counterpart to agree with, and gain from a tool that does little.
-    pub fn of(options: &Options) -> Rhythm {
+    pub(crate) fn of(options: &Options) -> Rhythm {
         let load = &options.load;
         match load.fast || load.rate().is_some() || options.comparison.compare.is_some() {
             true => Rhythm::Fast,

@@ -16,7 +16,7 @@ const GRACE: Duration = Duration::from_secs(1);
 const BACKLOG_GROUPS: u64 = 1_000;
 
 /// Shared by the threads of a test.
-pub struct Schedule {
+pub(crate) struct Schedule {
     pipelines: u64,
     duration: Option<Duration>,
     pace: Pace,
@@ -31,7 +31,7 @@ enum Pace {
 
 /// A pipeline that a connection is to send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Turn {
+pub(crate) struct Turn {
     /// Counts the pipelines of the test.
     pub number: u64,
     /// `None` without a rate.
@@ -40,7 +40,7 @@ pub struct Turn {
 
 impl Schedule {
     /// The schedule of one test.
-    pub fn new(load: &Load) -> Schedule {
+    pub(crate) fn new(load: &Load) -> Schedule {
         let size = u64::from(load.pipeline);
         let requests = match (load.duration, load.rate()) {
             (None, _) => load.requests,
@@ -63,7 +63,7 @@ impl Schedule {
     }
 
     /// This schedule's pace, until [`Schedule::stop`].
-    pub fn endless(self) -> Schedule {
+    pub(crate) fn endless(self) -> Schedule {
         Schedule {
             pipelines: u64::MAX,
             duration: None,
@@ -72,17 +72,17 @@ impl Schedule {
     }
 
     /// No pipeline becomes due after this time.
-    pub fn stop(&self, now: Duration) {
+    pub(crate) fn stop(&self, now: Duration) {
         self.stopped.get_or_init(|| now);
     }
 
     /// Whether the test was stopped before this turn was due.
-    pub fn is_cancelled(&self, turn: &Turn) -> bool {
+    pub(crate) fn is_cancelled(&self, turn: &Turn) -> bool {
         (self.stopped.get()).is_some_and(|&end| turn.due.is_none_or(|due| due > end))
     }
 
     /// What a client sends after the pipeline `previous`, or first. `None` if it has finished.
-    pub fn next(&self, client: usize, previous: Option<u64>, now: Duration) -> Option<Turn> {
+    pub(crate) fn next(&self, client: usize, previous: Option<u64>, now: Duration) -> Option<Turn> {
         let is_over = previous.is_some() && self.duration.is_some_and(|end| now >= end);
         let number = match (&self.pace, previous) {
             (Pace::Closed { .. }, _) if is_over => return None,
@@ -96,18 +96,18 @@ impl Schedule {
     }
 
     /// When the test ends even if replies are missing.
-    pub fn deadline(&self) -> Option<Duration> {
+    pub(crate) fn deadline(&self) -> Option<Duration> {
         self.duration.map(|duration| duration + GRACE)
     }
 
     /// The time that the rate allots to all pipelines, with the interval after the last; zero without a rate.
-    pub fn span(&self) -> Duration {
+    pub(crate) fn span(&self) -> Duration {
         self.due(self.pipelines).unwrap_or_default()
     }
 
     /// The pipelines of a client from the number `first` on, in groups: when the last of each was due, and how many
     /// it has. There are none without a rate.
-    pub fn backlog(&self, first: u64) -> impl Iterator<Item = (Duration, u64)> {
+    pub(crate) fn backlog(&self, first: u64) -> impl Iterator<Item = (Duration, u64)> {
         let (count, stride) = match self.pace {
             Pace::Open { clients, .. } => {
                 let count = self.pipelines.saturating_sub(first).div_ceil(clients);
@@ -140,7 +140,7 @@ impl Turn {
     ///
     /// The time for which it was due while the connection was busy is the server's. The time for which it was due
     /// while the connection was free is not: a timer was late.
-    pub fn latency_start(&self, free: Duration, now: Duration) -> Duration {
+    pub(crate) fn latency_start(&self, free: Duration, now: Duration) -> Duration {
         let waited = self.due.map(|due| free.saturating_sub(due));
         now.saturating_sub(waited.unwrap_or_default())
     }

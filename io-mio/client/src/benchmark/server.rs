@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Shared by all threads.
-pub struct Server {
+pub(crate) struct Server {
     /// How the server was named.
     pub target: Target,
     /// What the connections of a test begin with.
@@ -27,7 +27,7 @@ pub struct Server {
 /// AUTH, CLIENT TRACKING, SELECT and HELLO, as far as they are needed. They are bytes, so that a connection of `-k 0`
 /// can send its request behind them without waiting.
 #[derive(Default)]
-pub struct Greeting {
+pub(crate) struct Greeting {
     /// The commands, encoded.
     pub bytes: Vec<u8>,
     /// The commands, word by word.
@@ -36,7 +36,7 @@ pub struct Greeting {
 
 impl Server {
     /// Asks the server for its configuration and, in a cluster, for the other primaries.
-    pub fn discover(mut target: Target, options: &Options) -> Result<Server, Error> {
+    pub(crate) fn discover(mut target: Target, options: &Options) -> Result<Server, Error> {
         let is_cluster = options.session.cluster;
         if is_cluster && std::mem::take(&mut target.db) != 0 {
             warn("The number of the database is ignored in a cluster.");
@@ -63,28 +63,28 @@ impl Server {
     }
 
     /// Whether `--cluster` was given.
-    pub fn is_cluster(&self) -> bool {
+    pub(crate) fn is_cluster(&self) -> bool {
         self.is_cluster
     }
 
     /// The nodes that get requests.
-    pub fn nodes(&self) -> Vec<Arc<Node>> {
+    pub(crate) fn nodes(&self) -> Vec<Arc<Node>> {
         self.lock().clone()
     }
 
     /// Changes when [`Server::node_for`] may have another answer.
-    pub fn version(&self) -> u64 {
+    pub(crate) fn version(&self) -> u64 {
         self.version.load(Ordering::Relaxed)
     }
 
     /// The node of the client with this number, and the version that says so.
-    pub fn node_for(&self, client: usize) -> (Arc<Node>, u64) {
+    pub(crate) fn node_for(&self, client: usize) -> (Arc<Node>, u64) {
         let nodes = self.lock();
         (Arc::clone(&nodes[client % nodes.len()]), self.version())
     }
 
     /// Fetches the slots from a node that has said MOVED, unless that was done since the version `outdated`.
-    pub fn refresh(&self, from: &Address, outdated: u64) -> Result<(), Error> {
+    pub(crate) fn refresh(&self, from: &Address, outdated: u64) -> Result<(), Error> {
         let mut nodes = self.lock();
         if self.version() != outdated {
             return Ok(());
@@ -109,7 +109,7 @@ impl Server {
     }
 
     /// A connection that is ready for the requests of a test.
-    pub fn connect(&self, address: &Address) -> Result<Stream, Error> {
+    pub(crate) fn connect(&self, address: &Address) -> Result<Stream, Error> {
         let mut connection = open(&self.target.at(address.clone()))?;
         for command in &self.greeting.commands {
             connection.send(command);
@@ -121,7 +121,7 @@ impl Server {
     }
 
     /// A connection for questions.
-    pub fn log_in(&self, address: &Address) -> Result<Connection, Error> {
+    pub(crate) fn log_in(&self, address: &Address) -> Result<Connection, Error> {
         log_in(&self.target, address)
     }
 
@@ -151,7 +151,7 @@ impl Greeting {
     }
 
     /// Appends a command.
-    pub fn add(&mut self, command: &[&[u8]]) {
+    pub(crate) fn add(&mut self, command: &[&[u8]]) {
         resp::encode(&mut self.bytes, command);
         let words = command.iter().map(|word| word.to_vec());
         self.commands.push(words.collect());

@@ -10,7 +10,7 @@ use std::os::unix::ffi::OsStrExt;
 
 /// A request that is sent many times.
 #[derive(Clone)]
-pub struct Test {
+pub(crate) struct Test {
     /// The test's name in the results.
     pub title: Vec<u8>,
     /// The request as it is sent, with its placeholders.
@@ -20,7 +20,7 @@ pub struct Test {
 }
 
 /// The tests of a run.
-pub enum Suite {
+pub(crate) enum Suite {
     /// The command on the command line.
     Command(Test),
     /// A choice of the built-in tests.
@@ -28,7 +28,7 @@ pub enum Suite {
 }
 
 /// A row of [`BUILT_IN`].
-pub struct BuiltIn {
+pub(crate) struct BuiltIn {
     title: &'static str,
     /// What selects it in `-t`.
     names: &'static [&'static str],
@@ -44,7 +44,7 @@ enum Command {
 }
 
 /// What the options change in the built-in commands.
-pub struct Arguments {
+pub(crate) struct Arguments {
     value_bytes: usize,
     cluster: bool,
     random: bool,
@@ -54,7 +54,7 @@ pub struct Arguments {
 
 impl Suite {
     /// Chooses the tests, reads the argument of `-x`, and checks that no pipeline is too large.
-    pub fn new(options: &Options) -> Result<Suite, Error> {
+    pub(crate) fn new(options: &Options) -> Result<Suite, Error> {
         let suite = match options.command.is_empty() {
             true => Suite::BuiltIn(select(options.tests.as_deref())?, Arguments::new(options)),
             false => Suite::Command(own_command(options)?),
@@ -70,7 +70,7 @@ impl Suite {
     }
 
     /// Each test once. A request is built when its turn comes, because it may be large.
-    pub fn next_pass(&mut self) -> Box<dyn Iterator<Item = Test> + '_> {
+    pub(crate) fn next_pass(&mut self) -> Box<dyn Iterator<Item = Test> + '_> {
         match self {
             Suite::Command(test) => Box::new(std::iter::once(test.clone())),
             Suite::BuiltIn(tests, arguments) => {

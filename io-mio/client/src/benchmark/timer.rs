@@ -1,7 +1,7 @@
 //! Ends a poll at a given time. On Linux the poll's own timeout is rounded up to milliseconds, which would send the
 //! requests of each millisecond in one burst; a timer descriptor is exact.
 
-pub use system::Timer;
+pub(crate) use system::Timer;
 
 #[cfg(target_os = "linux")]
 mod system {
@@ -15,14 +15,14 @@ mod system {
     use std::time::Duration;
 
     /// A timer in a poll.
-    pub struct Timer {
+    pub(crate) struct Timer {
         descriptor: OwnedFd,
         set_for: Option<Duration>,
     }
 
     impl Timer {
         /// A timer whose events have this token, and need no handling.
-        pub fn new(registry: &Registry, token: Token) -> io::Result<Timer> {
+        pub(crate) fn new(registry: &Registry, token: Token) -> io::Result<Timer> {
             let descriptor =
                 time::timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::CLOEXEC)?;
             let mut source = SourceFd(&descriptor.as_raw_fd());
@@ -34,7 +34,11 @@ mod system {
         }
 
         /// The timeout with which the next poll ends by the time `at`.
-        pub fn timeout(&mut self, at: Duration, now: Duration) -> io::Result<Option<Duration>> {
+        pub(crate) fn timeout(
+            &mut self,
+            at: Duration,
+            now: Duration,
+        ) -> io::Result<Option<Duration>> {
             if at <= now {
                 return Ok(Some(Duration::ZERO));
             }
@@ -57,16 +61,20 @@ mod system {
     use std::time::Duration;
 
     /// The timeout of kqueue is in nanoseconds, and needs no help.
-    pub struct Timer;
+    pub(crate) struct Timer;
 
     impl Timer {
         /// A timer without events.
-        pub fn new(_: &Registry, _: Token) -> io::Result<Timer> {
+        pub(crate) fn new(_: &Registry, _: Token) -> io::Result<Timer> {
             Ok(Timer)
         }
 
         /// The timeout with which the next poll ends by the time `at`.
-        pub fn timeout(&mut self, at: Duration, now: Duration) -> io::Result<Option<Duration>> {
+        pub(crate) fn timeout(
+            &mut self,
+            at: Duration,
+            now: Duration,
+        ) -> io::Result<Option<Duration>> {
             Ok(Some(at.saturating_sub(now)))
         }
     }

@@ -20,7 +20,7 @@ const STOP: Token = Token(usize::MAX);
 const TIMER: Token = Token(usize::MAX - 1);
 
 /// What the threads of a test share.
-pub struct Job {
+pub(crate) struct Job {
     /// When pipelines are due.
     pub schedule: Schedule,
     /// How the pipelines are sent.
@@ -34,7 +34,7 @@ pub struct Job {
 }
 
 /// The connections of one thread.
-pub struct Worker<'a> {
+pub(crate) struct Worker<'a> {
     job: &'a Job,
     /// The index is the token.
     clients: Vec<(Client<'a>, State)>,
@@ -75,7 +75,7 @@ struct Flight {
 
 impl<'a> Worker<'a> {
     /// Prepares all that takes time. The waker makes [`Worker::run`] return.
-    pub fn new(
+    pub(crate) fn new(
         job: &'a Job,
         clients: Vec<Client<'a>>,
         pipelines: Pipelines,
@@ -102,7 +102,7 @@ impl<'a> Worker<'a> {
     }
 
     /// Runs its part of the test that has `began`. The connections stay open until it is dropped.
-    pub fn run(&mut self, began: Instant, counters: &Counters) -> Result<(), Error> {
+    pub(crate) fn run(&mut self, began: Instant, counters: &Counters) -> Result<(), Error> {
         self.began = began;
         let mut events = Events::with_capacity(self.clients.len() + 2);
         loop {
@@ -132,7 +132,7 @@ impl<'a> Worker<'a> {
     }
 
     /// What the worker has measured.
-    pub fn measurement(&self) -> &Measurement {
+    pub(crate) fn measurement(&self) -> &Measurement {
         &self.measurement
     }
 

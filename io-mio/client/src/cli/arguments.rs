@@ -15,7 +15,7 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStringExt;
 
 /// What the command line asks for.
-pub enum Request {
+pub(crate) enum Request {
     /// `--help`, or `-h` without a host.
     Help,
     /// `--version`.
@@ -25,7 +25,7 @@ pub enum Request {
 }
 
 /// A checked command line.
-pub struct Invocation {
+pub(crate) struct Invocation {
     /// The options as they were given.
     pub options: Options,
     /// The command, or the arguments of a script or of the cluster manager.
@@ -37,7 +37,7 @@ pub struct Invocation {
 }
 
 /// Reads the arguments after the program's name. May ask for the password.
-pub fn parse(args: Vec<OsString>) -> Result<Request> {
+pub(crate) fn parse(args: Vec<OsString>) -> Result<Request> {
     let mut command = super::command();
     command.build();
     let (named, words) = sort(&command, args)?;

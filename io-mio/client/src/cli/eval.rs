@@ -17,7 +17,7 @@ help    -- Show Lua script debugging commands.
 ";
 
 /// Runs the script in this file.
-pub fn run(invocation: &Invocation, path: &Path) -> Result {
+pub(crate) fn run(invocation: &Invocation, path: &Path) -> Result {
     let scripts = &invocation.options.scripts;
     let mut session = Session::new(invocation);
     session.link.connect()?;

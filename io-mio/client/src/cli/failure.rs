@@ -5,11 +5,11 @@ use crate::connection;
 use std::process::ExitCode;
 
 /// The result of anything that the tool does.
-pub type Result<T = ()> = std::result::Result<T, Failure>;
+pub(crate) type Result<T = ()> = std::result::Result<T, Failure>;
 
 /// See the module.
 #[derive(Debug)]
-pub enum Failure {
+pub(crate) enum Failure {
     /// A line for the user.
     Message(String),
     /// A command got no reply, or a mode got an error reply.
@@ -24,7 +24,7 @@ pub enum Failure {
 
 impl Failure {
     /// The line for the user, if there is one.
-    pub fn message(&self) -> Option<String> {
+    pub(crate) fn message(&self) -> Option<String> {
         use connection::Error::{Connect, Session};
         match self {
             Failure::Message(text) => Some(text.clone()),
@@ -37,14 +37,14 @@ impl Failure {
     }
 
     /// Writes the message to stderr.
-    pub fn report(&self) {
+    pub(crate) fn report(&self) {
         if let Some(message) = self.message() {
             output::warn(message);
         }
     }
 
     /// Where a signal would end redis-cli, the code is the one that a shell shows for the signal.
-    pub fn exit_code(&self) -> ExitCode {
+    pub(crate) fn exit_code(&self) -> ExitCode {
         ExitCode::from(match self {
             Failure::Interrupted => 130,
             Failure::OutputClosed => 141,
@@ -53,17 +53,17 @@ impl Failure {
     }
 
     /// Whether a script goes on with its next line, on a new connection.
-    pub fn is_passing(&self) -> bool {
+    pub(crate) fn is_passing(&self) -> bool {
         matches!(self, Failure::Connection(error) if !matches!(error, connection::Error::Protocol(_)))
     }
 
     /// Makes this failure one that ends a script.
-    pub fn into_fatal(self) -> Failure {
+    pub(crate) fn into_fatal(self) -> Failure {
         self.message().map_or(self, Failure::Message)
     }
 
     /// Puts `context` before an error reply, and leaves other errors as they are.
-    pub fn refused(context: &str) -> impl FnOnce(connection::Error) -> Failure {
+    pub(crate) fn refused(context: &str) -> impl FnOnce(connection::Error) -> Failure {
         move |error| match error {
             connection::Error::Server(reply) => format!("{context}: {reply}").into(),
             other => other.into(),
@@ -71,7 +71,7 @@ impl Failure {
     }
 
     /// Puts `context` before an error of the system.
-    pub fn io(context: impl std::fmt::Display) -> impl FnOnce(std::io::Error) -> Failure {
+    pub(crate) fn io(context: impl std::fmt::Display) -> impl FnOnce(std::io::Error) -> Failure {
         move |error| format!("{context}: {}", reprise_tls::words(&error)).into()
     }
 }

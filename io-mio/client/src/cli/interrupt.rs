@@ -11,15 +11,15 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 /// The longest that a wait goes on after a signal that came just before it.
-pub const CHECK_PERIOD: Duration = Duration::from_millis(100);
+pub(crate) const CHECK_PERIOD: Duration = Duration::from_millis(100);
 
 /// Whether Ctrl-C was pressed. The default leaves the signal alone, so that it ends the program.
 #[derive(Clone, Default)]
-pub struct Interrupt(Option<Arc<AtomicBool>>);
+pub(crate) struct Interrupt(Option<Arc<AtomicBool>>);
 
 impl Interrupt {
     /// Catches the signal from now on. One that comes while another is pending ends the program.
-    pub fn catch() -> Result<Interrupt> {
+    pub(crate) fn catch() -> Result<Interrupt> {
         let pending = Arc::new(AtomicBool::new(false));
         flag::register_conditional_default(SIGINT, Arc::clone(&pending))
             .and_then(|_| flag::register(SIGINT, Arc::clone(&pending)))
@@ -28,12 +28,12 @@ impl Interrupt {
     }
 
     /// Whether a signal has come that [`Interrupt::check`] has not taken.
-    pub fn is_pending(&self) -> bool {
+    pub(crate) fn is_pending(&self) -> bool {
         (self.0.as_ref()).is_some_and(|pending| pending.load(Ordering::Relaxed))
     }
 
     /// Takes a pending signal, and fails if there was one.
-    pub fn check(&self) -> Result {
+    pub(crate) fn check(&self) -> Result {
         match &self.0 {
             Some(pending) if pending.swap(false, Ordering::Relaxed) => Err(Failure::Interrupted),
             _ => Ok(()),
@@ -41,7 +41,7 @@ impl Interrupt {
     }
 
     /// Sleeps, but not beyond a signal.
-    pub fn sleep(&self, duration: Duration) {
+    pub(crate) fn sleep(&self, duration: Duration) {
         let start = Instant::now();
         while start.elapsed() < duration && !self.is_pending() {
             thread::sleep(duration.saturating_sub(start.elapsed()).min(CHECK_PERIOD));
@@ -49,7 +49,7 @@ impl Interrupt {
     }
 
     /// Waits for a reply, but not beyond a signal.
-    pub fn receive(&self, connection: &mut Connection) -> Result<Value> {
+    pub(crate) fn receive(&self, connection: &mut Connection) -> Result<Value> {
         if self.0.is_none() {
             return Ok(connection.receive()?);
         }

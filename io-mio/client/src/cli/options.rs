@@ -33,7 +33,7 @@ Examples:
     after_help = AFTER_HELP
 )]
 #[group(skip)]
-pub struct Options {
+pub(crate) struct Options {
     /// The command and its arguments, after all options; without one, a prompt opens
     #[arg(value_name = "COMMAND", trailing_var_arg = true)]
     pub command: Vec<OsString>,
@@ -69,7 +69,7 @@ pub struct Options {
 /// How to connect and begin a session.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Connection", about = None, long_about = None)]
-pub struct SessionOptions {
+pub(crate) struct SessionOptions {
     /// Ask for the password, or read it as the first line of stdin
     #[arg(long)]
     pub askpass: bool,
@@ -102,7 +102,7 @@ pub struct SessionOptions {
 /// How commands are put together and sent.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Commands", about = None, long_about = None)]
-pub struct CommandOptions {
+pub(crate) struct CommandOptions {
     /// Send the command this many times; -1 is for ever
     #[arg(short = 'r', value_name = "TIMES", default_value_t = 1)]
     pub repeat: i64,
@@ -128,7 +128,7 @@ pub struct CommandOptions {
 
 impl CommandOptions {
     /// The value of `-i`, unless it is zero.
-    pub fn interval(&self) -> Option<Duration> {
+    pub(crate) fn interval(&self) -> Option<Duration> {
         self.interval.filter(|interval| !interval.is_zero())
     }
 }
@@ -136,7 +136,7 @@ impl CommandOptions {
 /// How replies are printed.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Output", about = None, long_about = None)]
-pub struct OutputOptions {
+pub(crate) struct OutputOptions {
     /// Print the bytes of replies and nothing else [default unless stdout is a terminal]
     #[arg(long)]
     pub raw: bool,
@@ -169,7 +169,7 @@ pub struct OutputOptions {
 /// Lua scripts.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Scripts", about = None, long_about = None)]
-pub struct ScriptOptions {
+pub(crate) struct ScriptOptions {
     /// Run this Lua script; the arguments are its keys, a comma, and its other arguments
     #[arg(long, value_name = "FILE")]
     pub eval: Option<PathBuf>,
@@ -184,7 +184,7 @@ pub struct ScriptOptions {
 /// The modes that scan the keys.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Scanning keys", about = None, long_about = None)]
-pub struct KeyOptions {
+pub(crate) struct KeyOptions {
     /// List the keys
     #[arg(long)]
     pub scan: bool,
@@ -229,7 +229,7 @@ pub struct KeyOptions {
 /// The modes that measure.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Measuring", about = None, long_about = None)]
-pub struct MeasureOptions {
+pub(crate) struct MeasureOptions {
     /// Print the server's keys, memory, clients and requests every second
     #[arg(long)]
     pub stat: bool,
@@ -256,7 +256,7 @@ pub struct MeasureOptions {
 /// The modes that move data in bulk.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Transferring data", about = None, long_about = None)]
-pub struct TransferOptions {
+pub(crate) struct TransferOptions {
     /// Send stdin to the server as it is, and count the replies
     #[arg(long)]
     pub pipe: bool,

@@ -16,7 +16,7 @@ const ESCAPES: [(u8, u8); 5] = [
 ];
 
 /// The words of a line; `None` if its quotes are wrong.
-pub fn split(mut line: &[u8]) -> Option<Vec<Word>> {
+pub(crate) fn split(mut line: &[u8]) -> Option<Vec<Word>> {
     let mut words = Vec::new();
     while let Some(start) = line.iter().position(|&byte| !is_space(byte)) {
         line = &line[start..];
@@ -33,13 +33,13 @@ pub fn split(mut line: &[u8]) -> Option<Vec<Word>> {
 }
 
 /// The word in this text; `None` unless there is exactly one.
-pub fn unquote(text: &[u8]) -> Option<Word> {
+pub(crate) fn unquote(text: &[u8]) -> Option<Word> {
     let [word] = split(text)?.try_into().ok()?;
     Some(word)
 }
 
 /// The bytes between double quotes, in ASCII.
-pub fn quote(bytes: &[u8]) -> String {
+pub(crate) fn quote(bytes: &[u8]) -> String {
     let mut text = String::with_capacity(bytes.len() + 2);
     text.push('"');
     for &byte in bytes {
@@ -54,7 +54,7 @@ pub fn quote(bytes: &[u8]) -> String {
 }
 
 /// Text that cannot control a terminal: UTF-8 stays, control characters and other bytes are escaped.
-pub fn printable(bytes: &[u8]) -> String {
+pub(crate) fn printable(bytes: &[u8]) -> String {
     let mut text = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {
         for character in chunk.valid().chars() {

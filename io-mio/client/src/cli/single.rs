@@ -10,7 +10,7 @@ use super::{output, quoting};
 use std::io::{self, Read};
 
 /// Sends it and prints the replies; after a subscription, the messages too.
-pub fn run(invocation: &Invocation) -> Result {
+pub(crate) fn run(invocation: &Invocation) -> Result {
     let options = &invocation.options.commands;
     let mut words = invocation.words.clone();
     if options.quoted_input {
@@ -38,7 +38,7 @@ pub fn run(invocation: &Invocation) -> Result {
 }
 
 /// The words with the argument that `-x` or `-X` takes from stdin.
-pub fn with_stdin(mut words: Vec<Word>, options: &CommandOptions) -> Result<Vec<Word>> {
+pub(crate) fn with_stdin(mut words: Vec<Word>, options: &CommandOptions) -> Result<Vec<Word>> {
     if options.stdin_last {
         words.push(read_stdin()?);
     } else if let Some(tag) = &options.stdin_tag {

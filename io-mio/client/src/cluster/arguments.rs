@@ -12,7 +12,7 @@ const INVALID_ADDRESS: &str = "[ERR] Invalid arguments: you need to pass either 
     (ie. 120.0.0.1:7000) or space separated IP and port (ie. 120.0.0.1 7000)";
 
 /// The command line.
-pub struct Invocation<'a> {
+pub(crate) struct Invocation<'a> {
     pub options: &'a Options,
     /// The words after the command's name.
     pub args: &'a [OsString],
@@ -23,18 +23,18 @@ pub struct Invocation<'a> {
 
 impl Invocation<'_> {
     /// An argument as text; empty if there is none.
-    pub fn word(&self, index: usize) -> Cow<'_, str> {
+    pub(crate) fn word(&self, index: usize) -> Cow<'_, str> {
         let word = self.args.get(index);
         word.map_or("".into(), |word| word.to_string_lossy())
     }
 
     /// An argument that must be `host:port`.
-    pub fn endpoint(&self, index: usize) -> Outcome<Endpoint> {
+    pub(crate) fn endpoint(&self, index: usize) -> Outcome<Endpoint> {
         valid(&self.word(index))
     }
 
     /// The cluster of the node that all arguments name: `host:port` or `host port`.
-    pub fn cluster(&self) -> Outcome<Cluster> {
+    pub(crate) fn cluster(&self) -> Outcome<Cluster> {
         let entry = match self.args.len() {
             1 => self.endpoint(0)?,
             _ => valid(&format!("{}:{}", self.word(0), self.word(1)))?,
@@ -49,14 +49,14 @@ fn valid(text: &str) -> Outcome<Endpoint> {
 
 /// A host and a port. It is shown as servers write it: an IPv6 address has no brackets.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Endpoint {
+pub(crate) struct Endpoint {
     pub host: String,
     pub port: u16,
 }
 
 impl Endpoint {
     /// Parses `host:port`, and ignores an `@` and what follows it. The host must not be empty, nor the port zero.
-    pub fn parse(text: &str) -> Option<Endpoint> {
+    pub(crate) fn parse(text: &str) -> Option<Endpoint> {
         match Address::parse(text.split('@').next()?)? {
             Address::Tcp(host, port) if !host.is_empty() && port != 0 => {
                 Some(Endpoint { host, port })
@@ -65,7 +65,7 @@ impl Endpoint {
         }
     }
 
-    pub fn address(&self) -> Address {
+    pub(crate) fn address(&self) -> Address {
         Address::Tcp(self.host.clone(), self.port)
     }
 }

@@ -27,7 +27,7 @@ const ATTEMPTS: usize = 5;
 const PREFIX: &str = "redis-node-";
 const NODES: &str = "nodes.json";
 
-pub fn run(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn run(invocation: &Invocation<'_>) -> Outcome {
     let directory = Path::new(&invocation.args[1]);
     let problems = back_up(invocation, directory).map_err(|failure| {
         failure.report();

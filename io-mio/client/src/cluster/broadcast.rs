@@ -8,7 +8,7 @@ use crate::resp::Value;
 use std::os::unix::ffi::OsStrExt;
 
 /// `call`
-pub fn call(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn call(invocation: &Invocation<'_>) -> Outcome {
     let options = invocation.options;
     let cluster = Cluster::load(&invocation.endpoint(0)?, invocation.target)?;
     let command: Vec<&[u8]> = invocation.args[1..].iter().map(|a| a.as_bytes()).collect();
@@ -36,7 +36,7 @@ pub fn call(invocation: &Invocation<'_>) -> Outcome {
 }
 
 /// `set-timeout`
-pub fn set_timeout(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn set_timeout(invocation: &Invocation<'_>) -> Outcome {
     let entry = invocation.endpoint(0)?;
     let Ok(timeout_ms @ 100..) = invocation.word(1).parse::<u64>() else {
         let text = "Setting a node timeout of less than 100 milliseconds is a bad idea.";

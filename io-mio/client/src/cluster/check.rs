@@ -10,27 +10,27 @@ use crate::slot::SLOTS;
 
 /// How much is printed.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Detail {
+pub(crate) enum Detail {
     WithNodes,
     FindingsOnly,
 }
 
 /// `check`
-pub fn run(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn run(invocation: &Invocation<'_>) -> Outcome {
     let cluster = invocation.cluster()?;
     print_totals(&cluster)?;
     succeed_if(problems(&cluster, invocation.options, Detail::WithNodes)? == 0)
 }
 
 /// `info`
-pub fn info(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn info(invocation: &Invocation<'_>) -> Outcome {
     let cluster = invocation.cluster()?;
     print_totals(&cluster)?;
     cluster.require_all_shards()
 }
 
 /// A line for each primary, and their sum.
-pub fn print_totals(cluster: &Cluster) -> Outcome {
+pub(crate) fn print_totals(cluster: &Cluster) -> Outcome {
     let mut total = 0_u64;
     for (_, node) in cluster.primaries() {
         let keys = node.link.count("DBSIZE")?;
@@ -50,7 +50,7 @@ pub fn print_totals(cluster: &Cluster) -> Outcome {
 }
 
 /// Runs all steps, and returns the number of problems that they have printed.
-pub fn problems(cluster: &Cluster, options: &Options, detail: Detail) -> Outcome<usize> {
+pub(crate) fn problems(cluster: &Cluster, options: &Options, detail: Detail) -> Outcome<usize> {
     let mut count = usize::from(!agreement(cluster, detail)?);
     open_slots(cluster);
     for node in &cluster.nodes {
@@ -72,7 +72,7 @@ pub fn problems(cluster: &Cluster, options: &Options, detail: Detail) -> Outcome
 }
 
 /// The first step: whether the nodes agree.
-pub fn agreement(cluster: &Cluster, detail: Detail) -> Outcome<bool> {
+pub(crate) fn agreement(cluster: &Cluster, detail: Detail) -> Outcome<bool> {
     let entry = &cluster.nodes[0];
     say!(Step, ">>> Performing Cluster Check (using node {entry})");
     if detail == Detail::WithNodes {
@@ -89,7 +89,7 @@ pub fn agreement(cluster: &Cluster, detail: Detail) -> Outcome<bool> {
 }
 
 /// The second step: the slots that a node is importing or migrating.
-pub fn open_slots(cluster: &Cluster) -> Slots {
+pub(crate) fn open_slots(cluster: &Cluster) -> Slots {
     say!(Step, ">>> Check for open slots...");
     let mut open = Slots::new();
     for node in &cluster.nodes {
@@ -114,7 +114,7 @@ pub fn open_slots(cluster: &Cluster) -> Slots {
 }
 
 /// The third step: the slots without an owner.
-pub fn coverage(cluster: &Cluster) -> Vec<u16> {
+pub(crate) fn coverage(cluster: &Cluster) -> Vec<u16> {
     say!(Step, ">>> Check slots coverage...");
     let uncovered = cluster.uncovered();
     match uncovered.is_empty() {
@@ -125,7 +125,7 @@ pub fn coverage(cluster: &Cluster) -> Vec<u16> {
 }
 
 /// The optional step: the slots that several primaries claim or have keys of, with these primaries.
-pub fn shared_slots(cluster: &Cluster) -> Outcome<Vec<(u16, Vec<usize>)>> {
+pub(crate) fn shared_slots(cluster: &Cluster) -> Outcome<Vec<(u16, Vec<usize>)>> {
     say!(Step, ">>> Check for multiple slot owners...");
     let all: Vec<u16> = (0..SLOTS).collect();
     let mut owners: Vec<_> = all.iter().map(|slot| (*slot, Vec::new())).collect();
@@ -141,7 +141,7 @@ pub fn shared_slots(cluster: &Cluster) -> Outcome<Vec<(u16, Vec<usize>)>> {
 }
 
 /// One finding of [`shared_slots`].
-pub fn print_owners(cluster: &Cluster, slot: u16, owners: &[usize]) {
+pub(crate) fn print_owners(cluster: &Cluster, slot: u16, owners: &[usize]) {
     say!(Bad, "[WARNING] Slot {slot} has {} owners:", owners.len());
     for &owner in owners {
         say!(Bad, "    {}", cluster.nodes[owner]);

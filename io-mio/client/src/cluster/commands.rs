@@ -157,7 +157,7 @@ const COMMANDS: [Command; 13] = [
 ];
 
 /// Runs the command that the options name.
-pub fn run(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn run(invocation: &Invocation<'_>) -> Outcome {
     let name = invocation.options.cluster_command.as_deref();
     let Some(command) = COMMANDS.iter().find(|command| Some(command.name) == name) else {
         return Err(Failure::Stderr("Unknown --cluster subcommand".into()));

@@ -17,7 +17,7 @@ pub(super) use say;
 
 /// What kind of line it is, which decides its colour on a terminal.
 #[derive(Clone, Copy)]
-pub enum Tone {
+pub(crate) enum Tone {
     Plain,
     Step,
     Good,
@@ -32,7 +32,7 @@ static HAS_COLOURS: LazyLock<bool> = LazyLock::new(|| {
 });
 
 /// See [`say`].
-pub fn line(tone: Tone, text: impl Display) {
+pub(crate) fn line(tone: Tone, text: impl Display) {
     let colour = match tone {
         Tone::Plain => None,
         Tone::Step => Some("1"),
@@ -47,19 +47,19 @@ pub fn line(tone: Tone, text: impl Display) {
 }
 
 /// Prints bytes at once, without a line end.
-pub fn write(bytes: impl AsRef<[u8]>) {
+pub(crate) fn write(bytes: impl AsRef<[u8]>) {
     let mut stdout = io::stdout().lock();
     let _ = stdout.write_all(bytes.as_ref());
     let _ = stdout.flush();
 }
 
 /// Prints a line on standard error.
-pub fn note(text: impl Display) {
+pub(crate) fn note(text: impl Display) {
     let _ = writeln!(io::stderr(), "{text}");
 }
 
 /// The answer without surrounding spaces; `None` at the end of the input.
-pub fn ask(question: &str) -> Option<String> {
+pub(crate) fn ask(question: &str) -> Option<String> {
     write(question);
     let mut answer = Vec::new();
     let len = io::stdin().lock().read_until(b'\n', &mut answer).ok()?;
@@ -67,12 +67,12 @@ pub fn ask(question: &str) -> Option<String> {
 }
 
 /// Whether the user types `yes`.
-pub fn confirm(question: &str) -> bool {
+pub(crate) fn confirm(question: &str) -> bool {
     ask(&format!("{question} (type 'yes' to accept): ")).is_some_and(|answer| answer == "yes")
 }
 
 /// The items with commas between them.
-pub fn commas(items: impl IntoIterator<Item = impl Display>) -> String {
+pub(crate) fn commas(items: impl IntoIterator<Item = impl Display>) -> String {
     let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
     items.join(",")
 }

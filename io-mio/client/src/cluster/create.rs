@@ -11,7 +11,7 @@ use super::slots::{self, Slots};
 use super::wait;
 use crate::slot::SLOTS;
 
-pub fn run(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn run(invocation: &Invocation<'_>) -> Outcome {
     let options = invocation.options;
     let mut nodes = open_nodes(invocation)?;
     let shards = lay_out(&nodes, options.cluster_replicas.unwrap_or(0).into())?;

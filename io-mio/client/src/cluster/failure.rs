@@ -5,11 +5,11 @@ use super::console::{self, say};
 use crate::connection;
 
 /// The result of anything that can end a command.
-pub type Outcome<T = ()> = Result<T, Failure>;
+pub(crate) type Outcome<T = ()> = Result<T, Failure>;
 
 /// Each of these ends the program with 1.
 #[derive(Debug, thiserror::Error)]
-pub enum Failure {
+pub(crate) enum Failure {
     /// An error reply.
     #[error("Node {node} replied with error:\n{reply}")]
     Refused { node: Endpoint, reply: String },
@@ -29,7 +29,7 @@ pub enum Failure {
 
 impl Failure {
     /// The failure for an error on the connection to this node.
-    pub fn of(node: &Endpoint, error: connection::Error) -> Failure {
+    pub(crate) fn of(node: &Endpoint, error: connection::Error) -> Failure {
         let node = node.clone();
         match error {
             connection::Error::Server(reply) | connection::Error::Session { reply, .. } => {
@@ -46,12 +46,12 @@ impl Failure {
     }
 
     /// Whether this is an error reply with this text in it.
-    pub fn says(&self, text: &str) -> bool {
+    pub(crate) fn says(&self, text: &str) -> bool {
         matches!(self, Failure::Refused { reply, .. } if reply.contains(text))
     }
 
     /// Prints it.
-    pub fn report(&self) {
+    pub(crate) fn report(&self) {
         match self {
             Failure::Stderr(text) => console::note(text),
             Failure::Reported => {}
@@ -61,6 +61,6 @@ impl Failure {
 }
 
 /// Success, or a failure that needs no more words.
-pub fn succeed_if(condition: bool) -> Outcome {
+pub(crate) fn succeed_if(condition: bool) -> Outcome {
     condition.then_some(()).ok_or(Failure::Reported)
 }

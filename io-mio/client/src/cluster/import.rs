@@ -14,7 +14,7 @@ use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::os::unix::ffi::OsStringExt;
 
-pub fn run(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn run(invocation: &Invocation<'_>) -> Outcome {
     let options = invocation.options;
     let (entry, from) = (invocation.endpoint(0)?, source_endpoint(options)?);
     let source = Link::new(&from, &source_settings(options, invocation.target)?);

@@ -9,13 +9,13 @@ use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
 
 /// For commands that a working server answers at once.
-pub const REPLY_TIMEOUT: Duration = Duration::from_secs(20);
+pub(crate) const REPLY_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A connection that was not used for this long, as during a question, is replaced: the server may have closed it.
 const MAX_IDLE: Duration = Duration::from_secs(5);
 
 /// A link to a node. It connects when it is first used, and again after a failure. No command is sent twice.
-pub struct Link {
+pub(crate) struct Link {
     pub endpoint: Endpoint,
     target: Target,
     db: Cell<u32>,
@@ -24,7 +24,7 @@ pub struct Link {
 }
 
 impl Link {
-    pub fn new(endpoint: &Endpoint, settings: &Target) -> Link {
+    pub(crate) fn new(endpoint: &Endpoint, settings: &Target) -> Link {
         Link {
             endpoint: endpoint.clone(),
             target: settings.at(endpoint.address()),
@@ -34,12 +34,12 @@ impl Link {
     }
 
     /// The link's address and login.
-    pub fn target(&self) -> &Target {
+    pub(crate) fn target(&self) -> &Target {
         &self.target
     }
 
     /// A further connection, for the caller alone.
-    pub fn connect(&self) -> Result<Connection, connection::Error> {
+    pub(crate) fn connect(&self) -> Result<Connection, connection::Error> {
         let mut connection = Connection::open(&self.target)?;
         connection.socket().set_read_timeout(Some(REPLY_TIMEOUT))?;
         connection.socket().set_write_timeout(Some(REPLY_TIMEOUT))?;
@@ -55,7 +55,7 @@ impl Link {
     }
 
     /// Lends the connection. `talk` must read all replies to what it sends, unless it fails with other than a reply.
-    pub fn exchange<T>(
+    pub(crate) fn exchange<T>(
         &self,
         timeout: Option<Duration>,
         talk: impl FnOnce(&mut Connection) -> Result<T, connection::Error>,
@@ -75,46 +75,46 @@ impl Link {
         attempt().map_err(|error| Failure::of(&self.endpoint, error))
     }
 
-    pub fn query(&self, args: &[impl AsRef<[u8]>]) -> Outcome<Value> {
+    pub(crate) fn query(&self, args: &[impl AsRef<[u8]>]) -> Outcome<Value> {
         self.exchange(Some(REPLY_TIMEOUT), |connection| connection.query(args))
     }
 
     /// A command whose words are separated by spaces.
-    pub fn run(&self, line: &str) -> Outcome<Value> {
+    pub(crate) fn run(&self, line: &str) -> Outcome<Value> {
         self.query(&words(line))
     }
 
     /// Several such commands in one round trip. Error replies are among the values.
-    pub fn pipeline(&self, lines: &[String]) -> Outcome<Vec<Value>> {
+    pub(crate) fn pipeline(&self, lines: &[String]) -> Outcome<Vec<Value>> {
         self.exchange(Some(REPLY_TIMEOUT), |connection| {
             lines.iter().for_each(|line| connection.send(&words(line)));
             lines.iter().map(|_| connection.receive()).collect()
         })
     }
 
-    pub fn text(&self, line: &str) -> Outcome<String> {
+    pub(crate) fn text(&self, line: &str) -> Outcome<String> {
         self.run(line)?.text().ok_or_else(|| self.odd_reply(line))
     }
 
-    pub fn count(&self, line: &str) -> Outcome<u64> {
+    pub(crate) fn count(&self, line: &str) -> Outcome<u64> {
         self.as_count(&self.run(line)?, line)
     }
 
     /// A reply to this command that must be a number.
-    pub fn as_count(&self, reply: &Value, command: &str) -> Outcome<u64> {
+    pub(crate) fn as_count(&self, reply: &Value, command: &str) -> Outcome<u64> {
         self.accepted(reply)?;
         let count = reply.integer().and_then(|count| count.try_into().ok());
         count.ok_or_else(|| self.odd_reply(command))
     }
 
     /// A reply to this command that must be a list of strings.
-    pub fn as_strings(&self, reply: &Value, command: &str) -> Outcome<Vec<Vec<u8>>> {
+    pub(crate) fn as_strings(&self, reply: &Value, command: &str) -> Outcome<Vec<Vec<u8>>> {
         let strings = |items: &[Value]| items.iter().map(|i| Some(i.bytes()?.to_vec())).collect();
         (reply.items().and_then(strings)).ok_or_else(|| self.odd_reply(command))
     }
 
     /// Fails for an error reply.
-    pub fn accepted(&self, reply: &Value) -> Outcome {
+    pub(crate) fn accepted(&self, reply: &Value) -> Outcome {
         match reply {
             Value::Error(text) => Err(Failure::Refused {
                 node: self.endpoint.clone(),
@@ -124,7 +124,7 @@ impl Link {
         }
     }
 
-    pub fn odd_reply(&self, command: &str) -> Failure {
+    pub(crate) fn odd_reply(&self, command: &str) -> Failure {
         Failure::Broken {
             node: self.endpoint.clone(),
             reason: format!("Unexpected reply to {command}"),
@@ -132,7 +132,7 @@ impl Link {
     }
 
     /// Does some work in another database than 0.
-    pub fn in_database<T>(&self, db: u32, work: impl FnOnce() -> Outcome<T>) -> Outcome<T> {
+    pub(crate) fn in_database<T>(&self, db: u32, work: impl FnOnce() -> Outcome<T>) -> Outcome<T> {
         self.select(db)?;
         let result = work();
         let back = self.select(0);
@@ -153,6 +153,6 @@ fn words(line: &str) -> Vec<&str> {
 }
 
 /// A field in the reply to INFO or CLUSTER INFO.
-pub fn info_field<'a>(info: &'a str, name: &str) -> Option<&'a str> {
+pub(crate) fn info_field<'a>(info: &'a str, name: &str) -> Option<&'a str> {
     (info.lines()).find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
 }

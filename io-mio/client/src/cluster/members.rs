@@ -9,7 +9,7 @@ use crate::slot::SLOTS;
 use crate::target::Target;
 
 /// Nodes are referred to by their index.
-pub struct Cluster {
+pub(crate) struct Cluster {
     /// The nodes that answer. The first is the one that the user has named; the others are in its order.
     pub nodes: Vec<Node>,
     /// How many primaries do not answer, or count as failed.
@@ -18,7 +18,7 @@ pub struct Cluster {
 
 impl Cluster {
     /// Connects to all nodes that this one knows. Those that fail are reported and left out.
-    pub fn load(entry: &Endpoint, settings: &Target) -> Outcome<Cluster> {
+    pub(crate) fn load(entry: &Endpoint, settings: &Target) -> Outcome<Cluster> {
         let (first, others) = Node::open(entry, settings)?;
         let mut cluster = Cluster {
             nodes: vec![first],
@@ -46,22 +46,22 @@ impl Cluster {
     }
 
     /// The node with this ID.
-    pub fn find(&self, id: &str) -> Option<usize> {
+    pub(crate) fn find(&self, id: &str) -> Option<usize> {
         (self.nodes.iter()).position(|node| node.id().eq_ignore_ascii_case(id))
     }
 
-    pub fn primaries(&self) -> impl Iterator<Item = (usize, &Node)> {
+    pub(crate) fn primaries(&self) -> impl Iterator<Item = (usize, &Node)> {
         let nodes = self.nodes.iter().enumerate();
         nodes.filter(|(_, node)| node.is_primary())
     }
 
-    pub fn replicas_of(&self, primary: &Node) -> impl Iterator<Item = &Node> {
+    pub(crate) fn replicas_of(&self, primary: &Node) -> impl Iterator<Item = &Node> {
         let nodes = self.nodes.iter();
         nodes.filter(|node| node.entry.primary.as_deref() == Some(primary.id()))
     }
 
     /// For each slot, the first primary that claims it.
-    pub fn owners(&self) -> Vec<Option<usize>> {
+    pub(crate) fn owners(&self) -> Vec<Option<usize>> {
         let mut owners = vec![None; SLOTS.into()];
         for (index, node) in self.primaries() {
             for &slot in &node.slots {
@@ -72,18 +72,18 @@ impl Cluster {
     }
 
     /// The slots that no node claims.
-    pub fn uncovered(&self) -> Vec<u16> {
+    pub(crate) fn uncovered(&self) -> Vec<u16> {
         let slots = (0..SLOTS).zip(self.owners());
         (slots.filter_map(|(slot, owner)| owner.is_none().then_some(slot))).collect()
     }
 
     /// Whether slots are missing because their primary does not answer.
-    pub fn lacks_a_shard(&self) -> bool {
+    pub(crate) fn lacks_a_shard(&self) -> bool {
         self.unreachable_primaries > 0 && !self.uncovered().is_empty()
     }
 
     /// Fails in that case, since what was asked of all nodes has not reached all keys.
-    pub fn require_all_shards(&self) -> Outcome {
+    pub(crate) fn require_all_shards(&self) -> Outcome {
         let text = "[ERR] A primary that has slots does not answer, and was left out.";
         match self.lacks_a_shard() {
             true => Err(Failure::Stderr(text.into())),
@@ -92,7 +92,7 @@ impl Cluster {
     }
 
     /// Notes that only this node claims the slot now.
-    pub fn record_owner(&mut self, slot: u16, owner: usize) {
+    pub(crate) fn record_owner(&mut self, slot: u16, owner: usize) {
         for node in &mut self.nodes {
             node.slots.remove(&slot);
         }
@@ -100,7 +100,7 @@ impl Cluster {
     }
 
     /// Whether all nodes have the same owner for each slot.
-    pub fn agrees(&self) -> Outcome<bool> {
+    pub(crate) fn agrees(&self) -> Outcome<bool> {
         let maps = self.nodes.iter().map(|node| Ok(node.view()?.slot_map()));
         let maps: Vec<SlotMap> = maps.collect::<Outcome<_>>()?;
         // For redis-cli, nodes among which no slot is assigned do not agree.
@@ -108,7 +108,7 @@ impl Cluster {
     }
 
     /// The lines about a node in reports.
-    pub fn describe(&self, node: &Node) -> String {
+    pub(crate) fn describe(&self, node: &Node) -> String {
         let summary = node.summary();
         match (&node.entry.primary, self.replicas_of(node).count()) {
             (Some(primary), _) => format!("{summary}\n   replicates {primary}"),

@@ -11,7 +11,7 @@ use super::wait;
 use crate::target::Target;
 
 /// `add-node`
-pub fn add(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn add(invocation: &Invocation<'_>) -> Outcome {
     let (new, entry) = (invocation.endpoint(0)?, invocation.endpoint(1)?);
     say!(Step, ">>> Adding node {new} to cluster {entry}");
     let cluster = Cluster::load(&entry, invocation.target)?;
@@ -43,7 +43,7 @@ pub fn add(invocation: &Invocation<'_>) -> Outcome {
 }
 
 /// `del-node`
-pub fn remove(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn remove(invocation: &Invocation<'_>) -> Outcome {
     let (entry, id) = (invocation.endpoint(0)?, invocation.word(1));
     say!(Step, ">>> Removing node {id} from cluster {entry}");
     let mut cluster = Cluster::load(&entry, invocation.target)?;

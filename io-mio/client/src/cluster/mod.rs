@@ -27,7 +27,7 @@ mod slots;
 pub(crate) mod view;
 mod wait;
 
-pub use options::Options;
+pub(crate) use options::Options;
 
 use crate::target::Target;
 use arguments::Invocation;
@@ -39,7 +39,12 @@ use std::time::Duration;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs the command in the options with these arguments. Of the target, only the login and the way to connect count.
-pub fn run(options: &Options, args: &[OsString], target: &Target, verbose: bool) -> ExitCode {
+pub(crate) fn run(
+    options: &Options,
+    args: &[OsString],
+    target: &Target,
+    verbose: bool,
+) -> ExitCode {
     let target = Target {
         db: 0,
         resp3: false,

@@ -13,7 +13,7 @@ use std::fmt;
 const PIPELINE: usize = 2_048;
 
 /// A node of the cluster. It is shown as its address.
-pub struct Node {
+pub(crate) struct Node {
     pub link: Link,
     /// The node's own line of `CLUSTER NODES`, when it was opened.
     pub entry: Entry,
@@ -24,7 +24,7 @@ pub struct Node {
 
 impl Node {
     /// Connects. Also returns what the node knows of the others.
-    pub fn open(endpoint: &Endpoint, settings: &Target) -> Outcome<(Node, Vec<Entry>)> {
+    pub(crate) fn open(endpoint: &Endpoint, settings: &Target) -> Outcome<(Node, Vec<Entry>)> {
         let link = Link::new(endpoint, settings);
         let unfit = |why: &str| Failure::Stdout(format!("[ERR] Node {endpoint} {why}"));
         // A wrong password is reported in other words than a refused INFO.
@@ -47,7 +47,7 @@ impl Node {
     }
 
     /// Opens a node that is to join a cluster: it must be alone, and have no keys.
-    pub fn open_empty(endpoint: &Endpoint, settings: &Target) -> Outcome<Node> {
+    pub(crate) fn open_empty(endpoint: &Endpoint, settings: &Target) -> Outcome<Node> {
         let (node, others) = Node::open(endpoint, settings)?;
         if !others.is_empty() || node.has_keys()? {
             return Err(Failure::Stdout(format!(
@@ -58,31 +58,31 @@ impl Node {
         Ok(node)
     }
 
-    pub fn id(&self) -> &str {
+    pub(crate) fn id(&self) -> &str {
         &self.entry.id
     }
 
-    pub fn is_primary(&self) -> bool {
+    pub(crate) fn is_primary(&self) -> bool {
         !self.entry.is_replica()
     }
 
     /// What the node knows now.
-    pub fn view(&self) -> Outcome<View> {
+    pub(crate) fn view(&self) -> Outcome<View> {
         view(&self.link)
     }
 
     /// Whether the node takes the cluster to be up.
-    pub fn serves(&self) -> Outcome<bool> {
+    pub(crate) fn serves(&self) -> Outcome<bool> {
         Ok(info_field(&self.link.text("CLUSTER INFO")?, "cluster_state") == Some("ok"))
     }
 
-    pub fn has_keys(&self) -> Outcome<bool> {
+    pub(crate) fn has_keys(&self) -> Outcome<bool> {
         Ok(self.databases()?.len() > 1 || self.link.count("DBSIZE")? > 0)
     }
 
     /// The databases that have keys, and then 0 in any case. That one is last because Reprise, for the sake of
     /// redis-cli, lists the keys of the others in it while a slot moves.
-    pub fn databases(&self) -> Outcome<Vec<u32>> {
+    pub(crate) fn databases(&self) -> Outcome<Vec<u32>> {
         let info = self.link.text("INFO keyspace")?;
         let number = |line: &str| line.strip_prefix("db")?.split_once(':')?.0.parse().ok();
         let used = info.lines().filter_map(number);
@@ -90,7 +90,7 @@ impl Node {
     }
 
     /// How many keys it has in each of these slots, in all databases.
-    pub fn key_counts(&self, slots: &[u16]) -> Outcome<Vec<u64>> {
+    pub(crate) fn key_counts(&self, slots: &[u16]) -> Outcome<Vec<u64>> {
         const COUNT: &str = "CLUSTER COUNTKEYSINSLOT";
         let mut counts = vec![0_u64; slots.len()];
         for db in self.databases()? {
@@ -106,7 +106,7 @@ impl Node {
     }
 
     /// `CLUSTER SETSLOT`, with `IMPORTING`, `MIGRATING` or `NODE`.
-    pub fn set_slot(&self, slot: u16, state: &str, other: &Node) -> Outcome {
+    pub(crate) fn set_slot(&self, slot: u16, state: &str, other: &Node) -> Outcome {
         let line = format!("CLUSTER SETSLOT {slot} {state} {}", other.id());
         // A slot that a migration has just brought cannot move on until its last owner has let go.
         wait::until(|| match self.link.run(&line) {
@@ -118,18 +118,18 @@ impl Node {
     }
 
     /// Tells it who has a slot now.
-    pub fn learn_owner(&self, slot: u16, owner: &Node) -> Outcome {
+    pub(crate) fn learn_owner(&self, slot: u16, owner: &Node) -> Outcome {
         unless_replica(self.set_slot(slot, "NODE", owner))
     }
 
     /// Ends the state of importing or migrating.
-    pub fn close_slot(&self, slot: u16) -> Outcome {
+    pub(crate) fn close_slot(&self, slot: u16) -> Outcome {
         let result = self.link.run(&format!("CLUSTER SETSLOT {slot} STABLE"));
         unless_replica(result.map(drop))
     }
 
     /// Makes it introduce itself to a member of a cluster.
-    pub fn meet(&self, member: &Node) -> Outcome {
+    pub(crate) fn meet(&self, member: &Node) -> Outcome {
         let (port, bus_port) = (member.link.endpoint.port, member.entry.bus_port);
         // MEET takes no names. Of a name's addresses, this is one on which the member listens.
         let peer = (member.link).exchange(None, |open| Ok(open.socket().peer_addr()?))?;
@@ -139,19 +139,19 @@ impl Node {
         self.link.run(&line).map(drop)
     }
 
-    pub fn replicate(&self, primary: &Node) -> Outcome {
+    pub(crate) fn replicate(&self, primary: &Node) -> Outcome {
         let line = format!("CLUSTER REPLICATE {}", primary.id());
         self.link.run(&line).map(drop)
     }
 
     /// The node's flags as they are shown.
-    pub fn flags(&self) -> String {
+    pub(crate) fn flags(&self) -> String {
         let flags = self.entry.flags.iter();
         super::console::commas(flags.filter(|flag| *flag != "myself"))
     }
 
     /// The node's role, ID and address on one line, and its slots on the next.
-    pub fn summary(&self) -> String {
+    pub(crate) fn summary(&self) -> String {
         let role = if self.is_primary() { "M" } else { "S" };
         let (slots, count) = (slots::text(&self.slots), self.slots.len());
         let (id, flags) = (self.id(), self.flags());

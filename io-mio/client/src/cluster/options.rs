@@ -7,7 +7,7 @@ use std::time::Duration;
 #[derive(Debug, Default, clap::Args)]
 #[group(skip)]
 #[command(next_help_heading = "Cluster manager", about = None, long_about = None)]
-pub struct Options {
+pub(crate) struct Options {
     /// Run a command of the cluster manager; `--cluster help` lists them
     #[arg(long = "cluster", value_name = "COMMAND")]
     pub cluster_command: Option<String>,

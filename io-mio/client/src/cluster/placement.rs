@@ -10,7 +10,7 @@ use crate::slot::SLOTS;
 
 /// One reading.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Placement(Vec<Holding>);
+pub(crate) struct Placement(Vec<Holding>);
 
 /// What one primary says of itself.
 #[derive(Debug, PartialEq, Eq)]
@@ -27,13 +27,13 @@ struct Holding {
 
 impl Placement {
     /// Asks the nodes that were primaries when the cluster was loaded.
-    pub fn read(cluster: &Cluster) -> Outcome<Placement> {
+    pub(crate) fn read(cluster: &Cluster) -> Outcome<Placement> {
         let holdings = cluster.primaries().map(|(_, node)| Holding::read(node));
         Ok(Placement(holdings.collect::<Outcome<_>>()?))
     }
 
     /// Why the primaries of this reading do not have each key exactly once, if that is so.
-    pub fn obstacle(&self, cluster: &Cluster) -> Outcome<Option<String>> {
+    pub(crate) fn obstacle(&self, cluster: &Cluster) -> Outcome<Option<String>> {
         if cluster.lacks_a_shard() {
             return Ok(Some("a primary that has slots does not answer".into()));
         }

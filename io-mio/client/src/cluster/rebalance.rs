@@ -10,7 +10,7 @@ use super::options::Options;
 use super::plan::balance::{self, Holding, Transfer};
 use super::wait;
 
-pub fn run(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn run(invocation: &Invocation<'_>) -> Outcome {
     let options = invocation.options;
     let mut cluster = invocation.cluster()?;
     let (nodes, holdings) = participants(&cluster, options)?;

@@ -10,7 +10,7 @@ use super::options::Options;
 use super::{plan, wait};
 use crate::slot::SLOTS;
 
-pub fn run(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn run(invocation: &Invocation<'_>) -> Outcome {
     let options = invocation.options;
     let mut cluster = invocation.cluster()?;
     if check::problems(&cluster, options, Detail::WithNodes)? > 0 {

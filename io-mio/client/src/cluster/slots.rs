@@ -4,10 +4,10 @@ use super::console::commas;
 use std::collections::BTreeSet;
 
 /// A set of slots.
-pub type Slots = BTreeSet<u16>;
+pub(crate) type Slots = BTreeSet<u16>;
 
 /// The first and the last slot of each run of consecutive ones.
-pub fn ranges<'a>(ascending: impl IntoIterator<Item = &'a u16>) -> Vec<(u16, u16)> {
+pub(crate) fn ranges<'a>(ascending: impl IntoIterator<Item = &'a u16>) -> Vec<(u16, u16)> {
     let mut ranges: Vec<(u16, u16)> = Vec::new();
     for &slot in ascending {
         match ranges.last_mut() {
@@ -19,7 +19,7 @@ pub fn ranges<'a>(ascending: impl IntoIterator<Item = &'a u16>) -> Vec<(u16, u16
 }
 
 /// `[0-99],[200]`
-pub fn text<'a>(ascending: impl IntoIterator<Item = &'a u16>) -> String {
+pub(crate) fn text<'a>(ascending: impl IntoIterator<Item = &'a u16>) -> String {
     commas(ranges(ascending).into_iter().map(|range| match range {
         (first, last) if first == last => format!("[{first}]"),
         (first, last) => format!("[{first}-{last}]"),
@@ -27,7 +27,7 @@ pub fn text<'a>(ascending: impl IntoIterator<Item = &'a u16>) -> String {
 }
 
 /// `0 99 200 200`, as commands take ranges.
-pub fn range_arguments<'a>(ascending: impl IntoIterator<Item = &'a u16>) -> String {
+pub(crate) fn range_arguments<'a>(ascending: impl IntoIterator<Item = &'a u16>) -> String {
     let pairs = ranges(ascending).into_iter();
     let pairs: Vec<String> = pairs.map(|(from, to)| format!("{from} {to}")).collect();
     pairs.join(" ")

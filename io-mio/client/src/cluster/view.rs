@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 /// The reply.
 #[derive(Debug)]
-pub struct View {
+pub(crate) struct View {
     pub myself: Entry,
     /// In the order of the reply.
     pub others: Vec<Entry>,
@@ -18,7 +18,7 @@ pub struct View {
 
 /// A line of the reply of `CLUSTER NODES`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Entry {
+pub(crate) struct Entry {
     pub id: String,
     /// `None` if the address is not known.
     pub endpoint: Option<Endpoint>,
@@ -36,10 +36,10 @@ pub struct Entry {
 }
 
 /// The slots of each node that has any. Nodes agree if theirs are equal.
-pub type SlotMap = BTreeMap<String, Vec<(u16, u16)>>;
+pub(crate) type SlotMap = BTreeMap<String, Vec<(u16, u16)>>;
 
 impl View {
-    pub fn parse(text: &str) -> Option<View> {
+    pub(crate) fn parse(text: &str) -> Option<View> {
         let lines = text.lines().filter(|line| !line.is_empty());
         let mut others: Vec<Entry> = lines.map(Entry::parse).collect::<Option<_>>()?;
         let myself = others.remove(others.iter().position(|entry| entry.has("myself"))?);
@@ -47,11 +47,11 @@ impl View {
     }
 
     /// The entry of another node.
-    pub fn other(&self, id: &str) -> Option<&Entry> {
+    pub(crate) fn other(&self, id: &str) -> Option<&Entry> {
         self.others.iter().find(|entry| entry.id == id)
     }
 
-    pub fn slot_map(&self) -> SlotMap {
+    pub(crate) fn slot_map(&self) -> SlotMap {
         let entries = self.others.iter().chain([&self.myself]);
         let owners = entries.filter(|entry| !entry.ranges.is_empty());
         (owners.map(|entry| (entry.id.clone(), entry.ranges.clone()))).collect()
@@ -59,15 +59,15 @@ impl View {
 }
 
 impl Entry {
-    pub fn has(&self, flag: &str) -> bool {
+    pub(crate) fn has(&self, flag: &str) -> bool {
         self.flags.iter().any(|own| own == flag)
     }
 
-    pub fn is_replica(&self) -> bool {
+    pub(crate) fn is_replica(&self) -> bool {
         self.has("slave")
     }
 
-    pub fn slots(&self) -> impl Iterator<Item = u16> {
+    pub(crate) fn slots(&self) -> impl Iterator<Item = u16> {
         self.ranges.iter().flat_map(|&(first, last)| first..=last)
     }
 

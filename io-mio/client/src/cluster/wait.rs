@@ -14,13 +14,13 @@ const NOTICE_INTERVAL: Duration = Duration::from_secs(10);
 const LONGEST_PAUSE: Duration = Duration::from_millis(250);
 
 /// The pauses between attempts, which begin short.
-pub struct Waiting {
+pub(crate) struct Waiting {
     began: Instant,
     noticed: Instant,
 }
 
 impl Waiting {
-    pub fn begin() -> Waiting {
+    pub(crate) fn begin() -> Waiting {
         let began = Instant::now();
         Waiting {
             began,
@@ -29,7 +29,7 @@ impl Waiting {
     }
 
     /// Sleeps. Now and then it tells the user what is in the way.
-    pub fn pause(&mut self, obstacle: &str) {
+    pub(crate) fn pause(&mut self, obstacle: &str) {
         if self.noticed.elapsed() >= NOTICE_INTERVAL {
             console::note(format!("Still waiting: {obstacle}"));
             self.noticed = Instant::now();
@@ -39,12 +39,12 @@ impl Waiting {
 }
 
 /// Waits until `probe` names no obstacle.
-pub fn until(probe: impl FnMut() -> Outcome<Option<String>>) -> Outcome {
+pub(crate) fn until(probe: impl FnMut() -> Outcome<Option<String>>) -> Outcome {
     until_within(LIMIT, probe)
 }
 
 /// Like `until`, with another time limit.
-pub fn until_within(
+pub(crate) fn until_within(
     limit: Duration,
     mut probe: impl FnMut() -> Outcome<Option<String>>,
 ) -> Outcome {
@@ -61,12 +61,12 @@ pub fn until_within(
 }
 
 /// Waits until all nodes know each other and agree about the slots.
-pub fn for_join(nodes: &[Node]) -> Outcome {
+pub(crate) fn for_join(nodes: &[Node]) -> Outcome {
     until(|| join_obstacle(nodes))
 }
 
 /// Like `for_join`, with a heading and a dot each second.
-pub fn for_join_with_dots(nodes: &[Node]) -> Outcome {
+pub(crate) fn for_join_with_dots(nodes: &[Node]) -> Outcome {
     say!(Plain, "Waiting for the cluster to join");
     let (began, mut dots) = (Instant::now(), 0);
     let result = until(|| {
@@ -81,7 +81,7 @@ pub fn for_join_with_dots(nodes: &[Node]) -> Outcome {
 }
 
 /// Waits until these nodes take the cluster to be up.
-pub fn for_service<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> Outcome {
+pub(crate) fn for_service<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> Outcome {
     nodes.into_iter().try_for_each(|node| {
         until(|| Ok((!node.serves()?).then(|| format!("{node} says that the cluster is down"))))
     })
@@ -89,7 +89,7 @@ pub fn for_service<'a>(nodes: impl IntoIterator<Item = &'a Node>) -> Outcome {
 
 /// After slots have changed hands, so that the next command of a script finds all nodes informed. The change itself has
 /// succeeded and must not be repeated, so a failure here is only a warning.
-pub fn for_agreement(cluster: &Cluster) {
+pub(crate) fn for_agreement(cluster: &Cluster) {
     let obstacle = "the nodes do not agree about the slots";
     if let Err(failure) = until(|| Ok((!cluster.agrees()?).then(|| obstacle.into()))) {
         console::note(format!(

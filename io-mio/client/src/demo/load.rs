@@ -15,7 +15,7 @@ const PAUSE: Duration = Duration::from_millis(25);
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Uses one server until it fails, and then the next.
-pub fn run(ports: [u16; 3], stop: &AtomicBool) {
+pub(crate) fn run(ports: [u16; 3], stop: &AtomicBool) {
     for port in ports.into_iter().cycle() {
         if visit(port, stop).is_ok() || stop.load(Ordering::Relaxed) {
             return;

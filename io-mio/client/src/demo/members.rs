@@ -37,7 +37,7 @@ struct Member {
 }
 
 /// Dropping it ends the servers and deletes their files.
-pub struct Members {
+pub(crate) struct Members {
     all: Vec<Member>,
     program: PathBuf,
     watchdog: Child,
@@ -46,7 +46,7 @@ pub struct Members {
 
 impl Members {
     /// Starts the servers, on the first free ports from these.
-    pub fn start(port: u16, http_port: u16) -> Result<Members, String> {
+    pub(crate) fn start(port: u16, http_port: u16) -> Result<Members, String> {
         let mut taken = free_ports(port)?;
         taken.extend(free_ports(http_port)?);
         let numbers: Vec<u16> = taken.into_iter().map(|(port, _listener)| port).collect();
@@ -76,23 +76,23 @@ impl Members {
         Ok(members)
     }
 
-    pub fn ports(&self) -> [u16; 3] {
+    pub(crate) fn ports(&self) -> [u16; 3] {
         [0, 1, 2].map(|index| self.all[index].port)
     }
 
-    pub fn http_port(&self, index: usize) -> u16 {
+    pub(crate) fn http_port(&self, index: usize) -> u16 {
         self.all[index].http_port
     }
 
     /// 0 while it is down.
-    pub fn pid(&self, index: usize) -> u32 {
+    pub(crate) fn pid(&self, index: usize) -> u32 {
         match &self.all[index].state {
             State::Running(child) => child.id(),
             State::Down(_) => 0,
         }
     }
 
-    pub fn dir(&self) -> &Path {
+    pub(crate) fn dir(&self) -> &Path {
         self.dir.path()
     }
 
@@ -101,19 +101,19 @@ impl Members {
     }
 
     /// The last lines of a server's log.
-    pub fn log(&self, index: usize) -> String {
+    pub(crate) fn log(&self, index: usize) -> String {
         let log = fs::read_to_string(self.dir_of(index).join("log")).unwrap_or_default();
         let lines: Vec<&str> = log.lines().collect();
         lines[lines.len().saturating_sub(5)..].join("\n")
     }
 
     /// The index of the leader.
-    pub fn leader(&mut self) -> Option<usize> {
+    pub(crate) fn leader(&mut self) -> Option<usize> {
         self.all.iter_mut().position(Member::leads)
     }
 
     /// Fails if a server has ended.
-    pub fn check_start(&mut self) -> Result<(), String> {
+    pub(crate) fn check_start(&mut self) -> Result<(), String> {
         match self.all.iter_mut().position(Member::has_just_ended) {
             Some(index) => Err(format!("a server does not start\n{}", self.log(index))),
             None => Ok(()),
@@ -121,7 +121,7 @@ impl Members {
     }
 
     /// Does what a supervisor would, slowly.
-    pub fn restart_ended(&mut self) -> Result<(), String> {
+    pub(crate) fn restart_ended(&mut self) -> Result<(), String> {
         for index in 0..3 {
             let port = self.all[index].port;
             if self.all[index].has_just_ended() {

@@ -4,8 +4,8 @@ use crate::connection::{Connection, Error};
 use serde_json::json;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-pub const CUSTOMERS: u32 = 200;
-pub const PRODUCTS: u32 = 120;
+pub(crate) const CUSTOMERS: u32 = 200;
+pub(crate) const PRODUCTS: u32 = 120;
 
 const COLOURS: [&str; 6] = ["red", "green", "blue", "black", "white", "yellow"];
 const THINGS: [&str; 5] = ["lamp", "chair", "kettle", "clock", "vase"];
@@ -65,13 +65,13 @@ impl Writer<'_> {
 }
 
 /// Removes what a [`write()`] that has failed may have left.
-pub fn clear(connection: &mut Connection) -> Result<(), Error> {
+pub(crate) fn clear(connection: &mut Connection) -> Result<(), Error> {
     connection.query(&["FLUSHALL"])?;
     connection.query(&["FUNCTION", "FLUSH"]).map(drop)
 }
 
 /// Writes it all, and returns the number of keys.
-pub fn write(connection: &mut Connection) -> Result<i64, Error> {
+pub(crate) fn write(connection: &mut Connection) -> Result<i64, Error> {
     let mut out = Writer {
         connection,
         unanswered: 0,

@@ -19,7 +19,7 @@ const PROGRESS: Duration = Duration::from_secs(1);
 const HOPS: usize = 8;
 
 /// What has become of the items so far.
-pub struct Tally {
+pub(crate) struct Tally {
     pub restored: u64,
     pub deleted: u64,
     /// Items that were as wanted already.
@@ -34,7 +34,7 @@ pub struct Tally {
 }
 
 impl Tally {
-    pub fn new(total: u64, is_verbose: bool) -> Tally {
+    pub(crate) fn new(total: u64, is_verbose: bool) -> Tally {
         Tally {
             restored: 0,
             deleted: 0,
@@ -96,7 +96,7 @@ impl Tally {
     }
 }
 
-pub fn run(servers: &mut Servers, plans: &Plans, tally: &mut Tally) -> Outcome {
+pub(crate) fn run(servers: &mut Servers, plans: &Plans, tally: &mut Tally) -> Outcome {
     // The first signal lets the steps that are under way end; a second one ends the program.
     let is_interrupted = Arc::new(AtomicBool::new(false));
     for signal in [SIGINT, SIGTERM] {

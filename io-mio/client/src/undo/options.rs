@@ -14,7 +14,7 @@ macro_rules! examples {
     };
 }
 
-pub const SAY_WHAT: &str = concat!(
+pub(crate) const SAY_WHAT: &str = concat!(
     "Say what is to be undone. You will see the plan before anything is changed.\n",
     examples!()
 );
@@ -26,7 +26,7 @@ pub const SAY_WHAT: &str = concat!(
 #[derive(Debug, Parser)]
 #[command(name = "undo", disable_help_flag = true, after_help = concat!("Examples:\n", examples!()))]
 #[group(skip)]
-pub struct Options {
+pub(crate) struct Options {
     /// Changes by this command, function or script; `undo` for an undo
     #[arg(long, value_name = "NAME")]
     command: Option<OsString>,
@@ -77,7 +77,7 @@ pub struct Options {
 }
 
 /// Which changes are meant.
-pub struct Selection {
+pub(crate) struct Selection {
     /// The words for HISTORY and UNDO.
     pub filter: Vec<Vec<u8>>,
     pub overwrites: bool,
@@ -95,7 +95,7 @@ pub struct Selection {
 }
 
 impl Selection {
-    pub fn new(
+    pub(crate) fn new(
         options: &Options,
         db: Option<u32>,
         now_us: u64,
@@ -148,12 +148,12 @@ impl Selection {
     }
 
     /// Whether the selection means only the last change that matches.
-    pub fn is_last(&self) -> bool {
+    pub(crate) fn is_last(&self) -> bool {
         self.since_us.is_none() && self.to_us.is_none() && !self.has_id
     }
 
     /// A command with the filter.
-    pub fn command(&self, words: &[&str]) -> Vec<Vec<u8>> {
+    pub(crate) fn command(&self, words: &[&str]) -> Vec<Vec<u8>> {
         let words = words.iter().map(|word| word.as_bytes().to_vec());
         words.chain(self.filter.iter().cloned()).collect()
     }

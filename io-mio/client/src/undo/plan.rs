@@ -13,20 +13,20 @@ const LAG_US: u64 = 1_000_000;
 const ROUND_US: u64 = 60_000_000;
 
 /// A number in a reply; 0 for nil.
-pub fn number(reply: &Value, name: &str) -> u64 {
+pub(crate) fn number(reply: &Value, name: &str) -> u64 {
     (reply.field(name).and_then(Value::integer)).map_or(0, i64::unsigned_abs)
 }
 
 /// A string in a reply; empty for nil.
-pub fn text<'a>(reply: &'a Value, name: &str) -> &'a [u8] {
+pub(crate) fn text<'a>(reply: &'a Value, name: &str) -> &'a [u8] {
     reply.field(name).and_then(Value::bytes).unwrap_or_default()
 }
 
-pub fn list<'a>(reply: &'a Value, name: &str) -> &'a [Value] {
+pub(crate) fn list<'a>(reply: &'a Value, name: &str) -> &'a [Value] {
     reply.field(name).and_then(Value::items).unwrap_or_default()
 }
 
-pub struct Plan {
+pub(crate) struct Plan {
     /// The index of its shard.
     pub shard: usize,
     /// The server that has it.
@@ -35,16 +35,16 @@ pub struct Plan {
 }
 
 impl Plan {
-    pub fn number(&self, name: &str) -> u64 {
+    pub(crate) fn number(&self, name: &str) -> u64 {
         number(&self.reply, name)
     }
 
-    pub fn latest(&self) -> &Value {
+    pub(crate) fn latest(&self) -> &Value {
         self.reply.field("latest").unwrap_or(&Value::Null)
     }
 
     /// Visits the pages of its items, for as long as the visitor says so.
-    pub fn pages(
+    pub(crate) fn pages(
         &self,
         servers: &mut Servers,
         options: &[&str],
@@ -69,7 +69,7 @@ impl Plan {
     }
 
     /// The label of the undo that it takes back, if it is one.
-    pub fn undoes(&self) -> &[u8] {
+    pub(crate) fn undoes(&self) -> &[u8] {
         text(self.latest(), "undo")
     }
 
@@ -91,7 +91,7 @@ impl Plan {
     }
 }
 
-pub struct Plans {
+pub(crate) struct Plans {
     pub all: Vec<Plan>,
     /// The label of their writes.
     pub label: String,
@@ -101,16 +101,16 @@ pub struct Plans {
 }
 
 impl Plans {
-    pub fn sum(&self, name: &str) -> u64 {
+    pub(crate) fn sum(&self, name: &str) -> u64 {
         self.all.iter().map(|plan| plan.number(name)).sum()
     }
 
     /// How many items are to be carried out.
-    pub fn steps(&self) -> u64 {
+    pub(crate) fn steps(&self) -> u64 {
         self.sum("restore") + self.sum("delete")
     }
 
-    pub fn newest(&self) -> Option<&Plan> {
+    pub(crate) fn newest(&self) -> Option<&Plan> {
         self.all.iter().max_by_key(|plan| plan.number("last"))
     }
 
@@ -137,7 +137,7 @@ impl Plans {
 /// What the other servers of a shard know of the changes: their replies to UNDO COUNT.
 type Known = Vec<(Address, Value)>;
 
-pub fn make(servers: &mut Servers, selection: &Selection) -> Outcome<Plans> {
+pub(crate) fn make(servers: &mut Servers, selection: &Selection) -> Outcome<Plans> {
     let mut plans = Plans {
         all: Vec::new(),
         label: format!("undo-{:08x}", fastrand::u32(..)),

@@ -25,12 +25,12 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 /// A primary, and the servers that may have recorded its data, too.
 #[derive(Clone)]
-pub struct Shard {
+pub(crate) struct Shard {
     pub primary: Address,
     pub others: Vec<Address>,
 }
 
-pub struct Servers {
+pub(crate) struct Servers {
     /// The server that the user has named.
     pub target: Target,
     /// In a cluster, in the order of their lowest slots.
@@ -43,7 +43,7 @@ pub struct Servers {
 
 impl Servers {
     /// `extra` are further servers to ask, as `host:port`.
-    pub fn find(target: Target, extra: &[String]) -> Outcome<Servers> {
+    pub(crate) fn find(target: Target, extra: &[String]) -> Outcome<Servers> {
         let parse = |text: &String| {
             Address::parse(text)
                 .ok_or_else(|| Failure::Usage(format!("--ask {text}: expected HOST:PORT")))
@@ -149,7 +149,7 @@ impl Servers {
     }
 
     /// By the clock of the server that was named, on which "10 minutes ago" is to be right.
-    pub fn now_us(&mut self) -> u64 {
+    pub(crate) fn now_us(&mut self) -> u64 {
         let time = self.query(&self.target.address.clone(), &["TIME"]).ok();
         let of_server = time.and_then(|time| match time.items()? {
             [seconds, micros] => seconds
@@ -163,7 +163,7 @@ impl Servers {
     }
 
     /// In a cluster, the index of the shard that has a key.
-    pub fn owner(&self, key: &[u8]) -> Option<usize> {
+    pub(crate) fn owner(&self, key: &[u8]) -> Option<usize> {
         self.owners.get(usize::from(slot::of_key(key))).copied()
     }
 
@@ -175,13 +175,17 @@ impl Servers {
         }
     }
 
-    pub fn query(&mut self, address: &Address, words: &[impl AsRef<[u8]>]) -> Outcome<Value> {
+    pub(crate) fn query(
+        &mut self,
+        address: &Address,
+        words: &[impl AsRef<[u8]>],
+    ) -> Outcome<Value> {
         self.send(address, words)?;
         self.reply(address)
     }
 
     /// Sends a command at once, so that several servers can work at a time.
-    pub fn send(&mut self, address: &Address, words: &[impl AsRef<[u8]>]) -> Outcome {
+    pub(crate) fn send(&mut self, address: &Address, words: &[impl AsRef<[u8]>]) -> Outcome {
         let connection = self.connection(address)?;
         connection.send(words);
         let sent = connection.flush();
@@ -189,7 +193,7 @@ impl Servers {
     }
 
     /// Sends commands together, in a database. Their replies must be taken.
-    pub fn send_all<'a>(
+    pub(crate) fn send_all<'a>(
         &mut self,
         address: &Address,
         db: u64,
@@ -207,7 +211,7 @@ impl Servers {
     }
 
     /// Waits for as long as it takes.
-    pub fn reply(&mut self, address: &Address) -> Outcome<Value> {
+    pub(crate) fn reply(&mut self, address: &Address) -> Outcome<Value> {
         let start = Instant::now();
         let Some((connection, _)) = self.connections.get_mut(address) else {
             return Err(Failure::of(address, Error::Closed));

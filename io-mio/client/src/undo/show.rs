@@ -14,7 +14,7 @@ use jiff::tz::TimeZone;
 
 /// How many items are named without `--verbose`: for each action, and of those that are left alone.
 const SHOWN: u64 = 10;
-pub const KEPT_SHOWN: u64 = 100;
+pub(crate) const KEPT_SHOWN: u64 = 100;
 
 /// How many elements of a key are shown: those that are undone, and those that are left alone.
 const ELEMENTS_SHOWN: usize = 5;
@@ -32,7 +32,7 @@ fn say(text: impl std::fmt::Display) {
 }
 
 /// Lines stay lines.
-pub fn plain(text: &[u8]) -> String {
+pub(crate) fn plain(text: &[u8]) -> String {
     Vec::from_iter(text.split(|byte| *byte == b'\n').map(printable)).join("\n")
 }
 
@@ -47,7 +47,7 @@ fn clock(unix_us: u64) -> String {
 }
 
 /// The local time, and how long ago that is.
-pub fn time(unix_us: u64, now_us: u64) -> String {
+pub(crate) fn time(unix_us: u64, now_us: u64) -> String {
     let ago = match now_us.saturating_sub(unix_us) / 1_000_000 {
         seconds @ ..120 => format!("{seconds} s"),
         seconds @ ..7200 => format!("{} min", seconds / 60),
@@ -103,7 +103,7 @@ fn change(change: &Value) -> String {
 }
 
 /// The latest changes of each primary; or of the server that was named, whose ids `--change` takes.
-pub fn list(servers: &mut Servers, selection: &Selection) -> Outcome {
+pub(crate) fn list(servers: &mut Servers, selection: &Selection) -> Outcome {
     let mut asked = Vec::from_iter(servers.shards.iter().map(|shard| shard.primary.clone()));
     if let [only] = &mut asked[..] {
         *only = servers.target.address.clone();
@@ -131,7 +131,7 @@ pub fn list(servers: &mut Servers, selection: &Selection) -> Outcome {
     Ok(())
 }
 
-pub fn name(item: &Value) -> String {
+pub(crate) fn name(item: &Value) -> String {
     let mut details = vec![printable(text(
         item,
         if text(item, "kind") == b"key" {
@@ -144,7 +144,7 @@ pub fn name(item: &Value) -> String {
     format!("{} ({})", printable(text(item, "name")), details.join(", "))
 }
 
-pub fn item(item: &Value, action: &str, note: &[u8]) {
+pub(crate) fn item(item: &Value, action: &str, note: &[u8]) {
     let colon = if note.is_empty() { "" } else { ": " };
     say(format!(
         "  {action:<11} {}{colon}{}",
@@ -203,7 +203,7 @@ fn element(element: &Value, is_member: bool) -> String {
     field("note").map_or(line.clone(), |note| format!("{line} ({note})"))
 }
 
-pub fn preview(
+pub(crate) fn preview(
     servers: &mut Servers,
     plans: &Plans,
     selection: &Selection,
@@ -353,7 +353,7 @@ fn warn(plans: &Plans, selection: &Selection) {
         .for_each(|it| console::line(Tone::Warning, format!("Warning: {it}")));
 }
 
-pub fn result(
+pub(crate) fn result(
     servers: &Servers,
     plans: &Plans,
     selection: &Selection,

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 /// Returns its port. `reply` gets the number of the request, counted over all connections, and gives the bytes to send.
-pub fn serve(reply: impl Fn(usize) -> &'static str + Send + Sync + 'static) -> u16 {
+pub(crate) fn serve(reply: impl Fn(usize) -> &'static str + Send + Sync + 'static) -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     let requests = AtomicUsize::new(0);

@@ -9,7 +9,7 @@ use std::io::{Read, Seek};
 use std::process::{Child, Command, Stdio};
 
 /// Our tool, for a port of this machine; the words of `line` are separated by spaces.
-pub fn benchmark(port: u16, line: &str) -> Command {
+pub(crate) fn benchmark(port: u16, line: &str) -> Command {
     with_options(
         Command::new(reprise_tests::server::link("reprise-benchmark")),
         port,
@@ -18,7 +18,7 @@ pub fn benchmark(port: u16, line: &str) -> Command {
 }
 
 /// Redis's tool, 7.0 or newer, if there is one.
-pub fn original(port: u16, line: &str) -> Option<Command> {
+pub(crate) fn original(port: u16, line: &str) -> Option<Command> {
     let version = Command::new("redis-benchmark").arg("--version").output();
     let found = version.is_ok_and(|out| !String::from_utf8_lossy(&out.stdout).contains("Reprise"));
     have("redis-benchmark", found)
@@ -32,25 +32,25 @@ fn with_options(mut command: Command, port: u16, line: &str) -> Command {
 }
 
 /// A process that is killed if the test ends first.
-pub struct Running {
+pub(crate) struct Running {
     child: Child,
     outputs: [File; 2],
 }
 
 /// How it has ended.
 #[derive(Debug)]
-pub struct Outcome {
+pub(crate) struct Outcome {
     pub code: Option<i32>,
     pub out: String,
     pub err: String,
 }
 
-pub fn start(command: &mut Command) -> Running {
+pub(crate) fn start(command: &mut Command) -> Running {
     start_with_stdout(command, None)
 }
 
 /// Without `stdout`, the output is kept for the [`Outcome`].
-pub fn start_with_stdout(command: &mut Command, stdout: Option<Stdio>) -> Running {
+pub(crate) fn start_with_stdout(command: &mut Command, stdout: Option<Stdio>) -> Running {
     let outputs = [(); 2].map(|()| tempfile::tempfile().unwrap());
     command.stdout(stdout.unwrap_or_else(|| outputs[0].try_clone().unwrap().into()));
     command.stderr(outputs[1].try_clone().unwrap());
@@ -60,13 +60,13 @@ pub fn start_with_stdout(command: &mut Command, stdout: Option<Stdio>) -> Runnin
 
 /// Runs our tool to its end.
 #[track_caller]
-pub fn run(port: u16, line: &str) -> Outcome {
+pub(crate) fn run(port: u16, line: &str) -> Outcome {
     start(&mut benchmark(port, line)).finish()
 }
 
 impl Running {
     #[track_caller]
-    pub fn finish(mut self) -> Outcome {
+    pub(crate) fn finish(mut self) -> Outcome {
         let status = eventually(SOON * 2, "the tool ends", || self.child.try_wait().unwrap());
         let [out, err] = self.outputs.each_mut().map(|file| {
             let mut bytes = Vec::new();
@@ -88,20 +88,20 @@ impl Drop for Running {
 
 impl Outcome {
     #[track_caller]
-    pub fn succeeded(self) -> Outcome {
+    pub(crate) fn succeeded(self) -> Outcome {
         assert_eq!(self.code, Some(0), "{self:?}");
         self
     }
 
     #[track_caller]
-    pub fn failed_with(&self, text: &str) {
+    pub(crate) fn failed_with(&self, text: &str) {
         let as_expected = self.code == Some(1) && self.err.contains(text);
         assert!(as_expected, "no {text:?} in {self:?}");
     }
 
     /// A column of the last line of CSV.
     #[track_caller]
-    pub fn figure(&self, column: &str) -> f64 {
+    pub(crate) fn figure(&self, column: &str) -> f64 {
         let cells = |line: Option<&str>| line.unwrap().replace('"', "");
         let (names, values) = (
             cells(self.out.lines().next()),
@@ -114,7 +114,7 @@ impl Outcome {
 }
 
 /// How often each command was called.
-pub fn all_calls(server: &Server) -> BTreeMap<String, u64> {
+pub(crate) fn all_calls(server: &Server) -> BTreeMap<String, u64> {
     let info = server.ok("INFO commandstats").text();
     let entry = |line: &str| {
         let (name, rest) = line.strip_prefix("cmdstat_")?.split_once(":calls=")?;
@@ -123,11 +123,11 @@ pub fn all_calls(server: &Server) -> BTreeMap<String, u64> {
     info.lines().filter_map(entry).collect()
 }
 
-pub fn calls(server: &Server, command: &str) -> u64 {
+pub(crate) fn calls(server: &Server, command: &str) -> u64 {
     all_calls(server).get(command).copied().unwrap_or(0)
 }
 
-pub fn keys(server: &Server) -> Vec<String> {
+pub(crate) fn keys(server: &Server) -> Vec<String> {
     let keys = server.ok("KEYS *").items();
     let mut keys: Vec<String> = keys.iter().map(|key| key.text()).collect();
     keys.sort();
@@ -136,7 +136,7 @@ pub fn keys(server: &Server) -> Vec<String> {
 
 /// An output without its progress and with `#` for the digits that vary. Equal lines in a row, as the distributions
 /// then have them, count as one.
-pub fn shape(output: &str) -> Vec<String> {
+pub(crate) fn shape(output: &str) -> Vec<String> {
     let results = output.split('\n').flat_map(|line| line.rsplit('\r').next());
     let mut lines: Vec<String> = results.map(mask).collect();
     lines.dedup_by(|a, b| a == b && a.contains('%'));

@@ -6,22 +6,22 @@ use std::net::{TcpListener, TcpStream};
 use std::thread;
 
 /// What the mock does after a command.
-pub enum Answer {
+pub(crate) enum Answer {
     Send(Vec<u8>),
     SendAndClose(Vec<u8>),
 }
 
-pub fn send(bytes: impl AsRef<[u8]>) -> Answer {
+pub(crate) fn send(bytes: impl AsRef<[u8]>) -> Answer {
     Answer::Send(bytes.as_ref().into())
 }
 
-pub fn send_and_close(bytes: impl AsRef<[u8]>) -> Answer {
+pub(crate) fn send_and_close(bytes: impl AsRef<[u8]>) -> Answer {
     Answer::SendAndClose(bytes.as_ref().into())
 }
 
 /// Serves one connection after the other until the tests end, and returns its port. `answer` gets that port and each
 /// command, with spaces between its words.
-pub fn serve(mut answer: impl FnMut(u16, &str) -> Answer + Send + 'static) -> u16 {
+pub(crate) fn serve(mut answer: impl FnMut(u16, &str) -> Answer + Send + 'static) -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     thread::spawn(move || {

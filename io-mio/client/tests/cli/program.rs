@@ -12,32 +12,32 @@ use std::{env, fs};
 use tempfile::TempDir;
 
 /// The tool under test.
-pub fn tool() -> Command {
+pub(crate) fn tool() -> Command {
     Command::new(reprise_tests::server::link("reprise-cli"))
 }
 
 /// Has a command run without settings from the environment of the tests.
-pub fn isolated(mut command: Command, home: &Path) -> Command {
+pub(crate) fn isolated(mut command: Command, home: &Path) -> Command {
     command.env_clear().env("HOME", home);
     command
 }
 
 /// The arguments, environment and input of a run.
 #[derive(Clone, Debug, Default)]
-pub struct Call {
+pub(crate) struct Call {
     args: Vec<OsString>,
     variables: Vec<(&'static str, String)>,
     input: Vec<u8>,
 }
 
 /// A call to the server on this port, with arguments that are separated by spaces.
-pub fn cli(port: u16, args: &str) -> Call {
+pub(crate) fn cli(port: u16, args: &str) -> Call {
     Call::default().args(&format!("-p {port} {args}"))
 }
 
 /// What a run has left.
 #[derive(Debug)]
-pub struct Outcome {
+pub(crate) struct Outcome {
     pub code: Option<i32>,
     pub bytes: Vec<u8>,
     pub out: String,
@@ -45,33 +45,33 @@ pub struct Outcome {
 }
 
 impl Call {
-    pub fn args(self, args: &str) -> Call {
+    pub(crate) fn args(self, args: &str) -> Call {
         args.split_whitespace().fold(self, Call::arg)
     }
 
-    pub fn arg(mut self, arg: impl AsRef<OsStr>) -> Call {
+    pub(crate) fn arg(mut self, arg: impl AsRef<OsStr>) -> Call {
         self.args.push(arg.as_ref().into());
         self
     }
 
-    pub fn env(mut self, name: &'static str, value: &str) -> Call {
+    pub(crate) fn env(mut self, name: &'static str, value: &str) -> Call {
         self.variables.push((name, value.into()));
         self
     }
 
-    pub fn input(mut self, bytes: impl AsRef<[u8]>) -> Call {
+    pub(crate) fn input(mut self, bytes: impl AsRef<[u8]>) -> Call {
         self.input = bytes.as_ref().into();
         self
     }
 
     /// Runs the tool to its end.
-    pub fn run(&self) -> Outcome {
+    pub(crate) fn run(&self) -> Outcome {
         self.launch(tool(), false).finish()
     }
 
     /// The output of a run that must succeed.
     #[track_caller]
-    pub fn ok(&self) -> String {
+    pub(crate) fn ok(&self) -> String {
         let outcome = self.run();
         assert_eq!(outcome.code, Some(0), "{outcome:?}");
         outcome.out
@@ -79,26 +79,26 @@ impl Call {
 
     /// The error output of a run that must exit with 1.
     #[track_caller]
-    pub fn fails(&self) -> String {
+    pub(crate) fn fails(&self) -> String {
         let outcome = self.run();
         assert_eq!(outcome.code, Some(1), "{outcome:?}");
         outcome.err
     }
 
     /// Starts the tool with a stdin that stays open.
-    pub fn start(&self) -> Running {
+    pub(crate) fn start(&self) -> Running {
         self.launch(tool(), true)
     }
 
     /// Runs the tool and each redis-cli, whose output and exit code must be the same.
     #[track_caller]
-    pub fn compare(&self) -> Outcome {
+    pub(crate) fn compare(&self) -> Outcome {
         self.compare_with(|_| true)
     }
 
     /// Like `compare`, only with the releases, as major and minor version, that behave as 8.0 does here.
     #[track_caller]
-    pub fn compare_with(&self, counts: impl Fn([u32; 2]) -> bool) -> Outcome {
+    pub(crate) fn compare_with(&self, counts: impl Fn([u32; 2]) -> bool) -> Outcome {
         let ours = self.run();
         let peers: Vec<_> = (peers().iter())
             .filter(|(version, _)| counts(*version))
@@ -142,11 +142,11 @@ impl Call {
 }
 
 /// A child that is killed when it is dropped.
-pub struct Process(pub Child);
+pub(crate) struct Process(pub Child);
 
 impl Process {
     #[track_caller]
-    pub fn exit_code(&mut self) -> Option<i32> {
+    pub(crate) fn exit_code(&mut self) -> Option<i32> {
         eventually(SOON, "the tool ends", || self.0.try_wait().unwrap()).code()
     }
 }
@@ -159,38 +159,38 @@ impl Drop for Process {
 }
 
 /// A run whose output goes to files.
-pub struct Running {
+pub(crate) struct Running {
     process: Process,
     stdin: Option<ChildStdin>,
     dir: TempDir,
 }
 
 impl Running {
-    pub fn write(&mut self, text: &str) {
+    pub(crate) fn write(&mut self, text: &str) {
         let stdin = self.stdin.as_mut().unwrap();
         stdin.write_all(text.as_bytes()).unwrap();
     }
 
     /// Waits until stdout contains the text, and returns all of it.
     #[track_caller]
-    pub fn expect(&self, text: &str) -> String {
+    pub(crate) fn expect(&self, text: &str) -> String {
         until(SOON, text, || self.read("out").contains(text));
         self.read("out")
     }
 
     #[track_caller]
-    pub fn expect_error(&self, text: &str) {
+    pub(crate) fn expect_error(&self, text: &str) {
         until(SOON, text, || self.read("err").contains(text));
     }
 
-    pub fn interrupt(&self) {
+    pub(crate) fn interrupt(&self) {
         let pid = rustix::process::Pid::from_child(&self.process.0);
         rustix::process::kill_process(pid, rustix::process::Signal::INT).unwrap();
     }
 
     /// Closes stdin and waits for the end.
     #[track_caller]
-    pub fn finish(mut self) -> Outcome {
+    pub(crate) fn finish(mut self) -> Outcome {
         self.stdin = None;
         Outcome {
             code: self.process.exit_code(),

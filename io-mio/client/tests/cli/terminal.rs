@@ -11,7 +11,7 @@ use std::io::{Read, Write};
 use std::path::Path;
 use std::process::Command;
 
-pub struct Terminal {
+pub(crate) struct Terminal {
     pub process: Process,
     master: File,
     /// The output after the last text that was expected.
@@ -20,7 +20,7 @@ pub struct Terminal {
 
 impl Terminal {
     /// Starts the tool as the leader of a session, so that Ctrl-C reaches it as a signal.
-    pub fn open(port: u16, args: &str, home: &Path) -> Terminal {
+    pub(crate) fn open(port: u16, args: &str, home: &Path) -> Terminal {
         let master =
             openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC).unwrap();
         grantpt(&master).and_then(|()| unlockpt(&master)).unwrap();
@@ -55,18 +55,18 @@ impl Terminal {
         }
     }
 
-    pub fn echoes(&self) -> bool {
+    pub(crate) fn echoes(&self) -> bool {
         let modes = tcgetattr(&self.master).unwrap().local_modes;
         modes.contains(LocalModes::ECHO)
     }
 
-    pub fn press(&mut self, keys: &str) {
+    pub(crate) fn press(&mut self, keys: &str) {
         self.master.write_all(keys.as_bytes()).unwrap();
     }
 
     /// Waits for the text, and returns what came before it.
     #[track_caller]
-    pub fn expect(&mut self, text: &str) -> String {
+    pub(crate) fn expect(&mut self, text: &str) -> String {
         loop {
             let unread = String::from_utf8_lossy(&self.unread).into_owned();
             if let Some((before, after)) = unread.split_once(text) {
@@ -86,7 +86,7 @@ impl Terminal {
 
     /// Waits until the editor takes keys (it turns on bracketed paste then), and returns its prompt.
     #[track_caller]
-    pub fn prompt(&mut self) -> String {
+    pub(crate) fn prompt(&mut self) -> String {
         self.expect("\x1b[?2004h");
         self.expect("\x1b[K");
         self.expect("> ")
@@ -94,7 +94,7 @@ impl Terminal {
 
     /// Enters a line at the next prompt, and returns that prompt.
     #[track_caller]
-    pub fn enter(&mut self, line: &str) -> String {
+    pub(crate) fn enter(&mut self, line: &str) -> String {
         let prompt = self.prompt();
         self.press(&format!("{line}\r"));
         self.expect("\x1b[?2004l");

@@ -8,7 +8,7 @@ use std::os::unix::fs::PermissionsExt;
 use tempfile::TempDir;
 
 /// 100 commands of 50 KB with replies as long: more than sockets buffer.
-pub fn bulky_commands() -> Vec<u8> {
+pub(crate) fn bulky_commands() -> Vec<u8> {
     resp::command(&["ECHO", &"x".repeat(50_000)]).repeat(100)
 }
 

@@ -9,17 +9,17 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 /// The keys that [`Cluster::fill`] writes.
-pub const KEYS: usize = 300;
+pub(crate) const KEYS: usize = 300;
 
 /// The program under test.
-pub fn tool() -> Command {
+pub(crate) fn tool() -> Command {
     let mut command = Command::new(reprise_tests::server::link("reprise-cli"));
     command.env_remove("REDISCLI_CLUSTER_YES");
     command
 }
 
 /// The real one, if it is on the path.
-pub fn redis_cli() -> Option<Command> {
+pub(crate) fn redis_cli() -> Option<Command> {
     let mut command = Command::new("redis-cli");
     // Otherwise it writes colours, also to a pipe.
     command.env("TERM", "dumb");
@@ -28,7 +28,7 @@ pub fn redis_cli() -> Option<Command> {
 
 /// What a program has left.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Run {
+pub(crate) struct Run {
     pub code: Option<i32>,
     pub out: String,
     pub err: String,
@@ -36,7 +36,7 @@ pub struct Run {
 
 impl Run {
     /// Runs `--cluster` with the words of the line, and this input.
-    pub fn of(mut program: Command, line: &str, input: &str) -> Run {
+    pub(crate) fn of(mut program: Command, line: &str, input: &str) -> Run {
         program.arg("--cluster").args(line.split_whitespace());
         let piped = program.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = piped.stderr(Stdio::piped()).spawn().unwrap();
@@ -50,71 +50,71 @@ impl Run {
     }
 
     #[track_caller]
-    pub fn succeeds(self) -> Run {
+    pub(crate) fn succeeds(self) -> Run {
         assert_eq!(self.code, Some(0), "{}{}", self.out, self.err);
         self
     }
 
     #[track_caller]
-    pub fn fails(self) -> Run {
+    pub(crate) fn fails(self) -> Run {
         assert_eq!(self.code, Some(1), "{}{}", self.out, self.err);
         self
     }
 
     #[track_caller]
-    pub fn says(self, text: &str) -> Run {
+    pub(crate) fn says(self, text: &str) -> Run {
         let all = format!("{}{}", self.out, self.err);
         assert!(all.contains(text), "no {text:?} in:\n{all}");
         self
     }
 }
 
-pub fn run(line: &str) -> Run {
+pub(crate) fn run(line: &str) -> Run {
     Run::of(tool(), line, "")
 }
 
-pub fn address(node: &Server) -> String {
+pub(crate) fn address(node: &Server) -> String {
     format!("127.0.0.1:{}", node.port())
 }
 
-pub fn id(node: &Server) -> String {
+pub(crate) fn id(node: &Server) -> String {
     node.ok("CLUSTER MYID").text()
 }
 
-pub fn size(node: &Server) -> usize {
+pub(crate) fn size(node: &Server) -> usize {
     node.ok("DBSIZE").int().unwrap() as usize
 }
 
 /// The node's own line of CLUSTER NODES.
-pub fn own_line(node: &Server) -> String {
+pub(crate) fn own_line(node: &Server) -> String {
     let nodes = node.ok("CLUSTER NODES").text();
     let own = nodes.lines().find(|line| line.contains("myself"));
     own.unwrap().into()
 }
 
 /// The node's slots and its marks, as it lists them.
-pub fn slots(node: &Server) -> String {
+pub(crate) fn slots(node: &Server) -> String {
     let line = own_line(node);
     line.split(' ').skip(8).collect::<Vec<_>>().join(" ")
 }
 
-pub fn start_node(launch: Launch) -> Server {
+pub(crate) fn start_node(launch: Launch) -> Server {
     start(launch.set("cluster-enabled", "yes"))
 }
 
 /// Also for a server with a password, whose NOAUTH hides from `Launch::start` that it is still loading.
-pub fn start(launch: Launch) -> Server {
+pub(crate) fn start(launch: Launch) -> Server {
     let server = launch.start();
     until(SOON, "it has loaded", || !server.run("DBSIZE").is_error());
     server
 }
 
 /// Reprise, Redis and Valkey; Reprise stands in for those that this machine lacks.
-pub fn mixed() -> [Launch; 3] {
+pub(crate) fn mixed() -> [Launch; 3] {
     [Some(subject()), oracle(), peers::valkey()].map(|launch| launch.unwrap_or_else(subject))
 }
 
-pub struct Cluster {
+pub(crate) struct Cluster {
     pub nodes: Vec<Server>,
     /// What the tool needs to log in.
     pub options: String,
@@ -124,7 +124,7 @@ pub struct Cluster {
 
 impl Cluster {
     /// Nodes that have not met.
-    pub fn start(launches: impl IntoIterator<Item = Launch>) -> Cluster {
+    pub(crate) fn start(launches: impl IntoIterator<Item = Launch>) -> Cluster {
         Cluster {
             nodes: launches.into_iter().map(start_node).collect(),
             options: String::new(),
@@ -133,13 +133,13 @@ impl Cluster {
     }
 
     /// Three primaries of Reprise, with keys.
-    pub fn small() -> Cluster {
+    pub(crate) fn small() -> Cluster {
         Cluster::start([(); 3].map(|()| subject())).create(0)
     }
 
     /// Creates the cluster, and fills it. The first nodes are the primaries, in the order of their slots.
     #[track_caller]
-    pub fn create(mut self, replicas: usize) -> Cluster {
+    pub(crate) fn create(mut self, replicas: usize) -> Cluster {
         let line = format!("create @all --cluster-replicas {replicas} --cluster-yes");
         self.run(&line).succeeds();
         self.fill();
@@ -147,7 +147,7 @@ impl Cluster {
     }
 
     /// Replaces `@n` by the address of a node, `#n` by its ID and `@all` by all addresses.
-    pub fn expand(&self, text: &str) -> String {
+    pub(crate) fn expand(&self, text: &str) -> String {
         let all: Vec<String> = self.nodes.iter().map(address).collect();
         let mut text = text.replace("@all", &all.join(" "));
         for (n, node) in self.nodes.iter().enumerate() {
@@ -159,22 +159,22 @@ impl Cluster {
         text
     }
 
-    pub fn run(&self, line: &str) -> Run {
+    pub(crate) fn run(&self, line: &str) -> Run {
         self.answer(line, "")
     }
 
-    pub fn answer(&self, line: &str, input: &str) -> Run {
+    pub(crate) fn answer(&self, line: &str, input: &str) -> Run {
         let line = format!("{} {}", self.expand(line), self.options);
         Run::of(tool(), &line, &self.expand(input))
     }
 
     /// Sends a command to a node; it must succeed.
     #[track_caller]
-    pub fn on(&self, node: usize, line: &str) -> Value {
+    pub(crate) fn on(&self, node: usize, line: &str) -> Value {
         self.nodes[node].ok(&self.expand(line))
     }
 
-    pub fn fill(&mut self) {
+    pub(crate) fn fill(&mut self) {
         let mut conns = self.primaries();
         for n in 0..KEYS {
             let (key, value) = (format!("key:{n}"), format!("value{n}"));
@@ -186,7 +186,7 @@ impl Cluster {
 
     /// Each key can be read with its value, and there are no others.
     #[track_caller]
-    pub fn assert_keys(&self) {
+    pub(crate) fn assert_keys(&self) {
         let mut conns = self.primaries();
         until(SOON, "all primaries serve", || {
             let info = |conn: &mut Conn| conn.ok("CLUSTER INFO").text();
@@ -205,7 +205,7 @@ impl Cluster {
 
     /// The tool finds nothing wrong, and all keys are there.
     #[track_caller]
-    pub fn assert_sound(&self) {
+    pub(crate) fn assert_sound(&self) {
         self.run("check @0").succeeds();
         self.assert_keys();
     }
@@ -218,13 +218,13 @@ impl Cluster {
 
     /// Writes a key on a node that owns or imports its slot, and expects it from then on.
     #[track_caller]
-    pub fn put(&mut self, node: usize, key: &str, value: &str) {
+    pub(crate) fn put(&mut self, node: usize, key: &str, value: &str) {
         self.asking(node, &format!("SET {key} {value}"));
         self.expected.insert(key.into(), value.into());
     }
 
     #[track_caller]
-    pub fn asking(&self, node: usize, line: &str) -> Value {
+    pub(crate) fn asking(&self, node: usize, line: &str) -> Value {
         let mut conn = self.nodes[node].conn();
         conn.ok("ASKING");
         conn.ok(line)
@@ -232,19 +232,19 @@ impl Cluster {
 
     /// Leaves a key on a node that does not own its slot, and no mark.
     #[track_caller]
-    pub fn put_stray(&mut self, node: usize, owner: usize, key: &str, value: &str) {
+    pub(crate) fn put_stray(&mut self, node: usize, owner: usize, key: &str, value: &str) {
         let slot = self.slot(key);
         self.on(node, &format!("CLUSTER SETSLOT {slot} IMPORTING #{owner}"));
         self.put(node, key, value);
         self.on(node, &format!("CLUSTER SETSLOT {slot} STABLE"));
     }
 
-    pub fn slot(&self, key: &str) -> i64 {
+    pub(crate) fn slot(&self, key: &str) -> i64 {
         self.on(0, &format!("CLUSTER KEYSLOT {key}")).int().unwrap()
     }
 
     /// Hash tags in different slots of the first of three primaries, in which `fill` has written nothing.
-    pub fn free_tags(&self, count: usize) -> Vec<(String, i64)> {
+    pub(crate) fn free_tags(&self, count: usize) -> Vec<(String, i64)> {
         let mut conn = self.nodes[0].conn();
         let mut tags = BTreeMap::new();
         for tag in (0..).map(|n| format!("{{t{n}}}")) {

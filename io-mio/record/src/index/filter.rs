@@ -17,27 +17,27 @@ pub(crate) struct Token(pub u64);
 
 impl Token {
     /// A key that is written, or that is in the snapshot; in any database.
-    pub fn key(name: &[u8]) -> Token {
+    pub(crate) fn key(name: &[u8]) -> Token {
         Token(xxh3_64_with_seed(name, 0))
     }
 
     /// A key that is written with what another has.
-    pub fn dependent_key(name: &[u8]) -> Token {
+    pub(crate) fn dependent_key(name: &[u8]) -> Token {
         Token(xxh3_64_with_seed(name, 1))
     }
 
     /// The name of a command, function or script, in any case.
-    pub fn command(name: &[u8]) -> Token {
+    pub(crate) fn command(name: &[u8]) -> Token {
         Token(xxh3_64_with_seed(&name.to_ascii_lowercase(), 2))
     }
 
     /// An author's address, host, name or user.
-    pub fn author(word: &[u8]) -> Token {
+    pub(crate) fn author(word: &[u8]) -> Token {
         Token(xxh3_64_with_seed(word, 3))
     }
 
     /// An author's id.
-    pub fn author_id(id: u64) -> Token {
+    pub(crate) fn author_id(id: u64) -> Token {
         Token(xxh3_64_with_seed(&id.to_le_bytes(), 4))
     }
 
@@ -64,14 +64,14 @@ impl Default for Builder {
 
 impl Builder {
     #[inline]
-    pub fn add(&mut self, token: Token) {
+    pub(crate) fn add(&mut self, token: Token) {
         let (word, bits) = (&mut self.words[token.0 as usize % WORDS], token.bits());
         self.tokens += usize::from(*word & bits != bits);
         *word |= bits;
     }
 
     /// The filter as a file has it.
-    pub fn finish(mut self) -> Vec<u8> {
+    pub(crate) fn finish(mut self) -> Vec<u8> {
         let needed = (self.tokens * TOKEN_BITS).div_ceil(64).max(1);
         while self.words.len() / 2 >= needed {
             let upper = self.words.split_off(self.words.len() / 2);

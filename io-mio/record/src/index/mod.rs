@@ -28,17 +28,17 @@ pub(crate) const SEGMENT_BYTES: usize = if cfg!(test) { 2 << 10 } else { 256 << 
 /// What some change in a segment does. These are bits.
 pub(crate) mod has {
     /// The change is what a client has asked for.
-    pub const REQUEST: u8 = 1;
+    pub(crate) const REQUEST: u8 = 1;
     /// The change changes all keys of a database.
-    pub const WHOLESALE: u8 = 1 << 1;
+    pub(crate) const WHOLESALE: u8 = 1 << 1;
     /// The change changes functions, or the definitions of indexes.
-    pub const DEFINITION: u8 = 1 << 2;
+    pub(crate) const DEFINITION: u8 = 1 << 2;
     /// The change writes a key that depends on another.
-    pub const SOURCE: u8 = 1 << 3;
+    pub(crate) const SOURCE: u8 = 1 << 3;
     /// The change may link keys.
-    pub const LINK: u8 = 1 << 4;
+    pub(crate) const LINK: u8 = 1 << 4;
     /// The change is FLUSHALL or FLUSHDB.
-    pub const FLUSH: u8 = 1 << 5;
+    pub(crate) const FLUSH: u8 = 1 << 5;
 }
 
 /// Changes. The first can be decoded without those before it.
@@ -124,7 +124,7 @@ pub(crate) struct Index {
 
 impl Index {
     /// Reads the index of a file whose header was just read.
-    pub fn read(blocks: &mut Blocks) -> Index {
+    pub(crate) fn read(blocks: &mut Blocks) -> Index {
         let first = blocks.position;
         let (mut entries, rest) = read_chain(blocks).unwrap_or((Vec::new(), first));
         let mut index = Index::default();
@@ -173,12 +173,12 @@ impl Index {
     }
 
     /// The number of changes.
-    pub fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         (self.changes.last()).map_or(0, |last| last.before.saturating_add(last.count))
     }
 
     /// Whether any change [`has`] this bit.
-    pub fn has(&self, bit: u8) -> bool {
+    pub(crate) fn has(&self, bit: u8) -> bool {
         self.changes.iter().any(|it| it.has & bit != 0)
     }
 

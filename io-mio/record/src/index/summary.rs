@@ -24,7 +24,7 @@ pub(super) struct Summary {
 
 impl Summary {
     /// An empty summary that begins after `before` changes, at this position.
-    pub fn after(before: u64, position: u64) -> Summary {
+    pub(crate) fn after(before: u64, position: u64) -> Summary {
         Summary {
             segment: ChangeSegment {
                 range: position..position,
@@ -41,12 +41,12 @@ impl Summary {
     }
 
     /// The number of changes in the file.
-    pub fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         self.segment.before.saturating_add(self.segment.count)
     }
 
     /// Adds a piece of the change log.
-    pub fn add(&mut self, piece: &[u8], is_masked: bool) -> Result<(), Malformed> {
+    pub(crate) fn add(&mut self, piece: &[u8], is_masked: bool) -> Result<(), Malformed> {
         let (mut log, mut change) = (Reader(piece), Change::default());
         let mut footprint = Footprint::default();
         self.segment.len += piece.len() as u64;

@@ -39,7 +39,7 @@ struct Keys {
 
 impl IndexedFile {
     /// Writes the header to an empty file.
-    pub fn new(mut file: File, header: &Header) -> io::Result<IndexedFile> {
+    pub(crate) fn new(mut file: File, header: &Header) -> io::Result<IndexedFile> {
         let beginning = [MAGIC, &file::pointer(0), &file::reach(0, 0)].concat();
         file.write_all(&beginning)?;
         let (mut encoder, encoded) = (Encoder::default(), postcard::to_vec(header));
@@ -58,14 +58,14 @@ impl IndexedFile {
     }
 
     /// Appends a block about which the index says nothing. Returns its position.
-    pub fn append(&mut self, kind: Kind, content: &[u8]) -> io::Result<u64> {
+    pub(crate) fn append(&mut self, kind: Kind, content: &[u8]) -> io::Result<u64> {
         let position = self.bytes;
         self.bytes += self.encoder.write(&self.file, kind, content)?;
         Ok(position)
     }
 
     /// Appends a piece of the change log. One that stands alone begins a segment.
-    pub fn append_changes(&mut self, piece: &[u8]) -> io::Result<()> {
+    pub(crate) fn append_changes(&mut self, piece: &[u8]) -> io::Result<()> {
         if changes::stands_alone(piece) {
             self.end_changes()?;
         }
@@ -76,27 +76,27 @@ impl IndexedFile {
     }
 
     /// Says that the file with this number continues from here. The next changes must stand alone.
-    pub fn hand_over(&mut self, number: u64) -> io::Result<()> {
+    pub(crate) fn hand_over(&mut self, number: u64) -> io::Result<()> {
         self.append(Kind::Handover, &number.to_le_bytes())?;
         let after = self.changes.count();
         self.append_entry(&Entry::Handover { after, number })
     }
 
     /// Says that no calls follow, although changes may.
-    pub fn end_inputs(&mut self, unix_us: u64) -> io::Result<()> {
+    pub(crate) fn end_inputs(&mut self, unix_us: u64) -> io::Result<()> {
         let after = self.changes.count();
         self.append_entry(&Entry::InputsEnd(InputsEnd { after, unix_us }))
     }
 
     /// Begins a snapshot of the data after the last change.
-    pub fn begin_snapshot(&mut self) -> io::Result<()> {
+    pub(crate) fn begin_snapshot(&mut self) -> io::Result<()> {
         (self.keys, self.snapshot_bytes) = (Keys::default(), 0);
         let after = self.changes.count();
         self.append_entry(&Entry::SnapshotBegin { after })
     }
 
     /// Appends a part of the snapshot, in which keys begin at these positions.
-    pub fn append_snapshot(&mut self, part: &[u8], starts: &[usize]) -> io::Result<()> {
+    pub(crate) fn append_snapshot(&mut self, part: &[u8], starts: &[usize]) -> io::Result<()> {
         if part.is_empty() {
             return Ok(());
         }
@@ -124,20 +124,20 @@ impl IndexedFile {
     }
 
     /// The snapshot is complete.
-    pub fn end_snapshot(&mut self) -> io::Result<()> {
+    pub(crate) fn end_snapshot(&mut self) -> io::Result<()> {
         self.end_keys()?;
         self.append(Kind::SnapshotEnd, &[])?;
         self.append_entry(&Entry::SnapshotEnd)
     }
 
     /// Says that it has all changes up to this Unix time.
-    pub fn reach(&mut self, unix_us: u64) -> io::Result<()> {
+    pub(crate) fn reach(&mut self, unix_us: u64) -> io::Result<()> {
         let position = (MAGIC.len() + file::POINTER_BYTES) as u64;
         (self.file).write_all_at(&file::reach(unix_us, self.bytes), position)
     }
 
     /// Completes the index.
-    pub fn finish(mut self) -> io::Result<File> {
+    pub(crate) fn finish(mut self) -> io::Result<File> {
         self.end_changes()?;
         Ok(self.file)
     }

@@ -178,7 +178,7 @@ pub(super) fn any_target<'a>(
 
 impl Filter {
     /// Whether [`Filter::keys`] and [`Filter::db`] let a target pass.
-    pub fn has_target(&self, target: Target<'_>) -> bool {
+    pub(crate) fn has_target(&self, target: Target<'_>) -> bool {
         let has_db = |db| self.db.is_none_or(|wanted| wanted == db);
         match target {
             Target::Key(key) => {
@@ -229,7 +229,7 @@ pub(super) struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    pub fn new(filter: &'a Filter) -> Search<'a> {
+    pub(crate) fn new(filter: &'a Filter) -> Search<'a> {
         let authors = [&filter.client, &filter.user].into_iter().flatten();
         let commands = [&filter.function, &filter.command].into_iter().flatten();
         let origin = (authors.map(|it| Token::author(it)))
@@ -258,7 +258,7 @@ impl<'a> Search<'a> {
     }
 
     /// Visits what it finds among the changes of a span with these numbers. False if the visitor has stopped.
-    pub fn run(
+    pub(crate) fn run(
         &self,
         past: &Past,
         span: &Span,

@@ -37,7 +37,7 @@ const BITS: Range<u64> = 1 << 16..1 << 28;
 pub(super) struct Share(Range<usize>);
 
 impl Share {
-    pub fn has(&self, name: &[u8]) -> bool {
+    pub(crate) fn has(&self, name: &[u8]) -> bool {
         self.0.contains(&bucket(name))
     }
 }
@@ -64,7 +64,10 @@ pub(super) struct Shares {
 
 impl Shares {
     /// The shares of some keys.
-    pub fn of(stretch: &mut Stretch<'_>, selection: &Selection<'_>) -> Result<Vec<Share>, Error> {
+    pub(crate) fn of(
+        stretch: &mut Stretch<'_>,
+        selection: &Selection<'_>,
+    ) -> Result<Vec<Share>, Error> {
         // If all keys would fit together, the files need not be read to find that these do.
         let records = stretch.base.snapshot().segments.iter().map(|it| it.len);
         let all_bytes: u64 = records

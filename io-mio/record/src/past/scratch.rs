@@ -42,7 +42,12 @@ pub(super) struct Stretch<'a> {
 
 impl<'a> Stretch<'a> {
     /// From a snapshot to the change with this number.
-    pub fn new(past: &'a Past, span: &'a Span, base: Base, last: u64) -> Result<Self, Error> {
+    pub(crate) fn new(
+        past: &'a Past,
+        span: &'a Span,
+        base: Base,
+        last: u64,
+    ) -> Result<Self, Error> {
         let numbers = base.snapshot().after.saturating_add(1)..last.saturating_add(1);
         if base.snapshot().after > last {
             return Err(span.no_values());
@@ -58,7 +63,7 @@ impl<'a> Stretch<'a> {
     }
 
     /// The selected keys as they are at the end; `None` if the observer has stopped.
-    pub fn play(
+    pub(crate) fn play(
         &mut self,
         mut selection: Selection<'_>,
         observer: Observer<'_>,

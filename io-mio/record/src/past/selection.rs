@@ -43,7 +43,7 @@ pub(super) struct Selection<'a> {
 
 impl<'a> Selection<'a> {
     /// Selects the `keys` that pass a test.
-    pub fn of_group(
+    pub(crate) fn of_group(
         keys: &'a Keys,
         test: impl Fn(&[u8]) -> bool + 'a,
         until: Position,
@@ -56,7 +56,7 @@ impl<'a> Selection<'a> {
     }
 
     /// Returns whether that is news.
-    pub fn add(&mut self, name: &[u8], until: Position) -> bool {
+    pub(crate) fn add(&mut self, name: &[u8], until: Position) -> bool {
         let is_news = self.until(name) < Some(until);
         if is_news && self.names.insert(name.into(), until).is_none() {
             (self.tokens).push([Token::key(name), Token::dependent_key(name)]);
@@ -64,7 +64,7 @@ impl<'a> Selection<'a> {
         is_news
     }
 
-    pub fn add_prefix(&mut self, prefix: &[u8], until: Position) {
+    pub(crate) fn add_prefix(&mut self, prefix: &[u8], until: Position) {
         match self.prefixes.iter_mut().find(|(known, _)| known == prefix) {
             Some((_, known)) => *known = until.max(*known),
             None => self.prefixes.push((prefix.into(), until)),
@@ -72,7 +72,7 @@ impl<'a> Selection<'a> {
     }
 
     /// The last command that has to be applied to a key; `None` if it is not selected.
-    pub fn until(&self, name: &[u8]) -> Option<Position> {
+    pub(crate) fn until(&self, name: &[u8]) -> Option<Position> {
         let prefixes = self.prefixes.iter().filter(|it| name.starts_with(&it.0));
         let in_group = self.group.as_ref().filter(|(has, _)| has(name));
         (self.names.get(name).copied())
@@ -80,17 +80,21 @@ impl<'a> Selection<'a> {
             .max(in_group.map(|it| it.1))
     }
 
-    pub fn needs(&self, name: &[u8], position: Position) -> bool {
+    pub(crate) fn needs(&self, name: &[u8], position: Position) -> bool {
         self.until(name) >= Some(position)
     }
 
     /// True only if an effect writes none of the keys. For most commands that is told without taking them apart.
-    pub fn is_beside(&self, effect: &Effect<'_>) -> bool {
+    pub(crate) fn is_beside(&self, effect: &Effect<'_>) -> bool {
         of_simple(effect.request).is_some_and(|(.., name)| self.until(name).is_none())
     }
 
     /// False if a segment has none of the keys; or, with `as_dependent`, writes none of them with what another key has.
-    pub fn may_be_in(&self, as_dependent: bool, read_filter: impl FnOnce() -> Vec<u8>) -> bool {
+    pub(crate) fn may_be_in(
+        &self,
+        as_dependent: bool,
+        read_filter: impl FnOnce() -> Vec<u8>,
+    ) -> bool {
         if !self.is_listed() || self.tokens.is_empty() {
             return !self.is_listed();
         }
@@ -98,7 +102,7 @@ impl<'a> Selection<'a> {
         (self.tokens.iter()).any(|tokens| may_have(&filter, tokens[usize::from(as_dependent)]))
     }
 
-    pub fn prefilter(&self) -> Prefilter {
+    pub(crate) fn prefilter(&self) -> Prefilter {
         if self.has_definitions {
             return Prefilter::default();
         }
@@ -111,7 +115,7 @@ impl<'a> Selection<'a> {
     }
 
     /// The number of its keys, if it has only those that it names.
-    pub fn listed_count(&self) -> Option<usize> {
+    pub(crate) fn listed_count(&self) -> Option<usize> {
         self.is_listed().then_some(self.names.len())
     }
 
@@ -126,7 +130,7 @@ pub(super) struct Prefilter(Option<Vec<Finder<'static>>>);
 
 impl Prefilter {
     /// For the keys with these names, and those that begin so.
-    pub fn new<'a>(
+    pub(crate) fn new<'a>(
         names: impl IntoIterator<Item = &'a [u8]>,
         prefixes: impl IntoIterator<Item = &'a [u8]>,
     ) -> Prefilter {
@@ -137,13 +141,13 @@ impl Prefilter {
         Prefilter(is_useful.then(|| all.iter().map(|it| Finder::new(it).into_owned()).collect()))
     }
 
-    pub fn may_concern(&self, segment: &ChangeSegment, effect: &Effect<'_>) -> bool {
+    pub(crate) fn may_concern(&self, segment: &ChangeSegment, effect: &Effect<'_>) -> bool {
         (self.finders(segment))
             .is_none_or(|all| all.iter().any(|it| it.find(effect.request).is_some()))
     }
 
     /// Where the keys end in a segment's bytes, in order; `None` if any change may concern them.
-    pub fn positions(&self, segment: &ChangeSegment, bytes: &[u8]) -> Option<Vec<usize>> {
+    pub(crate) fn positions(&self, segment: &ChangeSegment, bytes: &[u8]) -> Option<Vec<usize>> {
         let all = self.finders(segment)?.iter();
         let mut positions = Vec::from_iter(
             all.flat_map(|it| it.find_iter(bytes).map(|at| at + it.needle().len() - 1)),

@@ -37,7 +37,7 @@ type Visitor<'a> = &'a mut dyn FnMut(Piece<'_>) -> Result<bool, Error>;
 
 impl Base {
     /// Visits the keys in the segments that may have any of interest.
-    pub fn visit(
+    pub(crate) fn visit(
         &mut self,
         from: (&Past, &Span),
         may_have: Skip<'_>,
@@ -49,7 +49,7 @@ impl Base {
     }
 
     /// Like `visit`, for the next segment. False at the end of the snapshot.
-    pub fn visit_segment(
+    pub(crate) fn visit_segment(
         &mut self,
         cursor: &mut Cursor,
         (past, span): (&Past, &Span),
@@ -90,7 +90,7 @@ impl Base {
     }
 
     /// What comes before the first key: all of it, with functions and definitions; or only the signature.
-    pub fn beginning(&mut self, span: &Span, is_whole: bool) -> Result<Vec<u8>, Error> {
+    pub(crate) fn beginning(&mut self, span: &Span, is_whole: bool) -> Result<Vec<u8>, Error> {
         let (blocks, snapshot) = self.split();
         let (mut beginning, mut bytes) = (Vec::new(), Vec::new());
         for segment in &snapshot.segments {

@@ -63,11 +63,11 @@ pub(super) struct Base {
 }
 
 impl Base {
-    pub fn snapshot(&self) -> &Snapshot {
+    pub(crate) fn snapshot(&self) -> &Snapshot {
         &self.indexed.index.snapshots[self.position]
     }
 
-    pub fn split(&mut self) -> (&mut Blocks, &Snapshot) {
+    pub(crate) fn split(&mut self) -> (&mut Blocks, &Snapshot) {
         let snapshot = &self.indexed.index.snapshots[self.position];
         (&mut self.blocks, snapshot)
     }
@@ -82,7 +82,7 @@ pub(super) struct Log<'a> {
 
 impl Span {
     /// Reads the header and the index, unless the file is still as it is known.
-    pub fn open(number: u64, path: &Path, known: Option<&Span>) -> Result<Span, ReadError> {
+    pub(crate) fn open(number: u64, path: &Path, known: Option<&Span>) -> Result<Span, ReadError> {
         let metadata = fs::metadata(path)?;
         let stamp = (metadata.ino(), metadata.len(), metadata.modified()?);
         let contents = match known.filter(|known| known.stamp == stamp) {
@@ -98,70 +98,74 @@ impl Span {
         })
     }
 
-    pub fn is_masked(&self) -> bool {
+    pub(crate) fn is_masked(&self) -> bool {
         matches!(self.header.content, Content::Masked)
     }
 
-    pub fn has_inputs(&self) -> bool {
+    pub(crate) fn has_inputs(&self) -> bool {
         matches!(self.header.content, Content::Calls { .. })
     }
 
-    pub fn is_indexed(&self) -> bool {
+    pub(crate) fn is_indexed(&self) -> bool {
         self.own.is_some()
     }
 
     /// Whether the file should begin with a snapshot, and that is not complete.
-    pub fn lacks_snapshot(&self) -> bool {
+    pub(crate) fn lacks_snapshot(&self) -> bool {
         matches!(self.header.content, Content::Changes { .. }) && !self.has_snapshot
     }
 
-    pub fn has_values(&self) -> bool {
+    pub(crate) fn has_values(&self) -> bool {
         self.has_snapshot || self.has_inputs()
     }
 
     /// Why the file cannot be read to its end.
-    pub fn damage(&self) -> Option<String> {
+    pub(crate) fn damage(&self) -> Option<String> {
         let error = self.own.as_ref()?.index.damage.as_ref()?;
         Some(self.unreadable(error).to_string())
     }
 
     /// The successor's number, and after how many changes it takes over; if the index says so.
-    pub fn handover(&self) -> Option<(u64, u64)> {
+    pub(crate) fn handover(&self) -> Option<(u64, u64)> {
         let mut handovers = self.own.as_ref()?.index.handovers.iter().copied();
         handovers.find(|(number, _)| Some(*number) == self.successor)
     }
 
     /// Whether the file has all changes up to the beginning of another.
-    pub fn leads_to(&self, next: &Span) -> bool {
+    pub(crate) fn leads_to(&self, next: &Span) -> bool {
         let is_whole = !self.is_indexed() || next.is_masked() || self.handover().is_some();
         self.successor == Some(next.number) && is_whole
     }
 
     /// The last time up to which it is known to have all changes.
-    pub fn last_known_us(&self) -> u64 {
+    pub(crate) fn last_known_us(&self) -> u64 {
         let last = self.own.as_ref().and_then(|own| own.index.changes.last());
         let last_us = last.map_or(self.header.now.unix_us, |last| last.max_us);
         last_us.max(self.damage().map_or(self.reach_us, |_| 0))
     }
 
     /// The time on both clocks, for a time on the wall.
-    pub fn time(&self, unix_us: u64) -> Now {
+    pub(crate) fn time(&self, unix_us: u64) -> Now {
         self.header.time(unix_us)
     }
 
-    pub fn config(&self) -> Option<&Config> {
+    pub(crate) fn config(&self) -> Option<&Config> {
         match &self.header.content {
             Content::Calls { config, .. } | Content::Changes { config } => Some(config),
             Content::Masked => None,
         }
     }
 
-    pub fn unreadable(&self, why: impl std::fmt::Display) -> Error {
+    pub(crate) fn unreadable(&self, why: impl std::fmt::Display) -> Error {
         unreadable(&self.path, why)
     }
 
     /// The segments that have changes with these numbers.
-    pub fn segments(&self, past: &Past, numbers: &Range<u64>) -> Result<&[ChangeSegment], Error> {
+    pub(crate) fn segments(
+        &self,
+        past: &Past,
+        numbers: &Range<u64>,
+    ) -> Result<&[ChangeSegment], Error> {
         let all = &self.indexed(past)?.index.changes;
         let end = (self.handover()).map_or(u64::MAX, |(_, after)| after.saturating_add(1));
         let end = all.partition_point(|it| it.before.saturating_add(1) < numbers.end.min(end));
@@ -175,13 +179,13 @@ impl Span {
     }
 
     /// The number of its changes.
-    pub fn count(&self, past: &Past) -> Result<u64, Error> {
+    pub(crate) fn count(&self, past: &Past) -> Result<u64, Error> {
         let count = self.indexed(past)?.index.count();
         Ok(self.handover().map_or(count, |(_, after)| after.min(count)))
     }
 
     /// The number of changes before the first that is later than this.
-    pub fn count_until(&self, past: &Past, unix_us: u64) -> Result<u64, Error> {
+    pub(crate) fn count_until(&self, past: &Past, unix_us: u64) -> Result<u64, Error> {
         let segments = self.segments(past, &(1..u64::MAX))?;
         let Some(segment) = segments.iter().find(|it| it.max_us > unix_us) else {
             return self.count(past);
@@ -202,18 +206,18 @@ impl Span {
     }
 
     /// The numbers of the changes that replace all data.
-    pub fn replacements(&self, past: &Past) -> Result<impl Iterator<Item = u64>, Error> {
+    pub(crate) fn replacements(&self, past: &Past) -> Result<impl Iterator<Item = u64>, Error> {
         let segments = self.segments(past, &(1..u64::MAX))?;
         Ok(segments.iter().flat_map(|it| &it.replaced).copied())
     }
 
     /// After how many changes each of its own snapshots was taken.
-    pub fn snapshots(&self) -> impl Iterator<Item = u64> {
+    pub(crate) fn snapshots(&self) -> impl Iterator<Item = u64> {
         let own = self.own.iter().flat_map(|own| &own.index.snapshots);
         own.map(|snapshot| snapshot.after)
     }
 
-    pub fn log<'a>(&'a self, past: &'a Past) -> Result<Log<'a>, Error> {
+    pub(crate) fn log<'a>(&'a self, past: &'a Past) -> Result<Log<'a>, Error> {
         let blocks = self.blocks(self.indexed(past)?)?;
         let span = self;
         Ok(Log { past, span, blocks })
@@ -221,7 +225,7 @@ impl Span {
 
     /// The snapshot from which the data after `after` changes follows. If the file has none, it is made by playing the file;
     /// that one may be of a few changes later.
-    pub fn base(&self, past: &Past, after: u64) -> Result<Base, Error> {
+    pub(crate) fn base(&self, past: &Past, after: u64) -> Result<Base, Error> {
         let replacements = self.replacements(past)?;
         let replaced = replacements.take_while(|it| *it <= after).last();
         let is_usable = |at: u64| (replaced.unwrap_or(0)..=after).contains(&at);
@@ -244,7 +248,7 @@ impl Span {
         })
     }
 
-    pub fn no_values(&self) -> Error {
+    pub(crate) fn no_values(&self) -> Error {
         let why = match self.is_masked() {
             true => "has no values: it was recorded with record-values no",
             false => "has no complete snapshot of the data at that point",
@@ -313,12 +317,12 @@ impl Contents {
 
 impl Log<'_> {
     /// A segment's filter. An empty one, which may have anything, if there is none or it is damaged.
-    pub fn filter(&mut self, segment: &ChangeSegment) -> Vec<u8> {
+    pub(crate) fn filter(&mut self, segment: &ChangeSegment) -> Vec<u8> {
         read_filter(&mut self.blocks, segment.filter)
     }
 
     /// Visits the changes of a segment that pass, with their numbers. False if the visitor has stopped.
-    pub fn read<'b>(
+    pub(crate) fn read<'b>(
         &mut self,
         segment: &ChangeSegment,
         prefilter: &Prefilter,

@@ -48,7 +48,7 @@ impl State<'_> {
     }
 
     /// When the key expires, in Unix milliseconds.
-    pub fn deadline_ms(&self) -> Option<u64> {
+    pub(crate) fn deadline_ms(&self) -> Option<u64> {
         self.engine.entry(self.key.db, self.key.name)?.deadline()
     }
 

@@ -27,7 +27,7 @@ impl Fields<'_> {
     }
 
     /// The request that does to a thin hash what a command does to a whole one. `None` if that is the command itself.
-    pub fn request(self, footprint: &Footprint<'_>) -> Option<Vec<u8>> {
+    pub(crate) fn request(self, footprint: &Footprint<'_>) -> Option<Vec<u8>> {
         let words = &footprint.words;
         let is = |at: usize, name: &str| words[at].eq_ignore_ascii_case(name.as_bytes());
         let first = match words.len() {
@@ -70,7 +70,7 @@ struct Record {
 }
 
 impl<'a> Thinner<'a> {
-    pub fn new(fields: Fields<'a>, signature: &[u8]) -> Thinner<'a> {
+    pub(crate) fn new(fields: Fields<'a>, signature: &[u8]) -> Thinner<'a> {
         Thinner {
             fields,
             signature: signature.into(),
@@ -80,7 +80,7 @@ impl<'a> Thinner<'a> {
     }
 
     /// A record begins.
-    pub fn begin(&mut self, key: Key<'_>) {
+    pub(crate) fn begin(&mut self, key: Key<'_>) {
         // Only hashes are thinned. The decoder refuses a value of a registered type, which is then passed on whole.
         let mut decoder = Decoder::new(None, false, &[]).in_parts();
         decoder.feed(&self.signature);
@@ -95,7 +95,7 @@ impl<'a> Thinner<'a> {
     }
 
     /// Takes a part of that record, and appends what takes its place.
-    pub fn add(&mut self, part: &[u8], out: &mut Vec<u8>) {
+    pub(crate) fn add(&mut self, part: &[u8], out: &mut Vec<u8>) {
         let Some(mut record) = self.record.take() else {
             return out.extend_from_slice(part);
         };

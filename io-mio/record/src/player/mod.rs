@@ -45,7 +45,7 @@ impl FromStr for EventId {
 
 /// Where playing stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stop {
+pub(crate) enum Stop {
     /// At the end.
     End,
     /// At this time, in Unix microseconds.
@@ -82,7 +82,7 @@ impl Stop {
 }
 
 /// What the player has come to.
-pub enum Seen<'a> {
+pub(crate) enum Seen<'a> {
     /// The beginning of a file, with the data as it is then if there is any.
     Start(Option<&'a Engine>),
     /// A change, with the data right after it. Of several changes that one call of the engine has made, only the last has
@@ -91,11 +91,11 @@ pub enum Seen<'a> {
 }
 
 /// Gets what the player comes to, and tells it whether to go on.
-pub type Observer<'a> = &'a mut dyn FnMut(Seen<'_>) -> bool;
+pub(crate) type Observer<'a> = &'a mut dyn FnMut(Seen<'_>) -> bool;
 
 /// Whether the data is needed, or only the changes. (Files that have only calls always give it.)
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Needs {
+pub(crate) enum Needs {
     /// Only the changes.
     Changes,
     /// The data, too.
@@ -103,7 +103,7 @@ pub enum Needs {
 }
 
 /// Where playing has ended.
-pub struct Moment {
+pub(crate) struct Moment {
     /// The server as it was then; `None` if the file has no values, or they were not needed.
     pub engine: Option<Engine>,
     /// The time.
@@ -118,7 +118,7 @@ pub struct Moment {
 
 /// Why playing has ended.
 #[derive(Debug)]
-pub enum End {
+pub(crate) enum End {
     /// The stop was reached.
     Stopped,
     /// The next file takes over.
@@ -136,7 +136,7 @@ pub enum End {
 /// Why a recording cannot be played.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {why}", path.display())]
-pub struct Error {
+pub(crate) struct Error {
     /// The file or directory.
     pub path: PathBuf,
     /// The reason.
@@ -145,7 +145,7 @@ pub struct Error {
 
 /// What is wrong with a file.
 #[derive(Debug, thiserror::Error)]
-pub enum Failure {
+pub(crate) enum Failure {
     /// The file cannot be read.
     #[error(transparent)]
     Read(#[from] ReadError),
@@ -172,7 +172,7 @@ pub enum Failure {
 }
 
 /// A file that can be played.
-pub struct Part {
+pub(crate) struct Part {
     /// The file's number.
     pub number: u64,
     /// The file's path.
@@ -184,7 +184,7 @@ pub struct Part {
 }
 
 /// The files of one server.
-pub struct Recording {
+pub(crate) struct Recording {
     /// The files' directory, or the single file.
     pub path: PathBuf,
     /// The files that can be played, in order; at least one.
@@ -195,7 +195,7 @@ pub struct Recording {
 
 impl Recording {
     /// Finds the files in a directory, or opens a single one.
-    pub fn open(path: &Path) -> Result<Recording, Error> {
+    pub(crate) fn open(path: &Path) -> Result<Recording, Error> {
         let failed = |path: &Path, why| Error {
             path: path.into(),
             why,
@@ -236,7 +236,7 @@ impl Recording {
     }
 
     /// The file in which a stop lies. For an offset that is the last one whose first change it includes.
-    pub fn part_at(&self, stop: Stop) -> Result<Option<&Part>, Error> {
+    pub(crate) fn part_at(&self, stop: Stop) -> Result<Option<&Part>, Error> {
         for part in self.parts.iter().rev() {
             let is_there = match stop {
                 Stop::End => true,
@@ -274,7 +274,12 @@ impl Part {
     }
 
     /// Plays the file from its beginning, and shows the observer every change before the stop.
-    pub fn play(&self, stop: Stop, needs: Needs, observer: Observer<'_>) -> Result<Moment, Error> {
+    pub(crate) fn play(
+        &self,
+        stop: Stop,
+        needs: Needs,
+        observer: Observer<'_>,
+    ) -> Result<Moment, Error> {
         self.play_best(stop, needs, observer)
             .map_err(|why| self.error(why))
     }
@@ -349,7 +354,7 @@ impl Part {
     }
 
     /// What the server has said and become, as far as the file can be read.
-    pub fn notes(&self) -> Result<Vec<Note>, Error> {
+    pub(crate) fn notes(&self) -> Result<Vec<Note>, Error> {
         let (mut blocks, mut notes) = (self.blocks().map_err(|why| self.error(why))?, Vec::new());
         while let Ok(block) = self.next_block(&mut blocks, Kind::Notes) {
             let more: Vec<Note> =
@@ -360,7 +365,7 @@ impl Part {
     }
 
     /// The Unix time up to which the file says that it has all changes, in microseconds; 0 if it does not say.
-    pub fn reach_us(&self) -> u64 {
+    pub(crate) fn reach_us(&self) -> u64 {
         self.blocks().map_or(0, |blocks| blocks.reach_us)
     }
 

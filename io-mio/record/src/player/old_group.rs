@@ -30,7 +30,7 @@ struct Output {
 
 impl OldGroup {
     /// What this engine gets of a recorded read.
-    pub fn filter<'a>(
+    pub(crate) fn filter<'a>(
         &mut self,
         engine: &Engine,
         conn: ConnId,
@@ -60,7 +60,7 @@ impl OldGroup {
     }
 
     /// This engine has output for a connection.
-    pub fn on_output(&mut self, engine: &Engine, conn: ConnId) {
+    pub(crate) fn on_output(&mut self, engine: &Engine, conn: ConnId) {
         if had_group(engine) {
             let bytes = Vec::from_iter(engine.output(conn).flatten().copied());
             let output = self.outputs.entry(conn).or_default();
@@ -70,7 +70,7 @@ impl OldGroup {
     }
 
     /// The recorded engine has sent this many bytes. True if only one of the two engines has refused a write.
-    pub fn differs(&mut self, conn: ConnId, len: usize) -> bool {
+    pub(crate) fn differs(&mut self, conn: ConnId, len: usize) -> bool {
         let is_compared = !self.outputs.is_empty();
         let ours = self
             .outputs

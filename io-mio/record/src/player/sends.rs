@@ -17,7 +17,7 @@ pub(super) struct Sends(HashMap<ConnId, VecDeque<u32>>);
 
 impl Sends {
     /// The sends of a file, as far as it can be read.
-    pub fn of(part: &Part) -> Result<Sends, Failure> {
+    pub(crate) fn of(part: &Part) -> Result<Sends, Failure> {
         let (mut sends, mut reader) = (Sends::default(), CallReader::default());
         let mut blocks = part.blocks()?;
         while let Ok(block) = part.next_block(&mut blocks, Kind::Calls) {
@@ -31,12 +31,12 @@ impl Sends {
         Ok(sends)
     }
 
-    pub fn on_sent(&mut self, conn: ConnId) {
+    pub(crate) fn on_sent(&mut self, conn: ConnId) {
         self.0.get_mut(&conn).and_then(VecDeque::pop_front);
     }
 
     /// Whether one of the next sends ends after `bytes` bytes. Earlier replies may still wait for the disk.
-    pub fn end_after(&self, conn: ConnId, bytes: u64) -> bool {
+    pub(crate) fn end_after(&self, conn: ConnId, bytes: u64) -> bool {
         let lens = self.0.get(&conn).into_iter().flatten();
         let mut ends = lens.scan(0, |sum, len| {
             *sum += u64::from(*len);

@@ -44,7 +44,7 @@ pub(super) struct StandIn {
 
 impl StandIn {
     /// Passes a recorded input on.
-    pub fn handle(&mut self, engine: &mut Engine, now: Now, input: Input) {
+    pub(crate) fn handle(&mut self, engine: &mut Engine, now: Now, input: Input) {
         match &input {
             Input::Disk { result, .. } => return self.on_answer(engine, now, result),
             Input::Accepted { conn, .. } => {
@@ -66,7 +66,7 @@ impl StandIn {
     }
 
     /// A connection has sent bytes.
-    pub fn on_received(&mut self, conn: ConnId) {
+    pub(crate) fn on_received(&mut self, conn: ConnId) {
         if conn.is_outgoing() {
             self.has_diverged |= Some(conn) > self.last_outgoing;
         } else {
@@ -75,13 +75,13 @@ impl StandIn {
     }
 
     /// The recorded engine has sent this many bytes to a connection.
-    pub fn on_sent(&mut self, engine: &mut Engine, now: Now, conn: ConnId, len: usize) {
+    pub(crate) fn on_sent(&mut self, engine: &mut Engine, now: Now, conn: ConnId, len: usize) {
         while self.unanswered.contains(&conn) && self.complete_oldest(engine, now) {}
         self.has_diverged |= self.old_group.differs(conn, len);
     }
 
     /// Takes all effects and all output.
-    pub fn drain(&mut self, engine: &mut Engine, now: Now) {
+    pub(crate) fn drain(&mut self, engine: &mut Engine, now: Now) {
         while let Some(effect) = engine.poll_effect() {
             match effect {
                 Effect::Disk { op, request } if self.is_answered_at_once(engine, &request) => {

@@ -13,7 +13,7 @@ pub(super) struct Mask {
 }
 
 impl Mask {
-    pub fn new() -> Mask {
+    pub(crate) fn new() -> Mask {
         Mask {
             commands: Index::renamed(&[]),
             hasher: RandomState::new(),
@@ -21,7 +21,7 @@ impl Mask {
     }
 
     /// Masks a piece of the change log.
-    pub fn changes(&self, piece: &[u8]) -> Vec<u8> {
+    pub(crate) fn changes(&self, piece: &[u8]) -> Vec<u8> {
         let masked = changes::rewrite(piece, |words, out| self.command(words, out));
         masked.expect("the engine's own log")
     }

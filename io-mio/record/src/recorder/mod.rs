@@ -123,7 +123,7 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     /// The recorder of an engine that is about to be created, and what its calls are to be written to.
-    pub fn at_start(
+    pub(crate) fn at_start(
         config: &Config,
         seed: [u8; 32],
         now: Now,
@@ -180,7 +180,7 @@ impl Recorder {
 
     /// The next input may have a password. The file goes on without inputs.
     #[cold]
-    pub fn end_inputs(&mut self, tapped: &mut Tapped) {
+    pub(crate) fn end_inputs(&mut self, tapped: &mut Tapped) {
         self.collect(tapped);
         self.flush(tapped);
         tapped.end_calls();
@@ -209,7 +209,7 @@ impl Recorder {
     }
 
     /// Applies changed directives.
-    pub fn configure(&mut self, tapped: &mut Tapped) -> Result<(), String> {
+    pub(crate) fn configure(&mut self, tapped: &mut Tapped) -> Result<(), String> {
         let config = tapped.engine.config();
         (self.retry_us, self.halt) = (0, None);
         (self.limits, self.prune_us) = (Limits::of(config), 0);
@@ -234,7 +234,7 @@ impl Recorder {
     }
 
     /// Notes what the server has said or become.
-    pub fn note(&mut self, what: Noted) {
+    pub(crate) fn note(&mut self, what: Noted) {
         if let Noted::Role(role) = what {
             self.role = role;
         }
@@ -248,7 +248,7 @@ impl Recorder {
 
     /// See [`crate::Recorded::record`].
     #[inline]
-    pub fn update(&mut self, tapped: &mut Tapped, now: Now) -> Vec<(LogLevel, String)> {
+    pub(crate) fn update(&mut self, tapped: &mut Tapped, now: Now) -> Vec<(LogLevel, String)> {
         if self.writer.is_none() {
             return Vec::new();
         }
@@ -289,14 +289,14 @@ impl Recorder {
 
     /// Before requests are executed. If the data has just been loaded, its snapshot begins now, so that they come after it.
     #[inline]
-    pub fn before_turn(&mut self, tapped: &mut Tapped) {
+    pub(crate) fn before_turn(&mut self, tapped: &mut Tapped) {
         if self.next.is_none() && self.writer.is_some() && self.awaits_snapshot(tapped) {
             self.log = self.update(tapped, self.now);
         }
     }
 
     /// See [`crate::Recorded::flush_recording`].
-    pub fn confirm(&mut self, tapped: &mut Tapped, waiting: Sender<()>) {
+    pub(crate) fn confirm(&mut self, tapped: &mut Tapped, waiting: Sender<()>) {
         self.collect(tapped);
         self.flush(tapped);
         match self.writer.is_some() && self.awaits_snapshot(tapped) {
@@ -305,7 +305,7 @@ impl Recorder {
         }
     }
 
-    pub fn directory(&self) -> Option<Directory> {
+    pub(crate) fn directory(&self) -> Option<Directory> {
         self.writer.as_ref().map(|writer| Directory {
             path: writer.dir.clone(),
             reserve_bytes: writer.reserve_bytes(),
@@ -323,7 +323,7 @@ impl Recorder {
     }
 
     /// See [`crate::Recorded::recording_deadline`]. All else is noticed with the engine's own timers.
-    pub fn deadline(&self, tapped: &Tapped) -> Option<u64> {
+    pub(crate) fn deadline(&self, tapped: &Tapped) -> Option<u64> {
         self.writer.as_ref()?;
         match self.next {
             Some(_) if self.is_disk_busy() => Some(self.now.mono_us + 1000),
@@ -335,7 +335,7 @@ impl Recorder {
     }
 
     /// See [`crate::Recorded::end_recording`].
-    pub fn finish(&mut self, tapped: &mut Tapped) -> Option<Box<Path>> {
+    pub(crate) fn finish(&mut self, tapped: &mut Tapped) -> Option<Box<Path>> {
         self.collect(tapped);
         self.flush(tapped);
         let mut writer = self.writer.take()?;

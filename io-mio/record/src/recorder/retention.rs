@@ -46,7 +46,7 @@ pub(super) struct Limits {
 
 impl Limits {
     /// `record-files` takes the place of the automatic bound in bytes.
-    pub fn of(config: &Config) -> Limits {
+    pub(crate) fn of(config: &Config) -> Limits {
         let most_files = (config.record_files > 0).then_some(config.record_files.max(2) as usize);
         let keep_us = Some(u64::from(config.record_keep.0) * 1_000_000).filter(|us| *us > 0);
         let set_bytes = (config.record_max_size > 0).then_some(config.record_max_size);
@@ -60,17 +60,17 @@ impl Limits {
     }
 
     /// [`Limits::file_bytes`], if the disk has room for a recording of only this size.
-    pub fn file_bytes_within(&self, budget_bytes: u64) -> u64 {
+    pub(crate) fn file_bytes_within(&self, budget_bytes: u64) -> u64 {
         self.file_bytes.min(file_share(budget_bytes))
     }
 
     /// For how long a file with changes goes on, in microseconds.
-    pub fn file_us(&self) -> u64 {
+    pub(crate) fn file_us(&self) -> u64 {
         self.keep_us.map_or(u64::MAX, |keep| keep / FILES_PER_KEEP)
     }
 
     /// The most bytes of all files, if snapshots have this size.
-    pub fn bytes(&self, snapshot_bytes: u64) -> u64 {
+    pub(crate) fn bytes(&self, snapshot_bytes: u64) -> u64 {
         let full_file = snapshot_bytes.saturating_add(self.file_bytes.max(snapshot_bytes));
         let least = full_file.saturating_mul(AUTO_FILES) * u64::from(self.is_size_automatic);
         self.most_bytes.map_or(u64::MAX, |most| most.max(least))
@@ -158,7 +158,7 @@ pub(super) struct Retention {
 }
 
 impl Retention {
-    pub fn new(dir: &Path) -> Retention {
+    pub(crate) fn new(dir: &Path) -> Retention {
         Retention {
             dir: dir.into(),
             kept: BTreeMap::new(),
@@ -168,12 +168,12 @@ impl Retention {
     }
 
     /// Whether something has to go for the sake of size.
-    pub fn is_too_large(&self, limits: &Limits, open: &Open) -> bool {
+    pub(crate) fn is_too_large(&self, limits: &Limits, open: &Open) -> bool {
         let most = limits.bytes(self.snapshot_bytes.max(open.snapshot_bytes));
         !self.kept.is_empty() && self.bytes.saturating_add(open.bytes) > most
     }
 
-    pub fn extent(&self, open: &Open) -> Extent {
+    pub(crate) fn extent(&self, open: &Open) -> Extent {
         let oldest = self.kept.values().find_map(|kept| kept.began_us);
         Extent {
             since_us: oldest.unwrap_or(open.began_us),
@@ -183,7 +183,7 @@ impl Retention {
     }
 
     /// Takes in which files there are.
-    pub fn scan(&mut self, open: &Open) -> io::Result<()> {
+    pub(crate) fn scan(&mut self, open: &Open) -> io::Result<()> {
         let numbers = file::numbers(&self.dir)?;
         if open.first.is_some_and(|first| !numbers.contains(&first)) {
             return Err(io::Error::other(
@@ -207,7 +207,7 @@ impl Retention {
     }
 
     /// Deletes files until `bytes` bytes are gone, or all files. Returns how many are gone.
-    pub fn free(&mut self, bytes: u64) -> io::Result<u64> {
+    pub(crate) fn free(&mut self, bytes: u64) -> io::Result<u64> {
         let before = self.bytes;
         while before - self.bytes < bytes
             && let Some(number) = self.idle().or(self.kept.keys().next().copied())
@@ -224,7 +224,7 @@ impl Retention {
     }
 
     /// Deletes what the limits have no room for at this time.
-    pub fn prune(&mut self, limits: &Limits, open: &Open, now_us: u64) -> io::Result<()> {
+    pub(crate) fn prune(&mut self, limits: &Limits, open: &Open, now_us: u64) -> io::Result<()> {
         while let Some(number) = (limits.keep_us).and_then(|us| self.older_than(us, open, now_us)) {
             self.delete(number)?;
         }

@@ -116,7 +116,10 @@ pub(super) struct Writer {
 impl Writer {
     /// Creates and locks the directory, and starts the thread, which first calls `prepare`. Only the owner may read the
     /// files: they have all data.
-    pub fn start(dir: &Path, prepare: impl FnOnce() + Send + 'static) -> Result<Writer, String> {
+    pub(crate) fn start(
+        dir: &Path,
+        prepare: impl FnOnce() + Send + 'static,
+    ) -> Result<Writer, String> {
         let failed = |error: io::Error| format!("{}: {error}", dir.display());
         let lock = lock(dir).map_err(|error| match error.kind() {
             io::ErrorKind::WouldBlock => format!("{} is in use by a server", dir.display()),
@@ -157,7 +160,7 @@ impl Writer {
         })
     }
 
-    pub fn send(&mut self, job: Job) {
+    pub(crate) fn send(&mut self, job: Job) {
         let backlog = self.shared.backlog.fetch_add(job.bytes(), Relaxed);
         self.largest_job = self.largest_job.min(backlog).max(job.bytes());
         // (The thread ends only with the channel, or with the process.)
@@ -165,22 +168,22 @@ impl Writer {
     }
 
     /// Begins a file, and returns its number.
-    pub fn create(&mut self, header: Box<Header>) -> u64 {
+    pub(crate) fn create(&mut self, header: Box<Header>) -> u64 {
         self.last_number = self.last_number.saturating_add(1);
         self.send(Job::Create(self.last_number, header));
         self.last_number
     }
 
-    pub fn spare_buffer(&self) -> Option<Vec<u8>> {
+    pub(crate) fn spare_buffer(&self) -> Option<Vec<u8>> {
         self.spare.try_recv().ok()
     }
 
-    pub fn free_spare_buffers(&self) {
+    pub(crate) fn free_spare_buffers(&self) {
         self.spare.try_iter().for_each(drop);
     }
 
     /// Waits until the [backlog](Writer::backlog_without_largest) has at most `bytes` bytes. False if `patience` ends first.
-    pub fn wait_for_backlog(&self, bytes: usize, patience: Duration) -> bool {
+    pub(crate) fn wait_for_backlog(&self, bytes: usize, patience: Duration) -> bool {
         let start = Instant::now();
         while self.backlog_without_largest() > bytes {
             if start.elapsed() > patience {
@@ -193,18 +196,18 @@ impl Writer {
     }
 
     /// Bytes that wait to be written.
-    pub fn backlog(&self) -> usize {
+    pub(crate) fn backlog(&self) -> usize {
         self.shared.backlog.load(Relaxed)
     }
 
     /// The backlog without the largest job: one huge value does not show that the disk is slow.
-    pub fn backlog_without_largest(&self) -> usize {
+    pub(crate) fn backlog_without_largest(&self) -> usize {
         self.backlog().saturating_sub(self.largest_job)
     }
 
     /// A file is full when it has `limit` bytes besides its snapshot, and no fewer than that: so that snapshots never
     /// make up most of what is written.
-    pub fn fill(&self, number: u64, limit: u64) -> Fill {
+    pub(crate) fn fill(&self, number: u64, limit: u64) -> Fill {
         let shared = &self.shared;
         if shared.number.load(std::sync::atomic::Ordering::Acquire) != number {
             return Fill::Room;
@@ -218,27 +221,27 @@ impl Writer {
     }
 
     /// How many bytes the disk has for all files, as of the last job.
-    pub fn budget_bytes(&self) -> u64 {
+    pub(crate) fn budget_bytes(&self) -> u64 {
         self.shared.budget_bytes.load(Relaxed)
     }
 
     /// How many bytes of the disk have to stay free.
-    pub fn reserve_bytes(&self) -> u64 {
+    pub(crate) fn reserve_bytes(&self) -> u64 {
         self.shared.reserve_bytes.load(Relaxed)
     }
 
     /// Why a file is no longer written, once.
-    pub fn take_halt(&self) -> Option<Halt> {
+    pub(crate) fn take_halt(&self) -> Option<Halt> {
         take(&self.shared.has_halt, &self.shared.halt)
     }
 
     /// What the files had when they were last pruned, once.
-    pub fn take_extent(&self) -> Option<Extent> {
+    pub(crate) fn take_extent(&self) -> Option<Extent> {
         take(&self.shared.has_extent, &self.shared.extent)
     }
 
     /// Waits until all is written, or the patience is over.
-    pub fn finish(mut self) {
+    pub(crate) fn finish(mut self) {
         let (confirm, confirmed) = mpsc::channel();
         self.send(Job::Confirm(confirm));
         let _ = confirmed.recv_timeout(FINISH_PATIENCE);

@@ -38,7 +38,7 @@ pub(super) struct Entry<'a> {
 }
 
 impl Filter {
-    pub fn of(options: &Options) -> Filter {
+    pub(crate) fn of(options: &Options) -> Filter {
         Filter {
             key: (options.key.as_ref()).map(|key| (options.db, key.as_encoded_bytes().into())),
             command: options.command.clone().map(Into::into),
@@ -47,7 +47,7 @@ impl Filter {
         }
     }
 
-    pub fn of_key(db: usize, key: &[u8]) -> Filter {
+    pub(crate) fn of_key(db: usize, key: &[u8]) -> Filter {
         Filter {
             key: Some((db, key.into())),
             ..Filter::default()
@@ -55,7 +55,7 @@ impl Filter {
     }
 
     /// The keys of a command, and whether it writes to each.
-    pub fn keys<'a>(&self, words: &[&'a [u8]], is_masked: bool) -> Vec<(&'a [u8], bool)> {
+    pub(crate) fn keys<'a>(&self, words: &[&'a [u8]], is_masked: bool) -> Vec<(&'a [u8], bool)> {
         Footprint::of_words(words, is_masked).keys().collect()
     }
 
@@ -106,7 +106,7 @@ impl Filter {
     }
 
     /// Like `list`, with the file of each change. Returns where each file has ended.
-    pub fn visit<'r>(
+    pub(crate) fn visit<'r>(
         &self,
         recording: &'r Recording,
         stop: Stop,
@@ -150,7 +150,7 @@ fn point(path: &Path, stop: Stop) -> Result<Point, Error> {
 
 impl<'a> Entry<'a> {
     /// A change with all its commands.
-    pub fn whole(id: EventId, change: &'a Change<'a>) -> Entry<'a> {
+    pub(crate) fn whole(id: EventId, change: &'a Change<'a>) -> Entry<'a> {
         Entry {
             id,
             change,
@@ -185,7 +185,7 @@ impl<'a> Entry<'a> {
     }
 
     /// What was done, a line for each command.
-    pub fn commands(&self) -> Vec<String> {
+    pub(crate) fn commands(&self) -> Vec<String> {
         let mut lines: Vec<String> = (self.effects.iter().take(EFFECTS).copied())
             .map(words::effect)
             .collect();
@@ -199,7 +199,7 @@ impl<'a> Entry<'a> {
     }
 
     /// The entry as it is listed.
-    pub fn text(&self, server: &str) -> String {
+    pub(crate) fn text(&self, server: &str) -> String {
         let (time, author) = (words::time(self.change.unix_us), words::author(self.change));
         let mut text = format!("{server}{}  {time}  {author}\n", self.id);
         for line in self.commands() {

@@ -65,11 +65,11 @@ Examples:
   reprise replay node1 node2 node3 --html story.html";
 
 impl Options {
-    pub fn stop(&self) -> Stop {
+    pub(crate) fn stop(&self) -> Stop {
         (self.until.or(self.before.map(Stop::Before))).unwrap_or(Stop::End)
     }
 
-    pub fn lists_changes(&self) -> bool {
+    pub(crate) fn lists_changes(&self) -> bool {
         let is_filtered = self.key.is_some() || self.command.is_some() || self.client.is_some();
         self.changes || self.since.is_some() || is_filtered
     }

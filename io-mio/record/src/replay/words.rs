@@ -10,10 +10,10 @@ use std::fmt::Write;
 const WORDS: usize = 12;
 const BYTES: usize = 100;
 
-pub use crate::time::show as time;
+pub(crate) use crate::time::show as time;
 
 /// A word as `redis-cli` takes it: quoted unless it is plain.
-pub fn word(bytes: &[u8]) -> String {
+pub(crate) fn word(bytes: &[u8]) -> String {
     let is_plain = |byte: &u8| byte.is_ascii_graphic() && !b"\"'\\".contains(byte);
     match !bytes.is_empty() && bytes.iter().all(is_plain) {
         true => String::from_utf8_lossy(bytes).into_owned(),
@@ -28,7 +28,7 @@ fn quoted(bytes: &[u8]) -> String {
 }
 
 /// A command, cut short if it is long.
-pub fn effect(effect: &Effect<'_>) -> String {
+pub(crate) fn effect(effect: &Effect<'_>) -> String {
     let words = effect.words().unwrap_or_default();
     let mut text = String::new();
     for (at, whole) in words.iter().take(WORDS).enumerate() {
@@ -55,7 +55,7 @@ pub fn effect(effect: &Effect<'_>) -> String {
 }
 
 /// Who has made a change, and how.
-pub fn author(change: &Change<'_>) -> String {
+pub(crate) fn author(change: &Change<'_>) -> String {
     let mut text = match &change.author {
         None => "the server".into(),
         Some(author) if author.protocol == Protocol::Replication => {
@@ -86,7 +86,7 @@ pub fn author(change: &Change<'_>) -> String {
 }
 
 /// What a key holds.
-pub fn value(value: Option<&Preview>) -> String {
+pub(crate) fn value(value: Option<&Preview>) -> String {
     let Some(value) = value else {
         return "(no such key)".into();
     };
@@ -114,7 +114,7 @@ pub fn value(value: Option<&Preview>) -> String {
 }
 
 /// Says on standard error what is wrong with a file that was played.
-pub fn warn(part: &Part, moment: &Moment) {
+pub(crate) fn warn(part: &Part, moment: &Moment) {
     let (path, last) = (part.path.display(), moment.last);
     if let End::Unreadable(error) = &moment.end {
         eprintln!("{path} cannot be played beyond change {last}: {error}");

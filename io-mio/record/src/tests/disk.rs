@@ -12,7 +12,7 @@ const DISK_BYTES: u64 = 4 << 20;
 /// A file of this name in a server's directory makes that a disk of [`DISK_BYTES`]. Its length is what others have taken.
 const OTHERS: &str = "others";
 
-pub fn simulated_space(recording: &Path) -> Option<Space> {
+pub(crate) fn simulated_space(recording: &Path) -> Option<Space> {
     let others = fs::metadata(recording.with_file_name(OTHERS)).ok()?.len();
     let files = fs::read_dir(recording).ok()?.flatten();
     let own: u64 = files.filter_map(|it| Some(it.metadata().ok()?.len())).sum();

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 const CLIENTS: u32 = 2;
 
-pub struct Server {
+pub(crate) struct Server {
     pub engine: Recorded,
     pub now: Now,
     pub log: Vec<String>,
@@ -24,7 +24,7 @@ pub struct Server {
 
 impl Server {
     /// A server whose clients 0 and 1 have the addresses 10.0.0.1:5000 and 10.0.0.2:5000.
-    pub fn start(configure: impl FnOnce(&mut Config)) -> Server {
+    pub(crate) fn start(configure: impl FnOnce(&mut Config)) -> Server {
         Server::start_in(
             tempfile::tempdir().unwrap(),
             1_700_000_000_000_000,
@@ -33,7 +33,7 @@ impl Server {
     }
 
     /// Another server in the same directory, without the data.
-    pub fn restart(mut self, configure: impl FnOnce(&mut Config)) -> Server {
+    pub(crate) fn restart(mut self, configure: impl FnOnce(&mut Config)) -> Server {
         self.engine.end_recording();
         // The writer's thread holds the lock until it has ended.
         File::open(self.recording()).unwrap().lock().unwrap();
@@ -72,12 +72,12 @@ impl Server {
         server
     }
 
-    pub fn recording(&self) -> PathBuf {
+    pub(crate) fn recording(&self) -> PathBuf {
         self.dir.path().join("recording")
     }
 
     /// Sends commands, which are separated by ` ; `, in one piece; runs a single turn.
-    pub fn send(&mut self, client: u32, commands: &str) {
+    pub(crate) fn send(&mut self, client: u32, commands: &str) {
         let mut request = Vec::new();
         for command in commands.split(" ; ") {
             let words = split_words(command.as_bytes()).unwrap();
@@ -90,7 +90,7 @@ impl Server {
     }
 
     /// Like [`Server::send`], and does all that follows. Returns the replies, with spaces for line ends.
-    pub fn run(&mut self, client: u32, commands: &str) -> String {
+    pub(crate) fn run(&mut self, client: u32, commands: &str) -> String {
         self.send(client, commands);
         self.pass(0);
         let replies = std::mem::take(&mut self.replies[client as usize]);
@@ -101,7 +101,7 @@ impl Server {
     }
 
     /// Turns the clock, and does all that is due then.
-    pub fn pass(&mut self, ms: u64) {
+    pub(crate) fn pass(&mut self, ms: u64) {
         self.advance(ms * 1000);
         loop {
             self.engine.handle(self.now, Input::Tick);
@@ -118,7 +118,7 @@ impl Server {
     }
 
     /// Does what is due, and waits until the files have everything and the recorder knows of them.
-    pub fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         for _ in 0..3 {
             self.pass(0);
             let written = self.engine.flush_recording();

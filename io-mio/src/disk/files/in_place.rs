@@ -22,7 +22,7 @@ struct Draft {
 
 impl Drafts {
     /// Notes the attempt to create a file of configuration, and returns the result for the engine.
-    pub fn begin(
+    pub(crate) fn begin(
         &mut self,
         file: FileId,
         path: String,
@@ -43,7 +43,7 @@ impl Drafts {
     }
 
     /// Executes a request if it concerns a file that exists only in memory.
-    pub fn execute_in_memory(&mut self, request: &DiskRequest) -> Option<io::Result<()>> {
+    pub(crate) fn execute_in_memory(&mut self, request: &DiskRequest) -> Option<io::Result<()>> {
         match request {
             DiskRequest::Write { file, data } => {
                 let text = self.text_of(*file)?;
@@ -65,7 +65,7 @@ impl Drafts {
     }
 
     /// Completes the attempt to rename any file, and returns the result for the engine.
-    pub fn end(&mut self, from: &str, to: &str, renamed: io::Result<()>) -> io::Result<()> {
+    pub(crate) fn end(&mut self, from: &str, to: &str, renamed: io::Result<()>) -> io::Result<()> {
         let draft = self.0.extract_if(.., |draft| draft.path == from).next();
         match renamed {
             Err(error) if draft.is_some() && is_for_good(&error) => {

@@ -12,7 +12,7 @@ const N3_PROMOTED_US: u64 = 24_100 * MS;
 const N1_DOWN_US: Range<u64> = 41_000 * MS..44_500 * MS;
 
 /// A run with about the given numbers of routine messages and operations.
-pub fn timeline(messages: u64, operations: u64) -> Timeline {
+pub(crate) fn timeline(messages: u64, operations: u64) -> Timeline {
     let mut dice = Dice(7);
     let mut timeline = Timeline {
         title: "A cluster of six, seed 4711".into(),

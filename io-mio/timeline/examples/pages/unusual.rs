@@ -3,7 +3,7 @@
 use reprise_timeline::{Arrow, Band, Clock, Lane, Mark, Operation, Outcome, Role, State, Timeline};
 
 /// Every text is one that a careless page would take for markup or code.
-pub fn markup() -> Timeline {
+pub(crate) fn markup() -> Timeline {
     let text = || {
         "</script><img src=x onerror=\"document.title='run'\"><!--<script>\u{2028}\u{202e}\0&amp;\\{{data}}".to_owned()
     };
@@ -58,7 +58,7 @@ pub fn markup() -> Timeline {
 }
 
 /// A recording with more changes than the list has rows, and a log.
-pub fn changes() -> Timeline {
+pub(crate) fn changes() -> Timeline {
     let mut timeline = recording();
     let start_us = timeline.lanes[0].states[0].from_us;
     timeline.marks.retain(|mark| !mark.is_violation);
@@ -76,7 +76,7 @@ pub fn changes() -> Timeline {
 }
 
 /// Two hours around midnight, from nodes whose clocks differ. The promise is broken long before the end.
-pub fn recording() -> Timeline {
+pub(crate) fn recording() -> Timeline {
     // 2025-03-01 23:00:00 UTC.
     let at_us = |seconds: u64| (1_740_870_000 + seconds) * 1_000_000;
     let lane = |name: &str, role, epoch| Lane {

@@ -4,11 +4,11 @@ use super::{Owned, encode, sys};
 use std::ffi::{CString, c_char, c_int, c_long, c_void};
 
 /// The cipher of a PEM block, with its initialisation vector.
-pub struct PemCipher(sys::EVP_CIPHER_INFO);
+pub(crate) struct PemCipher(sys::EVP_CIPHER_INFO);
 
 impl PemCipher {
     /// Reads the value of the header `DEK-Info`; `None` if it is malformed, or names an unknown cipher.
-    pub fn read(dek_info: &str) -> Option<PemCipher> {
+    pub(crate) fn read(dek_info: &str) -> Option<PemCipher> {
         let headers =
             CString::new(format!("Proc-Type: 4,ENCRYPTED\nDEK-Info: {dek_info}\n")).ok()?;
         let mut headers = headers.into_bytes_with_nul();
@@ -23,7 +23,7 @@ impl PemCipher {
     }
 
     /// Decrypts the content of the block.
-    pub fn decrypt(mut self, mut data: Vec<u8>, mut password: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn decrypt(mut self, mut data: Vec<u8>, mut password: &[u8]) -> Option<Vec<u8>> {
         let mut len = c_long::from(c_int::try_from(data.len()).ok()?);
         let password = (&raw mut password).cast();
         // SAFETY: the function decrypts `len` bytes in place, and calls `copy_password` with the pointer to the slice.
@@ -42,7 +42,7 @@ impl PemCipher {
 }
 
 /// Decrypts an `ENCRYPTED PRIVATE KEY` with a cipher of PKCS #12, which Java and older tools write.
-pub fn pkcs12(der: &[u8], password: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn pkcs12(der: &[u8], password: &[u8]) -> Option<Vec<u8>> {
     let mut input = sys::CBS {
         data: der.as_ptr(),
         len: der.len(),

@@ -11,12 +11,13 @@
 #![allow(unsafe_code)]
 
 mod compatibility;
-pub mod decrypt;
+pub(crate) mod decrypt;
 mod store;
 mod x509;
 
-pub use store::{Purpose, Store, Validation, error_text};
-pub use x509::{Certificate, PublicKey};
+pub(crate) use store::{Purpose, Store, Validation, error_text};
+pub use x509::Certificate;
+pub(crate) use x509::PublicKey;
 
 use aws_lc_sys as sys;
 use std::ffi::c_int;

@@ -8,13 +8,13 @@ const ALLOCATED: &str = "memory for libcrypto";
 
 /// What a peer needs its certificate for.
 #[derive(Clone, Copy, Debug)]
-pub enum Purpose {
+pub(crate) enum Purpose {
     Client,
     Server,
 }
 
 impl Purpose {
-    pub const ALL: [Purpose; 2] = [Purpose::Client, Purpose::Server];
+    pub(crate) const ALL: [Purpose; 2] = [Purpose::Client, Purpose::Server];
 
     /// The purpose's extended key usage.
     pub(super) fn usage(self) -> c_int {
@@ -27,7 +27,7 @@ impl Purpose {
 
 /// Trusted certificates, by their subjects.
 #[derive(Debug)]
-pub struct Store {
+pub(crate) struct Store {
     trusted: Owned<sys::X509_STORE>,
     /// Whether name constraints also apply to common names that OpenSSL takes for no domain, although they can match a
     /// host: `*.example.com`. Whoever checks the names of hosts needs that.
@@ -40,7 +40,7 @@ unsafe impl Send for Store {}
 unsafe impl Sync for Store {}
 
 /// The result of [`Store::validate`].
-pub struct Validation {
+pub(crate) struct Validation {
     /// From the peer to the last issuer that was found.
     pub chain: Vec<Certificate>,
     /// The error as an `X509_V_ERR_` code, and the position in the chain that it is about.
@@ -59,7 +59,7 @@ impl Default for Store {
 }
 
 impl Store {
-    pub fn add(&mut self, certificate: &Certificate) {
+    pub(crate) fn add(&mut self, certificate: &Certificate) {
         // SAFETY: the store takes a reference of its own.
         let done = unsafe { sys::X509_STORE_add_cert(self.trusted.as_ptr(), certificate.as_ptr()) };
         assert_eq!(done, 1, "{ALLOCATED}");
@@ -67,7 +67,7 @@ impl Store {
 
     /// Builds a chain from `peer` through `others` to a trusted certificate, and validates it. If `is_anchor`, the peer's
     /// certificate is itself the only one that is trusted.
-    pub fn validate(
+    pub(crate) fn validate(
         &self,
         peer: &Certificate,
         others: &[Certificate],
@@ -139,7 +139,7 @@ impl Certificate {
 }
 
 /// libcrypto's description of an `X509_V_ERR_` code.
-pub fn error_text(code: c_int) -> &'static str {
+pub(crate) fn error_text(code: c_int) -> &'static str {
     // SAFETY: the function returns a string constant, also for an unknown code.
     let text = unsafe { CStr::from_ptr(sys::X509_verify_cert_error_string(code.into())) };
     text.to_str().unwrap_or_default()

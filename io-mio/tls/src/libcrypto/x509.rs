@@ -28,7 +28,7 @@ unsafe impl Sync for Certificate {}
 
 /// The kind of a certificate's key, as far as its strength depends on its size.
 #[derive(Clone, Copy, Debug)]
-pub enum PublicKey {
+pub(crate) enum PublicKey {
     /// RSA or DSA.
     Modulus {
         bits: c_int,

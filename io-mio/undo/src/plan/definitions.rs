@@ -27,7 +27,12 @@ struct Changed {
     after: Option<Words>,
 }
 
-pub fn add(past: &Past, selector: &Selector<'_>, pass: &Pass, draft: &mut Draft<'_>) -> Result {
+pub(crate) fn add(
+    past: &Past,
+    selector: &Selector<'_>,
+    pass: &Pass,
+    draft: &mut Draft<'_>,
+) -> Result {
     let request = selector.request;
     let rows = match (request.to, pass.definitions.first()) {
         (_, None) => return Ok(()),

@@ -17,11 +17,11 @@ type Names = BTreeSet<Vec<u8>>;
 
 /// The hashes that are undone so, and the fields that changes have named in each.
 #[derive(Default)]
-pub struct NamedFields(BTreeMap<(usize, Vec<u8>), Names>);
+pub(crate) struct NamedFields(BTreeMap<(usize, Vec<u8>), Names>);
 
 impl NamedFields {
     /// Finds those among these keys. `from` is not after the point at which any of them is wanted.
-    pub fn find(
+    pub(crate) fn find(
         past: &Past,
         keys: &[(Key<'_>, &Track)],
         (from, overwrites): (Point, bool),
@@ -71,12 +71,12 @@ impl NamedFields {
         Ok(NamedFields(named.filter(|it| !it.1.is_empty()).collect()))
     }
 
-    pub fn has(&self, key: Key<'_>) -> bool {
+    pub(crate) fn has(&self, key: Key<'_>) -> bool {
         self.0.contains_key(&(key.db, key.name.to_vec()))
     }
 
     /// Visits states like [`Past::states`]; if there are any such hashes, without the values of their other fields.
-    pub fn states(
+    pub(crate) fn states(
         &self,
         past: &Past,
         wanted: &[(Key<'_>, Point)],
@@ -90,13 +90,13 @@ impl NamedFields {
     }
 
     /// The fields of all its hashes, if it has any.
-    pub fn names(&self) -> Option<HashSet<&[u8]>> {
+    pub(crate) fn names(&self) -> Option<HashSet<&[u8]>> {
         let fields = HashSet::from_iter(self.0.values().flatten().map(Vec::as_slice));
         (!fields.is_empty()).then_some(fields)
     }
 
     /// The part of a hash that is undone. `None` if that is the whole key.
-    pub fn part_of(&self, state: &mut State<'_>) -> Option<Part<'_>> {
+    pub(crate) fn part_of(&self, state: &mut State<'_>) -> Option<Part<'_>> {
         if self.0.is_empty() {
             return None;
         }
@@ -111,20 +111,20 @@ impl NamedFields {
 }
 
 /// Some fields of a hash that also has others.
-pub struct Part<'a> {
+pub(crate) struct Part<'a> {
     db: usize,
     name: Vec<u8>,
     names: &'a Names,
 }
 
 impl Part<'_> {
-    pub fn fingerprint(&self, state: &mut State<'_>) -> Fingerprint {
+    pub(crate) fn fingerprint(&self, state: &mut State<'_>) -> Fingerprint {
         let entry = state.engine().entry(self.db, &self.name);
         Fingerprint::of_fields(entry, self.names.iter().map(Vec::as_slice))
     }
 
     /// The words of `UNDO RESTORE` from its payload on.
-    pub fn words(&self, state: &mut State<'_>) -> Result<Words> {
+    pub(crate) fn words(&self, state: &mut State<'_>) -> Result<Words> {
         let count = self.names.len().to_string();
         let mut words = Vec::from([Vec::new(), "FIELDS".into(), count.into()]);
         let entry = state.engine().entry(self.db, &self.name);

@@ -27,12 +27,12 @@ const PAGE_COPIES: u64 = 3;
 const GRANT_BYTES: u64 = 64 << 10;
 
 /// The most elements that an item shows.
-pub const ELEMENTS_SHOWN: usize = 20;
+pub(crate) const ELEMENTS_SHOWN: usize = 20;
 
-pub type Words = Vec<Vec<u8>>;
+pub(crate) type Words = Vec<Vec<u8>>;
 
 #[derive(Clone, Copy, PartialEq)]
-pub enum Action {
+pub(crate) enum Action {
     Restore,
     Delete,
     Keep,
@@ -50,13 +50,13 @@ impl Action {
 
 /// What is done with the elements of a key. Nothing, if it is undone as a whole.
 #[derive(Default)]
-pub struct Elements {
+pub(crate) struct Elements {
     pub shown: Vec<ShownElement>,
     pub undone: u64,
     pub kept: u64,
 }
 
-pub struct ShownElement {
+pub(crate) struct ShownElement {
     /// `None` for the key's deadline.
     pub name: Option<Vec<u8>>,
     pub action: Action,
@@ -67,7 +67,7 @@ pub struct ShownElement {
 }
 
 /// What is done with one key or definition.
-pub struct Item<'a> {
+pub(crate) struct Item<'a> {
     pub kind: &'static str,
     pub db: usize,
     pub name: &'a [u8],
@@ -82,7 +82,7 @@ pub struct Item<'a> {
 }
 
 #[derive(Clone, Copy, Default)]
-pub struct Counts {
+pub(crate) struct Counts {
     pub restore: u64,
     pub delete: u64,
     pub keep: u64,
@@ -100,7 +100,7 @@ struct List<F> {
 }
 
 /// A plan that is being made.
-pub struct Draft<'a> {
+pub(crate) struct Draft<'a> {
     pub label: &'a [u8],
     pub counts: Counts,
     /// The recording has all writes up to the beginning of the plan.
@@ -114,7 +114,7 @@ pub struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    pub fn new(label: &'a [u8], dir: &'a Directory) -> Result<Draft<'a>> {
+    pub(crate) fn new(label: &'a [u8], dir: &'a Directory) -> Result<Draft<'a>> {
         let list = || {
             let file = BufWriter::new(tempfile::tempfile_in(&dir.path)?);
             io::Result::Ok(List {
@@ -134,7 +134,7 @@ impl<'a> Draft<'a> {
     }
 
     /// The first words of a step, up to its label.
-    pub fn step(&self, subcommand: &str, name: Option<&[u8]>) -> Words {
+    pub(crate) fn step(&self, subcommand: &str, name: Option<&[u8]>) -> Words {
         let words = [
             Some(&b"UNDO"[..]),
             Some(subcommand.as_bytes()),
@@ -144,7 +144,7 @@ impl<'a> Draft<'a> {
         words.into_iter().flatten().map(Vec::from).collect()
     }
 
-    pub fn add(&mut self, item: Item<'_>) -> Result {
+    pub(crate) fn add(&mut self, item: Item<'_>) -> Result {
         *match item.action {
             Action::Restore => &mut self.counts.restore,
             Action::Delete => &mut self.counts.delete,
@@ -207,7 +207,7 @@ impl<'a> Draft<'a> {
         Ok(list.file.write_all(bytes)?)
     }
 
-    pub fn finish(self) -> Result<Plan> {
+    pub(crate) fn finish(self) -> Result<Plan> {
         let [first, restored, kept] = self.lists.map(|List { file, ends }| {
             let file = file.into_inner().map_err(io::IntoInnerError::into_error)?;
             io::Result::Ok(List { file, ends })
@@ -219,14 +219,14 @@ impl<'a> Draft<'a> {
     }
 }
 
-pub struct Plan {
+pub(crate) struct Plan {
     lists: [List<File>; 3],
     is_exact: AtomicBool,
 }
 
 impl Plan {
     /// `UNDO NEXT`.
-    pub fn next(
+    pub(crate) fn next(
         &self,
         request: &Request<'_>,
         meter: &dyn Fn(u64) -> u64,

@@ -96,7 +96,7 @@ struct Since {
 }
 
 /// `pass` is that of the first share.
-pub fn add(
+pub(crate) fn add(
     past: &Past,
     choice: &Choice<'_>,
     (pass, mut share): (&mut Pass, Share),

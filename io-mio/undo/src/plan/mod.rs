@@ -15,7 +15,7 @@ mod pass;
 mod share;
 mod track;
 
-pub use items::Plan;
+pub(crate) use items::Plan;
 
 use crate::describe::{self, Map};
 use crate::failure::Result;
@@ -34,7 +34,12 @@ use share::Share;
 const SKEW_MS: u64 = 1000;
 
 /// `UNDO PLAN`. Its files are in this directory.
-pub fn make(past: &Past, request: &Request<'_>, dir: &Directory, out: &mut Output) -> Result<Plan> {
+pub(crate) fn make(
+    past: &Past,
+    request: &Request<'_>,
+    dir: &Directory,
+    out: &mut Output,
+) -> Result<Plan> {
     let (selector, question) = (Selector::new(request), request.question);
     let choice = selector.choose(past)?;
     let mut share = Share::first(past);

@@ -21,7 +21,7 @@ const KEY_BYTES: usize = 1000;
 type Named = HashMap<Box<[u8]>, (Track, usize)>;
 
 #[derive(Default)]
-pub struct Pass {
+pub(crate) struct Pass {
     named: BTreeMap<usize, Named>,
     /// The tracks of all other keys: in the databases that changes have named, and in the rest.
     pub databases: BTreeMap<usize, Track>,
@@ -52,13 +52,13 @@ pub struct Pass {
 
 /// The authors of changes in words, each with a number.
 #[derive(Default)]
-pub struct Authors {
+pub(crate) struct Authors {
     names: Vec<String>,
     numbers: HashMap<(Option<Rc<Author>>, Vec<u8>), u32>,
 }
 
 impl Authors {
-    pub fn number_of(&mut self, change: &Change<'_>) -> u32 {
+    pub(crate) fn number_of(&mut self, change: &Change<'_>) -> u32 {
         let known = (change.author.clone(), change.command.to_vec());
         *self.numbers.entry(known).or_insert_with(|| {
             self.names.push(describe::author(change));
@@ -67,13 +67,17 @@ impl Authors {
     }
 
     /// By their numbers.
-    pub fn names(&self) -> &[String] {
+    pub(crate) fn names(&self) -> &[String] {
         &self.names
     }
 }
 
 /// What an effect of a change does to a key that it names; without one, to its first.
-pub fn reach_of<'a>(change: &Change<'_>, effect: &Effect<'a>, key: Option<&[u8]>) -> Reach<'a> {
+pub(crate) fn reach_of<'a>(
+    change: &Change<'_>,
+    effect: &Effect<'a>,
+    key: Option<&[u8]>,
+) -> Reach<'a> {
     let words = effect.words().unwrap_or_default();
     let mut reach = Reach::of(&words, key.or(words.get(1).copied()).unwrap_or_default());
     // Increments of floats, and steps, are journalled with their results.
@@ -83,12 +87,12 @@ pub fn reach_of<'a>(change: &Change<'_>, effect: &Effect<'a>, key: Option<&[u8]>
 
 impl Pass {
     /// Goes through the changes. Of the keys that they name, it keeps those of the share.
-    pub fn run(past: &Past, choice: &Choice<'_>, share: &mut Share) -> Result<Pass> {
+    pub(crate) fn run(past: &Past, choice: &Choice<'_>, share: &mut Share) -> Result<Pass> {
         Pass::default().read(past, choice, share)
     }
 
     /// The pass for a further share. The chosen changes have been counted, so it skips those on other keys.
-    pub fn repeat(&mut self, past: &Past, choice: &Choice<'_>, share: &mut Share) -> Result {
+    pub(crate) fn repeat(&mut self, past: &Past, choice: &Choice<'_>, share: &mut Share) -> Result {
         let first = std::mem::take(self);
         let further = Pass {
             chosen: first.chosen,
@@ -134,17 +138,17 @@ impl Pass {
     }
 
     /// The keys that changes have named, with their tracks.
-    pub fn named(&self) -> impl Iterator<Item = (Key<'_>, &Track)> {
+    pub(crate) fn named(&self) -> impl Iterator<Item = (Key<'_>, &Track)> {
         let all = self.named.iter();
         all.flat_map(|(&db, keys)| keys.iter().map(move |(name, it)| (Key { db, name }, &it.0)))
     }
 
-    pub fn forget_named(&mut self) {
+    pub(crate) fn forget_named(&mut self) {
         self.named.clear();
     }
 
     /// The receipt for steps that take increments back, if the plan undoes exactly its chosen changes.
-    pub fn receipt(&self, choice: &Choice<'_>) -> Option<String> {
+    pub(crate) fn receipt(&self, choice: &Choice<'_>) -> Option<String> {
         let (request, [client, command]) = (choice.selector.request, choice.origin());
         let chosen = self
             .chosen
@@ -153,7 +157,7 @@ impl Pass {
     }
 
     /// The track of the keys that no change has named.
-    pub fn of_database(&self, db: usize) -> &Track {
+    pub(crate) fn of_database(&self, db: usize) -> &Track {
         self.databases.get(&db).unwrap_or(&self.rest)
     }
 

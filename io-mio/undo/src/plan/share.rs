@@ -19,7 +19,7 @@ fn hash(key: Key<'_>) -> u64 {
 }
 
 /// The keys whose hashes are in a range.
-pub struct Share {
+pub(crate) struct Share {
     first: u64,
     last: u64,
     /// What the share's keys need so far, and the most that they may.
@@ -28,7 +28,7 @@ pub struct Share {
 }
 
 impl Share {
-    pub fn first(past: &Past) -> Share {
+    pub(crate) fn first(past: &Past) -> Share {
         Share {
             first: 0,
             last: u64::MAX,
@@ -37,12 +37,12 @@ impl Share {
         }
     }
 
-    pub fn has(&self, key: Key<'_>) -> bool {
+    pub(crate) fn has(&self, key: Key<'_>) -> bool {
         (self.first..=self.last).contains(&hash(key))
     }
 
     /// Counts a key that needs `bytes` bytes. True if the share was halved: the caller drops the keys that it no longer has.
-    pub fn add(&mut self, bytes: usize) -> bool {
+    pub(crate) fn add(&mut self, bytes: usize) -> bool {
         self.bytes += bytes as u64;
         let width = self.last - self.first;
         let is_too_large = self.bytes > USUAL_BYTES && width > u64::MAX / USUAL_PARTS
@@ -53,7 +53,7 @@ impl Share {
         is_too_large
     }
 
-    pub fn next(self) -> Option<Share> {
+    pub(crate) fn next(self) -> Option<Share> {
         let first = self.last.checked_add(1)?;
         Some(Share {
             first,
@@ -66,7 +66,7 @@ impl Share {
 
 /// The keys of the shares that are done, each in the memory of its name and four bytes.
 #[derive(Default)]
-pub struct KeySet {
+pub(crate) struct KeySet {
     /// By the first hash of their share, and by their database.
     shares: BTreeMap<u64, BTreeMap<usize, Names>>,
 }
@@ -80,7 +80,7 @@ struct Names {
 
 impl KeySet {
     /// Adds all keys of a share, which are in order.
-    pub fn add<'a>(
+    pub(crate) fn add<'a>(
         &mut self,
         share: &Share,
         keys: impl Iterator<Item = Key<'a>>,
@@ -98,7 +98,7 @@ impl KeySet {
         Ok(())
     }
 
-    pub fn has(&self, key: Key<'_>) -> bool {
+    pub(crate) fn has(&self, key: Key<'_>) -> bool {
         let share = self.shares.range(..=hash(key)).next_back();
         let names = share.and_then(|(_, databases)| databases.get(&key.db));
         names.is_some_and(|Names { bytes, ends }| {

@@ -4,7 +4,7 @@ use reprise_record::past::{EventId, Point};
 
 /// One thing that happens to a key.
 #[derive(Clone, Copy, Debug)]
-pub enum Event {
+pub(crate) enum Event {
     /// A change that is to be undone.
     Chosen(ChangeToUndo),
     /// Any other write.
@@ -18,7 +18,7 @@ pub enum Event {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct ChangeToUndo {
+pub(crate) struct ChangeToUndo {
     pub id: EventId,
     /// The change has left no key in the database.
     pub is_flush: bool,
@@ -29,7 +29,7 @@ pub struct ChangeToUndo {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Write {
+pub(crate) struct Write {
     pub kind: WriteKind,
     pub unix_us: u64,
     /// The index of the write's author in `Pass::authors`.
@@ -39,7 +39,7 @@ pub struct Write {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum WriteKind {
+pub(crate) enum WriteKind {
     Client,
     /// A step of an undo. It may have put back what was there, so the key's value decides.
     Undo,
@@ -48,7 +48,7 @@ pub enum WriteKind {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Track {
+pub(crate) struct Track {
     /// The points before the first chosen change, and before the first that no other write has followed since.
     pub before: Option<(Point, Point)>,
     /// The last chosen change.
@@ -70,7 +70,7 @@ pub struct Track {
 }
 
 impl Track {
-    pub fn apply(&mut self, event: Event) {
+    pub(crate) fn apply(&mut self, event: Event) {
         match event {
             Event::Chosen(chosen) => {
                 let point = Point::Before(chosen.id);
@@ -115,13 +115,13 @@ impl Track {
     }
 
     /// Where the key is as it should be, if anything is to be undone.
-    pub fn wanted(&self, overwrites: bool) -> Option<Point> {
+    pub(crate) fn wanted(&self, overwrites: bool) -> Option<Point> {
         self.before
             .map(|(first, run)| if overwrites { first } else { run })
     }
 
     /// Where this server has last had the key.
-    pub fn end(&self) -> Point {
+    pub(crate) fn end(&self) -> Point {
         self.left.map_or(Point::End, Point::Before)
     }
 }

@@ -13,9 +13,9 @@ use tungstenite::WebSocket;
 use tungstenite::client::IntoClientRequest;
 
 /// Only a test that fails waits this long.
-pub const TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
-pub struct Page {
+pub(crate) struct Page {
     pub address: SocketAddr,
     pub server: Server,
     /// The server's end, the browser's address and the local one.
@@ -23,7 +23,7 @@ pub struct Page {
 }
 
 impl Page {
-    pub fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let settings = Settings {
@@ -46,27 +46,27 @@ impl Page {
         }
     }
 
-    pub fn connect(&self) -> TcpStream {
+    pub(crate) fn connect(&self) -> TcpStream {
         connect(self.address)
     }
 
     /// The whole response.
-    pub fn ask(&self, request: &[u8]) -> String {
+    pub(crate) fn ask(&self, request: &[u8]) -> String {
         ask(self.address, request)
     }
 
-    pub fn get(&self, path: &str) -> String {
+    pub(crate) fn get(&self, path: &str) -> String {
         self.ask(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").as_bytes())
     }
 
-    pub fn status(&self, request: &str) -> u16 {
+    pub(crate) fn status(&self, request: &str) -> u16 {
         let mut stream = self.connect();
         stream.write_all(request.as_bytes()).unwrap();
         read_status(&mut stream)
     }
 
     /// The browser's end and the server's.
-    pub fn bridge(&self) -> (WebSocket<TcpStream>, UnixStream) {
+    pub(crate) fn bridge(&self) -> (WebSocket<TcpStream>, UnixStream) {
         let mut request = format!("ws://{}/socket", self.address)
             .into_client_request()
             .unwrap();
@@ -89,7 +89,7 @@ fn connect(address: SocketAddr) -> TcpStream {
 }
 
 /// The whole response.
-pub fn ask(address: SocketAddr, request: &[u8]) -> String {
+pub(crate) fn ask(address: SocketAddr, request: &[u8]) -> String {
     let mut stream = connect(address);
     stream.write_all(request).unwrap();
     let mut response = String::new();
@@ -97,14 +97,14 @@ pub fn ask(address: SocketAddr, request: &[u8]) -> String {
     response
 }
 
-pub fn read_status(stream: &mut TcpStream) -> u16 {
+pub(crate) fn read_status(stream: &mut TcpStream) -> u16 {
     let mut start = [0; 12];
     stream.read_exact(&mut start).unwrap();
     std::str::from_utf8(&start[9..]).unwrap().parse().unwrap()
 }
 
 /// The request for a WebSocket, with these further headers.
-pub fn upgrade(headers: &str) -> String {
+pub(crate) fn upgrade(headers: &str) -> String {
     format!(
         "GET /socket HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
          Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n{headers}\r\n\r\n"

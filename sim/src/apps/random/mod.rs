@@ -55,7 +55,7 @@ struct Request {
 }
 
 impl RandomClient {
-    pub fn new(plan: AppPlan, world: &Plan, host: Host, mut rng: Rng) -> RandomClient {
+    pub(crate) fn new(plan: AppPlan, world: &Plan, host: Host, mut rng: Rng) -> RandomClient {
         // (Patterns of one type are neighbours.)
         let from = WRITES
             .iter()

@@ -6,7 +6,7 @@ use reprise_engine::registry::{MODULE_TYPES, MODULES};
 use std::sync::LazyLock;
 
 /// Writes to the keys with a prefix. Those that add something stand here several times, so that values grow.
-pub static WRITES: LazyLock<Vec<&str>> = LazyLock::new(|| {
+pub(crate) static WRITES: LazyLock<Vec<&str>> = LazyLock::new(|| {
     static RENAME: LazyLock<String> = LazyLock::new(|| {
         let letters = MODULE_TYPES.iter().map(|(_, kind)| kind.key_letter);
         let pairs = "slhtzx"
@@ -21,14 +21,14 @@ pub static WRITES: LazyLock<Vec<&str>> = LazyLock::new(|| {
 });
 
 /// Reads whose work is more than a lookup. They may find something that has expired, or go on in steps.
-pub static READS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+pub(crate) static READS: LazyLock<Vec<&str>> = LazyLock::new(|| {
     let of_modules = MODULES.iter().flat_map(|module| module.read_patterns);
     CORE_READS.iter().chain(of_modules).copied().collect()
 });
 
 /// Parts that several patterns have.
 #[rustfmt::skip]
-pub const RULES: &[(&str, &str)] = &[
+pub(crate) const RULES: &[(&str, &str)] = &[
     ("member", "(m<0..9>|m<0..9>|<0..9>|<0..9>|m<0..200>|<0..600>|$text)"),
     ("value", "(v<0..3>|<0..9>|-<1..70000>|$float|$text)"),
     ("float", "(<0..9>|-<0..9>.<0..999>|0.1|1e<0..17>|<1..9>e-<1..12>|<0..99>.<0..99999999999>)"),
@@ -162,7 +162,7 @@ const GENERIC_WRITES: &[&str] = &[
 /// Writes that are not sealed: no script may call them, they reach beyond one database, or they count deliveries which, as in
 /// Redis, are not replicated. Nobody else uses the databases 5 and 6.
 #[rustfmt::skip]
-pub const OTHER_WRITES: &[&str] = &[
+pub(crate) const OTHER_WRITES: &[&str] = &[
     "COPY @* @* DB <5..6> (REPLACE|)",
     "EVAL $restore 2 @* @* (0|$ms) (REPLACE||)",
     "EVAL $flush 0 (SYNC|ASYNC)",
@@ -189,7 +189,7 @@ const CORE_READS: &[&str] = &[
 
 /// Requests in memcached's protocol, without their last line end.
 #[rustfmt::skip]
-pub const MEMCACHED: &[&str] = &[
+pub(crate) const MEMCACHED: &[&str] = &[
     "(set|set|add|replace|append|prepend) (@s|@n|@*) <0..99> (0|$seconds) 2\r\n<10..99>",
     "(incr|decr) @n <0..99>",
     "(delete @*|touch @* (0|$seconds)|gats (0|$seconds) @s @n)",

@@ -21,7 +21,7 @@ static SCRIPT: LazyLock<String> = LazyLock::new(|| {
 });
 
 /// Checks the seals of the keys with this prefix, executes the commands, and renews the seals. Without commands it only reads.
-pub fn sealed(prefix: &str, commands: Vec<Vec<String>>) -> Vec<String> {
+pub(crate) fn sealed(prefix: &str, commands: Vec<Vec<String>>) -> Vec<String> {
     let keys = Vec::from_iter(grammar::keys(prefix));
     let name = if commands.is_empty() {
         "EVAL_RO"
@@ -36,7 +36,7 @@ pub fn sealed(prefix: &str, commands: Vec<Vec<String>>) -> Vec<String> {
 }
 
 /// Checks the reply to [`sealed`].
-pub fn judge(reply: &Reply) -> Breach {
+pub(crate) fn judge(reply: &Reply) -> Breach {
     let name = |key: &Reply| match key {
         Reply::Bulk(name) => name.escape_ascii().to_string(),
         other => format!("{other:?}"),

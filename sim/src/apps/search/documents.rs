@@ -28,18 +28,18 @@ const FILLER: &str = "filler";
 const WORDS: [&str; 5] = ["oak", "oats", "elm", "fir", "yew"];
 
 /// The fields of a document, as a hash has them.
-pub type Document = BTreeMap<String, String>;
+pub(crate) type Document = BTreeMap<String, String>;
 
 /// The type of the keys that hold documents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Form {
+pub(crate) enum Form {
     Hash,
     Json,
 }
 
 impl Form {
     /// As `FT.CREATE` names it.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Form::Hash => "HASH",
             Form::Json => "JSON",
@@ -47,20 +47,20 @@ impl Form {
     }
 
     /// How commands and schemas name a field.
-    pub fn path(self, field: &str) -> String {
+    pub(crate) fn path(self, field: &str) -> String {
         match self {
             Form::Hash => field.into(),
             Form::Json => format!("$.{field}"),
         }
     }
 
-    pub fn schema(self) -> String {
+    pub(crate) fn schema(self) -> String {
         let attribute = |(field, name, kind)| format!("{} AS {name} {kind}", self.path(field));
         ATTRIBUTES.map(attribute).join(" ")
     }
 
     /// The command that gives a key all fields of a document.
-    pub fn store(self, key: &str, document: &Document) -> Vec<String> {
+    pub(crate) fn store(self, key: &str, document: &Document) -> Vec<String> {
         if self == Form::Hash {
             let pairs = document.clone().into_iter().flat_map(<[String; 2]>::from);
             return ["HSET".into(), key.into()]
@@ -81,7 +81,7 @@ impl Form {
     }
 
     /// The line of the command that deletes a field.
-    pub fn delete(self, key: &str, field: &str) -> String {
+    pub(crate) fn delete(self, key: &str, field: &str) -> String {
         match self {
             Form::Hash => format!("HDEL {key} {field}"),
             Form::Json => format!("JSON.DEL {key} {}", self.path(field)),
@@ -90,7 +90,7 @@ impl Form {
 }
 
 /// A document with all fields.
-pub fn draw(rng: &mut Rng) -> Document {
+pub(crate) fn draw(rng: &mut Rng) -> Document {
     let mut words = |between| {
         let count = rng.range(1, 4);
         Vec::from_iter((0..count).map(|_| *rng.pick(&WORDS))).join(between)
@@ -109,7 +109,7 @@ fn point(rng: &mut Rng) -> String {
     String::from_iter([(); 2].map(|()| char::from(b'a' + rng.below(6) as u8)))
 }
 
-pub fn text(reply: &Reply) -> Option<String> {
+pub(crate) fn text(reply: &Reply) -> Option<String> {
     match reply {
         Reply::Bulk(bytes) => String::from_utf8(bytes.clone()).ok(),
         _ => None,
@@ -117,7 +117,7 @@ pub fn text(reply: &Reply) -> Option<String> {
 }
 
 /// From keys that are each followed by an array of their fields and values. A JSON document is the value of the field `$`.
-pub fn parse(pairs: &[Reply]) -> Option<Vec<(String, Document)>> {
+pub(crate) fn parse(pairs: &[Reply]) -> Option<Vec<(String, Document)>> {
     let document = |pair: &[Reply]| {
         let [key, Reply::Array(fields)] = pair else {
             return None;
@@ -147,10 +147,10 @@ fn parse_json(text: &str) -> Option<Document> {
 }
 
 /// The vector `$point` of all queries.
-pub const POINT: &str = "cc";
+pub(crate) const POINT: &str = "cc";
 
 #[derive(Clone, Debug)]
-pub enum Query {
+pub(crate) enum Query {
     All,
     Word(&'static str),
     Prefix(&'static str),
@@ -165,7 +165,7 @@ pub enum Query {
 }
 
 impl Query {
-    pub fn draw(rng: &mut Rng) -> Query {
+    pub(crate) fn draw(rng: &mut Rng) -> Query {
         match rng.chance(200) {
             true => Query::All,
             false => Query::draw_part(rng, 2),
@@ -189,7 +189,7 @@ impl Query {
     }
 
     /// In dialect 2.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         match self {
             Query::All => "*".into(),
             Query::Word(word) => format!("@text:{word}"),
@@ -204,7 +204,7 @@ impl Query {
         }
     }
 
-    pub fn matches(&self, document: &Document) -> bool {
+    pub(crate) fn matches(&self, document: &Document) -> bool {
         let field = |name: &str| document.get(name).map_or("", String::as_str);
         let words = Vec::from_iter(field("text").split(' '));
         match self {

@@ -76,7 +76,7 @@ enum Request {
 }
 
 impl SearchClient {
-    pub fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> SearchClient {
+    pub(crate) fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> SearchClient {
         let keeps_keys = !world.drops_keys && !world.has_careless_operator();
         SearchClient {
             form: match plan.job {

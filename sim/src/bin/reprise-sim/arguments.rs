@@ -16,7 +16,7 @@ use std::time::Duration;
 /// Runs seeded worlds of Reprise servers: network, disks, clocks, crashes, clients, checkers.
 #[derive(Parser)]
 #[command(name = "reprise-sim", args_conflicts_with_subcommands = true, after_help = EXIT_CODES)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     pub command: Option<Command>,
     #[command(flatten)]
@@ -27,7 +27,7 @@ const EXIT_CODES: &str = "Exit codes: 0 all invariants held, 10 an engine panick
     12 a liveness invariant broke, 13 two runs of one seed differed, 14 a coverage mark was never reached.";
 
 #[derive(Subcommand)]
-pub enum Command {
+pub(crate) enum Command {
     /// Run worlds of all kinds for a time, and list those that fail.
     Swarm(SwarmArguments),
     /// Run worlds until every coverage mark is reached, and name those that never are.
@@ -35,7 +35,7 @@ pub enum Command {
 }
 
 #[derive(Args)]
-pub struct WorldArguments {
+pub(crate) struct WorldArguments {
     /// The first seed; a commit hash is one, too [default: 1, or that of the scenario file].
     #[arg(long, value_parser = seed)]
     pub seed: Option<u64>,
@@ -69,7 +69,7 @@ pub struct WorldArguments {
 #[derive(Args)]
 #[command(next_help_heading = "The story of one world")]
 #[group(conflicts_with = "runs")]
-pub struct StoryArguments {
+pub(crate) struct StoryArguments {
     /// Print what happened: faults, roles, operations, phases. The filters imply this.
     #[arg(long)]
     pub story: bool,
@@ -97,7 +97,7 @@ pub struct StoryArguments {
 }
 
 #[derive(Args)]
-pub struct SwarmArguments {
+pub(crate) struct SwarmArguments {
     /// Begin no world after this many seconds [default: 60, or no limit with --worlds].
     #[arg(long)]
     seconds: Option<u64>,
@@ -122,7 +122,7 @@ pub struct SwarmArguments {
 
 impl SwarmArguments {
     /// After how long no world begins any more.
-    pub fn time_limit(&self) -> Option<Duration> {
+    pub(crate) fn time_limit(&self) -> Option<Duration> {
         let seconds = self.seconds.or(self.worlds.is_none().then_some(60));
         seconds.map(Duration::from_secs)
     }
@@ -130,7 +130,7 @@ impl SwarmArguments {
 
 #[derive(Args)]
 #[command(next_help_heading = "Switches (names are separated by commas)")]
-pub struct SwitchArguments {
+pub(crate) struct SwitchArguments {
     /// Leave out these kinds of faults.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = fault_kind())]
     without: Vec<FaultKind>,
@@ -143,7 +143,7 @@ pub struct SwitchArguments {
 }
 
 impl SwitchArguments {
-    pub fn chosen(&self) -> Switches {
+    pub(crate) fn chosen(&self) -> Switches {
         Switches {
             only: self.only.clone(),
             without: self.without.clone(),

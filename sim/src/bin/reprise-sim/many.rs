@@ -15,7 +15,7 @@ use std::time::{Duration, Instant, SystemTime};
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 const MARK_NOT_REACHED: u8 = 14;
 
-pub fn runs(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitCode> {
+pub(crate) fn runs(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitCode> {
     let first = arguments.seed.unwrap_or(1);
     let seeds = first..first.saturating_add(arguments.runs);
     let failures = if arguments.all { usize::MAX } else { 3 };
@@ -31,14 +31,14 @@ pub fn runs(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<Exit
     ))
 }
 
-pub fn swarm(arguments: &SwarmArguments, out: &mut impl Write) -> io::Result<ExitCode> {
+pub(crate) fn swarm(arguments: &SwarmArguments, out: &mut impl Write) -> io::Result<ExitCode> {
     let tally = run_swarm(arguments, out, |_| false)?;
     write!(out, "\n{}", tally.table())?;
     report_coverage(&tally.marks(), out)?;
     report_failures(&tally, out)
 }
 
-pub fn marks(arguments: &SwarmArguments, out: &mut impl Write) -> io::Result<ExitCode> {
+pub(crate) fn marks(arguments: &SwarmArguments, out: &mut impl Write) -> io::Result<ExitCode> {
     let tally = run_swarm(arguments, out, |tally| {
         tally.marks().never_reached().is_empty()
     })?;

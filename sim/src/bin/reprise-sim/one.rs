@@ -15,7 +15,7 @@ use std::time::Duration;
 /// Five minutes, less the time for a last run.
 const SHRINK_TIME: Duration = Duration::from_secs(290);
 
-pub fn run(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitCode> {
+pub(crate) fn run(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitCode> {
     let mut plan = match &arguments.scenario {
         Some(path) => scenario_file::read(path)?.plan,
         None => scenario::plan(arguments.seed.unwrap_or(1), arguments.kind),

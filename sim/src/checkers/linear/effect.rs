@@ -15,7 +15,7 @@ pub(super) struct Effect<'a> {
 
 impl Effect<'_> {
     /// The states of a part after the operation; none if the client's replies are impossible in `state`.
-    pub fn outcomes(&self, part: &Part<'_>, state: &Keyspace) -> Vec<Keyspace> {
+    pub(crate) fn outcomes(&self, part: &Part<'_>, state: &Keyspace) -> Vec<Keyspace> {
         let replies = match &self.op.outcome {
             Outcome::Done(replies) => Some(replies),
             _ => None,
@@ -94,7 +94,7 @@ fn agree(argv: &[Vec<u8>], expected: &Reply, seen: &Reply) -> bool {
 }
 
 /// Whether a command changes nothing.
-pub fn reads_only(argv: &[Vec<u8>]) -> bool {
+pub(crate) fn reads_only(argv: &[Vec<u8>]) -> bool {
     let reads: [&[u8]; 9] = [
         b"GET",
         b"GETBIT",

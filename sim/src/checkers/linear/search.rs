@@ -46,7 +46,7 @@ pub(super) struct Search<'g, 'a> {
 }
 
 impl<'g, 'a> Search<'g, 'a> {
-    pub fn new(
+    pub(crate) fn new(
         history: &History,
         limits: Limits,
         states: &'g mut States<'a>,
@@ -109,7 +109,7 @@ impl<'g, 'a> Search<'g, 'a> {
         }
     }
 
-    pub fn explain(&mut self, state: State) -> bool {
+    pub(crate) fn explain(&mut self, state: State) -> bool {
         !self.exhausted && self.search([0; 8], state)
     }
 
@@ -245,7 +245,12 @@ impl<'g, 'a> Search<'g, 'a> {
         }
     }
 
-    pub fn violation(&self, group: u16, term: usize, initial: &BTreeSet<State>) -> Violation {
+    pub(crate) fn violation(
+        &self,
+        group: u16,
+        term: usize,
+        initial: &BTreeSet<State>,
+    ) -> Violation {
         let first = self.best.1.first().map_or(0, |&index| index);
         let at = self
             .best

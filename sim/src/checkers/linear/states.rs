@@ -33,7 +33,7 @@ pub(super) struct Transitions<'a> {
 
 impl<'a> States<'a> {
     /// For the group with these operations.
-    pub fn new(ops: &[&'a Op]) -> States<'a> {
+    pub(crate) fn new(ops: &[&'a Op]) -> States<'a> {
         States {
             parts: parts::divide(ops),
             by_number: Vec::new(),
@@ -42,13 +42,13 @@ impl<'a> States<'a> {
     }
 
     /// The group without keys.
-    pub fn empty(&mut self) -> State {
+    pub(crate) fn empty(&mut self) -> State {
         let empty = self.number(Keyspace::default());
         std::iter::repeat_n(empty, self.parts.len()).collect()
     }
 
     /// For an operation that was not tried yet.
-    pub fn transitions(&self, effect: Effect<'a>) -> Transitions<'a> {
+    pub(crate) fn transitions(&self, effect: Effect<'a>) -> Transitions<'a> {
         let is_used = |part: &usize| {
             parts::commands(effect.op, &self.parts[*part])
                 .next()
@@ -60,7 +60,7 @@ impl<'a> States<'a> {
     }
 
     /// The states after an operation; none if the client's replies are impossible in `state`.
-    pub fn after(&mut self, op: &mut Transitions<'_>, state: &State) -> SmallVec<State, 2> {
+    pub(crate) fn after(&mut self, op: &mut Transitions<'_>, state: &State) -> SmallVec<State, 2> {
         let mut all: SmallVec<State, 2> = SmallVec::from([state.clone()]);
         for (part, tried) in &mut op.tried {
             let before = state[*part];
@@ -81,7 +81,7 @@ impl<'a> States<'a> {
     }
 
     /// The keys and values of a state, for the evidence of a violation.
-    pub fn show(&self, state: &State) -> String {
+    pub(crate) fn show(&self, state: &State) -> String {
         let parts = state
             .iter()
             .map(|number| show(&self.by_number[*number as usize]));

@@ -7,13 +7,13 @@ use crate::data::load;
 use redis::{Cmd, Connection, cmd};
 
 /// Fills a server, in proportion to a number of keys, and returns what makes its batches.
-pub type Load = fn(&mut Connection, &mut Random, u64) -> Result<Batches>;
+pub(crate) type Load = fn(&mut Connection, &mut Random, u64) -> Result<Batches>;
 
 /// Makes the next commands that an application would send together.
 type Batches = Box<dyn FnMut(&mut Random) -> Vec<String>>;
 
 /// All of them, by name.
-pub const LOADS: [(&str, Load); 7] = [
+pub(crate) const LOADS: [(&str, Load); 7] = [
     ("cache", cache),
     ("sessions", sessions),
     ("limits", limits),

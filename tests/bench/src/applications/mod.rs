@@ -17,7 +17,7 @@ use reprise_client::benchmark::comparison::{medians, ratio, table};
 use reprise_client::benchmark::{Batch, Measurement};
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     /// Loads, separated by commas
@@ -130,7 +130,7 @@ fn summary(ratios: &[(&str, f64)]) -> Option<String> {
     ))
 }
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     let Setup { servers, runs, .. } = &options.setup;
     options.setup.move_here()?;
     let (mut rows, mut ratios) = (Vec::new(), Vec::new());

@@ -5,7 +5,7 @@ use std::f64::consts::TAU;
 
 /// A sequence of pseudo-random numbers.
 #[derive(Default)]
-pub struct Random {
+pub(crate) struct Random {
     drawn: u64,
 }
 
@@ -16,7 +16,7 @@ impl Random {
     }
 
     /// A number below `bound`.
-    pub fn below(&mut self, bound: u64) -> u64 {
+    pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.next() % bound
     }
 
@@ -26,7 +26,7 @@ impl Random {
     }
 
     /// A text of `len` hexadecimal digits.
-    pub fn digits(&mut self, len: usize) -> String {
+    pub(crate) fn digits(&mut self, len: usize) -> String {
         let parts = (0..len.div_ceil(16)).map(|_| format!("{:016x}", self.next()));
         let mut text: String = parts.collect();
         text.truncate(len);
@@ -34,7 +34,7 @@ impl Random {
     }
 
     /// A text of log-normal length: one in ten has more than 2.8 times the median.
-    pub fn text(&mut self, median: usize) -> String {
+    pub(crate) fn text(&mut self, median: usize) -> String {
         // The Box-Muller transform.
         let normal = (-2.0 * (1.0 - self.fraction()).ln()).sqrt() * (TAU * self.fraction()).cos();
         let len = (median as f64 * (0.8 * normal).exp()) as usize;
@@ -43,14 +43,14 @@ impl Random {
 }
 
 /// Draws numbers below a bound by Zipf's law, with the exponent 0.9.
-pub struct Zipf {
+pub(crate) struct Zipf {
     /// The weights of the ranks, summed up.
     sums: Vec<f64>,
 }
 
 impl Zipf {
     /// For a bound of at least 1.
-    pub fn new(bound: u64) -> Zipf {
+    pub(crate) fn new(bound: u64) -> Zipf {
         let sums = (1..=bound).scan(0.0, |sum, rank| {
             *sum += (rank as f64).powf(-0.9);
             Some(*sum)
@@ -61,7 +61,7 @@ impl Zipf {
     }
 
     /// A number. The frequent ones are not neighbours.
-    pub fn draw(&self, random: &mut Random) -> usize {
+    pub(crate) fn draw(&self, random: &mut Random) -> usize {
         let point = random.fraction() * self.sums[self.sums.len() - 1];
         self.sums.partition_point(|sum| *sum <= point) * 7919 % self.sums.len()
     }

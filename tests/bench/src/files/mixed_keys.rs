@@ -29,7 +29,7 @@ const FIELDS: [&str; 10] = [
 ];
 
 /// Makes the keys.
-pub struct MixedKeys {
+pub(crate) struct MixedKeys {
     json: Vec<u8>,
     noise: Vec<u8>,
 }
@@ -59,7 +59,7 @@ impl Random {
 }
 
 impl MixedKeys {
-    pub fn new() -> MixedKeys {
+    pub(crate) fn new() -> MixedKeys {
         let (mut json, mut random) = (Vec::new(), Random(0));
         while json.len() < TEXT_BYTES {
             let [id, name, cents, time] =
@@ -74,7 +74,7 @@ impl MixedKeys {
     }
 
     /// The commands that make key number `n`.
-    pub fn commands(&self, n: u64) -> Vec<Cmd> {
+    pub(crate) fn commands(&self, n: u64) -> Vec<Cmd> {
         let (key, mut random) = (format!("app:key:{n}"), Random(n));
         let mut commands = match n % LARGE_EVERY {
             0 => self.large(&key, n / LARGE_EVERY),

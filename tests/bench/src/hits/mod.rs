@@ -15,7 +15,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 #[derive(clap::Args)]
-pub struct Options {
+pub(crate) struct Options {
     #[command(flatten)]
     setup: Setup,
     #[command(flatten)]
@@ -156,7 +156,7 @@ fn estimate(conn: &mut Connection, percent: u64, requests: usize, misses: usize)
     Ok(1.0 - misses as f64 / requests as f64 + gain)
 }
 
-pub fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &Options) -> Result<()> {
     options.setup.move_here()?;
     let trace = trace::read(&options.trace)?;
     let mut rows = Vec::new();

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
 /// The share of misses after the first quarter of the trace.
-pub fn miss_ratio(model: fn(&[u32], usize) -> Vec<bool>, trace: &[u32], size: usize) -> f64 {
+pub(crate) fn miss_ratio(model: fn(&[u32], usize) -> Vec<bool>, trace: &[u32], size: usize) -> f64 {
     let counted = &model(trace, size.max(1))[trace.len() / 4..];
     counted.iter().filter(|missed| **missed).count() as f64 / counted.len() as f64
 }
@@ -36,7 +36,7 @@ impl Recent {
     }
 }
 
-pub fn lru(trace: &[u32], size: usize) -> Vec<bool> {
+pub(crate) fn lru(trace: &[u32], size: usize) -> Vec<bool> {
     let mut cache = Recent::default();
     let misses = |&key: &u32| {
         let was_there = cache.remove(key);
@@ -48,7 +48,7 @@ pub fn lru(trace: &[u32], size: usize) -> Vec<bool> {
 
 /// Yang et al., *FIFO queues are all you need for cache eviction* (2023): a small queue of a tenth, a main queue, and the
 /// names of keys that left the small one.
-pub fn s3_fifo(trace: &[u32], size: usize) -> Vec<bool> {
+pub(crate) fn s3_fifo(trace: &[u32], size: usize) -> Vec<bool> {
     let (mut small, mut main) = (VecDeque::new(), VecDeque::new());
     let (mut uses, mut ghosts) = (HashMap::<u32, u8>::new(), Recent::default());
     let misses = |&key: &u32| {

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 #[derive(clap::Args)]
 #[group(id = "trace-options")]
-pub struct Options {
+pub(crate) struct Options {
     /// The requests: one on each line, in columns divided by spaces or commas
     #[arg(long, value_name = "FILE")]
     trace: PathBuf,
@@ -23,7 +23,7 @@ pub struct Options {
 }
 
 /// The keys of the requests, numbered as they appear.
-pub fn read(options: &Options) -> Result<Vec<u32>> {
+pub(crate) fn read(options: &Options) -> Result<Vec<u32>> {
     let path = options.trace.display();
     let bytes = fs::read(&options.trace).map_err(|error| format!("{path}: {error}"))?;
     let names: Box<dyn Iterator<Item = &[u8]>> = match options.record {

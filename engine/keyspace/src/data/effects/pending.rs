@@ -33,17 +33,17 @@ struct Run {
 impl Pending {
     /// The number of commands.
     #[inline]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.commands
     }
 
     #[inline]
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.commands == 0
     }
 
     /// Adds a command; `raw` is its encoding, if that is known. Returns the encoding.
-    pub fn push(
+    pub(crate) fn push(
         &mut self,
         db: usize,
         audience: Audience,
@@ -82,12 +82,12 @@ impl Pending {
     }
 
     /// Each run's database and bytes.
-    pub fn runs(&self) -> impl Iterator<Item = (usize, &[u8])> {
+    pub(crate) fn runs(&self) -> impl Iterator<Item = (usize, &[u8])> {
         self.runs.iter().map(|run| (run.db, &run.bytes[..]))
     }
 
     /// Adds the commands of another, which everybody was to read, for this audience.
-    pub fn append(&mut self, other: Pending, audience: Audience) {
+    pub(crate) fn append(&mut self, other: Pending, audience: Audience) {
         let runs = other.runs.into_iter();
         self.runs.extend(runs.map(|run| Run { audience, ..run }));
         self.commands += other.commands;
@@ -95,7 +95,7 @@ impl Pending {
 
     /// Moves all commands to the journal.
     #[inline]
-    pub fn drain_into(&mut self, journal: &mut Journal) {
+    pub(crate) fn drain_into(&mut self, journal: &mut Journal) {
         self.commands = 0;
         for mut run in self.runs.drain(..) {
             journal.select(run.db as u32);

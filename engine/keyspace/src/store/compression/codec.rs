@@ -21,7 +21,7 @@ const ENCODER_BYTES_PER_BYTE: usize = 8;
 const HEADER_BYTES_MAX: usize = 1024;
 
 /// What all dictionaries of a store share to expand values.
-pub struct Expander {
+pub(crate) struct Expander {
     context: RefCell<DCtx<'static>>,
     /// The keys of the entries that keep an expanded copy of their value.
     pub loaded: RefCell<Vec<Box<[u8]>>>,
@@ -31,7 +31,7 @@ pub struct Expander {
 }
 
 impl Expander {
-    pub fn new() -> Rc<Expander> {
+    pub(crate) fn new() -> Rc<Expander> {
         let mut context = DCtx::create();
         (context.set_parameter(DParameter::Format(FrameFormat::Magicless)))
             .expect("zstd knows its parameters");
@@ -45,7 +45,7 @@ impl Expander {
 }
 
 /// Expands the values that were compressed with it. Each of them owns a reference to it.
-pub struct Dictionary {
+pub(crate) struct Dictionary {
     /// The type of its values; `None` for strings.
     pub form: Option<&'static FlatForm>,
     /// The dictionary's values are to be compressed anew.
@@ -58,7 +58,7 @@ pub struct Dictionary {
 
 impl Dictionary {
     /// The `len` bytes that were compressed to `frame`.
-    pub fn expand(&self, frame: &[u8], len: usize) -> Vec<u8> {
+    pub(crate) fn expand(&self, frame: &[u8], len: usize) -> Vec<u8> {
         self.expander.decompressions.update(|count| count + 1);
         let mut context = self.expander.context.borrow_mut();
         let mut bytes = Vec::with_capacity(len);
@@ -71,7 +71,7 @@ impl Dictionary {
     }
 
     /// The entry of this key keeps an expanded copy of its value.
-    pub fn note_loaded(&self, key: &[u8]) {
+    pub(crate) fn note_loaded(&self, key: &[u8]) {
         let mut loaded = self.expander.loaded.borrow_mut();
         loaded.push(key.into());
         (self.expander.most_loaded).update(|most| most.max(loaded.len()));
@@ -83,7 +83,7 @@ impl Dictionary {
 }
 
 /// A dictionary that can also compress.
-pub struct Encoder {
+pub(crate) struct Encoder {
     pub dictionary: Rc<Dictionary>,
     /// Without that of `dictionary`.
     pub memory: usize,
@@ -92,7 +92,7 @@ pub struct Encoder {
 
 impl Encoder {
     /// `trained` comes from [`finalize`], or is empty.
-    pub fn new(
+    pub(crate) fn new(
         form: Option<&'static FlatForm>,
         trained: &[u8],
         expander: &Rc<Expander>,
@@ -113,11 +113,11 @@ impl Encoder {
 }
 
 /// The working memory for compressing.
-pub struct Context(CCtx<'static>);
+pub(crate) struct Context(CCtx<'static>);
 
 impl Context {
     /// A context whose frames leave out what the entry knows.
-    pub fn new() -> Context {
+    pub(crate) fn new() -> Context {
         let mut context = CCtx::create();
         for parameter in [
             CParameter::CompressionLevel(LEVEL),
@@ -131,7 +131,7 @@ impl Context {
     }
 
     /// The frame for some bytes.
-    pub fn compress(&mut self, encoder: &Encoder, bytes: &[u8]) -> Vec<u8> {
+    pub(crate) fn compress(&mut self, encoder: &Encoder, bytes: &[u8]) -> Vec<u8> {
         let mut frame = Vec::with_capacity(zstd_safe::compress_bound(bytes.len()));
         let written = match &encoder.tables {
             Some(tables) => self.0.compress_with_cdict(&mut frame, bytes, tables),
@@ -144,7 +144,7 @@ impl Context {
 
 /// A dictionary with this content, and with entropy tables that suit the samples, which lie one after the other. `None` if
 /// zstd can make none.
-pub fn finalize(content: &[u8], samples: &[u8], sizes: &[usize]) -> Option<Vec<u8>> {
+pub(crate) fn finalize(content: &[u8], samples: &[u8], sizes: &[usize]) -> Option<Vec<u8>> {
     assert_eq!(sizes.iter().sum::<usize>(), samples.len());
     let mut trained = alloc::vec![0; content.len() + HEADER_BYTES_MAX];
     let parameters = zstd_sys::ZDICT_params_t {

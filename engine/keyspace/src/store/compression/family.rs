@@ -75,7 +75,7 @@ impl Renewal {
 }
 
 /// The dictionaries for the values of one type.
-pub struct Family {
+pub(crate) struct Family {
     current: Encoder,
     /// The earlier dictionaries that still have values.
     old: Vec<Rc<Dictionary>>,
@@ -90,7 +90,7 @@ pub struct Family {
 
 impl Family {
     /// A family whose first training takes `sample_bytes`; with `None` there is none.
-    pub fn new(
+    pub(crate) fn new(
         form: Option<&'static FlatForm>,
         expander: &Rc<Expander>,
         sample_bytes: Option<usize>,
@@ -108,21 +108,21 @@ impl Family {
         }
     }
 
-    pub fn current(&self) -> &Rc<Dictionary> {
+    pub(crate) fn current(&self) -> &Rc<Dictionary> {
         &self.current.dictionary
     }
 
-    pub fn is_for(&self, form: Option<&'static FlatForm>) -> bool {
+    pub(crate) fn is_for(&self, form: Option<&'static FlatForm>) -> bool {
         self.current().form.map(|it| it.info.name) == form.map(|it| it.info.name)
     }
 
     /// The number of its trained dictionaries.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         let all = self.old.iter().chain([self.current()]);
         all.filter(|dictionary| !dictionary.is_empty()).count()
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         let of = |encoder: &Encoder| encoder.memory + encoder.dictionary.memory;
         let renewal = match &self.renewal {
             Renewal::Watching { .. } => 0,
@@ -133,14 +133,14 @@ impl Family {
     }
 
     /// Whether a value of this length is passed over, since the last ones have all failed. Samples are still taken.
-    pub fn passes_over(&self, len: usize) -> bool {
+    pub(crate) fn passes_over(&self, len: usize) -> bool {
         let (count, longest) = self.failures;
         let is_sampling = matches!(&self.renewal, Renewal::Training(it) if it.wants_samples());
         count > FAILURES_MAX && !count.is_multiple_of(TRIED_AMONG) && len <= longest && !is_sampling
     }
 
     /// A value was compressed, or was left as it is.
-    pub fn note_outcome(&mut self, len: usize, is_compressed: bool) {
+    pub(crate) fn note_outcome(&mut self, len: usize, is_compressed: bool) {
         let (count, longest) = self.failures;
         self.failures = match is_compressed {
             true => (0, 0),
@@ -150,7 +150,7 @@ impl Family {
 
     /// The frame for a value, with the current dictionary. A training that this begins takes `sample_bytes`; with `None` it
     /// begins none.
-    pub fn compress(
+    pub(crate) fn compress(
         &mut self,
         context: &mut Context,
         value: &[u8],
@@ -184,7 +184,7 @@ impl Family {
     }
 
     /// Whether [`Family::train`] has something to do.
-    pub fn is_training(&self) -> bool {
+    pub(crate) fn is_training(&self) -> bool {
         match &self.renewal {
             Renewal::Watching { .. } => false,
             Renewal::Training(training) => !training.wants_samples(),
@@ -193,7 +193,11 @@ impl Family {
     }
 
     /// Does a step of its training. Returns the work, and whether a new dictionary has taken over.
-    pub fn train(&mut self, context: &mut Context, expander: &Rc<Expander>) -> (usize, bool) {
+    pub(crate) fn train(
+        &mut self,
+        context: &mut Context,
+        expander: &Rc<Expander>,
+    ) -> (usize, bool) {
         match &mut self.renewal {
             Renewal::Training(training) => {
                 if let Some(len) = training.search_part() {
@@ -248,7 +252,7 @@ impl Family {
 
     /// Frees the old dictionaries that have no values, and retires those that are not worth keeping. Returns whether all
     /// entries have to be looked at.
-    pub fn tidy(&mut self) -> bool {
+    pub(crate) fn tidy(&mut self) -> bool {
         let values = |dictionary: &&Rc<Dictionary>| Rc::strong_count(dictionary) - 1;
         self.old.retain(|dictionary| values(&dictionary) > 0);
         let kept = self.old.iter().filter(|it| !it.is_retired.get());
@@ -263,7 +267,7 @@ impl Family {
     }
 
     /// Whether any value needs one of its dictionaries.
-    pub fn has_values(&self) -> bool {
+    pub(crate) fn has_values(&self) -> bool {
         !self.old.is_empty() || Rc::strong_count(self.current()) > 1
     }
 }

@@ -24,7 +24,7 @@ struct Cell {
 
 /// Finds the compressed values that are read so often that they are better kept expanded.
 #[derive(Default)]
-pub struct Heat {
+pub(crate) struct Heat {
     cells: Vec<Cell>,
     /// Databases and hashes.
     pub hot: Vec<(usize, u64)>,
@@ -32,7 +32,7 @@ pub struct Heat {
 
 impl Heat {
     /// Counts a use. A value is not hot if it would be compressed again after `idle_s`, between two uses.
-    pub fn count(&mut self, db: usize, hash: u64, now_ms: u64, idle_s: u32) {
+    pub(crate) fn count(&mut self, db: usize, hash: u64, now_ms: u64, idle_s: u32) {
         if self.cells.is_empty() {
             self.cells = vec![Cell::default(); CELLS];
         }

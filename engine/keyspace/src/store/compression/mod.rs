@@ -46,17 +46,17 @@ const COPIES_MAX: usize = 4;
 /// Units of work, of about a nanosecond.
 mod work {
     /// To find an entry and look at it.
-    pub const LOOK: usize = 100;
+    pub(crate) const LOOK: usize = 100;
 
-    pub const fn compress(len: usize) -> usize {
+    pub(crate) const fn compress(len: usize) -> usize {
         2000 + 6 * len
     }
 
-    pub const fn expand(len: usize) -> usize {
+    pub(crate) const fn expand(len: usize) -> usize {
         1000 + len
     }
 
-    pub const fn search(len: usize) -> usize {
+    pub(crate) const fn search(len: usize) -> usize {
         2000 + 8 * len
     }
 }
@@ -144,13 +144,13 @@ impl CompressedTotals {
 
 impl DatabaseCompression {
     #[inline]
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.queue.memory()
     }
 
     /// An entry leaves the table.
     #[inline]
-    pub fn remove(&mut self, entry: EntryRef<'_>) {
+    pub(crate) fn remove(&mut self, entry: EntryRef<'_>) {
         if entry.is_cold() {
             let gone = CompressedTotals::of(entry);
             self.totals.values -= 1;
@@ -160,7 +160,7 @@ impl DatabaseCompression {
     }
 
     /// Checks the totals, and that each ticket has its place in the queue; O(n).
-    pub fn invariants(&self, table: &Table, hasher: &Hasher) {
+    pub(crate) fn invariants(&self, table: &Table, hasher: &Hasher) {
         let places: BTreeSet<u64> = self.queue.iter().map(Waiting::hash).collect();
         let (mut totals, mut at) = (CompressedTotals::default(), Some(0));
         while let Some(position) = at {
@@ -208,7 +208,7 @@ pub(super) struct Compression {
 
 impl Compression {
     /// The state for an empty store that is to take this one's place.
-    pub fn blank(&self) -> Compression {
+    pub(crate) fn blank(&self) -> Compression {
         Compression {
             settings: self.settings,
             now_ms: self.now_ms,
@@ -218,24 +218,24 @@ impl Compression {
     }
 
     /// Another store's data takes the place of this one's.
-    pub fn replace(&mut self, other: Compression) {
+    pub(crate) fn replace(&mut self, other: Compression) {
         let counts = self.counts;
         *self = Compression { counts, ..other };
     }
 
     #[inline]
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.memory
     }
 
     /// Databases have changed their numbers.
-    pub fn on_swap(&mut self) {
+    pub(crate) fn on_swap(&mut self) {
         self.sweep.repeat_if_running();
     }
 
     /// A command uses a compressed value.
     #[cold]
-    pub fn count_use(&mut self, db: usize, hash: u64) {
+    pub(crate) fn count_use(&mut self, db: usize, hash: u64) {
         self.counts.hits += 1;
         self.uses_since_unload += 1;
         if let Some(codec) = &mut self.codec {

@@ -16,21 +16,21 @@ const BATCH_MAX: usize = 256;
 const BATCH_MS: u64 = 500;
 
 /// This many places are taken at a time, and their entries prefetched together.
-pub const GROUP: usize = 8;
+pub(crate) const GROUP: usize = 8;
 
 /// A key's hash, with its entry's ticket in the lowest bits, which tables do not use.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub struct Waiting(u64);
+pub(crate) struct Waiting(u64);
 
 impl Waiting {
     /// Tickets are from 1 to this.
-    pub const TICKETS: u8 = 63;
+    pub(crate) const TICKETS: u8 = 63;
 
-    pub fn new(hash: u64, ticket: u8) -> Waiting {
+    pub(crate) fn new(hash: u64, ticket: u8) -> Waiting {
         Waiting(hash & !u64::from(Waiting::TICKETS) | u64::from(ticket))
     }
 
-    pub fn hash(self) -> u64 {
+    pub(crate) fn hash(self) -> u64 {
         self.0
     }
 }
@@ -47,33 +47,33 @@ struct Batch {
 
 /// The values of a database that wait to be compressed, oldest first.
 #[derive(Default)]
-pub struct Queue {
+pub(crate) struct Queue {
     batches: VecDeque<Batch>,
     len: usize,
     value_bytes: usize,
 }
 
 impl Queue {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 
     #[inline]
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.len * PLACE_BYTES
     }
 
     /// About the size of the values, as they were when they were added.
-    pub fn value_bytes(&self) -> usize {
+    pub(crate) fn value_bytes(&self) -> usize {
         self.value_bytes
     }
 
     /// Since when the first places wait, in monotonic milliseconds.
-    pub fn since_ms(&self) -> Option<u64> {
+    pub(crate) fn since_ms(&self) -> Option<u64> {
         self.batches.front().map(|batch| batch.last_ms)
     }
 
-    pub fn push(&mut self, place: Waiting, value_bytes: usize, now_ms: u64) {
+    pub(crate) fn push(&mut self, place: Waiting, value_bytes: usize, now_ms: u64) {
         let is_open = |it: &Batch| it.places.len() < BATCH_MAX && now_ms < it.first_ms + BATCH_MS;
         if !self.batches.back().is_some_and(is_open) {
             self.batches.push_back(Batch {
@@ -93,7 +93,7 @@ impl Queue {
     }
 
     /// Takes the first places: a group, or fewer if their values are larger than `most_bytes`.
-    pub fn take(&mut self, most_bytes: usize) -> SmallVec<Waiting, GROUP> {
+    pub(crate) fn take(&mut self, most_bytes: usize) -> SmallVec<Waiting, GROUP> {
         let Some(batch) = self.batches.front_mut() else {
             return SmallVec::new();
         };
@@ -112,7 +112,7 @@ impl Queue {
     }
 
     /// All places; O(n).
-    pub fn iter(&self) -> impl Iterator<Item = Waiting> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = Waiting> {
         (self.batches.iter()).flat_map(|batch| batch.places[batch.taken..].iter().copied())
     }
 }

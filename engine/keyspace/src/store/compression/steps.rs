@@ -69,7 +69,7 @@ impl Sweep {
         self.next.get_or_insert((0, 0));
     }
 
-    pub fn repeat_if_running(&mut self) {
+    pub(crate) fn repeat_if_running(&mut self) {
         self.repeats |= self.next.is_some_and(|next| next != (0, 0));
     }
 }

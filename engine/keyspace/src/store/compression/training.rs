@@ -27,25 +27,25 @@ const HELD_OUT_BYTES_MAX: usize = 48 << 10;
 
 /// Samples that the content is not chosen from. They give the entropy tables, and show how good the dictionary is.
 #[derive(Default)]
-pub struct HeldOut {
+pub(crate) struct HeldOut {
     bytes: Vec<u8>,
     sizes: Vec<usize>,
 }
 
 impl HeldOut {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.bytes.len()
     }
 
     /// Takes out the last one.
-    pub fn pop(&mut self) -> Option<Vec<u8>> {
+    pub(crate) fn pop(&mut self) -> Option<Vec<u8>> {
         let size = self.sizes.pop()?;
         Some(self.bytes.split_off(self.bytes.len() - size))
     }
 }
 
 /// The choice of a dictionary's content from samples, in small steps.
-pub struct Training {
+pub(crate) struct Training {
     wanted_bytes: usize,
     samples: Vec<u8>,
     held_out: HeldOut,
@@ -58,7 +58,7 @@ pub struct Training {
 
 impl Training {
     /// A training that takes about `wanted_bytes` of samples.
-    pub fn new(wanted_bytes: usize) -> Training {
+    pub(crate) fn new(wanted_bytes: usize) -> Training {
         Training {
             wanted_bytes,
             samples: Vec::with_capacity(wanted_bytes + SAMPLE_BYTES_MAX),
@@ -69,15 +69,15 @@ impl Training {
         }
     }
 
-    pub fn memory(&self) -> usize {
+    pub(crate) fn memory(&self) -> usize {
         self.samples.len() + self.held_out.len() + self.counts.len()
     }
 
-    pub fn wants_samples(&self) -> bool {
+    pub(crate) fn wants_samples(&self) -> bool {
         self.samples.len() < self.wanted_bytes
     }
 
-    pub fn add_sample(&mut self, value: &[u8]) {
+    pub(crate) fn add_sample(&mut self, value: &[u8]) {
         let sample = &value[..value.len().min(SAMPLE_BYTES_MAX)];
         // The held-out samples are spread evenly over the others.
         let most = (self.wanted_bytes / HELD_OUT_SHARE).min(HELD_OUT_BYTES_MAX);
@@ -93,7 +93,7 @@ impl Training {
     }
 
     /// Searches the next part; returns its length, or `None` if all have been searched.
-    pub fn search_part(&mut self) -> Option<usize> {
+    pub(crate) fn search_part(&mut self) -> Option<usize> {
         let content_bytes = (self.wanted_bytes / SAMPLES_PER_CONTENT).min(CONTENT_BYTES_MAX);
         let parts = content_bytes / SEGMENT_BYTES;
         let len = (self.searched < parts).then(|| self.samples.len() / parts)?;
@@ -109,7 +109,7 @@ impl Training {
     }
 
     /// The dictionary, if anything repeats in the samples.
-    pub fn finish(self) -> Option<(Vec<u8>, HeldOut)> {
+    pub(crate) fn finish(self) -> Option<(Vec<u8>, HeldOut)> {
         // The first segments are the best, and the end of a dictionary is the cheapest to refer to.
         let segments = self.segments.into_iter().rev();
         let content: Vec<&[u8]> = segments.map(|segment| &self.samples[segment]).collect();

@@ -26,7 +26,7 @@ pub(in crate::store) struct Cold {
 }
 
 impl Cold {
-    pub fn new(source: Rc<Dictionary>) -> Cold {
+    pub(crate) fn new(source: Rc<Dictionary>) -> Cold {
         let loaded = OnceCell::new();
         Cold { source, loaded }
     }
@@ -46,10 +46,10 @@ pub(in crate::store) struct Shape {
 }
 
 impl Shape {
-    pub const PREFIX_BYTES: usize = 3;
+    const PREFIX_BYTES: usize = 3;
 
     /// The first of the entry's bytes.
-    pub fn prefix(self) -> [u8; Shape::PREFIX_BYTES] {
+    pub(crate) fn prefix(self) -> [u8; Shape::PREFIX_BYTES] {
         let [a, b, c, rest @ ..] = (self.len << 1 | usize::from(self.is_object)).to_le_bytes();
         assert!(rest.iter().all(|byte| *byte == 0), "its length fits");
         [a, b, c]
@@ -69,11 +69,11 @@ impl<'a> ColdRef<'a> {
         ColdRef { slot, entry }
     }
 
-    pub fn source(self) -> &'a Rc<Dictionary> {
+    pub(crate) fn source(self) -> &'a Rc<Dictionary> {
         &self.slot.source
     }
 
-    pub fn shape(self) -> Shape {
+    pub(crate) fn shape(self) -> Shape {
         let bytes = self.entry.value_bytes();
         let bits = u32::from_le_bytes([bytes[0], bytes[1], bytes[2], 0]);
         Shape {
@@ -83,21 +83,21 @@ impl<'a> ColdRef<'a> {
     }
 
     /// What the source needs to load it.
-    pub fn stored(self) -> &'a [u8] {
+    pub(crate) fn stored(self) -> &'a [u8] {
         &self.entry.value_bytes()[Shape::PREFIX_BYTES..]
     }
 
-    pub fn is_string(self) -> bool {
+    pub(crate) fn is_string(self) -> bool {
         self.source().form.is_none()
     }
 
-    pub fn type_name(self) -> &'static str {
+    pub(crate) fn type_name(self) -> &'static str {
         self.source().form.map_or("string", |form| form.info.name)
     }
 
     /// A copy of the value.
     #[cold]
-    pub fn load(self) -> OwnedValue {
+    pub(crate) fn load(self) -> OwnedValue {
         if let Some(loaded) = self.slot.loaded.get() {
             return OwnedValue::clone(loaded);
         }

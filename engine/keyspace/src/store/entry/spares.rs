@@ -34,7 +34,7 @@ impl Default for Spares {
 impl Spares {
     /// Drops an entry, but keeps its block if there is room.
     #[inline]
-    pub fn keep(&mut self, entry: Entry) {
+    pub(crate) fn keep(&mut self, entry: Entry) {
         if self.len < BLOCKS_MAX
             && let Some(list) = self.lists.get_mut(entry.view().size() / 8)
         {
@@ -62,7 +62,7 @@ impl Spares {
     }
 
     /// Frees all blocks.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         let mut size = 0;
         while self.len > 0 {
             match self.pop(size) {

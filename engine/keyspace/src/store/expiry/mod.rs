@@ -58,20 +58,20 @@ fn unpack(item: u128) -> Expiry {
 impl ExpiryIndex {
     /// The number of keys.
     #[inline]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 
     /// Adds a key that is not in the index.
     #[inline]
-    pub fn insert(&mut self, expiry: Expiry) {
+    pub(crate) fn insert(&mut self, expiry: Expiry) {
         self.len += 1;
         self.push(Change::insertion(pack(expiry)));
     }
 
     /// Removes a key that is in the index.
     #[inline]
-    pub fn remove(&mut self, expiry: Expiry) {
+    pub(crate) fn remove(&mut self, expiry: Expiry) {
         self.len -= 1;
         self.push(Change::removal(pack(expiry)));
     }
@@ -103,7 +103,7 @@ impl ExpiryIndex {
 
     /// The earliest.
     #[inline]
-    pub fn first(&self) -> Option<Expiry> {
+    pub(crate) fn first(&self) -> Option<Expiry> {
         if self.len == 0 {
             return None;
         }
@@ -111,17 +111,17 @@ impl ExpiryIndex {
     }
 
     /// Whether the index has this key with this time.
-    pub fn contains(&self, expiry: Expiry) -> bool {
+    pub(crate) fn contains(&self, expiry: Expiry) -> bool {
         self.iter_from(expiry).next() == Some(expiry)
     }
 
     /// The first that is later than `expiry`.
-    pub fn after(&self, expiry: Expiry) -> Option<Expiry> {
+    pub(crate) fn after(&self, expiry: Expiry) -> Option<Expiry> {
         self.iter_from(expiry).find(|&next| next != expiry)
     }
 
     /// All, the earliest first.
-    pub fn iter(&self) -> impl Iterator<Item = Expiry> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = Expiry> {
         self.iter_from((0, 0))
     }
 
@@ -138,17 +138,17 @@ impl ExpiryIndex {
     }
 
     /// Moves the leaf for `from`, if the mover wants that; returns where the next one begins.
-    pub fn defrag(&mut self, from: Expiry, mover: &mut Mover<'_>) -> Option<Expiry> {
+    pub(crate) fn defrag(&mut self, from: Expiry, mover: &mut Mover<'_>) -> Option<Expiry> {
         self.root_mut()?.defrag(pack(from), mover).map(unpack)
     }
 
     /// Frees a discarded index, one key for each unit of `budget`. Returns whether none is left.
-    pub fn free_some(&mut self, budget: &mut usize) -> bool {
+    pub(crate) fn free_some(&mut self, budget: &mut usize) -> bool {
         self.root_mut().is_none_or(|root| root.free_some(budget))
     }
 
     /// Checks the tree's shape and order; O(n).
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         if let Some(root) = self.root() {
             root.invariants();
         }

@@ -32,7 +32,7 @@ pub(super) struct Change {
 
 impl Change {
     #[inline]
-    pub fn insertion(item: u128) -> Change {
+    pub(crate) fn insertion(item: u128) -> Change {
         Change {
             item,
             path: [0; HEIGHT_MAX],
@@ -41,7 +41,7 @@ impl Change {
     }
 
     #[inline]
-    pub fn removal(item: u128) -> Change {
+    pub(crate) fn removal(item: u128) -> Change {
         Change {
             is_removal: true,
             ..Change::insertion(item)
@@ -63,7 +63,7 @@ pub(super) struct Node {
 const _: () = assert!(size_of::<Node>() == 512);
 
 impl Node {
-    pub fn empty() -> Box<Node> {
+    pub(crate) fn empty() -> Box<Node> {
         Box::new(Node {
             len: 0,
             children: Vec::new(),
@@ -110,7 +110,7 @@ impl Node {
     }
 
     /// Makes one to [`BATCH`] changes, in their order, in the tree of this root.
-    pub fn apply_all(self: &mut Box<Node>, changes: &mut [Change]) {
+    pub(crate) fn apply_all(self: &mut Box<Node>, changes: &mut [Change]) {
         let mut leaves = [&**self; BATCH + AHEAD];
         let height = find_leaves(&mut leaves, changes);
         let leaves = leaves.map(ptr::from_ref);
@@ -227,7 +227,7 @@ impl Node {
     }
 
     /// The least member.
-    pub fn first(&self) -> Option<u128> {
+    pub(crate) fn first(&self) -> Option<u128> {
         match self.children.first() {
             Some(child) => child.first(),
             None => self.items().first().copied(),
@@ -236,7 +236,7 @@ impl Node {
 
     /// The members from `from` on in the leaf to which it belongs. If there is a later leaf, `next_leaf` is set to
     /// where that begins.
-    pub fn rest_of_leaf(&self, from: u128, next_leaf: &mut Option<u128>) -> &[u128] {
+    pub(crate) fn rest_of_leaf(&self, from: u128, next_leaf: &mut Option<u128>) -> &[u128] {
         if self.is_leaf() {
             return &self.items()[self.count_below(from)..];
         }
@@ -247,7 +247,7 @@ impl Node {
 
     /// Moves the leaf for `from`, and the nodes that begin with it; returns where the next leaf begins.
     #[expect(clippy::drain_collect, reason = "the new block is the purpose")]
-    pub fn defrag(self: &mut Box<Node>, from: u128, mover: &mut Mover<'_>) -> Option<u128> {
+    pub(crate) fn defrag(self: &mut Box<Node>, from: u128, mover: &mut Mover<'_>) -> Option<u128> {
         if self.is_leaf() || from == self.items[0] {
             if mover.wants(&self.children[..]) {
                 self.children = self.children.drain(..).collect();
@@ -264,7 +264,7 @@ impl Node {
     }
 
     /// Frees members of a discarded tree, one for each unit of `budget`. Returns whether none is left.
-    pub fn free_some(&mut self, budget: &mut usize) -> bool {
+    pub(crate) fn free_some(&mut self, budget: &mut usize) -> bool {
         while let Some(last) = self.children.last_mut() {
             if !last.free_some(budget) {
                 return false;
@@ -279,7 +279,7 @@ impl Node {
     }
 
     /// Checks the tree of this root; returns its height.
-    pub fn invariants(&self) -> usize {
+    pub(crate) fn invariants(&self) -> usize {
         assert!(self.items().is_sorted_by(|a, b| a < b), "items ascend");
         assert!(self.len < WIDTH, "a full node is split");
         assert!(self.items[self.len..].iter().all(|&item| item == PADDING));

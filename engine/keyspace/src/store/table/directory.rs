@@ -70,12 +70,12 @@ pub(super) struct Directories {
 
 impl Directories {
     /// A directory that maps all hashes to segment 0.
-    pub fn new() -> Directories {
+    pub(crate) fn new() -> Directories {
         Directories::even(0)
     }
 
     /// A directory in which the first `bits` bits of a hash (at most [`DIRECTORY_BITS`]) are the segment's number.
-    pub fn even(bits: u32) -> Directories {
+    pub(crate) fn even(bits: u32) -> Directories {
         let places: Vec<Node> = (0..1 << bits).map(Node).collect();
         Directories {
             bytes: (places.len() - 1) * size_of::<Node>(),
@@ -91,7 +91,7 @@ impl Directories {
 
     /// The segment for a hash.
     #[inline(always)]
-    pub fn find(&self, hash: u64) -> usize {
+    pub(crate) fn find(&self, hash: u64) -> usize {
         let mut directory = &self.all[0];
         loop {
             let node = directory.places[directory.place(hash)];
@@ -104,7 +104,7 @@ impl Directories {
 
     /// Updates the directory after segment `low`, of depth `depth` before, was split: the upper half of its places now
     /// refers to segment `high`.
-    pub fn split(&mut self, hash: u64, depth: u32, low: usize, high: usize) {
+    pub(crate) fn split(&mut self, hash: u64, depth: u32, low: usize, high: usize) {
         let d = self.directory(hash);
         let below = Node::directory(self.all.len());
         let directory = &mut self.all[d];
@@ -135,7 +135,7 @@ impl Directories {
     }
 
     /// Updates the directory after two sibling segments of depth `depth` were merged into segment `into`.
-    pub fn merge(&mut self, hash: u64, depth: u32, into: usize) {
+    pub(crate) fn merge(&mut self, hash: u64, depth: u32, into: usize) {
         let d = self.directory(hash);
         let directory = &mut self.all[d];
         let span = directory.span(hash, depth - 1);
@@ -155,7 +155,7 @@ impl Directories {
     }
 
     /// Updates the directory after the segment of depth `depth` for this hash got number `to`.
-    pub fn renumber(&mut self, hash: u64, depth: u32, to: usize) {
+    pub(crate) fn renumber(&mut self, hash: u64, depth: u32, to: usize) {
         let d = self.directory(hash);
         let span = self.all[d].span(hash, depth);
         self.all[d].places[span].fill(Node(to as u32));
@@ -196,7 +196,7 @@ impl Directories {
     }
 
     /// Checks the directories' consistency.
-    pub fn invariants(&self) {
+    pub(crate) fn invariants(&self) {
         let places: usize = self.all.iter().map(|d| d.places.len()).sum();
         let below = self.all.len() - 1;
         assert_eq!(
@@ -217,7 +217,7 @@ impl Directories {
     }
 
     #[cfg(test)]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.all.len()
     }
 }

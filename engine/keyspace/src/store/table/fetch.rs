@@ -91,7 +91,7 @@ fn fetch_values(entries: &[EntryRef<'_>]) {
 impl Table {
     /// Prefetches the home bucket for a hash. Its segment should already be cached.
     #[inline(always)]
-    pub fn prefetch_bucket(&self, hash: u64) {
+    fn prefetch_bucket(&self, hash: u64) {
         self.probe(self.locate(hash)).prefetch_bucket();
     }
 

@@ -26,7 +26,7 @@ const WORDS_PER_SAMPLE: usize = 3;
 /// A table with fewer entries is probably in the cache.
 const ENTRIES_MIN: usize = 4096;
 
-/// Takes samples of tables as [`Table::sample`] does, and prefetches the coming ones. The longer it has been the only
+/// Takes samples of tables as `Table::sample` does, and prefetches the coming ones. The longer it has been the only
 /// user of the random stream, the further it looks ahead.
 #[derive(Debug, Default)]
 pub struct Sampler {
@@ -93,7 +93,7 @@ impl Segment {
 impl Table {
     /// An entry near a random position; `None` only if the table is empty. `random` returns random words.
     #[inline(always)]
-    pub fn sample(&self, mut random: impl FnMut() -> u64) -> Option<Place> {
+    pub(crate) fn sample(&self, mut random: impl FnMut() -> u64) -> Option<Place> {
         if self.len == 0 {
             return None;
         }

@@ -98,7 +98,7 @@ pub(super) fn prefetch(at: *const u8) {
 
 impl Bucket {
     #[inline]
-    pub fn overflowed(&self) -> bool {
+    pub(crate) fn overflowed(&self) -> bool {
         self.overflows() != 0
     }
 
@@ -118,7 +118,7 @@ impl Bucket {
     }
 
     #[inline]
-    pub fn fingerprint(&self, slot: usize) -> u8 {
+    pub(crate) fn fingerprint(&self, slot: usize) -> u8 {
         (self.meta >> (slot * 8)) as u8
     }
 
@@ -135,14 +135,14 @@ impl Bucket {
 
     /// The high bit of each byte whose fingerprint may equal `fingerprint`.
     #[inline]
-    pub fn matches(&self, fingerprint: u8) -> u64 {
+    pub(crate) fn matches(&self, fingerprint: u8) -> u64 {
         let x = self.meta ^ (BYTES * u64::from(fingerprint));
         x.wrapping_sub(BYTES) & !x & 0x0080_8080_8080_8080
     }
 
     /// The high bit of each byte whose fingerprint has `bits` under `mask`, which is below 128.
     #[inline]
-    pub fn matches_masked(&self, bits: u8, mask: u8) -> u64 {
+    pub(crate) fn matches_masked(&self, bits: u8, mask: u8) -> u64 {
         let x = (self.meta ^ (BYTES * u64::from(bits))) & (BYTES * u64::from(mask));
         !(x + BYTES * 0x7F) & 0x0080_8080_8080_8080
     }
@@ -196,30 +196,30 @@ impl Buckets {
     }
 
     #[inline]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         usize::from(self.len)
     }
 
     #[inline]
-    pub fn at(&self, b: usize) -> &Bucket {
+    pub(crate) fn at(&self, b: usize) -> &Bucket {
         assert!(b < self.len());
         // SAFETY: the invariant, and the bound just checked.
         unsafe { &*self.groups[b / GROUP].add(b % GROUP) }
     }
 
     #[inline]
-    pub fn at_mut(&mut self, b: usize) -> &mut Bucket {
+    pub(crate) fn at_mut(&mut self, b: usize) -> &mut Bucket {
         assert!(b < self.len());
         // SAFETY: as above, and `&mut self`.
         unsafe { &mut *self.groups[b / GROUP].add(b % GROUP) }
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &Bucket> + Clone {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Bucket> + Clone {
         (0..self.len()).map(|b| self.at(b))
     }
 
     /// Moves the group that begins with bucket `b`, if one does and the mover wants that.
-    pub fn defrag(&mut self, b: usize, mover: &mut Mover<'_>) {
+    pub(crate) fn defrag(&mut self, b: usize, mover: &mut Mover<'_>) {
         let (layout, old) = (Buckets::layout(self.len), self.groups[b / GROUP]);
         if b.is_multiple_of(GROUP) && b < self.len() && mover.wants_at(old.cast(), layout.size()) {
             self.add_group(b / GROUP);
@@ -269,7 +269,7 @@ pub(super) struct Segment {
 const _: () = assert!(size_of::<Segment>() == 128);
 
 impl Segment {
-    pub fn new(depth: u8, prefix: u64, buckets: u16) -> Segment {
+    pub(crate) fn new(depth: u8, prefix: u64, buckets: u16) -> Segment {
         Segment {
             buckets: Buckets::new(buckets),
             len: 0,
@@ -286,7 +286,7 @@ impl Segment {
     }
 
     /// Merges two sibling segments. The old ones must be discarded without freeing their entries.
-    pub fn merged(low: &Segment, high: &Segment) -> Segment {
+    pub(crate) fn merged(low: &Segment, high: &Segment) -> Segment {
         let mut entries: Vec<Slot> = Vec::with_capacity((low.len + high.len) as usize);
         for (half, top) in [(low, 0), (high, 1 << 15)] {
             entries.extend(half.buckets.entries().map(|Slot { entry, fingerprint }| {
@@ -307,7 +307,7 @@ impl Segment {
 
     /// Splits a segment. The old one must be discarded without freeing its entries. `hash_of` computes an entry's hash,
     /// which is needed for new fingerprints if the new depth is a multiple of eight.
-    pub fn split(&self, hash_of: impl Fn(*mut u8) -> u64) -> [Segment; 2] {
+    pub(crate) fn split(&self, hash_of: impl Fn(*mut u8) -> u64) -> [Segment; 2] {
         let depth = self.depth + 1;
         let room = || Vec::with_capacity(self.len as usize);
         let mut halves: [Vec<Slot>; 2] = [room(), room()];
@@ -337,32 +337,32 @@ impl Segment {
     }
 
     /// The smallest hash of the sibling segment; `None` if the segment covers all hashes.
-    pub fn sibling(&self) -> Option<u64> {
+    pub(crate) fn sibling(&self) -> Option<u64> {
         (self.depth > 0).then(|| self.prefix ^ 1 << (64 - u32::from(self.depth)))
     }
 
     #[inline]
-    pub fn tag(&self, hash: u64) -> u16 {
+    pub(crate) fn tag(&self, hash: u64) -> u16 {
         ((hash << self.depth) >> TAG_SHIFT) as u16
     }
 
     #[inline]
-    pub fn fingerprint(&self, hash: u64) -> u8 {
+    pub(crate) fn fingerprint(&self, hash: u64) -> u8 {
         fingerprint_at(hash, self.depth)
     }
 
     #[inline]
-    pub fn home(&self, tag: u16) -> usize {
+    pub(crate) fn home(&self, tag: u16) -> usize {
         (usize::from(tag) * self.buckets.len()) >> 16
     }
 
     /// The smallest tag whose home is bucket `b`.
-    pub fn first_tag(&self, b: usize) -> u32 {
+    pub(crate) fn first_tag(&self, b: usize) -> u32 {
         ((b << 16).div_ceil(self.buckets.len())) as u32
     }
 
     #[inline]
-    pub fn after(&self, b: usize) -> usize {
+    pub(crate) fn after(&self, b: usize) -> usize {
         if b + 1 == self.buckets.len() {
             0
         } else {
@@ -370,7 +370,7 @@ impl Segment {
         }
     }
 
-    pub fn probes(&self) -> usize {
+    pub(crate) fn probes(&self) -> usize {
         if self.buckets.len() == MAX_BUCKETS_AFTER_SPLIT {
             return MAX_BUCKETS_AFTER_SPLIT;
         }
@@ -380,7 +380,7 @@ impl Segment {
     /// Inserts an entry (a pointer without tag); returns its bucket and slot, or `None` if there is no room near its
     /// home. Then the segment must be resized or split.
     #[inline]
-    pub fn place(&mut self, entry: *mut u8, tag: u16, fingerprint: u8) -> Option<(u16, u8)> {
+    pub(crate) fn place(&mut self, entry: *mut u8, tag: u16, fingerprint: u8) -> Option<(u16, u8)> {
         let mut b = self.home(tag);
         for _ in 0..self.probes() {
             let bucket = self.buckets.at_mut(b);
@@ -397,7 +397,7 @@ impl Segment {
 
     /// Empties a slot of bucket `b`, without freeing its entry.
     #[inline]
-    pub fn remove(&mut self, b: usize, slot: usize) {
+    pub(crate) fn remove(&mut self, b: usize, slot: usize) {
         let mut passed = self.home(tag_of(self.buckets.at(b).slots[slot]));
         while passed != b {
             self.buckets.at_mut(passed).remove_overflow();
@@ -408,7 +408,7 @@ impl Segment {
     }
 
     /// Checks the overflow counts.
-    pub fn check_overflows(&self) {
+    pub(crate) fn check_overflows(&self) {
         let mut counts = [0usize; MAX_BUCKETS_AFTER_SPLIT];
         for (b, bucket) in self.buckets.iter().enumerate() {
             for &slot in bucket.slots.iter().filter(|slot| !slot.is_null()) {
@@ -429,7 +429,7 @@ impl Segment {
     }
 
     /// Redistributes the entries to another number of buckets, at least `buckets`.
-    pub fn resize(&mut self, buckets: u16) {
+    pub(crate) fn resize(&mut self, buckets: u16) {
         let old = core::mem::replace(&mut self.buckets, Buckets::new(buckets));
         self.fill(old.entries());
     }
@@ -467,7 +467,7 @@ impl Segment {
     }
 
     /// Memory of the segment.
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         size_of::<Segment>() + self.buckets.len() * size_of::<Bucket>()
     }
 }

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use stateright::Property;
 
 #[derive(Clone, Debug, Default, PartialEq, Hash)]
-pub struct History {
+pub(crate) struct History {
     /// In ascending order of terms and of positions.
     pub offices: Vec<Office>,
     pub commits: Vec<Commit>,
@@ -20,7 +20,7 @@ pub struct History {
 
 /// A leader has taken office.
 #[derive(Clone, Debug, PartialEq, Hash)]
-pub struct Office {
+pub(crate) struct Office {
     pub term: Term,
     pub lineage: (Id, u64),
     members: Names,
@@ -30,7 +30,7 @@ pub struct Office {
 
 /// A leader has committed a mark of its term, and with it all before.
 #[derive(Clone, Copy, Debug, PartialEq, Hash)]
-pub struct Commit {
+pub(crate) struct Commit {
     pub position: Position,
     pub lineage: (Id, u64),
     pub is_write: bool,
@@ -42,7 +42,7 @@ pub struct Commit {
 
 /// What a single step can do wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Hash)]
-pub enum Mistake {
+pub(crate) enum Mistake {
     TookOlderLineage,
     LostName,
     LostMemory,
@@ -61,7 +61,7 @@ impl Office {
 }
 
 impl History {
-    pub fn note_office(&mut self, stamp: &Stamp, data: &Data) {
+    pub(crate) fn note_office(&mut self, stamp: &Stamp, data: &Data) {
         self.offices.push(Office {
             term: stamp.position.term,
             lineage: stamp.lineage(),
@@ -71,11 +71,11 @@ impl History {
         self.offices.sort_by_key(|office| office.term);
     }
 
-    pub fn has_commit(&self, position: Position) -> bool {
+    pub(crate) fn has_commit(&self, position: Position) -> bool {
         self.commits.iter().any(|c| c.position == position)
     }
 
-    pub fn note_commit(&mut self, stamp: &Stamp, position: Position, is_write: bool) {
+    pub(crate) fn note_commit(&mut self, stamp: &Stamp, position: Position, is_write: bool) {
         self.commits.push(Commit {
             position,
             lineage: stamp.lineage(),
@@ -87,7 +87,7 @@ impl History {
     }
 
     /// After a restart. Forgetting excuses only the loss of a write; that of a term or a change takes a fault that `destroys`.
-    pub fn excuse(&mut self, servers: &[Arc<Server>], destroys: bool) {
+    pub(crate) fn excuse(&mut self, servers: &[Arc<Server>], destroys: bool) {
         self.has_destroyed |= destroys;
         for commit in (self.commits.iter_mut()).filter(|commit| commit.is_write || destroys) {
             let holds = |server: &Arc<Server>| {
@@ -102,7 +102,7 @@ impl History {
     }
 
     /// Whether a later leader lacks this.
-    pub fn has_lost(&self, commit: &Commit) -> bool {
+    pub(crate) fn has_lost(&self, commit: &Commit) -> bool {
         let is_later = |office: &&Office| {
             office.succeeds(commit.position.term, commit.lineage, commit.members)
         };
@@ -118,7 +118,7 @@ impl History {
 
 impl Server {
     /// Whether the server answers reads alone.
-    pub fn serves(&self) -> bool {
+    pub(crate) fn serves(&self) -> bool {
         self.voter.has_lease(|id| self.tally.grants.has(id))
     }
 }
@@ -141,7 +141,7 @@ fn witnesses_are_not_ahead(_: &Case, world: &World) -> bool {
     world.history.has_destroyed || witnesses.all(|w| is_on_a_disk(w.voter.position()))
 }
 
-pub fn properties() -> [Property<Case>; 9] {
+pub(crate) fn properties() -> [Property<Case>; 9] {
     let always = Property::<Case>::always;
     [
         always("every later leader has each acknowledged write", |_, w| {

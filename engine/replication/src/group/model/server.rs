@@ -9,14 +9,14 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 /// Names are numbers below this.
-pub const NAMES: usize = 12;
+pub(crate) const NAMES: usize = 12;
 
 /// A server's data, as its marks. Each mark with only an index stands for a write. Offsets count marks.
 #[derive(Clone, Debug, Default, PartialEq, Hash)]
-pub struct Data(pub Vec<Entry>);
+pub(crate) struct Data(pub Vec<Entry>);
 
 #[derive(Clone, Debug, PartialEq, Hash)]
-pub struct Entry {
+pub(crate) struct Entry {
     pub position: Position,
     /// Only a mark with a term or members has one.
     pub stamp: Option<Arc<Stamp>>,
@@ -24,11 +24,11 @@ pub struct Entry {
 
 /// A set of names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Hash)]
-pub struct Names(u16);
+pub(crate) struct Names(u16);
 
 /// What a candidate or a leader has heard in its term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Hash)]
-pub struct Tally {
+pub(crate) struct Tally {
     /// The members whose votes were counted as intact. No later ballot takes that back.
     pub intact_votes: Names,
     /// What each name has acknowledged; 0 if that is committed.
@@ -39,7 +39,7 @@ pub struct Tally {
 
 /// What a restart does to a server's files.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Fault {
+pub(crate) enum Fault {
     /// The files stay as they are, synced or not.
     Kill,
     /// What is not synced is gone.
@@ -57,7 +57,7 @@ pub enum Fault {
 }
 
 #[derive(Clone, Debug, PartialEq, Hash)]
-pub struct Server {
+pub(crate) struct Server {
     pub voter: Voter,
     /// In memory, and what a power loss leaves of it.
     pub data: Data,
@@ -75,19 +75,19 @@ pub struct Server {
 }
 
 impl Data {
-    pub fn position(&self) -> Position {
+    pub(crate) fn position(&self) -> Position {
         self.0.last().map(|e| e.position).unwrap_or_default()
     }
 
-    pub fn has(&self, position: Position) -> bool {
+    pub(crate) fn has(&self, position: Position) -> bool {
         self.0.iter().any(|entry| entry.position == position)
     }
 
-    pub fn is_prefix_of(&self, other: &Data) -> bool {
+    pub(crate) fn is_prefix_of(&self, other: &Data) -> bool {
         other.0.starts_with(&self.0)
     }
 
-    pub fn stamp(&self) -> Option<Stamp> {
+    pub(crate) fn stamp(&self) -> Option<Stamp> {
         let last = self.0.iter().rev().find_map(|e| e.stamp.as_deref())?;
         Some(Stamp {
             position: self.position(),
@@ -111,27 +111,27 @@ impl Log for Data {
 
 impl Names {
     /// The members of its rosters.
-    pub fn of(stamp: &Stamp) -> Names {
+    pub(crate) fn of(stamp: &Stamp) -> Names {
         let members = stamp.rosters().flat_map(Roster::members);
         Names(members.fold(0, |bits, name| bits | 1 << name.0))
     }
 
-    pub fn meets(self, other: Names) -> bool {
+    pub(crate) fn meets(self, other: Names) -> bool {
         self.0 & other.0 != 0
     }
 
-    pub fn has(self, name: Id) -> bool {
+    pub(crate) fn has(self, name: Id) -> bool {
         self.0 & (1 << name.0) != 0
     }
 
-    pub fn set(&mut self, name: Id, is_in: bool) {
+    pub(crate) fn set(&mut self, name: Id, is_in: bool) {
         self.0 = self.0 & !(1 << name.0) | (u16::from(is_in) << name.0);
     }
 }
 
 impl Fault {
     /// Whether the fault takes what was durable.
-    pub fn destroys(self) -> bool {
+    pub(crate) fn destroys(self) -> bool {
         !matches!(
             self,
             Fault::Kill | Fault::PowerLoss | Fault::PowerLossAfterSave
@@ -140,7 +140,7 @@ impl Fault {
 }
 
 impl Server {
-    pub fn new(name: Id, is_witness: bool, is_lazy: bool) -> Server {
+    pub(crate) fn new(name: Id, is_witness: bool, is_lazy: bool) -> Server {
         Server {
             voter: Voter::start(None, None, is_witness, name),
             data: Data::default(),
@@ -164,12 +164,12 @@ impl Server {
     }
 
     /// Whether the server's disk has nothing left to do.
-    pub fn is_at_rest(&self) -> bool {
+    pub(crate) fn is_at_rest(&self) -> bool {
         self.saving.is_none() && self.data == self.synced
     }
 
     /// Whether a restart now must leave it intact.
-    pub fn should_remember(&self) -> bool {
+    pub(crate) fn should_remember(&self) -> bool {
         self.is_at_rest()
             && self.voter.is_intact()
             && self.voter.stamp().is_some()
@@ -177,7 +177,7 @@ impl Server {
     }
 
     /// Up to where it acknowledges its data.
-    pub fn acknowledged(&self) -> usize {
+    pub(crate) fn acknowledged(&self) -> usize {
         match (
             self.voter.syncs_first(),
             self.synced.is_prefix_of(&self.data),
@@ -189,7 +189,7 @@ impl Server {
     }
 
     /// Takes a leader's next mark, or a snapshot if it cannot continue.
-    pub fn receive(&mut self, leaders: &Data) {
+    pub(crate) fn receive(&mut self, leaders: &Data) {
         if self.data.0.is_empty() || !self.data.is_prefix_of(leaders) {
             self.data = leaders.clone();
             return self.voter.on_stamp(self.data.stamp());
@@ -203,7 +203,7 @@ impl Server {
     }
 
     /// Syncs the next mark, or all of a snapshot.
-    pub fn sync(&mut self) {
+    pub(crate) fn sync(&mut self) {
         match self.synced.is_prefix_of(&self.data) && !self.synced.0.is_empty() {
             true => (self.synced.0).push(self.data.0[self.synced.0.len()].clone()),
             false => self.synced = self.data.clone(),
@@ -216,7 +216,7 @@ impl Server {
         }
     }
 
-    pub fn finish_save(&mut self) {
+    pub(crate) fn finish_save(&mut self) {
         let record = self.saving.take().expect("a save is under way");
         self.voter.on_saved(Record::clone(&record));
         self.file = Some(record);
@@ -224,7 +224,7 @@ impl Server {
     }
 
     /// Tells the voter of the disk, and begins to save its record, as each turn does.
-    pub fn end_turn(&mut self, syncs_slowly: bool, saves_slowly: bool) {
+    pub(crate) fn end_turn(&mut self, syncs_slowly: bool, saves_slowly: bool) {
         if !syncs_slowly {
             self.synced.0.clone_from(&self.data.0);
         }
@@ -237,7 +237,7 @@ impl Server {
     }
 
     /// Whether this fault can happen now, and differs from a power loss.
-    pub fn can_suffer(&self, fault: Fault) -> bool {
+    pub(crate) fn can_suffer(&self, fault: Fault) -> bool {
         match fault {
             Fault::Kill => self.data != self.synced,
             Fault::PowerLossAfterSave => self.saving.is_some(),
@@ -247,7 +247,7 @@ impl Server {
         }
     }
 
-    pub fn restart(&mut self, fault: Fault, fresh: Id) {
+    pub(crate) fn restart(&mut self, fault: Fault, fresh: Id) {
         let is_witness = self.voter.is_witness() != (fault == Fault::ChangeKind);
         let kept = &mut self.synced.0;
         match fault {

@@ -14,7 +14,7 @@ use core::hash::{Hash, Hasher};
 
 /// States share what they have in common.
 #[derive(Clone, Debug, PartialEq, Hash)]
-pub struct World {
+pub(crate) struct World {
     pub servers: Vec<Arc<Server>>,
     /// The first ballot of each candidate and leader, and each stamp for witnesses. They may arrive at any later time.
     ballots: Arc<Vec<OldBallot>>,
@@ -32,10 +32,10 @@ struct OldBallot(Ballot);
 
 /// What the server with this index does.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Action(pub usize, pub Transition);
+pub(crate) struct Action(pub usize, pub Transition);
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Transition {
+pub(crate) enum Transition {
     /// Stands for a term after this number and its own; without data, as a founder.
     Stand(u64),
     /// Stands for a new generation.
@@ -91,7 +91,7 @@ fn seats(generation: u64) -> Seats {
 }
 
 impl World {
-    pub fn new(case: &Case) -> World {
+    pub(crate) fn new(case: &Case) -> World {
         let server = |index: usize| {
             let (is_witness, is_lazy) =
                 (case.witnesses.contains(&index), case.lazy.contains(&index));
@@ -136,7 +136,7 @@ impl World {
     // ── What may happen ─────────────────────────────────────────────────────────────────────────
 
     /// Voters are asked for all that they could do, and refuse by themselves.
-    pub fn actions(&self, case: &Case, actions: &mut Vec<Action>) {
+    pub(crate) fn actions(&self, case: &Case, actions: &mut Vec<Action>) {
         for (index, server) in self.servers.iter().enumerate() {
             let mut may = |is_possible: bool, step| {
                 actions.extend(is_possible.then_some(Action(index, step)));
@@ -229,7 +229,7 @@ impl World {
     // ── One step ────────────────────────────────────────────────────────────────────────────────
 
     /// `None` if the voter refuses.
-    pub fn after(&self, case: &Case, Action(index, step): Action) -> Option<World> {
+    pub(crate) fn after(&self, case: &Case, Action(index, step): Action) -> Option<World> {
         let before = &self.servers[index];
         let mut server = Server::clone(before);
         if !self.perform(case, &mut server, step) {

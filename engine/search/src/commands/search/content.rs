@@ -35,7 +35,7 @@ enum Column {
 
 impl Content {
     /// `None` if no fields are replied.
-    pub fn new(
+    pub(crate) fn new(
         options: Options<'_>,
         query: &Query,
         definition: &Definition,
@@ -70,17 +70,17 @@ impl Content {
     }
 
     /// Whether the content needs the values of the keys.
-    pub fn reads_keys(&self) -> bool {
+    pub(crate) fn reads_keys(&self) -> bool {
         self.has_rest || (self.columns.iter()).any(|it| matches!(it.1, Column::Value(_)))
     }
 
     /// Whether the content needs the query's terms.
-    pub fn has_marks(&self) -> bool {
+    pub(crate) fn has_marks(&self) -> bool {
         !self.highlighting.is_empty()
     }
 
     /// What the columns have beyond `own_bytes`, because they repeat the document, is taken from the allowance.
-    pub async fn fields(
+    pub(crate) async fn fields(
         &self,
         source: Option<Source<'_>>,
         (mut own_bytes, allowance): (usize, &mut Allowance),

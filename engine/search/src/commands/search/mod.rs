@@ -21,7 +21,7 @@ use reprise_keyspace::module::query::Finder;
 use content::Content;
 use options::{Options, Page};
 use part::Summary;
-pub use part::merge;
+pub(crate) use part::merge;
 use rank::Order;
 use row::Row;
 
@@ -33,7 +33,7 @@ use crate::source::Source;
 /// The fields of a hit may have twice the memory of its document, and so many bytes more, without an allowance.
 const HIT_BYTES: usize = 1024;
 
-pub fn search(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn search(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let definition = catalog::definition(d, args[1])?;
     let search = Search::parse(&args[2..], &definition, d.config)?;
     let allowance = d.allowance_to_reply();
@@ -46,7 +46,7 @@ pub fn search(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// A search that has been parsed.
-pub struct Search {
+pub(crate) struct Search {
     pub timeout_ms: Option<u64>,
     query: Query,
     order: Order,
@@ -57,7 +57,7 @@ pub struct Search {
 
 impl Search {
     /// From the query and the words after it.
-    pub fn parse(
+    pub(crate) fn parse(
         words: &[&[u8]],
         definition: &Definition,
         config: &DataConfig,
@@ -78,11 +78,11 @@ impl Search {
         })
     }
 
-    pub fn into_query(self) -> Query {
+    pub(crate) fn into_query(self) -> Query {
         self.query
     }
 
-    pub async fn run(
+    pub(crate) async fn run(
         &self,
         view: &View,
         finder: &Finder,

@@ -43,14 +43,17 @@ enum Filter {
 }
 
 impl Page {
-    pub fn end(self) -> usize {
+    pub(crate) fn end(self) -> usize {
         self.offset.saturating_add(self.count)
     }
 }
 
 impl<'a> Options<'a> {
     /// From the query and the words after it.
-    pub fn parse(words: &'a [&'a [u8]], request: Request<'a>) -> Result<Options<'a>, CommandError> {
+    pub(crate) fn parse(
+        words: &'a [&'a [u8]],
+        request: Request<'a>,
+    ) -> Result<Options<'a>, CommandError> {
         let mut options = Options {
             request,
             page: Page {
@@ -158,7 +161,7 @@ impl<'a> Options<'a> {
         }
     }
 
-    pub fn check_limit(&self, most: u64) -> Outcome {
+    pub(crate) fn check_limit(&self, most: u64) -> Outcome {
         let exceeds = |what| {
             Err(CommandError::text(format!(
                 "{what} exceeds maximum of {most}"
@@ -179,7 +182,7 @@ impl<'a> Options<'a> {
     }
 
     /// The query with its filters.
-    pub fn query(&self, definition: &Definition) -> Result<Query, CommandError> {
+    pub(crate) fn query(&self, definition: &Definition) -> Result<Query, CommandError> {
         let mut query = Query::parse(&self.request, definition)?;
         for (name, filter) in &self.filters {
             let of_kind = |kind| {

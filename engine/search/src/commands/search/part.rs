@@ -69,7 +69,7 @@ pub(super) fn write_row(row: &Row, out: &mut Output) {
 }
 
 /// `words` are the query and those after it.
-pub fn merge(words: &[&[u8]], parts: Vec<Bytes>, mut out: Output, mut pace: Pace) -> Reply {
+pub(crate) fn merge(words: &[&[u8]], parts: Vec<Bytes>, mut out: Output, mut pace: Pace) -> Reply {
     let page = Options::parse(words, Request::plain(words[0])).map(|it| it.page);
     Box::pin(async move {
         merge_parts(page?, &parts, &mut out, &mut pace).await?;

@@ -43,7 +43,7 @@ type Keyed = (Match, SortKey);
 
 impl SortKey {
     /// In both directions, hits without a value are last.
-    pub fn compare(&self, other: &SortKey, is_descending: bool) -> Ordering {
+    pub(crate) fn compare(&self, other: &SortKey, is_descending: bool) -> Ordering {
         let order = match (self, other) {
             (SortKey::Number(a), SortKey::Number(b)) => (a + 0.0).total_cmp(&(b + 0.0)),
             (SortKey::Text(a), SortKey::Text(b)) => a.cmp(b),
@@ -74,7 +74,7 @@ impl SortKey {
 
 impl Order {
     /// The hits of KNN are ordered by their distance, unless the client asks for their scores.
-    pub fn new(
+    pub(crate) fn new(
         options: &Options<'_>,
         query: &Query,
         definition: &Definition,
@@ -98,7 +98,7 @@ impl Order {
     }
 
     /// The first `count` hits. It takes the matches out of `hits`.
-    pub async fn best(
+    pub(crate) async fn best(
         self,
         hits: &mut Hits,
         count: usize,

@@ -26,7 +26,7 @@ pub(super) struct Row {
 
 impl Row {
     /// The work of copying it.
-    pub fn units(&self) -> usize {
+    pub(crate) fn units(&self) -> usize {
         let fields = self
             .fields
             .iter()
@@ -39,7 +39,7 @@ impl Row {
         8 + 2 * self.fields.len() + bytes / BYTES_PER_UNIT
     }
 
-    pub fn reply(&self, page: Page, out: &mut Output) {
+    pub(crate) fn reply(&self, page: Page, out: &mut Output) {
         let name = |out: &mut Output, name| {
             if out.resp3 {
                 out.simple(name);

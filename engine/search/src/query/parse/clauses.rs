@@ -227,7 +227,7 @@ fn or_nothing(field: Option<(usize, &Field)>, kind: impl FnOnce(usize) -> Kind) 
 
 impl Range {
     /// From the two words of FT.SEARCH's FILTER.
-    pub fn parse(min: &[u8], max: &[u8]) -> Result<Range, CommandError> {
+    pub(crate) fn parse(min: &[u8], max: &[u8]) -> Result<Range, CommandError> {
         let end = |word: &[u8], which: &str| {
             let excluded = word.strip_prefix(b"(");
             let value = parse_f64(excluded.unwrap_or(word)).ok_or_else(|| quoting(which, word, ""));
@@ -241,7 +241,10 @@ impl Range {
 }
 
 /// The area within a radius of a longitude and a latitude.
-pub fn circle([longitude, latitude, radius]: [f64; 3], unit: &[u8]) -> Result<Area, CommandError> {
+pub(crate) fn circle(
+    [longitude, latitude, radius]: [f64; 3],
+    unit: &[u8],
+) -> Result<Area, CommandError> {
     let unit = UNITS.iter().find(|it| is(unit, it.0)).map(|it| it.1);
     let unit = unit.ok_or(CommandError::fixed("Invalid GeoFilter unit"))?;
     if radius <= 0.0 {

@@ -28,7 +28,7 @@ use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::options::is;
 use reprise_value::number::{parse_f64, parse_i64};
 
-pub use clauses::circle;
+pub(crate) use clauses::circle;
 pub(super) use clauses::unit_name;
 
 use super::request::{Request, slop};
@@ -37,7 +37,7 @@ use crate::schema::{Definition, TextFields};
 use crate::words::quoting;
 
 /// The longest query, in bytes.
-pub const TEXT_MAX: usize = 1 << 20;
+pub(crate) const TEXT_MAX: usize = 1 << 20;
 
 /// The most bytes that parameters may put into it, in all.
 const SUBSTITUTED_MAX: usize = 16 << 20;
@@ -68,7 +68,10 @@ struct Parser<'a> {
 impl Query {
     /// # Errors
     /// The text is no query for this schema, or beyond a limit.
-    pub fn parse(request: &Request<'_>, definition: &Definition) -> Result<Query, CommandError> {
+    pub(crate) fn parse(
+        request: &Request<'_>,
+        definition: &Definition,
+    ) -> Result<Query, CommandError> {
         if request.text.len() > TEXT_MAX {
             return Err(CommandError::fixed("The query is longer than 1 MiB"));
         }

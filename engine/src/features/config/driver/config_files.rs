@@ -23,7 +23,7 @@ pub(crate) struct ConfigFiles {
 
 impl ConfigFiles {
     /// For a server that starts with this configuration.
-    pub fn new(config: &Config) -> ConfigFiles {
+    pub(crate) fn new(config: &Config) -> ConfigFiles {
         ConfigFiles {
             read: Box::new(config.clone()),
             written: None,
@@ -32,23 +32,23 @@ impl ConfigFiles {
     }
 
     /// The latest version that is known to be in the files.
-    pub fn stored(&self) -> &Config {
+    pub(crate) fn stored(&self) -> &Config {
         self.written.as_deref().unwrap_or(&self.read)
     }
 
     /// The main file is about to be replaced by one with this configuration.
-    pub fn begin_rewrite(&mut self, config: Config) {
+    pub(crate) fn begin_rewrite(&mut self, config: Config) {
         self.writing = Some(Box::new(config));
     }
 
     /// The main file was replaced, or stays as it was.
-    pub fn end_rewrite(&mut self, is_replaced: bool) {
+    pub(crate) fn end_rewrite(&mut self, is_replaced: bool) {
         let writing = self.writing.take().filter(|_| is_replaced);
         self.written = writing.or(self.written.take());
     }
 
     /// The runtime has refused a change, which `running` still has. If it came from an edit, the next reload tries again.
-    pub fn on_refusal(&mut self, change: &PendingConfigChange, running: &Config) {
+    pub(crate) fn on_refusal(&mut self, change: &PendingConfigChange, running: &Config) {
         let (None, Some(before)) = (change.conn, &change.before) else {
             return;
         };

@@ -59,7 +59,7 @@ pub(crate) struct Rewrites {
 
 impl Rewrites {
     /// Whether the file is being written.
-    pub fn in_progress(&self) -> bool {
+    pub(crate) fn in_progress(&self) -> bool {
         self.step.is_some()
     }
 }

@@ -94,7 +94,7 @@ impl Exchange<'_> {
     // ── Sending ─────────────────────────────────────────────────────────────────────────────────
 
     /// Sends all requests, unless the only one can be answered at once.
-    pub fn send(&mut self, peer: Peer) {
+    pub(crate) fn send(&mut self, peer: Peer) {
         if let Some(CommandError(why)) = self.flaw_of_transaction() {
             let why = String::from_utf8_lossy(&why);
             return self.fail(1, &discarded(&why));
@@ -155,7 +155,7 @@ impl Exchange<'_> {
     // ── Receiving ───────────────────────────────────────────────────────────────────────────────
 
     /// Handles what has arrived. Afterwards the relay has a connection only if it still waits for that.
-    pub fn receive(&mut self) {
+    pub(crate) fn receive(&mut self) {
         let Some(lease) = self.relay.lease.take() else {
             return;
         };
@@ -331,7 +331,7 @@ impl Exchange<'_> {
     // ── Answering ───────────────────────────────────────────────────────────────────────────────
 
     /// Answers the first requests, at most `count`, with an error.
-    pub fn fail(&mut self, count: usize, text: &str) {
+    pub(crate) fn fail(&mut self, count: usize, text: &str) {
         let reply = error(text);
         for _ in 0..count.min(self.relay.entries.len()) {
             self.cx.stats.error(text.as_bytes());

@@ -23,7 +23,7 @@ pub(crate) struct Cursors {
 
 impl Cursors {
     /// The number for a cursor that CLUSTERSCAN has returned. `word` is random.
-    pub fn number(&mut self, text: &[u8], word: u64) -> u64 {
+    pub(crate) fn number(&mut self, text: &[u8], word: u64) -> u64 {
         if text == b"0" {
             return 0;
         }
@@ -40,7 +40,7 @@ impl Cursors {
     }
 
     /// The cursor for CLUSTERSCAN; `None` if the number cannot be one of ours.
-    pub fn text(&self, number: u64) -> Option<Vec<u8>> {
+    pub(crate) fn text(&self, number: u64) -> Option<Vec<u8>> {
         let slot = u16::try_from(number >> NAME_BITS)
             .ok()
             .filter(|slot| *slot < SLOTS)?;

@@ -235,7 +235,7 @@ pub(crate) struct OpenSlot {
 
 impl OpenSlot {
     /// Who is asked next.
-    pub fn next_node(&self) -> NodeId {
+    pub(crate) fn next_node(&self) -> NodeId {
         match self.has_target_answered {
             true => self.source,
             false => self.target,

@@ -28,7 +28,7 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    pub fn of(acl: &Acl, session: &Session) -> Identity {
+    pub(crate) fn of(acl: &Acl, session: &Session) -> Identity {
         Identity {
             user: (session.is(alert::LIMITED)).then(|| acl.name(session.user).into()),
             db: session.db,
@@ -39,7 +39,7 @@ impl Identity {
     }
 
     /// That of a client of a member of a group.
-    pub fn in_group(acl: &Acl, session: &Session) -> Identity {
+    pub(crate) fn in_group(acl: &Acl, session: &Session) -> Identity {
         Identity {
             user: Some(acl.name(session.user).into()),
             db: session.db,
@@ -92,12 +92,12 @@ pub(crate) struct Lease {
 }
 
 impl Lease {
-    pub fn peer(&self) -> &Peer {
+    pub(crate) fn peer(&self) -> &Peer {
         &self.peer
     }
 
     /// Whether it leads to this node, and has the user, the database and the protocol of this client.
-    pub fn fits(&self, peer: &Peer, identity: &Identity) -> bool {
+    pub(crate) fn fits(&self, peer: &Peer, identity: &Identity) -> bool {
         self.peer == *peer && self.identity == *identity
     }
 }
@@ -108,7 +108,7 @@ pub(crate) struct Pool(ConnectionPool<(Peer, Identity)>);
 
 impl Pool {
     /// An idle connection, or a new one.
-    pub fn lease(
+    pub(crate) fn lease(
         &mut self,
         calls: &mut Calls,
         config: &Config,
@@ -130,13 +130,13 @@ impl Pool {
     }
 
     /// Keeps a connection whose replies have all been read.
-    pub fn give_back(&mut self, lease: Lease, now: Now) {
+    pub(crate) fn give_back(&mut self, lease: Lease, now: Now) {
         let key = (lease.peer, lease.identity);
         self.0.put(key, lease.call, (), now.mono_us + IDLE_US);
     }
 
     /// Closes those of these connections that are idle and have ended.
-    pub fn drop_ended(&mut self, calls: &mut Calls, woken: &[ConnId]) {
+    pub(crate) fn drop_ended(&mut self, calls: &mut Calls, woken: &[ConnId]) {
         let ended: Vec<ConnId> = woken
             .iter()
             .copied()
@@ -148,12 +148,12 @@ impl Pool {
     }
 
     /// Closes the connections that have been idle for long.
-    pub fn drop_idle(&mut self, calls: &mut Calls, now: Now) {
+    pub(crate) fn drop_idle(&mut self, calls: &mut Calls, now: Now) {
         self.drop_where(calls, |idle| idle.until_us < now.mono_us);
     }
 
     /// Closes all idle connections.
-    pub fn drop_all(&mut self, calls: &mut Calls) {
+    pub(crate) fn drop_all(&mut self, calls: &mut Calls) {
         self.drop_where(calls, |_| true);
     }
 

@@ -47,7 +47,7 @@ pub(crate) enum Route {
 }
 
 impl Route {
-    pub fn leads_to(&self, lease: &Lease) -> bool {
+    pub(crate) fn leads_to(&self, lease: &Lease) -> bool {
         matches!(self, Route::There(peer, _) if peer == lease.peer())
     }
 }
@@ -91,7 +91,7 @@ pub(crate) enum Relayed {
 }
 
 impl Relayed {
-    pub fn bytes(&self) -> &Bytes {
+    pub(crate) fn bytes(&self) -> &Bytes {
         match self {
             Relayed::Command(request) => &request.bytes,
             Relayed::Memcached(_, bytes) => bytes,
@@ -101,12 +101,12 @@ impl Relayed {
 
 impl Relays {
     /// Whether a client's invalidations have to wait: a reply that is under way may be older than they are.
-    pub fn holds_invalidations(&self, conn: ConnId) -> bool {
+    pub(crate) fn holds_invalidations(&self, conn: ConnId) -> bool {
         (self.by_client.get(&conn)).is_some_and(|r| r.tracks && r.lease.is_some() && !r.is_blocked)
     }
 
     /// Whether a client waits for replies that do not depend on other clients.
-    pub fn works_for(&self, conn: ConnId) -> bool {
+    pub(crate) fn works_for(&self, conn: ConnId) -> bool {
         (self.by_client.get(&conn)).is_some_and(|relay| !relay.is_blocked)
     }
 }
@@ -128,7 +128,7 @@ const BLOCKED: &[u8] = b">2\r\n+blocked\r\n";
 const PART: &[u8] = b">2\r\n+part\r\n";
 
 impl<'a> Note<'a> {
-    pub fn write(self, out: &mut Output) {
+    pub(crate) fn write(self, out: &mut Output) {
         let (head, bytes) = match self {
             Note::Refused => return out.raw(REFUSED),
             Note::Blocked(request) => (BLOCKED, request),
@@ -139,7 +139,7 @@ impl<'a> Note<'a> {
     }
 
     /// `None` if it is a reply.
-    pub fn parse(reply: &'a [u8]) -> Option<Note<'a>> {
+    pub(crate) fn parse(reply: &'a [u8]) -> Option<Note<'a>> {
         let after = |head| RawReply(reply.strip_prefix(head)?).bulk();
         (after(BLOCKED).map(Note::Blocked))
             .or_else(|| after(PART).map(Note::Part))

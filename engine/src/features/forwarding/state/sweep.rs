@@ -45,7 +45,7 @@ pub(crate) struct OpenSlot {
 
 impl OpenSlot {
     /// Who is asked next.
-    pub fn next_node(&self) -> NodeId {
+    pub(crate) fn next_node(&self) -> NodeId {
         self.at_target.map_or(self.target, |_| self.source)
     }
 }

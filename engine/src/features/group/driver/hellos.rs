@@ -50,11 +50,11 @@ struct Line {
 }
 
 impl Hellos {
-    pub fn deadline(&self) -> Option<u64> {
+    pub(crate) fn deadline(&self) -> Option<u64> {
         (!self.lines.is_empty()).then_some(self.next_us)
     }
 
-    pub fn on_connected(&mut self, conn: ConnId, peer: &Address) {
+    pub(crate) fn on_connected(&mut self, conn: ConnId, peer: &Address) {
         let line = self.lines.values_mut().find(|line| line.call == Some(conn));
         if let (Some(line), Address::Ip(address)) = (line, peer) {
             line.ip = Some(address.ip().to_canonical());
@@ -62,13 +62,13 @@ impl Hellos {
     }
 
     /// Whether a connection comes from the host of a member. Protected mode lets those in.
-    pub fn leads_to(&self, peer: &Address) -> bool {
+    pub(crate) fn leads_to(&self, peer: &Address) -> bool {
         let is_there = |ip: IpAddr| self.lines.values().any(|line| line.ip == Some(ip));
         matches!(peer, Address::Ip(address) if is_there(address.ip().to_canonical()))
     }
 
     /// Passes on the answers on these connections, and sends what is due. True if the group has something to act on.
-    pub fn advance(&mut self, cx: &mut Exchange<'_>, now: Now, woken: &[ConnId]) -> bool {
+    pub(crate) fn advance(&mut self, cx: &mut Exchange<'_>, now: Now, woken: &[ConnId]) -> bool {
         let mut has_heard = false;
         for (address, line) in &mut self.lines {
             if line.call.is_some_and(|call| woken.contains(&call)) {

@@ -41,18 +41,18 @@ struct Check {
 }
 
 impl Proofs {
-    pub fn new(seed: [u8; 32]) -> Proofs {
+    pub(crate) fn new(seed: [u8; 32]) -> Proofs {
         Proofs {
             due: BTreeMap::new(),
             challenges: Random::new(seed, "challenges of the group"),
         }
     }
 
-    pub fn is_due(&self, conn: ConnId) -> bool {
+    pub(crate) fn is_due(&self, conn: ConnId) -> bool {
         self.due.contains_key(&conn)
     }
 
-    pub fn forget(&mut self, conn: ConnId) {
+    pub(crate) fn forget(&mut self, conn: ConnId) {
         self.due.remove(&conn);
     }
 }

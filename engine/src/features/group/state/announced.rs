@@ -72,7 +72,7 @@ pub(crate) fn is_replica(member: &MemberView, leader: Option<&Endpoint>) -> bool
 
 impl Announced {
     /// The latest leader, also if that has changed since the last update.
-    pub fn current_leader(&self, now: Now, group: &Group) -> Option<Leader> {
+    pub(crate) fn current_leader(&self, now: Now, group: &Group) -> Option<Leader> {
         let Some((address, term)) = group.leader() else {
             let mut last = self.leader.clone()?;
             let down_us = *last.lost_us.get_or_insert(now.mono_us) + group.settings().timeout_us();
@@ -90,7 +90,7 @@ impl Announced {
     }
 
     /// What is to be published for the group with this name. Of other changes than the leader's, that is told within a heartbeat.
-    pub fn update(&mut self, now: Now, group: &Group, name: &str) -> Vec<Message> {
+    pub(crate) fn update(&mut self, now: Now, group: &Group, name: &str) -> Vec<Message> {
         let known = self.leader.as_ref().filter(|last| last.lost_us.is_none());
         let is_same = group.leader() == known.map(|last| (&last.address, last.term));
         let mut messages = Vec::new();

@@ -49,7 +49,7 @@ pub(crate) struct KeptRequest {
 }
 
 impl KeptRequest {
-    pub fn new(number: usize, words: &[&[u8]]) -> KeptRequest {
+    pub(crate) fn new(number: usize, words: &[&[u8]]) -> KeptRequest {
         let (bytes, args) = keep(words);
         KeptRequest {
             number,
@@ -58,7 +58,7 @@ impl KeptRequest {
         }
     }
 
-    pub fn words(&self) -> Vec<&[u8]> {
+    pub(crate) fn words(&self) -> Vec<&[u8]> {
         self.args.iter().map(|a| a.of(&self.bytes)).collect()
     }
 }
@@ -95,7 +95,7 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    pub fn new(conn: ConnId, request: KeptRequest, work: &Work, part_of: PartOf) -> Call {
+    pub(crate) fn new(conn: ConnId, request: KeptRequest, work: &Work, part_of: PartOf) -> Call {
         let first_key = match work {
             Work::Reply(views, _) | Work::Build(views, _) => views.keys.first(),
             Work::Keys(_) | Work::Wait | Work::Evict(_) => None,
@@ -114,16 +114,16 @@ impl Call {
     }
 
     /// The client that is [blocked for it](Blocked::Steps), or the link to the primary.
-    pub fn waiting(&self) -> Option<ConnId> {
+    pub(crate) fn waiting(&self) -> Option<ConnId> {
         (!matches!(self.part_of, PartOf::Suspended)).then_some(self.conn)
     }
 
-    pub fn add_time(&mut self, micros: u64) {
+    pub(crate) fn add_time(&mut self, micros: u64) {
         self.micros += micros;
         self.longest_us = self.longest_us.max(micros);
     }
 
-    pub fn is_of_primary(&self) -> bool {
+    pub(crate) fn is_of_primary(&self) -> bool {
         matches!(self.part_of, PartOf::Stream)
     }
 }
@@ -131,7 +131,7 @@ impl Call {
 impl LongCommands {
     /// Whether no command is under way.
     #[inline]
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.queue.is_empty()
     }
 
@@ -141,7 +141,7 @@ impl LongCommands {
     }
 
     /// Keeps an invalidation for a client until its command has ended; returns it if the client has none here.
-    pub fn postpone(&mut self, conn: ConnId, notice: Notice) -> Option<Notice> {
+    pub(crate) fn postpone(&mut self, conn: ConnId, notice: Notice) -> Option<Notice> {
         match self
             .queue
             .iter_mut()
@@ -193,12 +193,12 @@ impl core::fmt::Debug for Begun {
 
 impl Begun {
     /// Whether the command is a write, and so has not taken effect.
-    pub fn is_write(&self) -> bool {
+    pub(crate) fn is_write(&self) -> bool {
         matches!(self.work, Work::Build(..))
     }
 
     /// Gives the command up.
-    pub fn abandon(self, store: &mut Store) {
+    pub(crate) fn abandon(self, store: &mut Store) {
         abandon(store, self.work);
     }
 }

@@ -20,26 +20,26 @@ pub(crate) struct UsedKeys {
 
 impl UsedKeys {
     #[inline]
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.uses.clear();
         self.all = false;
     }
 
     /// The number of uses so far.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.uses.len()
     }
 
     /// Takes back the uses after the first `len`: their command has not taken effect.
-    pub fn truncate(&mut self, len: usize) {
+    pub(crate) fn truncate(&mut self, len: usize) {
         self.uses.truncate(len);
     }
 
-    pub fn add_all(&mut self) {
+    pub(crate) fn add_all(&mut self) {
         self.all = true;
     }
 
-    pub fn has_all(&self) -> bool {
+    pub(crate) fn has_all(&self) -> bool {
         self.all
     }
 

@@ -98,7 +98,7 @@ pub(crate) struct Overview {
 impl Overview {
     /// The present figures. `asking`: the session that runs the command, which is not in the table of clients
     /// meanwhile.
-    pub fn new(cx: &Accounts<'_>, asking: Option<&Session>, now: Now) -> Overview {
+    pub(crate) fn new(cx: &Accounts<'_>, asking: Option<&Session>, now: Now) -> Overview {
         let census = cx.sessions.census(asking, now);
         let clients = census.bytes;
         let counted = MemoryUse!(cx).used();
@@ -155,28 +155,28 @@ impl Overview {
     }
 
     /// Bytes used by the data.
-    pub fn dataset(&self) -> u64 {
+    pub(crate) fn dataset(&self) -> u64 {
         self.used - self.overhead
     }
 
     /// The data's share of the memory allocated since the start, in percent.
-    pub fn dataset_percentage(&self) -> f64 {
+    fn dataset_percentage(&self) -> f64 {
         let added = self.used.saturating_sub(self.startup);
         percentage(self.dataset(), added)
     }
 
     /// The present total in percent of the highest.
-    pub fn peak_percentage(&self) -> f64 {
+    fn peak_percentage(&self) -> f64 {
         percentage(self.used, self.peak)
     }
 
     /// Resident bytes per used byte.
-    pub fn fragmentation(&self) -> f64 {
+    fn fragmentation(&self) -> f64 {
         self.resident as f64 / self.used.max(1) as f64
     }
 
     /// Resident bytes that are not used.
-    pub fn fragmentation_bytes(&self) -> i64 {
+    fn fragmentation_bytes(&self) -> i64 {
         self.resident as i64 - self.used as i64
     }
 }

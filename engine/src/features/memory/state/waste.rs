@@ -38,7 +38,7 @@ pub(crate) struct Level {
 
 /// See the module's documentation.
 #[derive(Debug, Default)]
-pub struct Waste {
+pub(crate) struct Waste {
     /// The last report, if there was one.
     report: Option<WasteReport>,
     /// The `maxmemory` that the other fields are for.
@@ -65,19 +65,19 @@ pub struct Waste {
 impl Waste {
     /// The bytes of `limit` that the data may not use while keys can be evicted.
     #[inline]
-    pub fn reserve(&self, limit: u64) -> u64 {
+    pub(crate) fn reserve(&self, limit: u64) -> u64 {
         if limit == self.limit { self.reserve } else { 0 }
     }
 
     /// The bytes that it may use.
     #[inline]
-    pub fn budget(&self, limit: u64) -> u64 {
+    pub(crate) fn budget(&self, limit: u64) -> u64 {
         (limit - self.reserve(limit)).min(self.lowered(limit))
     }
 
     /// The bytes that it may use if no key can be evicted.
     #[inline]
-    pub fn lowered(&self, limit: u64) -> u64 {
+    pub(crate) fn lowered(&self, limit: u64) -> u64 {
         (self.lowered.filter(|(of, _)| *of == limit)).map_or(limit, |(_, lowered)| lowered)
     }
 
@@ -114,13 +114,13 @@ impl Waste {
     }
 
     /// By how many bytes the process may exceed `limit`.
-    pub fn headroom(&self, limit: u64) -> u64 {
+    pub(crate) fn headroom(&self, limit: u64) -> u64 {
         let base = self.report.map_or(0, |report| report.base_bytes);
         (limit / HEADROOM_PARTS).max(base)
     }
 
     /// The last report, if there was one.
-    pub fn report(&self) -> Option<WasteReport> {
+    pub(crate) fn report(&self) -> Option<WasteReport> {
         self.report
     }
 

@@ -12,12 +12,12 @@ use crate::resp::write_command;
 use crate::testing::{after_ms, collect, conn, engine, run_at};
 
 /// About the memory of one key.
-pub const KEY_BYTES: u64 = 140;
+pub(crate) const KEY_BYTES: u64 = 140;
 
 /// So many keys are read at once.
 const BATCH: usize = 10;
 
-pub struct Cache {
+pub(crate) struct Cache {
     pub engine: Engine,
     /// Milliseconds since the start, and how many a batch takes.
     pub ms: u64,
@@ -28,12 +28,12 @@ pub struct Cache {
 
 impl Cache {
     /// A cache for about so many keys.
-    pub fn new(policy: &str, keys: u64) -> Cache {
+    pub(crate) fn new(policy: &str, keys: u64) -> Cache {
         let limit = MemoryUse!(engine().state).used() + keys * KEY_BYTES;
         Cache::with_limit(policy, limit)
     }
 
-    pub fn with_limit(policy: &str, limit: u64) -> Cache {
+    pub(crate) fn with_limit(policy: &str, limit: u64) -> Cache {
         let mut cache = Cache {
             engine: engine(),
             ms: 0,
@@ -49,18 +49,18 @@ impl Cache {
         after_ms(self.ms)
     }
 
-    pub fn run(&mut self, command: &str) -> String {
+    pub(crate) fn run(&mut self, command: &str) -> String {
         let now = self.now();
         run_at(&mut self.engine, now, command)
     }
 
-    pub fn wait(&mut self, ms: u64) {
+    pub(crate) fn wait(&mut self, ms: u64) {
         self.ms += ms;
         self.engine.handle(self.now(), Input::Tick);
     }
 
     /// Sends commands at once, and returns all replies.
-    pub fn pipeline(&mut self, commands: impl Iterator<Item = String>) -> String {
+    pub(crate) fn pipeline(&mut self, commands: impl Iterator<Item = String>) -> String {
         let (mut request, now) = (Vec::new(), self.now());
         for command in commands {
             let words = command.split_whitespace().map(str::as_bytes);
@@ -74,7 +74,7 @@ impl Cache {
     }
 
     /// Reads keys, and sets those that are missing. Returns the hit ratio.
-    pub fn read(&mut self, keys: impl IntoIterator<Item = u64>) -> f64 {
+    pub(crate) fn read(&mut self, keys: impl IntoIterator<Item = u64>) -> f64 {
         let (keys, options, mut misses) = (Vec::from_iter(keys), self.options, 0);
         for batch in keys.chunks(BATCH) {
             let replies = self.pipeline(batch.iter().map(|key| format!("GET k{key:07}")));
@@ -92,13 +92,13 @@ impl Cache {
     }
 
     /// How many of these keys are there.
-    pub fn holds(&mut self, keys: impl Iterator<Item = u64>) -> usize {
+    pub(crate) fn holds(&mut self, keys: impl Iterator<Item = u64>) -> usize {
         let replies = self.pipeline(keys.map(|key| format!("EXISTS k{key:07}")));
         replies.matches(":1").count()
     }
 
     /// A number of INFO.
-    pub fn info(&mut self, field: &str) -> Option<f64> {
+    pub(crate) fn info(&mut self, field: &str) -> Option<f64> {
         let (info, start) = (self.run("INFO"), format!("{field}:"));
         let mut lines = info.split(' ');
         lines.find_map(|line| line.strip_prefix(&start)?.parse().ok())
@@ -106,7 +106,7 @@ impl Cache {
 }
 
 /// Keys below `universe`; each is about as popular as one over its number.
-pub fn popular_keys(universe: u64, count: usize) -> Vec<u64> {
+pub(crate) fn popular_keys(universe: u64, count: usize) -> Vec<u64> {
     let mut random = Random::new([1; 32], "popular keys");
     let mut draw = || {
         let unit = (random.word() >> 11) as f64 / (1u64 << 53) as f64;

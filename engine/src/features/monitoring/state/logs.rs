@@ -39,7 +39,7 @@ impl Logs {
     /// Whether they have to remember a command that took this long, if its request and reply are not
     /// large.
     #[inline]
-    pub fn want(&self, config: &Config, micros: u64) -> bool {
+    pub(crate) fn want(&self, config: &Config, micros: u64) -> bool {
         micros >= self.wanted_from_us(config)
     }
 
@@ -56,7 +56,7 @@ impl Logs {
     }
 
     /// Adds the commands to the slow log that had waited and ended during another one, after that.
-    pub fn add_waiting(&mut self, config: &Config) {
+    pub(crate) fn add_waiting(&mut self, config: &Config) {
         let max_len = usize::try_from(config.slowlog_max_len).unwrap_or(usize::MAX);
         self.slow_log.add_waiting(max_len);
     }

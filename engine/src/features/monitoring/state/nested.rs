@@ -51,7 +51,7 @@ impl Nested {
     }
 
     /// The next step consists of a single call.
-    pub fn set_apart(&mut self, stats: &mut Stats, tracking: bool) {
+    pub(crate) fn set_apart(&mut self, stats: &mut Stats, tracking: bool) {
         self.share_out(stats, 0, tracking);
         self.apart = true;
     }
@@ -78,7 +78,7 @@ impl Nested {
 
     /// Whether this step consists of a single call.
     #[inline]
-    pub fn needs_own_step(&self) -> bool {
+    pub(crate) fn needs_own_step(&self) -> bool {
         self.apart
     }
 

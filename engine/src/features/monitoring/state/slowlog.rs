@@ -56,7 +56,7 @@ pub struct SlowLog {
 
 /// Sums over all entries since the start or CONFIG RESETSTAT, also over those that are gone.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Totals {
+pub(crate) struct Totals {
     /// How many there were.
     pub count: u64,
     /// The highest value.
@@ -80,7 +80,7 @@ impl SlowLog {
     }
 
     /// Like [`SlowLog::add`], but the entry appears only with [`SlowLog::add_waiting`].
-    pub fn add_later(
+    pub(crate) fn add_later(
         &mut self,
         now: Now,
         value: u64,
@@ -94,7 +94,7 @@ impl SlowLog {
     }
 
     /// Adds the entries of [`SlowLog::add_later`], and keeps at most `most`.
-    pub fn add_waiting(&mut self, most: usize) {
+    pub(crate) fn add_waiting(&mut self, most: usize) {
         for entry in core::mem::take(&mut self.later) {
             self.push(entry, most);
         }
@@ -114,12 +114,12 @@ impl SlowLog {
     }
 
     /// The sums over all entries.
-    pub fn totals(&self) -> Totals {
+    pub(crate) fn totals(&self) -> Totals {
         self.totals
     }
 
     /// Begins the sums anew.
-    pub fn reset_totals(&mut self) {
+    pub(crate) fn reset_totals(&mut self) {
         self.totals = Totals::default();
     }
 

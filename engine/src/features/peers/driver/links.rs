@@ -55,13 +55,13 @@ pub(crate) struct Unconfirmed {
 
 impl Links {
     /// The ID for a connection that we are about to open.
-    pub fn next_id(&mut self) -> ConnId {
+    pub(crate) fn next_id(&mut self) -> ConnId {
         self.opened += 1;
         ConnId::outgoing(self.opened)
     }
 
     /// Registers a connection with a given ID.
-    pub fn add(&mut self, conn: ConnId, kind: LinkKind) {
+    pub(crate) fn add(&mut self, conn: ConnId, kind: LinkKind) {
         self.links.insert(
             conn,
             Link {
@@ -74,30 +74,30 @@ impl Links {
     }
 
     /// A connection that we opened is established.
-    pub fn opened(&mut self, conn: ConnId, peer: &Address, local: &Address) {
+    pub(crate) fn opened(&mut self, conn: ConnId, peer: &Address, local: &Address) {
         if let Some(link) = self.links.get_mut(&conn) {
             link.ends = Some((peer.clone(), local.clone()));
         }
     }
 
     /// The addresses of the peer and of our end, once the connection is [open](Links::opened).
-    pub fn ends(&self, conn: ConnId) -> Option<(Address, Address)> {
+    pub(crate) fn ends(&self, conn: ConnId) -> Option<(Address, Address)> {
         self.links.get(&conn)?.ends.clone()
     }
 
     /// The purpose of a link; `None` for a client's connection.
-    pub fn kind(&self, conn: ConnId) -> Option<LinkKind> {
+    pub(crate) fn kind(&self, conn: ConnId) -> Option<LinkKind> {
         self.links.get(&conn).map(|link| link.kind)
     }
 
     /// Removes a link; returns its purpose.
-    pub fn remove(&mut self, conn: ConnId) -> Option<LinkKind> {
+    pub(crate) fn remove(&mut self, conn: ConnId) -> Option<LinkKind> {
         self.unconfirmed.remove(&conn);
         self.links.remove(&conn).map(|link| link.kind)
     }
 
     /// Queues bytes to be sent.
-    pub fn send(&mut self, conn: ConnId, bytes: Bytes) {
+    pub(crate) fn send(&mut self, conn: ConnId, bytes: Bytes) {
         let Some(link) = self.links.get_mut(&conn) else {
             return;
         };
@@ -109,7 +109,7 @@ impl Links {
     }
 
     /// The next connection with something to send.
-    pub fn next_ready(&mut self) -> Option<ConnId> {
+    pub(crate) fn next_ready(&mut self) -> Option<ConnId> {
         while let Some(conn) = self.ready.pop_front() {
             if let Some(link) = self.links.get_mut(&conn) {
                 link.queued = false;
@@ -122,19 +122,19 @@ impl Links {
     }
 
     /// Bytes that wait to be sent.
-    pub fn output(&self, conn: ConnId) -> Option<&Output> {
+    pub(crate) fn output(&self, conn: ConnId) -> Option<&Output> {
         self.links.get(&conn).map(|link| &link.out)
     }
 
     /// Unsent bytes of each link of this kind that has any.
-    pub fn unsent(&self, kind: LinkKind) -> Vec<(ConnId, u64)> {
+    pub(crate) fn unsent(&self, kind: LinkKind) -> Vec<(ConnId, u64)> {
         let links = self.links.iter().filter(|(_, link)| link.kind == kind);
         let unsent = links.map(|(conn, link)| (*conn, link.out.pending()));
         unsent.filter(|(_, bytes)| *bytes > 0).collect()
     }
 
     /// The network has taken `n` bytes.
-    pub fn advance(&mut self, conn: ConnId, n: usize) {
+    pub(crate) fn advance(&mut self, conn: ConnId, n: usize) {
         if let Some(link) = self.links.get_mut(&conn) {
             link.out.advance(n);
         }

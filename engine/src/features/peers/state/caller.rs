@@ -15,24 +15,29 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
-    pub fn of(session: &Session) -> Caller {
+    pub(crate) fn of(session: &Session) -> Caller {
         Caller {
             conn: session.conn,
             id: session.id,
         }
     }
 
-    pub fn is_connected(self, clients: &Clients) -> bool {
+    pub(crate) fn is_connected(self, clients: &Clients) -> bool {
         (clients.get(self.conn)).is_some_and(|session| session.id == self.id)
     }
 
     /// Whether this is the caller's session, and its command is still pending.
-    pub fn waits_in(self, session: &Session) -> bool {
+    pub(crate) fn waits_in(self, session: &Session) -> bool {
         session.id == self.id && session.awaits(Pending::Cluster)
     }
 
     /// Answers the caller's command, if it is still pending, with a reply in RESP or an error.
-    pub fn answer(self, sessions: &mut Sessions, stats: &mut Stats, reply: Result<&[u8], &str>) {
+    pub(crate) fn answer(
+        self,
+        sessions: &mut Sessions,
+        stats: &mut Stats,
+        reply: Result<&[u8], &str>,
+    ) {
         if !self.is_connected(&sessions.clients) {
             return;
         }

@@ -36,7 +36,7 @@ pub(crate) struct Peer {
 
 impl Peer {
     /// The address of a node of our cluster. (A node that is alone does not know its own.)
-    pub fn of(node: &Node) -> Peer {
+    pub(crate) fn of(node: &Node) -> Peer {
         let alone = node.ip.is_empty() && node.flags.any(crate::cluster::node::Flags::MYSELF);
         Peer {
             host: if alone { "127.0.0.1" } else { &node.ip }.into(),
@@ -55,7 +55,7 @@ pub(crate) struct Greeting {
 
 impl Greeting {
     /// Authenticates as nodes do with each other: by `masteruser` and `masterauth`.
-    pub fn of_node(config: &Config) -> Greeting {
+    pub(crate) fn of_node(config: &Config) -> Greeting {
         let mut greeting = Greeting::default();
         match (config.user_for_peers(), config.password_for_peers()) {
             (_, []) => {}
@@ -66,13 +66,13 @@ impl Greeting {
     }
 
     /// Adds a command that has to succeed.
-    pub fn demand(&mut self, words: &[&[u8]]) {
+    pub(crate) fn demand(&mut self, words: &[&[u8]]) {
         write_command(&mut self.commands, words);
         self.needed.push_back(true);
     }
 
     /// Adds a command that only Reprise knows.
-    pub fn propose(&mut self, words: &[&[u8]]) {
+    pub(crate) fn propose(&mut self, words: &[&[u8]]) {
         write_command(&mut self.commands, words);
         self.needed.push_back(false);
     }

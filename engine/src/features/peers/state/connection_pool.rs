@@ -37,7 +37,7 @@ impl<K, S> Default for ConnectionPool<K, S> {
 
 impl<K: Ord, S> ConnectionPool<K, S> {
     /// Keeps a connection whose replies have all been read.
-    pub fn put(&mut self, key: K, conn: ConnId, state: S, until_us: u64) {
+    pub(crate) fn put(&mut self, key: K, conn: ConnId, state: S, until_us: u64) {
         let serial = self.next_serial;
         self.idle.entry(key).or_default().push_back(Idle {
             conn,
@@ -50,7 +50,7 @@ impl<K: Ord, S> ConnectionPool<K, S> {
     }
 
     /// Takes the connection with this key that was used last.
-    pub fn take_latest(&mut self, key: &K) -> Option<Idle<S>> {
+    pub(crate) fn take_latest(&mut self, key: &K) -> Option<Idle<S>> {
         self.idle
             .get_mut(key)?
             .pop_back()
@@ -58,7 +58,7 @@ impl<K: Ord, S> ConnectionPool<K, S> {
     }
 
     /// Takes the connection with this key that has been idle for longest.
-    pub fn take_oldest(&mut self, key: &K) -> Option<Idle<S>> {
+    pub(crate) fn take_oldest(&mut self, key: &K) -> Option<Idle<S>> {
         self.idle
             .get_mut(key)?
             .pop_front()
@@ -67,7 +67,7 @@ impl<K: Ord, S> ConnectionPool<K, S> {
 
     /// Takes all that are meant, in the order of their keys.
     #[must_use = "they are still open"]
-    pub fn take_where(&mut self, is_meant: impl Fn(&Idle<S>) -> bool) -> Vec<Idle<S>> {
+    pub(crate) fn take_where(&mut self, is_meant: impl Fn(&Idle<S>) -> bool) -> Vec<Idle<S>> {
         let mut taken = Vec::new();
         self.idle.retain(|_, queue| {
             while let Some(at) = queue.iter().position(&is_meant) {
@@ -79,11 +79,11 @@ impl<K: Ord, S> ConnectionPool<K, S> {
         taken
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &Idle<S>> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Idle<S>> {
         self.idle.values().flatten()
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 }

@@ -77,7 +77,7 @@ pub(crate) struct Applier {
 
 impl Applier {
     /// Whether an aux field with this name is a part of the data.
-    pub fn takes_aux(name: &[u8]) -> bool {
+    pub(crate) fn takes_aux(name: &[u8]) -> bool {
         name == ITEM_AUX.as_bytes() || definitions::is_aux(name)
     }
 
@@ -85,7 +85,7 @@ impl Applier {
     ///
     /// # Errors
     /// The snapshot is invalid.
-    pub fn apply_batch(
+    pub(crate) fn apply_batch(
         &mut self,
         store: &mut Store,
         batch: Batch<'_>,
@@ -149,7 +149,7 @@ impl Applier {
     ///
     /// # Errors
     /// The snapshot is invalid.
-    pub fn apply(
+    pub(crate) fn apply(
         &mut self,
         store: &mut Store,
         event: Event,
@@ -238,7 +238,7 @@ impl Applier {
     }
 
     /// Discards an incomplete collection: the snapshot is not wanted any more. Its memory is freed in steps.
-    pub fn discard(self, store: &mut Store) {
+    pub(crate) fn discard(self, store: &mut Store) {
         if let Some(building) = self.building {
             building.discard(store);
         }

@@ -12,12 +12,12 @@ pub(crate) struct KeyDelay {
 impl KeyDelay {
     /// Whether the next key has to wait. `delay` is the directive's value: microseconds per key or, if negative, keys
     /// per microsecond. Zero means no delay.
-    pub fn must_wait(&self, now: Now, delay: i32) -> bool {
+    pub(crate) fn must_wait(&self, now: Now, delay: i32) -> bool {
         delay != 0 && now.mono_us < self.next_us()
     }
 
     /// Adds the delay for `keys` keys that were processed.
-    pub fn charge(&mut self, now: Now, delay: i32, keys: u64) {
+    pub(crate) fn charge(&mut self, now: Now, delay: i32, keys: u64) {
         let amount = u64::from(delay.unsigned_abs());
         let delay_ns = match delay {
             0 => 0,
@@ -32,7 +32,7 @@ impl KeyDelay {
     }
 
     /// When the next key may be processed, in monotonic microseconds.
-    pub fn next_us(&self) -> u64 {
+    pub(crate) fn next_us(&self) -> u64 {
         self.next_ns / 1000
     }
 }

@@ -58,12 +58,12 @@ enum Stage {
 impl Reload {
     /// Whether others have the same keys, and must hear of it if one expires: replicas, the append-only file, or the
     /// siblings of a replica that is promoted meanwhile.
-    pub fn keeps_expired(&self) -> bool {
+    pub(crate) fn keeps_expired(&self) -> bool {
         self.keeps_expired
     }
 
     /// Whether keys of the file replace existing ones.
-    pub fn replaces_existing(&self) -> bool {
+    pub(crate) fn replaces_existing(&self) -> bool {
         matches!(self.source, ReloadSource::Snapshot { merge: true, .. })
     }
 }

@@ -66,7 +66,7 @@ impl UnacknowledgedKeys {
     }
 
     /// All changes so far are in the journal up to this offset.
-    pub fn on_journalled(&mut self, offset: u64) {
+    pub(crate) fn on_journalled(&mut self, offset: u64) {
         let last = self.batches.back().map(|(_, end)| *end);
         if last.or(self.forgotten.map(|_| self.first)) != Some(self.next()) {
             self.batches.push_back((offset, self.next()));
@@ -74,7 +74,7 @@ impl UnacknowledgedKeys {
     }
 
     /// Replies may show the journal up to this offset.
-    pub fn on_acknowledged(&mut self, acknowledged: u64) {
+    pub(crate) fn on_acknowledged(&mut self, acknowledged: u64) {
         while let Some(&(offset, end)) = self.batches.front()
             && offset <= acknowledged
         {
@@ -94,7 +94,7 @@ impl UnacknowledgedKeys {
     }
 
     /// Whether a key may have a change beyond this offset. (A primary that stands again begins at 0.)
-    pub fn contains(&mut self, hash: u64, acknowledged: u64) -> bool {
+    pub(crate) fn contains(&mut self, hash: u64, acknowledged: u64) -> bool {
         self.update_index();
         self.forgotten.is_none_or(|offset| offset > acknowledged) || self.index.contains_key(&hash)
     }

@@ -12,12 +12,12 @@ use crate::engine::tests::node::{Node, client, config};
 use crate::executor::server_state::Conditions;
 use crate::face::Now;
 
-pub const AOF: &str = "appendonly yes\nappendfsync always\nauto-aof-rewrite-percentage 0";
+pub(crate) const AOF: &str = "appendonly yes\nappendfsync always\nauto-aof-rewrite-percentage 0";
 const HOUR_MS: u64 = 3_600_000;
-pub const INCREMENT: &str = "appendonlydir/appendonly.aof.1.incr.aof";
+pub(crate) const INCREMENT: &str = "appendonlydir/appendonly.aof.1.incr.aof";
 
 /// Command sequences, each named after the failure that it would reveal. `@n` lets `n` milliseconds pass.
-pub const LIVES: &[(&str, &str)] = &[
+pub(crate) const LIVES: &[(&str, &str)] = &[
     (
         // Seen in Redis: scripts were replicated as text, and gave other results on the replica if they used time or
         // chance.
@@ -173,7 +173,7 @@ fn described(node: &mut Node, now: Now) -> Vec<String> {
     all
 }
 
-pub fn live(node: &mut Node, life: &str) {
+pub(crate) fn live(node: &mut Node, life: &str) {
     for line in life.split(';').map(str::trim) {
         match line.strip_prefix('@') {
             Some(ms) => node.advance(ms.parse().unwrap()),
@@ -183,7 +183,7 @@ pub fn live(node: &mut Node, life: &str) {
 }
 
 /// The commands that the node has propagated, without the file's annotations.
-pub fn told(node: &Node) -> Vec<u8> {
+pub(crate) fn told(node: &Node) -> Vec<u8> {
     let bytes = node.disk.content(INCREMENT).unwrap();
     let lines = bytes.split_inclusive(|&byte| byte == b'\n');
     let lines = lines.filter(|line| !line.starts_with(b"#"));

@@ -11,7 +11,7 @@ use crate::face::{ConnId, Input};
 const ID: &str = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
 
 /// A snapshot of the data that these commands create.
-pub fn snapshot(lines: &[&str]) -> Vec<u8> {
+pub(crate) fn snapshot(lines: &[&str]) -> Vec<u8> {
     let mut node = Node::start(config("rdbcompression no"), Disk::default());
     lines.iter().for_each(|line| drop(node.run(line)));
     assert_eq!(node.run("SAVE"), "+OK");
@@ -19,7 +19,7 @@ pub fn snapshot(lines: &[&str]) -> Vec<u8> {
 }
 
 /// The two forms in which a primary sends a snapshot: with its length, and with an end mark.
-pub fn payloads(snapshot: &[u8]) -> [Vec<u8>; 2] {
+pub(crate) fn payloads(snapshot: &[u8]) -> [Vec<u8>; 2] {
     let mark = "m".repeat(40);
     let sized = format!("${}\r\n", snapshot.len());
     let marked = format!("$EOF:{mark}\r\n");
@@ -30,7 +30,7 @@ pub fn payloads(snapshot: &[u8]) -> [Vec<u8>; 2] {
 }
 
 /// Lets the replica connect and synchronise up to its PSYNC; returns the PSYNC command.
-pub fn asked(node: &mut Node) -> (ConnId, String) {
+pub(crate) fn asked(node: &mut Node) -> (ConnId, String) {
     let conn = node.connected();
     node.receive(conn, b"+PONG\r\n+OK\r\n+OK\r\n+OK\r\n");
     let mut sent = node.sent(conn);
@@ -44,7 +44,7 @@ pub fn asked(node: &mut Node) -> (ConnId, String) {
 }
 
 /// The same up to the beginning of the replication stream.
-pub fn synchronised(node: &mut Node, offset: u64, payload: &[u8]) -> ConnId {
+pub(crate) fn synchronised(node: &mut Node, offset: u64, payload: &[u8]) -> ConnId {
     node.run("REPLICAOF 10.0.0.9 7000");
     let (conn, _) = asked(node);
     node.receive(conn, format!("+FULLRESYNC {ID} {offset}\r\n").as_bytes());
@@ -592,14 +592,14 @@ fn aborted_shutdown_does_not_mix_two_primaries() {
 }
 
 /// Makes a client a replica of this server.
-pub fn replica_of(node: &mut Node, n: u32) {
+pub(crate) fn replica_of(node: &mut Node, n: u32) {
     hello(node, n);
     node.advance(1500);
     node.sent(client(n));
 }
 
 /// Sends a replica's handshake as a client.
-pub fn hello(node: &mut Node, n: u32) {
+pub(crate) fn hello(node: &mut Node, n: u32) {
     node.join(n);
     assert_eq!(
         node.send(n, &format!("REPLCONF listening-port {}", 7000 + n)),
@@ -646,7 +646,7 @@ fn replicas_get_a_snapshot_format_they_can_read() {
 }
 
 /// The replica acknowledges everything that it was sent.
-pub fn acknowledge(node: &mut Node, n: u32, what: &str) {
+pub(crate) fn acknowledge(node: &mut Node, n: u32, what: &str) {
     node.feed(n, format!("REPLCONF ACK {what}\r\n").as_bytes(), 0);
     node.settle();
 }

@@ -47,7 +47,7 @@ impl Libraries {
     }
 
     /// Bytes of all source code.
-    pub fn code_bytes(&self) -> usize {
+    pub(crate) fn code_bytes(&self) -> usize {
         self.libraries
             .values()
             .map(|library| library.code.len())
@@ -166,7 +166,7 @@ impl Libraries {
 ///
 /// # Errors
 /// The name is missing or invalid.
-pub fn name(code: &[u8]) -> Result<Vec<u8>, Vec<u8>> {
+pub(crate) fn name(code: &[u8]) -> Result<Vec<u8>, Vec<u8>> {
     metadata(code).map(|(name, _)| name)
 }
 

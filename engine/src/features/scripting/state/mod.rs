@@ -25,12 +25,12 @@ use libraries::Libraries;
 use script_cache::{Cache, Script};
 
 /// The error for other clients while EVAL runs for too long.
-pub const BUSY_EVAL: CommandError = CommandError::fixed(
+pub(crate) const BUSY_EVAL: CommandError = CommandError::fixed(
     "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
 );
 
 /// The error for other clients while a function runs for too long.
-pub const BUSY_FUNCTION: CommandError = CommandError::fixed(
+pub(crate) const BUSY_FUNCTION: CommandError = CommandError::fixed(
     "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.",
 );
 
@@ -67,7 +67,7 @@ impl Scripts {
     ///
     /// # Errors
     /// Out of memory.
-    pub fn vm(&mut self, kind: Kind) -> Result<&mut Vm, CommandError> {
+    pub(crate) fn vm(&mut self, kind: Kind) -> Result<&mut Vm, CommandError> {
         let place = self.place(kind);
         let vm = match place.take() {
             Some(vm) => vm,
@@ -86,12 +86,12 @@ impl Scripts {
     }
 
     /// Drops an interpreter and everything in it.
-    pub fn drop_vm(&mut self, kind: Kind) {
+    pub(crate) fn drop_vm(&mut self, kind: Kind) {
         *self.place(kind) = None;
     }
 
     /// Memory of an interpreter in bytes.
-    pub fn vm_memory(&self, kind: Kind) -> usize {
+    pub(crate) fn vm_memory(&self, kind: Kind) -> usize {
         let vm = match kind {
             Kind::Eval => &self.eval,
             Kind::Functions => &self.functions,
@@ -101,18 +101,18 @@ impl Scripts {
 
     /// The memory of what functions keep from one call to the next. It counts against `maxmemory`.
     #[inline]
-    pub fn kept_bytes(&self) -> usize {
+    pub(crate) fn kept_bytes(&self) -> usize {
         self.functions.as_ref().map_or(0, |vm| vm.io.kept_bytes())
     }
 
     /// Whether a script can continue at once that makes nobody wait.
-    pub fn can_continue(&self) -> bool {
+    pub(crate) fn can_continue(&self) -> bool {
         let mut debugged = self.with_rollback.iter();
         self.ended.is_some() || debugged.any(|running| !running.is_stopped())
     }
 
     /// Debugged scripts whose changes are rolled back.
-    pub fn with_rollback(&mut self) -> impl Iterator<Item = &mut Running> {
+    pub(crate) fn with_rollback(&mut self) -> impl Iterator<Item = &mut Running> {
         self.with_rollback.iter_mut()
     }
 
@@ -215,7 +215,7 @@ impl Running {
     }
 
     /// Whether it is stopped in the debugger.
-    pub fn is_stopped(&self) -> bool {
+    pub(crate) fn is_stopped(&self) -> bool {
         self.debug.as_ref().is_some_and(|debug| debug.stopped)
     }
 
@@ -236,7 +236,7 @@ impl Running {
 
 /// A script that was suspended and has ended, until its time is known.
 #[derive(Debug)]
-pub struct EndedScript {
+pub(crate) struct EndedScript {
     pub(crate) number: Option<usize>,
     pub(crate) caller: ConnId,
     pub(crate) words: Vec<Vec<u8>>,
@@ -260,7 +260,7 @@ pub(crate) struct Debug {
 
 impl Debug {
     /// Whether the changes are rolled back and hidden from other clients.
-    pub fn rolls_back(&self) -> bool {
+    pub(crate) fn rolls_back(&self) -> bool {
         self.rollback.is_some()
     }
 }

@@ -72,7 +72,7 @@ impl Cache {
 
     /// Makes a script that was just added evictable, since it came with EVAL. Returns the script that was evicted for
     /// it, if any.
-    pub fn make_evictable(&mut self, sha: &Sha, script: &Script) -> Option<Rc<Script>> {
+    pub(crate) fn make_evictable(&mut self, sha: &Sha, script: &Script) -> Option<Rc<Script>> {
         let oldest = match self.by_use.len() {
             EVAL_SCRIPTS_MAX.. => self.by_use.pop_first(),
             _ => None,
@@ -86,7 +86,7 @@ impl Cache {
 
     /// Records that a script is used.
     #[inline]
-    pub fn record_use(&mut self, sha: &Sha, script: &Script) {
+    pub(crate) fn record_use(&mut self, sha: &Sha, script: &Script) {
         if script.last_use.get().is_some_and(|at| at != self.uses) {
             self.keep(sha);
             self.note_use(sha, script);
@@ -100,7 +100,7 @@ impl Cache {
     }
 
     /// Keeps a script from being evicted from now on.
-    pub fn keep(&mut self, sha: &Sha) {
+    pub(crate) fn keep(&mut self, sha: &Sha) {
         if let Some(at) = self.scripts.get(sha).and_then(|s| s.last_use.take()) {
             self.by_use.remove(&at);
         }

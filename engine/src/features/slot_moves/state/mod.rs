@@ -126,11 +126,11 @@ pub(crate) struct Export {
 }
 
 impl Export {
-    pub fn is_handing_over(&self) -> bool {
+    pub(crate) fn is_handing_over(&self) -> bool {
         matches!(self.phase, Phase::HandingOver(_))
     }
 
-    pub fn needed_from(&self) -> Option<u64> {
+    pub(crate) fn needed_from(&self) -> Option<u64> {
         matches!(self.phase, Phase::Copying | Phase::Preparing(_)).then_some(self.offset)
     }
 }
@@ -231,12 +231,12 @@ pub(crate) struct Watch {
 
 impl Watch {
     /// Whether it waits for something other than time.
-    pub fn waits(&self) -> bool {
+    pub(crate) fn waits(&self) -> bool {
         self.unsafe_to.is_some() || self.question.is_some()
     }
 
     /// The source has asked for the outcome, so it still waits for our claim.
-    pub fn on_question(&mut self) {
+    pub(crate) fn on_question(&mut self) {
         self.is_asked = true;
     }
 }
@@ -292,7 +292,7 @@ pub(crate) struct Rebalancer {
 
 impl Rebalancer {
     /// Whether it waits for something other than time.
-    pub fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         !matches!(self.activity, Activity::None)
     }
 }

@@ -32,7 +32,7 @@ pub(crate) enum State {
 }
 
 impl Orders {
-    pub fn new(seed: [u8; 32]) -> Orders {
+    pub(crate) fn new(seed: [u8; 32]) -> Orders {
         Orders {
             series: Vec::new(),
             random: Random::new(seed, "migrations"),
@@ -40,7 +40,7 @@ impl Orders {
     }
 
     /// A migration has ended.
-    pub fn on_end(&mut self, id: NodeId, has_succeeded: bool) {
+    pub(crate) fn on_end(&mut self, id: NodeId, has_succeeded: bool) {
         let mut all = self.series.iter_mut();
         if let Some(series) = all.find(|one| one.state == State::Running(id)) {
             series.state = match has_succeeded {
@@ -51,12 +51,12 @@ impl Orders {
     }
 
     /// Whether a migration has yet to begin.
-    pub fn has_waiting(&self, id: NodeId) -> bool {
+    pub(crate) fn has_waiting(&self, id: NodeId) -> bool {
         (self.series.iter()).any(|one| one.waiting.binary_search(&id).is_ok())
     }
 
     /// Whether the wait of some migration is over.
-    pub fn can_continue(&self) -> bool {
+    pub(crate) fn can_continue(&self) -> bool {
         let is_due = |one: &Series| !matches!(one.state, State::Running(_));
         (self.series.iter()).any(|one| is_due(one) && !one.waiting.is_empty())
     }

@@ -63,7 +63,7 @@ impl Report {
         }
     }
 
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         use Progress::{Cancelled, Failed, Succeeded};
         !matches!(self.progress, Succeeded | Failed | Cancelled)
     }
@@ -91,11 +91,11 @@ pub(crate) struct Reports {
 
 impl Reports {
     /// The newest first.
-    pub fn iter(&self) -> impl Iterator<Item = &Report> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Report> {
         self.all.values().rev()
     }
 
-    pub fn get(&self, id: NodeId) -> Option<&Report> {
+    pub(crate) fn get(&self, id: NodeId) -> Option<&Report> {
         self.all.get(self.numbers.get(&id)?)
     }
 
@@ -116,7 +116,7 @@ impl Reports {
     }
 
     /// The first of these slots that a running migration has.
-    pub fn first_moving(&self, slots: &SlotSet) -> Option<u16> {
+    pub(crate) fn first_moving(&self, slots: &SlotSet) -> Option<u16> {
         let is_moving = |slot: &u16| self.moving.get(usize::from(*slot)) > Some(&0);
         slots.iter().find(is_moving)
     }

@@ -17,7 +17,7 @@ const OTHER: &str = "1111111111111111111111111111111111111111";
 const ME: &str = "2222222222222222222222222222222222222222";
 
 /// A node of a cluster of two. With `owns` it has all slots, else only slot 0. (The slot of `{a}` is 15495.)
-pub fn node(owns: bool, settings: &str) -> Node {
+pub(crate) fn node(owns: bool, settings: &str) -> Node {
     let (mine, its) = if owns {
         (" 0-16383", "")
     } else {
@@ -114,7 +114,7 @@ fn pong(owns: bool) -> Vec<u8> {
 }
 
 /// A PONG in which the other node claims these slots.
-pub fn claim(slots: &SlotSet, epoch: u64) -> Vec<u8> {
+pub(crate) fn claim(slots: &SlotSet, epoch: u64) -> Vec<u8> {
     let header = Header {
         port: 1,
         plain_port: 0,
@@ -468,7 +468,7 @@ fn a_targets_error_is_passed_on_with_one_prefix() {
 }
 
 /// The DUMP payload of `{a}here`.
-pub fn dumped(node: &mut Node) -> Vec<u8> {
+pub(crate) fn dumped(node: &mut Node) -> Vec<u8> {
     node.feed(0, b"DUMP {a}here\r\n", 0);
     node.settle();
     let reply = node.sent(client(0));

@@ -51,7 +51,7 @@ impl Fingerprint {
     }
 
     /// When the key expires, in Unix milliseconds; 0 for never.
-    pub fn deadline_ms(self) -> u64 {
+    pub(crate) fn deadline_ms(self) -> u64 {
         self.0.map_or(0, |(_, deadline)| deadline)
     }
 

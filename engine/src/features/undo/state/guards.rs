@@ -122,18 +122,24 @@ impl Guards {
     const MAX: usize = 8;
 
     /// The most keys that they note together without `maxmemory`.
-    pub const KEYS_MAX: usize = if cfg!(test) { 100 } else { 4_000_000 };
+    pub(crate) const KEYS_MAX: usize = if cfg!(test) { 100 } else { 4_000_000 };
 
     /// The memory that a noted key takes.
     const KEY_BYTES: u64 = 20;
 
     /// Lets the noted keys take a quarter of the headroom, if there is a `maxmemory`.
-    pub fn limit_memory(&mut self, headroom_bytes: Option<u64>) {
+    pub(crate) fn limit_memory(&mut self, headroom_bytes: Option<u64>) {
         let fitting = headroom_bytes.map_or(u64::MAX, |bytes| bytes / 4 / Guards::KEY_BYTES);
         self.keys_max = fitting.min(Guards::KEYS_MAX as u64) as usize;
     }
 
-    pub fn begin(&mut self, id: String, user: UserId, client: Option<u64>, now: Now) -> &mut Guard {
+    pub(crate) fn begin(
+        &mut self,
+        id: String,
+        user: UserId,
+        client: Option<u64>,
+        now: Now,
+    ) -> &mut Guard {
         self.all.push(Guard {
             id,
             user,
@@ -149,35 +155,35 @@ impl Guards {
     }
 
     /// Returns the ids of those that have ended.
-    pub fn end(&mut self, is_over: impl Fn(&Guard) -> bool) -> impl Iterator<Item = String> {
+    pub(crate) fn end(&mut self, is_over: impl Fn(&Guard) -> bool) -> impl Iterator<Item = String> {
         (self.all.extract_if(.., move |guard| is_over(guard))).map(|guard| guard.id)
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.all.is_empty()
     }
 
     /// The one that has to end before another begins.
-    pub fn in_the_way(&self) -> Option<&String> {
+    pub(crate) fn in_the_way(&self) -> Option<&String> {
         let least_used = (self.all.iter()).min_by_key(|it| (it.client.is_some(), it.used_ms));
         Some(&least_used.filter(|_| self.all.len() >= Guards::MAX)?.id)
     }
 
-    pub fn idle(&self, now: Now) -> impl Iterator<Item = &String> {
+    pub(crate) fn idle(&self, now: Now) -> impl Iterator<Item = &String> {
         let is_idle =
             move |it: &&Guard| it.client.is_none() && now.mono_ms() > it.used_ms + IDLE_MS;
         self.all.iter().filter(is_idle).map(|guard| &guard.id)
     }
 
     /// Whether the user has such a plan, which then counts as used.
-    pub fn touch(&mut self, id: &[u8], user: UserId, now: Now) -> bool {
+    pub(crate) fn touch(&mut self, id: &[u8], user: UserId, now: Now) -> bool {
         let mut all = self.all.iter_mut();
         let found = all.find(|guard| guard.id.as_bytes() == id && guard.user == user);
         found.map(|guard| guard.used_ms = now.mono_ms()).is_some()
     }
 
     /// Asks the guard of a plan, or else that of the client's connection.
-    pub fn sighting(
+    pub(crate) fn sighting(
         &mut self,
         (plan, client): (&[u8], u64),
         (db, hash): (usize, u64),
@@ -199,7 +205,7 @@ impl Guards {
     }
 
     /// Asks the same guard about an element of a key, or with `None` about its deadline.
-    pub fn element_sighting(
+    pub(crate) fn element_sighting(
         &self,
         (plan, client): (&[u8], u64),
         (db, hash): (usize, u64),
@@ -231,7 +237,7 @@ impl Guards {
     }
 
     /// Whether a plan and its guard together know of every write.
-    pub fn has_seen_all_since(&self, plan: &[u8]) -> bool {
+    pub(crate) fn has_seen_all_since(&self, plan: &[u8]) -> bool {
         self.all.iter().any(|guard| guard.has_seen_all_since(plan))
     }
 
@@ -241,7 +247,7 @@ impl Guards {
     }
 
     /// A step has taken increments back from an element. No step may do so again, of whichever plan.
-    pub fn note_subtraction(&mut self, (db, hash): (usize, u64), element: &[u8]) {
+    pub(crate) fn note_subtraction(&mut self, (db, hash): (usize, u64), element: &[u8]) {
         let key = mixed(db, hash);
         self.command = Some((key, Vec::from([Mark::Assigned.of(key, element)])));
         self.note_key(key);
@@ -249,7 +255,7 @@ impl Guards {
     }
 
     /// A step of this plan has written. Noting its key would take memory for each key of a flush.
-    pub fn note_step(&mut self, plan: &[u8]) {
+    pub(crate) fn note_step(&mut self, plan: &[u8]) {
         for guard in &mut self.all {
             guard.has_missed |= guard.id.as_bytes() != plan;
         }

@@ -45,7 +45,7 @@ pub(crate) struct Undo {
 
 impl Undo {
     /// Ends the plans and watches that `is_over` names.
-    pub fn end_guards(
+    pub(crate) fn end_guards(
         &mut self,
         keyspace: &mut Keyspace,
         is_over: impl Fn(&guards::Guard) -> bool,
@@ -60,7 +60,7 @@ impl Undo {
     }
 
     /// Ends the plans that nobody has used for long.
-    pub fn end_idle_plans(&mut self, keyspace: &mut Keyspace, now: Now) {
+    pub(crate) fn end_idle_plans(&mut self, keyspace: &mut Keyspace, now: Now) {
         let is_made = |id: &String| self.waiting.values().any(|it| it.1.as_ref() == Some(id));
         let Some(guards) = keyspace.reader::<Guards>() else {
             return;
@@ -70,7 +70,7 @@ impl Undo {
     }
 
     /// A client is gone.
-    pub fn forget(&mut self, keyspace: &mut Keyspace, client: u64) {
+    pub(crate) fn forget(&mut self, keyspace: &mut Keyspace, client: u64) {
         let unfinished = self.waiting.remove(&client).and_then(|(_, plan)| {
             self.tasks.push_back(Task::Cancel(client));
             plan

@@ -5,7 +5,7 @@ use crate::cli::quoting::quote;
 use crate::resp::Value;
 
 /// Appends a reply.
-pub fn write(out: &mut Vec<u8>, reply: &Value) {
+pub(crate) fn write(out: &mut Vec<u8>, reply: &Value) {
     match reply {
         Value::Null => out.extend(b"NULL"),
         Value::Error(text) => out.extend(format!("ERROR,{}", quote(text)).bytes()),

@@ -6,7 +6,7 @@ use crate::cli::quoting::quote;
 use crate::resp::Value;
 
 /// Appends a reply. With `quoted`, its strings contain the escapes of redis-cli.
-pub fn write(out: &mut Vec<u8>, reply: &Value, quoted: bool) {
+pub(crate) fn write(out: &mut Vec<u8>, reply: &Value, quoted: bool) {
     match reply {
         Value::Null => out.extend(b"null"),
         Value::Error(text) => {

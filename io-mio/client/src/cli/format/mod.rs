@@ -32,7 +32,7 @@ const REPORTS: &[&str] = &[
 
 /// The ways to print a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
+pub(crate) enum Format {
     /// `--no-raw`
     Standard,
     /// `--raw`
@@ -49,13 +49,13 @@ pub enum Format {
 
 impl Format {
     /// Whether the format is meant for people rather than programs.
-    pub fn is_for_people(self) -> bool {
+    pub(crate) fn is_for_people(self) -> bool {
         matches!(self, Format::Standard | Format::Table)
     }
 }
 
 /// A format with its settings.
-pub struct Style {
+pub(crate) struct Style {
     /// The debugger changes it.
     pub format: Format,
     /// Whether pushes are printed outside subscriptions.
@@ -66,7 +66,7 @@ pub struct Style {
 
 impl Style {
     /// The style that the options ask for.
-    pub fn new(format: Format, options: &OutputOptions) -> Style {
+    pub(crate) fn new(format: Format, options: &OutputOptions) -> Style {
         let delimiter = |given: &Option<OsString>| match given {
             Some(text) => text.as_encoded_bytes().to_vec(),
             None => b"\n".to_vec(),
@@ -91,7 +91,7 @@ impl Style {
     }
 
     /// The style of a terminal without options.
-    pub fn standard() -> Style {
+    pub(crate) fn standard() -> Style {
         Style {
             format: Format::Standard,
             shows_pushes: true,
@@ -101,7 +101,7 @@ impl Style {
     }
 
     /// The output for the reply to a command. For a message, the command is empty.
-    pub fn reply(&self, command: &[Word], reply: &Value) -> Vec<u8> {
+    pub(crate) fn reply(&self, command: &[Word], reply: &Value) -> Vec<u8> {
         if self.format == Format::Table
             && let Some(table) = table::draw(command, reply)
         {
@@ -124,7 +124,7 @@ impl Style {
     }
 
     /// The output for a reply in the raw format.
-    pub fn raw(&self, reply: &Value) -> Vec<u8> {
+    pub(crate) fn raw(&self, reply: &Value) -> Vec<u8> {
         let mut out = Vec::new();
         raw::write(&mut out, reply, &self.element_delimiter);
         out.extend(&self.reply_delimiter);
@@ -132,7 +132,7 @@ impl Style {
     }
 
     /// The output for a push that comes outside a subscription.
-    pub fn push(&self, push: &Value) -> Vec<u8> {
+    pub(crate) fn push(&self, push: &Value) -> Vec<u8> {
         match standard::invalidation(push) {
             Some(line) if self.format.is_for_people() => self.guard(line),
             _ => self.reply(&[], push),
@@ -151,7 +151,7 @@ impl Style {
 }
 
 /// A reply as a line of comma-separated values.
-pub fn csv_line(reply: &Value) -> Vec<u8> {
+pub(crate) fn csv_line(reply: &Value) -> Vec<u8> {
     let mut out = Vec::new();
     csv::write(&mut out, reply);
     out.push(b'\n');
@@ -159,7 +159,7 @@ pub fn csv_line(reply: &Value) -> Vec<u8> {
 }
 
 /// A number of bytes in at most seven characters, such as `1.50K`.
-pub fn size(bytes: u64) -> String {
+pub(crate) fn size(bytes: u64) -> String {
     let power = (bytes.max(1).ilog(1_024) as usize).min(4);
     match power {
         0 => format!("{bytes}B"),

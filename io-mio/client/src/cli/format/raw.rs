@@ -4,7 +4,7 @@ use super::join;
 use crate::resp::Value;
 
 /// Appends a reply, with `delimiter` between its elements at every depth.
-pub fn write(out: &mut Vec<u8>, reply: &Value, delimiter: &[u8]) {
+pub(crate) fn write(out: &mut Vec<u8>, reply: &Value, delimiter: &[u8]) {
     match reply {
         Value::Null => {}
         Value::Error(text) => {

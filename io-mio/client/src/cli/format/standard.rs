@@ -5,13 +5,13 @@ use crate::cli::quoting::quote;
 use crate::resp::Value;
 
 /// Appends a reply and a line end. Its lines after the first are indented by `indent` columns.
-pub fn write(out: &mut Vec<u8>, reply: &Value, indent: usize) {
+pub(crate) fn write(out: &mut Vec<u8>, reply: &Value, indent: usize) {
     write_value(out, reply, indent);
     out.push(b'\n');
 }
 
 /// The line for a push that invalidates cached keys; `None` for other replies.
-pub fn invalidation(push: &Value) -> Option<Vec<u8>> {
+pub(crate) fn invalidation(push: &Value) -> Option<Vec<u8>> {
     let [Value::Bulk(kind), Value::Array(keys)] = push.items()? else {
         return None;
     };

@@ -55,7 +55,7 @@ type Record = Vec<(String, String)>;
 struct Cells(Row, Vec<Row>);
 
 /// The table with a final line end; `None` if the reply has no rows.
-pub fn draw(command: &[Word], reply: &Value) -> Option<String> {
+pub(crate) fn draw(command: &[Word], reply: &Value) -> Option<String> {
     let Cells(headings, rows) = match reply.items() {
         Some(items) => of_aggregate(command, reply, items)?,
         None => of_report(command, reply.bytes()?)?,

@@ -16,7 +16,7 @@ const INTRODUCTION: &str = "
 ";
 
 /// Scans, and prints a summary, also after Ctrl-C.
-pub fn run(invocation: &Invocation, measure: Measure) -> Result {
+pub(crate) fn run(invocation: &Invocation, measure: Measure) -> Result {
     let mut scanner = Scanner::connect(invocation, SURVEY_STEPS_PER_PAUSE)?;
     let mut progress = Progress::new(scanner.begin_survey()?);
     let (mut totals, mut name_bytes) = (Totals::new(), 0);

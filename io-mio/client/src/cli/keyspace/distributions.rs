@@ -19,22 +19,22 @@ const NAME_BOUNDS: [u64; 8] = [
 ];
 
 /// How much memory keys take.
-pub struct KeySizes(Histogram<u64>);
+pub(crate) struct KeySizes(Histogram<u64>);
 
 impl KeySizes {
     /// No keys yet.
-    pub fn new() -> Result<KeySizes> {
+    pub(crate) fn new() -> Result<KeySizes> {
         let histogram = Histogram::new_with_max(MAX_KEY_BYTES, SIGNIFICANT_DIGITS);
         Ok(KeySizes(histogram.map_err(|error| error.to_string())?))
     }
 
     /// Counts a key.
-    pub fn add(&mut self, bytes: u64) {
+    pub(crate) fn add(&mut self, bytes: u64) {
         self.0.saturating_record(bytes);
     }
 
     /// A table of percentiles, each halfway from the one before to 100.
-    pub fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self) -> Vec<String> {
         let mut lines = vec![
             "Key size Percentile Total keys".into(),
             "-------- ---------- -----------".into(),
@@ -62,7 +62,7 @@ impl KeySizes {
 
 /// How long the names of keys are.
 #[derive(Default)]
-pub struct NameLengths {
+pub(crate) struct NameLengths {
     counts: [u64; NAME_BOUNDS.len()],
     total_bytes: u64,
     longest: u64,
@@ -70,7 +70,7 @@ pub struct NameLengths {
 
 impl NameLengths {
     /// Counts a name.
-    pub fn add(&mut self, name: &[u8]) {
+    pub(crate) fn add(&mut self, name: &[u8]) {
         let length = name.len() as u64;
         self.counts[NAME_BOUNDS.partition_point(|&bound| bound < length)] += 1;
         self.total_bytes += length;
@@ -78,7 +78,7 @@ impl NameLengths {
     }
 
     /// A table of how many names have at most each length.
-    pub fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self) -> Vec<String> {
         let mut lines = vec![
             "Key name length Percentile Total keys".into(),
             "--------------- ---------- -----------".into(),

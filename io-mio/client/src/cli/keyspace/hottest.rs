@@ -16,7 +16,7 @@ const INTRODUCTION: &str = "
 const PLACES: usize = 16;
 
 /// Scans, and prints a summary, also after Ctrl-C.
-pub fn run(invocation: &Invocation) -> Result {
+pub(crate) fn run(invocation: &Invocation) -> Result {
     let mut scanner = Scanner::connect(invocation, SURVEY_STEPS_PER_PAUSE)?;
     let mut progress = Progress::new(scanner.begin_survey()?);
     let mut hottest = Ranking::new(invocation.options.keys.hotkeys_count.unwrap_or(PLACES));

@@ -1,15 +1,15 @@
 //! The modes that scan the keys: `--scan` itself, and the surveys of their sizes and their use.
 
-pub mod biggest;
+pub(crate) mod biggest;
 mod distributions;
-pub mod hottest;
+pub(crate) mod hottest;
 mod progress;
 mod ranking;
 mod scanner;
 mod sizes;
-pub mod statistics;
+pub(crate) mod statistics;
 
-pub use sizes::Measure;
+pub(crate) use sizes::Measure;
 
 use super::arguments::Invocation;
 use super::failure::Result;
@@ -17,7 +17,7 @@ use super::{output, quoting};
 use scanner::Scanner;
 
 /// `--scan`: prints each key on a line.
-pub fn list(invocation: &Invocation) -> Result {
+pub(crate) fn list(invocation: &Invocation) -> Result {
     let mut scanner = Scanner::connect(invocation, 1)?;
     while let Some(keys) = scanner.next_keys()? {
         let mut lines = Vec::new();

@@ -10,7 +10,7 @@ const BAR_WIDTH: usize = 60;
 const KEYS_PER_NOTE: u64 = 1_000_000;
 
 /// See the module.
-pub struct Progress {
+pub(crate) struct Progress {
     /// The keys that were looked at.
     pub sampled: u64,
     total: u64,
@@ -22,7 +22,7 @@ pub struct Progress {
 
 impl Progress {
     /// For a database with `total` keys.
-    pub fn new(total: u64) -> Progress {
+    pub(crate) fn new(total: u64) -> Progress {
         Progress {
             sampled: 0,
             total,
@@ -33,7 +33,7 @@ impl Progress {
     }
 
     /// Counts a key, and notes each million.
-    pub fn count_key(&mut self) -> Result {
+    pub(crate) fn count_key(&mut self) -> Result {
         self.sampled += 1;
         match self.sampled % KEYS_PER_NOTE {
             0 => self.note(&format!("Sampled {} keys so far", self.sampled)),
@@ -42,7 +42,7 @@ impl Progress {
     }
 
     /// Prints a finding, unless stdout is a terminal.
-    pub fn note(&self, finding: &str) -> Result {
+    pub(crate) fn note(&self, finding: &str) -> Result {
         match self.is_terminal {
             true => Ok(()),
             false => output::print_line(format!("[{:05.2}%] {finding}", self.percent)),
@@ -50,7 +50,7 @@ impl Progress {
     }
 
     /// On a terminal, draws the bar and the findings from time to time, and leaves the cursor above them.
-    pub fn end_step(&mut self, findings: impl FnOnce() -> Vec<String>) -> Result {
+    pub(crate) fn end_step(&mut self, findings: impl FnOnce() -> Vec<String>) -> Result {
         self.percent = 100.0 * ratio(self.sampled, self.total);
         if !self.is_terminal || self.drawn.elapsed() < REDRAW_PERIOD {
             return Ok(());
@@ -64,7 +64,7 @@ impl Progress {
     }
 
     /// Prints the bar for the last time, with these lines below it.
-    pub fn print_final(&self, lines: Vec<String>) -> Result {
+    pub(crate) fn print_final(&self, lines: Vec<String>) -> Result {
         if self.is_terminal {
             output::print("\x1b[J")?;
         }
@@ -72,7 +72,7 @@ impl Progress {
     }
 
     /// Prints the heading of a summary, and how many keys it is about.
-    pub fn begin_summary(&self, is_complete: bool) -> Result {
+    pub(crate) fn begin_summary(&self, is_complete: bool) -> Result {
         const HEADING: &str = "\n-------- summary -------\n";
         if self.is_terminal {
             self.print_final(Vec::new())?;

@@ -10,10 +10,10 @@ use crate::resp::Value;
 use std::time::Duration;
 
 /// A survey pauses for `-i` after this many steps.
-pub const SURVEY_STEPS_PER_PAUSE: u64 = 100;
+pub(crate) const SURVEY_STEPS_PER_PAUSE: u64 = 100;
 
 /// See the module.
-pub struct Scanner {
+pub(crate) struct Scanner {
     /// Between steps, it is free for questions about the keys.
     pub connection: Connection,
     /// Where the next step begins; 0 at the start and at the end.
@@ -28,7 +28,7 @@ pub struct Scanner {
 
 impl Scanner {
     /// Connects, and catches Ctrl-C.
-    pub fn connect(invocation: &Invocation, steps_per_pause: u64) -> Result<Scanner> {
+    pub(crate) fn connect(invocation: &Invocation, steps_per_pause: u64) -> Result<Scanner> {
         let options = &invocation.options.keys;
         let pattern = match (&options.pattern, &options.quoted_pattern) {
             (_, Some(quoted)) => Some(
@@ -51,7 +51,7 @@ impl Scanner {
     }
 
     /// Makes a replica in a cluster answer questions about its keys, and returns the number of keys.
-    pub fn begin_survey(&mut self) -> Result<u64> {
+    pub(crate) fn begin_survey(&mut self) -> Result<u64> {
         let size = self.connection.query(&["DBSIZE"]);
         let size = size.map_err(Failure::refused("Couldn't determine DBSIZE"))?;
         let size = size.integer().and_then(|size| size.try_into().ok());
@@ -63,7 +63,7 @@ impl Scanner {
     }
 
     /// The keys of the next step, which may be none.
-    pub fn next_keys(&mut self) -> Result<Option<Vec<Word>>> {
+    pub(crate) fn next_keys(&mut self) -> Result<Option<Vec<Word>>> {
         if self.steps > 0 {
             if self.cursor != 0 && self.steps.is_multiple_of(self.steps_per_pause) {
                 self.interrupt.sleep(self.pause);

@@ -26,7 +26,7 @@ fn length_of(kind: &str) -> Option<(&'static str, &'static str)> {
 
 /// What the size of a key is.
 #[derive(Clone, Copy)]
-pub enum Measure {
+pub(crate) enum Measure {
     /// The key's elements, or the bytes of a string.
     Length,
     /// The key's memory, estimated from the given number of elements or from the server's default number.
@@ -35,7 +35,7 @@ pub enum Measure {
 
 impl Measure {
     /// The unit for this type; `None` if its keys cannot be measured so.
-    pub fn unit(self, kind: &str) -> Option<&'static str> {
+    pub(crate) fn unit(self, kind: &str) -> Option<&'static str> {
         match self {
             Measure::Length => length_of(kind).map(|(_, unit)| unit),
             Measure::Memory(_) => Some("bytes"),
@@ -56,7 +56,7 @@ impl Measure {
 }
 
 /// A key that exists.
-pub struct Key {
+pub(crate) struct Key {
     /// The key's name.
     pub name: Word,
     /// The key's type.
@@ -64,7 +64,7 @@ pub struct Key {
 }
 
 /// The keys that still exist, with their types.
-pub fn ask_types(connection: &mut Connection, names: Vec<Word>) -> Result<Vec<Key>> {
+pub(crate) fn ask_types(connection: &mut Connection, names: Vec<Word>) -> Result<Vec<Key>> {
     for name in &names {
         connection.send(&[b"TYPE" as &[u8], &name[..]]);
     }
@@ -80,7 +80,11 @@ pub fn ask_types(connection: &mut Connection, names: Vec<Word>) -> Result<Vec<Ke
 }
 
 /// The size of each key; 0 where there is none.
-pub fn ask_sizes(connection: &mut Connection, keys: &[Key], measure: Measure) -> Result<Vec<u64>> {
+pub(crate) fn ask_sizes(
+    connection: &mut Connection,
+    keys: &[Key],
+    measure: Measure,
+) -> Result<Vec<u64>> {
     let commands: Vec<_> = keys.iter().map(|key| measure.command(key)).collect();
     for command in commands.iter().flatten() {
         connection.send(command);
@@ -107,7 +111,7 @@ pub fn ask_sizes(connection: &mut Connection, keys: &[Key], measure: Measure) ->
 
 /// The sums for one type.
 #[derive(Default)]
-pub struct Total {
+pub(crate) struct Total {
     /// The type.
     pub kind: String,
     /// How many keys have it.
@@ -119,16 +123,16 @@ pub struct Total {
 }
 
 /// The sums for the built-in types, and for each other type that has occurred.
-pub struct Totals(Vec<Total>);
+pub(crate) struct Totals(Vec<Total>);
 
 impl Totals {
     /// No keys yet.
-    pub fn new() -> Totals {
+    pub(crate) fn new() -> Totals {
         Totals(TYPES.iter().map(|known| Total::new(known.0)).collect())
     }
 
     /// Counts a key, and returns whether it is the biggest of its type so far.
-    pub fn add(&mut self, key: &Key, size: u64) -> bool {
+    pub(crate) fn add(&mut self, key: &Key, size: u64) -> bool {
         let known = self.0.iter().position(|total| total.kind == key.kind);
         let index = known.unwrap_or_else(|| {
             self.0.push(Total::new(&key.kind));
@@ -145,12 +149,12 @@ impl Totals {
     }
 
     /// The sums, by type.
-    pub fn iter(&self) -> impl Iterator<Item = &Total> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Total> {
         self.0.iter()
     }
 
     /// The type, name and size of each type's biggest key.
-    pub fn biggest(&self) -> impl Iterator<Item = (&str, &[u8], u64)> {
+    pub(crate) fn biggest(&self) -> impl Iterator<Item = (&str, &[u8], u64)> {
         self.iter().filter_map(|total| {
             let (name, size) = total.biggest.as_ref()?;
             Some((total.kind.as_str(), name.as_slice(), *size))

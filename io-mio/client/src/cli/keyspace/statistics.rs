@@ -21,7 +21,7 @@ const INTRODUCTION: &str = "
 ";
 
 /// Scans, and prints the report; after Ctrl-C, also how to continue.
-pub fn run(invocation: &Invocation) -> Result {
+pub(crate) fn run(invocation: &Invocation) -> Result {
     let options = &invocation.options.keys;
     let mut scanner = Scanner::connect(invocation, SURVEY_STEPS_PER_PAUSE)?;
     scanner.cursor = options.cursor;

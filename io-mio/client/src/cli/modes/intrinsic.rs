@@ -7,7 +7,7 @@ use std::hint::black_box;
 use std::time::{Duration, Instant};
 
 /// Times a small, constant piece of work again and again, for `duration` or until Ctrl-C.
-pub fn run(duration: Duration) -> Result {
+pub(crate) fn run(duration: Duration) -> Result {
     let interrupt = Interrupt::catch()?;
     let (start, mut runs, mut worst_us) = (Instant::now(), 0_u64, 0);
     while runs == 0 || (start.elapsed() < duration && !interrupt.is_pending()) {

@@ -8,7 +8,7 @@ use crate::target::Target;
 use std::time::{Duration, Instant};
 
 /// For people, updates one line for ever. For programs, prints one line after the interval.
-pub fn run(target: &Target, format: Format, interval: Option<Duration>) -> Result {
+pub(crate) fn run(target: &Target, format: Format, interval: Option<Duration>) -> Result {
     let interval = interval.unwrap_or(Duration::from_secs(1));
     let (mut sampler, mut summary) = (Sampler::connect(target)?, Summary::new());
     loop {
@@ -22,7 +22,7 @@ pub fn run(target: &Target, format: Format, interval: Option<Duration>) -> Resul
 }
 
 /// Prints after every PING, and begins anew after each interval.
-pub fn run_history(target: &Target, format: Format, interval: Option<Duration>) -> Result {
+pub(crate) fn run_history(target: &Target, format: Format, interval: Option<Duration>) -> Result {
     let interval = interval.unwrap_or(Duration::from_secs(15));
     let (mut sampler, mut summary) = (Sampler::connect(target)?, Summary::new());
     loop {

@@ -14,7 +14,7 @@ const PIPELINE: usize = 250;
 const EXPONENT: f64 = 7.2;
 
 /// Runs for ever, on the keys `lru:1` to `lru:KEYS`.
-pub fn run(target: &Target, keys: u64) -> Result {
+pub(crate) fn run(target: &Target, keys: u64) -> Result {
     let mut connection = Connection::session(target)?;
     loop {
         let (start, mut hits, mut misses) = (Instant::now(), 0_u64, 0_u64);

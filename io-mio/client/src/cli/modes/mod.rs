@@ -4,8 +4,8 @@ mod intrinsic;
 mod latency;
 mod lru;
 mod pipe;
-pub mod rdb;
-pub mod replica;
+pub(crate) mod rdb;
+pub(crate) mod replica;
 mod sampler;
 mod snapshot;
 mod spectrum;
@@ -16,7 +16,7 @@ use super::failure::Result;
 use super::keyspace::{self, Measure};
 
 /// Runs the mode that the options name; `None` if they name none. Of several, the same one wins as in redis-cli.
-pub fn run(invocation: &Invocation) -> Option<Result> {
+pub(crate) fn run(invocation: &Invocation) -> Option<Result> {
     let Invocation {
         options,
         target,

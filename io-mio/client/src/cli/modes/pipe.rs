@@ -22,7 +22,7 @@ const TICK: Timespec = Timespec {
 };
 
 /// Fails if there was an error reply, or none at all for `timeout_s` after the end of the input.
-pub fn run(target: &Target, timeout_s: u64) -> Result {
+pub(crate) fn run(target: &Target, timeout_s: u64) -> Result {
     let mut wire = Wire::new(Connection::session(target)?.into_stream()).map_err(Error::from)?;
     let mut tally = Tally::default();
     let mut buffer = vec![0; CHUNK_BYTES];

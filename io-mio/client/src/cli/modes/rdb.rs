@@ -17,7 +17,7 @@ const PRIVATE: u32 = 0o600;
 
 /// What a snapshot contains.
 #[derive(PartialEq, Eq)]
-pub enum Content {
+pub(crate) enum Content {
     /// Keys and functions.
     Everything,
     /// Functions only.
@@ -25,7 +25,7 @@ pub enum Content {
 }
 
 /// Saves the snapshot under this name; `-` is stdout.
-pub fn run(target: &Target, path: &Path, content: Content) -> Result {
+pub(crate) fn run(target: &Target, path: &Path, content: Content) -> Result {
     let mut connection = Connection::session(target)?;
     snapshot::configure(&mut connection, "capa", "eof")?;
     snapshot::configure(&mut connection, "rdb-only", "1")?;
@@ -38,7 +38,7 @@ pub fn run(target: &Target, path: &Path, content: Content) -> Result {
 }
 
 /// Asks for the snapshot on a connection that is prepared for it.
-pub fn save(connection: Connection, path: &Path) -> Result {
+pub(crate) fn save(connection: Connection, path: &Path) -> Result {
     let summary = if path == Path::new("-") {
         download(connection, path, |bytes| output::print(bytes))?
     } else {

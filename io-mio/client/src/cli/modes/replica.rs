@@ -9,7 +9,7 @@ use crate::connection::Connection;
 use crate::target::Target;
 
 /// Asks for an empty snapshot if the server can make one, and prints commands for ever.
-pub fn run(target: &Target) -> Result {
+pub(crate) fn run(target: &Target) -> Result {
     let mut connection = Connection::session(target)?;
     snapshot::configure(&mut connection, "capa", "eof")?;
     snapshot::configure(&mut connection, "rdb-filter-only", "")?;
@@ -17,7 +17,7 @@ pub fn run(target: &Target) -> Result {
 }
 
 /// Sends the command, discards the snapshot, and prints each command that follows as a line of CSV.
-pub fn follow(
+pub(crate) fn follow(
     connection: &mut Connection,
     sync: &[impl AsRef<[u8]>],
     interrupt: &Interrupt,

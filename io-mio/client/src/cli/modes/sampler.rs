@@ -13,20 +13,20 @@ const PING_PAUSE: Duration = Duration::from_millis(10);
 const ERASE: &str = "\r\x1b[0K";
 
 /// See the module.
-pub struct Sampler<'a> {
+pub(crate) struct Sampler<'a> {
     target: &'a Target,
     connection: Connection,
 }
 
 impl Sampler<'_> {
     /// The first connection must succeed.
-    pub fn connect(target: &Target) -> Result<Sampler<'_>> {
+    pub(crate) fn connect(target: &Target) -> Result<Sampler<'_>> {
         let connection = Connection::session(target)?;
         Ok(Sampler { target, connection })
     }
 
     /// The reply to a command, which may be an error. Connects again until there is one.
-    pub fn ask(&mut self, command: &str) -> Result<Value> {
+    pub(crate) fn ask(&mut self, command: &str) -> Result<Value> {
         loop {
             self.connection.send(&[command]);
             match self.connection.receive() {
@@ -37,7 +37,7 @@ impl Sampler<'_> {
     }
 
     /// After a short pause, the time that a PING takes.
-    pub fn time_ping(&mut self) -> Result<Duration> {
+    pub(crate) fn time_ping(&mut self) -> Result<Duration> {
         thread::sleep(PING_PAUSE);
         let start = Instant::now();
         self.ask("PING")?;

@@ -25,7 +25,7 @@ const READ_BYTES: usize = 64 << 10;
 const SILENCE: Duration = Duration::from_secs(60);
 
 /// How the end of a snapshot is known.
-pub enum Extent {
+pub(crate) enum Extent {
     /// The snapshot has this many bytes.
     Length(u64),
     /// These bytes follow the snapshot.
@@ -33,7 +33,7 @@ pub enum Extent {
 }
 
 /// Sends `REPLCONF name value`, and returns whether the server has accepted it.
-pub fn configure(connection: &mut Connection, name: &str, value: &str) -> Result<bool> {
+pub(crate) fn configure(connection: &mut Connection, name: &str, value: &str) -> Result<bool> {
     warn(format!("sending REPLCONF {name} {value}"));
     match connection.query(&["REPLCONF", name, value]) {
         Ok(_) => Ok(true),
@@ -46,14 +46,14 @@ pub fn configure(connection: &mut Connection, name: &str, value: &str) -> Result
 }
 
 /// The receiving end of a transfer.
-pub struct Transfer<'a> {
+pub(crate) struct Transfer<'a> {
     connection: &'a mut Connection,
     interrupt: &'a Interrupt,
 }
 
 impl<'a> Transfer<'a> {
     /// Sends the command that asks for a snapshot.
-    pub fn request(
+    pub(crate) fn request(
         connection: &'a mut Connection,
         command: &[impl AsRef<[u8]>],
         interrupt: &'a Interrupt,
@@ -68,7 +68,7 @@ impl<'a> Transfer<'a> {
     }
 
     /// Waits for the snapshot to begin; `None` if none is needed.
-    pub fn begin(&mut self) -> Result<Option<Extent>> {
+    pub(crate) fn begin(&mut self) -> Result<Option<Extent>> {
         let mut line = self.line()?;
         if line.starts_with(b"+") {
             warn(format!("PSYNC replied {}", printable(&line)));
@@ -86,7 +86,11 @@ impl<'a> Transfer<'a> {
     }
 
     /// Passes the bytes of the snapshot to `write`, and returns their number.
-    pub fn copy(&mut self, extent: &Extent, mut write: impl FnMut(&[u8]) -> Result) -> Result<u64> {
+    pub(crate) fn copy(
+        &mut self,
+        extent: &Extent,
+        mut write: impl FnMut(&[u8]) -> Result,
+    ) -> Result<u64> {
         let (mut buffer, mut copied) = (vec![0; READ_BYTES], 0);
         // The number of bytes at the start of the buffer that are held back, because they may be the mark.
         let mut held = 0;

@@ -30,7 +30,7 @@ K,L,M,N,O,P,Q,?  1,2,4,8,16,30,60,>60 seconds";
 const LINES_PER_LEGEND: usize = 20;
 
 /// Runs for ever.
-pub fn run(target: &Target, interval: Option<Duration>, in_grey: bool) -> Result {
+pub(crate) fn run(target: &Target, interval: Option<Duration>, in_grey: bool) -> Result {
     let interval = interval.unwrap_or(Duration::from_secs(1));
     let palette = if in_grey { GREYS } else { COLORS };
     let mut sampler = Sampler::connect(target)?;

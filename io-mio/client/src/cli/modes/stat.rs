@@ -14,7 +14,7 @@ keys       mem      clients blocked requests            connections          ";
 const LINES_PER_HEADING: u64 = 20;
 
 /// Runs for ever.
-pub fn run(target: &Target, interval: Option<Duration>) -> Result {
+pub(crate) fn run(target: &Target, interval: Option<Duration>) -> Result {
     let mut sampler = Sampler::connect(target)?;
     let mut requests_before = None;
     for count in 0.. {

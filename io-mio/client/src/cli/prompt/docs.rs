@@ -13,10 +13,10 @@ const OWN_COMMANDS: [&str; 5] = ["CLEAR", "CONNECT", "EXIT", "HELP", "QUIT"];
 
 /// The commands and subcommands, by name. Its texts are safe to print.
 #[derive(Default)]
-pub struct Docs(Vec<Entry>);
+pub(crate) struct Docs(Vec<Entry>);
 
 /// A command or a subcommand.
-pub struct Entry {
+pub(crate) struct Entry {
     /// One or two words, in upper case.
     pub name: Vec<String>,
     /// What the command does.
@@ -31,7 +31,7 @@ pub struct Entry {
 
 impl Entry {
     /// Whether these are the first words of the command's name.
-    pub fn begins_with(&self, words: &[Word]) -> bool {
+    pub(crate) fn begins_with(&self, words: &[Word]) -> bool {
         let mut pairs = words.iter().zip(&self.name);
         words.len() <= self.name.len() && pairs.all(|(word, part)| words::is(word, part))
     }
@@ -39,7 +39,7 @@ impl Entry {
 
 impl Docs {
     /// Asks the server. There are no entries if it refuses.
-    pub fn ask(link: &mut Link) -> Docs {
+    pub(crate) fn ask(link: &mut Link) -> Docs {
         let mut docs = Docs::default();
         match (link.connection()).map(|connection| connection.query(&["COMMAND", "DOCS"])) {
             Ok(Ok(reply)) => docs.add(&reply),
@@ -51,17 +51,17 @@ impl Docs {
     }
 
     /// Whether nothing is known.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// All entries.
-    pub fn entries(&self) -> &[Entry] {
+    pub(crate) fn entries(&self) -> &[Entry] {
         &self.0
     }
 
     /// The arguments that may follow the line, with the space before them if the line lacks it.
-    pub fn hint(&self, line: &str) -> Option<String> {
+    pub(crate) fn hint(&self, line: &str) -> Option<String> {
         let mut words = quoting::split(line.as_bytes())?;
         let space = if line.ends_with(' ') { "" } else { " " };
         if !line.ends_with(' ') && self.ends_in_half_a_keyword(&words) {
@@ -72,7 +72,7 @@ impl Docs {
     }
 
     /// Where the last word of the line begins, and the words that it may become, in the case in which it is typed.
-    pub fn complete(&self, line: &str) -> (usize, Vec<String>) {
+    pub(crate) fn complete(&self, line: &str) -> (usize, Vec<String>) {
         let start = line.rfind(' ').map_or(0, |space| space + 1);
         let (before, begun) = line.split_at(start);
         let before = quoting::split(before.as_bytes());

@@ -17,7 +17,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 /// See the module.
-pub struct Editor {
+pub(crate) struct Editor {
     lines: rustyline::Editor<Assistant, DefaultHistory>,
     file: Option<HistoryFile>,
     /// The lines after the first of a text that was pasted; each is a command.
@@ -26,7 +26,7 @@ pub struct Editor {
 
 impl Editor {
     /// Loads the history.
-    pub fn open() -> Result<Editor> {
+    pub(crate) fn open() -> Result<Editor> {
         let config = Config::builder().completion_type(CompletionType::List);
         let config = config
             .max_history_size(history::MAX_LINES)
@@ -49,17 +49,17 @@ impl Editor {
     }
 
     /// Whether the next line is there without typing.
-    pub fn has_pasted_lines(&self) -> bool {
+    pub(crate) fn has_pasted_lines(&self) -> bool {
         !self.pasted.is_empty()
     }
 
     /// Forgets what is left of a pasted text.
-    pub fn discard_pasted_lines(&mut self) {
+    pub(crate) fn discard_pasted_lines(&mut self) {
         self.pasted.clear();
     }
 
     /// The next line. `None` after Ctrl-D or Ctrl-C on an empty line; on another line, Ctrl-C discards it.
-    pub fn read(&mut self, prompt: &str) -> Result<Option<String>> {
+    pub(crate) fn read(&mut self, prompt: &str) -> Result<Option<String>> {
         if self.pasted.is_empty() {
             let typed = self.lines.readline(prompt);
             let had_text = (self.lines.helper()).is_some_and(|helper| helper.has_text.take());
@@ -81,7 +81,7 @@ impl Editor {
     }
 
     /// Keeps the line for the arrow keys, and for later sessions if it is sure to have no password.
-    pub fn remember(&mut self, line: &str, words: Option<&[Word]>) {
+    pub(crate) fn remember(&mut self, line: &str, words: Option<&[Word]>) {
         let is_new = self.lines.add_history_entry(line).unwrap_or(false);
         let is_harmless =
             words.is_some_and(|words| !history::is_secret(super::repetition(words).1));
@@ -91,14 +91,14 @@ impl Editor {
     }
 
     /// Sets the source of completions and hints.
-    pub fn set_docs(&mut self, docs: Rc<Docs>) {
+    pub(crate) fn set_docs(&mut self, docs: Rc<Docs>) {
         if let Some(assistant) = self.lines.helper_mut() {
             assistant.docs = docs;
         }
     }
 
     /// Switches hints on or off.
-    pub fn show_hints(&mut self, shown: bool) {
+    pub(crate) fn show_hints(&mut self, shown: bool) {
         if let Some(assistant) = self.lines.helper_mut() {
             assistant.shows_hints = shown;
         }

@@ -18,17 +18,17 @@ Tab completes commands, Ctrl-R searches the history, and Ctrl-C ends a command t
 The ":set" lines in ~/.redisclirc are run at the start."#;
 
 /// What follows `help` or `?`; `None` for other commands.
-pub fn topic(command: &[Word]) -> Option<&[Word]> {
+pub(crate) fn topic(command: &[Word]) -> Option<&[Word]> {
     words::begins_with_any(command, &["help", "?"]).then(|| &command[1..])
 }
 
 /// Prints how the prompt is used.
-pub fn print_overview() -> Result {
+pub(crate) fn print_overview() -> Result {
     output::print_line(format!("{}\n{OVERVIEW}", crate::version("redis-cli")))
 }
 
 /// Prints the commands of a group, or a command with its subcommands.
-pub fn print(docs: &Docs, topic: &[Word]) -> Result {
+pub(crate) fn print(docs: &Docs, topic: &[Word]) -> Result {
     if docs.is_empty() {
         return Err("No help on commands: it needs a server that answers COMMAND DOCS.".into());
     }

@@ -9,20 +9,20 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::PathBuf;
 
 /// How many lines are kept. The file is cut to that when it has grown to twice as many.
-pub const MAX_LINES: usize = 1_000;
+pub(crate) const MAX_LINES: usize = 1_000;
 const OWNER_ONLY: u32 = 0o600;
 
 /// See the module.
-pub struct HistoryFile(PathBuf);
+pub(crate) struct HistoryFile(PathBuf);
 
 impl HistoryFile {
     /// The file need not exist.
-    pub fn new(path: PathBuf) -> HistoryFile {
+    pub(crate) fn new(path: PathBuf) -> HistoryFile {
         HistoryFile(path)
     }
 
     /// The file's last lines.
-    pub fn load(&self) -> Vec<String> {
+    pub(crate) fn load(&self) -> Vec<String> {
         let bytes = fs::read(&self.0).unwrap_or_default();
         let text = String::from_utf8_lossy(&bytes);
         let lines: Vec<&str> = text.lines().collect();
@@ -34,7 +34,7 @@ impl HistoryFile {
     }
 
     /// Adds a line, without overwriting those of sessions that run at the same time.
-    pub fn append(&self, line: &str) {
+    pub(crate) fn append(&self, line: &str) {
         let _ = (self.open()).and_then(|mut file| file.write_all(format!("{line}\n").as_bytes()));
     }
 
@@ -49,7 +49,7 @@ impl HistoryFile {
 }
 
 /// Whether a command may contain a password or the name of a user. It errs towards yes.
-pub fn is_secret(command: &[Word]) -> bool {
+pub(crate) fn is_secret(command: &[Word]) -> bool {
     const ALWAYS: &[&str] = &["auth", "acl deluser", "acl getuser", "acl setuser"];
     const SETTERS: &[&str] = &["config set", "sentinel config set", "sentinel set"];
     let names_secret = |word: &Word| {

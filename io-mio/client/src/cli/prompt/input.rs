@@ -11,7 +11,7 @@ use std::rc::Rc;
 const BUFFER_BYTES: usize = 64 << 10;
 
 /// See the module.
-pub enum Input {
+pub(crate) enum Input {
     /// A person types.
     Terminal(Box<Editor>),
     /// A file or a pipe.
@@ -20,7 +20,7 @@ pub enum Input {
 
 impl Input {
     /// The kind that suits stdin.
-    pub fn open() -> Result<Input> {
+    pub(crate) fn open() -> Result<Input> {
         Ok(match io::stdin().is_terminal() {
             true => Input::Terminal(Box::new(Editor::open()?)),
             false => Input::Script(BufReader::with_capacity(BUFFER_BYTES, io::stdin())),
@@ -28,12 +28,12 @@ impl Input {
     }
 
     /// Whether a person types.
-    pub fn is_terminal(&self) -> bool {
+    pub(crate) fn is_terminal(&self) -> bool {
         matches!(self, Input::Terminal(_))
     }
 
     /// Whether input has been taken from stdin but not returned yet.
-    pub fn has_buffered(&self) -> bool {
+    pub(crate) fn has_buffered(&self) -> bool {
         match self {
             Input::Terminal(editor) => editor.has_pasted_lines(),
             Input::Script(reader) => !reader.buffer().is_empty(),
@@ -41,7 +41,7 @@ impl Input {
     }
 
     /// The next line without its end; `None` at the end of the input.
-    pub fn read(&mut self, prompt: &str) -> Result<Option<Vec<u8>>> {
+    pub(crate) fn read(&mut self, prompt: &str) -> Result<Option<Vec<u8>>> {
         match self {
             Input::Terminal(editor) => Ok(editor.read(prompt)?.map(String::into_bytes)),
             Input::Script(reader) => {
@@ -52,28 +52,28 @@ impl Input {
     }
 
     /// Forgets what is left of a pasted text.
-    pub fn discard_pasted_lines(&mut self) {
+    pub(crate) fn discard_pasted_lines(&mut self) {
         if let Input::Terminal(editor) = self {
             editor.discard_pasted_lines();
         }
     }
 
     /// Adds a typed line to the history. Its words are `None` if its quotes are wrong.
-    pub fn remember(&mut self, line: &[u8], words: Option<&[Word]>) {
+    pub(crate) fn remember(&mut self, line: &[u8], words: Option<&[Word]>) {
         if let Input::Terminal(editor) = self {
             editor.remember(&String::from_utf8_lossy(line), words);
         }
     }
 
     /// Sets the source of completions and hints.
-    pub fn set_docs(&mut self, docs: Rc<Docs>) {
+    pub(crate) fn set_docs(&mut self, docs: Rc<Docs>) {
         if let Input::Terminal(editor) = self {
             editor.set_docs(docs);
         }
     }
 
     /// Switches hints on or off.
-    pub fn show_hints(&mut self, shown: bool) {
+    pub(crate) fn show_hints(&mut self, shown: bool) {
         if let Input::Terminal(editor) = self {
             editor.show_hints(shown);
         }

@@ -19,7 +19,7 @@ const NOTICE: &str = "Reading messages... (press Ctrl-C to quit or any key to ty
 const BATCH: usize = 100;
 
 /// Returns when there is input, or no subscription.
-pub fn print_until_input(session: &mut Session, input: &Input) -> Result {
+pub(crate) fn print_until_input(session: &mut Session, input: &Input) -> Result {
     if !session.link.state().is_subscribed() {
         return Ok(());
     }

@@ -1,8 +1,8 @@
 //! Commands line by line: from a person at a terminal, or from a script on stdin.
 
-pub mod docs;
+pub(crate) mod docs;
 mod editor;
-pub mod help;
+pub(crate) mod help;
 mod history;
 mod input;
 mod messages;
@@ -28,7 +28,7 @@ use std::{env, fs};
 const SLOW: Duration = Duration::from_millis(500);
 
 /// Runs commands until the input ends. It begins even if there is no server; each command tries to connect.
-pub fn run(invocation: &Invocation) -> Result {
+pub(crate) fn run(invocation: &Invocation) -> Result {
     let mut session = Session::new(invocation);
     if let Err(failure) = session.link.open() {
         failure.report();
@@ -38,7 +38,7 @@ pub fn run(invocation: &Invocation) -> Result {
 
 /// Why a prompt has ended.
 #[derive(Debug, PartialEq, Eq)]
-pub enum End {
+pub(crate) enum End {
     /// `quit`, or the end of the input.
     Quit,
     /// `restart`, to debug the script again.
@@ -46,7 +46,7 @@ pub enum End {
 }
 
 /// A session with a source of lines.
-pub struct Prompt {
+pub(crate) struct Prompt {
     /// Where commands go.
     pub session: Session,
     input: Input,
@@ -58,7 +58,7 @@ pub struct Prompt {
 
 impl Prompt {
     /// At a terminal, loads the history and the preferences, and catches Ctrl-C.
-    pub fn new(mut session: Session) -> Result<Prompt> {
+    pub(crate) fn new(mut session: Session) -> Result<Prompt> {
         session.make_interactive();
         let mut prompt = Prompt {
             session,
@@ -75,13 +75,13 @@ impl Prompt {
     }
 
     /// Allows `restart`.
-    pub fn with_restart(mut self) -> Prompt {
+    pub(crate) fn with_restart(mut self) -> Prompt {
         self.can_restart = true;
         self
     }
 
     /// Runs lines. At a terminal, it goes on after every failure except that of the terminal itself.
-    pub fn run(&mut self) -> Result<End> {
+    pub(crate) fn run(&mut self) -> Result<End> {
         loop {
             let waited = messages::print_until_input(&mut self.session, &self.input);
             self.recover(waited.map_err(Failure::into_fatal))?;

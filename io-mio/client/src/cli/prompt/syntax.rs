@@ -12,7 +12,7 @@ const MAX_DEPTH: usize = 8;
 
 /// An argument, or a group of them.
 #[derive(Clone, Debug)]
-pub struct Argument {
+pub(crate) struct Argument {
     /// The word that introduces it, such as `EX`.
     keyword: Option<String>,
     body: Body,
@@ -42,24 +42,24 @@ enum Count {
 }
 
 /// The arguments in the documentation of a command.
-pub fn parse(facts: &Value) -> Vec<Argument> {
+pub(crate) fn parse(facts: &Value) -> Vec<Argument> {
     parse_list(facts, 0)
 }
 
 /// The arguments as manuals write them, such as `key [NX|XX] member [member ...]`.
-pub fn describe(arguments: &[Argument]) -> String {
+pub(crate) fn describe(arguments: &[Argument]) -> String {
     join(arguments, " ")
 }
 
 /// What may still follow the words; `None` if they do not fit.
-pub fn remaining(arguments: &[Argument], words: &[Word]) -> Option<Vec<Argument>> {
+pub(crate) fn remaining(arguments: &[Argument], words: &[Word]) -> Option<Vec<Argument>> {
     (words.iter()).try_fold(arguments.to_vec(), |expected, word| {
         advance(&expected, word, true).or_else(|| advance(&expected, word, false))
     })
 }
 
 /// The keywords that may come first.
-pub fn keywords(expected: &[Argument]) -> Vec<String> {
+pub(crate) fn keywords(expected: &[Argument]) -> Vec<String> {
     let first = |argument: &Argument| match (&argument.keyword, &argument.body) {
         (Some(keyword), _) => vec![keyword.clone()],
         (None, Body::Block(parts)) => keywords(parts),

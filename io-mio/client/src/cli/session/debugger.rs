@@ -7,7 +7,7 @@ use crate::resp::Value;
 
 /// Where the dialogue is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Phase {
+pub(crate) enum Phase {
     /// Scripts just run.
     #[default]
     Off,
@@ -21,7 +21,7 @@ pub enum Phase {
 
 /// See the module.
 #[derive(Debug, Default)]
-pub struct Debugger {
+pub(crate) struct Debugger {
     /// See the type.
     pub phase: Phase,
     /// Whether the script runs in the server itself, and not in a copy.
@@ -30,7 +30,7 @@ pub struct Debugger {
 
 impl Debugger {
     /// Takes note of a command and its reply.
-    pub fn handle_reply(&mut self, command: &[Word], reply: &Value) {
+    pub(crate) fn handle_reply(&mut self, command: &[Word], reply: &Value) {
         let is_error = matches!(reply, Value::Error(_));
         match (self.phase, command) {
             (Phase::Off | Phase::Armed, [_, _, mode])
@@ -52,7 +52,7 @@ impl Debugger {
 }
 
 /// A reply of the debugger as it is shown: in colours, and without the line that ends the dialogue.
-pub fn decorate(reply: &Value) -> Value {
+pub(crate) fn decorate(reply: &Value) -> Value {
     match reply {
         Value::Array(lines) => Value::Array(lines.iter().map(decorate).collect()),
         line if is_end(line) => Value::Null,

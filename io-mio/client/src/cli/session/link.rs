@@ -9,7 +9,7 @@ use crate::resp::Value;
 use crate::target::{Address, Target};
 
 /// See the module.
-pub struct Link {
+pub(crate) struct Link {
     /// As on the command line, except for the address.
     target: Target,
     connection: Option<Connection>,
@@ -22,7 +22,7 @@ pub struct Link {
 
 impl Link {
     /// A link that is not connected yet.
-    pub fn new(target: Target, prefers_resp3: bool) -> Link {
+    pub(crate) fn new(target: Target, prefers_resp3: bool) -> Link {
         Link {
             connection: None,
             state: State::new(target.db, target.resp3 || prefers_resp3),
@@ -33,27 +33,27 @@ impl Link {
     }
 
     /// The server that is, or will be, connected.
-    pub fn address(&self) -> &Address {
+    pub(crate) fn address(&self) -> &Address {
         &self.target.address
     }
 
     /// See the type.
-    pub fn state(&self) -> &State {
+    pub(crate) fn state(&self) -> &State {
         &self.state
     }
 
     /// The database that commands go to.
-    pub fn db(&self) -> u32 {
+    pub(crate) fn db(&self) -> u32 {
         if self.db_is_refused { 0 } else { self.state.db }
     }
 
     /// Whether there is a connection, as far as is known.
-    pub fn is_connected(&self) -> bool {
+    pub(crate) fn is_connected(&self) -> bool {
         self.connection.is_some()
     }
 
     /// The connection, which is made if there is none.
-    pub fn connection(&mut self) -> Result<&mut Connection> {
+    pub(crate) fn connection(&mut self) -> Result<&mut Connection> {
         if self.connection.is_none() {
             self.connect()?;
         }
@@ -61,7 +61,7 @@ impl Link {
     }
 
     /// Like [`Link::connect`], but as in redis-cli, a refused AUTH, SELECT or HELLO is only reported.
-    pub fn open(&mut self) -> Result {
+    pub(crate) fn open(&mut self) -> Result {
         match self.connect() {
             Err(failure @ Failure::Connection(Error::Session { .. })) => {
                 failure.report();
@@ -72,7 +72,7 @@ impl Link {
     }
 
     /// Makes a new connection. It is kept if the server only refuses a step of the session.
-    pub fn connect(&mut self) -> Result {
+    pub(crate) fn connect(&mut self) -> Result {
         self.connect_with(false)
     }
 
@@ -113,32 +113,32 @@ impl Link {
     }
 
     /// Closes the connection.
-    pub fn disconnect(&mut self) {
+    pub(crate) fn disconnect(&mut self) {
         self.connection = None;
         self.state.handle_disconnect();
     }
 
     /// Closes the connection, and gives up its transaction.
-    pub fn abandon(&mut self) {
+    pub(crate) fn abandon(&mut self) {
         self.state.end_transaction(false);
         self.disconnect();
     }
 
     /// Connects to another node of the same cluster; after an ASK, announces the next command there.
-    pub fn redirect(&mut self, address: Address, is_ask: bool) -> Result {
+    pub(crate) fn redirect(&mut self, address: Address, is_ask: bool) -> Result {
         self.target.address = address;
         self.connect_with(is_ask)
     }
 
     /// Goes on with an unrelated server, which does not get a password that was typed for this one.
-    pub fn switch_server(&mut self, address: Address) {
+    pub(crate) fn switch_server(&mut self, address: Address) {
         self.abandon();
         self.state.login = None;
         self.target.address = address;
     }
 
     /// Takes note that this command got no reply.
-    pub fn handle_loss(&mut self, command: &[Word]) {
+    pub(crate) fn handle_loss(&mut self, command: &[Word]) {
         if words::begins_with_any(command, &["exec", "discard", "reset"]) {
             return self.abandon();
         }
@@ -147,12 +147,12 @@ impl Link {
     }
 
     /// See [`State::handle_message`].
-    pub fn handle_message<'a>(&mut self, reply: &'a Value) -> Option<&'a [u8]> {
+    pub(crate) fn handle_message<'a>(&mut self, reply: &'a Value) -> Option<&'a [u8]> {
         self.state.handle_message(reply)
     }
 
     /// Takes note of a command and its reply. After a login, selects the database that was refused before it.
-    pub fn handle_reply(&mut self, command: &[Word], reply: &Value) -> Result {
+    pub(crate) fn handle_reply(&mut self, command: &[Word], reply: &Value) -> Result {
         self.state.handle_reply(command, reply);
         if !self.db_is_refused || matches!(reply, Value::Error(_)) {
             return Ok(());

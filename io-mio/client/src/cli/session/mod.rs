@@ -5,7 +5,7 @@ mod link;
 mod redirection;
 mod state;
 
-pub use link::Link;
+pub(crate) use link::Link;
 
 use super::arguments::Invocation;
 use super::failure::{Failure, Result};
@@ -38,7 +38,7 @@ const SUBSCRIPTION_COMMANDS: &[&str] = &[
 ];
 
 /// A dialogue with a server or a cluster.
-pub struct Session {
+pub(crate) struct Session {
     /// The connection.
     pub link: Link,
     /// How replies are printed.
@@ -59,7 +59,7 @@ struct Policy {
 
 impl Session {
     /// A session that is not connected yet.
-    pub fn new(invocation: &Invocation) -> Session {
+    pub(crate) fn new(invocation: &Invocation) -> Session {
         let options = &invocation.options;
         let wants_json = options.output.json || options.output.quoted_json;
         let prefers_resp3 = wants_json && !options.session.resp2;
@@ -78,18 +78,18 @@ impl Session {
     }
 
     /// For commands that are read line by line: redirections are shown, and `-e` has no effect.
-    pub fn make_interactive(&mut self) {
+    pub(crate) fn make_interactive(&mut self) {
         self.policy.shows_redirections = true;
         self.policy.fails_on_error = false;
     }
 
     /// Whether commands go to the Lua debugger.
-    pub fn is_debugging(&self) -> bool {
+    pub(crate) fn is_debugging(&self) -> bool {
         self.debugger.phase == Phase::Active
     }
 
     /// Runs a command `times` times, or for ever if that is negative.
-    pub fn run(&mut self, command: &[Word], times: i64) -> Result {
+    pub(crate) fn run(&mut self, command: &[Word], times: i64) -> Result {
         for _ in 0..u64::try_from(times).unwrap_or(u64::MAX) {
             if let Some(failure) = self.link.connection().err() {
                 // After a refused step there is a connection, on which the user can log in.
@@ -115,7 +115,7 @@ impl Session {
     }
 
     /// Sends an EVAL under the debugger. Returns whether the script has started and waits for commands.
-    pub fn debug(&mut self, eval: &[Word], keeps_changes: bool) -> Result<bool> {
+    pub(crate) fn debug(&mut self, eval: &[Word], keeps_changes: bool) -> Result<bool> {
         let mode = if keeps_changes { "sync" } else { "yes" };
         let enabled = self.link.connection()?.query(&["SCRIPT", "DEBUG", mode]);
         enabled.map_err(Failure::refused("SCRIPT DEBUG failed"))?;
@@ -133,20 +133,20 @@ impl Session {
     }
 
     /// Ends whatever the connection is doing, by making a new one.
-    pub fn start_over(&mut self) -> Result {
+    pub(crate) fn start_over(&mut self) -> Result {
         self.debugger = Debugger::default();
         self.link.abandon();
         self.link.open()
     }
 
     /// Waits for a message and prints it.
-    pub fn print_next(&mut self) -> Result {
+    pub(crate) fn print_next(&mut self) -> Result {
         let message = self.receive()?;
         self.print_message(&message)
     }
 
     /// Prints a message or a push if one has arrived, and returns whether it has.
-    pub fn print_arrived(&mut self) -> Result<bool> {
+    pub(crate) fn print_arrived(&mut self) -> Result<bool> {
         let connection = self.link.connection()?;
         let io = |error: io::Error| Error::from(error);
         connection.socket().set_nonblocking(true).map_err(io)?;

@@ -4,7 +4,7 @@ use crate::resp::Value;
 use crate::target::Address;
 
 /// `MOVED 3999 host:port` or `ASK 3999 host:port`.
-pub struct Redirection {
+pub(crate) struct Redirection {
     /// The slot of the command's keys.
     pub slot: u16,
     /// The other node.
@@ -15,7 +15,7 @@ pub struct Redirection {
 
 impl Redirection {
     /// `None` for any other reply. A redirection without a host means the host of the node that sent it.
-    pub fn parse(reply: &Value, sender: &Address) -> Option<Redirection> {
+    pub(crate) fn parse(reply: &Value, sender: &Address) -> Option<Redirection> {
         let Value::Error(text) = reply else {
             return None;
         };

@@ -5,7 +5,7 @@ use crate::resp::Value;
 
 /// The user and the password for AUTH.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Login {
+pub(crate) struct Login {
     /// `None` for the default user.
     pub user: Option<Word>,
     /// The user's password.
@@ -14,7 +14,7 @@ pub struct Login {
 
 /// What a new connection needs in order to take the place of this one.
 #[derive(Debug, Default)]
-pub struct State {
+pub(crate) struct State {
     /// The database, counting a SELECT that is queued.
     pub db: u32,
     /// Whether replies are RESP3.
@@ -31,7 +31,7 @@ pub struct State {
 
 impl State {
     /// The state at the beginning of a session.
-    pub fn new(db: u32, resp3: bool) -> State {
+    pub(crate) fn new(db: u32, resp3: bool) -> State {
         State {
             db,
             resp3,
@@ -40,17 +40,17 @@ impl State {
     }
 
     /// Whether commands are queued rather than run.
-    pub fn in_transaction(&self) -> bool {
+    pub(crate) fn in_transaction(&self) -> bool {
         self.db_before_multi.is_some()
     }
 
     /// Whether messages may arrive.
-    pub fn is_subscribed(&self) -> bool {
+    pub(crate) fn is_subscribed(&self) -> bool {
         self.subscriptions != [0, 0]
     }
 
     /// Takes note of a command and its reply.
-    pub fn handle_reply(&mut self, command: &[Word], reply: &Value) {
+    pub(crate) fn handle_reply(&mut self, command: &[Word], reply: &Value) {
         let args = command.get(1..).unwrap_or_default();
         let queued = self.in_transaction() && reply.bytes() == Some(b"QUEUED");
         self.has_pending_work |= queued;
@@ -73,7 +73,7 @@ impl State {
     }
 
     /// The kind of a message or of the confirmation of a subscription, whose count is noted. `None` for other replies.
-    pub fn handle_message<'a>(&mut self, reply: &'a Value) -> Option<&'a [u8]> {
+    pub(crate) fn handle_message<'a>(&mut self, reply: &'a Value) -> Option<&'a [u8]> {
         let items = match reply {
             Value::Push(items) => items,
             Value::Array(items) if !self.resp3 => items,
@@ -91,14 +91,14 @@ impl State {
     }
 
     /// Subscriptions end with their connection.
-    pub fn handle_disconnect(&mut self) {
+    pub(crate) fn handle_disconnect(&mut self) {
         self.subscriptions = [0, 0];
         self.db = self.db_before_multi.unwrap_or(self.db);
         self.has_pending_work &= self.in_transaction();
     }
 
     /// Leaves the transaction, if there is one.
-    pub fn end_transaction(&mut self, was_executed: bool) {
+    pub(crate) fn end_transaction(&mut self, was_executed: bool) {
         if let Some(db) = self.db_before_multi.take().filter(|_| !was_executed) {
             self.db = db;
         }

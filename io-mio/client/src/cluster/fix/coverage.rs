@@ -9,7 +9,7 @@ use crate::cluster::slots;
 use std::collections::BTreeMap;
 
 /// Covers what the user agrees to. Returns the slots whose keys have yet to move to their new owners.
-pub fn cover(cluster: &mut Cluster, uncovered: &[u16]) -> Outcome<Vec<u16>> {
+pub(crate) fn cover(cluster: &mut Cluster, uncovered: &[u16]) -> Outcome<Vec<u16>> {
     say!(Step, ">>> Fixing slots coverage...");
     let (mut empty, mut single, mut scattered) = (Vec::new(), BTreeMap::new(), Vec::new());
     for (&slot, holders) in uncovered.iter().zip(holders(cluster, uncovered)?) {

@@ -12,7 +12,7 @@ use crate::cluster::view::Entry;
 use crate::cluster::wait;
 
 /// Chooses the repair, and makes it. The numbers of the cases are those of redis-cli.
-pub fn repair(cluster: &mut Cluster, options: &Options, slot: u16) -> Outcome {
+pub(crate) fn repair(cluster: &mut Cluster, options: &Options, slot: u16) -> Outcome {
     let stakes = stakes(cluster, slot)?;
     let owner = best_owner(&stakes)?;
     match repair::choose(&stakes, owner) {
@@ -36,7 +36,7 @@ pub fn repair(cluster: &mut Cluster, options: &Options, slot: u16) -> Outcome {
 }
 
 /// Moves all keys of the slot to its owner, and tells all primaries who that is.
-pub fn gather(
+pub(crate) fn gather(
     cluster: &Cluster,
     options: &Options,
     slot: u16,

@@ -18,7 +18,7 @@ use super::plan::repair::{self, Mark, Stake};
 use super::slots::Slots;
 use super::wait;
 
-pub fn run(invocation: &Invocation<'_>) -> Outcome {
+pub(crate) fn run(invocation: &Invocation<'_>) -> Outcome {
     let options = invocation.options;
     let cluster = &mut invocation.cluster()?;
     check::print_totals(cluster)?;

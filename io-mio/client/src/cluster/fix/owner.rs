@@ -9,7 +9,7 @@ use crate::resp::Value;
 
 /// Makes this node the only one that claims the slot. Others that have keys of it are left importing it, so `check`
 /// shows the slot until the keys have moved.
-pub fn assign(cluster: &mut Cluster, slot: u16, owner: usize, stakes: &[Stake]) -> Outcome {
+pub(crate) fn assign(cluster: &mut Cluster, slot: u16, owner: usize, stakes: &[Stake]) -> Outcome {
     let nodes = &cluster.nodes;
     let others = || stakes.iter().filter(|stake| stake.node != owner);
     // A Valkey that imports a slot takes it when the source stops claiming it.
@@ -42,7 +42,7 @@ pub fn assign(cluster: &mut Cluster, slot: u16, owner: usize, stakes: &[Stake]) 
 }
 
 /// Has the node claim these slots under a new epoch, whoever it thinks has them.
-pub fn claim(node: &Node, slots: &[u16]) -> Outcome {
+pub(crate) fn claim(node: &Node, slots: &[u16]) -> Outcome {
     // In a transaction, so that no news of another owner comes between.
     let mut lines = vec!["MULTI".to_owned()];
     // One by one, since DELSLOTS refuses all if one has no owner.

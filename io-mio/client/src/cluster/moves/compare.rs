@@ -11,7 +11,7 @@ use crate::resp::Value;
 const DUMP_TRAILER_BYTES: usize = 10;
 
 /// What two nodes have under one name.
-pub enum Copies {
+pub(crate) enum Copies {
     Equal,
     Different,
     NotBoth,
@@ -25,7 +25,7 @@ struct Content {
     elements: Vec<Vec<u8>>,
 }
 
-pub fn copies(source: &Link, target: &Link, key: &[u8]) -> Outcome<Copies> {
+pub(crate) fn copies(source: &Link, target: &Link, key: &[u8]) -> Outcome<Copies> {
     let Some(original) = content(source, key)? else {
         return Ok(Copies::NotBoth);
     };
@@ -37,7 +37,7 @@ pub fn copies(source: &Link, target: &Link, key: &[u8]) -> Outcome<Copies> {
 }
 
 /// A command on a key of a slot that the node may be importing.
-pub fn ask(link: &Link, args: &[&[u8]]) -> Outcome<Value> {
+pub(crate) fn ask(link: &Link, args: &[&[u8]]) -> Outcome<Value> {
     link.exchange(Some(REPLY_TIMEOUT), |connection| {
         connection.query(&["ASKING"])?;
         connection.query(args)

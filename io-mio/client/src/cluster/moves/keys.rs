@@ -16,7 +16,7 @@ use std::time::Duration;
 type Key = Vec<u8>;
 
 /// The parts of a `MIGRATE` that are the same for many keys.
-pub struct Migrate<'a> {
+pub(crate) struct Migrate<'a> {
     pub destination: &'a Endpoint,
     /// A target whose user and password are those for the destination.
     pub login: &'a Target,
@@ -26,7 +26,7 @@ pub struct Migrate<'a> {
 
 impl Migrate<'_> {
     /// Has the source send these keys. The flags are `COPY` and `REPLACE`.
-    pub fn send(&self, source: &Link, flags: &[&str], keys: &[Key]) -> Outcome {
+    pub(crate) fn send(&self, source: &Link, flags: &[&str], keys: &[Key]) -> Outcome {
         let (port, db) = (self.destination.port.to_string(), self.db.to_string());
         let timeout_ms = self.timeout.as_millis().to_string();
         let head = [
@@ -52,7 +52,7 @@ impl Migrate<'_> {
 }
 
 /// The way from one primary to another.
-pub struct Route<'a> {
+pub(crate) struct Route<'a> {
     source: &'a Node,
     target: &'a Node,
     /// Where the source finds the target. The user's name for it may be `localhost`, or the end of a tunnel.
@@ -62,7 +62,7 @@ pub struct Route<'a> {
 }
 
 impl<'a> Route<'a> {
-    pub fn new(
+    pub(crate) fn new(
         source: &'a Node,
         target: &'a Node,
         options: &'a Options,
@@ -80,7 +80,7 @@ impl<'a> Route<'a> {
     }
 
     /// Opens a slot of the source, moves its keys, and gives it to the target. After a failure it stays open.
-    pub fn move_slot(&self, cluster: &Cluster, slot: u16) -> Outcome {
+    pub(crate) fn move_slot(&self, cluster: &Cluster, slot: u16) -> Outcome {
         let (source, target) = (self.source, self.target);
         self.with_progress(slot, || {
             target.set_slot(slot, "IMPORTING", source)?;
@@ -96,7 +96,7 @@ impl<'a> Route<'a> {
     }
 
     /// Moves the keys of a slot that the source does not own. It must be importing it, or it would redirect MIGRATE.
-    pub fn move_strays(&self, cluster: &Cluster, slot: u16) -> Outcome {
+    pub(crate) fn move_strays(&self, cluster: &Cluster, slot: u16) -> Outcome {
         self.with_progress(slot, || self.drain(cluster, slot))
     }
 

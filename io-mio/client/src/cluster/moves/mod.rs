@@ -1,8 +1,8 @@
 //! Moves slots from one primary to another: [as a whole](whole) between nodes of Reprise, otherwise [key by key](keys).
 
 mod compare;
-pub mod keys;
-pub mod whole;
+pub(crate) mod keys;
+pub(crate) mod whole;
 
 use super::console;
 use super::failure::Outcome;
@@ -17,7 +17,7 @@ const SLOTS_AT_ONCE: usize = 1_024;
 
 /// What is printed for each slot.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Progress {
+pub(crate) enum Progress {
     /// A line, with a dot for each key.
     Lines,
     /// `#`
@@ -25,7 +25,7 @@ pub enum Progress {
 }
 
 /// Chooses the way for each slot.
-pub struct Mover<'a> {
+pub(crate) struct Mover<'a> {
     options: &'a Options,
     progress: Progress,
     /// Set by the option, or when nodes could not log in to each other.
@@ -33,7 +33,7 @@ pub struct Mover<'a> {
 }
 
 impl<'a> Mover<'a> {
-    pub fn new(options: &'a Options, progress: Progress) -> Mover<'a> {
+    pub(crate) fn new(options: &'a Options, progress: Progress) -> Mover<'a> {
         Mover {
             options,
             progress,
@@ -42,7 +42,7 @@ impl<'a> Mover<'a> {
     }
 
     /// Moves these slots, which are in ascending order.
-    pub fn move_slots(
+    pub(crate) fn move_slots(
         &mut self,
         cluster: &mut Cluster,
         source: usize,

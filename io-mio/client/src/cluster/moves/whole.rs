@@ -12,7 +12,7 @@ const LIST: &str = "CLUSTER GETSLOTMIGRATIONS";
 const REFUSALS: [&str; 3] = ["NOAUTH", "WRONGPASS", "NOPERM"];
 
 /// How a migration has ended, unless it has failed.
-pub enum Ending {
+pub(crate) enum Ending {
     Moved,
     /// The migration could not begin, for this reason.
     NotPermitted(String),
@@ -28,7 +28,7 @@ struct Report {
 }
 
 /// Moves these slots, which are in ascending order. The time depends on the data, so it has no limit.
-pub fn migrate(source: &Node, target: &Node, slots: &[u16]) -> Outcome<Ending> {
+pub(crate) fn migrate(source: &Node, target: &Node, slots: &[u16]) -> Outcome<Ending> {
     let (ranges, id) = (slots::range_arguments(slots), target.id());
     let order = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {ranges} NODE {id}");
     match source.link.run(&order) {
@@ -54,12 +54,12 @@ pub fn migrate(source: &Node, target: &Node, slots: &[u16]) -> Outcome<Ending> {
 }
 
 /// Whether the node takes part in a migration that a server leads.
-pub fn is_busy(node: &Node) -> Outcome<bool> {
+pub(crate) fn is_busy(node: &Node) -> Outcome<bool> {
     Ok(reports_if_kept(node)?.iter().any(Report::is_running))
 }
 
 /// The names of the migrations that the node remembers, whether they run or have ended.
-pub fn migration_names(node: &Node) -> Outcome<Vec<String>> {
+pub(crate) fn migration_names(node: &Node) -> Outcome<Vec<String>> {
     let reports = reports_if_kept(node)?.into_iter();
     Ok(reports.map(|report| report.name).collect())
 }

@@ -4,25 +4,25 @@ use crate::slot::SLOTS;
 
 /// A primary that takes part. Together they have all slots, and a weight above zero.
 #[derive(Clone, Copy, Debug)]
-pub struct Holding {
+pub(crate) struct Holding {
     pub slots: usize,
     pub weight: f32,
 }
 
 /// A number of slots that go from one primary to another.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Transfer {
+pub(crate) struct Transfer {
     pub source: usize,
     pub target: usize,
     pub slots: usize,
 }
 
-pub fn total_weight(holdings: &[Holding]) -> f32 {
+pub(crate) fn total_weight(holdings: &[Holding]) -> f32 {
     holdings.iter().map(|holding| holding.weight).sum()
 }
 
 /// Whether a primary is further from its share than the threshold. As in redis-cli, a threshold of 0 is never reached.
-pub fn is_needed(holdings: &[Holding], threshold_percent: f32) -> bool {
+pub(crate) fn is_needed(holdings: &[Holding], threshold_percent: f32) -> bool {
     let is_off = |(holding, share): (&Holding, i64)| match holding.slots {
         0 => share > 1,
         slots => (100.0 - 100.0 * share as f64 / slots as f64).abs() as f32 > threshold_percent,
@@ -31,7 +31,7 @@ pub fn is_needed(holdings: &[Holding], threshold_percent: f32) -> bool {
 }
 
 /// Each primary with the number of slots that it has too many, or lacks if that is negative; in ascending order.
-pub fn surpluses(holdings: &[Holding]) -> Vec<(usize, i64)> {
+pub(crate) fn surpluses(holdings: &[Holding]) -> Vec<(usize, i64)> {
     let surplus = |(holding, share): (&Holding, i64)| holding.slots as i64 - share;
     let mut surpluses: Vec<i64> = holdings.iter().zip(shares(holdings)).map(surplus).collect();
     // Shares are rounded down. The rest goes to those who give nothing, or else to any that is not to be emptied.
@@ -50,7 +50,7 @@ pub fn surpluses(holdings: &[Holding]) -> Vec<(usize, i64)> {
 }
 
 /// Pairs the two ends of [`surpluses`] until they meet.
-pub fn transfers(mut surpluses: Vec<(usize, i64)>) -> Vec<Transfer> {
+pub(crate) fn transfers(mut surpluses: Vec<(usize, i64)>) -> Vec<Transfer> {
     let mut transfers = Vec::new();
     let mut rest = &mut surpluses[..];
     while let [(target, lack), .., (source, surplus)] = rest

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 
 /// A primary and its replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Shard {
+pub(crate) struct Shard {
     pub primary: usize,
     pub slots: RangeInclusive<u16>,
     pub replicas: Vec<usize>,
@@ -14,7 +14,7 @@ pub struct Shard {
 
 /// What the failure of one host could take at once. Less is better, and the first field counts first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Crowding {
+pub(crate) struct Crowding {
     /// Replicas on the host of their primary.
     pub with_primary: usize,
     /// Pairs of replicas of one primary on one host.
@@ -23,7 +23,7 @@ pub struct Crowding {
 
 /// A first layout for nodes on these hosts: primaries on as many hosts as possible, each with `replicas` replicas. Nodes that
 /// remain are further replicas. There must be nodes for 1 to 16,384 shards.
-pub fn draft(hosts: &[&str], replicas: usize) -> Vec<Shard> {
+pub(crate) fn draft(hosts: &[&str], replicas: usize) -> Vec<Shard> {
     let mut primaries = alternate_hosts(hosts);
     let mut spare = primaries.split_off(hosts.len() / (replicas + 1));
     // With as many hosts as primaries, the first spare node would be on the first primary's host.
@@ -52,7 +52,7 @@ pub fn draft(hosts: &[&str], replicas: usize) -> Vec<Shard> {
 ///
 /// If a replica still shares its primary's host afterwards, each other replica is on that host or has its primary there,
 /// or the two would have been exchanged. So no other choice of replicas does better.
-pub fn spread(shards: &mut [Shard], hosts: &[&str]) {
+pub(crate) fn spread(shards: &mut [Shard], hosts: &[&str]) {
     let places: Vec<(usize, usize)> = (shards.iter().enumerate())
         .flat_map(|(index, shard)| (0..shard.replicas.len()).map(move |place| (index, place)))
         .collect();
@@ -68,7 +68,10 @@ pub fn spread(shards: &mut [Shard], hosts: &[&str]) {
     }
 }
 
-pub fn crowding<'a>(shards: impl IntoIterator<Item = &'a Shard>, hosts: &[&str]) -> Crowding {
+pub(crate) fn crowding<'a>(
+    shards: impl IntoIterator<Item = &'a Shard>,
+    hosts: &[&str],
+) -> Crowding {
     let mut crowding = Crowding::default();
     for shard in shards {
         for (place, &replica) in shard.replicas.iter().enumerate() {

@@ -2,7 +2,7 @@
 //!
 //! Shares of slots are computed with 32-bit floats, as redis-cli does, so that both tools round the same way.
 
-pub mod balance;
-pub mod layout;
-pub mod repair;
-pub mod reshard;
+pub(crate) mod balance;
+pub(crate) mod layout;
+pub(crate) mod repair;
+pub(crate) mod reshard;

@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 
 /// What one primary has of a slot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Stake {
+pub(crate) struct Stake {
     pub node: usize,
     pub claims: bool,
     pub keys: u64,
@@ -17,7 +17,7 @@ pub struct Stake {
 
 /// The state that `CLUSTER SETSLOT` has left.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Mark {
+pub(crate) enum Mark {
     #[default]
     None,
     /// To this node, if it answers.
@@ -27,7 +27,7 @@ pub enum Mark {
 
 /// What to do with the keys and the marks of a slot that has one owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Repair {
+pub(crate) enum Repair {
     /// Complete the move that had begun. Clients follow it meanwhile, as they did before.
     Finish { target: usize },
     /// Bring all keys to the owner, and remove the marks.
@@ -37,25 +37,25 @@ pub enum Repair {
 }
 
 impl Stake {
-    pub fn is_migrating(&self) -> bool {
+    pub(crate) fn is_migrating(&self) -> bool {
         matches!(self.mark, Mark::Migrating(_))
     }
 
     /// Whether the node has to give up keys or a mark, unless it is the owner.
-    pub fn is_involved(&self) -> bool {
+    pub(crate) fn is_involved(&self) -> bool {
         self.keys > 0 || self.mark != Mark::None
     }
 }
 
 /// The node that claims the slot, if exactly one does.
-pub fn sole_owner(stakes: &[Stake]) -> Option<usize> {
+pub(crate) fn sole_owner(stakes: &[Stake]) -> Option<usize> {
     let mut claimants = stakes.iter().filter(|stake| stake.claims);
     let first = claimants.next()?;
     claimants.next().is_none().then_some(first.node)
 }
 
 /// Who should have the slot: one that claims it, then the one with the most keys, then the one that it was going to.
-pub fn best_owner(stakes: &[Stake]) -> Option<usize> {
+pub(crate) fn best_owner(stakes: &[Stake]) -> Option<usize> {
     let rank = |stake: &&Stake| {
         let direction = (stake.mark == Mark::Importing, !stake.is_migrating());
         Reverse((stake.claims, stake.keys, direction))
@@ -63,7 +63,7 @@ pub fn best_owner(stakes: &[Stake]) -> Option<usize> {
     stakes.iter().min_by_key(rank).map(|stake| stake.node)
 }
 
-pub fn choose(stakes: &[Stake], owner: usize) -> Repair {
+pub(crate) fn choose(stakes: &[Stake], owner: usize) -> Repair {
     let of = |node: usize| stakes.iter().find(|stake| stake.node == node);
     if let Some(Mark::Migrating(Some(target))) = of(owner).map(|stake| stake.mark)
         && target != owner
@@ -80,7 +80,7 @@ pub fn choose(stakes: &[Stake], owner: usize) -> Repair {
 
 /// Owners for slots that have neither one nor keys: each run goes to the primary with the fewest slots. `sizes` has
 /// the primaries and their numbers of slots.
-pub fn cover_empty(empty: &[u16], mut sizes: Vec<(usize, usize)>) -> Vec<(u16, usize)> {
+pub(crate) fn cover_empty(empty: &[u16], mut sizes: Vec<(usize, usize)>) -> Vec<(u16, usize)> {
     let mut owners = Vec::new();
     for (first, last) in slots::ranges(empty) {
         if let Some((node, size)) = sizes.iter_mut().min_by_key(|(_, size)| *size) {

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 /// For sources whose numbers of slots are `sizes`: the index of each and its part of `wanted`, in proportion, the largest
 /// first. Together they give `wanted`, or all that they have.
-pub fn shares(sizes: &[usize], wanted: usize) -> Vec<(usize, usize)> {
+pub(crate) fn shares(sizes: &[usize], wanted: usize) -> Vec<(usize, usize)> {
     let total: usize = sizes.iter().sum();
     let mut order: Vec<usize> = (0..sizes.len()).collect();
     order.sort_by_key(|&source| Reverse(sizes[source]));

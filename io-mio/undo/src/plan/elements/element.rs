@@ -4,7 +4,7 @@ use reprise_engine::undo::elements::{Amount, Content};
 use std::collections::BTreeMap;
 
 /// Who writes an element. Receipts go by their [numbers](crate::receipt::Receipts), and authors by theirs in the pass.
-pub enum Writer {
+pub(crate) enum Writer {
     /// A change that is to be undone, and the receipts of earlier undos that have chosen it, too.
     Chosen { covered_by: Vec<usize> },
     /// Another client.
@@ -20,7 +20,7 @@ pub enum Writer {
 }
 
 /// One write of an element.
-pub struct Write<'a> {
+pub(crate) struct Write<'a> {
     pub before: Option<Content>,
     pub after: Option<Content>,
     pub writer: &'a Writer,
@@ -32,14 +32,14 @@ pub struct Write<'a> {
 
 /// Why an element is left alone.
 #[derive(Clone, Copy)]
-pub enum Obstacle {
+pub(crate) enum Obstacle {
     /// The author with this number has written it since.
     Written(u32),
     /// The element has changed where the recording has a gap.
     Untraced,
 }
 
-pub struct Element {
+pub(crate) struct Element {
     goal: Goal,
     /// The digests of its content when it was last seen, and before the writes of others that are in the way.
     seen: u128,
@@ -113,7 +113,7 @@ impl Write<'_> {
 
 impl Element {
     /// An element that a chosen change is about to write.
-    pub fn new(content: Option<&Content>) -> Element {
+    pub(crate) fn new(content: Option<&Content>) -> Element {
         let digest = Content::digest(content);
         Element {
             goal: Goal::Less(Box::new(Increments {
@@ -128,12 +128,12 @@ impl Element {
     }
 
     /// Replaces what it should be.
-    pub fn set_wanted(&mut self, content: Option<Content>) {
+    pub(crate) fn set_wanted(&mut self, content: Option<Content>) {
         self.goal = Goal::Content(content);
     }
 
     /// What it should be, if it has this content now.
-    pub fn wanted(&self, now: Option<&Content>) -> Option<Content> {
+    pub(crate) fn wanted(&self, now: Option<&Content>) -> Option<Content> {
         match &self.goal {
             Goal::Content(content) => content.clone(),
             Goal::Less(increments) => {
@@ -143,7 +143,7 @@ impl Element {
     }
 
     /// The amount to take back, if only increments are undone.
-    pub fn excess(&self) -> Option<Amount> {
+    pub(crate) fn excess(&self) -> Option<Amount> {
         match &self.goal {
             Goal::Less(increments) => increments.excess(),
             Goal::Content(_) => None,
@@ -151,12 +151,12 @@ impl Element {
     }
 
     /// Whether it should exist although it does not, or has another content.
-    pub fn is_to_be_written(&self) -> bool {
+    pub(crate) fn is_to_be_written(&self) -> bool {
         matches!(self.goal, Goal::Content(Some(_))) && self.obstacle.is_none()
     }
 
     /// Compares it with the last sight of it.
-    pub fn look(&mut self, content: Option<&Content>) {
+    pub(crate) fn look(&mut self, content: Option<&Content>) {
         let digest = Content::digest(content);
         if std::mem::replace(&mut self.seen, digest) != digest && self.obstacle.is_none() {
             if let Goal::Less(_) = self.goal {
@@ -167,7 +167,7 @@ impl Element {
         }
     }
 
-    pub fn apply(&mut self, write: &Write<'_>) {
+    pub(crate) fn apply(&mut self, write: &Write<'_>) {
         let (before, after) = (write.before.as_ref(), write.after.as_ref());
         self.look(before);
         let digest = Content::digest(after);

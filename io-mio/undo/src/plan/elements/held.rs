@@ -5,17 +5,17 @@ use reprise_engine::undo::elements::{Content, Value, View, at_path};
 use reprise_record::past::State;
 
 /// The name of an element; `None` for the key's deadline.
-pub type Name = Option<Vec<u8>>;
+pub(crate) type Name = Option<Vec<u8>>;
 
 /// A clone of a key's value, which shares its memory.
 #[derive(Default)]
-pub struct Held {
+pub(crate) struct Held {
     value: Option<OwnedValue>,
     pub deadline_ms: Option<u64>,
 }
 
 impl Held {
-    pub fn of(state: &mut State<'_>) -> Held {
+    pub(crate) fn of(state: &mut State<'_>) -> Held {
         let (db, name) = (state.key().db, state.key().name.to_vec());
         let entry = state.engine().entry(db, &name);
         Held {
@@ -25,11 +25,11 @@ impl Held {
     }
 
     /// What TYPE replies, if there is such a key.
-    pub fn kind(&self) -> Option<&'static str> {
+    pub(crate) fn kind(&self) -> Option<&'static str> {
         self.view().map(ValueRef::type_name)
     }
 
-    pub fn get(&self, name: &Name) -> Option<Content> {
+    pub(crate) fn get(&self, name: &Name) -> Option<Content> {
         match name {
             Some(name) => Content::of(self.view()?, name),
             None => Content::of_deadline(self.deadline_ms),
@@ -37,7 +37,7 @@ impl Held {
     }
 
     /// The value at a path, if this is a document.
-    pub fn at(&self, path: &[u8]) -> Option<Value<'_>> {
+    pub(crate) fn at(&self, path: &[u8]) -> Option<Value<'_>> {
         at_path(self.view()?, path)
     }
 
@@ -53,7 +53,7 @@ impl Held {
     }
 
     /// The names of all its elements, unless it is a document.
-    pub fn names(&self) -> Box<dyn Iterator<Item = Vec<u8>> + '_> {
+    pub(crate) fn names(&self) -> Box<dyn Iterator<Item = Vec<u8>> + '_> {
         match self.object() {
             Some(Object::Hash(hash)) => Box::new(hash.iter().map(|it| it.0.text().to_vec())),
             Some(Object::Set(set)) => Box::new(set.iter().map(|it| it.text().to_vec())),
@@ -63,7 +63,7 @@ impl Held {
     }
 
     /// At least the members that it has more than `after`. Those of a sorted set must be neighbours.
-    pub fn removed_range(&self, after: &Held) -> Vec<Vec<u8>> {
+    pub(crate) fn removed_range(&self, after: &Held) -> Vec<Vec<u8>> {
         let (Some(Object::ZSet(all)), Some(Object::ZSet(rest))) = (self.object(), after.object())
         else {
             return self.names().collect();
@@ -85,7 +85,11 @@ impl Held {
 
 /// Adds the paths at which two values at this path differ. It goes into objects, but not into arrays: an index does not tell
 /// which element of one is which of the other.
-pub fn add_differences(path: &[u8], values: [Option<Value<'_>>; 2], paths: &mut Vec<Vec<u8>>) {
+pub(crate) fn add_differences(
+    path: &[u8],
+    values: [Option<Value<'_>>; 2],
+    paths: &mut Vec<Vec<u8>>,
+) {
     let (old, new) = match values {
         [Some(old), Some(new)] if old.view() == View::Object && new.view() == View::Object => {
             (old, new)

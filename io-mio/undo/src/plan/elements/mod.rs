@@ -32,7 +32,7 @@ const CHECKED_BYTES: usize = 256 << 10;
 type Tracked<'a> = (Key<'a>, &'a Track);
 
 /// Adds the items of the keys that can be undone by element. Returns the other keys.
-pub fn add<'k>(
+pub(crate) fn add<'k>(
     past: &Past,
     (choice, pass): (&Choice<'_>, &Pass),
     keys: &[Tracked<'k>],

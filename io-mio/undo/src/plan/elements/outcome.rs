@@ -68,7 +68,7 @@ impl Difference {
 }
 
 /// The elements of a key that are not as they should be.
-pub struct Outcome {
+pub(crate) struct Outcome {
     pub shape: Shape,
     /// In the order in which they are written: removals last, so that the key is never empty before its time.
     undone: Vec<Difference>,
@@ -77,7 +77,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// `None` if the key cannot be undone by element. `can_add`: the recording has all steps that may have changed the key.
-    pub fn of(story: Story, end: &Held, now_ms: u64, can_add: bool) -> Option<Outcome> {
+    pub(crate) fn of(story: Story, end: &Held, now_ms: u64, can_add: bool) -> Option<Outcome> {
         let shape = story.shape.unwrap_or(Shape::Text);
         let all = story.elements.into_iter();
         let mut all = Vec::from_iter(all.filter_map(|it| Difference::of(it.0, it.1, end, now_ms)));
@@ -110,27 +110,27 @@ impl Outcome {
         Some(outcome)
     }
 
-    pub fn writes(&self) -> bool {
+    pub(crate) fn writes(&self) -> bool {
         !self.undone.is_empty()
     }
 
     /// Whether its steps need no memory.
-    pub fn only_removes(&self) -> bool {
+    pub(crate) fn only_removes(&self) -> bool {
         (self.undone.iter()).all(|it| it.name.is_none() || it.wanted.is_none())
     }
 
     /// Whether something of the chosen changes may stay.
-    pub fn is_partial(&self) -> bool {
+    pub(crate) fn is_partial(&self) -> bool {
         !self.kept.is_empty() || self.undone.iter().any(|it| it.is_partial)
     }
 
     /// Why the first of the elements that are left alone is so.
-    pub fn obstacle(&self, authors: &[String]) -> Option<String> {
+    pub(crate) fn obstacle(&self, authors: &[String]) -> Option<String> {
         note(self.kept.first()?, authors)
     }
 
     /// The elements that are left alone get up to half of the room.
-    pub fn preview(&self, authors: &[String]) -> Elements {
+    pub(crate) fn preview(&self, authors: &[String]) -> Elements {
         let kept = self
             .kept
             .len()
@@ -161,7 +161,7 @@ impl Outcome {
     }
 
     /// Each step is `head`, and the option ELEMENTS.
-    pub fn into_steps(self, head: &Words) -> Vec<Words> {
+    pub(crate) fn into_steps(self, head: &Words) -> Vec<Words> {
         let (mut steps, mut rest) = (Vec::new(), self.undone.into_iter().peekable());
         while rest.peek().is_some() {
             let (mut words, mut count, mut bytes) = (Vec::new(), 0, 0);

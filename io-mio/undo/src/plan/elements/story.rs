@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, HashSet};
 const ELEMENT_BYTES: usize = 200;
 
 /// One command's effect on a key.
-pub struct Command<'a> {
+pub(crate) struct Command<'a> {
     pub before: &'a Held,
     pub after: &'a Held,
     pub reach: Reach<'a>,
@@ -18,10 +18,10 @@ pub struct Command<'a> {
 }
 
 /// Is told of memory that has been taken, and fails if that is too much.
-pub type Meter<'a> = &'a mut dyn FnMut(usize) -> Result;
+pub(crate) type Meter<'a> = &'a mut dyn FnMut(usize) -> Result;
 
 #[derive(Default)]
-pub struct Story {
+pub(crate) struct Story {
     /// The key's type, once it was seen.
     pub shape: Option<Shape>,
     /// The key cannot be undone by element: it has had two types or one without a shape, or it was evicted.
@@ -35,7 +35,7 @@ pub struct Story {
 
 impl Story {
     /// Takes note of the key's type. False if the story is unfit.
-    pub fn admits(&mut self, held: &Held) -> bool {
+    pub(crate) fn admits(&mut self, held: &Held) -> bool {
         if let Some(kind) = held.kind() {
             let shape = Shape::named(kind.as_bytes());
             self.is_unfit |= shape.is_none() || self.shape.is_some_and(|it| Some(it) != shape);
@@ -45,7 +45,7 @@ impl Story {
     }
 
     /// The key has expired. If its deadline was a chosen change's, that has removed it; else it is gone in any case.
-    pub fn expire(&mut self, before: &Held, meter: Meter<'_>) -> Result {
+    pub(crate) fn expire(&mut self, before: &Held, meter: Meter<'_>) -> Result {
         let deadline = self.elements.get(&None).filter(|it| it.obstacle.is_none());
         let now = before.get(&None);
         if deadline.is_none_or(|it| it.wanted(now.as_ref()) == now) {
@@ -63,7 +63,7 @@ impl Story {
         self.apply(&command, meter)
     }
 
-    pub fn apply(&mut self, command: &Command<'_>, meter: Meter<'_>) -> Result {
+    pub(crate) fn apply(&mut self, command: &Command<'_>, meter: Meter<'_>) -> Result {
         let (before, after) = (command.before, command.after);
         if !self.admits(before) || !self.admits(after) {
             return Ok(());

@@ -11,11 +11,11 @@ use crate::random::Random;
 const PATTERNS: &str = include_str!("patterns.txt");
 
 /// The prefixes of the user's keys and of the others. The hash tag lets commands of a cluster name both.
-pub const OWN: &str = "app:{t}";
-pub const FOREIGN: &str = "sec:{t}";
+pub(crate) const OWN: &str = "app:{t}";
+pub(crate) const FOREIGN: &str = "sec:{t}";
 
 /// Draws calls.
-pub struct Calls {
+pub(crate) struct Calls {
     random: Random,
     /// The end of the names of most keys, which says their type.
     pub key_type: String,
@@ -26,7 +26,7 @@ pub struct Calls {
 }
 
 impl Calls {
-    pub fn new(seed: &str) -> Calls {
+    pub(crate) fn new(seed: &str) -> Calls {
         Calls {
             random: Random::of_text(seed, "calls"),
             key_type: String::new(),
@@ -35,12 +35,12 @@ impl Calls {
         }
     }
 
-    pub fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
+    pub(crate) fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
         all[self.random.below(all.len() as u64) as usize]
     }
 
     /// The words of a call.
-    pub fn draw(&mut self, command: &Command) -> Vec<String> {
+    pub(crate) fn draw(&mut self, command: &Command) -> Vec<String> {
         let mut words = Vec::from_iter(command.name.split('|').map(String::from));
         let is_its = |pattern: &&str| pattern.split(' ').next() == Some(command.name);
         let patterns = Vec::from_iter(PATTERNS.lines().filter(is_its));

@@ -75,7 +75,7 @@ pub(crate) struct IncomingSnapshot {
 
 impl IncomingSnapshot {
     /// Prepares to load a snapshot into an empty store; `size` is its length in bytes, if known.
-    pub fn new(size: Option<u64>, config: &Config, store: Store) -> IncomingSnapshot {
+    pub(crate) fn new(size: Option<u64>, config: &Config, store: Store) -> IncomingSnapshot {
         let verify = config.rdbchecksum;
         let any_version = config.rdb_version_check == VersionCheck::Relaxed;
         IncomingSnapshot {
@@ -105,7 +105,7 @@ impl IncomingSnapshot {
     }
 
     /// Loads a whole snapshot into an empty store, at once.
-    pub fn load(
+    pub(crate) fn load(
         config: &Config,
         now: Now,
         store: Store,
@@ -126,7 +126,7 @@ impl IncomingSnapshot {
     }
 
     /// Adds received bytes.
-    pub fn feed(&mut self, bytes: Bytes) {
+    pub(crate) fn feed(&mut self, bytes: Bytes) {
         if !self.is_loaded() {
             self.pending_bytes += bytes.len();
             self.pending.push_back(bytes);
@@ -134,22 +134,22 @@ impl IncomingSnapshot {
     }
 
     /// All bytes have been received.
-    pub fn end(&mut self) {
+    pub(crate) fn end(&mut self) {
         self.ended = true;
     }
 
     /// The memory of what has been loaded.
-    pub fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         self.store.bytes() as u64
     }
 
     /// The memory that it took at the primary; 0 if that is not known.
-    pub fn expected_bytes(&self) -> u64 {
+    pub(crate) fn expected_bytes(&self) -> u64 {
         self.facts.used_memory
     }
 
     /// Frees what was loaded, and only checks the rest.
-    pub fn stop_loading(&mut self, store: &mut Store) {
+    pub(crate) fn stop_loading(&mut self, store: &mut Store) {
         if !mem::replace(&mut self.is_only_checked, true) {
             let loaded = mem::replace(&mut self.store, store.blank());
             store.discard_all(loaded);
@@ -158,17 +158,17 @@ impl IncomingSnapshot {
     }
 
     /// Whether [`IncomingSnapshot::stop_loading`] was called.
-    pub fn is_only_checked(&self) -> bool {
+    pub(crate) fn is_only_checked(&self) -> bool {
         self.is_only_checked
     }
 
     /// Gives up for this reason, unless it has failed already.
-    pub fn fail(&mut self, reason: String) {
+    pub(crate) fn fail(&mut self, reason: String) {
         self.failed.get_or_insert(reason);
     }
 
     /// Whether loading is over: it is complete, or has failed.
-    pub fn is_loaded(&self) -> bool {
+    pub(crate) fn is_loaded(&self) -> bool {
         self.done || self.failed.is_some()
     }
 
@@ -183,12 +183,12 @@ impl IncomingSnapshot {
     }
 
     /// Whether the next step has something to do.
-    pub fn has_work(&self) -> bool {
+    pub(crate) fn has_work(&self) -> bool {
         self.ended || self.failed.is_some() || (!self.done && self.has_input())
     }
 
     /// Whether everything has been received and loaded, or has failed: then the primary need not send the rest.
-    pub fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         self.failed.is_some() || self.ended && (self.done || !self.has_input())
     }
 
@@ -285,7 +285,7 @@ impl IncomingSnapshot {
     }
 
     /// Discards the loaded part, in steps.
-    pub fn discard(self, store: &mut Store) {
+    pub(crate) fn discard(self, store: &mut Store) {
         store.discard_all(self.store);
         self.applier.discard(store);
     }

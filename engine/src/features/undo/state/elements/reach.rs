@@ -39,7 +39,7 @@ pub struct Place<'a> {
 
 impl<'a> Place<'a> {
     /// A field or member.
-    pub fn plain(name: &'a [u8]) -> Place<'a> {
+    pub(crate) fn plain(name: &'a [u8]) -> Place<'a> {
         Place {
             name: name.into(),
             parents: Vec::new(),
