@@ -65,7 +65,6 @@ pub use engine::turn::{Precision, StepClock, Turn};
 pub use engine::{Engine, Timer};
 pub use face::*;
 pub use reprise_base::REDIS_VERSION;
-pub(crate) use reprise_base::VALKEY_VERSION;
 
 /// What a runtime needs to answer HISTORY and UNDO: see [`Effect::History`].
 pub mod undo {

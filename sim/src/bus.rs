@@ -18,6 +18,7 @@ const NAMES: [&str; 11] = [
     "PUBLISHSHARD",
 ];
 /// The type of an answer to a ping.
+#[cfg(test)]
 pub(crate) const PONG: u16 = 1;
 /// The type of a request to join.
 const MEET: u16 = 2;

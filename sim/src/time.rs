@@ -77,16 +77,6 @@ impl<E> Queue<E> {
     pub(crate) fn pop(&mut self) -> Option<(Micros, E)> {
         self.heap.pop().map(|entry| (entry.at, entry.event))
     }
-
-    /// How many events wait.
-    pub(crate) fn len(&self) -> usize {
-        self.heap.len()
-    }
-
-    /// Whether nothing waits.
-    pub(crate) fn is_empty(&self) -> bool {
-        self.heap.is_empty()
-    }
 }
 
 /// A node's clocks (CLK-1 to CLK-4). The monotonic clock drifts, and stops with its machine; the wall clock also jumps and stops.
@@ -139,6 +129,7 @@ impl NodeClock {
     }
 
     /// Whether the wall clock stands still.
+    #[allow(dead_code, reason = "only a planted bug calls it")]
     pub(crate) fn is_frozen(&self) -> bool {
         self.frozen_wall_us.is_some()
     }

@@ -262,11 +262,6 @@ impl Ledger {
         self.version += 1;
     }
 
-    /// Whether the journal lacks a change.
-    pub(crate) fn is_dirty(&self) -> bool {
-        self.is_dirty
-    }
-
     /// The text for the journal, if that lacks a change.
     pub fn take_change(&mut self) -> Option<String> {
         core::mem::take(&mut self.is_dirty).then(|| self.text())

@@ -100,7 +100,7 @@ use nodes::Nodes;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng};
 use reprise_base::saver::{Progress, Saver};
-use reprise_base::{ConnId, DiskError, DiskReply, FileId, LogLevel, Now};
+use reprise_base::{DiskError, DiskReply, FileId, LogLevel, Now};
 
 /// The id of nodes.conf, which is outside of persistence's range.
 const CONF_FILE: FileId = FileId::NODES;
@@ -186,7 +186,7 @@ struct Stats {
 }
 
 impl Cluster {
-    /// A cluster of one node with a random name, unknown to others. Outgoing connections will be [`ConnId::outgoing`]
+    /// A cluster of one node with a random name, unknown to others. Outgoing connections will be [`reprise_base::ConnId::outgoing`]
     /// of `first_link` and the following numbers.
     pub fn new(settings: Settings, seed: [u8; 32], first_link: u64, now: Now) -> Cluster {
         let mut rng = ChaCha8Rng::from_seed(seed);
@@ -744,7 +744,8 @@ impl Cluster {
     }
 
     /// Whether a connection belongs to the cluster bus.
-    pub(crate) fn owns(&self, conn: ConnId) -> bool {
+    #[cfg(test)]
+    pub(crate) fn owns(&self, conn: reprise_base::ConnId) -> bool {
         self.links.contains_key(&conn)
     }
 }

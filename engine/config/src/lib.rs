@@ -144,11 +144,6 @@ impl Directive {
         self.traits & DENY_LOADING != 0
     }
 
-    /// Whether setting it to the same value has an effect, for example because a file that it names has changed.
-    pub(crate) fn is_volatile(&self) -> bool {
-        self.traits & VOLATILE != 0
-    }
-
     /// Whether both configurations have the same value for it.
     pub fn is_same(&self, one: &Config, other: &Config) -> bool {
         self.value(one) == self.value(other)

@@ -870,10 +870,4 @@ impl Persistence {
     pub fn abort_save(&mut self) {
         self.save.call_off(&mut self.outbox);
     }
-
-    /// Marks the data set as of `changes` as saved, because the snapshot file contains it or because it was just
-    /// received from a primary: save points count from here.
-    pub(crate) fn set_saved(&mut self, changes: u64) {
-        self.save.set_saved(changes);
-    }
 }

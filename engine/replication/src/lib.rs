@@ -14,7 +14,7 @@
 //!   [`Replication::poll_action`] until it returns `None`, executes the actions in order, and may then drop the journal
 //!   before [`Replication::needed_from`]. [`Replication::tick`] is due at [`Replication::deadline`].
 //! - **Serving replicas**: pass a client's REPLCONF to [`Replication::replconf`], its SYNC or PSYNC to
-//!   [`Replication::sync`], and a replica's empty inline command to [`Replication::keepalive`]. After a SYNC the
+//!   [`Replication::answer_sync`], and a replica's empty inline command to [`Replication::keepalive`]. After a SYNC the
 //!   connection belongs to replication: write no replies to it. Report the bytes that wait for its socket with
 //!   [`Replication::output_pending`].
 //! - **Snapshots**: [`Action::WantSnapshot`] requests one. The engine starts it and calls
@@ -69,7 +69,6 @@ pub use group::{
 pub use group::{mark_command, mark_text};
 pub use id::{Ids, ReplId};
 pub use info::{ReplicaRole, Role};
-pub(crate) use primary::Background;
 pub use primary::{Filter, SyncReply, SyncRequest};
 pub use replconf::ReplconfReply;
 pub use replconf::{OTHER_NODE, meant_node};
@@ -283,7 +282,8 @@ impl Replication {
     }
 
     /// SYNC or PSYNC from a client.
-    pub fn sync(
+    #[cfg(test)]
+    pub(crate) fn sync(
         &mut self,
         now: Now,
         journal: &mut Journal,
@@ -295,7 +295,7 @@ impl Replication {
         }
     }
 
-    /// The first half of [`Replication::sync`]: promotes this server if the request is `PSYNC … FAILOVER`.
+    /// The first step for SYNC or PSYNC from a client: promotes this server if the request is `PSYNC … FAILOVER`.
     pub fn obey_failover(
         &mut self,
         now: Now,
@@ -308,7 +308,7 @@ impl Replication {
         }
     }
 
-    /// The second half of [`Replication::sync`]: answers the request.
+    /// Answers SYNC or PSYNC, after [`Replication::obey_failover`].
     pub fn answer_sync(
         &mut self,
         now: Now,
@@ -407,6 +407,7 @@ impl Replication {
     }
 
     /// The highest offset that at least `replicas` replicas have applied; 0 if there are fewer replicas.
+    #[cfg(test)]
     pub(crate) fn acked_by(&self, replicas: usize) -> u64 {
         self.serving.acked_by(replicas)
     }
@@ -437,12 +438,6 @@ impl Replication {
     }
 
     // ── Snapshots for replicas ──────────────────────────────────────────────────────────────────
-
-    /// Tells which background work of the engine is running, other than a snapshot for replicas.
-    pub(crate) fn background(&mut self, now: Now, journal: &mut Journal, work: Background) {
-        let (serving, _, mut cx) = self.split(now, journal);
-        serving.background(&mut cx, work);
-    }
 
     /// The requested snapshot starts now and contains the data at the journal's end. Put [`Replication::rdb_info`]
     /// into it.
@@ -603,6 +598,7 @@ impl Replication {
     }
 
     /// Whether a connection is the link to our primary.
+    #[cfg(test)]
     pub(crate) fn is_primary_link(&self, conn: ConnId) -> bool {
         self.following.as_ref().is_some_and(|f| f.is_link(conn))
     }
@@ -699,6 +695,7 @@ impl Replication {
     }
 
     /// Bytes received from the primary and not applied yet.
+    #[cfg(test)]
     pub(crate) fn unapplied_bytes(&self) -> u64 {
         self.following.as_ref().map_or(0, Following::unapplied)
     }

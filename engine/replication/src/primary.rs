@@ -43,18 +43,6 @@ const WINDOW_BYTES: u64 = 1 << 20;
 pub(super) const PING: &[u8] = b"*1\r\n$4\r\nPING\r\n";
 pub(super) const GETACK: &[u8] = b"*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n";
 
-/// Background work of the engine that delays a snapshot for replicas.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Background {
-    /// None.
-    #[default]
-    Idle,
-    /// Something other than a BGSAVE, such as an AOF rewrite.
-    Other,
-    /// A BGSAVE that was not started for replicas.
-    Save,
-}
-
 /// What a replica wants in its snapshot (REPLCONF rdb-filter-only).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Filter {
@@ -291,7 +279,6 @@ pub(super) struct Serving {
     /// The backlog contains nothing before this offset; `None` without a backlog.
     backlog: Option<u64>,
     pub snapshot: Option<Snapshot>,
-    pub background: Background,
     no_replicas_since_us: u64,
     /// When replicas were last sent a PING, or the first of them connected, in monotonic microseconds.
     pinged_us: Option<u64>,
@@ -312,7 +299,6 @@ impl Serving {
             full_sync_reason: None,
             backlog: None,
             snapshot: None,
-            background: Background::Idle,
             no_replicas_since_us: now.mono_us,
             pinged_us: None,
             acks_wanted: false,

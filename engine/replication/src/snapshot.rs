@@ -11,7 +11,7 @@
 //! After a streamed snapshot nothing is sent until the replica acknowledges it: a Redis replica that writes it to a
 //! file expects the mark at the very end of the received bytes.
 
-use super::primary::{Background, Filter, Link, LinkState, Serving, selected_db};
+use super::primary::{Filter, Link, LinkState, Serving, selected_db};
 use super::{Action, Context, Settings, seconds};
 use alloc::format;
 use alloc::vec::Vec;
@@ -74,22 +74,12 @@ impl Serving {
         let Some(link) = self.links.last() else {
             return;
         };
-        if self.background == Background::Save {
-            cx.out.notice(
-                "Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC",
-            );
-            return;
-        }
         let delay = cx.settings.diskless_sync_delay_s;
         if cx.settings.diskless_sync && link.replconf.eof && delay > 0 {
             cx.out.notice("Delay next BGSAVE for diskless SYNC");
             self.start_snapshot_if_due(cx);
-        } else if self.background == Background::Idle {
-            self.start_snapshot(cx);
         } else {
-            cx.out.notice(
-                "No BGSAVE in progress, but another BG operation is active. BGSAVE for replication delayed",
-            );
+            self.start_snapshot(cx);
         }
     }
 
@@ -130,7 +120,7 @@ impl Serving {
 
     /// When a delayed snapshot is due, if a replica waits for one.
     pub(super) fn snapshot_due(&self, settings: &Settings) -> Option<u64> {
-        if self.snapshot.is_some() || self.background != Background::Idle {
+        if self.snapshot.is_some() {
             return None;
         }
         let waiting = || {
@@ -191,11 +181,6 @@ impl Serving {
             mark: Bytes::copy_from_slice(&cx.ids.mark()),
             held: Vec::new(),
         });
-    }
-
-    pub(super) fn background(&mut self, cx: &mut Context<'_>, work: Background) {
-        self.background = work;
-        self.start_snapshot_if_due(cx);
     }
 
     pub(super) fn snapshot_began(&mut self, cx: &mut Context<'_>) {

@@ -40,9 +40,7 @@ mod words;
 mod work;
 
 pub use debug::Debugger;
-pub(crate) use flags::parse_flags;
 pub use flags::{Shebang, flag, flag_names, shebang};
-pub(crate) use random::Lrand48;
 pub use vm::{Declared, Event, Finished, Io, Job, KILLED, Kind, Outcome, TIMEOUT, Vm};
 pub use words::Words;
 

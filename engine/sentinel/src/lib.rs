@@ -239,11 +239,6 @@ impl Sentinel {
         &self.my_id
     }
 
-    /// The highest epoch that we know.
-    pub fn epoch(&self) -> u64 {
-        self.current_epoch
-    }
-
     /// Notes the time of an event.
     fn begin(&mut self, now: Now) {
         self.now_ms = now.mono_ms();

@@ -13,7 +13,7 @@ use super::table::{Index, flag};
 use crate::acl::Acl;
 use crate::client::{Pending, Session, Until, Waiting, alert};
 use crate::cluster::{Cluster, View};
-use crate::config::{AppendFsync, Config, NotifyEvents};
+use crate::config::{AppendFsync, Config};
 use crate::data::context::{Data, Overdue};
 use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
@@ -216,18 +216,6 @@ impl ServerState {
             writes_paused: self.pauses.failover_pause_until_ms.is_some()
                 && !self.suspended.owns_data(),
         }
-    }
-
-    /// Queues a keyspace notification.
-    pub(crate) fn notify(
-        &mut self,
-        class: NotifyEvents,
-        db: usize,
-        name: &'static str,
-        key: &[u8],
-    ) {
-        let chosen = self.config.notify_keyspace_events;
-        self.keyspace.events.note(chosen, class, db, name, key);
     }
 
     /// Answers and unblocks a client, if its command still awaits this reason. Returns whether it did.

@@ -77,6 +77,7 @@ impl Hash {
     }
 
     /// An empty hash as a table, for more fields than the small encoding can hold.
+    #[cfg(test)]
     pub(crate) fn new_table(hash_key: (u64, u64)) -> Hash {
         Hash(Shape::Plain(Form::Table(Box::new(HashTable::new(
             hash_key,

@@ -43,7 +43,7 @@ pub struct Filling<'a> {
 }
 
 impl<'a> Filling<'a> {
-    /// See [`Table::new`].
+    /// With `keeps_rows`, all rows are kept, which takes |a|·|b| / 8 bytes; only [`Table::length`] works without them.
     pub fn new(a: &'a [u8], b: &'a [u8], keeps_rows: bool) -> Filling<'a> {
         let width = b.len().div_ceil(64);
         let rows = Vec::with_capacity(if keeps_rows { width * a.len() } else { 0 });
@@ -93,9 +93,9 @@ impl<'a> Filling<'a> {
 }
 
 impl<'a> Table<'a> {
-    /// Computes the table. With `rows`, all rows are kept, which takes |a|·|b| / 8 bytes; only [`Table::length`] works
-    /// without them.
-    pub fn new(a: &'a [u8], b: &'a [u8], rows: bool) -> Table<'a> {
+    /// Computes the table at once.
+    #[cfg(test)]
+    pub(crate) fn new(a: &'a [u8], b: &'a [u8], rows: bool) -> Table<'a> {
         let mut filling = Filling::new(a, b, rows);
         while filling.add_row() {}
         filling.finish()
@@ -151,7 +151,8 @@ impl<'a> Table<'a> {
     }
 
     /// The common subsequence that Redis returns. Needs all rows.
-    pub fn text(&self) -> Vec<u8> {
+    #[cfg(test)]
+    pub(crate) fn text(&self) -> Vec<u8> {
         let mut text = alloc::vec![0; self.length()];
         let mut end = text.len();
         self.matches(|found| {

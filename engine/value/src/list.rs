@@ -382,18 +382,6 @@ impl List {
         }
     }
 
-    /// The index of the first element equal to `text`, searched and counted from the given end.
-    pub fn find(&self, text: &[u8], from: End) -> Option<usize> {
-        let needle = Needle::new(text);
-        let (mut index, mut found) = (0, false);
-        self.visit(0, usize::MAX, from, |entry| {
-            found = needle.is(entry);
-            index += usize::from(!found);
-            !found
-        });
-        found.then_some(index)
-    }
-
     /// Replaces the element at `index`, which must exist. A listpack takes it whatever its size.
     pub fn set(&mut self, index: usize, text: &[u8], limits: &Limits) {
         match &mut self.0 {

@@ -124,7 +124,8 @@ impl Listpack {
 
     /// The entry at `pos`.
     #[inline]
-    pub fn get(&self, pos: Pos) -> Entry<'_> {
+    #[cfg(test)]
+    pub(crate) fn get(&self, pos: Pos) -> Entry<'_> {
         decode(&self.bytes, pos.0).0
     }
 

@@ -406,30 +406,6 @@ impl ZSet {
         }
     }
 
-    /// Converts to the small encoding if the limits allow it, like commands that store a result.
-    pub fn fit(&mut self, limits: &Limits) {
-        let Form::Tree(tree) = &self.0 else { return };
-        if tree.len() > limits.max_entries {
-            return;
-        }
-        let (mut longest, mut total) = (0, 0usize);
-        for (member, _) in tree.range(0, usize::MAX, false) {
-            longest = longest.max(member.len());
-            total = total.saturating_add(member.len());
-        }
-        if longest > limits.max_value
-            || !Pack::new()
-                .has_room(total.saturating_add(tree.len().saturating_mul(small::MAX_OVERHEAD)))
-        {
-            return;
-        }
-        let mut pack = Pack::new();
-        for (member, score) in tree.range(0, usize::MAX, false) {
-            small::append(&mut pack, member, score);
-        }
-        self.0 = Form::Pack(pack);
-    }
-
     /// Whether one set is a clone of the other, and neither has changed since. Small sets are compared.
     pub fn is_clone_of(&self, other: &ZSet) -> bool {
         match (&self.0, &other.0) {

@@ -211,21 +211,7 @@ impl Graph {
     }
 
     /// Index and distance of the farthest of [`Graph::links`].
-    pub(crate) fn farthest(
-        &self,
-        element: u32,
-        level: usize,
-        between: &impl Fn(u32, u32) -> f32,
-    ) -> (u32, f32) {
-        self.farthest_by(element, level, between)
-    }
-
-    pub(crate) fn farthest_by(
-        &self,
-        element: u32,
-        level: usize,
-        metric: &impl Metric,
-    ) -> (u32, f32) {
+    pub(crate) fn farthest(&self, element: u32, level: usize, metric: &impl Metric) -> (u32, f32) {
         let links = self.at(element, level);
         links.map_or((0, 0.0), |links| links.farthest(element, metric))
     }

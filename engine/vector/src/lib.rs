@@ -166,7 +166,7 @@ impl VectorSet {
 
     /// Index and distance of an element's farthest link on a level.
     pub fn farthest_link(&self, number: u32, level: usize) -> (u32, f32) {
-        self.graph.farthest_by(number, level, &self.vectors)
+        self.graph.farthest(number, level, &self.vectors)
     }
 
     /// Adds an element, or changes its vector. `effort` is the number of candidates for its links. An existing
@@ -194,7 +194,7 @@ impl VectorSet {
         self.put(name, code, norm, attributes.map(Rc::from).or(kept));
         let m = self.shape.m;
         self.graph
-            .insert_by(level_of(name), m, effort.max(m), &self.vectors);
+            .insert(level_of(name), m, effort.max(m), &self.vectors);
         match old {
             None => Change::Added,
             Some(_) => Change::Changed,
@@ -253,7 +253,7 @@ impl VectorSet {
         let Some(number) = self.names.remove(name) else {
             return false;
         };
-        self.graph.remove_by(number, self.shape.m, &self.vectors);
+        self.graph.remove(number, self.shape.m, &self.vectors);
         self.vectors.swap_remove(number);
         if let Some(element) = self.elements.swap_remove(number) {
             self.forget_text(&element.attributes);
@@ -296,7 +296,8 @@ impl VectorSet {
     }
 
     /// The elements nearest to a vector of `dim` dimensions, nearest first.
-    pub fn search(&self, vector: &[f32], search: &Search<'_>) -> Vec<NearElement> {
+    #[cfg(test)]
+    pub(crate) fn search(&self, vector: &[f32], search: &Search<'_>) -> Vec<NearElement> {
         let mut searching = Searching::new(self, vector, *search);
         while searching.advance().is_some() {}
         let mut found = searching.into_found();

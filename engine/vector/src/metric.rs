@@ -55,23 +55,6 @@ pub trait Metric {
     }
 }
 
-/// Any function of two elements. No elements count as twins.
-impl<F: Fn(u32, u32) -> f32> Metric for F {
-    fn between(&self, a: u32, b: u32) -> f32 {
-        self(a, b)
-    }
-
-    fn are_twins(&self, _: u32, _: u32) -> bool {
-        false
-    }
-
-    fn measure(&self, from: u32, others: &mut [NearElement]) {
-        for other in others {
-            other.set_distance(self(from, other.element()));
-        }
-    }
-}
-
 impl Metric for Paged<Code> {
     #[inline]
     fn between(&self, a: u32, b: u32) -> f32 {

@@ -244,10 +244,6 @@ impl Files {
             .collect()
     }
 
-    pub(super) fn paths(&self) -> impl Iterator<Item = &str> {
-        self.names.keys().map(String::as_str)
-    }
-
     pub(super) fn has(&self, path: &str) -> bool {
         self.names.contains_key(path) || self.durable_names.contains_key(path)
     }

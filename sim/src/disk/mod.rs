@@ -14,7 +14,6 @@
 
 mod file;
 
-pub(crate) use file::Survival;
 use file::{Files, Inode};
 use serde::{Deserialize, Serialize};
 
@@ -187,11 +186,6 @@ impl Disk {
         self.files.visible_image()
     }
 
-    /// The paths of those files.
-    pub(crate) fn paths(&self) -> impl Iterator<Item = &str> {
-        self.files.paths()
-    }
-
     /// Whether this file exists, or may exist again after a power failure.
     pub(crate) fn has(&self, path: &str) -> bool {
         self.files.has(path)
@@ -310,11 +304,6 @@ impl Disk {
     /// The start of the request in progress.
     pub(crate) fn waiting_since(&self) -> Option<Micros> {
         self.queue.front().map(|&(.., since)| since)
-    }
-
-    /// Number of unanswered requests.
-    pub(crate) fn backlog(&self) -> usize {
-        self.queue.len() + self.appends.len()
     }
 
     /// The process was killed. The request in progress may be half done. The page cache remains, but clean pages may be

@@ -12,21 +12,6 @@ use reprise_engine::config::AppendFsync;
 use std::ops::Range;
 
 impl Node {
-    /// The node's state, for a failure report.
-    pub(crate) fn describe(&self) -> String {
-        format!(
-            "n{} wakes at {:?}, busy until {}, paused until {}, {} inputs, {} readable, {} disk requests, deadline {:?}",
-            self.id,
-            self.wake_at,
-            self.busy_until,
-            self.paused_until,
-            self.inbox.len(),
-            self.readable.len(),
-            self.disk.backlog(),
-            self.deadline,
-        )
-    }
-
     /// The time that its last turn took, which began at `start`.
     pub(crate) fn last_turn(&self, start: Micros) -> Range<Micros> {
         start..self.busy_until.max(start)

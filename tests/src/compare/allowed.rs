@@ -8,6 +8,7 @@ pub(crate) struct Allowed {
     /// The command's name, lower case (`config|get`); `*` for all.
     pub command: &'static str,
     /// The reason.
+    #[expect(dead_code, reason = "it is for the reader")]
     pub why: &'static str,
     /// Recognises the difference.
     pub is: fn(args: &[Vec<u8>], subject: &Value, oracle: &Value) -> bool,

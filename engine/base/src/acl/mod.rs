@@ -36,7 +36,6 @@ use alloc::vec::Vec;
 
 pub use catalogue::{Bits, Catalogue, Category, Row};
 pub use databases::DatabaseUse;
-pub(crate) use databases::Databases;
 pub use declared::{Edits, PASSWORD_CONFLICT, has_other_passwords};
 pub use key_rights::{KeyRights, LimitedUser};
 pub use log::{Context, Entry, Log, Reason};
@@ -160,11 +159,6 @@ impl Acl {
     pub fn wants_authentication(&self) -> bool {
         let default = self.user(UserId::DEFAULT);
         default.is_none_or(|user| !user.needs_no_password() || !user.is_enabled())
-    }
-
-    /// Whether a user has all permissions.
-    pub(crate) fn is_all_powerful(&self, id: UserId) -> bool {
-        self.user(id).is_some_and(User::is_all_powerful)
     }
 
     /// Whether new connections become `default` without a password; protected mode then refuses remote clients.

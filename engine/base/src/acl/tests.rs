@@ -78,7 +78,7 @@ fn new_users_have_no_permissions_and_default_has_all() {
         line(&acl, "default"),
         "on nopass sanitize-payload ~* &* +@all"
     );
-    assert!(acl.is_all_powerful(UserId::DEFAULT) && !acl.wants_authentication());
+    assert!(acl.user(UserId::DEFAULT).unwrap().is_all_powerful() && !acl.wants_authentication());
     assert_eq!(ask(&acl, "u", "get k", &[(1, READ)]), Err(Denied::Command));
     assert_eq!(ask(&acl, "default", "get k", &[(1, READ)]), Ok(()));
 }

@@ -16,7 +16,6 @@ use crate::rdb::{self, Encoder, Value, kind, lzf};
 
 const END: u64 = 0;
 const UNSIGNED: u64 = 2;
-const FLOAT: u64 = 3;
 const DOUBLE: u64 = 4;
 const STRING: u64 = 5;
 
@@ -124,12 +123,6 @@ impl FieldWriter<'_> {
     pub fn unsigned(&mut self, number: u64) {
         self.tag(UNSIGNED);
         self.encoder.length(number);
-    }
-
-    /// Writes a float.
-    pub(crate) fn float(&mut self, number: f32) {
-        self.tag(FLOAT);
-        self.raw(&number.to_le_bytes());
     }
 
     /// Writes a double.
@@ -245,12 +238,6 @@ impl FieldReader<'_, '_> {
     pub fn unsigned(&mut self) -> ReadResult<u64> {
         self.tag(UNSIGNED)?;
         self.reader.length()
-    }
-
-    /// Reads a float.
-    pub(crate) fn float(&mut self) -> ReadResult<f32> {
-        self.tag(FLOAT)?;
-        self.reader.array().map(f32::from_le_bytes)
     }
 
     /// Reads a double.

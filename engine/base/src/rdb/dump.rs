@@ -291,10 +291,6 @@ fn take_up_to<'a>(rest: &mut &'a [u8], bytes: usize) -> &'a [u8] {
 }
 
 /// Checks the footer and returns the payload without it.
-pub(crate) fn verify(payload: &[u8]) -> Result<&[u8], DumpError> {
-    verified(payload).map(|(body, _)| body)
-}
-
 fn verified(payload: &[u8]) -> Result<(&[u8], Origin), DumpError> {
     without_footer(payload).and_then(|found| match found.0 {
         [] => Err(DumpError::Footer),

@@ -343,7 +343,8 @@ impl Encoder {
     }
 
     /// Number of bytes written so far, including those already taken.
-    pub fn written(&self) -> u64 {
+    #[cfg(test)]
+    pub(crate) fn written(&self) -> u64 {
         self.taken + self.out.len() as u64
     }
 

@@ -69,12 +69,6 @@ impl Partial {
         }
     }
 
-    /// Whether nothing of a multibulk request has been decoded.
-    #[inline]
-    pub fn is_at_start(&self) -> bool {
-        self.missing == 0
-    }
-
     /// See [`Partial::waiting`].
     pub(crate) fn searched(&self) -> usize {
         self.at as usize

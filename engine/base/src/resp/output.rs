@@ -231,13 +231,6 @@ impl Output {
         }
     }
 
-    /// Frees the buffer of an idle connection.
-    pub(crate) fn shrink(&mut self) {
-        if self.tail.is_empty() {
-            self.tail = Vec::new();
-        }
-    }
-
     /// Discards unsent output from `position` on (`CLIENT REPLY OFF`).
     pub fn truncate(&mut self, position: u64) {
         let mut excess = self.written_now().saturating_sub(position.max(self.sent)) as usize;

@@ -28,3 +28,4 @@ mod voters;
 mod world;
 
 use super::*;
+use reprise_base::ConnId;

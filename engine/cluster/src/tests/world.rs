@@ -11,7 +11,7 @@ use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use reprise_base::DiskRequest;
+use reprise_base::{ConnId, DiskRequest};
 
 pub(crate) const TIMEOUT: u64 = 2000;
 const MS: u64 = 1000;

@@ -196,14 +196,6 @@ impl Watches {
         self.tracking.touch_all();
     }
 
-    /// The watched keys of a database.
-    pub(crate) fn in_database(&self, db: usize) -> Vec<Vec<u8>> {
-        self.keys
-            .range((db, Vec::new())..(db + 1, Vec::new()))
-            .map(|((_, key), _)| key.clone())
-            .collect()
-    }
-
     /// Number of watched keys.
     pub fn len(&self) -> usize {
         self.keys.len()

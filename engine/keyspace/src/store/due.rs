@@ -20,13 +20,6 @@ impl Store {
             .min()
     }
 
-    /// The key of `db` that expired first before `now_ms`, with its place.
-    pub fn due(&self, db: usize, now_ms: u64) -> Option<(Vec<u8>, Place)> {
-        let (deadline, hash) = self.databases[db].deadlines.first()?;
-        let place = self.expiring(db, deadline, hash)?;
-        (deadline < now_ms).then(|| (self.entry(db, place).key().to_vec(), place))
-    }
-
     /// The place of the key for an entry of the expiry index.
     fn expiring(&self, db: usize, deadline: u64, hash: u64) -> Option<Place> {
         self.databases[db].table.find_by(hash, |entry| {

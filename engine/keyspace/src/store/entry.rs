@@ -141,7 +141,8 @@ const _: () = assert!(
 
 impl Entry {
     /// Allocates an entry.
-    pub fn new(key: &[u8], value: Value<'_>, deadline: Option<u64>, access: u32) -> Entry {
+    #[cfg(test)]
+    pub(crate) fn new(key: &[u8], value: Value<'_>, deadline: Option<u64>, access: u32) -> Entry {
         let content = Content::new(value, INLINE_MAX);
         Entry::with_flags(key, content, deadline, access, 0, allocate)
     }

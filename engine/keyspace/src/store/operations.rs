@@ -655,14 +655,6 @@ impl Store {
         self.garbage.add_entry(entry);
     }
 
-    /// Deletes a key if it exists.
-    pub fn forget(&mut self, db: usize, key: &[u8]) {
-        let key = self.hasher.key(key);
-        if let Some(place) = self.find(db, key) {
-            self.delete(db, key, place);
-        }
-    }
-
     /// Removes the entry at a place, given the key's hash.
     pub(super) fn take(&mut self, db: usize, hash: u64, place: Place) -> Entry {
         self.before_write(db, hash, place, Write::Remove);

@@ -1,7 +1,7 @@
 //! Scenarios for known failures of replication.
 
 use super::world::{SECOND, World, settings};
-use crate::{Background, ReplconfReply, Settings};
+use crate::{ReplconfReply, Settings};
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -388,21 +388,6 @@ fn replicas_cannot_join_a_streamed_snapshot() {
     world.run(3, usize::MAX);
     assert_eq!(world.nodes[0].snapshots, 2);
     world.assert_same(&[0, 1, 2]);
-}
-
-#[test]
-fn other_background_work_delays_the_snapshot() {
-    for work in [Background::Save, Background::Other] {
-        let mut world = World::new(2, settings());
-        world.background(0, work);
-        world.follow(1, 0);
-        world.run(3, usize::MAX);
-        assert_eq!(world.nodes[0].snapshots, 0);
-        world.background(0, Background::Idle);
-        world.run(2, usize::MAX);
-        world.assert_same(&[0, 1]);
-        assert!(world.nodes[1].repl.link_up());
-    }
 }
 
 #[test]

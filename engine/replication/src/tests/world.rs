@@ -1,9 +1,7 @@
 //! A simulated network of minimal servers: replication plus a hash as data set, byte streams as connections, and a
 //! virtual clock. A ledger records the bytes and the state of every (replid, offset).
 
-use crate::{
-    Action, Background, RdbInfo, ReplconfReply, Replication, Settings, SyncReply, SyncRequest,
-};
+use crate::{Action, RdbInfo, ReplconfReply, Replication, Settings, SyncReply, SyncRequest};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -761,12 +759,6 @@ impl World {
             node.repl.snapshot_ended(self.now, &mut node.journal, false);
             self.drain(n);
         }
-    }
-
-    pub(crate) fn background(&mut self, n: usize, work: Background) {
-        let node = &mut self.nodes[n];
-        node.repl.background(self.now, &mut node.journal, work);
-        self.drain(n);
     }
 
     // ── Checks ──────────────────────────────────────────────────────────────────────────────────

@@ -257,7 +257,7 @@ impl State {
             && (number as usize) < self.graph.len()
         {
             let metric = Numbered::new(self.options.space, &self.vectors);
-            self.graph.remove_by(number, hnsw.links(), &metric);
+            self.graph.remove(number, hnsw.links(), &metric);
             number = self.fill(number, self.graph.len() as u32);
         }
         let last = self.fill(number, self.vectors.len() as u32 - 1);
@@ -284,7 +284,7 @@ impl State {
         let fingerprint = (self.vectors.at(self.graph.len() as u32)).fingerprint(space.size());
         let level = (u64::MAX / fingerprint.max(1)).ilog(links as u64) as usize;
         let metric = Numbered::new(space, &self.vectors);
-        (self.graph).insert_by(level.min(MAX_LEVEL), links, hnsw.linking_effort(), &metric);
+        (self.graph).insert(level.min(MAX_LEVEL), links, hnsw.linking_effort(), &metric);
         1 + metric.units()
     }
 

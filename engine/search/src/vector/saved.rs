@@ -288,7 +288,7 @@ async fn restore(
     // From the end, so that no gap gets another number.
     for gap in gaps.into_iter().rev() {
         let metric = WithGaps(Numbered::new(space, &new.vectors), &new.vectors);
-        new.graph.remove_by(gap, links, &metric);
+        new.graph.remove(gap, links, &metric);
         pace.spend(LOOKUP + metric.0.units()).await;
         new.vectors.swap_remove(gap);
     }

@@ -12,7 +12,6 @@ use super::server_state::Server;
 use crate::acl::Catalogue;
 pub(crate) use crate::data::context::DataHandler;
 pub use crate::data::error::Outcome;
-pub(crate) use crate::data::keys::ParsedKeys;
 use crate::registry::CATEGORIES;
 pub use doc::Doc;
 pub use reprise_keyspace::command_spec::*;
@@ -251,6 +250,7 @@ impl Command {
     }
 
     /// The subcommand's own name, or the command's name.
+    #[cfg(test)]
     pub(crate) fn last_name(&self) -> &'static str {
         self.name.rsplit('|').next().unwrap_or(self.name)
     }
@@ -334,10 +334,6 @@ impl Known {
                 || self.command.name.as_bytes().eq_ignore_ascii_case(name))
     }
 }
-
-/// The name that was looked up last, and its command: many requests use the command of the one before.
-#[derive(Debug, Default)]
-pub(crate) struct Recent(Option<(Name, usize, &'static Command)>);
 
 /// Finds commands by name, and numbers them for statistics.
 #[derive(Debug)]
@@ -425,26 +421,6 @@ impl Index {
             }
             at = (at + 1) % Name::PLACES;
         }
-    }
-
-    /// Like [`Index::find`], but quicker if it is the same name as before.
-    #[inline]
-    pub(crate) fn find_again(
-        &self,
-        name: &[u8],
-        recent: &mut Recent,
-    ) -> Option<(usize, &'static Command)> {
-        let wanted = Name::of(name);
-        if let Some((last, number, command)) = recent.0
-            && last == wanted
-        {
-            return Some((number, command));
-        }
-        let (number, command) = self.find(name)?;
-        if name.len() <= Name::WHOLE {
-            recent.0 = Some((wanted, number, command));
-        }
-        Some((number, command))
     }
 
     /// The commands and categories that ACL rules can name.

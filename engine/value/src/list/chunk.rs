@@ -149,12 +149,6 @@ impl Chunk {
         self.buf.capacity()
     }
 
-    /// The element at `index`, which must exist.
-    #[inline]
-    pub fn get(&self, index: usize) -> Entry<'_> {
-        decode(&self.buf, self.offset(index)).0
-    }
-
     /// All elements.
     #[inline]
     pub fn iter(&self) -> Iter<'_> {
@@ -311,13 +305,6 @@ impl Chunk {
             start: 0,
             count,
         }
-    }
-
-    /// Appends all elements of another chunk.
-    pub fn append(&mut self, other: &Chunk) {
-        let at = self.insert_gap(self.buf.len(), other.entries().len());
-        self.buf[at..].copy_from_slice(other.entries());
-        self.count += other.count;
     }
 
     /// Frees unused capacity.

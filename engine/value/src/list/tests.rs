@@ -216,12 +216,6 @@ proptest! {
             for i in 0..model.len() + 2 {
                 prop_assert_eq!(list.get(i, |e| e.text().to_vec()), model.get(i).cloned());
             }
-            for text in ["3", "", "x"] {
-                let front = model.iter().position(|t| t == text.as_bytes());
-                let back = model.iter().rev().position(|t| t == text.as_bytes());
-                prop_assert_eq!(list.find(text.as_bytes(), End::Front), front);
-                prop_assert_eq!(list.find(text.as_bytes(), End::Back), back);
-            }
         }
         for (mut list, _) in snapshots {
             let mut steps = 0;

@@ -108,15 +108,6 @@ impl Entries {
         self.blocks.iter_after(id)
     }
 
-    /// The id for an entry added at this time with `*`; `None` if the greatest id is used up.
-    pub(crate) fn next_id(&self, now_ms: u64) -> Option<StreamId> {
-        if now_ms > self.last_id.ms {
-            Some(StreamId::new(now_ms, 0))
-        } else {
-            self.last_id.next()
-        }
-    }
-
     /// Appends an entry. Its id must be greater than [`Entries::last_id`].
     pub fn append(&mut self, id: StreamId, pairs: &[&[u8]], limits: &Limits) {
         let bytes: usize = pairs.iter().map(|text| text.len()).sum();

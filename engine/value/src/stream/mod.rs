@@ -89,11 +89,6 @@ impl Stream {
         groups.edit(name, |group| change(entries, group))
     }
 
-    /// Whether some group has not read this entry yet, or has not acknowledged it.
-    pub(crate) fn is_needed(&self, id: StreamId) -> bool {
-        self.groups.iter().any(|(_, group)| group.needs(id))
-    }
-
     /// Which groups have each of these entries pending.
     pub fn holders(&self, ids: &[StreamId]) -> BTreeMap<StreamId, Vec<Name>> {
         let mut ids = ids.to_vec();

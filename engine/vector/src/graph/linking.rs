@@ -13,19 +13,9 @@ use crate::search::{Best, Exploration};
 
 impl Graph {
     /// Adds an element, whose number is that of the elements so far. `m`: how many links it gets on each level;
-    /// `effort`: among how many near elements they are chosen. No elements count as twins.
-    pub fn insert(
-        &mut self,
-        level: usize,
-        m: usize,
-        effort: usize,
-        between: &impl Fn(u32, u32) -> f32,
-    ) {
-        self.insert_by(level, m, effort, between);
-    }
-
-    /// Like [`Graph::insert`]. An element that finds a twin stays on level 0.
-    pub fn insert_by(&mut self, level: usize, m: usize, effort: usize, metric: &impl Metric) {
+    /// `effort`: among how many near elements they are chosen.
+    /// An element that finds a twin stays on level 0.
+    pub fn insert(&mut self, level: usize, m: usize, effort: usize, metric: &impl Metric) {
         let new = self.len() as u32;
         self.push(Links::default(), Vec::new());
         self.connect(new, level, m, effort, metric);
@@ -119,7 +109,7 @@ impl Graph {
     ) {
         let (other, distance) = (found.element(), found.distance());
         if !self.has_room(other, level, m) {
-            let farthest = self.farthest_by(other, level, metric);
+            let farthest = self.farthest(other, level, metric);
             self.edit(other, level, |links| links.farthest = farthest);
             let given_up = self.links(other, level)[farthest.0 as usize];
             // An element with few links keeps them, or searches would not find it.
@@ -158,14 +148,9 @@ impl Graph {
         }
     }
 
-    /// Removes an element, links those around it with each other, and gives its number to the last element. No elements
-    /// count as twins.
-    pub fn remove(&mut self, element: u32, m: usize, between: &impl Fn(u32, u32) -> f32) {
-        self.remove_by(element, m, between);
-    }
-
-    /// Like [`Graph::remove`]. A twin takes over the element's levels and links.
-    pub fn remove_by(&mut self, element: u32, m: usize, metric: &impl Metric) {
+    /// Removes an element, links those around it with each other, and gives its number to the last element.
+    /// A twin takes over the element's levels and links.
+    pub fn remove(&mut self, element: u32, m: usize, metric: &impl Metric) {
         let (top, was_entry) = (self.level(element), self.entry() == element);
         let heir = self.linked_twin(element, metric);
         let neighbour = heir.or(self.links(element, 0).first().copied());

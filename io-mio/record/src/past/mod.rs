@@ -209,7 +209,8 @@ impl Past {
     ///
     /// # Errors
     /// That file cannot be read.
-    pub fn last(&self) -> Result<EventId, Error> {
+    #[cfg(test)]
+    pub(crate) fn last(&self) -> Result<EventId, Error> {
         Ok(self.id(self.end_of(self.spans.len() - 1)?))
     }
 

@@ -38,18 +38,14 @@ impl State<'_> {
     }
 
     /// Whether there is such a key.
-    pub fn exists(&self) -> bool {
+    #[cfg(test)]
+    pub(crate) fn exists(&self) -> bool {
         self.kind().is_some()
     }
 
     /// What TYPE replies.
     pub fn kind(&self) -> Option<&'static str> {
         Some(self.engine.entry(self.key.db, self.key.name)?.type_name())
-    }
-
-    /// When the key expires, in Unix milliseconds.
-    pub(crate) fn deadline_ms(&self) -> Option<u64> {
-        self.engine.entry(self.key.db, self.key.name)?.deadline()
     }
 
     /// Checks that memory is left for some copies of its value, such as a [dump](State::dump) or a reply needs.

@@ -89,12 +89,6 @@ fn fetch_values(entries: &[EntryRef<'_>]) {
 }
 
 impl Table {
-    /// Prefetches the home bucket for a hash. Its segment should already be cached.
-    #[inline(always)]
-    fn prefetch_bucket(&self, hash: u64) {
-        self.probe(self.locate(hash)).prefetch_bucket();
-    }
-
     /// Begins the search for a hash, at its home bucket.
     #[inline(always)]
     fn probe(&self, located: Located) -> Probe<'_> {
