@@ -1,6 +1,6 @@
 //! CONFIG: read, change and save the configuration.
 
-pub(crate) mod reload;
+mod reload;
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -21,13 +21,13 @@ use crate::face::{ConnId, Effect, LogLevel, Refusal};
 use crate::features::acl::permission::AllSessions;
 use crate::features::memory::evict;
 use crate::features::memory::evict::{Eviction, MemoryUse};
+use crate::replication::Replication;
+use reload::Plan;
 
 /// `CONFIG GET pattern [pattern …]`. <https://redis.io/commands/config-get/>
 pub(crate) fn get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let state = &mut *s.state;
-    // The primary can change without CONFIG SET, so take its address from the replication state.
-    let primary = state.replication.primary();
-    state.config.replicaof = ReplicaOf(primary.map(|(host, port)| (host.into(), port)));
+    update_replicaof(&mut state.config, &state.replication);
     let found = state.config.get(&args[2..]);
     let out = &mut s.session.out;
     out.map(found.len());
@@ -227,6 +227,50 @@ pub(crate) fn reconfigured(state: &mut ServerState, refused: Option<Refusal>) {
         let text = String::from_utf8_lossy(&error.reply()).replace("ERR CONFIG SET", "Reloading");
         state.log(LogLevel::Warning, text);
     }
+}
+
+/// Gives the `edited` directives their values in `fresh`, and reads certificates again. Returns the directives that
+/// cannot be changed now.
+pub(crate) fn reload(
+    state: &mut ServerState,
+    fresh: &Config,
+    edited: &[&Directive],
+) -> Vec<&'static str> {
+    update_replicaof(&mut state.config, &state.replication);
+    let (config, pending) = (&state.config, &mut state.pending);
+    let Plan { groups, refused } = reload::plan(config, state.conditions, pending, fresh, edited);
+    state.config.is_everysec_chosen |= fresh.is_everysec_chosen;
+    state.config.included.clone_from(&fresh.included);
+    // Certificate files may have new contents under the same names.
+    if !state.config.tls_cert_file.is_empty() && !groups.contains_key("tls") {
+        let before = Box::new(state.config.clone());
+        apply_changes(state, None, Vec::from(["tls-cert-file"]), Some(before));
+    } else if groups.is_empty() {
+        // The runtime expects an answer even if nothing changes.
+        let names = Vec::new();
+        state
+            .pending
+            .outbox
+            .push_back(Effect::Reconfigured { names });
+        state.pending.config_changes.push_back(PendingConfigChange {
+            conn: None,
+            names: Vec::new(),
+            before: None,
+            answered: None,
+        });
+    }
+    for names in groups.into_values() {
+        let before = Box::new(state.config.clone());
+        state.config.restore(fresh, &names);
+        apply_changes(state, None, names, Some(before));
+    }
+    refused
+}
+
+/// Takes `replicaof` from the replication state, since the primary can change without CONFIG SET.
+fn update_replicaof(config: &mut Config, replication: &Replication) {
+    let primary = replication.primary();
+    config.replicaof = ReplicaOf(primary.map(|(host, port)| (host.into(), port)));
 }
 
 /// Applies changed directives, here and in the runtime. The caller applies `requirepass` to the users.

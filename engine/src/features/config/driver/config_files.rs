@@ -8,7 +8,7 @@ use crate::config::{Config, Directive};
 use crate::engine::Engine;
 use crate::executor::state::requests::PendingConfigChange;
 use crate::face::LogLevel;
-use crate::features::config::commands::reload::reload;
+use crate::features::config::commands::reload;
 
 /// The unedited versions of the configuration.
 #[derive(Debug)]
