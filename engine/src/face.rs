@@ -25,7 +25,7 @@ type Name = &'static str;
 pub enum Input {
     /// A peer connected to one of our listeners.
     Accepted {
-        /// Its ID from now on.
+        /// The connection's ID from now on.
         conn: ConnId,
         /// The listener that accepted it.
         listener: Listener,
@@ -36,7 +36,7 @@ pub enum Input {
     },
     /// The client that was accepted just before has proved its identity with a certificate.
     Certificate {
-        /// Its connection.
+        /// The client's connection.
         conn: ConnId,
         /// Whom the certificate names.
         names: CertificateNames,
@@ -94,7 +94,7 @@ pub enum Input {
     Threads(ThreadsReport),
     /// A program of [`Effect::Program`] has started or ended.
     Program {
-        /// Its number.
+        /// The program's number.
         id: u64,
         /// What has happened.
         event: ProgramEvent,
@@ -103,7 +103,7 @@ pub enum Input {
     Took {
         /// What was slow.
         work: Work,
-        /// Its duration in microseconds.
+        /// The duration in microseconds.
         micros: u64,
     },
     /// A measurement or a promise of the runtime. The engine only stores it, and does not read the time.
@@ -240,7 +240,7 @@ pub struct RecordingReport {
 pub enum Checkpoint {
     /// The next bytes of the snapshot, perhaps none.
     Part(Bytes),
-    /// Its last bytes.
+    /// The checkpoint's last bytes.
     Last(Bytes),
     /// There is none any more: the data was replaced, or the server shuts down.
     Aborted,
@@ -303,7 +303,7 @@ pub enum Effect {
     },
     /// Write a log line.
     Log {
-        /// Its level.
+        /// The line's level.
         level: LogLevel,
         /// The text, without time, process ID and role.
         text: String,
@@ -343,7 +343,7 @@ pub enum Effect {
 pub enum Status {
     /// The data is loaded; a replica still has to synchronise.
     Ready {
-        /// Whether it is a replica.
+        /// Whether the server is a replica.
         replica: bool,
     },
     /// Shutting down.

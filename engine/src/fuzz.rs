@@ -184,7 +184,7 @@ pub fn rdb(data: &[u8]) {
     let _ = rdb::lzf::decompress(data, data.len() * 4);
 }
 
-/// Verifies and decodes a payload as RESTORE does, so many bytes at a time.
+/// Verifies and decodes a payload as RESTORE does, `step` bytes at a time.
 fn unpack(payload: &[u8], step: usize) -> Result<(), DumpError> {
     let mut unpacking = Unpacking::new(payload, TYPES)?;
     while !unpacking.verify(step)? {}

@@ -24,11 +24,11 @@ pub struct ReplicaProbe {
     pub shows_link_up: bool,
     /// Some database has a key.
     pub has_keys: bool,
-    /// It has an append-only file or save points.
+    /// The replica has an append-only file or save points.
     pub keeps_files: bool,
-    /// Its files begin with a snapshot, and not with commands.
+    /// The replica's files begin with a snapshot, and not with commands.
     pub saves_snapshots: bool,
-    /// It has `repl-diskless-load flush-before-load`.
+    /// The replica has `repl-diskless-load flush-before-load`.
     pub may_flush_first: bool,
     /// Only `REPLICAOF` changes its primary: it is in no cluster and in no group.
     pub follows_by_order: bool,
@@ -37,9 +37,9 @@ pub struct ReplicaProbe {
 /// A node's role and replication state. Cheap to get.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Standing {
-    /// Its files are still being loaded, so its data is incomplete.
+    /// The node's files are still being loaded, so its data is incomplete.
     pub loading: bool,
-    /// It is a primary.
+    /// The node is a primary.
     pub primary: bool,
     /// The replication id of its data.
     pub replid: [u8; 40],
@@ -89,11 +89,11 @@ pub struct DumpedKey {
 /// A node's view of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClusterProbe {
-    /// Its node ID.
+    /// The node's node ID.
     pub my_id: String,
     /// The latest epoch that it knows.
     pub current_epoch: u64,
-    /// Its own config epoch, also as a replica.
+    /// The node's own config epoch, also as a replica.
     pub config_epoch: u64,
     /// The epoch of its last vote.
     pub last_vote_epoch: u64,
@@ -112,7 +112,7 @@ pub struct ClusterProbe {
 pub struct MemberProbe {
     /// The member's node ID.
     pub id: String,
-    /// Its config epoch.
+    /// The node's config epoch.
     pub config_epoch: u64,
     /// The ID of its primary, if it is a replica.
     pub follows: Option<String>,
@@ -202,7 +202,7 @@ impl Engine {
         }
     }
 
-    /// Its state as a replica.
+    /// The node's state as a replica.
     pub fn replica_probe(&self) -> ReplicaProbe {
         let (config, replication) = (&self.state.config, &self.state.replication);
         ReplicaProbe {
@@ -224,12 +224,12 @@ impl Engine {
             )
     }
 
-    /// Its part in a group.
+    /// The node's part in a group.
     pub fn group_probe(&self, now: Now) -> Option<GroupProbe> {
         self.state.replication.group().probe(now)
     }
 
-    /// Its group, as `GROUP STATUS` shows it.
+    /// The node's group, as `GROUP STATUS` shows it.
     pub fn group_view(&self, now: Now) -> GroupView {
         self.state.replication.group().view(now)
     }
@@ -324,7 +324,7 @@ impl Engine {
         members.collect()
     }
 
-    /// Its view of the cluster, in cluster mode.
+    /// The node's view of the cluster, in cluster mode.
     pub fn cluster_probe(&self) -> Option<ClusterProbe> {
         let cluster = self.state.cluster.as_ref()?;
         let nodes = cluster.nodes();

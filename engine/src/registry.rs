@@ -54,7 +54,7 @@ pub(crate) const COMMANDS: &[(&Module, &ModuleCommand)] = &of_all_modules!(comma
 /// The types of all modules.
 pub const MODULE_TYPES: &[(&Module, &ModuleType)] = &of_all_modules!(types);
 
-/// The same for decoders.
+/// The types of all modules, as decoders need them.
 pub const TYPES: Types = &{
     let mut all: [&TypeInfo; MODULE_TYPES.len()] = [MODULE_TYPES[0].1.info; _];
     let mut at = 0;

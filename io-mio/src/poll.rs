@@ -64,8 +64,9 @@ const MOST_LISTENERS: usize = 61;
 const ARENA: usize = 256 * 1024;
 /// Maximum number of bytes written to one connection in a turn: the kernel takes some 0.1 ms to copy them.
 const WRITE: usize = 128 * 1024;
-/// As many again are written if it has got new output meanwhile, such as the replies after a long one. For each further
-/// turn with new output, so many more: a replica or a subscriber must not fall behind because of the limit.
+/// A connection gets another `WRITE` if it has got new output meanwhile, such as the replies after a long one. For each
+/// further turn with new output, it gets this many more bytes: a replica or a subscriber must not fall behind because of the
+/// limit.
 const WRITE_TO_CATCH_UP: usize = 32 * WRITE;
 /// Maximum number of slices in one write.
 const SLICES: usize = 64;

@@ -11,7 +11,7 @@ pub enum Moment {
     Serving,
     /// The member stands for election.
     Candidacy,
-    /// It shows that it has promised the term of another member.
+    /// The member shows that it has promised the term of another member.
     Vote,
     /// The member takes office.
     Election,
@@ -47,7 +47,7 @@ pub enum Blow {
     Shutdown,
     /// The node's process is paused.
     Pause,
-    /// Its machine is suspended.
+    /// The node's machine is suspended.
     Suspension,
     /// The node is cut off from the other servers, but not from clients.
     Isolation,

@@ -50,7 +50,7 @@ pub enum Kind {
     Shards,
     /// A group in a short world: see `elections`.
     Elections,
-    /// The same for a cluster whose shards are groups.
+    /// Like `Elections`, for a cluster whose shards are groups.
     ShardElections,
     /// One server at full load: see `full_load`.
     FullLoad,

@@ -79,13 +79,13 @@ pub fn plan(seed: u64) -> Plan {
     with_migrations(seed, keeper, nodes, rng)
 }
 
-/// The same for so many nodes with `group-shards`.
+/// Like `plan`, for `nodes` nodes with `group-shards`.
 pub(crate) fn with_group_shards(seed: u64, nodes: u16) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Resharding);
     with_migrations(seed, Keeper::GroupShards, nodes, rng)
 }
 
-/// A cluster of so many nodes with `group-shards`, which moves no slots by itself. Its faults are still to be replaced.
+/// A cluster of `nodes` nodes with `group-shards`, which moves no slots by itself. Its faults are still to be replaced.
 pub(crate) fn with_still_slots(seed: u64, nodes: u16) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Resharding);
     still_cluster(seed, Keeper::GroupShards, nodes, rng)

@@ -20,7 +20,7 @@ const PARSED: usize = 10;
 enum Operation {
     Arithmetic(fn(LongDouble, LongDouble) -> LongDouble, Option<LongDouble>),
     Bitwise(fn(i64, i64) -> i64, Option<i64>),
-    /// Of all elements, or of those that have this value.
+    /// Counts all elements, or those that have this value.
     Count(Option<Box<[u8]>>, i64),
 }
 

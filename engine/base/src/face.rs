@@ -117,14 +117,14 @@ pub enum ProgramRequest {
     /// Start it without a shell; answered by [`ProgramEvent::Started`] and [`ProgramEvent::Ended`], or by the latter
     /// alone.
     Run {
-        /// Its number.
+        /// The program's number.
         id: u64,
         /// The path, then the arguments.
         words: Vec<String>,
     },
     /// Kill it. [`ProgramEvent::Ended`] follows as usual.
     Kill {
-        /// Its number.
+        /// The program's number.
         id: u64,
     },
 }
@@ -132,14 +132,14 @@ pub enum ProgramRequest {
 /// What has happened to a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ProgramEvent {
-    /// It is running.
+    /// The program is running.
     Started {
-        /// Its process ID.
+        /// The program's process ID.
         process_id: u32,
     },
-    /// It has ended, or could not be started (code 2).
+    /// The program has ended, or could not be started (code 2).
     Ended {
-        /// Its exit code; 0 if a signal has ended it.
+        /// The program's exit code; 0 if a signal has ended it.
         code: i32,
         /// The signal; 0 if there was none.
         signal: i32,
@@ -151,7 +151,7 @@ pub enum ProgramEvent {
 pub struct TurnReport {
     /// The number of turns.
     pub count: u64,
-    /// Their total time.
+    /// The total time of the turns.
     pub total_us: u64,
     /// Time spent on requests.
     pub requests_us: u64,
@@ -206,9 +206,9 @@ impl FileId {
     /// nodes.conf.lock.
     pub const NODES_LOCK: FileId = FileId(0x2_0004);
 
-    /// Whether it is a file of configuration, or the lock `NAME.lock` of one. Where such a file cannot be replaced, a
-    /// runtime may carry out the requests from [`OpenMode::Create`] to [`DiskRequest::Rename`] by overwriting it, and
-    /// lock the file itself. No other file may be overwritten.
+    /// Whether this is a file of configuration, or the lock `NAME.lock` of one. Where such a file cannot be replaced, a
+    /// runtime may carry out the requests from [`OpenMode::Create`] to [`DiskRequest::Rename`] by overwriting it, and lock
+    /// the file itself. No other file may be overwritten.
     pub fn is_configuration(self) -> bool {
         [Self::CONFIG, Self::USERS, Self::NODES, Self::NODES_LOCK].contains(&self)
     }
@@ -344,7 +344,7 @@ pub enum DiskReply {
     Done,
     /// The file is open.
     Opened {
-        /// Its length in bytes.
+        /// The file's length in bytes.
         len: u64,
     },
     /// The bytes that were read.

@@ -15,7 +15,7 @@ pub struct Described {
     pub meaning: &'static str,
     /// The values that it takes, in Markdown; empty if `meaning` says it.
     pub accepted: String,
-    /// Its default as a configuration file has it, one line each.
+    /// The directive's default as a configuration file has it, one line each.
     pub default: Vec<String>,
     /// Whether `enable-protected-configs` guards it.
     pub is_protected: bool,

@@ -124,7 +124,7 @@ impl Directive {
         }
     }
 
-    /// Whether its value is a secret that must not appear in logs or MONITOR.
+    /// Whether the directive's value is a secret that must not appear in logs or MONITOR.
     pub fn is_sensitive(&self) -> bool {
         self.traits & SENSITIVE != 0
     }

@@ -72,7 +72,7 @@ mod tests {
             assert_eq!(config.get(&[pattern])[0].1, b"3072");
         }
         assert!(rewritten(&config).starts_with("maxmemory 75%\n"));
-        // The same bytes, but they no longer follow the available memory.
+        // The limit keeps its bytes, but no longer follows the available memory.
         assert_eq!(set(&mut config, "3072").unwrap(), ["maxmemory"]);
         config.set_available_memory(1 << 30);
         assert!(rewritten(&config).starts_with("maxmemory 3kb\n"));

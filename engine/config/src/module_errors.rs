@@ -36,14 +36,15 @@ impl Directive {
         format!("Value for `{name}` must be in the range [{min}, {max}]").into()
     }
 
-    /// Why its value does not go with that of another directive.
+    /// Why the directive's value does not go with that of another directive.
     pub(crate) fn conflict(&self, config: &Config) -> Option<Reason> {
         let is_cuckoo = matches!(self.name, "cf-bucket-size" | "cf-initial-size");
         let is_too_small = config.cf_initial_size < 2 * u64::from(config.cf_bucket_size);
         (is_cuckoo && is_too_small).then(|| self.out_of_range(config))
     }
 
-    /// The same for CONFIG SET. Files may have any value in the range for arrays, as they always could.
+    /// Why CONFIG SET refuses the value because of another directive's. Files may have any value in the range for arrays, as
+    /// they always could.
     pub(crate) fn conflict_when_set(&self, config: &Config) -> Option<Reason> {
         let (kmin, kmax) = (config.array_sparse_kmin, config.array_sparse_kmax);
         let are_crossed = kmax > 0 && kmin >= kmax;

@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 #[derive(Serialize, Deserialize)]
 struct Portable {
-    /// Those that differ from their defaults, and `appendfsync` if its default was chosen.
+    /// The directives that differ from their defaults, and `appendfsync` if its default was chosen.
     directives: Vec<(String, Vec<u8>)>,
     config_file: String,
     skip_checksums: bool,

@@ -71,7 +71,7 @@ impl Subject {
         }
     }
 
-    /// Whether it is what a sentinel learns of a group, and no setting.
+    /// Whether the subject is what a sentinel learns of a group, and no setting.
     pub fn is_group_state(&self) -> bool {
         matches!(
             self.option.as_slice(),

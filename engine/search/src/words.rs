@@ -42,7 +42,7 @@ impl<'a> Words<'a> {
         parse_f64(self.value(option)?).ok_or_else(|| bad_arguments(option, NOT_CONVERTED))
     }
 
-    /// A count, and so many words.
+    /// A count, and that many words.
     pub(crate) fn list(&mut self, option: &str) -> Result<&'a [&'a [u8]], CommandError> {
         let count = self.count(option)?;
         let (list, rest) = (self.0.split_at_checked(count))

@@ -69,7 +69,7 @@ pub(super) fn yes_or_no(text: &str) -> Option<bool> {
     }
 }
 
-/// The same option under the name that Redis writes.
+/// The name that Redis writes for an option that has several.
 pub(super) fn canonical(option: &str) -> &str {
     match option {
         "known-slave" => "known-replica",
@@ -93,7 +93,7 @@ impl Sentinel {
             let option = option.unwrap_or_default();
             let rank = match option.as_str() {
                 "monitor" => 1,
-                // These must be known before the first group is added.
+                // The sentinel's own options must be known before the first group is added.
                 option if OWN_OPTIONS.contains(&option) => 0,
                 _ => 2,
             };

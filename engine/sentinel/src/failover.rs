@@ -57,7 +57,7 @@ pub(crate) enum FailoverStage {
 }
 
 impl FailoverStage {
-    /// Its name in `failover-state`.
+    /// The stage's name in `failover-state`.
     pub(crate) fn name(self) -> &'static str {
         match self {
             FailoverStage::WaitStart => "wait_start",
@@ -73,11 +73,11 @@ impl FailoverStage {
 /// A failover in progress.
 #[derive(Clone, Debug)]
 pub(crate) struct Failover {
-    /// Its epoch.
+    /// The failover's epoch.
     pub epoch: u64,
     /// The version that contains the epoch and our vote: nothing is done before its save has ended.
     pub version: u64,
-    /// Why it is done.
+    /// Why the failover is done.
     pub mode: Mode,
     /// Whether the primary is to hand over, so that the replica gets all its writes first.
     pub by_handover: bool,
@@ -85,7 +85,7 @@ pub(crate) struct Failover {
     pub refused_ms: Option<u64>,
     /// The current step.
     pub step: FailoverStage,
-    /// When that began.
+    /// When the current stage began.
     pub since_ms: u64,
     /// When the election began.
     pub started_ms: u64,
@@ -347,7 +347,7 @@ impl Sentinel {
             true => primary.down_since_ms.map_or(0, |at| self.elapsed(at)),
             false => 0,
         };
-        // One that has become a replica counts as down only much later, and its replicas may have lost it at once.
+        // A primary that has become a replica counts as down only much later, and its replicas may have lost it at once.
         let demoted_ms = match primary.server.role {
             Kind::Replica => self.elapsed(primary.server.role_ms),
             _ => 0,

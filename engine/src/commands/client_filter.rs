@@ -65,7 +65,7 @@ struct Properties<'a> {
     class: Option<Class>,
     db: Option<usize>,
     flags: Option<&'a [u8]>,
-    /// One of these; none if it does not matter.
+    /// The ids of which the client must have one; empty if it does not matter.
     ids: Vec<i64>,
     ip: Option<&'a [u8]>,
     laddr: Option<&'a [u8]>,

@@ -62,7 +62,7 @@ fn client_list_counts_commands_and_traffic() {
             ("avg-pipeline-len-cnt", "3"),
         ],
     );
-    // Those of transactions and scripts count, too.
+    // The commands of transactions and scripts count, too.
     check(
         "MULTI\r\nPING\r\nEVAL \"redis.call('ping')\" 0\r\nEXEC\r\n",
         &[("tot-cmds", "11"), ("capa", "")],

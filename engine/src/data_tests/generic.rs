@@ -149,7 +149,7 @@ fn replica_hides_expired_keys_from_clients_but_not_from_its_primary() {
         ("OBJECT ENCODING a", "$-1"),
         ("RENAME a x", "-ERR no such key"),
         ("DBSIZE", ":4"),
-        // Its clients can overwrite and delete hidden keys.
+        // The replica's clients can overwrite and delete hidden keys.
         ("RENAME h a", "+OK"),
         ("DEL b nosuch", ":1"),
         ("DBSIZE", ":2"),

@@ -27,7 +27,7 @@ fn assert_rebuilt(source: &mut Engine) {
         "XINFO STREAM s",
         "XADD s IDMP p m * f v",
     ] {
-        // Its layout in memory may differ.
+        // The stream's layout in memory may differ.
         let [before, after] = [&mut *source, &mut *target].map(|engine| {
             let reply = run(engine, read);
             String::from(reply.rsplit("last-generated-id").next().unwrap_or_default())

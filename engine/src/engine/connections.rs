@@ -13,8 +13,8 @@ use crate::features::long_commands::LongWork;
 use crate::features::memcached;
 use crate::features::peers::driver::links::LinkKind;
 
-/// For so many milliseconds after its last request, a client that has closed its side waits for the disk or for
-/// replicas. They may never answer, and clients that have given up must not pile up meanwhile.
+/// For this many milliseconds after its last request, a client that has closed its side waits for the disk or for replicas.
+/// They may never answer, and clients that have given up must not pile up meanwhile.
 const HALF_CLOSED_MS: u64 = 5000;
 
 impl Engine {

@@ -47,7 +47,7 @@ pub(crate) enum DiskOwner {
 /// The disk requests that have no reply yet.
 #[derive(Debug, Default)]
 pub(crate) struct DiskQueue {
-    /// Their numbers, who gets the replies, and the LATENCY events to record if they are slow.
+    /// The requests' numbers, who gets the replies, and the LATENCY events to record if they are slow.
     pending: VecDeque<(OpId, DiskOwner, Option<&'static str>)>,
     /// The number of the last request.
     last_op: u64,
@@ -80,7 +80,7 @@ pub(crate) enum Boot {
     Read,
     /// Making the name of nodes.conf durable; its content.
     Sync(Vec<u8>),
-    /// The same for the file of a Sentinel, which connects to nobody until then.
+    /// Syncing the file of a Sentinel, which connects to nobody until then.
     SyncSentinelFile,
 }
 
@@ -180,7 +180,7 @@ impl Engine {
                     .outbox
                     .push_back(Effect::Exit { code: 1 });
             }
-            // It could never vote, nor take over a slot.
+            // The node could never vote, nor take over a slot.
             Err(error) if error.kind == DiskErrorKind::Denied && must_save => {
                 let text = alloc::format!(
                     "Can't open {path} in order to acquire a lock: {}. A cluster node must be able to write this file.",

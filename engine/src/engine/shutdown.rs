@@ -32,9 +32,9 @@ pub(crate) enum Stage {
 /// Who has asked for a shutdown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Asker {
-    /// It gets an error if the server cannot exit now.
+    /// A client, which gets an error if the server cannot exit now.
     Client,
-    /// Its sender hears of no error and does not ask again.
+    /// A signal, whose sender hears of no error and does not ask again.
     Signal,
 }
 
@@ -110,7 +110,7 @@ impl Engine {
             return self.shut_down_sentinel();
         }
         if let Some(shutdown) = &mut self.shutdown {
-            // These are the ways out if it waits for a script that never ends, or for the first base.
+            // NOSAVE and FORCE are the ways out if the shutdown waits for a script that never ends, or for the first base.
             shutdown.options.nosave |= options.nosave;
             shutdown.options.force |= options.force;
             return;
@@ -268,7 +268,7 @@ impl Engine {
                     self.with_cluster(now, |cluster| cluster.flush(now));
                 }
                 if self.state.replication.group().is_active() && !self.starting() {
-                    // Its file is to say that the others are complete.
+                    // The group's file has to record that the server's other files are complete.
                     self.update_membership(now);
                 }
                 let is_saved = options.force || self.state.replication.group().is_saved();

@@ -170,7 +170,7 @@ fn store_adopts_the_buffer_of_a_long_argument() {
     let pieces: Vec<&[u8]> = both.chunks(60_000).collect();
     assert_eq!(answers(&mut engine, &pieces), b"+OK\r\n:3000000\r\n");
     assert_eq!(long_string(&engine, "key"), (value.clone(), value.len()));
-    // It is also copied if the key makes up much of the buffer.
+    // The value is also copied if the key makes up much of the buffer.
     let key = vec![b'k'; 400_000];
     let head = format!("*3\r\n$3\r\nSET\r\n${}\r\n", key.len());
     let (key, value) = (&key[..], &value[..400_000]);

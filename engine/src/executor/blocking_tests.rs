@@ -77,7 +77,7 @@ fn repeated_command_is_refused_like_a_new_one() {
     assert_eq!(run(&mut engine, "LRANGE k 0 -1"), "*1 $1 1");
     let rejected = "calls=0,rejected_calls=1,failed_calls=0";
     assert_eq!(counts(&mut engine, "blmove"), rejected);
-    // It does not wait any more.
+    // The client does not wait any more.
     assert_eq!(send(&mut engine, a, NOW, "PING"), "+PONG");
 }
 

@@ -509,8 +509,7 @@ fn scripts_cannot_affect_later_scripts() {
     }
 }
 
-/// Neither a search for a key that has not expired, on a replica where all have, nor evictions for a script run
-/// forever.
+/// A search for a key that has not expired ends on a replica where all have, and so do evictions for a script.
 ///
 /// Seen in Redis: `RANDOMKEY` on a replica where all keys had expired never ended.
 #[test]

@@ -21,7 +21,7 @@ pub fn config(data: &[u8]) {
     let config = match read(data) {
         Ok(config) => config,
         Err(error) => {
-            // It says something of the line.
+            // The error says something of the line.
             assert!(!format!("{error}").is_empty());
             return;
         }
@@ -72,7 +72,7 @@ fn any_way(pattern: &[u8], text: &[u8], ignore_case: bool) -> bool {
                 continue;
             }
             if star(p) {
-                // It takes the byte and stays, or is over.
+                // A star takes the byte and stays, or is over.
                 next[p] = true;
                 here[p + 1] = true;
             } else if let Some(after) = crate::value::glob::match_one(pattern, p, byte, ignore_case)

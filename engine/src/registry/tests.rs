@@ -23,7 +23,7 @@ use crate::snapshot::rebuild::CommandWriter;
 use crate::store::{Object, Store};
 use crate::testing::{NOW, conn, engine_with, run};
 
-/// A large value takes at least so many steps for any job.
+/// A large value takes at least this many steps for any job.
 const STEPS_MIN: usize = 3;
 
 #[test]

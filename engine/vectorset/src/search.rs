@@ -24,7 +24,7 @@ const TRIES_PER_RESULT: usize = 100;
 /// Units of finding a vector, when many wait for memory together.
 const PREFETCHED_LOOKUP: usize = 3;
 
-/// So many bytes of a vector are compared in a unit of work.
+/// This many bytes of a vector are compared in a unit of work.
 const COMPARED_BYTES_PER_UNIT: usize = 512;
 
 /// The options after the vector.

@@ -71,7 +71,7 @@ pub enum Job {
     Messages,
     /// Writes hashes, and checks the hits of queries on them.
     Search,
-    /// The same with JSON documents, which servers may compress.
+    /// Like `Search`, with JSON documents, which servers may compress.
     SearchJson,
     /// Has no password, and floods the servers.
     Intrude,

@@ -18,7 +18,7 @@ type Position = [u64; 4];
 /// A broken invariant, and what the member has done.
 pub(crate) type Breach = (Invariant, String);
 
-/// See the module's documentation. Members are known by their names.
+/// Checks the votes and commits of a group. Members are known by their names.
 #[derive(Debug, Default)]
 pub(crate) struct Consensus {
     /// The terms that each member has shown as its vote.
@@ -168,7 +168,7 @@ fn show([_, number, leader, index]: Position) -> String {
 mod tests {
     use super::*;
 
-    /// One of the members 1, 2 and 3, with data of the term that 1 has led first.
+    /// A follower among the members 1, 2 and 3, with data of the term that 1 has led first.
     fn follower(name: u64, vote: Term, index: u64) -> GroupProbe {
         GroupProbe {
             name,

@@ -245,7 +245,7 @@ impl World<'_> {
         self.group.stopped.entry(id).or_insert(self.now);
         self.group.linked.remove(&id);
         let node = &self.nodes[usize::from(id)];
-        // It may have sent a vote or an acknowledgement in a turn that it has not finished.
+        // The member may have sent a vote or an acknowledgement in a turn that it has not finished.
         if let Some(last) = node.group(self.now) {
             self.group.consensus.note(&last);
         }

@@ -24,7 +24,7 @@ const RULES: [(u8, Kind, &[Bug]); 9] = [
     (9, Kind::ShardElections, &["CountsPanelMinority", "ChangesPanelAtOnce"]),
 ];
 
-/// The most worlds for a bug. So many of the kind `elections` take less than a CPU minute.
+/// The most worlds for a bug. This many of the kind `elections` take less than a CPU minute.
 const WORLDS_MAX: u64 = 2000;
 
 #[test]

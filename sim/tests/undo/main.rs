@@ -67,7 +67,7 @@ impl Site {
         site
     }
 
-    /// Waits until one of so many servers takes writes, and all others that run follow it.
+    /// Waits until one of the `servers` takes writes, and all others that run follow it.
     fn reconnect(&mut self, servers: usize) {
         let up = Vec::from_iter((0..servers).filter(|it| self.rig.is_up(*it)));
         let clients = Vec::from_iter(up.iter().map(|it| self.rig.connect(*it)));

@@ -290,7 +290,7 @@ impl Rig {
             return false;
         };
         let mut bytes = Vec::new();
-        // (The engine shows only so many pieces at a time.)
+        // (The engine shows only a limited number of pieces at a time.)
         loop {
             let before = bytes.len();
             bytes.extend(running.engine.output(conn).flatten());

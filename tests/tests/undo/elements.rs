@@ -183,7 +183,7 @@ fn an_increment_is_taken_back_once() {
     undo(&server, JOB, "Restored: 1");
     assert_eq!(values(&mut conn, "n"), "103");
 
-    // Nor does it count again when the number that the job has left is put back.
+    // The increment does not count again when the number that the job has left is put back.
     play(&server, "SET m 100; !INCR m; INCR m");
     undo(&server, JOB, "Restored: 1");
     play(&server, "SET m 0");

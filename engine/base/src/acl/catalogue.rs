@@ -58,7 +58,7 @@ impl Bits {
 /// A command category, such as `@read`.
 #[derive(Clone, Debug)]
 pub struct Category {
-    /// Its name, without `@`.
+    /// The category's name, without `@`.
     pub name: &'static str,
     /// The commands and subcommands of this category.
     pub members: Bits,
@@ -69,7 +69,7 @@ pub struct Category {
 /// A command that rules may name.
 #[derive(Clone, Copy, Debug)]
 pub struct Row {
-    /// Its name in lower case; for a subcommand `container|subcommand`.
+    /// The command's name in lower case; for a subcommand `container|subcommand`.
     pub name: &'static str,
     /// For a subcommand: the number of its container command.
     pub parent: Option<u16>,
@@ -84,7 +84,7 @@ pub struct Catalogue {
     categories: Vec<Category>,
     /// The commands that read keys, or subscribe to their changes.
     listening: Bits,
-    /// So many rows at the end can be neither named nor listed.
+    /// The number of rows at the end that can be neither named nor listed.
     hidden: usize,
 }
 

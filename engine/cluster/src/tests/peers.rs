@@ -53,7 +53,7 @@ fn who_invites_others_learns_its_own_address_from_them() {
     });
 }
 
-/// It tells clients that address, and forwards commands to it.
+/// The node tells clients its own address, and forwards commands to it.
 #[test]
 fn a_node_that_restarts_at_another_address_learns_that_one() {
     let mut world = World::new(3, 64);

@@ -43,7 +43,7 @@ use reprise_base::config::DataConfig;
 pub(crate) const IMMUTABLE: u16 = 1;
 /// CONFIG SET accepts it only if `enable-protected-configs` allows it for the client.
 pub(crate) const PROTECTED: u16 = 1 << 1;
-/// Its value must not appear in logs.
+/// The directive's value must not appear in logs.
 pub(crate) const SENSITIVE: u16 = 1 << 2;
 /// CONFIG SET refuses it while a dataset is loaded.
 pub(crate) const DENY_LOADING: u16 = 1 << 3;
@@ -56,16 +56,16 @@ pub(crate) const VOLATILE: u16 = 1 << 6;
 /// Unknown to Redis 8.8: CONFIG GET shows it for its exact name, and for a pattern that matches nothing else.
 pub(crate) const UNLISTED: u16 = 1 << 7;
 
-/// Its alias is unknown to Redis 8.8; otherwise like `UNLISTED`.
+/// The directive's alias is unknown to Redis 8.8; otherwise like `UNLISTED`.
 pub(crate) const UNLISTED_ALIAS: u16 = 1 << 9;
 /// The runtime applies it and may fail.
 pub(crate) const APPLIED_BY_RUNTIME: u16 = 1 << 8;
 
 /// The definition of one directive.
 pub struct Directive {
-    /// Its name.
+    /// The directive's name.
     pub name: &'static str,
-    /// Its alias, or an empty string.
+    /// The directive's alias, or an empty string.
     pub alias: &'static str,
     pub(crate) topic: &'static str,
     pub(crate) description: &'static str,

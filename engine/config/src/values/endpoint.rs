@@ -8,7 +8,7 @@ use core::str::FromStr;
 use super::setting::{Origin, Reason, Rewritten, Rule, Setting};
 use super::special::joined;
 
-/// A group has at most so many members.
+/// A group has at most this many members.
 pub const MAX_GROUP_MEMBERS: usize = 15;
 
 const MAX_HOST_BYTES: usize = 253;
@@ -28,7 +28,7 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
-    /// That of the node with this name, or of its witness.
+    /// The endpoint of the node with this name, or of its witness.
     pub fn of_node(name: &str, is_witness: bool) -> Endpoint {
         let host = [if is_witness { WITNESS } else { "" }, name].concat();
         Endpoint { host, port: 0 }
@@ -39,7 +39,7 @@ impl Endpoint {
         (self.port == 0).then(|| self.host.strip_prefix(WITNESS).unwrap_or(&self.host))
     }
 
-    /// Whether it is that of a node's witness.
+    /// Whether the endpoint is that of a node's witness.
     pub fn is_witness(&self) -> bool {
         self.port == 0 && self.host.starts_with(WITNESS)
     }

@@ -29,7 +29,7 @@ pub(crate) enum Origin {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Unit {
     Plain,
-    /// Or `auto`, stored as 0, which is outside of the bounds.
+    /// A plain number, or `auto`. That is stored as 0, which is outside of the bounds.
     PlainOrAuto,
     /// Bytes with an optional unit: `k`, `m`, `g` (powers of 1000) or `kb`, `mb`, `gb` (powers of 1024).
     Memory,
@@ -98,9 +98,9 @@ impl Rule {
 /// How CONFIG REWRITE writes a directive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Rewritten {
-    /// Not at all: its old lines are blanked.
+    /// The directive is left out: its old lines are blanked.
     Absent,
-    /// As these values, one line each.
+    /// The directive is written with these values, one line each.
     Lines(Vec<RewrittenLine>),
 }
 
@@ -108,7 +108,7 @@ pub(crate) enum Rewritten {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RewrittenLine {
     pub value: Vec<u8>,
-    /// Whether it is appended if the old file has no such line; otherwise it only replaces one.
+    /// Whether the line is appended if the old file has no such line; otherwise it only replaces one.
     pub forced: bool,
 }
 

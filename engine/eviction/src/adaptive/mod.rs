@@ -276,7 +276,7 @@ impl Adaptive {
                 }
                 (Standing::Unproven, idle_s) => (Standing::Unused, idle_s),
                 (Standing::Proven, idle_s) => (Standing::Main(1), idle_s),
-                // It was deleted, and written again.
+                // The key was deleted, and written again.
                 (Standing::Unused | Standing::Main(_), _) => continue,
             };
             store.set_access(db, place, standing.access(now, idle_s));

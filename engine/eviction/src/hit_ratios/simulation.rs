@@ -227,7 +227,7 @@ impl<M: Miniature> Simulation<M> {
                 return None;
             }
             Some(entry) => (weight(entry) as u64, entry.deadline()),
-            // It has been evicted or deleted since.
+            // The key has been evicted or deleted since.
             None if id.is_some() => return id,
             None => (self.caches.mean_bytes()?, None),
         };

@@ -24,9 +24,9 @@ struct Cases {
     kind: Option<(Kind, fn() -> CommandError)>,
     /// Without the key.
     no_key: Otherwise,
-    /// The same with a legacy path.
+    /// Without the key, for a legacy path.
     no_key_legacy: Otherwise,
-    /// For a legacy path without a match. If this is null, so is the reply for an invalid one.
+    /// The reply for a legacy path without a match. If this is null, so is the reply for an invalid one.
     no_match: Otherwise,
 }
 

@@ -218,7 +218,7 @@ fn text_within(names: &[TextBuf], value: &[u8]) -> Vec<u8> {
     text
 }
 
-/// The same as a value.
+/// The value of objects within each other, of which each has one member.
 fn node_within(names: &[TextBuf], value: &Node) -> Node {
     names.iter().rev().fold(value.clone(), |inner, name| {
         let mut object = Node::empty(Kind::Object);

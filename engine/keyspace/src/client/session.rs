@@ -16,42 +16,42 @@ use crate::value::hashtable::prefetch_lines;
 
 /// Conditions of a session that change how commands are executed. Usually none is set.
 pub mod alert {
-    /// It has not authenticated yet.
+    /// The session has not authenticated yet.
     pub const UNAUTHENTICATED: u32 = 1;
-    /// It is between MULTI and EXEC.
+    /// The session is between MULTI and EXEC.
     pub const MULTI: u32 = 1 << 1;
-    /// Its last command was ASKING.
+    /// The session's last command was ASKING.
     pub const ASKING: u32 = 1 << 2;
     /// READONLY: it reads from replicas in cluster mode.
     pub const READONLY: u32 = 1 << 3;
-    /// Its replies are discarded (CLIENT REPLY OFF or SKIP).
+    /// The session's replies are discarded (CLIENT REPLY OFF or SKIP).
     pub const MUTED: u32 = 1 << 4;
-    /// It is a replica of this server.
+    /// The session is a replica of this server.
     pub const REPLICA: u32 = 1 << 5;
-    /// Its commands come from our primary or from a file: they are executed even where a client's would be refused,
+    /// The session's commands come from our primary or from a file: they are executed even where a client's would be refused,
     /// redirected or paused.
     pub const TRUSTED: u32 = 1 << 6;
-    /// It is closed once its output has been sent.
+    /// The session is closed once its output has been sent.
     pub const CLOSING: u32 = 1 << 7;
-    /// It has subscriptions.
+    /// The session has subscriptions.
     pub const SUBSCRIBED: u32 = 1 << 8;
     /// SCRIPT DEBUG YES or SYNC: its scripts are debugged.
     pub const DEBUGS: u32 = 1 << 9;
     /// SCRIPT DEBUG SYNC: debugged scripts block other clients, and their changes are kept.
     pub const DEBUGS_SYNC: u32 = 1 << 10;
-    /// One of its scripts is being debugged: its requests are debugger commands.
+    /// The session of its scripts is being debugged: its requests are debugger commands.
     pub const DEBUGGING: u32 = 1 << 11;
-    /// It receives all commands (MONITOR), and may not access keys.
+    /// The session receives all commands (MONITOR), and may not access keys.
     pub const MONITORS: u32 = 1 << 12;
-    /// It speaks memcached's protocol.
+    /// The session speaks memcached's protocol.
     pub const MEMCACHED: u32 = 1 << 13;
-    /// It is another member of our group, which forwards the commands of its clients.
+    /// The session is another member of our group, which forwards the commands of its clients.
     pub const FORWARDED: u32 = 1 << 14;
     /// Each of those commands is one word: a request in memcached's protocol.
     pub const FORWARDED_MEMCACHED: u32 = 1 << 15;
-    /// Its user is restricted by ACL rules.
+    /// The session's user is restricted by ACL rules.
     pub const LIMITED: u32 = 1 << 16;
-    /// Those that concern only the gates.
+    /// The alerts that concern only the gates.
     pub const ORDINARY: u32 = LIMITED | READONLY | FORWARDED;
 }
 
@@ -141,13 +141,13 @@ pub struct Session {
     pub id: u64,
     /// See [`alert`].
     pub alerts: u32,
-    /// Its last command's index in the command table.
+    /// The session's last command's index in the command table.
     pub last_command: Option<u16>,
     /// The selected database.
     pub db: usize,
-    /// What it is waiting for, if it is blocked.
+    /// What the session is waiting for, if it is blocked.
     pub blocked: Option<Box<Blocked>>,
-    /// When it last sent something, in monotonic milliseconds.
+    /// When the session last sent something, in monotonic milliseconds.
     pub active_ms: u64,
     /// Journal offset after its last command, for WAIT.
     pub last_offset: u64,
@@ -167,17 +167,17 @@ pub struct Session {
     pub awaited_bytes: usize,
     /// Bytes received.
     pub bytes_in: u64,
-    /// How often it has sent something.
+    /// How often the session has sent something.
     pub reads: u64,
     /// Requests that were decoded.
     pub pipelined: u64,
     /// In how many batches they came.
     pub pipelines: u64,
-    /// Since when its output has exceeded the soft limit, in monotonic milliseconds.
+    /// Since when the session's output has exceeded the soft limit, in monotonic milliseconds.
     pub above_soft_limit_since_ms: Option<u64>,
     /// CLIENT NO-TOUCH.
     pub no_touch: bool,
-    /// Whether it is in the queue of connections with output.
+    /// Whether the session is in the queue of connections with output.
     pub(super) queued: bool,
 
     // What most requests do not touch.
@@ -187,11 +187,11 @@ pub struct Session {
     pub peer: Address,
     /// Our address.
     pub local: Address,
-    /// When it connected, in monotonic milliseconds.
+    /// When the session connected, in monotonic milliseconds.
     pub since_ms: u64,
     /// The authenticated user.
     pub user: UserId,
-    /// Whether it has authenticated, or did not have to.
+    /// Whether the session has authenticated, or did not have to.
     pub authenticated: bool,
     /// Whether it may only be a user whose password it knows: see `needs_password` in the engine.
     pub needs_password: bool,
@@ -203,9 +203,9 @@ pub struct Session {
     pub watched: Vec<Watched>,
     /// Memory of these keys in bytes.
     pub watched_bytes: usize,
-    /// Its subscriptions.
+    /// The session's subscriptions.
     pub subscriptions: Option<Box<Subscriptions>>,
-    /// Its client-side caching mode.
+    /// The session's client-side caching mode.
     pub tracking: Option<Box<tracking::Mode>>,
     /// CLIENT REPLY.
     pub reply_mode: ReplyMode,
@@ -229,17 +229,17 @@ pub struct Session {
     pub reply_wait: ReplyWait,
     /// CLIENT FORWARD; `None`: as `cluster-forward` says.
     pub forwards: Option<bool>,
-    /// It is another node, which has taken on the user of its client.
+    /// The session is another node, which has taken on the user of its client.
     pub acts_for_client: bool,
-    /// It has sent writes that were forwarded, since its last WAIT.
+    /// The session has sent writes that were forwarded, since its last WAIT.
     pub has_forwarded_writes: bool,
     /// All flags of the commands in the last transaction; for a script's session, of its commands so far.
     pub transaction_flags: u32,
-    /// So many bytes of a value that is too large for memcached's protocol are still to come, and are skipped.
+    /// How many bytes are still to be skipped, of a value that is too large for memcached's protocol.
     pub skip_bytes: u32,
     /// What else memcached's protocols keep.
     pub memcached: crate::memcached::Connection,
-    /// It waits for a long command, its own or another's, or for the next turn, in which it goes on.
+    /// The session waits for a long command, its own or another's, or for the next turn, in which it goes on.
     pub is_held_up: bool,
     /// While [`Session::commands`] has this value, the next request is known to be a long write.
     pub long_write_at: u64,
@@ -247,7 +247,7 @@ pub struct Session {
     pub imports: bool,
     /// CLIENT CAPA REDIRECT: it follows redirections from a replica to its primary.
     pub goes_elsewhere: bool,
-    /// Its memory, as last tracked.
+    /// The session's memory, as last tracked.
     pub(super) weight: Weight,
 }
 
@@ -258,7 +258,7 @@ const PAGE: usize = 4096;
 const SMALL: usize = 16 * PAGE;
 
 impl Session {
-    /// Its user, unless that has all permissions.
+    /// The session's user, unless that has all permissions.
     #[inline(always)]
     pub fn limited_user<'a>(&self, acl: &'a Acl) -> Option<LimitedUser<'a>> {
         (self.is(alert::LIMITED)).then_some(LimitedUser { acl, id: self.user })
@@ -368,13 +368,13 @@ impl Session {
         };
     }
 
-    /// Whether it belongs to no connection but to a running script.
+    /// Whether the session belongs to no connection but to a running script.
     #[inline]
     pub fn is_script(&self) -> bool {
         self.conn == ConnId::outgoing(0)
     }
 
-    /// Whether it is the link to our primary.
+    /// Whether the session is the link to our primary.
     #[inline]
     pub fn is_primary(&self) -> bool {
         self.conn.is_outgoing() && !self.is_script()
@@ -386,7 +386,7 @@ impl Session {
         self.blocked.is_none() && !self.is(alert::CLOSING)
     }
 
-    /// A request of so many bytes has left its query buffer.
+    /// Notes that a request of `bytes` bytes has left the query buffer.
     #[inline]
     pub fn note_executed(&mut self, bytes: usize) {
         self.request_bytes = self.request_bytes.saturating_sub(bytes);

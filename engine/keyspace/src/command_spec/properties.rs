@@ -39,7 +39,8 @@ bitflags::bitflags! {
         const SCOPED = 1 << 14;
         /// The command changes [definitions](crate::module::definitions), in a cluster those of all shards. It gets a scope, too.
         const DEFINES = 1 << 15;
-        /// It reads or sets the directives of its module. The engine does that; the handler only checks the words of a read.
+        /// The command reads or sets the directives of its module. The engine does that; the handler only checks the words of
+        /// a read.
         const CONFIGURES = 1 << 16;
         /// The command changes all keys of a database.
         const WRITES_DATABASE = 1 << 17;

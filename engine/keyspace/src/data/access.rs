@@ -36,11 +36,11 @@ const LOADED_IDLE_MAX_S: u64 = 21 * 86_400;
 pub enum Standing {
     /// The key is not on probation, and no use of it is known.
     Unused,
-    /// It is not on probation, and has been used so often lately: up to [`Standing::USES_MAX`].
+    /// The key is not on probation. The number counts its recent uses, up to [`Standing::USES_MAX`].
     Main(u8),
-    /// It is on probation, and has been used there.
+    /// The key is on probation, and has been used there.
     Proven,
-    /// It is on probation, and has not been used there.
+    /// The key is on probation, and has not been used there.
     Unproven,
 }
 

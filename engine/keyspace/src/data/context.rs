@@ -59,7 +59,8 @@ pub struct Data<'a> {
     pub waiting: &'a mut Option<Waiting>,
     /// Whether the command may block: not in transactions, scripts, or commands from our primary.
     pub may_block: bool,
-    /// Whether it may go on in steps: only a plain request of a client, whose reply is sent, and which has not been blocked.
+    /// Whether the command may go on in steps: only a plain request of a client, whose reply is sent, and which has not been
+    /// blocked.
     pub may_step: bool,
     /// Whether the client has subscriptions: the `pubsub` output buffer limits apply to it then.
     pub subscribed: bool,
@@ -222,7 +223,7 @@ impl Data<'_> {
         Some(found?.1)
     }
 
-    /// The same for [`Data::lookup_write`].
+    /// Like [`Data::lookup_write`], and has `read` read the value, which need not be found again by its place.
     #[inline(always)]
     pub(crate) fn lookup_write_with<R>(
         &mut self,

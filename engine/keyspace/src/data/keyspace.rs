@@ -68,11 +68,11 @@ pub trait NoticeReader: Any {
 /// Why the server itself deletes a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DeletionCause {
-    /// It has expired.
+    /// The key has expired.
     Expired,
-    /// It was evicted because of `maxmemory`.
+    /// The key was evicted because of `maxmemory`.
     Evicted,
-    /// Its slot belongs to another node of the cluster now.
+    /// The key's slot belongs to another node of the cluster now.
     Moved,
 }
 
@@ -182,7 +182,7 @@ impl Keyspace {
         (self.readers.iter()).find_map(|reader| (&**reader as &dyn Any).downcast_ref())
     }
 
-    /// The same, to change it.
+    /// The reader of this type, for changing it.
     pub fn reader_mut<R: NoticeReader>(&mut self) -> Option<&mut R> {
         (self.readers.iter_mut()).find_map(|reader| (&mut **reader as &mut dyn Any).downcast_mut())
     }

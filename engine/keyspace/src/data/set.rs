@@ -279,7 +279,7 @@ fn pop_many(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// Calls `emit` with `count` different members, for each of which it takes so many `units`.
+/// Calls `emit` with `count` different members, for each of which it counts `units` of work.
 async fn choose(
     set: &Set,
     count: usize,

@@ -271,10 +271,11 @@ pub fn mget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// A reply of MGET is compared with its allowance from so many bytes on.
+/// A reply of MGET is compared with its allowance from this many bytes on.
 const UNCHECKED_REPLY_BYTES: usize = 1 << 20;
 
-/// For a reply with the values of these keys. It is needed only for keys that are repeated, and for compressed values.
+/// The allowance for a reply with the values of these keys. It is needed only for keys that are repeated, and for compressed
+/// values.
 #[cold]
 fn allowance_for_values(d: &Data<'_>, keys: &[&[u8]]) -> Allowance {
     let allowance = d.allowance_to_reply();

@@ -227,7 +227,7 @@ impl Writer {
         Writer { starts, ..self }
     }
 
-    /// Those positions in the bytes of [`Writer::take`], with which this is to be called.
+    /// Moves the starts of records to `out`. They are positions in the bytes of [`Writer::take`], so call both together.
     pub fn take_starts(&mut self, out: &mut Vec<usize>) {
         if let Some(starts) = &mut self.starts {
             out.append(starts);
@@ -259,7 +259,7 @@ impl Writer {
         self.encoder.pending()
     }
 
-    /// Encodes up to so many buckets, or parts of large values; returns true when the snapshot is complete.
+    /// Encodes up to `pieces` buckets, or parts of large values; returns true when the snapshot is complete.
     pub fn step(&mut self, store: &mut Store, pieces: usize) -> bool {
         let room = STEP_BYTES + STEP_BYTES / 8;
         self.encoder.expect(room.saturating_sub(self.pending()));
@@ -486,8 +486,8 @@ pub fn decode_value(value: rdb::Value, limits: &Limits) -> Result<OwnedValue, St
     })
 }
 
-/// The same for the value of a key that is being loaded; `insert` gets the result. `begun` holds the elements that came
-/// before it.
+/// Like `decode_value`, for the value of a key that is being loaded; `insert` gets the result. `begun` holds the elements
+/// that came before it.
 ///
 /// # Errors
 /// The value is damaged.
@@ -579,7 +579,7 @@ impl Building {
         self.add_elements(&elements, left, limits)
     }
 
-    /// The same for elements that are borrowed.
+    /// Like `add`, for elements that are borrowed.
     ///
     /// # Errors
     /// An element is duplicated, or has another type.

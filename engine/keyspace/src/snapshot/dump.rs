@@ -115,7 +115,7 @@ fn shape_of<'a>(value: &'a Object, config: &DataConfig) -> Option<Shape<'a>> {
     }
 }
 
-/// A part of a string, a stream or a registered type takes as long as to compress so many bytes.
+/// A part of a string, a stream or a registered type takes as long as to compress this many bytes.
 const PART_BYTES: usize = 2 << 10;
 
 /// Completes the payload of a value that has a [shape](shape_of).

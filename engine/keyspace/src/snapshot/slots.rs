@@ -22,7 +22,7 @@ use crate::value::slot_set::SlotSet;
 /// A value with more memory than this is written in many commands, so that neither side is busy for long.
 const LARGE_BYTES: usize = 32 << 10;
 
-/// A step in a large value that only looks for something counts as so many bytes.
+/// A step in a large value that only looks for something counts as this many bytes.
 const SEARCH_BYTES: usize = 2 << 10;
 
 enum Piece {
@@ -31,7 +31,7 @@ enum Piece {
     Value(JobValue, Vec<u8>, Option<u64>),
 }
 
-/// See the module's documentation.
+/// The state of writing the keys of some slots as commands, while they change.
 pub struct SlotCopy {
     slots: SlotSet,
     /// The database and position of the first key that has not been written.
@@ -158,7 +158,7 @@ impl SlotCopy {
             && self.stale.is_empty()
     }
 
-    /// Takes the next commands: about so many bytes, or fewer if that is as much work or makes the copy complete. All
+    /// Takes the next commands: about `bytes` bytes, or fewer if that is as much work or makes the copy complete. All
     /// commands up to the journal's end must have been handled.
     pub fn take(&mut self, store: &mut Store, config: &DataConfig, bytes: usize) -> Vec<u8> {
         let (mut out, mut searches) = (Vec::new(), 0);

@@ -18,7 +18,7 @@ pub(crate) struct Founding {
     seats: Vec<Seat>,
 }
 
-/// The same for any order of the same addresses.
+/// A digest of the addresses that does not depend on their order.
 pub(crate) fn digest(addresses: &[Endpoint]) -> Id {
     let mut texts: Vec<String> = addresses.iter().map(ToString::to_string).collect();
     texts.sort_unstable();

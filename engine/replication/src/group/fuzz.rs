@@ -208,7 +208,7 @@ mod tests {
         select(&["a:1", "b:2", "c:3", "d:4"][..])
     }
 
-    /// Its rosters and seats need not name the same members.
+    /// The text of a stamp, whose rosters and seats need not name the same members.
     fn stamp() -> impl Strategy<Value = String> {
         let roster = || {
             prop::collection::btree_set(name(), 1..4).prop_map(|names| {

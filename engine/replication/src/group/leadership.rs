@@ -162,7 +162,7 @@ impl Member {
             })
     }
 
-    /// The rest of a leader's work.
+    /// A leader's work besides committing.
     pub(crate) fn lead(&mut self, cx: &mut Context<'_>, serving: &Serving) -> Option<Resignation> {
         let now_us = cx.now.mono_us;
         let marks = self.voter.marks()?;
@@ -248,7 +248,7 @@ impl Member {
         self.office().handover = Some((successor, until_us));
     }
 
-    /// Returns the successor when it has all data.
+    /// Advances a handover. Returns the successor when it has all data.
     fn advance_handover(&mut self, cx: &mut Context<'_>, serving: &Serving) -> Option<Id> {
         let (now_us, name, term) = (cx.now.mono_us, self.voter.name(), self.voter.term());
         let office = self.office();

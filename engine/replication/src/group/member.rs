@@ -22,7 +22,7 @@ use reprise_base::Now;
 use reprise_base::random::Random;
 use reprise_config::Endpoint;
 
-/// What the server around a member is like now.
+/// The present state of the server that this member runs in.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Local {
     pub facts: Facts,
@@ -46,7 +46,7 @@ pub(crate) struct Member {
     pub peers: Peers,
     pub settings: GroupSettings,
     pub local: Local,
-    /// In a cluster, unless it is a witness.
+    /// The member's shard: only in a cluster, and not for a witness.
     pub shard: Option<Shard>,
     pub clock: Clock,
     pub leadership: Option<Leadership>,
@@ -60,7 +60,7 @@ pub(crate) struct Member {
     followed: Option<(Term, Endpoint)>,
     supports: Option<Id>,
     can_win: bool,
-    /// We have handed over to this member, and support it until then.
+    /// The member that we have handed over to, and the time until which we support it.
     successor: Option<(Id, u64)>,
     /// We stand for a new generation, alone.
     recovers: bool,
@@ -68,7 +68,7 @@ pub(crate) struct Member {
     yields: bool,
     /// Why we have no leader, unless we only wait for an election.
     pub obstacle: Option<String>,
-    /// When time alone may change something.
+    /// The next time at which a timer may change something.
     pub next_us: u64,
 }
 
@@ -147,7 +147,7 @@ impl Member {
         self.status(now)
     }
 
-    /// A status has come: as an answer from an address, or in a call.
+    /// Takes a status that has come as an answer from an address, or in a call.
     ///
     /// # Errors
     /// It is from another server that has our name.
@@ -167,7 +167,7 @@ impl Member {
         if !is_own {
             self.peers.hear(now.mono_us, status);
         }
-        // So that our answer has the lease.
+        // Follow at once, so that our answer grants the lease.
         if member == self.voter.term().leader && self.leadership.is_none() {
             self.follow(member);
         }
@@ -216,7 +216,7 @@ impl Member {
         (self.peers).address_of(member, seat.map(|seat| &seat.address))
     }
 
-    /// Whether each of our rosters fulfils this.
+    /// Whether `holds` is true of each of our rosters.
     pub(crate) fn all_rosters(&self, holds: impl Fn(&Roster) -> bool) -> bool {
         (self.voter.stamp()).is_some_and(|stamp| stamp.rosters().all(holds))
     }
@@ -410,7 +410,7 @@ impl Member {
         }
     }
 
-    /// Whether we would be elected by those who are present and fulfil this.
+    /// Whether we would be elected by the present members for which `votes` holds.
     fn is_electable(&self, votes: impl Fn(&Status) -> bool) -> bool {
         let vote = |id| match id == self.voter.name() {
             _ if self.is_stuck(id) => None,

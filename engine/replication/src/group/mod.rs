@@ -106,7 +106,7 @@ pub struct Facts {
 pub enum GroupEvent {
     /// The replies that wait for the journal up to this offset may leave. Nobody can tell what becomes of the later ones.
     Unconfirmed {
-        /// That offset.
+        /// The journal offset up to which the writes are committed.
         committed: u64,
     },
     /// Answer the [order](crate::Replication::order_group) of the client with this ID.
@@ -122,7 +122,7 @@ pub struct Group {
     is_active: bool,
     /// The stamp of a group's data, while there is no `member` to have it.
     stamp: Option<Stamp>,
-    /// `None` until the file has been read.
+    /// This server's member; `None` until the file has been read.
     member: Option<Member>,
     witnesses: Witnesses,
     /// What the cluster has said of the shard, until there is a `member` to have it.
@@ -454,7 +454,7 @@ impl Group {
         Some(self.member.as_mut()?.next_status(now)?.to_string())
     }
 
-    /// A status has come: as the answer from an address, or in a call.
+    /// Takes a status that has come as the answer from an address, or in a call.
     ///
     /// # Errors
     /// It is not valid.
@@ -469,7 +469,7 @@ impl Group {
         (self.member.as_mut()).map_or(Ok(()), |member| member.hear(now, from, status))
     }
 
-    /// Nobody answers at this address.
+    /// Notes that nobody answers at this address.
     pub fn on_unreachable(&mut self, address: &Endpoint) {
         if let Some(member) = &mut self.member {
             member.peers.note_answer(address, None);
@@ -485,7 +485,7 @@ impl Group {
         }
     }
 
-    /// The data has reached a mark.
+    /// Applies a mark that the data has reached.
     fn apply(&mut self, mark: Mark) {
         let voter = self.member.as_mut().map(|member| &mut member.voter);
         let stamp = match mark {

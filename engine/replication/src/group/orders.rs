@@ -20,7 +20,7 @@ pub const NOT_LEADER: &str = "TRYAGAIN This server does not lead its group now";
 pub enum GroupOrder {
     /// Give a seat to the server at this address.
     Add(Endpoint),
-    /// Take it away.
+    /// Take the seat at this address away.
     Remove(Endpoint),
     /// Let another member lead.
     HandOver(Option<Endpoint>),
@@ -42,7 +42,7 @@ pub(crate) struct Pending {
     /// The ID of the client.
     pub client: u64,
     pub has_begun: bool,
-    /// In monotonic microseconds.
+    /// When the order times out, in monotonic microseconds.
     pub until_us: u64,
 }
 
@@ -89,7 +89,7 @@ impl Pending {
         }
     }
 
-    /// False if it has to wait.
+    /// Begins to carry out the order; false if it has to wait.
     fn begin(
         &self,
         member: &mut Member,

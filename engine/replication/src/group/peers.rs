@@ -10,9 +10,9 @@ const MAX_PEERS: usize = 4 * MAX_GROUP_MEMBERS;
 
 #[derive(Debug)]
 pub(crate) struct Peer {
-    /// The latest.
+    /// The peer's latest status.
     pub status: Status,
-    /// When it came, in monotonic microseconds.
+    /// When the status came, in monotonic microseconds.
     pub heard_us: u64,
     /// The status came within the timeout.
     pub is_present: bool,
@@ -55,7 +55,7 @@ impl Peers {
         self.answers.retain(|address, _| called.contains(address));
     }
 
-    /// Takes those for absent who have been silent for so long. Returns when the next one will be.
+    /// Marks the peers as absent that have been silent for `timeout_us`. Returns when the next one will be.
     pub(crate) fn expire(&mut self, now_us: u64, timeout_us: u64) -> Option<u64> {
         for peer in self.by_name.values_mut() {
             peer.is_present &= now_us < peer.heard_us + timeout_us;

@@ -62,7 +62,7 @@ impl Attendance<'_> {
     }
 }
 
-/// For a new generation: one vacant seat for each of these addresses, and the one of this member.
+/// Resets the seats for a new generation: one vacant seat for each of these addresses, and the one of this member.
 pub(crate) fn reset(seats: &mut Seats, addresses: &[Endpoint], (member, own): (Id, &Endpoint)) {
     let others = addresses.iter().filter(|address| *address != own);
     let others = others

@@ -21,7 +21,7 @@ const MAX_SEATS: usize = 2 * MAX_GROUP_MEMBERS;
 pub(crate) struct Seats {
     /// How often an operator has made the group go on without its majority. Later generations replace earlier ones.
     pub generation: u64,
-    /// At least one, and with different addresses and holders.
+    /// The seats: at least one, and with different addresses and holders.
     pub all: Vec<Seat>,
 }
 

@@ -29,13 +29,13 @@ pub struct Shard {
     pub nodes: BTreeMap<Endpoint, (String, u16)>,
     /// Other nodes are in the shard, too.
     pub has_outsiders: bool,
-    /// The witnesses that it should have.
+    /// The witnesses that the shard should have.
     pub witnesses: Vec<Endpoint>,
     /// This node's data is known to be the shard's, and not that of one which it has left.
     pub has_shard_data: bool,
     /// This node may take over by itself.
     pub may_take_over: bool,
-    /// An operator has told it to.
+    /// An operator has told this node to take over.
     pub is_ordered: bool,
 }
 
@@ -174,7 +174,7 @@ impl Attendance<'_> {
             return Roster::majority(members);
         }
         if panel.is_empty() {
-            // One that is away may return, and then make a majority.
+            // A member that is away may return, and then make a majority.
             members.extend(behind.iter().find(|id| current.contains(**id)));
             return Roster::majority(members);
         }

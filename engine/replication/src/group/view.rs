@@ -17,17 +17,17 @@ pub struct GroupView {
     pub state: &'static str,
     /// This server's name; empty until it has one.
     pub name: String,
-    /// The latest term that it has promised.
+    /// The latest term that this server has promised.
     pub term: u64,
     /// How often the group has gone on without its majority.
     pub generation: u64,
-    /// Where its leader is.
+    /// Where the group's leader is.
     pub leader: Option<Endpoint>,
-    /// Why it has none, unless an election is only a matter of time.
+    /// Why the group has none, unless an election is only a matter of time.
     pub obstacle: Option<String>,
     /// How many members a write or an election needs.
     pub quorum: usize,
-    /// How many more of them may fail now.
+    /// How many more members may fail now.
     pub spare: usize,
     /// The seats; before the group is founded, the addresses of the directive.
     pub members: Vec<MemberView>,
@@ -36,9 +36,9 @@ pub struct GroupView {
 /// One seat of a [`GroupView`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberView {
-    /// Where it listens.
+    /// Where the member listens.
     pub address: Endpoint,
-    /// The name of its holder; empty without one.
+    /// The name of the seat's holder; empty without one.
     pub name: String,
     /// `leader`, `follower` or `witness`.
     pub role: &'static str,
@@ -52,9 +52,9 @@ pub struct MemberView {
     pub is_intact: bool,
     /// The member would lead: it has a working disk and a priority, and is not about to exit.
     pub is_willing: bool,
-    /// How long ago it was last heard, in milliseconds.
+    /// How long ago the member was last heard, in milliseconds.
     pub silent_ms: Option<u64>,
-    /// The member's replication offset at that time.
+    /// The member's replication offset when it was last heard.
     pub offset: u64,
 }
 

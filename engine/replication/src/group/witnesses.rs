@@ -24,7 +24,7 @@ const SECTION: &str = "\nshard ";
 /// The records of witnesses, each with its group.
 pub(crate) type Records = Vec<(Id, Record)>;
 
-/// By group, each with the time of its last call in monotonic microseconds.
+/// The witnesses that this node keeps, by group, each with the time of its last call in monotonic microseconds.
 #[derive(Debug, Default)]
 pub(crate) struct Witnesses(BTreeMap<Id, (Member, u64)>);
 
@@ -90,7 +90,7 @@ impl Witnesses {
         records.collect()
     }
 
-    /// This earlier result of [`Witnesses::records`] is durable.
+    /// Notes that this earlier result of [`Witnesses::records`] is durable.
     pub(crate) fn on_saved(&mut self, records: Records) {
         for (group, record) in records {
             if let Some((member, _)) = self.0.get_mut(&group) {

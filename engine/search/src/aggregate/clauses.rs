@@ -26,7 +26,7 @@ pub(crate) enum Clause<'a> {
     },
     Filter(&'a [u8]),
     GroupBy(&'a [&'a [u8]], Vec<Reduce<'a>>),
-    /// With its MAX.
+    /// SORTBY, with its MAX.
     SortBy(Vec<Sorted<'a>>, Option<usize>),
     Limit {
         offset: usize,

@@ -13,7 +13,7 @@ use crate::catalog;
 use crate::schema::Definition;
 use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments};
 
-/// Cursors may take one in so many bytes of `maxmemory`: a reader must not get all keys evicted.
+/// Cursors may take `maxmemory` divided by this: a reader must not get all keys evicted.
 const SHARE_OF_MAXMEMORY: u64 = 4;
 
 impl Reading {

@@ -19,13 +19,13 @@ use crate::rights;
 use crate::schema::Definition;
 use crate::words::Words;
 
-/// With these words, clients know it from FT.DROPINDEX.
+/// The error of FT.DROPINDEX for an unknown index, in the words that clients expect.
 const UNKNOWN_TO_DROP: CommandError = CommandError::fixed("Unknown Index name");
 
 /// Drops even a temporary index without its keys.
 const KEEP_KEYS: &str = "_FORCEKEEPDOCS";
 
-/// The command itself scans for so many units of work, so that an index of a few keys is complete at once.
+/// The command itself scans for this many units of work, so that an index of a few keys is complete at once.
 const FIRST_SCAN_UNITS: usize = 50_000;
 
 /// Units of work to delete a key with its document.

@@ -10,7 +10,7 @@ use super::Scorer;
 use crate::text::Language;
 use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, quoting};
 
-/// See the module's documentation.
+/// The text of a query, and the options that FT.SEARCH, FT.AGGREGATE and FT.HYBRID share.
 #[derive(Clone, Debug)]
 pub(crate) struct Request<'a> {
     pub text: &'a [u8],
@@ -45,7 +45,7 @@ impl<'a> Request<'a> {
         }
     }
 
-    /// The same with the defaults of a server that is not configured.
+    /// Without any options, and with the defaults of a server that is not configured.
     pub(crate) fn plain(text: &'a [u8]) -> Request<'a> {
         Request {
             text,

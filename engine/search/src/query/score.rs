@@ -7,7 +7,7 @@ use reprise_keyspace::data::options::is;
 pub(super) const K1: f64 = 1.2;
 pub(super) const B: f64 = 0.75;
 
-/// The same in the scorer `BM25`, which is older than `BM25STD`, and has them as floats of 32 bits.
+/// `K1` and `B` in the scorer `BM25`, which is older than `BM25STD`, and has them as floats of 32 bits.
 const OLD_K1: f64 = 1.2f32 as f64;
 const OLD_B: f64 = 0.5;
 
@@ -87,7 +87,7 @@ impl Scoring {
         }
     }
 
-    /// The inverse document frequency of a term that so many documents have.
+    /// The inverse document frequency of a term that occurs in `documents` documents.
     pub(crate) fn idf(&self, documents: usize) -> f64 {
         let (all, with_term) = (self.documents, documents as f64);
         match self.scorer {

@@ -22,14 +22,14 @@ const MATCHERS: [&str; 4] = ["dm:en", "dm:fr", "dm:pt", "dm:es"];
 pub(crate) struct Field {
     /// What queries call it: its `attribute` in FT.INFO.
     pub name: Box<[u8]>,
-    /// Its `identifier` there.
+    /// Where the field's value is: its `identifier` in FT.INFO.
     pub locator: Locator,
     pub kind: FieldKind,
     /// SORTABLE: the index keeps its text. It always keeps numbers.
     pub is_sortable: bool,
     /// UNF: that text is not put in lower case.
     pub is_unnormalized: bool,
-    /// Not NOINDEX.
+    /// The field lacks NOINDEX.
     pub is_indexed: bool,
     pub indexes_missing: bool,
     pub indexes_empty: bool,
@@ -44,7 +44,7 @@ pub(crate) struct Field {
 pub(crate) enum FieldKind {
     Text {
         weight: f64,
-        /// Not NOSTEM.
+        /// The field lacks NOSTEM.
         is_stemmed: bool,
         /// How many TEXT fields precede it.
         ordinal: u8,
@@ -72,7 +72,7 @@ impl FieldKind {
 }
 
 impl Field {
-    /// Its bit if it is a TEXT field, else 0.
+    /// The field's bit if it is a TEXT field, else 0.
     pub(crate) fn text_bit(&self) -> TextFields {
         match self.kind {
             FieldKind::Text { ordinal, .. } => 1 << ordinal,
@@ -80,7 +80,7 @@ impl Field {
         }
     }
 
-    /// Reads a field that follows so many TEXT fields.
+    /// Reads a field that follows `text_fields` TEXT fields.
     pub(super) fn parse(
         words: &mut Words<'_>,
         key_type: KeyType,

@@ -25,7 +25,7 @@ pub(crate) struct Host {
     /// The lines that survive a crash.
     pub file: Vec<SentinelLine>,
     pub log: Vec<String>,
-    /// Its disk accepts nothing.
+    /// The host's disk accepts nothing.
     pub disk_full: bool,
     incarnation: u64,
     writing: Vec<SentinelLine>,

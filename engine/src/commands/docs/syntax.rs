@@ -58,7 +58,7 @@ pub enum ArgumentKind {
     Integer,
     /// The name of a key.
     Key,
-    /// One of several alternatives.
+    /// A choice among several alternatives.
     OneOf,
     /// A glob-style pattern.
     Pattern,

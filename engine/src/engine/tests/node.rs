@@ -14,7 +14,7 @@ use crate::resp::write_command;
 use crate::testing::{NOW, shown};
 use reprise_test_disk::{Disk, Loss};
 
-/// After so many rounds without rest there must be an endless loop.
+/// After this many rounds without rest there must be an endless loop.
 const ROUNDS: usize = 100_000;
 
 pub(crate) struct Node {
@@ -22,7 +22,7 @@ pub(crate) struct Node {
     pub disk: Disk,
     pub now: Now,
     pub log: Vec<String>,
-    /// Its exit code.
+    /// The process's exit code.
     pub exited: Option<i32>,
     /// The number of connections that it has opened.
     pub connects: usize,
@@ -95,7 +95,7 @@ impl Node {
         self.restart_as(config, loss, after_ms)
     }
 
-    /// The same with another configuration.
+    /// Like `restart`, with another configuration.
     pub(crate) fn restart_as(mut self, config: Config, loss: Loss, after_ms: u64) -> Node {
         self.disk.crash(loss);
         self.disk.faults.clear();
@@ -124,7 +124,7 @@ impl Node {
         self.send_slowly(n, line, 0)
     }
 
-    /// The same, with steps that take so many milliseconds each.
+    /// Like `send`, with steps that take `ms` milliseconds each.
     pub(crate) fn send_slowly(&mut self, n: u32, line: &str, ms: u64) -> String {
         let words = resp::split_words(line.as_bytes()).unwrap();
         let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();

@@ -28,7 +28,7 @@ impl Pair {
         Pair::with_replica_of(OTHER, settings)
     }
 
-    /// The same, where the replica is that of this primary.
+    /// Like `new`, with the replica following `primary`.
     pub(crate) fn with_replica_of(primary: &str, settings: &str) -> Pair {
         let conf = format!(
             "{OTHER} 127.0.0.1:1@10001 master - 0 0 1 connected 8000-16383\n\
@@ -46,7 +46,7 @@ impl Pair {
         pair
     }
 
-    /// Lets so many milliseconds pass, in which the other primary answers with this packet.
+    /// Lets `ms` milliseconds pass, in which the other primary answers with this packet.
     pub(crate) fn answer_for(&mut self, ms: u64, pong: &[u8]) {
         for _ in 0..ms / 100 {
             self.node.receive(self.link, pong);
@@ -107,11 +107,11 @@ pub(crate) enum Says {
     Nothing,
     Down,
     AwaitsOutcome,
-    /// It lacks the flag of Reprise.
+    /// The primary lacks the flag of Reprise.
     IsRedis,
 }
 
-/// The same, with more.
+/// Like `claim`, with what else the primary says.
 pub(crate) fn pong(sender: &str, slots: &str, epoch: u64, shard: &str, says: Says) -> Vec<u8> {
     let id = |name: &str| NodeId::parse(name.as_bytes()).unwrap();
     let slots = SlotSet::parse(slots.as_bytes()).unwrap();

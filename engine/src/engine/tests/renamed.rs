@@ -20,7 +20,7 @@ fn all_renamed() -> String {
     lines.collect()
 }
 
-/// The same commands with their new names, also in scripts.
+/// The commands of `life` with their new names, also in scripts.
 fn with_new_names(life: &str) -> String {
     let lines = life.split(';').map(|line| match line.trim() {
         time if time.starts_with('@') => time.into(),

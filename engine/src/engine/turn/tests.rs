@@ -40,7 +40,7 @@ const COMMANDS: &[&str] = &[
     "ZREMRANGEBYRANX zset 0 0",
 ];
 
-/// These give the commands after them more to do than to reply.
+/// Commands that give the commands after them more to do than to reply.
 const SIDE_EFFECTS: &[&str] = &[
     "CONFIG SET client-output-buffer-limit normal|1|0|0",
     "CONFIG SET long-command-step 1",

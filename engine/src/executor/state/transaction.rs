@@ -14,9 +14,9 @@ use crate::features::long_commands::state::Begun;
 pub(crate) struct Admission {
     /// The data did not fit into `maxmemory`, and nothing could be evicted.
     pub lacks_room: bool,
-    /// It was allowed to write: it has a write among its commands, or one of its scripts has written.
+    /// The transaction was allowed to write: it has a write among its commands, or one of its scripts has written.
     pub writes: bool,
-    /// It may change the server's state itself, as with REPLICAOF. As in Redis, its scripts see that.
+    /// The transaction may change the server's state itself, as with REPLICAOF. As in Redis, its scripts see that.
     pub administers: bool,
     /// The slots that this node had for itself; `None` as long as the cluster cannot have changed.
     pub slots: Option<SlotSet>,
@@ -33,7 +33,7 @@ pub struct Transaction {
     pub exec: usize,
     /// Where the reply begins in the client's output.
     pub start: u64,
-    /// One of its scripts was suspended, or it had to wait for MIGRATE or a long write.
+    /// One of the transaction's scripts was suspended, or it had to wait for MIGRATE or a long write.
     pub interrupted: bool,
     /// The session, if its connection was closed meanwhile: the transaction is completed nevertheless.
     pub gone: Option<Box<Session>>,
@@ -44,15 +44,15 @@ pub struct Transaction {
     pub(crate) last_key: Option<(usize, u64)>,
     /// The database that was selected when it began.
     pub(crate) db: usize,
-    /// Its commands may go on in steps.
+    /// The transaction's commands may go on in steps.
     pub(crate) is_plain: bool,
-    /// It could be given up and run again, and nobody would see a difference.
+    /// The transaction could be given up and run again, and nobody would see a difference.
     pub(crate) can_be_repeated: bool,
-    /// Its long reads, and where their replies belong in the client's output.
+    /// The transaction's long reads, and where their replies belong in the client's output.
     pub(crate) reads: Vec<(u64, Box<Begun>)>,
-    /// With a reply of so many bytes, its further reads fail. It is worked out when it is first needed.
+    /// The size of the reply from which on further reads of the transaction fail. It is worked out when it is first needed.
     pub(crate) output_bytes_max: Option<u64>,
-    /// Its next write, if that has to be prepared.
+    /// The transaction's next write, if that has to be prepared.
     pub(crate) write: Option<Box<Begun>>,
 }
 
@@ -82,7 +82,7 @@ impl Transaction {
         self.is_plain
     }
 
-    /// Its commands, and whether each has been executed.
+    /// The transaction's commands, and whether each has been executed.
     pub(crate) fn commands(&self) -> impl ExactSizeIterator<Item = (&Queued, bool)> {
         self.multi
             .queue

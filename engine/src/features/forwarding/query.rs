@@ -38,7 +38,7 @@ const PART: &[u8] = b"_PART";
 /// What a node is asked for.
 pub(crate) struct Assignment<'a> {
     pub slots: SlotSet,
-    /// Those of them whose source has answered.
+    /// The slots whose source has answered.
     pub importable: SlotSet,
     /// The keys that have counted, in order.
     pub counted: &'a [KeyDigest],
@@ -71,7 +71,7 @@ impl<'a> Assignment<'a> {
 pub(crate) struct Coverage {
     pub epoch: u64,
     pub version: Version,
-    /// It has all keys of these.
+    /// The slots of which the node has all keys.
     pub settled: SlotSet,
     pub importing: SlotSet,
     /// Each with its target.
@@ -79,7 +79,7 @@ pub(crate) struct Coverage {
 }
 
 impl Coverage {
-    /// Those of which the node may have only some keys.
+    /// The slots of which the node may have only some keys.
     pub(crate) fn open(&self) -> SlotSet {
         let mut open = self.importing.clone();
         open.extend(self.migrating.iter().map(|(slot, _)| *slot));
@@ -154,7 +154,7 @@ pub(super) enum Progress {
     Open,
     /// Some have not.
     Refused,
-    /// They have different definitions.
+    /// The nodes have different definitions.
     Disagreed,
     /// The reply for the client.
     Error(Bytes),
@@ -228,7 +228,7 @@ impl Gathering {
             }
         }
         if self.skips_failed {
-            // It needs no keys, so the owner of an open slot is enough.
+            // This query needs no keys, so the owner of an open slot is enough.
             let failed = cluster.nodes().by_name().filter(|node| node.failed());
             failed.for_each(|node| self.left.subtract(&node.slots));
             (core::mem::take(&mut self.open).keys()).for_each(|slot| _ = self.left.remove(*slot));

@@ -22,18 +22,18 @@ use crate::features::peers::state::calls::{Calls, Ended, Peer};
 use crate::random::Random;
 use crate::resp::RawReply;
 
-/// So many redirections in a row are followed at once. Then the nodes are given time to agree.
+/// This many redirections in a row are followed at once. Then the nodes are given time to agree.
 const QUICK_ROUNDS: u32 = 3;
 
 /// The first pause between two rounds, in microseconds. Each is twice as long as the last, up to the longest.
 const FIRST_PAUSE_US: u64 = 10_000;
 const LONGEST_PAUSE_US: u64 = 160_000;
 
-/// A node that holds a blocking command for so long has taken it, and the command's time to find a node begins again. One
+/// A node that holds a blocking command for this long has taken it, and the command's time to find a node begins again. One
 /// that only redirects it must not renew that time.
 const HELD_US: u64 = 100_000;
 
-/// That time begins again in so many rounds at most: a slow redirection looks the same.
+/// A command's time to find a node begins again in this many rounds at most: a slow redirection looks the same.
 const MOST_HOLDS: u32 = 32;
 
 /// Errors after which the command has not been executed, and may be a little later or elsewhere.

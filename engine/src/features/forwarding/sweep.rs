@@ -32,9 +32,9 @@ use crate::value::slot_set::SlotSet;
 #[derive(Default)]
 pub(crate) struct Holdings {
     pub epoch: u64,
-    /// It has all keys of these.
+    /// The slots of which the node has all keys.
     pub settled: SlotSet,
-    /// Their number.
+    /// The number of keys.
     pub keys: u64,
     /// For each slot that it shares: the number of its keys here, and the target if this node is the source.
     pub shared: BTreeMap<u16, (u64, Option<NodeId>)>,

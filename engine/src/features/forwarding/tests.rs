@@ -15,7 +15,7 @@ const MOVED: &[u8] = b"-MOVED 15495 127.0.0.1:1\r\n";
 const ASK: &[u8] = b"-ASK 15495 127.0.0.1:1\r\n";
 const TRYAGAIN: &[u8] = b"+OK\r\n-TRYAGAIN not now\r\n";
 
-/// For a command that gets these replies in turn, each after so many milliseconds, until its time is up: the pause after
+/// For a command that gets these replies in turn, each after `after_ms` milliseconds, until its time is up: the pause after
 /// each reply, in milliseconds.
 fn pauses(command: &str, replies: &[&[u8]], after_ms: u64) -> Vec<u64> {
     let mut node = node(false, "cluster-forward yes\ncluster-forward-timeout 1000");

@@ -50,7 +50,7 @@ pub(crate) fn must_wait(suspended: &Suspended, command: &Command) -> bool {
         && !(command.is(flag::ALLOW_SUSPENDED) || command.has(Properties::FROM_REPLICA))
 }
 
-/// Ends the rest if the script or transaction has ended, or has run for so long that others get BUSY. True if the commands
+/// Ends the rest if the script or transaction has ended, or has run long enough that others get BUSY. True if the commands
 /// that have waited are to be tried again.
 pub(crate) fn end_if_over(suspended: &Suspended, conditions: &mut Conditions) -> bool {
     let is_over = conditions.contains(Conditions::YIELDED_FOR_HEARTBEAT)

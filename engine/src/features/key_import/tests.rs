@@ -102,7 +102,7 @@ fn it_fails_if_a_slot_goes_or_comes() {
     }
 }
 
-/// The same key again is no news: `SCAN` may name it twice, and an import may be repeated.
+/// A key that arrives again with the same value is no news: `SCAN` may name it twice, and an import may be repeated.
 #[test]
 fn a_key_that_exists_with_another_value_is_kept_and_named() {
     let conflict = "-ERR 0 keys were imported, but not 1 that exist here with other values, such as \\'{a}new\\'. \

@@ -20,9 +20,9 @@ pub(super) struct Call<'a> {
     pub executor: Executor<'a>,
     pub session: &'a mut Session,
     pub now: Now,
-    /// It has done a step, and is to be executed again in the next turn.
+    /// The request has done a step, and is to be executed again in the next turn.
     pub goes_on: bool,
-    /// It has stopped because only the leader of our group can execute it.
+    /// The request has stopped because only the leader of our group can execute it.
     pub needs_leader: bool,
 }
 
@@ -73,7 +73,7 @@ impl Call<'_> {
                 return Err(Stop::Later);
             }
             Verdict::Refuse(error) | Verdict::Redirect(error) => error,
-            // Its items would be listed twice.
+            // If the listing went on at the leader, items would be listed twice.
             Verdict::Forward if self.session.memcached.cursor.is_some() => {
                 return self.refuse("SERVER_ERROR this server has ceased to serve its group");
             }

@@ -47,7 +47,7 @@ pub(crate) fn upkeep(executor: &mut Executor<'_>, now: Now) -> bool {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rest {
     Nothing,
-    /// It has only done a step. Its session is blocked so that it is kept: unblock that.
+    /// The request has only done a step. Its session is blocked so that it is kept: unblock that.
     Steps,
     /// Nothing was done: only the leader of our group can execute it.
     All,
@@ -100,7 +100,7 @@ pub(crate) fn process(
     Rest::Steps
 }
 
-/// The same for a request that another member of our group has forwarded as the only word of a command.
+/// Processes a request that another member of our group has forwarded as the only word of a command.
 #[cold]
 pub(crate) fn process_forwarded(
     executor: Executor<'_>,

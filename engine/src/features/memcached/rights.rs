@@ -97,7 +97,7 @@ impl Call<'_> {
         }
     }
 
-    /// The same for the binary protocol.
+    /// Refuses a request of the binary protocol for which the user lacks a further right.
     #[inline]
     pub(super) fn check_rights_of_packet(&mut self, packet: &Packet<'_>) -> Result<(), Stop> {
         if !self.session.is(alert::LIMITED) {

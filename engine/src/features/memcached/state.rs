@@ -2,7 +2,7 @@
 
 use crate::data::item::Versions;
 
-/// See the module's documentation.
+/// What the server keeps for memcached's clients.
 #[derive(Debug, Default)]
 pub(crate) struct State {
     pub versions: Versions,

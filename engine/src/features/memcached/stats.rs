@@ -129,7 +129,7 @@ impl Stats {
         self.add("items:1:reclaimed", executor.stats().expired);
     }
 
-    /// That class has chunks of the average size of an item.
+    /// The only slab class has chunks of the average size of an item.
     fn add_slabs(&mut self, executor: &Executor<'_>) {
         const PAGE_BYTES: usize = 1 << 20;
         let store = &executor.keyspace().store;

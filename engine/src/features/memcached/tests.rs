@@ -308,7 +308,7 @@ fn lists_show_the_items() {
     );
 }
 
-/// An engine with so many items, whose keys are long.
+/// An engine with `count` items, whose keys are long.
 fn with_items(count: usize) -> Engine {
     let mut e = connect(engine());
     let sets = (0..count).map(|n| format!("ms old{n:0200} 1 q|a|"));

@@ -8,10 +8,10 @@ use crate::data::item::{self, Unchanged, Write};
 use crate::memcached::{Mode, Words};
 use crate::store::{Key, Place};
 
-/// So many keys are prefetched together.
+/// This many keys are prefetched together.
 const PREFETCHED: usize = 16;
 
-/// A reply of so many bytes is checked for keys that its request repeats.
+/// A reply of this many bytes is checked for keys that its request repeats.
 const UNCHECKED_BYTES: u64 = 1 << 20;
 
 /// The memory of a reply with many items.

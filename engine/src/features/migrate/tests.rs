@@ -75,7 +75,7 @@ fn accept(engine: &mut Engine, conn: ConnId) {
     engine.handle(NOW, accepted);
 }
 
-/// The same, after the second client has sent a command.
+/// Begins a MIGRATE after the second client has sent a command.
 fn moving_after(line: &str, keys: &str) -> (Engine, ConnId) {
     let mut engine = engine();
     accept(&mut engine, other());
@@ -108,7 +108,7 @@ fn writes_to_migrating_keys_wait() {
         ("MULTI", "+OK "),
         ("INCR a", "+QUEUED "),
         ("GET b", "+QUEUED "),
-        // These have to wait.
+        // These commands have to wait.
         ("EXEC", ""),
         ("INCR a", ""),
         ("EXISTS a", ""),

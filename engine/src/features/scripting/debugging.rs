@@ -24,7 +24,7 @@ use crate::script::{self, Debugger, Event, Job, Kind, Vm};
 /// Most sessions with rollback at the same time.
 const ROLLBACK_SESSIONS_MAX: usize = 64;
 
-/// A script that runs for so many milliseconds is stopped in the debugger, if `busy-reply-threshold` is 0.
+/// A script that runs for this many milliseconds is stopped in the debugger, if `busy-reply-threshold` is 0.
 const DEFAULT_THRESHOLD_MS: u64 = 5000;
 
 /// `EVAL` of a client in debug mode: begins a session.

@@ -18,7 +18,7 @@ use crate::journal::Audience;
 use crate::resp::Output;
 use crate::script::{self, Debugger, Event, Finished, Outcome, Vm};
 
-/// A script that cannot be suspended (such as one from our primary) is ended after so many slices.
+/// A script that cannot be suspended (such as one from our primary) is ended after this many slices.
 const SLICES_MAX: u64 = 20_000;
 
 /// A script that has run for longer, in microseconds, is not repeated for a long write: others would wait twice.
@@ -28,9 +28,9 @@ const REPEATED_US: u64 = 10_000;
 pub(crate) enum Driven {
     /// The script has ended.
     Done(Finished),
-    /// It has used up its slice, asks for the time, or a command needs a step of its own.
+    /// The script has used up its slice, asks for the time, or a command needs a step of its own.
     Slice,
-    /// It has stopped in the debugger.
+    /// The script has stopped in the debugger.
     Stopped,
 }
 

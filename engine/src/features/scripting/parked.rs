@@ -129,7 +129,7 @@ fn postpone(executor: &mut Executor<'_>, mut running: Running, write: Begun) {
     });
     match caller {
         Some((number, mut caller)) => {
-            // It was counted when it was suspended.
+            // The script was counted when it was suspended.
             let stats = executor.stats_mut();
             let calls = &mut stats.commands[number].calls;
             for count in [calls, &mut stats.processed, &mut caller.commands] {

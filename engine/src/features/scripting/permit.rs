@@ -139,7 +139,7 @@ pub(super) fn check_command(
     if is(flag::NOSCRIPT) && !executor.own().unrestricted {
         return fail("ERR This Redis command is not allowed from script");
     }
-    // It must not end halfway, whatever has become of the server since it began; nor must its transaction.
+    // The script must not end halfway, whatever has become of the server since it began; nor must its transaction.
     let must_finish = running.wrote || running.in_writing_transaction;
     if !must_finish
         && executor.is(Conditions::STALE)

@@ -80,7 +80,7 @@ impl ByKeys {
     ) -> Result<JobOutcome, String> {
         while self.replies.len() < self.expected {
             let Some(reply) = cx.calls.reply(self.call())? else {
-                // (MIGRATE itself waits for so long.)
+                // Twice the timeout, because MIGRATE itself may wait that long.
                 return match now.mono_us - self.heard_us > cx.timeout_us().saturating_mul(2) {
                     true => Err("a node does not answer".into()),
                     false => Ok(JobOutcome::Running),

@@ -31,7 +31,7 @@ pub(super) const CHANNEL: &[u8] = b"__cluster__:rebalance";
 
 const SECOND_US: u64 = 1_000_000;
 
-/// A primary without slots gets none for so long: it may be about to become a replica.
+/// A primary without slots gets none for this long: it may be about to become a replica.
 const GRACE_US: u64 = 5 * SECOND_US;
 
 /// The time over which load is measured, and between two looks at the memory of a balanced cluster.

@@ -51,7 +51,7 @@ impl Watch {
         }
     }
 
-    /// Whether the map of slots has agreed with the record for so long that no election can undo that.
+    /// Whether the map of slots has agreed with the record long enough that no election can undo that.
     fn is_over(&mut self, cx: &Context<'_>, now: Now, is_calm: bool) -> bool {
         if !is_calm || !cx.cluster.is_settled(now) {
             self.calm_since_us = None;

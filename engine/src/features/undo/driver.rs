@@ -7,7 +7,7 @@ use crate::executor::state::sessions::Answer;
 use crate::face::Now;
 use crate::resp::RawReply;
 
-/// Questions stop when the process has taken so many percent of its headroom, or of all available memory. The rest is for
+/// Questions stop when the process has taken this percentage of its headroom, or of all available memory. The rest is for
 /// what they allocate between two measurements.
 const HEADROOM_PERCENT: u64 = 75;
 const AVAILABLE_PERCENT: u64 = 90;

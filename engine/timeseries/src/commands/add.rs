@@ -29,11 +29,11 @@ const DUPLICATE: CommandError = error!(
 /// What a series does with a sample.
 #[derive(Clone, Copy)]
 pub(crate) enum Decision {
-    /// It becomes the last one.
+    /// The sample becomes the last one.
     Append(Sample),
-    /// It goes before the last one, or replaces one; with the value that the policy has chosen.
+    /// The sample goes before the last one, or replaces one; with the value that the policy has chosen.
     Upsert(Sample),
-    /// It is too near to the last one, which has this time.
+    /// The sample is too near to the last one, which has this time.
     Ignore(u64),
 }
 

@@ -17,7 +17,7 @@ use crate::range::{Aggregation, Range};
 const AGGREGATORS_MAX: usize = 16;
 const SELECTED_LABELS_MAX: usize = 50;
 
-/// These end the list of `SELECTED_LABELS`.
+/// The keywords that end the list of `SELECTED_LABELS`.
 const AFTER_LABELS: &str =
     "WITHLABELS AGGREGATION LIMIT GROUPBY REDUCE FILTER FILTER_BY_VALUE FILTER_BY_TS COUNT";
 

@@ -54,7 +54,7 @@ impl<'a> Words<'a> {
         self.after(keyword).map(value).transpose()
     }
 
-    /// The same for an integer; `invalid` is the error.
+    /// The integer behind a keyword; `invalid` is the error.
     pub(crate) fn integer(
         self,
         keyword: &str,

@@ -116,7 +116,8 @@ impl<'a> RecordedChange<'a> {
         all.filter(|target| seen.insert(*target)).collect()
     }
 
-    /// Its key, if it is one command that plainly writes only that. This is much quicker than to ask for its targets.
+    /// The change's key, if it is one command that plainly writes only that. This is much quicker than to ask for its
+    /// targets.
     pub fn only_key(&self) -> Option<Key<'a>> {
         let [Effect { db, request, .. }] = self.change.effects[..] else {
             return None;

@@ -42,7 +42,7 @@ pub(crate) struct Pass {
     pub receipts: BTreeMap<Vec<u8>, u64>,
     /// The keys of the share that a chosen write on another has changed through a link, by the database and the name of that.
     linked: BTreeMap<usize, HashMap<Vec<u8>, Vec<Vec<u8>>>>,
-    /// It is not that of the first share.
+    /// This is not the pass of the first share.
     is_repeated: bool,
     /// When all data was last replaced, if it was since the first of them.
     pub loaded_us: u64,

@@ -23,10 +23,10 @@ use crate::store::entry::{Cold, Entry, EntryRef, Object, Shape, ValueRef};
 use crate::store::{Database, Place, Store};
 use crate::value::hashtable::prefetch_lines;
 
-/// A value is compressed only if that saves one part in so many of its key's memory.
+/// A value is compressed only if that saves its key's memory divided by this.
 const SAVING: usize = 5;
 
-/// A training takes one part in so many of the data as samples, within these bounds.
+/// A training takes the size of the data divided by this as samples, within these bounds.
 const DATA_PER_SAMPLES: usize = 64;
 const SAMPLE_BYTES_MIN: usize = 32 << 10;
 const SAMPLE_BYTES_MAX: usize = 1 << 20;
@@ -34,24 +34,25 @@ const SAMPLE_BYTES_MAX: usize = 1 << 20;
 /// Under a lower `maxmemory`, samples and dictionaries would take more than they save.
 const TRAINING_LIMIT_MIN: u64 = 1 << 20;
 
-/// A group from the queue has about so many bytes at most.
+/// A group from the queue has about this many bytes at most.
 const GROUP_BYTES: usize = 16 << 10;
 
-/// A queue with so many places more than twice the keys has mostly those of deleted keys, and does not wait.
+/// A queue that is longer than twice the keys by this many places has mostly those of deleted keys, and does not wait.
 const LONG_QUEUE: usize = 1024;
 
-/// In one step, so many groups may be compressed to make room for hot values.
+/// In one step, this many groups may be compressed to make room for hot values.
 const EXCHANGES: usize = 2;
 
-/// The units of a step. While steps leave work over, so many more for each byte that has joined a queue since the last one.
+/// The units of a step. While steps leave work over, it gets `UNITS_PER_ADDED_BYTE` more for each byte that has joined a
+/// queue since the last one.
 const STEP_UNITS: usize = 100_000;
 const UNITS_PER_ADDED_BYTE: usize = 12;
 const STEP_UNITS_MAX: usize = 4_000_000;
 
-/// Where room is short, values that were used last stay expanded: one part in so many of `maxmemory`.
+/// Where room is short, values that were used last stay expanded: `maxmemory` divided by this.
 const SPARED_SHARE: u64 = 16;
 
-/// While files are loaded, at most so many bytes do. The commands of an append-only file may edit them again.
+/// While files are loaded, at most this many bytes stay expanded. The commands of an append-only file may edit them again.
 const SPARED_LOADING_BYTES: usize = 8 << 20;
 
 /// Where the sweep is.
@@ -282,8 +283,8 @@ impl Store {
         Some(work)
     }
 
-    /// Expands values that are read often, for about so many units. If there is no room, they take that of others.
-    /// Returns the work.
+    /// Expands values that are read often, for about `units` of work. If there is no room, they take that of others. Returns
+    /// the work.
     fn expand_hot(&mut self, units: usize, ceiling: usize) -> usize {
         let (mut spent, mut exchanges) = (0, 0);
         while spent < units

@@ -40,7 +40,7 @@ struct Similarity<'a> {
     neighbours: usize,
     radius: Option<f64>,
     filter: &'a [u8],
-    /// Those that a KNN clause of a query could have.
+    /// The options that a KNN clause of a query could have.
     options: Vec<(&'a [u8], &'a [u8])>,
 }
 

@@ -30,7 +30,7 @@ use crate::query::{Hits, Kind, MatchedTerms, Plan, Query, Request, View};
 use crate::schema::Definition;
 use crate::source::Source;
 
-/// The fields of a hit may have twice the memory of its document, and so many bytes more, without an allowance.
+/// The fields of a hit may have twice the memory of its document, and this many bytes more, without an allowance.
 const HIT_BYTES: usize = 1024;
 
 pub(crate) fn search(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
@@ -117,7 +117,7 @@ impl Search {
         Ok(())
     }
 
-    /// Whether it only asks for the number of all documents.
+    /// Whether the search only asks for the number of all documents.
     fn counts_all(&self, view: &View) -> bool {
         let is_plain = self.query.nearest.is_none() && self.query.in_keys.is_none();
         self.page.count == 0

@@ -24,7 +24,7 @@ pub(super) struct Named {
     number: Option<usize>,
 }
 
-/// With their lengths in metres.
+/// The units of distance, with their lengths in metres.
 const UNITS: [(&str, f64); 4] = [("m", 1.0), ("km", 1000.0), ("ft", 0.3048), ("mi", 1609.34)];
 
 const BELOW_ALL: (f64, bool) = (f64::NEG_INFINITY, true);

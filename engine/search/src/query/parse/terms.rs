@@ -17,7 +17,7 @@ pub(super) const EMPTY_IS_NOT_INDEXED: CommandError = CommandError::fixed(
 );
 
 impl<'a> Parser<'a> {
-    /// One of them; in dialect 1, all plain words that follow each other.
+    /// Parses a word, a phrase or a pattern; in dialect 1, all plain words that follow each other.
     pub(super) fn terms(&mut self) -> Parsed {
         match self.rest() {
             [b'"' | b'\'', ..] => self.phrase(),

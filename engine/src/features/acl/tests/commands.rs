@@ -13,7 +13,7 @@ use crate::{Engine, client};
 
 #[test]
 fn replies_match_redis() {
-    // That Redis had no modules. Their categories follow its own.
+    // The recorded Redis had no modules. The categories of modules follow Redis's own.
     let all = crate::registry::CATEGORIES;
     let of_modules = all[21..]
         .iter()

@@ -193,7 +193,7 @@ pub(crate) fn flushslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if let Ok(ledger) = cluster(s).map(Cluster::ledger_mut)
         && (ledger.of_slot(slot)).is_some_and(|record| record.stage == Stage::Importing)
     {
-        // That import is no longer whole, and fails.
+        // The import of this slot is no longer whole, and fails.
         ledger.forget_slot(slot);
     }
     let slots = [slot].into_iter().collect();

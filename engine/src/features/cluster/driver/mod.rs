@@ -270,7 +270,7 @@ impl Engine {
                 });
                 // This node was a replica, which journals nothing of its own, until now.
                 state.keyspace.effects.wanted = true;
-                // Nor may a file have the ledger without the data: it would claim slots whose keys are gone.
+                // No file may have the ledger without the data: it would claim slots whose keys are gone.
                 if let Some(cluster) = &mut state.cluster {
                     slot_ledger::journal_ledger(
                         cluster,

@@ -79,7 +79,7 @@ fn the_claim_of_a_replaced_primary_is_not_that_of_a_later_owner() {
     }
 }
 
-/// Or they would pass for a part of the newer claim, and win against their real owner.
+/// Otherwise those slots would pass for a part of the newer claim, and win against their real owner.
 #[test]
 fn a_late_packet_does_not_claim_slots_again_that_a_newer_epoch_has_given_up() {
     for (epoch, owner) in [(1, REPLICA), (7, OTHER)] {
@@ -393,7 +393,7 @@ fn a_takeover_that_waits_is_refused_when_the_replica_begins_to_load() {
     assert_eq!(node.logged("Taking over the master"), 0);
 }
 
-/// Its successor may need it for a quorum, and for its data.
+/// The successor may need the old primary for a quorum, and for its data.
 #[test]
 fn a_replaced_primary_stays_in_its_shard_although_another_takes_its_last_slots() {
     let mut pair = Pair::with_replica_of(ME, "");
@@ -426,7 +426,7 @@ fn a_returning_primary_follows_a_successor_without_slots() {
     assert_eq!(pair.node.logged(&format!("as a replica of {REPLICA}")), 1);
 }
 
-/// Its ledger keeps it from following its successor at once.
+/// The old primary's ledger keeps it from following its successor at once.
 #[test]
 fn a_replaced_primary_imports_no_slots() {
     let mut pair = replaced_without_slots(&format!("taken {MIGRATION} {OTHER} 15495"));
@@ -438,7 +438,8 @@ fn a_replaced_primary_imports_no_slots() {
     assert!(reply.contains("The target is a replica"), "{reply}");
 }
 
-/// Its replica was elected without knowing of the slot that it has taken, or that an offered one has gone to its target.
+/// The primary's replica was elected without knowing of the slot that it has taken, or that an offered one has gone to its
+/// target.
 #[test]
 fn a_primary_that_offers_slots_notices_its_replacement() {
     let mut pair = Pair::with_replica_of(ME, "");

@@ -29,7 +29,7 @@ view! {
     }
 }
 
-/// The digests of so many scripts are remembered as sent.
+/// The digests of this many scripts are remembered as sent.
 const SENT_SCRIPTS_MAX: usize = 4096;
 
 /// Tells all clients to empty their caches if this server has ceased to hear of changes.

@@ -73,7 +73,7 @@ pub(crate) fn hold_memcached(
 
 fn open(state: &mut ServerState, session: &mut Session, now: Now, entry: Entry) {
     let wait_us = match session.is(alert::FORWARDED) {
-        // Its sender knows how long it has waited before.
+        // The forwarding member knows how long the request has waited before.
         true => state.replication.group().settings().heartbeat_us(),
         false => command_timeout_us(&state.config),
     };
@@ -220,7 +220,7 @@ fn dispatch(exchange: &mut Exchange<'_>) -> bool {
         }
         _ if !forwards && !leader_gate::waits(cx.replication, session) => take_back(session, relay),
         _ if is_late => {
-            // Or each command of a pipeline would wait in turn.
+            // Otherwise each command of a pipeline would wait in turn.
             pipeline::extend(&Batching!(cx), session, relay);
             let text = format!("MASTERDOWN {}", obstacle(cx.replication, relay));
             exchange.fail(usize::MAX, &text);
@@ -270,7 +270,7 @@ pub(super) fn put_in_front(session: &mut Session, mut requests: Vec<u8>) {
     requests.extend_from_slice(&session.query);
     session.query = requests;
     pipeline::forget_partial(session);
-    // Its CLIENT CACHING is used up. An invalidation too many does no harm.
+    // The session's CLIENT CACHING is used up. An invalidation too many does no harm.
     if let Some(mode) = &mut session.tracking {
         mode.caching = mode.opt_in;
     }

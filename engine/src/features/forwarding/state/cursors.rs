@@ -10,7 +10,7 @@ use crate::value::slot::hash_tag;
 /// How many texts are kept.
 const CURSORS_MAX: usize = 4096;
 
-/// A number has the slot above so many bits, and stays below 2^53 for JavaScript.
+/// A number has the slot above this many bits, and stays below 2^53 for JavaScript.
 const NAME_BITS: u32 = 38;
 
 #[derive(Debug, Default)]

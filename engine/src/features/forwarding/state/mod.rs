@@ -63,7 +63,7 @@ pub(crate) struct NodeCall {
 
 /// Keys that a client watches on another node.
 pub(crate) struct Watch {
-    /// Their slot; 0 in a group.
+    /// The keys' slot; 0 in a group.
     pub slot: u16,
     /// The connection that watches them; `None` if it was lost, so that the transaction must fail.
     pub lease: Option<Lease>,
@@ -193,13 +193,13 @@ pub(crate) struct Gathering {
     pub request: Vec<u8>,
     /// The slots that it is about.
     pub slots: SlotSet,
-    /// It is only about definitions, and does without failed shards.
+    /// The query is only about definitions, and does without failed shards.
     pub skips_failed: bool,
-    /// That of the definitions from which the parts are made.
+    /// The version of the definitions from which the parts are made.
     pub version: Option<Version>,
     /// The slots of which keys may be missing.
     pub left: SlotSet,
-    /// Those of them that move key by key.
+    /// The slots of `left` that move key by key.
     pub open: BTreeMap<u16, OpenSlot>,
     /// The keys of open slots that have counted, in order.
     pub counted: Vec<KeyDigest>,
@@ -252,13 +252,13 @@ pub(crate) enum Merge {
     Concatenate,
     /// Each is an array, whose elements belong at these positions.
     Gather(Vec<Vec<usize>>),
-    /// It is CLUSTERSCAN's, for a SCAN.
+    /// The reply is CLUSTERSCAN's, for a SCAN.
     Scan,
-    /// They are the parts of a module's query, and decide what the next round asks.
+    /// The replies are the parts of a module's query, and decide what the next round asks.
     Query(Box<Gathering>),
-    /// They tell which slots a command on all keys has reached, and decide what the next round asks.
+    /// The replies tell which slots a command on all keys has reached, and decide what the next round asks.
     Sweep(Box<Sweep>),
-    /// It is WATCH's: the connection is kept for the transaction.
+    /// The reply is WATCH's: the connection is kept for the transaction.
     Watch,
     /// The transaction fails without being sent, since a watched key has moved.
     Abort,

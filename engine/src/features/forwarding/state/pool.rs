@@ -11,7 +11,7 @@ use crate::face::{ConnId, Now};
 use crate::features::peers::state::calls::{Calls, Greeting, Peer};
 use crate::features::peers::state::connection_pool::{ConnectionPool, Idle};
 
-/// A connection that was not used for so many microseconds is closed.
+/// A connection that was not used for this many microseconds is closed.
 const IDLE_US: u64 = 30_000_000;
 
 /// What a connection has in common with the client that it works for.
@@ -38,7 +38,7 @@ impl Identity {
         }
     }
 
-    /// That of a client of a member of a group.
+    /// The identity of a client of a member of a group.
     pub(crate) fn in_group(acl: &Acl, session: &Session) -> Identity {
         Identity {
             user: Some(acl.name(session.user).into()),

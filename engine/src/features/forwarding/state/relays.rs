@@ -14,7 +14,7 @@ use crate::memcached::Frame;
 use crate::resp::{Output, RawReply};
 use crate::script::Sha;
 
-/// A client is not read while it has sent so many bytes that wait behind its relay.
+/// A client is not read while it has sent this many bytes that wait behind its relay.
 pub(crate) const BATCH_BYTES: usize = 1 << 20;
 
 /// All such requests.
@@ -54,7 +54,7 @@ impl Route {
 
 /// Requests that one client has sent in a row. Times are monotonic microseconds.
 pub(crate) struct Relay {
-    /// Those that have no reply yet.
+    /// The requests that have no reply yet.
     pub entries: VecDeque<Entry>,
     /// The connection on which all of them are under way.
     pub lease: Option<Lease>,
@@ -78,7 +78,7 @@ pub(crate) struct Relay {
 /// One request.
 pub(crate) struct Entry {
     pub request: Relayed,
-    /// It must not be executed twice.
+    /// The request must not be executed twice.
     pub writes: bool,
     /// The script that it gives to the leader.
     pub script: Option<Sha>,
@@ -115,9 +115,9 @@ impl Relays {
 /// script can forge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Note<'a> {
-    /// It was not executed, and nothing else on this connection will be.
+    /// The request was not executed, and nothing else on this connection will be.
     Refused,
-    /// It is blocked. Unless this is empty, it is the request with which it would wait for the same elsewhere.
+    /// The request is blocked. Unless these bytes are empty, they are a request that would wait for the same elsewhere.
     Blocked(&'a [u8]),
     /// The reply begins or goes on with these bytes.
     Part(&'a [u8]),

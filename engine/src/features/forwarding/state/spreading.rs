@@ -9,7 +9,7 @@ use crate::features::peers::state::calls::Peer;
 
 #[derive(Default)]
 pub(crate) struct Spreading {
-    /// Ours, when the partners were chosen.
+    /// This node's versions when the partners were chosen.
     pub versions: BTreeMap<Subject, Version>,
     pub is_keeper: bool,
     pub partners: BTreeMap<NodeId, Partner>,

@@ -16,7 +16,7 @@ pub(crate) struct Sweep {
     pub merge: Merge,
     /// The slots of which keys may have been missed.
     pub left: SlotSet,
-    /// Those of them that move key by key.
+    /// The slots of `left` that move key by key.
     pub open: BTreeMap<u16, OpenSlot>,
     /// The nodes that get the command in the next round. Others are only asked which slots they have.
     pub ready: BTreeSet<NodeId>,
@@ -37,7 +37,7 @@ pub(crate) struct OpenSlot {
     pub target: NodeId,
     /// The number of keys at the source.
     pub at_source: u64,
-    /// That at the target, once it has executed the command, too.
+    /// The number of keys at the target, once it has executed the command, too.
     pub at_target: Option<u64>,
     /// For KEYS: the elements that either has listed.
     pub names: BTreeSet<Bytes>,

@@ -22,7 +22,7 @@ pub(crate) struct WitnessFeed {
     /// The requests that were sent on it, and how many of them are answered.
     pub requests: u64,
     pub answers: u64,
-    /// Clients whose confirmations are held back: until so many requests are answered, once that is known.
+    /// Clients whose confirmations are held back. In `clients` each has the number of answers that it waits for.
     pub new_clients: Vec<ConnId>,
     pub clients: VecDeque<(ConnId, u64)>,
     /// When all subscriptions are next compared with those of the clients, in monotonic microseconds.

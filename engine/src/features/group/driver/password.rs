@@ -19,7 +19,7 @@ use crate::features::peers::peer_keys;
 use crate::random::Random;
 use crate::resp::{RawReply, ReplyFramer, write_command};
 
-/// An answer that is not complete after so many bytes is no proof.
+/// An answer that is not complete after this many bytes is no proof.
 const ANSWER_BYTES_MAX: usize = 1024;
 
 /// The links whose peers have not given their proof yet.

@@ -18,7 +18,7 @@ use crate::replication::{Group, MemberView};
 /// A channel and a message.
 pub(crate) type Message = (&'static str, String);
 
-/// See the module's documentation. Times are monotonic microseconds.
+/// What has been announced of the group. Times are monotonic microseconds.
 #[derive(Debug, Default)]
 pub(crate) struct Announced {
     /// The latest leader that this server has known.

@@ -156,7 +156,7 @@ fn no_proof_is_needed_while_a_member_runs_a_release_without_proofs() {
     }
 }
 
-/// So a group behind NAT that has formed before an upgrade needs no further directive.
+/// Therefore a group behind NAT that has formed before an upgrade needs no further directive.
 #[test]
 fn a_member_answers_for_the_address_at_which_its_group_has_it() {
     let mut node = member("db1:1", "replica-announce-port 7000");

@@ -30,7 +30,7 @@ fn a_write_to_a_stream_does_in_steps_what_it_does_at_once() {
         "XREADGROUP GROUP readers me STREAMS x x > 0",
     ];
     for command in STORES.iter().chain(&others).filter(|c| c.starts_with('X')) {
-        // (So many that their effects are more than one run.)
+        // The values have enough entries that the effects are more than one run.
         let [stepped, plain] = [10, 0].map(|step| {
             let mut e = filled(step, 1200);
             run(&mut e, "XDEL x 7-1 800-1");

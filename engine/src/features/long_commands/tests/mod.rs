@@ -19,7 +19,7 @@ use crate::rdb::dump::DumpError;
 use crate::snapshot::dataset::{Limits, decode_value};
 use crate::testing::*;
 
-/// An engine with steps of so many units, and values of each type that have so many elements.
+/// An engine with steps of `step` units, and values of each type that have `len` elements.
 fn filled(step: u32, len: usize) -> Engine {
     let mut e = engine_with(Config {
         enable_debug_command: ProtectedAction::Yes,

@@ -302,7 +302,7 @@ fn sort_finds_other_keys_and_fields_as_they_were_and_counts_its_lookups() {
             let fill =
                 "for i = 2, 200 do redis.call('hset', 'w' .. i, 'by', i % 7, 'name', 'n' .. i) end";
             run(&mut e, &format!("EVAL \"{fill}\" 0"));
-            // They expire while it runs.
+            // This key and these fields expire while SORT runs.
             run(&mut e, "PEXPIRE k150 1");
             run(&mut e, "HPEXPIRE w160 1 FIELDS 2 by name");
             run(&mut e, "CONFIG RESETSTAT");

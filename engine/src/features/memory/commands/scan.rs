@@ -14,7 +14,7 @@ use crate::features::acl::permission;
 use crate::resp::Output;
 use crate::store::{EntryRef, Footprint, POSITION_ZEROS, Place, Table};
 
-/// A call looks at no more keys than this, whatever COUNT says, and at about so many bytes of their names.
+/// A call looks at no more keys than this, whatever COUNT says, and at about `NAME_BYTES_MAX` of their names.
 const KEYS_MAX: usize = 2000;
 const NAME_BYTES_MAX: usize = 256 * 1024;
 

@@ -19,7 +19,7 @@ use crate::features::memory::state::waste::Level;
 use crate::features::memory::{evict, unread_replies};
 use crate::features::persistence::driver::snapshot::Reader;
 
-/// Writes wait at most so many microseconds in a row for a snapshot that replicas read.
+/// Writes wait at most this many microseconds in a row for a snapshot that replicas read.
 const WAIT_FOR_REPLICAS_US: u64 = 2_000_000;
 
 impl Engine {

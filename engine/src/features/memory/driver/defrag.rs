@@ -5,13 +5,13 @@ use crate::engine::Engine;
 use crate::face::DefragReport;
 use crate::value::mover::Mover;
 
-/// Looking at a block takes as long as copying so many bytes.
+/// Looking at a block takes as long as copying this many bytes.
 const BLOCK_BYTES: usize = 256;
 
 impl Engine {
-    /// Goes on with a pass over the data for about so many blocks, and copies those for whose address `is_sparse`
-    /// returns true. Returns true at the end of the pass; the next call begins another. What it has done is only added to
-    /// `report`, so that a recording need not know the allocator's addresses.
+    /// Goes on with a pass over the data for about `blocks` blocks, and copies those for whose address `is_sparse` returns
+    /// true. Returns true at the end of the pass; the next call begins another. What it has done is only added to `report`,
+    /// so that a recording need not know the allocator's addresses.
     pub fn defragment(
         &mut self,
         blocks: usize,

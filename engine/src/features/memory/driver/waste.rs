@@ -42,8 +42,8 @@ impl Engine {
         self.state.waste.reserve(self.state.config.maxmemory)
     }
 
-    /// What the process holds with so much waste, without what is meant to exceed `maxmemory`: the buffers of replication,
-    /// and data that may not be evicted.
+    /// What the process holds with `waste_bytes` of waste, without what is meant to exceed `maxmemory`: the buffers of
+    /// replication, and data that may not be evicted.
     pub fn held_bytes(&self, waste_bytes: u64) -> u64 {
         let limit = self.state.config.maxmemory;
         (self.counted_bytes())

@@ -17,16 +17,16 @@
 
 use crate::face::WasteReport;
 
-/// The headroom is one part in so many of `maxmemory`.
+/// The headroom is `maxmemory` divided by this.
 const HEADROOM_PARTS: u64 = 5;
 
-/// One report takes at most one part in so many from the data's budget.
+/// One report lowers the data's budget by at most that budget divided by this.
 const STEP_PARTS: u64 = 8;
 
-/// Whether eviction returns memory is judged when one part in so many of the data has gone.
+/// Whether eviction returns memory is judged when the data has shrunk by its size divided by this.
 const TRIAL_PARTS: u64 = 16;
 
-/// The limit is not lowered below so many bytes, nor below half of `maxmemory`.
+/// The limit is not lowered below this many bytes, nor below half of `maxmemory`.
 const LOWERED_BYTES_MIN: u64 = 48 << 20;
 
 /// The bytes that count against `maxmemory`, and those with the waste.
@@ -36,7 +36,7 @@ pub(crate) struct Level {
     pub held: u64,
 }
 
-/// See the module's documentation.
+/// Decides how much of `maxmemory` the data may use, given what the allocator wastes.
 #[derive(Debug, Default)]
 pub(crate) struct Waste {
     /// The last report, if there was one.

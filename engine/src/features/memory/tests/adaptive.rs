@@ -68,7 +68,7 @@ fn the_volatile_policy_takes_only_keys_that_expire() {
         cache.read(0..lasting);
         cache.options = "EX 100000";
         cache.read(5000..5020);
-        // These lose their expiry on probation.
+        // These keys lose their expiry on probation.
         cache.pipeline((5000..5020).map(|key| format!("PERSIST k{key:07}")));
         cache.read(popular_keys(5000, 5000).iter().map(|key| 10_000 + key));
         assert!(cache.info("evicted_keys").unwrap() > 100.0);
@@ -120,7 +120,7 @@ fn idle_times_are_kept_also_under_the_next_policy() {
     let mut cache = Cache::new("allkeys-adaptive", 1000);
     cache.engine.state.config.enable_debug_command = ProtectedAction::Yes;
     cache.batch_ms = 0;
-    // One that is used often, and one on probation.
+    // Some keys are used often, and some are on probation.
     cache.read((0..5).flat_map(|_| 100..200).chain(0..40));
     cache.wait(70_000);
     for change in ["PING", "CONFIG SET maxmemory-policy allkeys-lru"] {

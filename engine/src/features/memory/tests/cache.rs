@@ -14,7 +14,7 @@ use crate::testing::{after_ms, collect, conn, engine, run_at};
 /// About the memory of one key.
 pub(crate) const KEY_BYTES: u64 = 140;
 
-/// So many keys are read at once.
+/// This many keys are read at once.
 const BATCH: usize = 10;
 
 pub(crate) struct Cache {
@@ -27,7 +27,7 @@ pub(crate) struct Cache {
 }
 
 impl Cache {
-    /// A cache for about so many keys.
+    /// A cache for about `keys` keys.
     pub(crate) fn new(policy: &str, keys: u64) -> Cache {
         let limit = MemoryUse!(engine().state).used() + keys * KEY_BYTES;
         Cache::with_limit(policy, limit)

@@ -30,7 +30,7 @@ pub(crate) fn event_cost(event: &Event) -> usize {
     }
 }
 
-/// So many keys or elements of a batch count as one item, and so many of its bytes.
+/// This many keys or elements of a batch count as one item, and so do `BYTES_PER_ITEM` of its bytes.
 pub(crate) const BATCHED_PER_ITEM: usize = 4;
 const BYTES_PER_ITEM: usize = 2048;
 

@@ -177,7 +177,7 @@ impl Engine {
         }
     }
 
-    /// One of two files that are compared at the start is loaded: reports its digest, and makes room for the second.
+    /// Reports the digest of a file that was loaded for the comparison of two at the start, and makes room for the second.
     pub(super) fn compare_loaded_data(&mut self, now: Now) {
         let state = &mut self.state;
         let digest = digest::as_saved(&state.keyspace.store);
@@ -240,7 +240,7 @@ impl Engine {
             None if !is_from_primary(&self.state.replication, self.state.cluster.as_deref()) => {
                 self.state.persistence.reject_command(words[0]);
             }
-            // These were meant for replicas. A client that subscribes while we load must not get them again.
+            // Published messages were meant for replicas. A client that subscribes while we load must not get them again.
             Some((_, command)) if command.publishes() => {}
             command => {
                 let request = Request::new(&words, command);

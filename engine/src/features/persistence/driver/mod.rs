@@ -167,7 +167,7 @@ impl Engine {
         self.begin_save_for(now, background, self.file_origin())
     }
 
-    /// The same, in the format of `origin`.
+    /// Like `begin_save`, in the format of `origin`.
     pub(crate) fn begin_save_for(&mut self, now: Now, background: bool, origin: Origin) -> bool {
         // Process the end of an earlier save first, so that it is not mistaken for the end of this one.
         self.run_persistence_actions(now);

@@ -26,18 +26,18 @@ pub(crate) const REPLICA_PENDING_MAX: u64 = 256 << 10;
 /// Buckets that are visited in one step to end an aborted walk.
 const ABANDONED_STEPS: usize = 256;
 
-/// A step visits so many buckets, or parts of large values: some microseconds' worth while clients are active, since a
+/// A step visits this many buckets, or parts of large values: some microseconds' worth while clients are active, since a
 /// request that comes during a step waits for it; more if they are not, or if their own commands take long anyway.
 const FEWEST_PIECES: usize = 2;
 const MOST_PIECES: usize = 64;
 
-/// The replies to so few commands leave before the next step, which would take longer than they did.
+/// The replies to at most this many commands leave before the next step, which would take longer than they did.
 const FEW_COMMANDS: u64 = 8;
 
-/// Clients count as active for so long after a command, in microseconds.
+/// Clients count as active for this long after a command, in microseconds.
 const ACTIVE_US: u64 = 20_000;
 
-/// What is encoded is passed on when it has so many bytes.
+/// What is encoded is passed on when it has this many bytes.
 const CHUNK_BYTES: usize = 24 << 10;
 
 /// Decides how much a step does.
@@ -60,7 +60,7 @@ impl StepSize {
         }
     }
 
-    /// The number of pieces for the step that begins, after so many commands in all. It is never 0 twice in a row.
+    /// The number of pieces for the step that begins, after `commands` commands in all. It is never 0 twice in a row.
     fn next(&mut self, now: Now, commands: u64) -> usize {
         let since_last = commands.saturating_sub(self.commands);
         self.has_given_way = !self.has_given_way && (1..=FEW_COMMANDS).contains(&since_last);
@@ -115,7 +115,7 @@ enum SnapshotWriter {
 }
 
 impl SnapshotWriter {
-    /// Writes up to so many pieces. True when complete.
+    /// Writes up to `pieces` pieces. True when complete.
     fn step(&mut self, store: &mut Store, pieces: usize) -> bool {
         match self {
             SnapshotWriter::Commands(writer) => writer.step(store, pieces),

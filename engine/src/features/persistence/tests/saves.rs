@@ -39,7 +39,7 @@ fn replica_gets_no_file_of_an_earlier_save() {
     }
 }
 
-/// The same for DEBUG RELOAD: it sets the data aside only when its own snapshot is complete.
+/// During an earlier save, DEBUG RELOAD sets the data aside only when its own snapshot is complete.
 #[test]
 fn a_reload_during_a_save_keeps_the_data() {
     let mut node = Node::start(config(""), Disk::default());
@@ -70,7 +70,7 @@ fn a_key_that_expires_during_a_reload_is_deleted_in_the_log() {
     assert_eq!(node.restart(Loss::All, 0).run("LRANGE l 0 -1"), "*1 $3 new");
 }
 
-/// The same for SAVE: it replies when its own snapshot is complete.
+/// During an earlier save, SAVE replies only when its own snapshot is complete.
 #[test]
 fn save_replies_after_its_own_snapshot() {
     let mut saved = 0;

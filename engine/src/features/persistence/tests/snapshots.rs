@@ -1,4 +1,4 @@
-//! The same snapshot, loaded from a file and received from a primary: only the intended differences are allowed.
+//! Compares one snapshot as loaded from a file and as received from a primary: only the intended differences are allowed.
 
 use alloc::format;
 use alloc::vec::Vec;

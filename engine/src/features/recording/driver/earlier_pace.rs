@@ -11,13 +11,13 @@ use crate::features::persistence::driver::load::cost;
 use crate::persistence::LoadItem;
 use crate::rdb::{Event, Plain, PlainValue, Value};
 
-/// So many small items were decoded together, and then applied.
+/// This many small items were decoded together, and then applied.
 const GROUP: usize = 16;
 
-/// So many keys with short strings counted as one item.
+/// This many keys with short strings counted as one item.
 const PLAIN_KEYS_PER_ITEM: usize = 4;
 
-/// So many pieces of a file were read ahead.
+/// This many pieces of a file were read ahead.
 const READ_AHEAD: usize = 2;
 
 impl Engine {

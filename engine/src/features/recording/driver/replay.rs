@@ -126,7 +126,7 @@ impl Engine {
         self.export_with_starts(now, |bytes, _| write(bytes))
     }
 
-    /// The same, with the positions of [`Engine::checkpoint_step`].
+    /// Like [`Engine::export`], with the positions of [`Engine::checkpoint_step`].
     pub fn export_with_starts<E>(
         &mut self,
         now: Now,
@@ -159,7 +159,7 @@ impl Engine {
         digest::digest(&self.state.keyspace.store)
     }
 
-    /// The same for a comparison with data that has gone through a snapshot, in which a score of -0 may have become 0.
+    /// The digest for a comparison with data that has gone through a snapshot, in which a score of -0 may have become 0.
     pub fn digest_as_saved(&self) -> [u8; 20] {
         digest::as_saved(&self.state.keyspace.store)
     }

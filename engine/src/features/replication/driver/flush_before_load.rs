@@ -25,16 +25,16 @@ use crate::store::Signal;
 /// Items that are freed in one turn.
 pub(crate) const FREED_IN_STEP: usize = 1024;
 
-/// Without `maxmemory`, the two datasets may take so many percent of the available memory.
+/// Without `maxmemory`, the two datasets may take this percentage of the available memory.
 const AVAILABLE_PERCENT: u64 = 75;
 
-/// A snapshot is written to a file if it would not fit with so many times the size of the old data.
+/// A snapshot is written to a file if it would not fit with this many times the size of the old data.
 const EXPECTED_GROWTH: u64 = 2;
 
-/// Old data of less than one part in so many of the limit stays in any case: the headroom has room for it.
+/// Old data of less than the limit divided by this stays in any case: the headroom has room for it.
 const NEGLIGIBLE_PARTS: u64 = 16;
 
-/// Our primary's stream may take one part in so many of the headroom while it waits for a snapshot.
+/// Our primary's stream may take the headroom divided by this while it waits for a snapshot.
 const STREAM_PARTS: u64 = 4;
 
 impl Engine {
@@ -148,7 +148,7 @@ impl Engine {
             .is_some_and(|it| !it.is_loaded() && self.exceeds_room(it.bytes()))
     }
 
-    /// Whether our data has to go before so many bytes of new data may be loaded.
+    /// Whether our data has to go before `new_bytes` of new data may be loaded.
     fn exceeds_room(&self, new_bytes: u64) -> bool {
         let (state, config) = (&self.state, &self.state.config);
         // (Earlier releases kept the data, and their recordings have no reports.)

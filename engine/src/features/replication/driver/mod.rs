@@ -226,7 +226,7 @@ impl Engine {
             state.replication.change_id();
         }
         if state.replies_need_replicas() {
-            // Their writes may be lost now, and must not be acknowledged by the journal of another primary.
+            // The writes of waiting clients may be lost now, and must not be acknowledged by the journal of another primary.
             state.sessions.clients.doom_waiting();
             if let Some(caller) = state.suspended.caller() {
                 state.sessions.clients.doom(caller);

@@ -23,10 +23,10 @@ use crate::features::slot_moves::commands::trim_slots::slots_to_trim;
 use crate::resp::{Arg, Decoded, Limits, Partial, decode};
 use crate::value::number::parse_i64;
 
-/// While the stream is held back (a pause, or the final flush of a shutdown), at most so many bytes are buffered.
+/// While the stream is held back (a pause, or the final flush of a shutdown), at most this many bytes are buffered.
 const HELD_BYTES: usize = 16 << 20;
 
-/// If long writes have kept the stream waiting for so many microseconds, the next run at once until it has caught up.
+/// If long writes have kept the stream waiting for this many microseconds, the next run at once until it has caught up.
 const BEHIND_US: u64 = 5_000_000;
 
 /// In a group, a transaction that has more commands is applied with [rests](rest).

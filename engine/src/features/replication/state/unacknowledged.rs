@@ -10,10 +10,10 @@ use crate::store::{Notice, Store};
 /// With more changes than this, all keys count as changed. They take up to 12 MB.
 const CHANGES_MAX: usize = 1 << 18;
 
-/// Most changes are acknowledged before any read asks. So many wait for that before they are indexed.
+/// Most changes are acknowledged before any read asks. This many wait for that before they are indexed.
 const UNINDEXED_MAX: usize = 1024;
 
-/// See the module's documentation. Changes are numbered in their order.
+/// The keys whose changes replicas have not acknowledged yet. Changes are numbered in their order.
 #[derive(Debug, Default)]
 pub(crate) struct UnacknowledgedKeys {
     /// The key of each change from the number `first` on.

@@ -120,7 +120,7 @@ fn a_node_of_a_cluster_counts_once_at_any_address() {
     assert_eq!(node.heard(0), ":2");
 }
 
-/// It asks for what follows the data in its memory, which a power failure would take back.
+/// The replica asks for what follows the data in its memory, which a power failure would take back.
 #[test]
 fn a_replica_that_continues_has_acknowledged_nothing_yet() {
     let mut node = primary(1);

@@ -137,7 +137,7 @@ fn a_restarted_replica_is_incomplete_until_a_full_synchronisation() {
     }
 }
 
-/// Its append-only file has the primary's stream, with the commands that we do not know.
+/// The replica's append-only file has the primary's stream, with the commands that we do not know.
 #[test]
 fn an_incomplete_replica_can_start_as_a_primary() {
     let (mut node, link) = incomplete_replica("appendonly yes\nappendfsync always");

@@ -43,7 +43,7 @@ pub(crate) fn asked(node: &mut Node) -> (ConnId, String) {
     (conn, sent[from..].into())
 }
 
-/// The same up to the beginning of the replication stream.
+/// Lets the replica connect and synchronise up to the beginning of the replication stream.
 pub(crate) fn synchronised(node: &mut Node, offset: u64, payload: &[u8]) -> ConnId {
     node.run("REPLICAOF 10.0.0.9 7000");
     let (conn, _) = asked(node);
@@ -392,7 +392,7 @@ fn data_age_counts_from_the_lost_link() {
             node.lose(conn);
             assert_eq!(age(&node), Some((node.now.mono_us - ended) / 1000));
         }
-        // Nor does an unsuccessful synchronisation change the age.
+        // An unsuccessful synchronisation does not change the age.
         let (conn2, _) = asked(&mut node);
         node.receive(conn2, format!("+FULLRESYNC {ID} 7\r\n").as_bytes());
         node.receive(conn2, &payload[..payload.len() / 2]);
@@ -491,7 +491,7 @@ fn errors_in_the_replication_stream_are_reported() {
     }
 }
 
-/// The same for commands from an AOF.
+/// Commands from an append-only file that fail are reported like those of a primary.
 #[test]
 fn errors_of_aof_commands_are_reported() {
     let aof = "appendonly yes\nappendfsync always";
@@ -560,7 +560,7 @@ fn replicaof_no_one_keeps_the_data() {
     }
 }
 
-/// The same if a shutdown holds the stream back, and is aborted after a new primary's data has arrived.
+/// Data is not mixed either if a shutdown holds the stream back, and is aborted after a new primary's data has arrived.
 #[test]
 fn aborted_shutdown_does_not_mix_two_primaries() {
     let payload = &payloads(&snapshot(&["SET new 1"]))[0];
@@ -810,7 +810,8 @@ fn a_replica_does_without_replconf_in_the_end_unless_replies_wait_for_it() {
     }
 }
 
-/// It fits neither a streamed snapshot nor, as a second connection, a file: snapshots would be started without end.
+/// If such a connection fitted neither a streamed snapshot nor, as a second connection, a file, snapshots would be started
+/// without end.
 #[test]
 fn a_second_connection_without_the_eof_capability_gets_a_file() {
     // With ACK there is no reply, for which a replica would be disconnected.
@@ -818,7 +819,7 @@ fn a_second_connection_without_the_eof_capability_gets_a_file() {
     for lines in [[channel, sync], [sync, channel]] {
         let mut node = Node::start(config("repl-diskless-sync-delay 0"), Disk::default());
         node.join(1);
-        // It has to wait for this snapshot's end.
+        // The connection has to wait for this snapshot's end.
         node.hold = true;
         node.run("BGSAVE");
         for line in lines {

@@ -25,7 +25,7 @@ fn writable_replica() -> Node {
     node
 }
 
-/// So servers are replaced without a pause: clients move to a writable replica, which is then promoted.
+/// This is how servers are replaced without a pause: clients move to a writable replica, which is then promoted.
 #[test]
 fn a_writable_replica_keeps_its_own_writes_after_its_promotion() {
     let mut node = writable_replica();
@@ -64,7 +64,7 @@ fn the_old_primary_does_not_continue_without_those_writes() {
     }
 }
 
-/// Such as `redis-cli --replica`. The primary would follow port 0 for ever, with its writes paused.
+/// `redis-cli --replica` is such a client. The primary would follow port 0 for ever, with its writes paused.
 #[test]
 fn failover_does_not_choose_a_client_that_only_reads_the_stream() {
     let mut node = Node::start(config("repl-diskless-sync-delay 0"), Disk::default());
@@ -139,7 +139,7 @@ fn the_last_order_of_a_transaction_counts() {
     assert_eq!(node.info("role"), "master");
 }
 
-/// Its reply would not wait for replicas.
+/// The transaction's reply would not wait for replicas.
 #[test]
 fn a_transaction_that_writes_does_not_demote_a_primary_whose_replies_wait() {
     let mut node = Node::start(config(""), Disk::default());
@@ -171,7 +171,7 @@ fn a_node_that_is_reset_before_its_promotion_is_saved_follows_nobody() {
     assert_eq!((&*replies, &*node.info("role")), ("+OK +OK", "master"));
 }
 
-/// It would stop replicating, and the cluster would still take it for a replica.
+/// The replica would stop replicating, and the cluster would still take it for a replica.
 #[test]
 fn psync_does_not_promote_the_replica_of_a_cluster() {
     let mut node = replica_in_a_cluster();

@@ -19,9 +19,9 @@ const BAD_NAME: &[u8] = b"Library names can only contain letters, numbers, or un
 /// A library.
 #[derive(Debug)]
 pub struct Library {
-    /// Its source code.
+    /// The library's source code.
     pub code: Vec<u8>,
-    /// Its functions by name.
+    /// The library's functions by name.
     pub functions: BTreeMap<Vec<u8>, Rc<Declared>>,
 }
 

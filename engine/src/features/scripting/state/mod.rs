@@ -147,9 +147,10 @@ pub struct Running {
     pub(crate) cross_slot: bool,
     /// Memory was above `maxmemory` when it began.
     pub(crate) oom: bool,
-    /// Its commands that need memory fail when the data has grown to so many bytes.
+    /// The script's commands that need memory fail when the data has grown to this many bytes.
     pub(crate) data_bytes_max: usize,
-    /// They also fail when its writes have had so many more bytes, which wait for the journal until it ends.
+    /// How many more bytes the script's writes may have before such commands fail, too. These bytes wait for the journal
+    /// until it ends.
     pub(crate) effect_bytes_left: usize,
     pub(crate) wrote: bool,
     /// The slot of its keys, once known.
@@ -164,22 +165,22 @@ pub struct Running {
     /// The number of a command that was checked and is executed in the next step: to be measured, after the transfer of its
     /// MIGRATE, or when its long write is prepared.
     pub(crate) pending: Option<usize>,
-    /// Its writes are journalled as a transaction of their own.
+    /// The script's writes are journalled as a transaction of their own.
     pub(crate) own_transaction: bool,
     pub(crate) slices: u64,
-    /// It has run for longer than `busy-reply-threshold`.
+    /// The script has run for longer than `busy-reply-threshold`.
     pub busy: bool,
-    /// It is part of a transaction, which continues when the script has ended.
+    /// The script is part of a transaction, which continues when the script has ended.
     pub(crate) in_transaction: bool,
-    /// Its transaction was allowed to write.
+    /// The script's transaction was allowed to write.
     pub(crate) in_writing_transaction: bool,
-    /// It could be given up and run again, and nobody would see a difference.
+    /// The script could be given up and run again, and nobody would see a difference.
     pub(crate) can_be_repeated: bool,
-    /// Its commands may go on in steps.
+    /// The script's commands may go on in steps.
     pub(crate) is_plain: bool,
-    /// For so many microseconds other clients were served in its middle.
+    /// How long other clients were served in the middle of the script.
     pub(crate) others_us: u64,
-    /// Its last command, if that goes on in steps. For a write that is not `pending`, the script is run again.
+    /// The script's last command, if that goes on in steps. For a write that is not `pending`, the script is run again.
     pub(crate) begun: Option<Box<Begun>>,
     /// The debugging session, if it is debugged.
     pub(crate) debug: Option<Debug>,
@@ -201,8 +202,8 @@ impl Running {
         }
     }
 
-    /// It has waited so long for a command, whose steps took `own_us`. Those count for `busy-reply-threshold`, and in the
-    /// statistics for the command alone.
+    /// Notes that the script has waited `micros` for a command, whose steps took `own_us`. Those count for
+    /// `busy-reply-threshold`, and in the statistics for the command alone.
     pub(crate) fn has_waited(&mut self, micros: u64, own_us: u64) {
         self.others_us += micros.saturating_sub(own_us);
         self.began_us += micros;

@@ -15,11 +15,11 @@ const EVAL_SCRIPTS_MAX: usize = 500;
 /// A cached script.
 #[derive(Debug)]
 pub struct Script {
-    /// Its source code.
+    /// The script's source code.
     pub body: Box<[u8]>,
     /// See [`crate::script::flag`].
     pub flags: u32,
-    /// Its number in the interpreter.
+    /// The script's number in the interpreter.
     pub function: u32,
     /// When it was last used, as a count of uses of all scripts; `None` if it is never evicted.
     last_use: Cell<Option<u64>>,
@@ -37,7 +37,7 @@ impl Script {
     }
 }
 
-/// The scripts by SHA-1. See the module's documentation.
+/// The scripts by SHA-1.
 #[derive(Debug, Default)]
 pub struct Cache {
     scripts: BTreeMap<Sha, Rc<Script>>,

@@ -264,7 +264,7 @@ fn endless_loop_stops_in_the_debugger() {
         );
         let shown = send(&mut engine, a, after_ms(200), "print");
         assert!(shown.contains("+<value> n = "), "{shown}");
-        // The same for code that was entered in the debugger, whose client then disconnects.
+        // Next, an endless loop is entered in the debugger, and its client disconnects.
         assert_eq!(
             send(&mut engine, a, after_ms(200), "eval \"while true do end\""),
             ""

@@ -183,7 +183,7 @@ fn string_hash_depends_on_every_byte() {
     assert!(met < 45, "{met} of 64 pairs");
 }
 
-/// Sends a request with these words, and runs so many steps.
+/// Sends a request with these words, and runs `steps` steps.
 fn begin(engine: &mut Engine, conn: ConnId, now: Now, words: &[&str], steps: usize) -> String {
     let words: alloc::vec::Vec<&[u8]> = words.iter().map(|w| w.as_bytes()).collect();
     let mut request = alloc::vec::Vec::new();
@@ -659,7 +659,7 @@ fn least_recently_used_eval_scripts_are_evicted() {
         );
     }
     let bytes = e.state.scripts.cache.bytes();
-    // It is used again, and SCRIPT LOAD keeps another one.
+    // The first script is used again, and SCRIPT LOAD keeps another one.
     run(&mut e, "EVAL \"return 0\" 0");
     run(&mut e, "SCRIPT LOAD \"return 1\"");
     for n in 500..600 {

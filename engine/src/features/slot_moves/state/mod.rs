@@ -23,9 +23,9 @@ use move_reports::Reports;
 
 /// The migrations in which this node has a part.
 pub struct Moves {
-    /// Those that were ordered here and have begun, until they have ended or the ledger has taken over.
+    /// The migrations that were ordered here and have begun, until they have ended or the ledger has taken over.
     pub(crate) jobs: Vec<Job>,
-    /// Those whose keys arrive here.
+    /// The migrations whose keys arrive here.
     pub(crate) imports: Vec<Import>,
     /// What this primary does about each record of the ledger.
     pub(crate) watches: BTreeMap<NodeId, Watch>,
@@ -99,7 +99,7 @@ pub(crate) struct Job {
 }
 
 pub(crate) enum Work {
-    /// It is not known yet what kind of server the nodes are.
+    /// The kind of server that the nodes run is not known yet.
     Waiting,
     /// This node is the source.
     Export(Box<Export>),

@@ -15,7 +15,7 @@ pub(crate) struct Orders {
 }
 
 pub(crate) struct Series {
-    /// Its last order, with the slots of all.
+    /// The last order of the series, with the slots of all.
     pub last: Order,
     pub state: State,
     /// The migrations that have not begun. Some may have been cancelled.
@@ -27,7 +27,7 @@ pub(crate) enum State {
     /// All that have begun have succeeded.
     Ready,
     Running(NodeId),
-    /// This one has not, so no later name may be used.
+    /// This migration has failed, so no later name may be used.
     Broken(NodeId),
 }
 

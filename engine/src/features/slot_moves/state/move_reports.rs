@@ -42,7 +42,7 @@ pub(crate) struct Report {
     pub paused_us: u64,
     /// Bytes of changes that the source has yet to send.
     pub waiting_bytes: usize,
-    /// It is to stop.
+    /// The migration is to stop.
     pub is_cancelled: bool,
     pub caller: Option<Caller>,
 }

@@ -441,7 +441,7 @@ fn a_target_that_refuses_writes_says_whether_it_has_taken_slots() {
     assert!(target.run(&outcome).starts_with("-NOREPLICAS"));
 }
 
-/// It may have lost its disk, and an operator would take its slot for empty.
+/// The primary may have lost its disk, and an operator would take its slot for empty.
 #[test]
 fn a_primary_without_its_replicas_does_not_say_which_keys_a_slot_has() {
     for (question, answer) in [

@@ -45,7 +45,7 @@ fn a_joined_record_answers_for_slots_that_were_passed_on_but_not_for_a_later_mig
     assert_eq!(outcome(&mut pair, 4, "8003"), "+DROPPED");
 }
 
-/// It has only found the record, so it claims nothing unasked.
+/// The target has only found the record, so it claims nothing unasked.
 #[test]
 fn a_target_that_has_lost_the_end_of_a_series_claims_the_rest_when_it_is_asked() {
     let mut pair = Pair::new("");

@@ -37,11 +37,11 @@ pub(super) struct Step<'a> {
     payload: &'a [u8],
     /// The plan has seen every write up to the beginning of its guard.
     pub is_exact: bool,
-    /// Those of an item of memcached.
+    /// The flags of a memcached item.
     flags: Option<u32>,
     /// If there are any, only these fields of a hash are restored, and the fingerprints are theirs.
     fields: Vec<Field<'a>>,
-    /// It is recorded beside the label.
+    /// A receipt that is recorded beside the label.
     receipt: Option<&'a [u8]>,
     /// If there are any, only these elements are undone, each if it is as expected.
     elements: Option<Elements<'a>>,

@@ -13,7 +13,7 @@ use crate::store::{EntryRef, Object};
 pub struct Fingerprint(Option<(u128, u64)>);
 
 impl Fingerprint {
-    /// That of a key that does not exist.
+    /// The fingerprint of a key that does not exist.
     pub const ABSENT: Fingerprint = Fingerprint(None);
 
     /// Takes time in proportion to the value.
@@ -25,7 +25,7 @@ impl Fingerprint {
         }))
     }
 
-    /// That of only these fields, if the key is a hash.
+    /// The fingerprint of only these fields, if the key is a hash.
     pub fn of_fields<'a>(
         entry: Option<EntryRef<'_>>,
         fields: impl Iterator<Item = &'a [u8]>,

@@ -13,7 +13,7 @@ use crate::data::keyspace::{Keyspace, NoticeReader};
 use crate::face::Now;
 use crate::store::{Notice, Store};
 
-/// A plan ends if it is not used for so long, in milliseconds, unless it belongs to a connection.
+/// A plan ends if it is not used for this long, in milliseconds, unless it belongs to a connection.
 const IDLE_MS: u64 = 600_000;
 
 /// The keys that were written since an undo was planned.
@@ -57,7 +57,7 @@ impl Mark {
         xxh3_64_with_seed(element, key ^ (self as u64).rotate_right(8))
     }
 
-    /// Those of a command on a key. `None` if it writes the whole key.
+    /// The marks of a command on a key. `None` if it writes the whole key.
     fn all_of(reach: &Reach<'_>, key: u64) -> Option<Vec<u64>> {
         let own = if reach.adds {
             Mark::Added

@@ -17,7 +17,7 @@ use crate::resp::{split_words, write_command};
 
 const MANUAL: &str = include_str!("../../../../../../docs/reference/security.md");
 
-/// It may do all with its keys of database 0, and with all of database 2. The other selectors must not open anything.
+/// The user may do all with its keys of database 0, and with all of database 2. The other selectors must not open anything.
 const RULES: &str = "~app:* &* +@all db=0,2 '(~* +@all -@admin db=2)' '(~sec:* +ping)'";
 
 /// The commands that run the server, which the user does not get; also those of `CLUSTER` and `GROUP` in `@admin`.

@@ -6,7 +6,7 @@ use alloc::string::String;
 use super::{plain, server, talk};
 use crate::engine::tests::node::{Node, client};
 
-/// A server with so many hashes, which no index covers yet.
+/// A server with `keys` hashes, which no index covers yet.
 fn filled(settings: &str, keys: u32) -> Node {
     let mut node = server(settings);
     let script = "for n = 1, ARGV[1] do redis.call('HSET', 'k' .. n, 't', 'word' .. n % 3) end";

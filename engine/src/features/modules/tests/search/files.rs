@@ -95,7 +95,7 @@ fn unlinked_after_restart(node: &mut Node) -> Vec<u32> {
 #[test]
 fn a_saved_graph_is_not_built_again() {
     let node = &mut with_saved_graph().restart(Loss::Nothing, 1);
-    // Nor is it lost by a snapshot that comes before it is in use.
+    // The graph is not lost by a snapshot that comes before it is in use.
     talk(node, "DEBUG RELOAD");
     assert_eq!(unlinked_after_restart(node), [400, 0]);
 }

@@ -108,7 +108,7 @@ fn a_user_sees_only_permitted_keys() {
     );
 }
 
-/// So many series, and rules to as many others.
+/// An engine with `count` series, and rules to as many others.
 fn many(count: usize) -> Engine {
     let mut e = engine();
     for n in 0..count {

@@ -130,7 +130,7 @@ fn shutdown_fails_if_the_disk_is_full() {
                 node.log
             );
             assert_eq!(node.run("EXISTS k"), ":1");
-            // The same for a signal.
+            // A shutdown by a signal fails, too.
             node.engine
                 .handle(node.now, crate::face::Input::Shutdown { signal: "SIGTERM" });
             node.advance(200);
@@ -197,7 +197,7 @@ fn replication_does_not_begin_while_loading() {
         }
         let reply = loading.run("REPLICAOF 10.0.0.2 7000");
         assert!(reply.starts_with("-LOADING "), "{reply}");
-        // Nor may the incomplete data be saved over its own file.
+        // The incomplete data must not be saved over its own file.
         for line in [
             "SAVE",
             "BGSAVE",

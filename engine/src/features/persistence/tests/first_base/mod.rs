@@ -10,7 +10,7 @@ use crate::engine::tests::node::{Node, config, later};
 use crate::face::ConnId;
 use crate::features::replication::tests::replica::{asked, payloads, snapshot};
 
-/// Lets the disk answer so many requests, with a turn before each.
+/// Lets the disk answer `answers` requests, with a turn before each.
 pub(crate) fn work(node: &mut Node, answers: usize) {
     for _ in 0..answers {
         if node.exited.is_none() {

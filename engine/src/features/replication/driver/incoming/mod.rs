@@ -46,7 +46,7 @@ pub(crate) struct IncomingSnapshot {
     stamp: Option<Vec<u8>>,
     /// The ledger of its shard.
     ledger: Vec<u8>,
-    /// Its note, if it comes from an incomplete replica.
+    /// The snapshot's note, if it comes from an incomplete replica.
     unapplied: Option<Vec<u8>>,
     /// Keys loaded so far.
     keys: u64,
@@ -67,9 +67,9 @@ pub(crate) struct IncomingSnapshot {
     size_known: bool,
     /// See [`Engine::keep_earlier_pace`].
     has_earlier_pace: bool,
-    /// It has not fitted beside our data: it is only checked as it arrives, and loaded from a file afterwards.
+    /// The snapshot has not fitted beside our data: it is only checked as it arrives, and loaded from a file afterwards.
     is_only_checked: bool,
-    /// Our data as of so many changes has to be set aside before the snapshot replaces it.
+    /// Our data as of this many changes has to be set aside before the snapshot replaces it.
     set_aside_changes: Option<u64>,
 }
 
@@ -361,9 +361,9 @@ impl Engine {
         !self.data_is_frozen() && self.shutdown.is_none()
     }
 
-    /// How many bytes may be read from this connection now; the caller has `room` for so many. Reading from our
-    /// primary slows down to the speed at which its data is applied, and a client is not read while its requests
-    /// wait for a long command or the next turn. If this returns 0, ask again in the next turn.
+    /// How many bytes may be read from this connection now; at most the caller's `room`. Reading from our primary slows down
+    /// to the speed at which its data is applied, and a client is not read while its requests wait for a long command or the
+    /// next turn. If this returns 0, ask again in the next turn.
     pub fn room(&self, conn: ConnId, room: usize) -> usize {
         let replication = &self.state.replication;
         let full = match self.links.kind(conn) {

@@ -42,7 +42,7 @@ impl Amount {
         self.0.checked_sub(other.0).map(Amount)
     }
 
-    /// Its shortest text without an exponent. That of an integer has no point.
+    /// The amount's shortest text without an exponent. An integer's text has no point.
     pub fn text(self) -> String {
         let (sign, size) = (if self.0 < 0 { "-" } else { "" }, self.0.unsigned_abs());
         let text = format!("{sign}{}.{:018}", size / ONE as u128, size % ONE as u128);

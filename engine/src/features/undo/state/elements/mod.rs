@@ -54,7 +54,7 @@ impl Shape {
 /// What an element holds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Content {
-    /// Its value, score or JSON text.
+    /// The element's value, score or JSON text.
     pub text: Vec<u8>,
     /// When a field expires, in Unix milliseconds; 0 for never.
     pub deadline_ms: u64,

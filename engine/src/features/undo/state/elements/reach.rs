@@ -9,9 +9,9 @@ use reprise_json::Path;
 pub struct Reach<'a> {
     /// Which part of the key it writes.
     pub extent: Extent<'a>,
-    /// It adds to numbers, and so commutes with other commands that do.
+    /// The command adds to numbers, and so commutes with other commands that do.
     pub adds: bool,
-    /// It may move the elements of an array in a document.
+    /// The command may move the elements of an array in a document.
     pub shifts: bool,
 }
 
@@ -23,7 +23,7 @@ pub enum Extent<'a> {
     Deadline,
     /// Members that the command removes without naming them. In a sorted set they are neighbours.
     Range,
-    /// These elements.
+    /// The listed elements.
     Places(Vec<Place<'a>>),
 }
 
@@ -79,7 +79,7 @@ impl<'a> Place<'a> {
 }
 
 impl<'a> Reach<'a> {
-    /// That of a command on one of the keys that it writes.
+    /// The reach of a command on one of the keys that it writes.
     pub fn of(words: &[&'a [u8]], key: &[u8]) -> Reach<'a> {
         let name = words.first().map(|it| it.to_ascii_lowercase());
         let name = &name.unwrap_or_default()[..];
