@@ -144,7 +144,7 @@ pub enum Report {
     AnswersHistory,
     /// From now on, while there is a change log, replicas are told who makes the changes, so that their logs name the same
     /// authors. That makes the replication stream longer.
-    AllowsBylines,
+    AllowsAuthorTags,
 }
 
 /// Whom a client's certificate names, for `tls-auth-clients-user`.

@@ -254,7 +254,7 @@ impl Engine {
             Report::RecordingExtent(extent) => self.state.logs.recording_extent = extent,
             Report::Waste(report) => self.report_waste(report),
             Report::AnswersHistory => self.state.undo.is_offered = true,
-            Report::AllowsBylines => self.allow_bylines(),
+            Report::AllowsAuthorTags => self.allow_author_tags(),
         }
     }
 
@@ -458,7 +458,7 @@ impl Engine {
             && !state.is(Conditions::LOADING)
             && (state.replication.wants_journal() || others.is_some());
         state.keyspace.effects.want(is_read);
-        self.update_bylines();
+        self.update_author_tags();
     }
 
     /// Updates the condition that makes commands wait.

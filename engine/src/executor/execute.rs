@@ -565,7 +565,7 @@ fn after_handler(
     }
     undo::state::deliver_notices(&mut state.keyspace, db, request.args);
     state.keyspace.store.unload();
-    if state.keyspace.effects.bylines.is_some() {
+    if state.keyspace.effects.author_tags.is_some() {
         authors::before_end(
             &mut state.keyspace,
             &state.acl,

@@ -77,7 +77,7 @@ enum Tagged {
     Waste(WasteReport),
     AnswersHistory,
     Answer(Now, u64, Vec<u8>),
-    AllowsBylines,
+    AllowsAuthorTags,
 }
 
 impl Tagged {
@@ -93,7 +93,7 @@ impl Tagged {
             Input::Report(Report::RecordingExtent(extent)) => Tagged::RecordingExtent(*extent),
             Input::Report(Report::Waste(report)) => Tagged::Waste(*report),
             Input::Report(Report::AnswersHistory) => Tagged::AnswersHistory,
-            Input::Report(Report::AllowsBylines) => Tagged::AllowsBylines,
+            Input::Report(Report::AllowsAuthorTags) => Tagged::AllowsAuthorTags,
             _ => return None,
         })
     }
@@ -117,7 +117,7 @@ impl Tagged {
             Tagged::Answer(now, client, reply) => {
                 Call::Handle(now, Input::Answer { client, reply })
             }
-            Tagged::AllowsBylines => report(Report::AllowsBylines),
+            Tagged::AllowsAuthorTags => report(Report::AllowsAuthorTags),
         })
     }
 }
@@ -376,7 +376,7 @@ mod tests {
             ),
             (report(Report::AnswersHistory), &[10, 11]),
             (Input::Answer { client, reply }, &[10, 12, 1, 2, 7, 1, b'x']),
-            (report(Report::AllowsBylines), &[10, 13]),
+            (report(Report::AllowsAuthorTags), &[10, 13]),
         ];
         for (input, bytes) in cases {
             let mut writer = CallWriter::default();

@@ -86,7 +86,7 @@ impl Recorded {
             calls,
             secret_seed,
         };
-        tapped.handle(now, Input::Report(Report::AllowsBylines));
+        tapped.handle(now, Input::Report(Report::AllowsAuthorTags));
         Ok(Recorded { tapped, recorder })
     }
 

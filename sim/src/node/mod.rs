@@ -282,11 +282,11 @@ impl Node {
                 let config = self.config(seed[0]);
                 let rng = || Rng::from_state(self.seeds.next_u64());
                 self.recording = config.record.then(rng).map(Recording::new).map(Box::new);
-                // Without bylines a run must not depend on whether there is a change log.
-                let has_bylines = config.record && !seed[4].is_multiple_of(4);
+                // Without author tags a run must not depend on whether there is a change log.
+                let has_author_tags = config.record && !seed[4].is_multiple_of(4);
                 let mut engine = Box::new(Engine::new(config, seed, local));
-                match has_bylines {
-                    true => engine.handle(local, Input::Report(Report::AllowsBylines)),
+                match has_author_tags {
+                    true => engine.handle(local, Input::Report(Report::AllowsAuthorTags)),
                     false => engine.log_changes(self.replays),
                 }
                 // Only some: a mirror always listens, and the store also has to begin and stop giving notices.

@@ -1,7 +1,7 @@
 //! The change log: each change of the data with its time and its author, for recordings.
 //!
 //! A change consists of commands with a fixed result, as in the journal. But the log is also written where the journal is
-//! not: on replicas, without readers, for scripts that switch replication off. Unless a primary is told to write [`Bylines`],
+//! not: on replicas, without readers, for scripts that switch replication off. Unless a primary is told to write [`AuthorTags`],
 //! nothing in the engine reads it, so a run is the same with and without it.
 //!
 //! ```text
@@ -13,11 +13,11 @@
 //!           | 4 Δtime                                   all data was replaced, by what the log does not have
 //! ```
 
-mod byline;
+mod author_tag;
 mod read;
 pub mod wire;
 
-pub use byline::{Bylines, byline_text};
+pub use author_tag::{AuthorTags, author_tag_text};
 pub use read::{Change, Decoder, Effect, rewrite, stands_alone};
 
 use crate::resp::write_command;
@@ -103,8 +103,8 @@ pub struct ChangeLog {
     /// The scripts that have issued them, and their cause if all have the same.
     scripts: Vec<u8>,
     cause: Cause,
-    /// The text of the primary's last byline.
-    byline: Vec<u8>,
+    /// The text of the primary's last author tag.
+    author_tag: Vec<u8>,
     /// The ids of the authors that the reader knows.
     authors: Box<[u64]>,
     /// The time, in Unix microseconds, and the offset from which the next differences count.
@@ -135,7 +135,7 @@ impl ChangeLog {
             is_unsigned: false,
             scripts: Vec::new(),
             cause: Cause::Request,
-            byline: Vec::new(),
+            author_tag: Vec::new(),
             authors: alloc::vec![0; AUTHOR_PLACES].into(),
             last: (0, 0),
             now_us,

@@ -3,7 +3,7 @@
 
 use core::cmp::Reverse;
 use reprise_base::face::Now;
-use reprise_keyspace::data::access::Standing;
+use reprise_keyspace::data::access::EvictionState;
 use reprise_keyspace::store::{Place, Store};
 
 use super::round::{Round, outside_window};
@@ -33,7 +33,8 @@ impl Hand {
         on_probation_s: u64,
     ) -> Option<Choice> {
         let mut passed = Passed::default();
-        let has_no_uses = |standing| matches!(standing, Standing::Unused | Standing::Main(0));
+        let has_no_uses =
+            |standing| matches!(standing, EvictionState::Unused | EvictionState::Main(0));
         for _ in 0..STEPS_MAX {
             if let Some(choice) = self.0.take_candidate(store, now, has_no_uses) {
                 return Some(choice);
@@ -62,17 +63,17 @@ impl Hand {
             if !is_evictable(store, entry) {
                 continue;
             }
-            let (standing, idle_s) = Standing::of(now, entry.access());
+            let (standing, idle_s) = EvictionState::of(now, entry.access());
             let (uses, aged) = match standing {
-                Standing::Main(uses) => {
+                EvictionState::Main(uses) => {
                     let uses = uses.min(ROUNDS_MAX);
-                    (uses, Standing::Main(uses.saturating_sub(1)))
+                    (uses, EvictionState::Main(uses.saturating_sub(1)))
                 }
-                Standing::Proven => (1, Standing::Main(0)),
-                Standing::Unproven | Standing::Unused => (0, Standing::Unused),
+                EvictionState::Proven => (1, EvictionState::Main(0)),
+                EvictionState::Unproven | EvictionState::Unused => (0, EvictionState::Unused),
             };
             // The queue has lost a key that is idle for longer: its database was swapped, or the policy was changed.
-            let is_queued = matches!(standing, Standing::Proven | Standing::Unproven)
+            let is_queued = matches!(standing, EvictionState::Proven | EvictionState::Unproven)
                 && u64::from(idle_s) < on_probation_s;
             if !is_queued && aged != standing {
                 store.set_access(db, place, aged.access(now, idle_s));

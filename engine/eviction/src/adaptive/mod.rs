@@ -15,7 +15,7 @@
 //! Until the main part is full, S3-FIFO's small queue has the rest. Here the queue stays short, and `unused` keys outside
 //! of it have the rest.
 //!
-//! Only the [`Standing`] in a key's entry is authoritative. The queue may name keys that are gone, and lack some that
+//! Only the [`EvictionState`] in a key's entry is authoritative. The queue may name keys that are gone, and lack some that
 //! are on probation, so no command has to keep it up to date.
 //!
 //! Sources: Yang et al., *FIFO queues are all you need for cache eviction* (2023); for the window, Johnson and Shasha,
@@ -29,7 +29,7 @@ mod unused;
 
 use reprise_base::config::{DataConfig, MaxmemoryPolicy};
 use reprise_base::face::Now;
-use reprise_keyspace::data::access::Standing;
+use reprise_keyspace::data::access::EvictionState;
 use reprise_keyspace::store::{Arrivals, DEADLINE_BYTES, EntryRef, Place, Store, Table};
 
 use ghosts::{Ghosts, Part};
@@ -181,12 +181,12 @@ impl Adaptive {
             return;
         };
         let entry = store.entry(db, place);
-        let (standing, idle_s) = Standing::of(now, entry.access());
+        let (standing, idle_s) = EvictionState::of(now, entry.access());
         let standing = match standing {
-            Standing::Proven | Standing::Unproven => return,
-            _ if returns => Standing::Main(1),
-            Standing::Main(Standing::USES_MAX) => Standing::Proven,
-            _ => Standing::Unproven,
+            EvictionState::Proven | EvictionState::Unproven => return,
+            _ if returns => EvictionState::Main(1),
+            EvictionState::Main(EvictionState::USES_MAX) => EvictionState::Proven,
+            _ => EvictionState::Unproven,
         };
         if !returns {
             self.probation.push(db, hash, weight(entry), now);
@@ -243,8 +243,8 @@ impl Adaptive {
         let released = self.end_probations(store, now);
         let (choice, part) = match (self.unused.choose(store, now), released) {
             (Some(older), Some(Choice { db, place, .. })) => {
-                let (_, idle_s) = Standing::of(now, store.entry(db, place).access());
-                store.set_access(db, place, Standing::Unused.access(now, idle_s));
+                let (_, idle_s) = EvictionState::of(now, store.entry(db, place).access());
+                store.set_access(db, place, EvictionState::Unused.access(now, idle_s));
                 (older, Part::Probation)
             }
             (Some(choice), None) | (None, Some(choice)) => (choice, Part::Probation),
@@ -269,15 +269,15 @@ impl Adaptive {
                 continue;
             };
             let entry = store.entry(db, place);
-            let (standing, idle_s) = match Standing::of(now, entry.access()) {
-                (Standing::Unproven, _) if is_evictable(store, entry) => {
+            let (standing, idle_s) = match EvictionState::of(now, entry.access()) {
+                (EvictionState::Unproven, _) if is_evictable(store, entry) => {
                     let hash = store.hasher().hash(entry.key());
                     return Some(Choice { db, hash, place });
                 }
-                (Standing::Unproven, idle_s) => (Standing::Unused, idle_s),
-                (Standing::Proven, idle_s) => (Standing::Main(1), idle_s),
+                (EvictionState::Unproven, idle_s) => (EvictionState::Unused, idle_s),
+                (EvictionState::Proven, idle_s) => (EvictionState::Main(1), idle_s),
                 // The key was deleted, and written again.
-                (Standing::Unused | Standing::Main(_), _) => continue,
+                (EvictionState::Unused | EvictionState::Main(_), _) => continue,
             };
             store.set_access(db, place, standing.access(now, idle_s));
         }

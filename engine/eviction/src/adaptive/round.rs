@@ -4,7 +4,7 @@
 
 use alloc::vec::Vec;
 use reprise_base::face::Now;
-use reprise_keyspace::data::access::Standing;
+use reprise_keyspace::data::access::EvictionState;
 use reprise_keyspace::store::{Database, Place, Store, Sweep};
 
 use super::{Choice, is_evictable, is_volatile};
@@ -79,13 +79,13 @@ impl Round {
         &mut self,
         store: &Store,
         now: Now,
-        may_go: impl Fn(Standing) -> bool,
+        may_go: impl Fn(EvictionState) -> bool,
     ) -> Option<Choice> {
         loop {
             let (place, _) = self.candidates.pop()?;
             // Whichever key is there now will do.
             if let Some(entry) = store.database(self.db).table().get(place)
-                && may_go(Standing::of(now, entry.access()).0)
+                && may_go(EvictionState::of(now, entry.access()).0)
                 && is_evictable(store, entry)
                 && let Some(choice) = outside_window(store, self.db, place)
             {

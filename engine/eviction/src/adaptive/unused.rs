@@ -5,7 +5,7 @@
 //! after they are written, keeps them for as long as LRU would.
 
 use reprise_base::face::Now;
-use reprise_keyspace::data::access::Standing;
+use reprise_keyspace::data::access::EvictionState;
 use reprise_keyspace::store::Store;
 
 use super::round::Round;
@@ -46,7 +46,7 @@ impl Unused {
         let db = round.advance(store)?;
         for &place in &round.places {
             let entry = store.entry(db, place);
-            let (standing, idle_s) = Standing::of(now, entry.access());
+            let (standing, idle_s) = EvictionState::of(now, entry.access());
             if is_unused(standing) && is_evictable(store, entry) {
                 round.candidates.push((place, idle_s));
             }
@@ -56,6 +56,6 @@ impl Unused {
     }
 }
 
-fn is_unused(standing: Standing) -> bool {
-    standing == Standing::Unused
+fn is_unused(standing: EvictionState) -> bool {
+    standing == EvictionState::Unused
 }

@@ -5,7 +5,7 @@
 //! the other.
 
 use alloc::vec::Vec;
-use reprise_keyspace::data::access::Standing;
+use reprise_keyspace::data::access::EvictionState;
 
 use super::miniature::{Id, Miniature, Policy, SampledKey};
 use crate::adaptive::ghosts::{Ghosts, Part};
@@ -148,7 +148,7 @@ impl Queues {
             let part = if uses == 0 { UNUSED } else { MAIN };
             self.move_to(part + sector(key), id, key, uses);
         } else {
-            self.move_to(PROBATION, id, key, (uses == Standing::USES_MAX).into());
+            self.move_to(PROBATION, id, key, (uses == EvictionState::USES_MAX).into());
         }
     }
 
@@ -246,7 +246,7 @@ impl Miniature for Queues {
             self.move_to(MAIN + sector(key), id, key, 0);
         }
         let node = self.node(id);
-        node.uses = (node.uses + 1).min(Standing::USES_MAX);
+        node.uses = (node.uses + 1).min(EvictionState::USES_MAX);
     }
 
     fn resize(&mut self, id: Id, key: &SampledKey, bytes: u32) {

@@ -10,7 +10,7 @@
 //! `lfu-decay-time` minutes. Source: <https://redis.io/docs/latest/develop/reference/eviction/>
 //!
 //! So a field of LRU is one of an adaptive policy, too: that of an unused key, with the same idle time. Under an adaptive
-//! policy the idle time begins again after 24 days, and the key's [`Standing`] drops by one.
+//! policy the idle time begins again after 24 days, and the key's [`EvictionState`] drops by one.
 
 use super::context::Data;
 use crate::config::{DataConfig, MaxmemoryPolicy};
@@ -33,10 +33,10 @@ const LOADED_IDLE_MAX_S: u64 = 21 * 86_400;
 
 /// What an adaptive policy knows of a key, besides the time of its last use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum EvictionState {
     /// The key is not on probation, and no use of it is known.
     Unused,
-    /// The key is not on probation. The number counts its recent uses, up to [`Standing::USES_MAX`].
+    /// The key is not on probation. The number counts its recent uses, up to [`EvictionState::USES_MAX`].
     Main(u8),
     /// The key is on probation, and has been used there.
     Proven,
@@ -44,19 +44,19 @@ pub enum Standing {
     Unproven,
 }
 
-impl Standing {
+impl EvictionState {
     /// Uses are counted up to here.
     pub const USES_MAX: u8 = 4;
 
     /// The standing and the idle time in an access field.
     #[inline]
-    pub fn of(now: Now, access: u32) -> (Standing, u32) {
+    pub fn of(now: Now, access: u32) -> (EvictionState, u32) {
         let behind = idle_s(now, access);
         let standing = match (behind >> ADAPTIVE_IDLE_BITS).wrapping_neg() & 7 {
-            0 => Standing::Unused,
-            6 => Standing::Proven,
-            7 => Standing::Unproven,
-            number => Standing::Main(number as u8 - 1),
+            0 => EvictionState::Unused,
+            6 => EvictionState::Proven,
+            7 => EvictionState::Unproven,
+            number => EvictionState::Main(number as u8 - 1),
         };
         (standing, behind & ADAPTIVE_IDLE_MASK)
     }
@@ -65,10 +65,10 @@ impl Standing {
     #[inline]
     pub fn access(self, now: Now, idle_s: u32) -> u32 {
         let number = match self {
-            Standing::Unused => 0,
-            Standing::Main(uses) => u32::from(uses) + 1,
-            Standing::Proven => 6,
-            Standing::Unproven => 7,
+            EvictionState::Unused => 0,
+            EvictionState::Main(uses) => u32::from(uses) + 1,
+            EvictionState::Proven => 6,
+            EvictionState::Unproven => 7,
         };
         (now.access_clock() + (number << ADAPTIVE_IDLE_BITS)).wrapping_sub(idle_s) & CLOCK_MASK
     }
@@ -77,10 +77,10 @@ impl Standing {
 /// The access field after one more use under an adaptive policy.
 #[inline]
 pub(crate) fn after_adaptive_use(now: Now, access: u32) -> u32 {
-    let standing = match Standing::of(now, access).0 {
-        Standing::Unused => Standing::Main(1),
-        Standing::Main(uses) => Standing::Main((uses + 1).min(Standing::USES_MAX)),
-        Standing::Proven | Standing::Unproven => Standing::Proven,
+    let standing = match EvictionState::of(now, access).0 {
+        EvictionState::Unused => EvictionState::Main(1),
+        EvictionState::Main(uses) => EvictionState::Main((uses + 1).min(EvictionState::USES_MAX)),
+        EvictionState::Proven | EvictionState::Unproven => EvictionState::Proven,
     };
     standing.access(now, 0)
 }
@@ -121,7 +121,7 @@ pub fn loaded(config: &DataConfig, now: Now, idle_s: Option<u64>, frequency: Opt
         counted(now, frequency.map(u32::from))
     } else if config.evicts_adaptively() {
         let idle_s = idle_s.unwrap_or(0).min(LOADED_IDLE_MAX_S);
-        Standing::Unused.access(now, idle_s as u32)
+        EvictionState::Unused.access(now, idle_s as u32)
     } else {
         now.access_clock().wrapping_sub(idle_s.unwrap_or(0) as u32) & 0xFF_FFFF
     }

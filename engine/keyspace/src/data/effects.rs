@@ -8,7 +8,7 @@ mod pending;
 
 use alloc::boxed::Box;
 
-use crate::changes::{Bylines, Cause, ChangeLog};
+use crate::changes::{AuthorTags, Cause, ChangeLog};
 use crate::journal::{Audience, Journal};
 use crate::resp::RawReply;
 use pending::Pending;
@@ -28,7 +28,7 @@ pub struct Effects {
     /// The change log, if there is one: it gets all effects, whether the journal does or not.
     pub log: Option<Box<ChangeLog>>,
     /// There are some while replicas are told who makes the changes, and until they are told that this has ended.
-    pub bylines: Option<Box<Bylines>>,
+    pub author_tags: Option<Box<AuthorTags>>,
     commands: Pending,
     /// For the effects of a [draft](super::draft): the journal had a reader when that began.
     was_wanted: bool,
@@ -124,42 +124,42 @@ impl Effects {
 
     /// Journals and signs the effects so far as the server's own.
     pub fn end_by_server(&mut self, journal: &mut Journal, db: usize) {
-        if let Some(bylines) = self.bylines_before_end(false) {
-            bylines.forget_author();
-            self.write_byline(journal, "", false);
+        if let Some(author_tags) = self.author_tags_before_end(false) {
+            author_tags.forget_author();
+            self.write_author_tag(journal, "", false);
         }
         self.end(journal, db, false, &[], None);
         self.sign_by_server(journal);
     }
 
     /// Says whether there may be replicas that are to be told who makes the changes. Only with a change log is that known.
-    pub fn want_bylines(&mut self, wanted: bool) {
-        match &mut self.bylines {
-            _ if wanted && self.log.is_some() => _ = self.bylines.get_or_insert_default(),
-            Some(bylines) if wanted && bylines.is_in_force() => bylines.forget_author(),
-            _ => self.bylines = None,
+    pub fn want_author_tags(&mut self, wanted: bool) {
+        match &mut self.author_tags {
+            _ if wanted && self.log.is_some() => _ = self.author_tags.get_or_insert_default(),
+            Some(author_tags) if wanted && author_tags.is_in_force() => author_tags.forget_author(),
+            _ => self.author_tags = None,
         }
     }
 
-    /// The bylines, if there are any and [`Effects::end`] is going to journal something.
+    /// The author tags, if there are any and [`Effects::end`] is going to journal something.
     #[inline]
-    pub fn bylines_before_end(&mut self, write: bool) -> Option<&mut Bylines> {
+    pub fn author_tags_before_end(&mut self, write: bool) -> Option<&mut AuthorTags> {
         let journals =
             self.wanted && !self.nested && (self.is_verbatim(write) || !self.commands.is_empty());
-        self.bylines.as_deref_mut().filter(|_| journals)
+        self.author_tags.as_deref_mut().filter(|_| journals)
     }
 
-    /// The bylines, if there are any and [`Effects::close`] is going to journal something.
-    pub fn bylines_before_close(&mut self) -> Option<&mut Bylines> {
-        (self.bylines.as_deref_mut()).filter(|_| !self.commands.is_empty())
+    /// The author tags, if there are any and [`Effects::close`] is going to journal something.
+    pub fn author_tags_before_close(&mut self) -> Option<&mut AuthorTags> {
+        (self.author_tags.as_deref_mut()).filter(|_| !self.commands.is_empty())
     }
 
-    /// Journals a byline for the author that the bylines have, who has sent `command`. `write`: as for [`Effects::end`].
-    pub fn write_byline(&mut self, journal: &mut Journal, command: &str, write: bool) {
+    /// Journals an author tag for the author that the author tags have, who has sent `command`. `write`: as for [`Effects::end`].
+    pub fn write_author_tag(&mut self, journal: &mut Journal, command: &str, write: bool) {
         let has_request = self.is_verbatim(write);
-        match (&mut self.bylines, &self.log) {
-            (Some(bylines), Some(log)) => bylines.write(journal, log, command, has_request),
-            (Some(bylines), None) => bylines.revoke(journal),
+        match (&mut self.author_tags, &self.log) {
+            (Some(author_tags), Some(log)) => author_tags.write(journal, log, command, has_request),
+            (Some(author_tags), None) => author_tags.revoke(journal),
             (None, _) => {}
         }
     }

@@ -22,7 +22,7 @@ view! {
     }
 }
 
-/// Journals a byline ahead of a command's effects, if replicas need one. `write`: the command itself may be journalled.
+/// Journals an author tag ahead of a command's effects, if replicas need one. `write`: the command itself may be journalled.
 #[inline(never)]
 pub(crate) fn before_end(
     keyspace: &mut Keyspace,
@@ -31,18 +31,18 @@ pub(crate) fn before_end(
     command: &str,
     write: bool,
 ) {
-    if let Some(bylines) = keyspace.effects.bylines_before_end(write) {
-        bylines.set_author(session.id, || author(acl, session));
-        (keyspace.effects).write_byline(&mut keyspace.journal, command, write);
+    if let Some(author_tags) = keyspace.effects.author_tags_before_end(write) {
+        author_tags.set_author(session.id, || author(acl, session));
+        (keyspace.effects).write_author_tag(&mut keyspace.journal, command, write);
     }
 }
 
 impl Authors<'_> {
     /// Journals and signs the effects of the transaction or script that the session has begun with this command.
     pub(crate) fn close_effects(&mut self, session: &Session, command: &str) {
-        if let Some(bylines) = self.keyspace.effects.bylines_before_close() {
-            bylines.set_author(session.id, || author(self.acl, session));
-            (self.keyspace.effects).write_byline(&mut self.keyspace.journal, command, false);
+        if let Some(author_tags) = self.keyspace.effects.author_tags_before_close() {
+            author_tags.set_author(session.id, || author(self.acl, session));
+            (self.keyspace.effects).write_author_tag(&mut self.keyspace.journal, command, false);
         }
         self.keyspace.effects.close(&mut self.keyspace.journal);
         self.sign(session, command);
@@ -64,7 +64,10 @@ impl Authors<'_> {
                 (command.name, &mut effects.log)
             {
                 log.forget(session.id);
-                effects.bylines.iter_mut().for_each(|it| it.forget_author());
+                effects
+                    .author_tags
+                    .iter_mut()
+                    .for_each(|it| it.forget_author());
             }
             // (The client of a suspended script may be gone when it ends.)
             if effects.is_nested() {
@@ -107,10 +110,10 @@ impl Authors<'_> {
     }
 }
 
-/// Takes a byline that the primary has sent: it names the author of the changes that follow.
-pub(crate) fn hear_byline(keyspace: &mut Keyspace, text: &[u8]) {
+/// Takes an author tag that the primary has sent: it names the author of the changes that follow.
+pub(crate) fn hear_author_tag(keyspace: &mut Keyspace, text: &[u8]) {
     if let Some(log) = &mut keyspace.effects.log {
-        log.set_byline(text);
+        log.set_author_tag(text);
     }
 }
 

@@ -19,7 +19,7 @@ const REPLICA: u32 = 9;
 
 fn recorded(settings: &str) -> Node {
     let mut node = Node::start(config(settings), Disk::default());
-    node.engine.allow_bylines();
+    node.engine.allow_author_tags();
     node.engine.log_changes(true);
     node
 }
@@ -59,7 +59,7 @@ fn signatures(node: &mut Node) -> Vec<String> {
     all
 }
 
-fn count_bylines(stream: &[u8]) -> usize {
+fn count_author_tags(stream: &[u8]) -> usize {
     stream.windows(3).filter(|it| it == b"by=").count()
 }
 
@@ -120,11 +120,11 @@ fn a_replica_names_the_same_authors_however_the_stream_is_cut() {
 }
 
 #[test]
-fn a_pipeline_has_one_byline_and_a_server_without_replicas_none() {
+fn a_pipeline_has_one_author_tag_and_a_server_without_replicas_none() {
     let mut primary = primary("");
     for _ in 0..2 {
         primary.receive(client(0), "INCR a\r\nGET a\r\n".repeat(10).as_bytes());
-        assert_eq!(count_bylines(&primary.sent(client(REPLICA))), 1);
+        assert_eq!(count_author_tags(&primary.sent(client(REPLICA))), 1);
     }
     let mut alone = recorded("appendonly yes");
     alone.run("SET a 1");
@@ -132,7 +132,7 @@ fn a_pipeline_has_one_byline_and_a_server_without_replicas_none() {
         .disk
         .content(crate::features::replication::tests::propagation::INCREMENT)
         .unwrap();
-    assert!(file.ends_with(b"$1\r\n1\r\n") && count_bylines(file) == 0);
+    assert!(file.ends_with(b"$1\r\n1\r\n") && count_author_tags(file) == 0);
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn a_long_name_does_not_make_each_write_long() {
 }
 
 #[test]
-fn a_byline_ends_with_the_primarys_log_and_with_the_link() {
+fn an_author_tag_ends_with_the_primarys_log_and_with_the_link() {
     let (mut primary, (mut replica, link)) = (primary(""), replica(""));
     let is_told = |replica: &mut Node| -> Vec<bool> {
         let all = signatures(replica);
@@ -157,7 +157,7 @@ fn a_byline_ends_with_the_primarys_log_and_with_the_link() {
         primary.run("INCR a");
     }
     let stream = primary.sent(client(REPLICA));
-    assert_eq!(count_bylines(&stream), 3);
+    assert_eq!(count_author_tags(&stream), 3);
     replica.receive(link, &stream);
     assert_eq!(is_told(&mut replica), [true, false, false, true]);
 
@@ -186,7 +186,7 @@ fn a_replicas_own_client_is_not_taken_for_the_primarys_with_its_id() {
 }
 
 #[test]
-fn a_malformed_byline_says_nothing_and_a_file_with_bylines_loads() {
+fn a_malformed_author_tag_says_nothing_and_a_file_with_author_tags_loads() {
     let mut primary = primary("appendonly yes");
     primary.run("SET a 1");
     let stream = primary.sent(client(REPLICA));

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::{demotion, own_keys};
-use crate::changes::byline_text;
+use crate::changes::author_tag_text;
 use crate::client::{WaitCondition, alert};
 use crate::cluster::{Cluster, ledger};
 use crate::data::error::{CommandError, Outcome};
@@ -164,10 +164,10 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `REPLCONF option value [option value …]`, sent by replicas and primaries. <https://redis.io/commands/replconf/>
 pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (state, conn) = (&mut *s.state, s.session.conn);
-    if let Some(text) = byline_text(args).filter(|_| s.session.is(alert::TRUSTED)) {
+    if let Some(text) = author_tag_text(args).filter(|_| s.session.is(alert::TRUSTED)) {
         // (In a file it says nothing about the changes to come.)
         if s.session.id != 0 {
-            authors::hear_byline(&mut state.keyspace, text);
+            authors::hear_author_tag(&mut state.keyspace, text);
         }
         return Ok(());
     }

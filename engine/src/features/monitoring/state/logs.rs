@@ -29,8 +29,8 @@ pub struct Logs {
     pub(crate) recording: crate::face::RecordingReport,
     /// The time and bytes that the recording's files cover.
     pub(crate) recording_extent: crate::changes::Extent,
-    /// See [`crate::Report::AllowsBylines`].
-    pub(crate) allows_bylines: bool,
+    /// See [`crate::Report::AllowsAuthorTags`].
+    pub(crate) allows_author_tags: bool,
     /// When the certificates expire.
     pub(crate) certificates: crate::CertificatesReport,
 }

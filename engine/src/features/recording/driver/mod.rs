@@ -16,25 +16,25 @@ use crate::rdb::Origin;
 use crate::replication::Filter;
 
 impl Engine {
-    /// Begins or ends the change log. Apart from [bylines](crate::Report::AllowsBylines), the engine does the same with and without it.
+    /// Begins or ends the change log. Apart from [author tags](crate::Report::AllowsAuthorTags), the engine does the same with and without it.
     /// If it begins within a transaction or script, its first change is incomplete.
     pub fn log_changes(&mut self, on: bool) {
         let log = &mut self.state.keyspace.effects.log;
         if on != log.is_some() {
             *log = on.then(|| Box::new(ChangeLog::new(self.now.unix_us)));
-            self.update_bylines();
+            self.update_author_tags();
         }
     }
 
-    pub(crate) fn allow_bylines(&mut self) {
-        self.state.logs.allows_bylines = true;
-        self.update_bylines();
+    pub(crate) fn allow_author_tags(&mut self) {
+        self.state.logs.allows_author_tags = true;
+        self.update_author_tags();
     }
 
-    pub(crate) fn update_bylines(&mut self) {
+    pub(crate) fn update_author_tags(&mut self) {
         let state = &mut self.state;
-        let is_wanted = state.logs.allows_bylines && state.replication.wants_journal();
-        state.keyspace.effects.want_bylines(is_wanted);
+        let is_wanted = state.logs.allows_author_tags && state.replication.wants_journal();
+        state.keyspace.effects.want_author_tags(is_wanted);
     }
 
     /// Moves the whole changes in the log to `out`. True if the data was replaced meanwhile, so that only a new checkpoint

@@ -92,7 +92,7 @@ impl Engine {
             long_commands::forget(&mut LongWork!(self.state), session.conn);
         }
         self.sync.primary_stream = None;
-        authors::hear_byline(&mut self.state.keyspace, b"");
+        authors::hear_author_tag(&mut self.state.keyspace, b"");
     }
 
     /// Whether commands were held back that may be applied now.

@@ -15,7 +15,7 @@
 
 use alloc::vec::Vec;
 
-use super::steps::{Step, UNGUARDED, note_write, overflow};
+use super::steps::{RestoreArguments, UNGUARDED, note_write, overflow};
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::request;
 use crate::executor::server_state::Server;
@@ -158,7 +158,11 @@ impl<'a> Element<'a> {
 }
 
 /// Replies RESTORED, PARTLY if some elements are left alone, CHANGED if all are, or DONE.
-pub(super) fn execute(s: &mut Server<'_>, step: &Step<'_>, elements: &Elements<'_>) -> Outcome {
+pub(super) fn execute(
+    s: &mut Server<'_>,
+    step: &RestoreArguments<'_>,
+    elements: &Elements<'_>,
+) -> Outcome {
     let verdicts = judge_all(s, step, elements)?;
     let has_changed = verdicts.iter().any(|it| matches!(it, Verdict::Changed));
     let start = s.session.out.position();
@@ -196,7 +200,7 @@ pub(super) fn execute(s: &mut Server<'_>, step: &Step<'_>, elements: &Elements<'
 
 fn judge_all(
     s: &mut Server<'_>,
-    step: &Step<'_>,
+    step: &RestoreArguments<'_>,
     elements: &Elements<'_>,
 ) -> Result<Vec<Verdict>, CommandError> {
     let (asker, now) = ((step.plan, s.session.id), s.now);

@@ -27,7 +27,7 @@ use crate::store::{ItemMeta, Object, Signal};
 use crate::value::number::{ItoaBuffer, parse_i64};
 
 /// The words of `UNDO RESTORE`.
-pub(super) struct Step<'a> {
+pub(super) struct RestoreArguments<'a> {
     pub key: &'a [u8],
     label: &'a [u8],
     pub plan: &'a [u8],
@@ -69,8 +69,8 @@ impl<'a> Field<'a> {
     }
 }
 
-impl<'a> Step<'a> {
-    fn parse(args: &[&'a [u8]]) -> Option<Step<'a>> {
+impl<'a> RestoreArguments<'a> {
+    fn parse(args: &[&'a [u8]]) -> Option<RestoreArguments<'a>> {
         let &[
             _,
             _,
@@ -85,7 +85,7 @@ impl<'a> Step<'a> {
         else {
             return None;
         };
-        let mut step = Step {
+        let mut step = RestoreArguments {
             key,
             label: checked_label(label).ok()?,
             plan,
@@ -128,7 +128,7 @@ impl<'a> Step<'a> {
 /// `UNDO RESTORE key label plan expected wanted payload [EXACT] [RECEIPT receipt]
 /// [FLAGS flags | FIELDS count (field deadline value) … | ELEMENTS …]`. See [`element_steps`] for the last form.
 pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let step = Step::parse(args).ok_or(CommandError::SYNTAX)?;
+    let step = RestoreArguments::parse(args).ok_or(CommandError::SYNTAX)?;
     if let Some(elements) = &step.elements {
         let words: &[&[u8]] = match args[1].eq_ignore_ascii_case(b"delete") {
             true if elements.only_remove() => &[b"DEL", step.key],
@@ -189,7 +189,7 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// Writes the fields of a step, and journals that. Those that go come last, so that the hash is never empty.
-fn restore_fields(d: &mut Data<'_>, step: &Step<'_>) -> Outcome {
+fn restore_fields(d: &mut Data<'_>, step: &RestoreArguments<'_>) -> Outcome {
     let (mut set, mut delete) = (
         Vec::from([b"HSET", step.key]),
         Vec::from([b"HDEL", step.key]),
@@ -244,7 +244,10 @@ pub(super) fn overflow(d: &Data<'_>) -> CommandError {
 }
 
 /// The reply, if the key has to be left alone.
-fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>, CommandError> {
+fn obstacle(
+    s: &mut Server<'_>,
+    step: &RestoreArguments<'_>,
+) -> Result<Option<&'static str>, CommandError> {
     let (client, now) = (s.session.id, s.now);
     let d = &mut s.state.data(s.session, now, None);
     let (db, key) = (d.db, d.key(step.key));
@@ -285,7 +288,7 @@ fn obstacle(s: &mut Server<'_>, step: &Step<'_>) -> Result<Option<&'static str>,
 }
 
 /// Journals the rest of a step, and keeps it from the guards.
-pub(super) fn note_write(s: &mut Server<'_>, step: &Step<'_>, is_restored: bool) {
+pub(super) fn note_write(s: &mut Server<'_>, step: &RestoreArguments<'_>, is_restored: bool) {
     let (keyspace, db) = (&mut s.state.keyspace, s.session.db);
     if let Some(guards) = keyspace.reader_mut::<Guards>() {
         guards.note_step(step.plan);

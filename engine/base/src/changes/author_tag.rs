@@ -1,13 +1,13 @@
-//! Bylines: how a primary tells its replicas who makes the changes in its stream, so that their logs name the same authors.
+//! Author tags: how a primary tells its replicas who makes the changes in its stream, so that their logs name the same authors.
 //!
 //! ```text
-//! byline := REPLCONF capa text           a command of the journal. Servers ignore a capability that they do not know
+//! tag    := REPLCONF capa text           a command of the journal. Servers ignore a capability that they do not know
 //! text   := "by=" cause command scripts  as in the log; the cause is that of all effects, or else 0
 //!           [2 id protocol address name user]
 //!         | "by="                        the primary no longer tells
 //! ```
 //!
-//! A byline holds until the next one, or until the link ends. The first change after each seal of the journal has one, so a
+//! An author tag holds until the next one, or until the link ends. The first change after each seal of the journal has one, so a
 //! replica may begin to read anywhere.
 
 use super::read::{self, Entry};
@@ -20,17 +20,17 @@ use xxhash_rust::xxh3::xxh3_64;
 const COMMAND: [&[u8]; 2] = [b"REPLCONF", b"capa"];
 const PREFIX: &[u8] = b"by=";
 
-/// The text of a byline after its prefix, if these words are one.
-pub fn byline_text<'a>(words: &[&'a [u8]]) -> Option<&'a [u8]> {
+/// The text of an author tag after its prefix, if these words are one.
+pub fn author_tag_text<'a>(words: &[&'a [u8]]) -> Option<&'a [u8]> {
     match words.strip_prefix(&COMMAND[..])? {
         [text] => text.strip_prefix(PREFIX),
         _ => None,
     }
 }
 
-/// A primary's writer of bylines.
+/// A primary's writer of author tags.
 #[derive(Debug, Default)]
-pub struct Bylines {
+pub struct AuthorTags {
     /// The last text, and up to where the journal was sealed when it was written.
     last: Vec<u8>,
     sealed: u64,
@@ -40,7 +40,7 @@ pub struct Bylines {
     author: (u64, Vec<u8>),
 }
 
-impl Bylines {
+impl AuthorTags {
     /// Whether the replicas take further changes for those of an author.
     pub fn is_in_force(&self) -> bool {
         self.last.len() > PREFIX.len()
@@ -102,8 +102,8 @@ impl Bylines {
     }
 }
 
-/// What a byline says.
-struct Byline<'a> {
+/// What an author tag says.
+struct AuthorTag<'a> {
     cause: Cause,
     command: &'a [u8],
     scripts: &'a [u8],
@@ -112,8 +112,8 @@ struct Byline<'a> {
     entry: &'a [u8],
 }
 
-impl Byline<'_> {
-    fn parse(text: &[u8]) -> Result<Byline<'_>, Malformed> {
+impl AuthorTag<'_> {
+    fn parse(text: &[u8]) -> Result<AuthorTag<'_>, Malformed> {
         let mut reader = Reader(text);
         let cause = read::cause(&mut reader)?;
         let (command, scripts) = (reader.bytes()?, reader.bytes()?);
@@ -123,7 +123,7 @@ impl Byline<'_> {
             Some(Entry::Author(id @ 1..)) if reader.0.is_empty() => id,
             Some(_) => return Err(Malformed),
         };
-        Ok(Byline {
+        Ok(AuthorTag {
             cause,
             command,
             scripts,
@@ -134,39 +134,39 @@ impl Byline<'_> {
 }
 
 impl ChangeLog {
-    /// A byline has come from the primary. With a text that says nothing, such as the empty one, none is in force.
-    pub fn set_byline(&mut self, text: &[u8]) {
-        self.byline.clear();
-        self.byline.extend_from_slice(text);
+    /// An author tag has come from the primary. With a text that says nothing, such as the empty one, none is in force.
+    pub fn set_author_tag(&mut self, text: &[u8]) {
+        self.author_tag.clear();
+        self.author_tag.extend_from_slice(text);
     }
 
-    /// Ends a change of the primary's as its byline says. False if none is in force.
+    /// Ends a change of the primary's as its author tag says. False if none is in force.
     pub fn sign_as_told(&mut self, offset: u64) -> bool {
-        let text = core::mem::take(&mut self.byline);
-        let is_told = Byline::parse(&text)
-            .map(|byline| self.sign_with(offset, &byline))
+        let text = core::mem::take(&mut self.author_tag);
+        let is_told = AuthorTag::parse(&text)
+            .map(|author_tag| self.sign_with(offset, &author_tag))
             .is_ok();
-        self.byline = text;
+        self.author_tag = text;
         is_told
     }
 
-    fn sign_with(&mut self, offset: u64, byline: &Byline<'_>) {
+    fn sign_with(&mut self, offset: u64, author_tag: &AuthorTag<'_>) {
         if !core::mem::take(&mut self.is_unsigned) {
             return;
         }
-        if byline.cause != Cause::Request {
-            self.set_causes(byline.cause);
+        if author_tag.cause != Cause::Request {
+            self.set_causes(author_tag.cause);
         }
-        if byline.id != 0 {
+        if author_tag.id != 0 {
             // Our own clients, and those of another primary, may have the same id. No id has the highest bit.
-            let known = xxh3_64(byline.entry) | 1 << 63;
-            if core::mem::replace(&mut self.authors[place(byline.id)], known) != known {
-                self.bytes.extend_from_slice(byline.entry);
+            let known = xxh3_64(author_tag.entry) | 1 << 63;
+            if core::mem::replace(&mut self.authors[place(author_tag.id)], known) != known {
+                self.bytes.extend_from_slice(author_tag.entry);
             }
         }
         self.scripts.clear();
-        self.scripts.extend_from_slice(byline.scripts);
-        self.add_signature(offset, byline.id, byline.command);
+        self.scripts.extend_from_slice(author_tag.scripts);
+        self.add_signature(offset, author_tag.id, author_tag.command);
     }
 
     /// Sets the cause of the commands that wait for their signature.
