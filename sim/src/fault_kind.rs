@@ -1,5 +1,6 @@
-//! The kinds of faults, with the codes and names under which `docs/internals/simulation.md` explains them, and how each is taken
-//! out of a plan. Some are events ([`Fault`]); others are properties of the network, the disks or the clients.
+//! The kinds of faults, with the codes that comments cite and the names that options take, and how each is taken out of a
+//! plan. Some are events ([`Fault`]); others are properties of the network, the disks or the clients. All clients begin
+//! with wrong maps of slots (CLI-5), and go to another node after a timeout (CLI-4).
 
 use crate::apps::Job;
 use crate::faults::{Fault, Order};
@@ -9,7 +10,7 @@ use crate::plan::Plan;
 use crate::workload::Act;
 
 macro_rules! fault_kinds {
-    ($($(#[$doc:meta])* $variant:ident = $codes:literal $name:literal,)*) => {
+    ($($(#[$doc:meta])* $variant:ident = $name:literal,)*) => {
         /// A kind of fault that can be switched off.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum FaultKind {
@@ -19,13 +20,6 @@ macro_rules! fault_kinds {
         impl FaultKind {
             /// All of them, in order.
             pub const ALL: &[FaultKind] = &[$(FaultKind::$variant,)*];
-
-            /// The codes that comments cite, such as `NET-4, NET-5`.
-            pub fn codes(self) -> &'static str {
-                match self {
-                    $(FaultKind::$variant => $codes,)*
-                }
-            }
 
             /// The name of the kind, such as `partition`.
             pub fn name(self) -> &'static str {
@@ -38,108 +32,108 @@ macro_rules! fault_kinds {
 }
 
 fault_kinds! {
-    /// A server refuses connections.
-    Refusal = "NET-1" "refusal",
-    /// Messages take their time, and connections overtake each other.
-    Latency = "NET-2, NET-3" "latency",
-    /// A partition, in both directions or in one.
-    Partition = "NET-4, NET-5" "partition",
-    /// A link has a low bandwidth.
-    SlowLink = "NET-6" "slow-link",
-    /// A connection is reset.
-    Reset = "NET-8" "reset",
-    /// A write arrives in pieces.
-    SplitWrites = "NET-9" "split-writes",
-    /// One direction between two servers stands still.
-    Clog = "NET-10" "clog",
-    /// One connection stands still.
-    Stall = "NET-11" "stall",
-    /// Another node has the address of a member.
-    Stranger = "NET-12" "stranger",
-    /// Packets of the cluster bus are damaged.
-    DamagedPackets = "NET-13" "damaged-packets",
-    /// A node returns at another address, which may have been another node's.
-    NewAddress = "NET-14" "new-address",
-    /// A process dies.
-    Crash = "NODE-1, NODE-3" "crash",
-    /// A machine loses power.
-    PowerFailure = "NET-7, DISK-1" "power-failure",
-    /// A process is paused.
-    Pause = "NODE-2" "pause",
-    /// A disk is lost.
-    LostDisk = "NODE-4" "lost-disk",
-    /// The data files are replaced by a backup.
-    OldBackup = "NODE-5" "old-backup",
-    /// All machines lose power.
-    Blackout = "NODE-6" "blackout",
-    /// Commands take longer.
-    SlowCpu = "NODE-7" "slow-cpu",
-    /// SIGTERM under load.
-    Sigterm = "NODE-8" "sigterm",
-    /// Some nodes speak the bus as Redis does.
-    MixedVersions = "NODE-9" "mixed-versions",
-    /// Scripts keep a server busy.
-    LongScripts = "NODE-10" "long-scripts",
-    /// Clocks differ and drift.
-    ClockSkew = "CLK-1, CLK-3" "clock-skew",
-    /// A wall clock jumps.
-    ClockJump = "CLK-2" "clock-jump",
-    /// A wall clock stands still.
-    FrozenClock = "CLK-4" "frozen-clock",
-    /// A power failure leaves holes and zeros in files.
-    TornWrites = "DISK-2, DISK-3, DISK-10" "torn-writes",
-    /// A file changes while the server is down.
-    BitRot = "DISK-4, DISK-11" "bit-rot",
-    /// A disk is full.
-    FullDisk = "DISK-5" "full-disk",
-    /// Reads or writes fail.
-    IoErrors = "DISK-6" "io-errors",
-    /// Syncs fail.
-    SyncErrors = "DISK-7" "sync-errors",
-    /// Syncs take long.
-    SlowSync = "DISK-8" "slow-sync",
-    /// A power failure undoes changes of a directory that was not synced.
-    LostNames = "DISK-9" "lost-names",
-    /// The data reaches `maxmemory`.
-    Maxmemory = "MEM-1" "maxmemory",
-    /// A server finds no room for a write, at any place where it asks.
-    NoRoom = "MEM-2" "no-room",
-    /// A replica reaches its output buffer limit.
-    OutputLimit = "MEM-3" "output-limit",
-    /// A client reads slowly.
-    SlowReader = "CLI-1" "slow-reader",
-    /// Clients do not wait for the end of one operation before the next.
-    Pipelining = "CLI-2" "pipelining",
-    /// A client disconnects in the middle of an operation.
-    Hangup = "CLI-3" "hangup",
-    /// A client sends `ASKING` to nodes that import nothing.
-    StrayAsking = "CLI-5" "stray-asking",
-    /// Clients keep a local cache.
-    Tracking = "CLI-6" "tracking",
-    /// A client sends bytes that are no command.
-    Garbage = "CLI-7" "garbage",
-    /// A client without a password floods the servers.
-    Intruder = "CLI-7" "intruder",
-    /// Clients stay blocked for long.
-    BlockedClients = "CLI-8" "blocked-clients",
-    /// An operator orders a failover.
-    Failover = "OP-1" "failover",
-    /// Slots move.
-    Resharding = "OP-2" "resharding",
-    /// An operator removes a node, or sends it to another shard.
-    Membership = "OP-3" "membership",
-    /// `CONFIG SET`, SIGHUP, and the orders that no other kind has.
-    Administration = "OP-4" "administration",
-    /// An operator changes roles with `REPLICAOF`.
-    ReplicaOf = "OP-5" "replicaof",
-    /// An operator orders a snapshot or a rewrite.
-    Saves = "OP-6" "saves",
-    /// ACL rules change.
-    AclChanges = "OP-7" "acl-changes",
-    /// An operator flushes or swaps databases.
-    Flushes = "OP-8" "flushes",
-    /// An operator gives any orders to any nodes.
-    Blunders = "OP-9" "blunders",
+    /// NET-1: A server refuses connections.
+    Refusal = "refusal",
+    /// NET-2, NET-3: Each message has its own delay, so connections overtake each other.
+    Latency = "latency",
+    /// NET-4, NET-5: A partition, in both directions or in one.
+    Partition = "partition",
+    /// NET-6: A link carries as little as 1 kB/s.
+    SlowLink = "slow-link",
+    /// NET-8: A connection is reset.
+    Reset = "reset",
+    /// NET-9: A write arrives in pieces.
+    SplitWrites = "split-writes",
+    /// NET-10: One direction between two servers stands still.
+    Clog = "clog",
+    /// NET-11: One connection stalls while later ones work.
+    Stall = "stall",
+    /// NET-12: An empty node has the address of a node that is down.
+    Stranger = "stranger",
+    /// NET-13: Packets of the cluster bus are damaged.
+    DamagedPackets = "damaged-packets",
+    /// NET-14: A node returns at another address, which may have been another node's.
+    NewAddress = "new-address",
+    /// NODE-1, NODE-3: A process dies, also in the middle of a turn.
+    Crash = "crash",
+    /// NET-7, DISK-1: A machine loses what was not synced, and its peers are not told.
+    PowerFailure = "power-failure",
+    /// NODE-2: A process is paused; in a group its monotonic clock may stop, too.
+    Pause = "pause",
+    /// NODE-4: The data files are lost.
+    LostDisk = "lost-disk",
+    /// NODE-5: The data files are replaced by a backup.
+    OldBackup = "old-backup",
+    /// NODE-6: All machines lose power together.
+    Blackout = "blackout",
+    /// NODE-7: Commands take up to 300 times as long.
+    SlowCpu = "slow-cpu",
+    /// NODE-8: A server gets SIGTERM under load.
+    Sigterm = "sigterm",
+    /// NODE-9: Some nodes speak the cluster bus as Redis does.
+    MixedVersions = "mixed-versions",
+    /// NODE-10: A script runs for up to half a second.
+    LongScripts = "long-scripts",
+    /// CLK-1, CLK-3: Wall clocks differ, and clocks run fast or slow.
+    ClockSkew = "clock-skew",
+    /// CLK-2: A wall clock jumps by up to a day.
+    ClockJump = "clock-jump",
+    /// CLK-4: A wall clock stands still.
+    FrozenClock = "frozen-clock",
+    /// DISK-2, DISK-3, DISK-10: Sectors that were not synced are lost, torn or zeroed.
+    TornWrites = "torn-writes",
+    /// DISK-4, DISK-11: A bit or a sector changes while the server is down.
+    BitRot = "bit-rot",
+    /// DISK-5: The disk is full.
+    FullDisk = "full-disk",
+    /// DISK-6: Reads or writes fail.
+    IoErrors = "io-errors",
+    /// DISK-7: A sync fails, and the next one succeeds without its data.
+    SyncErrors = "sync-errors",
+    /// DISK-8: Syncs take seconds.
+    SlowSync = "slow-sync",
+    /// DISK-9: A power failure undoes changes of a directory that was not synced.
+    LostNames = "lost-names",
+    /// MEM-1: The data reaches `maxmemory`.
+    Maxmemory = "maxmemory",
+    /// MEM-2: A server finds no room for a write, at any place where it asks.
+    NoRoom = "no-room",
+    /// MEM-3: A replica reaches its output buffer limit.
+    OutputLimit = "output-limit",
+    /// CLI-1: A client reads slowly.
+    SlowReader = "slow-reader",
+    /// CLI-2: Clients do not wait for the end of one operation before the next.
+    Pipelining = "pipelining",
+    /// CLI-3: A client disconnects in the middle of a command or transaction.
+    Hangup = "hangup",
+    /// CLI-5: A client sends `ASKING` to nodes that import nothing.
+    StrayAsking = "stray-asking",
+    /// CLI-6: A client gets pushes between its replies.
+    Tracking = "tracking",
+    /// CLI-7: A client sends bytes that are no command.
+    Garbage = "garbage",
+    /// CLI-7: A client or node without the password tries commands, and floods the servers.
+    Intruder = "intruder",
+    /// CLI-8: Clients stay blocked while roles change.
+    BlockedClients = "blocked-clients",
+    /// OP-1: Every form of a failover by order.
+    Failover = "failover",
+    /// OP-2: Slots are moved, and moves are cancelled.
+    Resharding = "resharding",
+    /// OP-3: An operator removes a node, or sends it to another shard.
+    Membership = "membership",
+    /// OP-4: `CONFIG SET`, SIGHUP, `CLIENT KILL`, `CLIENT PAUSE` and the like.
+    Administration = "administration",
+    /// OP-5: An operator changes roles with `REPLICAOF`.
+    ReplicaOf = "replicaof",
+    /// OP-6: An operator orders a snapshot or a rewrite.
+    Saves = "saves",
+    /// OP-7: Clients and servers lose rights while they work.
+    AclChanges = "acl-changes",
+    /// OP-8: An operator flushes or swaps databases.
+    Flushes = "flushes",
+    /// OP-9: An operator gives any orders to any nodes.
+    Blunders = "blunders",
 }
 
 impl FaultKind {
@@ -264,15 +258,6 @@ mod tests {
     use super::*;
     use crate::plan::Kind;
     use crate::scenario;
-
-    #[test]
-    fn the_manual_explains_each_kind() {
-        let manual = include_str!("../../docs/internals/simulation.md");
-        for kind in FaultKind::ALL {
-            let row = format!("| {} | `{}` |", kind.codes(), kind.name());
-            assert!(manual.contains(&row), "{row}");
-        }
-    }
 
     #[test]
     fn seeds_draw_each_kind_and_it_goes_alone() {

@@ -2,8 +2,8 @@
 //! faults.
 //!
 //! The engine is a state machine without I/O, so a world needs no sockets, files, clocks or threads: it calls the
-//! engine as the production runtime does. One seed always gives the same run. `docs/internals/simulation.md` explains usage,
-//! faults and invariants.
+//! engine as the production runtime does. One seed always gives the same run. `docs/internals/simulation.md` explains
+//! how to use it.
 //!
 //! The modules, in reading order:
 //!

@@ -1,4 +1,4 @@
-//! Checkers for the invariants of `docs/internals/simulation.md`.
+//! Checkers for each [`Invariant`].
 //!
 //! A checker reads what the world records (histories, probes of nodes, bytes on the network, disk answers) and never
 //! changes an engine. It returns violations, and the world collects them.
