@@ -15,6 +15,9 @@ const LOOKUPS_MAX: usize = 2000;
 
 type Addresses = io::Result<Vec<SocketAddr>>;
 
+/// A host, and what its look-up has given.
+type LookedUp = (String, Addresses);
+
 /// A connection that waits for the addresses of its host.
 #[derive(Clone, Copy)]
 pub(crate) struct Destination {
@@ -30,7 +33,7 @@ pub(crate) struct Resolver {
     cpus: String,
     /// By host. An entry stays as long as its thread, even if nobody waits any more.
     waiting: HashMap<String, Vec<Destination>>,
-    results: (Sender<(String, Addresses)>, Receiver<(String, Addresses)>),
+    results: (Sender<LookedUp>, Receiver<LookedUp>),
     answers: VecDeque<(Destination, Addresses)>,
 }
 
