@@ -37,7 +37,7 @@ pub mod commands;
 #[cfg(test)]
 mod data_tests;
 mod engine;
-pub mod executor;
+mod executor;
 mod face;
 mod features;
 #[cfg(any(test, feature = "fuzz"))]

@@ -235,15 +235,9 @@ fn circles(graph: &Graph) -> BTreeSet<Vec<&str>> {
         .collect()
 }
 
-/// The lines that do more with `ServerState` than import it, take it as an argument, or make a handle of it.
+/// The lines that name the whole state, except to make a handle of it in a command.
 fn uses_of_whole_state(code: &str) -> Vec<&str> {
-    let allowed = [
-        "state: &mut ServerState",
-        "Executor::of(state)",
-        "Executor::of(s.state)",
-        "mod state",
-        "state::",
-    ];
+    let allowed = ["Executor::of(s.state)", "mod state", "state::"];
     let uses_it = |line: &&str| {
         let rest = (allowed.iter()).fold(line.to_string(), |rest, text| rest.replace(text, ""));
         let mut names = rest.split(|c| !is_in_name(c));
@@ -283,7 +277,7 @@ fn features_with_a_handle_leave_the_rest_of_the_state_alone() {
         assert!(code.contains("Executor<"), "{feature}");
         assert_eq!(uses_of_whole_state(&code), [""; 0], "{feature}");
     }
-    let sly = "fn f(all: &mut ServerState)\ng(s.state)\nlet x = Executor::of(state);";
+    let sly = "fn f(all: &mut ServerState)\ng(s.state)\nlet x = Executor::of(s.state);";
     assert_eq!(uses_of_whole_state(sly).len(), 2);
 }
 

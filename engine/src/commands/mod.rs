@@ -17,7 +17,7 @@ mod server_tests;
 
 pub use crate::features::monitoring::commands::metrics::{METRICS, Metric, MetricKind};
 
-use crate::executor::table;
+pub use crate::executor::table;
 
 /// All commands, for parsing the configuration and ACL rules.
 pub fn catalogue() -> crate::acl::Catalogue {

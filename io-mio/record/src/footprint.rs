@@ -1,7 +1,7 @@
 //! What a command of the change log reads and writes, as far as its words tell.
 
 use reprise_engine::changes::Effect;
-use reprise_engine::executor::table::{Command, Index, Properties, key};
+use reprise_engine::commands::table::{Command, Index, Properties, key};
 use reprise_engine::resp::{Arg, Decoded, Limits, Partial, decode, write_command};
 use reprise_engine::store::ItemMeta;
 use std::sync::LazyLock;

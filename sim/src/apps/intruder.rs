@@ -13,7 +13,7 @@ use crate::plan::Plan;
 use crate::resp;
 use crate::rng::Rng;
 use crate::time::{Micros, SEC};
-use reprise_engine::executor::table::{Command, Index};
+use reprise_engine::commands::table::{Command, Index};
 use std::collections::VecDeque;
 use std::sync::LazyLock;
 

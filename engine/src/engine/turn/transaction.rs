@@ -3,6 +3,7 @@
 use super::Turn;
 use super::timing::Running;
 use crate::client::{alert, limits};
+use crate::executor::handle::Executor;
 use crate::executor::{execute, transaction};
 use crate::face::Now;
 use crate::features::group::rest;
@@ -45,7 +46,9 @@ impl Turn<'_> {
             state,
             &mut session,
             now,
-            migrate::begin_nested,
+            |state, session, now, command, args| {
+                migrate::begin_nested(&mut Executor::of(state), session, now, command, args)
+            },
         );
         if is_muted {
             state.keyspace.effects.wanted = true;

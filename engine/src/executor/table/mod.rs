@@ -19,7 +19,7 @@ pub(crate) use shape::{Shape, Uses, access};
 
 /// How a command is executed.
 #[derive(Clone, Copy, Debug)]
-pub enum Handler {
+pub(crate) enum Handler {
     /// A command on data: only gets the data and its reply.
     Data(DataHandler),
     /// A command on the server or on its connection.
@@ -48,7 +48,7 @@ pub struct Command {
     /// What the engine has to know of the command, and clients are not told.
     pub properties: Properties,
     /// How the command is executed.
-    pub handler: Handler,
+    pub(crate) handler: Handler,
     /// The subcommands of a container.
     pub subcommands: &'static [Command],
     /// What COMMAND DOCS says.

@@ -26,7 +26,7 @@ use crate::config::{Config, NotifyEvents};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::keys::{ParsedKeys, option_positions};
 use crate::data::string::integer;
-use crate::executor::server_state::{Conditions, Server, ServerState};
+use crate::executor::server_state::{Conditions, Server};
 use crate::executor::table::{Command, key};
 use crate::face::Now;
 use crate::resp::write_command;
@@ -115,13 +115,13 @@ pub(crate) fn next_database_of_moving_slot(
 /// false if the command can be executed now.
 #[inline]
 pub(crate) fn begin_nested(
-    state: &mut ServerState,
+    executor: &mut Executor<'_>,
     session: &Session,
     now: Now,
     command: &'static Command,
     args: &[&[u8]],
 ) -> bool {
-    command.has_key(key::SENT) && begin_transfer(&mut Executor::of(state), session, now, args)
+    command.has_key(key::SENT) && begin_transfer(executor, session, now, args)
 }
 
 /// Like [`begin_nested`], for a command that is known to be MIGRATE.

@@ -3,7 +3,7 @@
 //! used to guess them.
 
 use reprise_engine::changes;
-use reprise_engine::executor::table::{Index, key};
+use reprise_engine::commands::table::{Index, key};
 use reprise_engine::resp::{write_header, write_word};
 use std::hash::{BuildHasher, RandomState};
 

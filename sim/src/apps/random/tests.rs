@@ -5,8 +5,8 @@ use super::{seal, words};
 use crate::grammar::Grammar;
 use crate::resp::{self, Reply};
 use crate::rng::Rng;
+use reprise_engine::commands::table::{Index, flag};
 use reprise_engine::config::{Config, DataConfig};
-use reprise_engine::executor::table::{Index, flag};
 use reprise_engine::{
     Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine, Input,
     Listener, Now,
