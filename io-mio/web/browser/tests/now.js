@@ -114,7 +114,8 @@ export default {
     await until(async () => (await sent()).split("replication").length > 3);
     assert.doesNotMatch(await sent(), /LATENCY|SLOWLOG/);
     const hideBetweenRefreshes = () => {
-      if (window.timers.size === 0) return false;
+      // A request that is under way may have a timer for its time limit.
+      if (window.timers.size === 0 || window.waiting.size > 0) return false;
       Object.defineProperty(document, "hidden", { value: true });
       return document.dispatchEvent(new Event("visibilitychange"));
     };
@@ -126,9 +127,11 @@ export default {
 /** Runs in the page. */
 function recordRequestsAndTimers() {
   const [{ send }, { setTimeout, clearTimeout }] = [WebSocket.prototype, window];
-  Object.assign(window, { sent: "", timers: new Set() });
+  Object.assign(window, { sent: "", timers: new Set(), waiting: new Set() });
   WebSocket.prototype.send = function (bytes) {
     window.sent += new TextDecoder().decode(bytes);
+    window.waiting.add(this);
+    this.addEventListener("message", () => window.waiting.delete(this), { once: true });
     send.call(this, bytes);
   };
   window.setTimeout = (run, delay) => {
