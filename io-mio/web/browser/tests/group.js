@@ -2,35 +2,21 @@
 
 import assert from "node:assert/strict";
 import { meetColleague } from "../colleague.js";
-import { freePort } from "../servers.js";
+import { startGroup } from "../group.js";
 import { until, untilEqual } from "../until.js";
 
 const node = (tab, port, kind) => tab.page.locator(`.node${kind}`).filter({ hasText: `127.0.0.1:${port}` });
 const keysIn = (row) => row.locator("td").nth(2).textContent();
-const stateOf = async (member) => (await member.call("GROUP", "STATUS"))[1];
-
-/** Two members with data, of which the first leads, and a witness. `beforeWitness` gets the first and all ports. */
-async function startGroup(servers, beforeWitness) {
-  const ports = [await freePort(), await freePort(), await freePort()];
-  // No member is taken for absent because the machine is slow.
-  const lines = [`group ${ports.map((port) => `127.0.0.1:${port}`).join(" ")}`, "group-timeout 3000"];
-  const recording = [...lines, "record recording"];
-  const leader = await servers.start(recording, { port: ports[0] });
-  const follower = await servers.start([...recording, "replica-priority 0"], { port: ports[1] });
-  await beforeWitness?.(leader, ports);
-  const witness = await servers.start([...lines, "group-witness yes"], { port: ports[2] });
-  await untilEqual(() => Promise.all([leader, follower, witness].map(stateOf)), ["leader", "follower", "witness"]);
-  return { leader, follower, witness };
-}
 
 export default {
   async "a group is founded, and loses its majority"({ servers, tab }) {
-    const { leader, follower, witness } = await startGroup(servers, async (first, ports) => {
+    const beforeWitness = async (first, ports) => {
       await tab.open(first, "topology");
       await tab.sees(".problem", `founding needs all members, and 127.0.0.1:${ports[2]} does not answer`);
       await tab.sees(node(tab, ports[1], ".doubtful"), "waits for a leader");
       await tab.sees(node(tab, ports[2], ".failed"), "no answer");
-    });
+    };
+    const { leader, follower, witness } = await startGroup(servers, { beforeWitness });
     await tab.sees(node(tab, leader.port, ".good.self"), "leader");
     await tab.open(follower, "now");
     await tab.sees(tab.panel("Server"), "Rolefollower");
