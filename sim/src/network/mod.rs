@@ -187,7 +187,7 @@ pub struct Network {
     next_port: u16,
     /// Events for the owners, in order.
     pub notices: VecDeque<(Host, EndRef, Notice)>,
-    /// Events to schedule for [`Network::on_event`].
+    /// Events to schedule for `Network::on_event`.
     pub schedule: Vec<(Micros, NetEvent)>,
     /// Connections whose accepting end was closed, and when: later data is not read.
     pub server_closed: Vec<(ConnRef, Micros)>,
