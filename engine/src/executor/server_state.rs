@@ -37,7 +37,7 @@ use crate::sentinel::Sentinel;
 pub(crate) use super::state::sessions::Sessions;
 
 /// The whole state of the engine, divided by subject.
-pub struct ServerState {
+pub(crate) struct ServerState {
     /// The configuration.
     pub config: Config,
     /// All data, and what has to be updated when it changes.
@@ -104,7 +104,7 @@ pub struct ServerState {
 
 /// State of the command that is being executed.
 #[derive(Default)]
-pub struct Running {
+pub(crate) struct Running {
     /// What the command is about to block on.
     pub waiting: Option<Waiting>,
     /// Commands that scripts have called in this step.
@@ -115,7 +115,7 @@ pub struct Running {
 
 /// Why commands have to wait: CLIENT PAUSE, a failover, a shutdown.
 #[derive(Default)]
-pub struct Pauses {
+pub(crate) struct Pauses {
     /// The current CLIENT PAUSE.
     pub pause: Option<Pause>,
     /// Writes wait for a manual failover until then, in monotonic milliseconds.
@@ -133,7 +133,7 @@ pub struct Pauses {
 
 /// Work to be done after the current command, or by the runtime.
 #[derive(Default)]
-pub struct PendingWork {
+pub(crate) struct PendingWork {
     /// Effects for the runtime.
     pub outbox: VecDeque<Effect>,
     /// Requests of commands that are performed after them.
@@ -153,7 +153,7 @@ impl PendingWork {
 }
 
 /// Facts about this process.
-pub struct Process {
+pub(crate) struct Process {
     /// When the engine was created.
     pub started: Now,
     /// The run ID.
@@ -171,7 +171,7 @@ pub struct Process {
 }
 
 /// Settings of the DEBUG command.
-pub struct Debug {
+pub(crate) struct Debug {
     /// DEBUG PAUSE-CRON: periodic work is suspended.
     pub pause_housekeeping: bool,
     /// DEBUG SET-ACTIVE-EXPIRE.
@@ -193,12 +193,12 @@ impl ServerState {
     }
 
     /// Writes a line to the log.
-    pub fn log(&mut self, level: LogLevel, text: impl Into<String>) {
+    pub(crate) fn log(&mut self, level: LogLevel, text: impl Into<String>) {
         self.pending.log(&self.config, level, text);
     }
 
     /// The state of the server that the cluster needs to know.
-    pub fn view(&self, now: Now) -> View {
+    pub(crate) fn view(&self, now: Now) -> View {
         let replication = &self.replication;
         let down_since = replication.link_down_since();
         let offset = replication.electable_offset(&self.keyspace.journal);
@@ -307,7 +307,7 @@ impl ServerState {
 
     /// The context for a command on data.
     #[inline(always)]
-    pub fn data<'a>(
+    pub(crate) fn data<'a>(
         &'a mut self,
         session: &'a mut Session,
         now: Now,
@@ -364,7 +364,7 @@ impl ServerState {
 impl ServerState {
     /// Whether one of these conditions holds.
     #[inline]
-    pub fn is(&self, condition: Conditions) -> bool {
+    pub(crate) fn is(&self, condition: Conditions) -> bool {
         self.conditions.intersects(condition)
     }
 
@@ -375,13 +375,13 @@ impl ServerState {
     }
 
     /// Sets or clears a condition.
-    pub fn set(&mut self, condition: Conditions, on: bool) {
+    pub(crate) fn set(&mut self, condition: Conditions, on: bool) {
         self.conditions.set(condition, on);
     }
 
     /// Updates the conditions that follow from other state. Called after each turn; call it earlier if the next
     /// command of the same turn must see a change.
-    pub fn update_conditions(&mut self) {
+    pub(crate) fn update_conditions(&mut self) {
         let waits_for_files = self.conditions & (Conditions::NO_BASE | Conditions::UNSAVED);
         let was_replica = self.is(Conditions::REPLICA);
         for (condition, holds) in self.derived_conditions() {
@@ -444,7 +444,7 @@ impl ServerState {
 }
 
 /// The context for a command on the server or on its connection.
-pub struct Server<'a> {
+pub(crate) struct Server<'a> {
     /// The time, which does not advance while the command runs.
     pub now: Now,
     /// The engine's state.

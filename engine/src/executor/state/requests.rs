@@ -10,7 +10,7 @@ use crate::face::ConnId;
 /// A request of a command that is performed at the end of the turn, before its client's next request but after the rest
 /// of a transaction or script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DeferredRequest {
+pub(crate) enum DeferredRequest {
     /// SHUTDOWN ABORT.
     AbortShutdown,
     /// ACL LOAD or ACL SAVE.
@@ -49,7 +49,7 @@ pub enum DeferredRequest {
 }
 
 /// A configuration change that the runtime has not confirmed yet.
-pub struct PendingConfigChange {
+pub(crate) struct PendingConfigChange {
     /// The client of the CONFIG SET; `None` if this undoes a refused change, or if the configuration was reloaded.
     pub conn: Option<ConnId>,
     /// The directives that changed.
@@ -63,7 +63,7 @@ pub struct PendingConfigChange {
 
 /// What DEBUG RELOAD and DEBUG LOADAOF load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReloadSource {
+pub(crate) enum ReloadSource {
     /// The append-only file.
     AppendOnly,
     /// The snapshot file.
@@ -79,7 +79,7 @@ pub enum ReloadSource {
 
 /// The arguments of CLIENT PAUSE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Pause {
+pub(crate) struct Pause {
     /// When it ends, in monotonic milliseconds.
     pub until_ms: u64,
     /// Reads wait, too.

@@ -22,7 +22,7 @@ use crate::resp::Output;
 
 /// All client sessions, and which of them are blocked, monitor or subscribe.
 #[derive(Default)]
-pub struct Sessions {
+pub(crate) struct Sessions {
     /// All client connections.
     pub clients: Clients,
     /// The session that executes our primary's replication stream, while there is one.

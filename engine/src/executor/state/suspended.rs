@@ -14,7 +14,7 @@ use crate::script::Kind;
 
 /// A script, a transaction and transfers of MIGRATE that are suspended between two turns.
 #[derive(Default)]
-pub struct Suspended {
+pub(crate) struct Suspended {
     /// The script, which runs in steps. (A debugged script whose changes are rolled back makes nobody wait.)
     pub script: Option<Box<Running>>,
     /// The transaction; each step of a turn executes one of its commands.
@@ -36,7 +36,7 @@ pub struct Suspended {
 impl Suspended {
     /// Whether a script or transaction has begun and not ended: nothing else may read or change the data, except for the
     /// commands that it lets pass during a long write.
-    pub fn owns_data(&self) -> bool {
+    pub(crate) fn owns_data(&self) -> bool {
         self.script.is_some() || self.transaction.is_some()
     }
 
@@ -72,7 +72,7 @@ impl Suspended {
     }
 
     /// The BUSY error for other clients, once the script has run for too long.
-    pub fn busy(&self) -> Option<CommandError> {
+    pub(crate) fn busy(&self) -> Option<CommandError> {
         let running = self.script.as_ref().filter(|running| running.busy)?;
         Some(match running.kind {
             Kind::Eval => BUSY_EVAL,

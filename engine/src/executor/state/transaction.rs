@@ -24,7 +24,7 @@ pub(crate) struct Admission {
 
 /// A transaction in progress. Each of its commands gets a step of its own, so that its time can be measured.
 #[derive(Debug)]
-pub struct Transaction {
+pub(crate) struct Transaction {
     /// The client's connection.
     pub conn: ConnId,
     /// When EXEC came; the commands see this time.
@@ -58,7 +58,7 @@ pub struct Transaction {
 
 impl Transaction {
     /// The last command that was executed.
-    pub fn last(&self) -> Option<&Queued> {
+    pub(crate) fn last(&self) -> Option<&Queued> {
         self.multi.queue.get(self.next.checked_sub(1)?)
     }
 

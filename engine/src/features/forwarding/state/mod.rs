@@ -27,7 +27,7 @@ use sweep::Sweep;
 
 /// All forwarded commands.
 #[derive(Default)]
-pub struct Forwarding {
+pub(crate) struct Forwarding {
     /// By the client's connection.
     pub(crate) requests: BTreeMap<ConnId, Request>,
     /// In a group, these instead.

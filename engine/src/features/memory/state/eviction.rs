@@ -14,7 +14,7 @@ const SPARE_BYTES_MAX: usize = 256;
 
 /// The best candidates found so far. They may have been deleted or used since they were sampled.
 #[derive(Debug, Default)]
-pub struct Pool {
+pub(crate) struct Pool {
     /// The best candidate is the last.
     pub(crate) candidates: Vec<Candidate>,
     /// The buffer of a former candidate's key, for the next one.

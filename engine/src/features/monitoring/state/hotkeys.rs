@@ -47,7 +47,7 @@ impl Usage {
 
 /// A session: from HOTKEYS START until its results are dropped.
 #[derive(Debug)]
-pub struct Hotkeys {
+pub(crate) struct Hotkeys {
     pub(crate) options: Options,
     pub(crate) started: Now,
     /// When it was stopped.
@@ -105,7 +105,7 @@ impl Counters {
 
 impl Hotkeys {
     /// Whether commands are counted now.
-    pub fn is_active(&self, now: Now) -> bool {
+    pub(crate) fn is_active(&self, now: Now) -> bool {
         self.end(now).is_none()
     }
 
@@ -118,13 +118,13 @@ impl Hotkeys {
     }
 
     /// Memory that it uses, in bytes.
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         size_of::<Hotkeys>() + self.by_time.bytes() + self.by_bytes.bytes()
     }
 
     /// Counts a command with these keys: `micros` is its time, `bytes` the length of its request and reply. False if the
     /// session is over.
-    pub fn record(&mut self, now: Now, keys: &[&[u8]], micros: u64, bytes: u64) -> bool {
+    pub(crate) fn record(&mut self, now: Now, keys: &[&[u8]], micros: u64, bytes: u64) -> bool {
         let is_active = self.is_active(now);
         if is_active && !keys.is_empty() {
             self.count(keys, Usage { micros, bytes });

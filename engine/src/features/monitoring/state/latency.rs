@@ -18,13 +18,13 @@ pub(crate) struct Series {
 
 /// All events that took at least `latency-monitor-threshold`.
 #[derive(Clone, Debug, Default)]
-pub struct Latency {
+pub(crate) struct Latency {
     pub(crate) events: BTreeMap<&'static str, Series>,
 }
 
 impl Latency {
     /// Adds an event that took `ms` milliseconds.
-    pub fn add(&mut self, now: Now, event: &'static str, ms: u64) {
+    pub(crate) fn add(&mut self, now: Now, event: &'static str, ms: u64) {
         let series = self.events.entry(event).or_default();
         series.max = series.max.max(ms);
         let second = now.unix_us / 1_000_000;

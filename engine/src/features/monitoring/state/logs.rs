@@ -10,7 +10,7 @@ use crate::config::Config;
 
 /// Logs for operators.
 #[derive(Default)]
-pub struct Logs {
+pub(crate) struct Logs {
     /// SLOWLOG.
     pub slow_log: SlowLog,
     /// COMMANDLOG: large requests.

@@ -22,7 +22,7 @@ const UNKNOWN_NS: f64 = 500.0;
 
 /// Commands that scripts have called since the clock last advanced.
 #[derive(Debug, Default)]
-pub struct Nested {
+pub(crate) struct Nested {
     /// Command numbers, and the number of calls of each.
     calls: SmallVec<(u16, u32), 8>,
     /// Scripts that have begun.
@@ -42,7 +42,7 @@ pub(crate) fn timed(stats: &CommandStats) -> (u64, u64) {
 impl Nested {
     /// A script begins.
     #[inline]
-    pub fn begin(&mut self) {
+    pub(crate) fn begin(&mut self) {
         self.scripts = if self.calls.is_empty() {
             1
         } else {
@@ -58,7 +58,7 @@ impl Nested {
 
     /// Counts a call.
     #[inline]
-    pub fn note(&mut self, number: usize) {
+    pub(crate) fn note(&mut self, number: usize) {
         let number = number as u16;
         if let Some((_, calls)) = self.calls.iter_mut().find(|(n, _)| *n == number) {
             *calls += 1;
@@ -68,7 +68,7 @@ impl Nested {
     }
 
     /// Leaves out the last call: it goes on in steps, which are measured.
-    pub fn take_back(&mut self, number: usize) {
+    pub(crate) fn take_back(&mut self, number: usize) {
         self.calls.retain_mut(|(called, calls)| {
             *calls -= u32::from(usize::from(*called) == number);
             *calls > 0
@@ -84,13 +84,13 @@ impl Nested {
 
     /// Whether no command was called.
     #[inline]
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.calls.is_empty()
     }
 
     /// The step is over and took `micros`. (If the clock has not advanced, the calls are added to the next step.)
     #[inline]
-    pub fn settle(&mut self, stats: &mut Stats, micros: u64, tracking: bool) {
+    pub(crate) fn settle(&mut self, stats: &mut Stats, micros: u64, tracking: bool) {
         if micros > 0 || self.apart {
             self.share_out(stats, micros, tracking);
         }

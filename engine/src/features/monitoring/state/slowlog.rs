@@ -12,7 +12,7 @@ use crate::face::Now;
 
 /// How much a log keeps.
 #[derive(Clone, Copy, Debug)]
-pub struct Limits {
+pub(crate) struct Limits {
     entries: usize,
     /// Words of a command (`slowlog-entry-max-argc`).
     words: usize,
@@ -22,7 +22,7 @@ pub struct Limits {
 
 impl Limits {
     /// The configured limits, for a log with this many entries.
-    pub fn new(config: &Config, entries: u64) -> Limits {
+    pub(crate) fn new(config: &Config, entries: u64) -> Limits {
         Limits {
             entries: usize::try_from(entries).unwrap_or(usize::MAX),
             words: config.slowlog_entry_max_argc as usize,
@@ -45,7 +45,7 @@ pub(crate) struct Entry {
 
 /// One log: of slow commands, large requests or large replies.
 #[derive(Clone, Debug, Default)]
-pub struct SlowLog {
+pub(crate) struct SlowLog {
     /// The latest entry first.
     pub(crate) entries: VecDeque<Entry>,
     pub(crate) next_id: u64,
@@ -67,7 +67,7 @@ pub(crate) struct Totals {
 
 impl SlowLog {
     /// Adds a command with its time in microseconds (or size in bytes), as far as the limits allow.
-    pub fn add(
+    pub(crate) fn add(
         &mut self,
         now: Now,
         value: u64,
@@ -124,7 +124,7 @@ impl SlowLog {
     }
 
     /// The number of entries, and the latest one's ID and value.
-    pub fn latest(&self) -> (usize, u64, u64) {
+    pub(crate) fn latest(&self) -> (usize, u64, u64) {
         let latest = self.entries.front();
         let (id, value) = latest.map_or((0, 0), |entry| (entry.id, entry.value));
         (self.entries.len(), id, value)

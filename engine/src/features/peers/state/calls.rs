@@ -124,7 +124,7 @@ impl Call {
 
 /// All connections on which this node is another server's client.
 #[derive(Debug, Default)]
-pub struct Calls {
+pub(crate) struct Calls {
     calls: BTreeMap<ConnId, Call>,
     opened: u64,
     wants: VecDeque<Want>,

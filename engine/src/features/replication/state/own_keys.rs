@@ -5,7 +5,7 @@ use alloc::rc::Rc;
 
 /// The tracked keys, by name and by deadline.
 #[derive(Debug, Default)]
-pub struct OwnKeys {
+pub(crate) struct OwnKeys {
     pub(crate) deadlines: BTreeMap<(usize, Rc<[u8]>), u64>,
     pub(crate) by_time: BTreeSet<(u64, usize, Rc<[u8]>)>,
     /// The data has writes, with a TTL or without, that are not in the primary's stream.
@@ -14,17 +14,17 @@ pub struct OwnKeys {
 
 impl OwnKeys {
     /// The number of tracked keys.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.deadlines.len()
     }
 
     /// Whether no key is tracked.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.deadlines.is_empty()
     }
 
     /// Forgets all keys.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         *self = OwnKeys::default();
     }
 

@@ -18,7 +18,7 @@ const BAD_NAME: &[u8] = b"Library names can only contain letters, numbers, or un
 
 /// A library.
 #[derive(Debug)]
-pub struct Library {
+pub(crate) struct Library {
     /// The library's source code.
     pub code: Vec<u8>,
     /// The library's functions by name.
@@ -27,7 +27,7 @@ pub struct Library {
 
 /// All libraries and their functions.
 #[derive(Debug, Default)]
-pub struct Libraries {
+pub(crate) struct Libraries {
     pub(crate) libraries: BTreeMap<Vec<u8>, Library>,
     /// All functions by name in lower case: FCALL ignores case.
     pub(crate) by_name: BTreeMap<Box<[u8]>, Rc<Declared>>,
@@ -37,12 +37,12 @@ pub struct Libraries {
 
 impl Libraries {
     /// All libraries by name.
-    pub fn all(&self) -> &BTreeMap<Vec<u8>, Library> {
+    pub(crate) fn all(&self) -> &BTreeMap<Vec<u8>, Library> {
         &self.libraries
     }
 
     /// The number of functions.
-    pub fn functions(&self) -> usize {
+    pub(crate) fn functions(&self) -> usize {
         self.by_name.len()
     }
 
@@ -55,7 +55,7 @@ impl Libraries {
     }
 
     /// The function with this name, in any case.
-    pub fn function(&self, name: &[u8]) -> Option<&Rc<Declared>> {
+    pub(crate) fn function(&self, name: &[u8]) -> Option<&Rc<Declared>> {
         let mut small: SmallVec<u8, 64> = SmallVec::from(name);
         small.make_ascii_lowercase();
         self.by_name.get(&small[..])

@@ -40,7 +40,7 @@ const SLICES_A_MS: u64 = 10;
 
 /// The state of scripts and functions.
 #[derive(Debug, Default)]
-pub struct Scripts {
+pub(crate) struct Scripts {
     pub(crate) eval: Option<Box<Vm>>,
     pub(crate) functions: Option<Box<Vm>>,
     /// Scripts may call commands with the NOSCRIPT flag (DEBUG SET-DISABLE-DENY-SCRIPTS).
@@ -117,7 +117,7 @@ impl Scripts {
     }
 
     /// SCRIPT FLUSH: drops all scripts of EVAL.
-    pub fn flush(&mut self) {
+    pub(crate) fn flush(&mut self) {
         self.cache = Cache::default();
         self.last = None;
         self.eval = None;
@@ -126,7 +126,7 @@ impl Scripts {
 
 /// A script that has begun and not ended.
 #[derive(Debug)]
-pub struct Running {
+pub(crate) struct Running {
     pub(crate) vm: Option<Box<Vm>>,
     /// Which interpreter it needs.
     pub kind: Kind,
@@ -188,7 +188,7 @@ pub struct Running {
 
 impl Running {
     /// The session that executes its commands.
-    pub fn session(&mut self) -> &mut Session {
+    pub(crate) fn session(&mut self) -> &mut Session {
         &mut self.session
     }
 

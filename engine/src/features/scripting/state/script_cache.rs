@@ -14,7 +14,7 @@ const EVAL_SCRIPTS_MAX: usize = 500;
 
 /// A cached script.
 #[derive(Debug)]
-pub struct Script {
+pub(crate) struct Script {
     /// The script's source code.
     pub body: Box<[u8]>,
     /// See [`crate::script::flag`].
@@ -27,7 +27,7 @@ pub struct Script {
 
 impl Script {
     /// A script that is never evicted.
-    pub fn new(body: &[u8], flags: u32, function: u32) -> Script {
+    pub(crate) fn new(body: &[u8], flags: u32, function: u32) -> Script {
         Script {
             body: body.into(),
             flags,
@@ -39,7 +39,7 @@ impl Script {
 
 /// The scripts by SHA-1.
 #[derive(Debug, Default)]
-pub struct Cache {
+pub(crate) struct Cache {
     scripts: BTreeMap<Sha, Rc<Script>>,
     /// Scripts from EVAL, by their last use.
     by_use: BTreeMap<u64, Sha>,
@@ -50,22 +50,22 @@ pub struct Cache {
 
 impl Cache {
     /// The script with this SHA-1.
-    pub fn get(&self, sha: &Sha) -> Option<&Rc<Script>> {
+    pub(crate) fn get(&self, sha: &Sha) -> Option<&Rc<Script>> {
         self.scripts.get(sha)
     }
 
     /// The number of scripts.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.scripts.len()
     }
 
     /// Bytes of all source code and names.
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }
 
     /// Adds a script that is never evicted.
-    pub fn insert(&mut self, sha: Sha, script: Rc<Script>) {
+    pub(crate) fn insert(&mut self, sha: Sha, script: Rc<Script>) {
         self.bytes += script.body.len() + sha.len();
         self.scripts.insert(sha, script);
     }

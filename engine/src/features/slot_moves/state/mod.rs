@@ -22,7 +22,7 @@ use move_orders::{Order, Orders};
 use move_reports::Reports;
 
 /// The migrations in which this node has a part.
-pub struct Moves {
+pub(crate) struct Moves {
     /// The migrations that were ordered here and have begun, until they have ended or the ledger has taken over.
     pub(crate) jobs: Vec<Job>,
     /// The migrations whose keys arrive here.
