@@ -106,7 +106,7 @@ impl World<'_> {
         if after.serves && !before.serves {
             self.check_lease(id, after.group);
         }
-        if after.position[1..3] > after.term[..] {
+        if takes_unpromised_data(&before, &after) {
             let text = format!("n{id} has data of a later term than it has promised");
             self.violations
                 .push(Violation::new(Invariant::PromisedTerms, now, text));
@@ -472,6 +472,14 @@ impl World<'_> {
             }
         }
     }
+}
+
+/// G2. It goes by the vote, because the engine raises a member's term to that of its data.
+fn takes_unpromised_data(before: &GroupProbe, after: &GroupProbe) -> bool {
+    // The founder of a shard's group asks for no votes, and a witness saves a term and its mark together.
+    let is_bound = (before.name, before.group) == (after.name, after.group) && !after.is_witness;
+    let term = &after.position[1..3];
+    is_bound && *term > before.position[1..3] && *term > after.vote[..]
 }
 
 fn is_lazy(node: &Node) -> bool {
