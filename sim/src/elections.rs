@@ -20,7 +20,7 @@ use crate::time::{MS, Micros, SEC};
 use crate::workload::{Act, Verb};
 use crate::{group, resharding, scenario};
 
-/// Members with data, whether there is a witness, and spare servers.
+/// Members with data, whether there is a witness, and spare servers. A shape that is repeated is drawn more often.
 const SHAPES: [(u16, bool, u16); 18] = [
     (1, false, 1),
     (1, false, 1),
@@ -71,17 +71,8 @@ pub(crate) fn plan(seed: u64) -> Plan {
     };
     plan.programs = (0..founders + spares).map(program).collect();
     let drift_ppm = group::MAX_DRIFT_PPM * i64::from(rng.chance(200));
-    let clock = |node| {
-        (
-            0,
-            if node == LEADER {
-                -drift_ppm
-            } else {
-                drift_ppm
-            },
-        )
-    };
-    plan.clocks = (0..plan.servers()).map(clock).collect();
+    plan.clocks = vec![(0, drift_ppm); plan.programs.len()];
+    plan.clocks[usize::from(LEADER)] = (0, -drift_ppm);
     Script::write(&mut plan, founders, 0, rng);
     plan
 }
