@@ -5,7 +5,7 @@
 //! before it changes anything, and fails with [`NO_MEMORY`] if there is too little.
 //!
 //! An allowance is what is left of `maxmemory`, and the [`margin`]. Commands that go on in steps at the same time share it.
-//! If a write fails, and the policy can evict what it lacks, the executor does that and runs it again (`exec::evict`).
+//! If a write fails, and the policy can evict what it lacks, the executor does that and runs it again (`features::memory::evict`).
 //!
 //! Commands from our primary or from a file were accepted before, and have no limit.
 

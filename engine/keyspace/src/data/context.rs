@@ -55,7 +55,7 @@ pub struct Data<'a> {
     pub stats: &'a mut Stats,
     /// What the command does with expired keys.
     pub overdue: Overdue,
-    /// Set by a command that blocks: what it waits for. See `exec::blocking`.
+    /// Set by a command that blocks: what it waits for. See `executor::blocking`.
     pub waiting: &'a mut Option<Waiting>,
     /// Whether the command may block: not in transactions, scripts, or commands from our primary.
     pub may_block: bool,

@@ -1,7 +1,7 @@
 //! Commands on the expiry of hash fields, as in Redis 7.4 and 8.
 //!
 //! Commands do not see expired fields (see [`crate::value::hash::Live`]). A primary deletes them when a command such as
-//! HGET or HSET names them, or soon after in the background (`exec::field_upkeep::expire_fields`), and
+//! HGET or HSET names them, or soon after in the background (`executor::field_upkeep::expire_fields`), and
 //! journals an HDEL; a replica waits for that. These commands are journalled in a form that does not depend on the
 //! time: HPEXPIREAT, HPERSIST, HSET and HDEL.
 

@@ -1,7 +1,7 @@
 //! How a command on large values goes on in steps, while other clients are served.
 //!
 //! It works on *views*: clones of its values, which share all their memory with them. A write copies the piece that it
-//! changes, so a view stays as it was when the command began. `exec::long` runs the steps.
+//! changes, so a view stays as it was when the command began. `features::long_commands` runs the steps.
 //!
 //! - A read has then taken effect, and only its reply is still to be written: [`reply`].
 //! - A write has not: its result is prepared, and then the command is executed once more and finds it: [`build`],

@@ -141,7 +141,7 @@ pub struct Stats {
     pub errors: BTreeMap<Vec<u8>, u64>,
     /// All error replies.
     pub error_replies: u64,
-    /// Errors of commands from our primary or from the append-only file: see `exec::propagated`.
+    /// Errors of commands from our primary or from the append-only file: see `executor::propagated`.
     pub unexpected_errors: u64,
     /// Commands executed.
     pub processed: u64,
