@@ -152,7 +152,7 @@ pub const EXCUSED: &[(&str, &str)] = &[
     ("command|count", "as command"),
     (
         "command|docs",
-        "prose of our own; engine/src/command/docs compares the trees",
+        "prose of our own; engine/src/commands/docs compares the trees",
     ),
     ("command|list", "as command"),
     ("commandlog|", "durations"),
