@@ -59,6 +59,8 @@ const CASES: &[[&str; 3]] = &[
     [r#"JSON.SET @ $ {"u":[{"r":0},{"r":2},{"r":0}]}; !JSON.SET @ $.u[1].r 0; JSON.DEL @ $.u[0]"#, "JSON.GET @", r#"{"u":[{"r":0},{"r":0}]}"#],
     [r#"JSON.SET @ $ {"n":1,"o":{"x":1,"y":2}}; !JSON.DEL @ $.o.y; !JSON.SET @ $.o.x 0; !JSON.DEL @ $.o; !JSON.NUMINCRBY @ $.n 5; JSON.NUMINCRBY @ $.n 1"#, "JSON.GET @", r#"{"n":2,"o":{"x":1,"y":2}}"#],
     [r#"JSON.SET @ $ {"a":1,"b":2}; !JSON.MERGE @ $ {"a":0,"c":0}; JSON.MERGE @ $ {"b":7}"#, "JSON.GET @", r#"{"a":1,"b":7}"#],
+    [r#"JSON.SET @ $ {"u":[{"r":1},{"r":2}]}; !JSON.SET @ $ {"u":[{"r":0},{"r":2}]}; JSON.SET @ $.u[1].r 7"#, "JSON.GET @", r#"{"u":[{"r":1},{"r":7}]}"#],
+    [r#"JSON.SET @ $ {"u":[1,2,3]}; !JSON.SET @ $.u [2,1,3]; JSON.SET @ $.u[0] 7"#, "JSON.GET @", r#"{"u":[7,1,3]}"#],
     ["RPUSH @ a; !RPUSH @ x; RPUSH @ b", "LRANGE @ 0 -1", "a x b"],
 ];
 

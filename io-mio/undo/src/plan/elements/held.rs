@@ -83,8 +83,8 @@ impl Held {
     }
 }
 
-/// Adds the paths at which two values at this path differ. It goes into objects, but not into arrays: an index does not tell
-/// which element of one is which of the other.
+/// Adds the paths at which two values at this path differ. It goes into objects, and into arrays of which only one
+/// element differs. If more do, they may have moved, and an index does not tell which is which.
 pub(crate) fn add_differences(
     path: &[u8],
     values: [Option<Value<'_>>; 2],
@@ -95,6 +95,10 @@ pub(crate) fn add_differences(
             (old, new)
         }
         [Some(old), Some(new)] if are_equal(old, new) => return,
+        [Some(old), Some(new)] if let Some((index, elements)) = only_difference(old, new) => {
+            let inner = [path, format!("[{index}]").as_bytes()].concat();
+            return add_differences(&inner, elements.map(Some), paths);
+        }
         [None, None] => return,
         _ => return paths.push(path.into()),
     };
@@ -105,6 +109,21 @@ pub(crate) fn add_differences(
         let inner = [path, &name.as_step()].concat();
         add_differences(&inner, [old.member(name), new.member(name)], paths);
     }
+}
+
+/// The index and the two elements, if these are arrays of one length that differ in exactly one place.
+fn only_difference<'a>(old: Value<'a>, new: Value<'a>) -> Option<(usize, [Value<'a>; 2])> {
+    let are_alike = [old, new].map(Value::view) == [View::Array; 2]
+        && old.items().count() == new.items().count();
+    let pairs = old
+        .items()
+        .zip(new.items())
+        .map(|(old, new)| [old.value, new.value]);
+    let mut different = pairs
+        .enumerate()
+        .filter(|(_, [old, new])| !are_equal(*old, *new));
+    let first = are_alike.then(|| different.next())??;
+    different.next().is_none().then_some(first)
 }
 
 fn are_equal(old: Value<'_>, new: Value<'_>) -> bool {
