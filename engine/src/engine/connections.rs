@@ -100,8 +100,11 @@ impl Engine {
             self.with_cluster(now, |cluster| cluster.on_closed(now, conn));
         } else if kind == Some(LinkKind::Sentinel) {
             self.with_sentinel(now, |sentinel| sentinel.on_closed(now, conn, reason));
-        } else if matches!(kind, Some(LinkKind::Call | LinkKind::Target)) {
+        } else if kind == Some(LinkKind::Call) {
             self.state.calls.on_closed(conn, reason);
+        } else if kind == Some(LinkKind::Target) {
+            self.state.calls.on_closed(conn, reason);
+            self.read_targets(now);
         } else {
             self.state
                 .replication
@@ -210,6 +213,7 @@ impl Engine {
             Some(LinkKind::Target) => {
                 self.state.suspended.transfers.on_progress(conn, self.now);
                 self.state.calls.on_bytes(conn, bytes);
+                self.read_targets(self.now);
             }
             Some(LinkKind::Call) => self.state.calls.on_bytes(conn, bytes),
         }

@@ -10,13 +10,12 @@ use crate::features::migrate;
 impl Engine {
     /// Advances all transfers: reads replies, opens connections, sends commands, and completes those that have ended.
     pub(crate) fn advance_migrations(&mut self, now: Now) {
-        let (state, links) = (&mut self.state, &mut self.links);
-        let (transfers, calls) = (&mut state.suspended.transfers, &mut state.calls);
-        if transfers.is_quiet() {
+        if self.state.suspended.transfers.is_quiet() {
             return;
         }
-        let has_unsent = |conn| links.output(conn).is_some_and(|out| out.pending() > 0);
-        transfers.read_replies(calls, now, has_unsent);
+        self.read_targets(now);
+        let (state, links) = (&mut self.state, &mut self.links);
+        let (transfers, calls) = (&mut state.suspended.transfers, &mut state.calls);
         let (store, config) = (&state.keyspace.store, &state.config);
         transfers.send_commands(
             calls,
@@ -25,8 +24,19 @@ impl Engine {
             |options, selected| migrate::build_commands(store, config, now, options, selected),
         );
         self.resume_after_nested_transfer();
-        migrate::complete(&mut Executor::of(&mut self.state));
+        if migrate::complete(&mut Executor::of(&mut self.state)) {
+            // In a cluster, requests for a key that has expired in transit wait to be redirected.
+            self.state.retry_waiting_commands();
+        }
         self.perform_wants();
+    }
+
+    /// Takes what has come from the targets. A script or transaction that waits for one can go on in the very next turn.
+    pub(crate) fn read_targets(&mut self, now: Now) {
+        let (state, links) = (&mut self.state, &self.links);
+        let has_unsent = |conn| links.output(conn).is_some_and(|out| out.pending() > 0);
+        (state.suspended.transfers).read_replies(&mut state.calls, now, has_unsent);
+        self.resume_after_nested_transfer();
     }
 
     /// Ends all transfers with this error: this server has become a replica.
@@ -42,6 +52,7 @@ impl Engine {
     fn resume_after_nested_transfer(&mut self) {
         if self.state.suspended.transfers.nested_has_ended() {
             Locking!(self.state).release(Holder::Transfer(None));
+            self.state.retry_waiting_commands();
             self.state.resume_all();
         }
     }

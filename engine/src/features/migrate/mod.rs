@@ -305,15 +305,17 @@ pub(crate) fn build_commands(
 }
 
 /// Completes the transfers that have ended, once [that is allowed](can_complete): deletes the moved keys, answers the clients, and
-/// releases the locks.
-pub(crate) fn complete(executor: &mut Executor<'_>) {
-    if !can_complete(executor) {
-        return;
-    }
-    while let Some(over) = executor.own_mut().next_ended() {
+/// releases the locks. Returns whether there were any.
+pub(crate) fn complete(executor: &mut Executor<'_>) -> bool {
+    let mut has_completed = false;
+    while can_complete(executor)
+        && let Some(over) = executor.own_mut().next_ended()
+    {
         answer_client(executor, &over);
         executor.release_keys(over.client);
+        has_completed = true;
     }
+    has_completed
 }
 
 /// Deletes the keys that a client's MIGRATE has moved, and answers that client if it is still there.
