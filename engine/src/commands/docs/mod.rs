@@ -30,7 +30,7 @@ mod tests {
         for index in [Index::of_member(&[]), Index::sentinel(&[])] {
             for command in index.all() {
                 let name = command.name.to_ascii_uppercase().replace('|', " ");
-                assert!(core::ptr::eq(command.doc, all[&name]), "{name}");
+                assert_eq!(command.doc, all[&name], "{name}");
             }
         }
         assert_eq!(all["CONFIG GET"].group, "server");

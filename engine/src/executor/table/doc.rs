@@ -3,7 +3,7 @@
 use super::Command;
 
 /// The documentation of a command or subcommand.
-#[derive(Debug)]
+#[derive(Debug, PartialEq, Eq)]
 pub struct Doc {
     /// The version of Redis that introduced the command; that of Reprise for its own.
     pub since: &'static str,
