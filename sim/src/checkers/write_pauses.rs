@@ -1,5 +1,5 @@
 //! The one exception to D5: a key that a primary has only hidden as expired, while its writes were paused for a
-//! failover or a shutdown, is back where the clock is behind. See "What is not promised" in `docs/reference/replication.md`.
+//! failover or a shutdown, is back where the clock is behind. See "What may differ on a replica" in `docs/reference/replication.md`.
 
 use crate::history::{History, Op};
 use crate::time::{MS, Micros};

@@ -35,7 +35,7 @@ subject! {
     /// Whether every write is logged in the append-only file, which is loaded at the next start. It is `yes` if the
     /// configuration has neither `appendonly` nor `save`.
     appendonly: bool = false, "appendonly", [APPLIED_BY_RUNTIME];
-    /// When that file is synced to disk: before each reply, about once a second, or when the kernel decides.
+    /// When the append-only file is synced to disk: before each reply, about once a second, or when the kernel decides.
     appendfsync: AppendFsync = AppendFsync::EverySec, "appendfsync";
     /// The name with which the names of the append-only file's parts begin.
     appendfilename: String = text("appendonly.aof"), "appendfilename"

@@ -33,7 +33,7 @@ subject! {
     repl_diskless_sync: bool = true, "repl-diskless-sync";
     /// Seconds for which such a transfer waits for further replicas that can share it.
     repl_diskless_sync_delay: u32 = 5, "repl-diskless-sync-delay" => COUNT;
-    /// It begins without further delay once this many replicas wait; 0 always waits.
+    /// A full synchronisation begins without further delay once this many replicas wait for it; 0 always waits.
     repl_diskless_sync_max_replicas: u32 = 0, "repl-diskless-sync-max-replicas" => COUNT;
     /// With `flush-before-load`, a replica frees its old data before it loads its primary's. With `swapdb` it keeps
     /// the old data until the new has arrived, and otherwise for as long as it has room for both.
