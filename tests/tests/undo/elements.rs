@@ -271,6 +271,11 @@ fn a_cluster_undoes_elements_and_keeps_their_history_when_the_slot_moves() {
         "HSET {b}h a 1 b 2; !HSET {b}h a 0; HSET {b}h b shop; !INCRBY {b}n 5; INCR {b}n",
     );
     undo(&nodes[1], &format!("{JOB} --key {{b}}n"), "Restored: 1");
+    play(
+        &nodes[0],
+        "HSET {b}sum n 10; !HINCRBY {b}sum n 5; HSET {b}sum other 1; HSET {b}own f old; !HSET {b}own f bad; \
+         SET {b}count 10; !INCR {b}count; !SET {b}text bad",
+    );
     let target = nodes[2].ok("CLUSTER MYID").text();
     nodes[0].ok(&format!(
         "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE {target}"
@@ -293,8 +298,27 @@ fn a_cluster_undoes_elements_and_keeps_their_history_when_the_slot_moves() {
     );
 
     let mut owner = nodes[2].conn();
-    run(&mut owner, "HSET {b}h c 3; INCRBY {b}n 5");
-    undo(&nodes[1], JOB, "Restored: 1");
+    run(
+        &mut owner,
+        "HSET {b}h c 3; INCRBY {b}n 5; HSET {b}own later 1; SET {b}text good",
+    );
+    let output = undo(&nodes[1], JOB, "Restored: 4. Deleted: 0. Left alone: 1");
+    assert!(
+        output.contains("it was written since its slot has moved"),
+        "{output}"
+    );
+    assert_eq!(read(&mut owner, "HMGET {b}own f later"), "old 1");
+    assert_eq!(read(&mut owner, "HMGET {b}sum n other"), "10 1");
+
+    // The counters come back to the numbers that they left with.
+    run(&mut owner, "HINCRBY {b}sum n 5; INCR {b}count");
+    undo(
+        &nodes[1],
+        JOB,
+        "an earlier undo has written it at its new node",
+    );
+    assert_eq!(read(&mut owner, "HGET {b}sum n"), "15");
+    assert_eq!(values(&mut owner, "{b}count {b}text"), "11 good");
     assert_eq!(read(&mut owner, "HMGET {b}h a b c"), "1 shop 3");
     assert_eq!(values(&mut owner, "{b}n"), "6");
 }

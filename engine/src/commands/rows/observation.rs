@@ -143,7 +143,7 @@ static UNDO: &[Command] = &commands! {
         "label kind name expected command argument [argument ...]" flag "syscmd";
     "undo|delete" -6 [WRITE NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | DELETE)] [CALLABLE] Server(undo::steps::delete)
         => "0.1.0" "server" "O(N) with N elements." "A step of a plan: deletes a key, or some of its elements, unless they have changed."
-        "key label plan expected [EXACT] [RECEIPT receipt] [elements: ELEMENTS type numelements=integer <element: operation name digest text deadline=integer> [element ...]]" flag "syscmd";
+        "key label plan expected [EXACT] [RECEIPT receipt] [origin: SOURCE series=string fingerprint] [elements: ELEMENTS type numelements=integer <element: operation name digest text deadline=integer> [element ...]]" flag "syscmd";
     "undo|end" 3 [NOSCRIPT STALE] [READ SLOW DANGEROUS] [] [READS_RECORDING CALLABLE] Server(undo::end)
         => "0.1.0" "server" "O(1)" "Drops a plan." "plan";
     "undo|function" -5 [WRITE DENYOOM NOSCRIPT NO_MULTI] [WRITE SLOW DANGEROUS SCRIPTING] [] [CALLABLE] Server(undo::steps::function)
@@ -159,7 +159,7 @@ static UNDO: &[Command] = &commands! {
         "[KEY pattern [KEY pattern ...]] [NAME name [NAME name ...]] [DB index=integer] [CLIENT who] [COMMAND command] [SINCE since-microseconds=integer] [UNTIL until-microseconds=integer] [CHANGE change] [TO time-or-id] [OVERWRITE] [LABEL label]";
     "undo|restore" -8 [WRITE DENYOOM NOSCRIPT NO_MULTI] [KEYSPACE WRITE SLOW DANGEROUS] [at(2, RW | ACCESS | UPDATE)] [CALLABLE] Server(undo::steps::restore)
         => "0.1.0" "server" "O(N) with N elements." "A step of a plan: restores a key, or some of its elements, unless they have changed."
-        "key label plan expected wanted payload [EXACT] [RECEIPT receipt] [FLAGS flags=integer] [fields: FIELDS numfields=integer <data: field deadline=integer value> [data ...]] [elements: ELEMENTS type numelements=integer <element: operation name digest text deadline=integer> [element ...]]" flag "syscmd";
+        "key label plan expected wanted payload [EXACT] [RECEIPT receipt] [origin: SOURCE series=string fingerprint] [FLAGS flags=integer] [fields: FIELDS numfields=integer <data: field deadline=integer value> [data ...]] [elements: ELEMENTS type numelements=integer <element: operation name digest text deadline=integer> [element ...]]" flag "syscmd";
     "undo|watch" 2 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] [] Server(undo::watch)
         => "0.1.0" "server" "O(1)" "Notes which keys are written, for the steps of another server's plan." "" flag "syscmd";
 };

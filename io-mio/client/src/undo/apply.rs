@@ -47,8 +47,20 @@ impl Tally {
         }
     }
 
-    /// Counts an item by the replies to its steps.
-    fn add(&mut self, item: &Value, replies: &[Value]) {
+    fn leave_alone(&mut self, item: &Value, why: &str) {
+        if self.is_verbose || self.changed < show::KEPT_SHOWN {
+            show::item(item, "left alone", why.as_bytes());
+        }
+        self.changed += 1;
+    }
+
+    /// Counts an item by the replies to its steps. `has_moved`: they were sent to another shard than the one that planned them.
+    fn add(&mut self, item: &Value, replies: &[Value], has_moved: bool) {
+        let when = if has_moved {
+            "since its slot has moved"
+        } else {
+            "during the undo"
+        };
         let all = || replies.iter().map(|it| it.bytes().unwrap_or_default());
         let mut others = all().filter(|it| *it != b"DONE");
         let first = others.next().unwrap_or(b"DONE");
@@ -60,21 +72,16 @@ impl Tally {
         let count = match reply {
             b"PARTLY" => {
                 if self.is_verbose || self.partly < show::KEPT_SHOWN {
-                    show::item(
-                        item,
-                        "in part",
-                        b"some of its elements were written during the undo",
-                    );
+                    let note = format!("some of its elements were written {when}");
+                    show::item(item, "in part", note.as_bytes());
                 }
                 self.partly += 1;
                 &mut self.restored
             }
-            b"CHANGED" => {
-                if self.is_verbose || self.changed < show::KEPT_SHOWN {
-                    show::item(item, "left alone", b"it was written during the undo");
-                }
-                &mut self.changed
+            b"CHANGED" if has_option(item, b"SOURCE") => {
+                return self.leave_alone(item, &format!("it or its source was written {when}"));
             }
+            b"CHANGED" => return self.leave_alone(item, &format!("it was written {when}")),
             b"DONE" => &mut self.done,
             b"EXPIRED" => &mut self.deleted,
             _ if text(item, "action") == b"delete" => &mut self.deleted,
@@ -107,6 +114,7 @@ pub(crate) fn run(servers: &mut Servers, plans: &Plans, tally: &mut Tally) -> Ou
         tally,
         is_interrupted,
         defined: HashSet::new(),
+        label: &plans.label,
     };
     // A key whose slot has moved may have changes on both shards, of which the later ones must be undone first.
     let mut with_moved = Vec::new();
@@ -123,6 +131,7 @@ struct Run<'a> {
     is_interrupted: Arc<AtomicBool>,
     /// The definitions that have had their turn. All shards of a cluster have the same.
     defined: HashSet<(Vec<u8>, u64, Vec<u8>)>,
+    label: &'a str,
 }
 
 impl Run<'_> {
@@ -146,12 +155,12 @@ impl Run<'_> {
                     true => self.define(servers, plan, item)?,
                 }
             }
-            for ((owner, db), items) in keys {
-                self.restore(
-                    servers,
-                    (&servers.shards[owner].primary.clone(), db),
-                    &items,
-                )?;
+            for ((owner, db), mut items) in keys {
+                let place = (&servers.shards[owner].primary.clone(), db);
+                if takes_moved {
+                    self.skip_counters_undone_before(servers, place, &mut items)?;
+                }
+                self.restore(servers, place, &items, takes_moved)?;
             }
             self.tally.show_progress();
             match self.is_interrupted.load(Ordering::Relaxed) {
@@ -183,7 +192,53 @@ impl Run<'_> {
                 }
             }
         }
-        self.tally.add(item, &[reply]);
+        self.tally.add(item, &[reply], false);
+        Ok(())
+    }
+
+    /// A plan does not know what earlier undos have done at the node to which a key has moved, and the increments of others may have
+    /// brought a counter back to the number that it left with. So that node is asked.
+    fn skip_counters_undone_before(
+        &mut self,
+        servers: &mut Servers,
+        (owner, db): (&Address, u64),
+        items: &mut Vec<&Value>,
+    ) -> Outcome {
+        let counters = items.iter().filter(|it| has_option(it, b"RECEIPT"));
+        let names = Vec::from_iter(counters.flat_map(|it| [b"NAME", text(it, "name")]));
+        let (db, mut undone, mut before) = (db.to_string(), HashSet::new(), Vec::new());
+        let head = [
+            "HISTORY", "CHANGES", "COMMAND", "undo", "DB", &db, "COUNT", "1000",
+        ];
+        let mut has_more = !names.is_empty();
+        while has_more {
+            let from = [b"BEFORE", &before[..]]
+                .into_iter()
+                .filter(|_| !before.is_empty());
+            let words = head
+                .into_iter()
+                .map(str::as_bytes)
+                .chain(names.iter().copied());
+            let page = match servers.query(owner, &Vec::from_iter(words.chain(from))) {
+                // Then only the counter's value can tell.
+                Err(failure) if failure.has_code("NOHISTORY") || failure.has_code("NOPERM") => {
+                    break;
+                }
+                page => page?,
+            };
+            let earlier = list(&page, "changes").iter();
+            let earlier = earlier.filter(|it| text(it, "undo") != self.label.as_bytes());
+            let keys = earlier
+                .flat_map(|it| list(it, "effects"))
+                .flat_map(|it| list(it, "keys"));
+            undone.extend(keys.filter_map(Value::bytes).map(Vec::from));
+            before = text(&page, "next").to_vec();
+            has_more = !before.is_empty();
+        }
+        for item in items.extract_if(.., |it| undone.contains(text(it, "name"))) {
+            self.tally
+                .leave_alone(item, "an earlier undo has written it at its new node");
+        }
         Ok(())
     }
 
@@ -192,6 +247,7 @@ impl Run<'_> {
         servers: &mut Servers,
         (primary, db): (&Address, u64),
         items: &[&Value],
+        have_moved: bool,
     ) -> Outcome {
         let all = Vec::from_iter(items.iter().map(|item| Vec::from_iter(steps(item))));
         servers.send_all(primary, db, all.iter().flatten().map(Vec::as_slice))?;
@@ -202,7 +258,7 @@ impl Run<'_> {
                 reply.or_else(|failure| redirect(servers, (primary, db), step, failure))
             }));
             match Outcome::<Vec<_>>::from_iter(own) {
-                Ok(replies) => self.tally.add(item, &replies),
+                Ok(replies) => self.tally.add(item, &replies, have_moved),
                 Err(failure) => outcome = outcome.and(Err(about(item, &failure))),
             }
         }
@@ -213,6 +269,18 @@ impl Run<'_> {
 fn steps(item: &Value) -> impl Iterator<Item = Vec<&[u8]>> {
     let all = list(item, "steps").iter().filter_map(Value::items);
     all.map(|words| words.iter().filter_map(Value::bytes).collect())
+}
+
+/// Whether the step of a key has this word among its options.
+fn has_option(item: &Value, option: &[u8]) -> bool {
+    steps(item).next().is_some_and(|words| {
+        let fixed = if words.get(1) == Some(&&b"DELETE"[..]) {
+            6
+        } else {
+            8
+        };
+        words.iter().skip(fixed).any(|word| *word == option)
+    })
 }
 
 fn about(item: &Value, failure: &Failure) -> Failure {

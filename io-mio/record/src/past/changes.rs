@@ -156,6 +156,10 @@ impl<'a> RecordedChange<'a> {
             }
             footprint.words.truncate(1);
         }
+        // The payload of a series has the names at the other ends of its rules.
+        if !all_keys && footprint.class == Class::Restore && footprint.may_link() {
+            footprint.words.truncate(3);
+        }
         footprint.words.into_iter().map(Cow::from).collect()
     }
 }

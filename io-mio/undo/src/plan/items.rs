@@ -201,6 +201,8 @@ impl<'a> Draft<'a> {
         let list = &mut self.lists[match (item.action, item.kind) {
             (Action::Keep, _) => 2,
             (Action::Restore, "key") if item.steps[0][1] != b"DELETE" => 1,
+            // (It has to come after the step of its source.)
+            (Action::Delete, "key") if item.steps[0].iter().skip(6).any(|it| it == b"SOURCE") => 1,
             _ => 0,
         }];
         list.ends.push(list.ends.last().unwrap_or(&0) + len);

@@ -1,5 +1,6 @@
 //! The items for keys. Each key is looked at in three places: where it was right, after the last chosen change, and at the end.
 
+use super::compactions::{Compactions, Fate};
 use super::fields::NamedFields;
 use super::items::{Action, Draft, Elements, Item};
 use super::pass::Pass;
@@ -104,14 +105,19 @@ pub(crate) fn add(
 ) -> Result {
     check_whole_databases(choice.selector, pass)?;
     let (selector, mut named, mut linked) = (choice.selector, KeySet::default(), BTreeMap::new());
+    let (mut compactions, mut postponed) = (std::mem::take(&mut pass.compactions), Vec::new());
     loop {
         let mut keys = Vec::from_iter(pass.named());
         keys.sort_unstable_by_key(|(key, _)| *key);
         named.add(&share, keys.iter().map(|(key, _)| *key))?;
         keys.retain(|(_, track)| track.before.is_some());
+        let last = keys.extract_if(.., |(key, _)| compactions.source_of(*key).is_some());
+        postponed.extend(last.map(|(key, track)| (key.db, key.name.to_vec(), *track)));
         let request = selector.request;
         if request.to.is_none() && !request.overwrites {
-            let mixed = keys.extract_if(.., |(_, it)| it.is_mixed && !it.may_have_arrived);
+            // This recording does not tell whether a key that has left was written at its new node.
+            let may_be_mixed = |it: &Track| it.is_mixed || it.left.is_some();
+            let mixed = keys.extract_if(.., |(_, it)| may_be_mixed(it) && !it.may_have_arrived);
             let whole = elements::add(past, (choice, pass), &Vec::from_iter(mixed), draft)?;
             keys.extend(whole);
         }
@@ -122,6 +128,7 @@ pub(crate) fn add(
             receipt: pass.receipt(choice),
             pass,
             draft,
+            compactions: &mut compactions,
             linked,
         };
         planner.add_named(&keys)?;
@@ -141,8 +148,11 @@ pub(crate) fn add(
         receipt: None,
         pass,
         draft,
+        compactions: &mut compactions,
         linked: BTreeMap::new(),
     };
+    let postponed = (postponed.iter()).map(|(db, name, track)| (Key { db: *db, name }, track));
+    planner.add_named(&Vec::from_iter(postponed))?;
     let linked = (linked.iter()).map(|((db, name), track)| (Key { db: *db, name }, track));
     planner.add_named(&Vec::from_iter(linked.filter(|(key, _)| !is_named(*key))))?;
 
@@ -183,6 +193,7 @@ struct Planner<'a, 'b> {
     receipt: Option<String>,
     pass: &'a Pass,
     draft: &'a mut Draft<'b>,
+    compactions: &'a mut Compactions,
     /// Keys that are linked to one that a change names: a time series and its compactions. Recordings of the first release do
     /// not name them when they change.
     linked: BTreeMap<OwnedKey, Track>,
@@ -367,6 +378,7 @@ impl Planner<'_, '_> {
             is_exact: track.left.is_none(),
             elements: Elements::default(),
         };
+        self.compactions.note(key, Fate::Stays);
         if (after == Some(right) || is_as_wanted)
             && is_partial
             && track.is_interrupted
@@ -375,6 +387,10 @@ impl Planner<'_, '_> {
             let note = "an earlier change stays, because another client has written after it";
             item.note = Some(format!("{note}{}", why_whole(end.kind)));
             return self.draft.add(item);
+        }
+        if after == Some(right) || is_as_wanted {
+            self.compactions
+                .note(key, Fate::GoesBack(wanted.fingerprint));
         }
         if after == Some(right) {
             return Ok(());
@@ -392,6 +408,18 @@ impl Planner<'_, '_> {
             Some(after) => self.later_write(track, after, end),
             None => None,
         };
+        // (A compaction that does not exist has no bucket to lose.)
+        let source = self.compactions.source_of(key).filter(|_| end.exists());
+        let obstacle = obstacle.or_else(|| {
+            matches!(source, Some((_, Fate::Stays)))
+                .then(|| "its source does not go back with it".into())
+        });
+        let condition = match source {
+            Some((name, Fate::GoesBack(it))) => {
+                vec!["SOURCE".into(), name.to_vec(), it.text().into()]
+            }
+            _ => Vec::new(),
+        };
         (item.value_type, item.action) = match wanted.exists() {
             true => (wanted.kind, Action::Restore),
             false => (end.kind, Action::Delete),
@@ -403,7 +431,24 @@ impl Planner<'_, '_> {
             );
             return self.draft.add(item);
         }
+        // The payload of a series has the names at the other ends of its rules.
+        let links = state
+            .as_ref()
+            .filter(|_| wanted.exists())
+            .map(|it| it.links());
+        if links
+            .iter()
+            .flatten()
+            .any(|name| !rights.may_read(key.db, name))
+        {
+            item.action = Action::Keep;
+            item.note =
+                Some("only a user who may read all keys of its rules can restore it".into());
+            return self.draft.add(item);
+        }
         check_rights(rights, key, wanted.exists())?;
+        self.compactions
+            .note(key, Fate::GoesBack(wanted.fingerprint));
         item.note = (right.exists() && !wanted.exists()).then(|| "it would have expired".into());
         if let Some(obstacle) = obstacle {
             self.draft.counts.overwritten += 1;
@@ -444,6 +489,7 @@ impl Planner<'_, '_> {
                 .into_iter()
                 .flat_map(|it| ["RECEIPT", it].map(Vec::from)),
         );
+        step.extend(condition);
         item.steps.push(step);
         self.draft.add(item)
     }

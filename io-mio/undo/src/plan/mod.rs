@@ -6,6 +6,7 @@
 //! [shares](share), each with a pass of its own. Of a hash that is too large to copy, only the [`fields`] are looked at that
 //! changes name. A key that others have written, too, is undone by its [`elements`] if its type allows that.
 
+mod compactions;
 mod definitions;
 mod elements;
 mod fields;

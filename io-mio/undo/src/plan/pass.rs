@@ -2,12 +2,13 @@
 //!
 //! A flush happens to keys that no change names. These share the track of their database, which a named key begins with.
 
+use super::compactions::Compactions;
 use super::share::Share;
 use super::track::{ChangeToUndo, Event, Track, Write, WriteKind};
 use crate::describe;
 use crate::failure::Result;
 use crate::receipt::{Position, Receipt, receipt_of};
-use crate::select::{Choice, is_command, is_from_primary, is_linked_write, label_of};
+use crate::select::{Choice, Selector, is_command, is_from_primary, is_linked_write, label_of};
 use reprise_engine::changes::{Author, Cause, Change, Effect};
 use reprise_engine::undo::elements::{Extent, Reach};
 use reprise_record::past::{Gap, Key, Order, Past, Point, RecordedChange, Target};
@@ -42,6 +43,8 @@ pub(crate) struct Pass {
     pub receipts: BTreeMap<Vec<u8>, u64>,
     /// The keys of the share that a chosen write on another has changed through a link, by the database and the name of that.
     linked: BTreeMap<usize, HashMap<Vec<u8>, Vec<Vec<u8>>>>,
+    /// The compactions of all shares that chosen changes have written. Only the first pass finds them.
+    pub compactions: Compactions,
     /// This is not the pass of the first share.
     is_repeated: bool,
     /// When all data was last replaced, if it was since the first of them.
@@ -197,6 +200,9 @@ impl Pass {
         }
         let is_flush = |it: &Effect<'_>| is_command(it, &["flushall", "flushdb"]);
         let swaps = change.effects.iter().any(|it| is_command(it, &["swapdb"]));
+        if is_chosen && !self.is_repeated {
+            self.note_compactions(selector, change);
+        }
         for effect in &change.effects {
             let mut targets = found.targets_of(effect);
             let linked = self.linked_to(&targets, is_chosen);
@@ -240,6 +246,36 @@ impl Pass {
                 }),
             };
             (targets.into_iter()).for_each(|it| self.add(found, it, event, share));
+        }
+    }
+
+    fn note_compactions(&mut self, selector: &Selector<'_>, change: &Change<'_>) {
+        // The TOUCH of a RENAME comes right before it, and has changed only the names in a rule.
+        let mut is_of_rename = false;
+        for effect in change.effects.iter().rev() {
+            if !is_linked_write(effect) {
+                is_of_rename = is_command(effect, &["rename", "renamenx"]);
+                continue;
+            }
+            let has = |name| {
+                selector.has_target(Target::Key(Key {
+                    db: effect.db,
+                    name,
+                }))
+            };
+            if let Ok(&[_, name, source]) = effect.words().as_deref()
+                && has(name)
+                && !is_of_rename
+            {
+                self.compactions.add(
+                    Key {
+                        db: effect.db,
+                        name,
+                    },
+                    source,
+                    has(source),
+                );
+            }
         }
     }
 

@@ -43,6 +43,8 @@ pub(super) struct RestoreArguments<'a> {
     fields: Vec<Field<'a>>,
     /// A receipt that is recorded beside the label.
     receipt: Option<&'a [u8]>,
+    /// The source of a compaction, and what that must be: a compaction goes back only after its source has.
+    source: Option<(&'a [u8], Fingerprint)>,
     /// If there are any, only these elements are undone, each if it is as expected.
     elements: Option<Elements<'a>>,
 }
@@ -99,6 +101,7 @@ impl<'a> RestoreArguments<'a> {
             flags: None,
             fields: Vec::new(),
             receipt: None,
+            source: None,
             elements: None,
         };
         let mut options = rest.iter().copied();
@@ -107,6 +110,9 @@ impl<'a> RestoreArguments<'a> {
                 b"exact" => step.is_exact = true,
                 b"flags" => step.flags = Some(parse_i64(options.next()?)?.try_into().ok()?),
                 b"receipt" => step.receipt = Some(options.next().filter(|it| is_receipt(it))?),
+                b"source" => {
+                    step.source = Some((options.next()?, Fingerprint::parse(options.next()?)?))
+                }
                 b"elements" => step.elements = Some(Elements::parse(&mut options)?),
                 b"fields" => {
                     for _ in 0..parse_i64(options.next()?).filter(|count| *count > 0)? {
@@ -117,7 +123,7 @@ impl<'a> RestoreArguments<'a> {
             }
         }
         let forms = [
-            step.flags.is_some(),
+            step.flags.is_some() || step.source.is_some(),
             !step.fields.is_empty(),
             step.elements.is_some(),
         ];
@@ -126,7 +132,7 @@ impl<'a> RestoreArguments<'a> {
 }
 
 /// `UNDO RESTORE key label plan expected wanted payload [EXACT] [RECEIPT receipt]
-/// [FLAGS flags | FIELDS count (field deadline value) … | ELEMENTS …]`. See [`element_steps`] for the last form.
+/// [[FLAGS flags] [SOURCE key fingerprint] | FIELDS count (field deadline value) … | ELEMENTS …]`. See [`element_steps`] for the last form.
 pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let step = RestoreArguments::parse(args).ok_or(CommandError::SYNTAX)?;
     if let Some(elements) = &step.elements {
@@ -155,6 +161,10 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ),
     };
     check_permission(s, words)?;
+    if let Some((source, _)) = step.source {
+        // The reply tells whether a guess of its fingerprint is right.
+        check_permission(s, &[&args[..2], &[source], &args[3..]].concat())?;
+    }
     if let Some(obstacle) = obstacle(s, &step)? {
         s.session.out.simple(obstacle);
         return Ok(());
@@ -176,6 +186,9 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if has_written {
         if is_whole {
             s.state.keyspace.effects.instead(s.session.db, words);
+        }
+        if let Some((source, _)) = step.source {
+            (s.state.data(s.session, s.now, None)).note_linked_write(source, step.key);
         }
         note_write(s, &step, words.len() > 2);
     }
@@ -255,6 +268,14 @@ fn obstacle(
     let sighting = (d.keyspace.reader_mut::<Guards>()).map_or(Sighting::Unguarded, |guards| {
         guards.sighting((step.plan, client), (db, hash), now)
     });
+    if let Some((source, wanted)) = step.source {
+        let place = d.lookup_no_stats(d.key(source));
+        if Fingerprint::of(place.map(|it| d.keyspace.store.entry(db, it)))
+            != wanted.at(now.unix_ms())
+        {
+            return Ok(Some("CHANGED"));
+        }
+    }
     let place = d.lookup_no_stats(key);
     let entry = place.map(|place| d.keyspace.store.entry(db, place));
     // (Guards do not hear of eviction. Some fields must not become the whole hash.)

@@ -20,6 +20,7 @@ use element::Writer;
 use held::Held;
 use outcome::Outcome;
 use reprise_engine::changes::{Cause, Effect};
+use reprise_engine::undo::elements::Shape;
 use reprise_record::past::{self, Key, Past, Point, RecordedChange, Side};
 use story::{Command, Meter, Story};
 
@@ -205,10 +206,10 @@ impl Planner<'_> {
         if end.deadline_ms.is_some_and(|ms| ms < now_ms) {
             story.expire(&std::mem::take(&mut end), &mut meter(self.past, 1))?;
         }
-        // The steps for a key whose slot has moved are recorded at its new node, so a second plan here would not know of them.
-        let can_add = track.left.is_none() && draft.is_exact;
-        let fit = story.admits(&end).then_some(story);
-        let Some(outcome) = fit.and_then(|it| Outcome::of(it, &end, now_ms, can_add)) else {
+        // A string that nobody else is known to have written goes back whole, with memcached's flags.
+        let is_fit = story.admits(&end) && (track.is_mixed || story.shape != Some(Shape::Text));
+        let fit = is_fit.then_some(story);
+        let Some(outcome) = fit.and_then(|it| Outcome::of(it, &end, now_ms, draft.is_exact)) else {
             return Ok(false);
         };
         let authors = self.authors.names();
