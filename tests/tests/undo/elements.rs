@@ -276,17 +276,7 @@ fn a_cluster_undoes_elements_and_keeps_their_history_when_the_slot_moves() {
         "HSET {b}sum n 10; !HINCRBY {b}sum n 5; HSET {b}sum other 1; HSET {b}own f old; !HSET {b}own f bad; \
          SET {b}count 10; !INCR {b}count; !SET {b}text bad",
     );
-    let target = nodes[2].ok("CLUSTER MYID").text();
-    nodes[0].ok(&format!(
-        "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE {target}"
-    ));
-    until(SOON * 3, "all know that the slots have moved", || {
-        let knows = |node: &Server| {
-            let lines = node.ok("CLUSTER NODES").text();
-            (lines.lines()).any(|it| it.starts_with(&target) && it.contains(" 0-4000"))
-        };
-        nodes.iter().all(knows) && nodes[0].ok("DBSIZE") == Value::Int(0)
-    });
+    move_slots(nodes, 0, 2);
     let history = nodes[0].ok("HISTORY CHANGES NAME {b}h DB 0 ELEMENTS 10");
     let changes = field(&history, "changes").items();
     let after = Vec::from_iter(changes.iter().map(|it| elements(&field(it, "after"))));
@@ -315,10 +305,50 @@ fn a_cluster_undoes_elements_and_keeps_their_history_when_the_slot_moves() {
     undo(
         &nodes[1],
         JOB,
-        "an earlier undo has written it at its new node",
+        "an earlier undo has written it since its slot has moved",
     );
     assert_eq!(read(&mut owner, "HGET {b}sum n"), "15");
     assert_eq!(values(&mut owner, "{b}count {b}text"), "11 good");
     assert_eq!(read(&mut owner, "HMGET {b}h a b c"), "1 shop 3");
     assert_eq!(values(&mut owner, "{b}n"), "6");
+}
+
+/// Moves the slots up to 4000, which have all keys of the first node.
+fn move_slots(nodes: &[Server], from: usize, to: usize) {
+    let target = nodes[to].ok("CLUSTER MYID").text();
+    nodes[from].ok(&format!(
+        "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE {target}"
+    ));
+    until(SOON * 3, "all know that the slots have moved", || {
+        let knows = |node: &Server| {
+            let lines = node.ok("CLUSTER NODES").text();
+            (lines.lines()).any(|it| it.starts_with(&target) && it.contains(" 0-"))
+        };
+        nodes.iter().all(knows) && nodes[from].ok("DBSIZE") == Value::Int(0)
+    });
+}
+
+#[test]
+fn an_increment_is_taken_back_once_wherever_its_slot_goes() {
+    let Some(cluster) = cluster() else { return };
+    let nodes = &cluster.nodes;
+    play(
+        &nodes[0],
+        "SET {b}c 10; !INCRBY {b}c 5; HSET {b}h n 10; !HINCRBY {b}h n 5",
+    );
+    move_slots(nodes, 0, 2);
+    undo(&nodes[1], JOB, "Restored: 2");
+    // The counters come back to the numbers that they left with.
+    run(&mut nodes[2].conn(), "INCRBY {b}c 5; HINCRBY {b}h n 5");
+    for (from, to) in [(2, 2), (2, 1), (1, 0)] {
+        if from != to {
+            move_slots(nodes, from, to);
+        }
+        undo(&nodes[1], JOB, "Left alone: 2");
+        let owner = &mut nodes[to].conn();
+        assert_eq!(
+            [read(owner, "GET {b}c"), read(owner, "HGET {b}h n")],
+            ["15", "15"]
+        );
+    }
 }

@@ -158,7 +158,11 @@ impl Run<'_> {
             for ((owner, db), mut items) in keys {
                 let place = (&servers.shards[owner].primary.clone(), db);
                 if takes_moved {
-                    self.skip_counters_undone_before(servers, place, &mut items)?;
+                    // The slot may have been at any of them.
+                    for other in (0..servers.shards.len()).filter(|it| *it != plan.shard) {
+                        let other = (&servers.shards[other].primary.clone(), db);
+                        self.skip_counters_undone_before(servers, other, &mut items)?;
+                    }
                 }
                 self.restore(servers, place, &items, takes_moved)?;
             }
@@ -196,12 +200,12 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// A plan does not know what earlier undos have done at the node to which a key has moved, and the increments of others may have
-    /// brought a counter back to the number that it left with. So that node is asked.
+    /// A plan does not know what earlier undos have done at the nodes to which a key has moved, and the increments of others may have
+    /// brought a counter back to the number that it left with. So this asks one of them.
     fn skip_counters_undone_before(
         &mut self,
         servers: &mut Servers,
-        (owner, db): (&Address, u64),
+        (node, db): (&Address, u64),
         items: &mut Vec<&Value>,
     ) -> Outcome {
         let counters = items.iter().filter(|it| has_option(it, b"RECEIPT"));
@@ -219,7 +223,7 @@ impl Run<'_> {
                 .into_iter()
                 .map(str::as_bytes)
                 .chain(names.iter().copied());
-            let page = match servers.query(owner, &Vec::from_iter(words.chain(from))) {
+            let page = match servers.query(node, &Vec::from_iter(words.chain(from))) {
                 // Then only the counter's value can tell.
                 Err(failure) if failure.has_code("NOHISTORY") || failure.has_code("NOPERM") => {
                     break;
@@ -236,8 +240,10 @@ impl Run<'_> {
             has_more = !before.is_empty();
         }
         for item in items.extract_if(.., |it| undone.contains(text(it, "name"))) {
-            self.tally
-                .leave_alone(item, "an earlier undo has written it at its new node");
+            self.tally.leave_alone(
+                item,
+                "an earlier undo has written it since its slot has moved",
+            );
         }
         Ok(())
     }

@@ -117,7 +117,8 @@ pub(crate) fn add(
         if request.to.is_none() && !request.overwrites {
             // This recording does not tell whether a key that has left was written at its new node.
             let may_be_mixed = |it: &Track| it.is_mixed || it.left.is_some();
-            let mixed = keys.extract_if(.., |(_, it)| may_be_mixed(it) && !it.may_have_arrived);
+            let is_known = |it: &Track| !it.may_have_arrived && !it.was_away_with_increments;
+            let mixed = keys.extract_if(.., |(_, it)| may_be_mixed(it) && is_known(it));
             let whole = elements::add(past, (choice, pass), &Vec::from_iter(mixed), draft)?;
             keys.extend(whole);
         }
@@ -405,6 +406,10 @@ impl Planner<'_, '_> {
             _ if track.may_have_arrived && !right.exists() => {
                 Some("it may have come with its slot".into())
             }
+            Some(_) if track.was_away_with_increments => Some(
+                "its slot has been at another node, where its increments may have been taken back"
+                    .into(),
+            ),
             Some(after) => self.later_write(track, after, end),
             None => None,
         };

@@ -62,6 +62,8 @@ pub(crate) struct Track {
     has_arrived: bool,
     /// A chosen change has added to a number.
     pub has_increments: bool,
+    /// After that the key has been at another node, where an undo may have taken the increment back.
+    pub was_away_with_increments: bool,
     /// The key has elements of chosen changes and of later writes, since nobody has replaced it after them.
     pub is_mixed: bool,
     /// A client has written it since the first chosen change; and before the last.
@@ -104,7 +106,9 @@ impl Track {
                 self.has_gap = true;
             }
             // Back again: what it has been through meanwhile is not recorded here.
-            Event::Arrived if self.left.take().is_some() => self.has_gap = true,
+            Event::Arrived if self.left.take().is_some() => {
+                (self.has_gap, self.was_away_with_increments) = (true, self.has_increments);
+            }
             // The key's earlier changes are another node's to undo.
             Event::Arrived => {
                 *self = Track::default();
