@@ -352,3 +352,35 @@ fn an_increment_is_taken_back_once_wherever_its_slot_goes() {
         );
     }
 }
+
+#[test]
+fn a_counter_that_has_moved_is_left_alone_if_its_new_node_cannot_tell_of_earlier_undos() {
+    let Some(cluster) = cluster() else { return };
+    let nodes = &cluster.nodes;
+    play(
+        &nodes[0],
+        "MSET {b}c 10 {b}text good; !INCRBY {b}c 5; !SET {b}text bad",
+    );
+    move_slots(nodes, 0, 2);
+    nodes
+        .iter()
+        .for_each(|it| drop(it.ok("ACL SETUSER u on >pw +@all -history ~*")));
+    let (why, owner) = (
+        "cannot tell whether its increments were taken back",
+        &mut nodes[2].conn(),
+    );
+    undo(&nodes[1], &format!("--user u -a pw {JOB}"), why);
+    assert_eq!(values(owner, "{b}c {b}text"), "15 good");
+
+    // A shard that does not record is left out of the plan, so the tool fails.
+    owner.ok("CONFIG SET record no");
+    Tool::start(&nodes[1], &format!("{JOB} --yes")).ends_with(1, why);
+    assert_eq!(values(owner, "{b}c"), "15");
+    owner.ok("CONFIG SET record yes");
+    undo(
+        &nodes[1],
+        &format!("{JOB} --key {{b}}c --overwrite"),
+        "Restored: 1",
+    );
+    assert_eq!(values(owner, "{b}c"), "10");
+}

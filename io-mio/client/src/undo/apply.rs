@@ -224,9 +224,14 @@ impl Run<'_> {
                 .map(str::as_bytes)
                 .chain(names.iter().copied());
             let page = match servers.query(node, &Vec::from_iter(words.chain(from))) {
-                // Then only the counter's value can tell.
                 Err(failure) if failure.has_code("NOHISTORY") || failure.has_code("NOPERM") => {
-                    break;
+                    let why = format!(
+                        "its slot has moved, and {node} cannot tell whether its increments were taken back before. \
+                         --overwrite restores it"
+                    );
+                    let counters = items.extract_if(.., |it| has_option(it, b"RECEIPT"));
+                    counters.for_each(|item| self.tally.leave_alone(item, &why));
+                    return Ok(());
                 }
                 page => page?,
             };
