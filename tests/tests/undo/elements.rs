@@ -316,6 +316,7 @@ fn a_cluster_undoes_elements_and_keeps_their_history_when_the_slot_moves() {
 /// Moves the slots up to 4000, which have all keys of the first node.
 fn move_slots(nodes: &[Server], from: usize, to: usize) {
     let target = nodes[to].ok("CLUSTER MYID").text();
+    let keys = nodes[from].ok("KEYS *").items();
     nodes[from].ok(&format!(
         "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE {target}"
     ));
@@ -324,7 +325,16 @@ fn move_slots(nodes: &[Server], from: usize, to: usize) {
             let lines = node.ok("CLUSTER NODES").text();
             (lines.lines()).any(|it| it.starts_with(&target) && it.contains(" 0-"))
         };
-        nodes.iter().all(knows) && nodes[from].ok("DBSIZE") == Value::Int(0)
+        nodes.iter().all(knows)
+    });
+    // The old node hides the keys at once, and deletes them in the background.
+    let has_left = |key: &Value| {
+        let page = nodes[from].ok(&format!("HISTORY CHANGES NAME {} COUNT 1", key.text()));
+        let effects = field(&field(&page, "changes").items()[0], "effects").items();
+        field(&effects[0], "cause").text() == "migration"
+    };
+    until(SOON * 3, "it has recorded that", || {
+        keys.iter().all(has_left)
     });
 }
 
