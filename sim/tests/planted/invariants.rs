@@ -62,7 +62,7 @@ fn case(invariant: Invariant) -> (Bug, Kind, Stage) {
         SentinelChoice => ("ChoosesOldReplica", Kind::Sentinel, unchanged),
         Tilt => ("IgnoresTilt", Kind::Sentinel, unchanged),
         Bank => ("IgnoresLocks", Kind::VariedReplicated, unchanged),
-        Queue => ("EvictsLastingKeys", Kind::Always, with_tight_memory),
+        Queue => ("EvictsLastingKeys", Kind::Always, with_queue_in_tight_memory),
         FreshCache => ("KeepsCachesAtExpiry", Kind::Always, with_expiring_key),
         Tickets => ("ForgetsDraftedEffect", Kind::Always, with_tickets_alone),
         Seals => ("MovesWithoutDeadline", Kind::Resharding, with_seals_alone),

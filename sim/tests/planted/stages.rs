@@ -230,6 +230,14 @@ pub(crate) fn with_tight_memory_alone(plan: &mut Plan) {
     plan.apps.clear();
 }
 
+/// Like `with_tight_memory`, but the operator fills the memory: only the queue can miss a key.
+pub(crate) fn with_queue_in_tight_memory(plan: &mut Plan) {
+    with_tight_memory(plan);
+    plan.set_operations(&[]);
+    order(plan, SEC, [0], "SETRANGE filler 200000 x");
+    order(plan, 1200 * MS, [0], "SETRANGE another 200000 x");
+}
+
 /// A client caches a key that nobody touches until it expires.
 pub(crate) fn with_expiring_key(plan: &mut Plan) {
     plan.set_operations(&[]);
@@ -280,6 +288,10 @@ pub(crate) fn with_narrow_links(plan: &mut Plan) {
 /// A client asks for more than it reads.
 pub(crate) fn with_slow_reader(plan: &mut Plan) {
     repeat(plan, &[Act::Audit]);
+    // The errors of a server that is still loading would fill the window of any client.
+    let mut operations = plan.operations();
+    operations.retain(|operation| operation.at_us >= SEC);
+    plan.set_operations(&operations);
     plan.net.window = 1000;
     let client = &mut plan.clients[0].settings;
     (client.slow, client.depth, client.timeout_us) = (Some((100, 100 * MS)), 12, 5 * SEC);
