@@ -91,6 +91,8 @@ impl World<'_> {
             stream.borrow_mut().observe(&standing);
             if !standing.primary
                 && let Some(term) = terms.borrow().with_id(&standing.replid)
+                // A primary that was demoted is no copy of its own writes.
+                && history.terms[term as usize].node != id
             {
                 copies.observe(term, id, now, standing.offset);
             }
