@@ -18,7 +18,6 @@ use reprise_sim::fault_kind::FaultKind;
 use reprise_sim::plan::{Kind, Plan};
 use reprise_sim::planted::{self, Bug};
 use reprise_sim::scenario_file::{self, Scenario};
-use reprise_sim::world::{self, Options};
 use reprise_sim::{fleet, panics};
 use stages::*;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -225,10 +224,8 @@ fn scenarios_find_their_bugs() {
                 seed: plan.seed.wrapping_add(*offset),
                 ..plan.clone()
             };
-            let violations = world::run(&plan, Options::default()).violations;
-            violations
-                .first()
-                .is_some_and(|violation| violation.invariant == breaks)
+            // A world that fails without the bug, too, has not found it.
+            broken(&plan, Some(bug)) == Some(breaks) && broken(&plan, None).is_none()
         };
         match (0..SCENARIO_SEEDS).find(fails) {
             Some(offset) => println!(
