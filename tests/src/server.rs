@@ -252,7 +252,9 @@ impl Server {
         match Conn::open(self.port) {
             Ok(mut conn) => {
                 if let Some((user, password)) = &self.login {
-                    conn.ok(&format!("AUTH {user} {password}"));
+                    // A sentinel may close the connection at any time. The caller's first command shows that.
+                    let reply = conn.run(&format!("AUTH {user} {password}"));
+                    assert!(!reply.is_error(), "AUTH {user}: {reply:?}");
                 }
                 conn
             }
