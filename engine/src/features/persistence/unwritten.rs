@@ -48,10 +48,9 @@ pub(crate) fn note(cx: &mut Unwritten<'_>, session: &Session, start: u64, offset
         false => command.flags,
     };
     if leader_gate::changes(flags) && !command.publishes() {
-        // The reply to EXEC may still get the results of its long reads, or the refusal of its CONFIG SET.
-        let will_change = command.is(flag::EXEC)
-            && (session.blocked.as_deref() == Some(&Blocked::Steps)
-                || waits_for_runtime(cx.pending, session.conn));
+        // A long reply, as that of RPOP with a count, is completed in steps. That to EXEC may also get the refusal of its CONFIG SET.
+        let will_change = session.blocked.as_deref() == Some(&Blocked::Steps)
+            || command.is(flag::EXEC) && waits_for_runtime(cx.pending, session.conn);
         cx.sessions.unwritten.push_back(UnwrittenReply {
             conn: session.conn,
             place: start..session.out.position(),
@@ -106,7 +105,8 @@ fn fail(cx: &mut Unwritten<'_>) {
         };
         // Without a reply there is no acknowledgement. (Memcached's reply is made later.)
         let first_held = session.out.sent() + session.out.sendable();
-        replies.retain(|reply| reply.place.start >= first_held && !reply.place.is_empty());
+        let has_reply = |reply: &UnwrittenReply| reply.will_change || !reply.place.is_empty();
+        replies.retain(|reply| reply.place.start >= first_held && has_reply(reply));
         let is_irreplaceable =
             |reply: &UnwrittenReply| reply.will_change || knows_positions(session);
         if session.is(alert::MEMCACHED) || replies.iter().any(is_irreplaceable) {

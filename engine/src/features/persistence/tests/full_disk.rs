@@ -90,6 +90,25 @@ fn a_transaction_whose_reply_is_completed_in_steps_sends_no_part_of_it() {
 }
 
 #[test]
+fn a_pop_whose_reply_is_completed_in_steps_sends_no_part_of_it() {
+    let mut node = Node::start(
+        config("appendonly yes\nlong-command-step 1"),
+        Disk::default(),
+    );
+    node.run("RPUSH l a b c d e f g h");
+    let next = node.disk.operations;
+    node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
+    node.join(1);
+    node.hold = true;
+    node.feed(1, b"RPOP l 8\r\n", 0);
+    (0..20).for_each(|_| node.turn());
+    node.hold = false;
+    node.advance(10);
+    assert_eq!(node.heard(1), "");
+    assert_eq!(node.info("connected_clients"), "1");
+}
+
+#[test]
 fn a_script_that_ends_after_the_failure_is_not_acknowledged() {
     let mut node = Node::start(
         config("appendonly yes\nlong-command-step 1"),
