@@ -1,6 +1,7 @@
 //! The first writes that do not reach the append-only file.
 
 use alloc::format;
+use alloc::string::String;
 use reprise_test_disk::{Disk, Fault, Loss};
 
 use crate::engine::tests::node::{Node, config};
@@ -69,43 +70,38 @@ fn a_client_that_has_blocked_since_is_closed() {
     assert_eq!(node.info("connected_clients"), "1");
 }
 
-#[test]
-fn a_transaction_whose_reply_is_completed_in_steps_sends_no_part_of_it() {
+/// What a client hears of a write on the keys of `setup` that does not reach the file, and whose reply is completed in steps.
+/// The client must be closed.
+#[track_caller]
+fn heard_of_long_reply(setup: &str, requests: &[u8]) -> String {
     let mut node = Node::start(
         config("appendonly yes\nlong-command-step 1"),
         Disk::default(),
     );
-    node.run("SADD s a b c d e f g h");
+    node.run(setup);
     let next = node.disk.operations;
     node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
     node.join(1);
     node.hold = true;
-    node.feed(1, b"MULTI\r\nINCR k\r\nSMEMBERS s\r\nINCR k\r\nEXEC\r\n", 0);
+    node.feed(1, requests, 0);
     (0..20).for_each(|_| node.turn());
     node.hold = false;
     node.advance(10);
-    let heard = node.heard(1);
-    assert!("+OK +QUEUED +QUEUED +QUEUED".starts_with(&heard), "{heard}");
     assert_eq!(node.info("connected_clients"), "1");
+    node.heard(1)
+}
+
+#[test]
+fn a_transaction_whose_reply_is_completed_in_steps_sends_no_part_of_it() {
+    let requests = b"MULTI\r\nINCR k\r\nSMEMBERS s\r\nINCR k\r\nEXEC\r\n";
+    let heard = heard_of_long_reply("SADD s a b c d e f g h", requests);
+    assert!("+OK +QUEUED +QUEUED +QUEUED".starts_with(&heard), "{heard}");
 }
 
 #[test]
 fn a_pop_whose_reply_is_completed_in_steps_sends_no_part_of_it() {
-    let mut node = Node::start(
-        config("appendonly yes\nlong-command-step 1"),
-        Disk::default(),
-    );
-    node.run("RPUSH l a b c d e f g h");
-    let next = node.disk.operations;
-    node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
-    node.join(1);
-    node.hold = true;
-    node.feed(1, b"RPOP l 8\r\n", 0);
-    (0..20).for_each(|_| node.turn());
-    node.hold = false;
-    node.advance(10);
-    assert_eq!(node.heard(1), "");
-    assert_eq!(node.info("connected_clients"), "1");
+    let heard = heard_of_long_reply("RPUSH l a b c d e f g h", b"RPOP l 8\r\n");
+    assert_eq!(heard, "");
 }
 
 #[test]
