@@ -11,9 +11,10 @@
 use crate::mapped::{self, Mapped};
 use crate::prefault;
 use libmimalloc_sys::{
-    mi_any_heap_contains, mi_free, mi_malloc, mi_malloc_aligned, mi_option_arena_purge_mult,
-    mi_option_purge_delay, mi_option_set_default, mi_realloc, mi_realloc_aligned,
-    mi_unsafe_heap_page_is_under_utilized, mi_zalloc, mi_zalloc_aligned,
+    mi_any_heap_contains, mi_free, mi_malloc, mi_malloc_aligned, mi_option_allow_thp,
+    mi_option_arena_purge_mult, mi_option_is_enabled, mi_option_purge_delay, mi_option_set_default,
+    mi_realloc, mi_realloc_aligned, mi_unsafe_heap_page_is_under_utilized, mi_zalloc,
+    mi_zalloc_aligned,
 };
 use std::alloc::{GlobalAlloc, Layout};
 use std::ops::RangeInclusive;
@@ -38,6 +39,12 @@ pub(crate) fn leave_purging_to_one_thread() {
         mi_option_set_default(mi_option_purge_delay, (5 * KEEP_FREE_MS).into());
         mi_option_set_default(mi_option_arena_purge_mult, 1);
     }
+}
+
+/// False with `MIMALLOC_ALLOW_THP=0` in the environment.
+pub(crate) fn may_use_huge_pages() -> bool {
+    // SAFETY: this reads a number, which mimalloc has set before `main`.
+    unsafe { mi_option_is_enabled(mi_option_allow_thp) }
 }
 
 /// Returns memory to the system that has been free for long enough. To be called every `round_ms` milliseconds, with the

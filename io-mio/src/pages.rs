@@ -10,7 +10,7 @@
 //! The allocator returns only what it has used, not the rest of a huge page. So when defragmentation has left holes, a thread
 //! splits the huge pages that are partly blank, and the kernel (6.12 and later) takes back the pages with only zeros.
 
-use crate::{prefault, sys};
+use crate::{allocator, prefault, sys};
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -27,6 +27,8 @@ const SAMPLE_BYTES: usize = 1024;
 
 /// The current setting.
 pub(crate) struct Pages {
+    /// The operator has not turned huge pages off.
+    may_be_huge: bool,
     huge: bool,
     /// The process has huge pages, even if it gets no new ones during a snapshot.
     held: bool,
@@ -44,6 +46,7 @@ impl Pages {
     /// At the start of the process: no huge pages.
     pub(crate) fn without_huge_pages() -> Pages {
         Pages {
+            may_be_huge: allocator::may_use_huge_pages(),
             huge: false,
             held: false,
             paused: false,
@@ -80,7 +83,7 @@ impl Pages {
             self.peak_bytes = rss_bytes;
             prefault::has_shrunk();
         }
-        let is_wanted = (rss_bytes >= MIN_RSS_BYTES || busy) && !has_holes;
+        let is_wanted = self.may_be_huge && (rss_bytes >= MIN_RSS_BYTES || busy) && !has_holes;
         let huge = is_wanted && !snapshot;
         self.held = huge || self.held && is_wanted;
         prefault::set(huge && !self.paused && rss_bytes >= MIN_RSS_BYTES);

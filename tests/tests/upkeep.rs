@@ -156,3 +156,19 @@ fn huge_pages_are_for_large_servers_between_long_commands() {
         until(SOON, "they are allowed again", are_allowed);
     }
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn huge_pages_can_be_turned_off() {
+    if subject_is_oracle() {
+        return;
+    }
+    // With I/O threads in use, the server would allow them in its first turns.
+    let launch = (subject().set("io-threads", "2")).set("io-threads-always-active", "yes");
+    let server = launch.env("MIMALLOC_ALLOW_THP", "0").start();
+    for _ in 0..3 {
+        server.ok("PING");
+    }
+    let status = std::fs::read_to_string(format!("/proc/{}/status", server.pid().unwrap()));
+    assert!(status.unwrap().contains("THP_enabled:\t0"));
+}
