@@ -301,7 +301,7 @@ pub(crate) fn session(data: &[u8]) {
     converse(data, Listener::Tcp);
 }
 
-/// Like [`session`], but the first client speaks memcached's protocol: the text or the binary one, by its first byte. The input
+/// Like `session`, but the first client speaks memcached's protocol: the text or the binary one, by its first byte. The input
 /// is also taken for a datagram, which stays complete when a request is appended.
 pub fn memcached(data: &[u8]) {
     if let Some(requests) = crate::memcached::whole_conversation(data.get(1..).unwrap_or_default())
