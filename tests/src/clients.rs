@@ -58,8 +58,9 @@ pub fn python(modules: &[&str]) -> Option<Command> {
 #[track_caller]
 pub fn python_in(variable: &str, modules: &[&str]) -> Option<Command> {
     let python = env::var(variable).unwrap_or_else(|_| "python3".into());
-    let modules = modules.join(", ");
-    let probe = ["-c", &format!("import {modules}")];
+    // Some modules take seconds to import.
+    let find = format!("import importlib.util as u; assert all(map(u.find_spec, {modules:?}))");
+    let (probe, modules) = (["-c", &find], modules.join(", "));
     interpreter(&python, &format!("Python's {modules}"), &probe)
 }
 

@@ -476,8 +476,7 @@ fn without(value: Value, kept: Kept) -> Value {
     let mut left = Vec::new();
     let mut items = items.into_iter();
     while let Some(item) = items.next() {
-        let name = item.text();
-        let hidden = match name.as_str() {
+        let hidden = match str::from_utf8(item.bytes()).unwrap_or_default() {
             // (The lag follows from the other fields, and newer servers know it in more cases.)
             "radix-tree-keys" | "radix-tree-nodes" | "active-time" | "lag" => true,
             // Of newer servers only.

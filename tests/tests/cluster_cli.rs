@@ -82,8 +82,8 @@ impl Admin {
                 let info = self.ask(node, "CLUSTER INFO").text();
                 info.contains("cluster_state:ok") && info.contains(&known)
             });
-            let (_, check) = redis_cli(&["--cluster", "check", &self.address(0)], "");
-            agree && check.contains("[OK] All nodes agree about slots configuration.")
+            let check = || redis_cli(&["--cluster", "check", &self.address(0)], "").1;
+            agree && check().contains("[OK] All nodes agree about slots configuration.")
         });
     }
 
