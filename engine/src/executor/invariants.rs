@@ -1,7 +1,8 @@
 //! What holds between two events, for all parts of the engine. For tests and the simulator.
 
 use super::server_state::ServerState;
-use crate::client::{alert, check_indexes};
+use crate::client::{Session, alert, check_indexes};
+use smallvec::SmallVec;
 
 /// Checks everything that takes little time: not the data, and not the cluster's slots.
 ///
@@ -10,25 +11,27 @@ use crate::client::{alert, check_indexes};
 pub(crate) fn check(state: &ServerState) {
     let (sessions, keyspace) = (&state.sessions, &state.keyspace);
     sessions.clients.invariants();
+    // The simulator calls this after each turn, and a slice is much faster to go through than the clients' tree.
+    let clients: SmallVec<&Session, 32> = sessions.clients.iter().collect();
     keyspace.check_notices();
     keyspace.watches.waits.invariants();
     // A transaction whose client has left keeps the session, and all that it holds.
     let gone = (state.suspended.transaction.iter()).filter_map(|t| t.gone.as_deref());
-    let all = sessions.clients.iter().chain(gone);
+    let all = clients.iter().copied().chain(gone);
     check_indexes(all, &keyspace.watches, &sessions.channels);
     keyspace.journal.invariants();
     state.replication.invariants(&keyspace.journal);
     state.persistence.invariants(&keyspace.journal);
     state.forwarding.invariants();
     state.pool.hit_ratios.invariants();
-    sessions.check_queues();
+    sessions.check_queues(&clients);
     super::locks::invariants(&state.locks, &state.long, &state.sessions, &state.suspended);
-    check_roles(state);
+    check_roles(state, &clients);
     crate::features::long_commands::invariants(
         &state.keyspace,
         &state.locks,
         &state.long,
-        &state.sessions,
+        &clients,
         &state.suspended,
     );
     for (condition, holds) in state.derived_conditions() {
@@ -39,8 +42,8 @@ pub(crate) fn check(state: &ServerState) {
 }
 
 /// Checks the lists of monitors and replicas.
-fn check_roles(state: &ServerState) {
-    for session in state.sessions.clients.iter() {
+fn check_roles(state: &ServerState, clients: &[&Session]) {
+    for session in clients {
         let monitors = state.sessions.monitors.contains(&session.conn);
         assert_eq!(monitors, session.is(alert::MONITORS));
         // (During DEBUG RELOAD replication stands still, and does not close what it has dropped.)

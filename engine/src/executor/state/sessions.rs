@@ -267,13 +267,13 @@ impl Sessions {
         }
     }
 
-    /// Checks that the queues have exactly the sessions that wait in them.
+    /// Checks that the queues have exactly the sessions that wait in them. `all` lists each session.
     ///
     /// # Panics
     /// They do not.
-    pub(crate) fn check_queues(&self) {
+    pub(crate) fn check_queues(&self, all: &[&Session]) {
         let (mut postponed, mut replica_waits) = (0, 0);
-        for session in self.clients.iter() {
+        for session in all {
             match session.blocked.as_deref() {
                 Some(&Blocked::Postponed(until, ticket)) => {
                     assert_eq!(self.postponed.get(&(until, ticket)), Some(&session.conn));

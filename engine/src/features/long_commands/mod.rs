@@ -164,11 +164,11 @@ pub(crate) fn invariants(
     keyspace: &Keyspace,
     locks: &KeyLocks,
     long: &LongCommands,
-    sessions: &Sessions,
+    clients: &[&Session],
     suspended: &Suspended,
 ) {
     let is_stepping = |s: &&Session| s.blocked.as_deref() == Some(&Blocked::Steps);
-    let stepping = sessions.clients.iter().filter(is_stepping);
+    let stepping = clients.iter().copied().filter(is_stepping);
     let is_first_suspended = long
         .queue
         .front()
