@@ -54,6 +54,8 @@ pub struct ShardMap {
     pub witnesses: Vec<NodeId>,
     /// Nothing says that this node's data is of another shard.
     pub has_shard_data: bool,
+    /// If this node has lost its group's data: a node that may have it, although it is not among `nodes`.
+    pub possible_member: Option<NodeId>,
     /// This node has been sent `CLUSTER FAILOVER`.
     pub is_ordered: bool,
 }
@@ -160,6 +162,7 @@ impl Cluster {
             has_outsiders: !outsiders.is_empty(),
             witnesses,
             has_shard_data: self.has_shard_data(),
+            possible_member: self.possible_member(primary),
             is_ordered: self.is_ordered_to_lead(),
         }
     }
@@ -179,8 +182,26 @@ impl Cluster {
         let theirs = self.nodes.primary_of(key);
         let is_ours = |key| self.is_seated(key) || self.are_of_one_shard(self.nodes.my_key(), key);
         key == self.nodes.my_key()
+            || Some(key) == primary
             || theirs.is_some() && theirs == primary
             || self.is_seated(key) && theirs.is_none_or(is_ours)
+    }
+
+    /// The seats are lost with the data, and the roles in nodes.conf may be old. So any node may be a member until it has
+    /// answered, and so may another primary of our shard.
+    fn possible_member(&self, primary: Option<NodeKey>) -> Option<NodeId> {
+        let shard = Some(self.my_shard());
+        let has_data = (self.group.role.as_ref()).is_some_and(|role| role.group.is_some());
+        if has_data || self.group.origin.map(|(_, name)| name) != shard {
+            return None;
+        }
+        let (_, node) = self.nodes.iter().find(|(key, node)| {
+            (node.lease.is_none() || node.shard == shard)
+                && !node.in_handshake()
+                && !self.group.outsiders.contains(&node.id)
+                && !self.is_in_shard(*key, primary)
+        })?;
+        Some(node.id)
     }
 
     /// Whether a node has a seat in our group, and has not said that it is of another shard or has no group.

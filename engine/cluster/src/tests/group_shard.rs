@@ -266,6 +266,49 @@ fn the_directive_is_announced_once_and_not_to_redis() {
     assert!(started.c.group.is_active() && started.c.group_extension(None).is_some());
 }
 
+/// Otherwise the node would take it for one without the directive, and give up its data.
+#[test]
+fn a_nodes_primary_is_a_member_even_if_it_is_known_as_a_replica() {
+    let mut bench = Bench::with(REPLICA, 3, &[REPLICA]);
+    let (me, primary) = (bench.key(REPLICA), bench.key(0));
+    bench.c.nodes.unassign_all(primary);
+    bench.c.nodes.make_replica(primary);
+    bench.c.nodes.follow(primary, Some(me));
+    bench.c.start_in_group();
+    assert_eq!(members(&bench), [0, REPLICA].map(id));
+}
+
+#[test]
+fn a_node_that_has_lost_its_data_looks_for_it_wherever_a_member_may_be() {
+    let possible_member = |bench: &Bench| bench.c.shard_map().possible_member;
+    let mut bench = Bench::new(0);
+    // The node has not heard that its predecessor follows it.
+    bench.c.nodes.make_primary(bench.key(REPLICA));
+    set_role(&mut bench, None, &[], None);
+    assert_eq!(possible_member(&bench), None, "it has never had a group");
+    set_role(&mut bench, Some(1), &[0], None);
+    assert_eq!(possible_member(&bench), None);
+    set_role(&mut bench, None, &[], None);
+    assert_eq!(possible_member(&bench), Some(id(REPLICA)));
+    bench.node(REPLICA).shard = None;
+    assert_eq!(possible_member(&bench), None);
+
+    // After a restart, no node has answered yet.
+    bench.node(SIBLING).lease = None;
+    assert_eq!(possible_member(&bench), None, "the group calls that one");
+    bench.node(REPLICA).lease = None;
+    assert_eq!(possible_member(&bench), Some(id(REPLICA)));
+    make_outsider(&mut bench, REPLICA);
+    assert_eq!(possible_member(&bench), None);
+    bench.node(STRANGER).lease = None;
+    assert_eq!(possible_member(&bench), Some(id(STRANGER)));
+    bench.node(STRANGER).flags.set(Flags::HANDSHAKE);
+    assert_eq!(possible_member(&bench), None);
+    bench.node(1).lease = None;
+    bench.run(|c, _| c.leave_shard());
+    assert_eq!(possible_member(&bench), None, "its shard is a new one");
+}
+
 #[test]
 fn a_slot_is_open_on_either_side_of_a_move() {
     for is_source in [true, false] {

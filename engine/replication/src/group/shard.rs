@@ -33,6 +33,8 @@ pub struct Shard {
     pub witnesses: Vec<Endpoint>,
     /// This node's data is known to be the shard's, and not that of one which it has left.
     pub has_shard_data: bool,
+    /// If this node has lost its group's data: a node that may have it, although it is not among `nodes`.
+    pub possible_member: Option<Endpoint>,
     /// This node may take over by itself.
     pub may_take_over: bool,
     /// An operator has told this node to take over.
@@ -104,6 +106,11 @@ impl Member {
         }
         if !self.local.may_found {
             return Err("its replicas need group-shards first".into());
+        }
+        if let Some(node) = &shard.possible_member {
+            return Err(format!(
+                "this node has lost the data of its group, and {node} may have it. If that is gone for good, use CLUSTER FORGET"
+            ));
         }
         for node in shard.nodes.keys().filter(|node| **node != shard.me) {
             let Some(status) = self.status_at(node) else {

@@ -156,6 +156,29 @@ fn a_member_that_recovers_its_group_follows_no_leader_that_returns() {
     assert_eq!(member.voter.role(), Role::Candidate);
 }
 
+fn shard_of(primary: &str) -> Shard {
+    Shard {
+        me: "a:1".parse().unwrap(),
+        primary: primary.parse().ok(),
+        nodes: Default::default(),
+        has_outsiders: false,
+        witnesses: Vec::new(),
+        has_shard_data: true,
+        possible_member: None,
+        may_take_over: false,
+        is_ordered: false,
+    }
+}
+
+#[test]
+fn a_primary_founds_no_group_while_another_node_may_have_the_data_that_it_has_lost() {
+    let (mut bench, mut shard) = (Bench::idle(), shard_of("a:1"));
+    assert!(bench.member().shard_founder(&shard).is_ok());
+    shard.possible_member = "b:2".parse().ok();
+    let obstacle = bench.member().shard_founder(&shard).unwrap_err();
+    assert!(obstacle.contains("b:2 may have it"), "{obstacle}");
+}
+
 #[test]
 fn a_node_that_may_not_take_over_stands_again_if_it_has_led_last() {
     for has_led in [false, true] {
@@ -163,16 +186,7 @@ fn a_node_that_may_not_take_over_stands_again_if_it_has_led_last() {
         if has_led {
             bench = bench.elected();
         }
-        bench.member().shard = Some(Shard {
-            me: "a:1".parse().unwrap(),
-            primary: "b:2".parse().ok(),
-            nodes: Default::default(),
-            has_outsiders: false,
-            witnesses: Vec::new(),
-            has_shard_data: true,
-            may_take_over: false,
-            is_ordered: false,
-        });
+        bench.member().shard = Some(shard_of("b:2"));
         assert_eq!(bench.member().reason_not_to_stand().is_none(), has_led);
     }
 }

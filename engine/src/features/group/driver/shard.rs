@@ -63,6 +63,7 @@ fn for_group(cluster: &Cluster) -> Shard {
         has_outsiders: map.has_outsiders,
         witnesses: map.witnesses.into_iter().map(witness).collect(),
         has_shard_data: map.has_shard_data,
+        possible_member: map.possible_member.map(node),
         may_take_over: !cluster.settings().replica_no_failover,
         is_ordered: map.is_ordered,
     }
