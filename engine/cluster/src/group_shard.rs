@@ -13,6 +13,7 @@
 
 use super::Cluster;
 use super::bus::{Extension, MessageFlags};
+use super::ledger::{Record, Stage};
 use super::node::{Node, NodeId, NodeKey};
 use super::slots::SlotSet;
 use alloc::collections::BTreeSet;
@@ -73,6 +74,10 @@ pub(super) struct GroupShard {
     order: Option<Order>,
     /// The nodes whose last ping has not said that they have the directive.
     outsiders: BTreeSet<NodeId>,
+    /// The slots of other members that we are about to claim, and since when we ask the other shards about them.
+    pending_claim: Option<(SlotSet, u64)>,
+    /// The records `taken` whose slots we have seen with our leader.
+    owned_records: BTreeSet<NodeId>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -123,6 +128,7 @@ impl Cluster {
 
     /// Takes what this node's group has decided; `None` if that has no say in its role.
     pub fn set_group_role(&mut self, now: Now, role: Option<GroupRole>) {
+        self.note_owned_records();
         if role.is_some() != self.group.is_active() {
             self.reset_manual();
             self.election.reset();
@@ -223,6 +229,8 @@ impl Cluster {
 
     /// Makes the map of the cluster fit the group, but for the election of a replica.
     pub(super) fn follow_group(&mut self, now: Now) {
+        self.note_owned_records();
+        let pending_claim = self.group.pending_claim.take();
         let is_over = |order: &mut Order| now.mono_ms() > order.until;
         if !self.is_replica() || !self.group.is_active() {
             self.group.order = None;
@@ -246,7 +254,9 @@ impl Cluster {
             self.touch(true);
         }
         match leader.filter(|_| self.has_shard_data()) {
-            Some(leader) if leader == self.nodes.my_key() => self.take_slots_of_members(now),
+            Some(leader) if leader == self.nodes.my_key() => {
+                self.take_slots_of_members(now, pending_claim);
+            }
             Some(leader) if self.has_missed(leader) => self.follow_successor(leader),
             _ => {}
         }
@@ -261,7 +271,31 @@ impl Cluster {
     }
 
     /// An election that has crossed a move of slots leaves some of them with the former primary.
-    fn take_slots_of_members(&mut self, now: Now) {
+    ///
+    /// But a member may also claim slots by a map of any age, and seem right while we have not heard their owner. Our new
+    /// epoch would take them from that owner, so the other shards have to answer first.
+    fn take_slots_of_members(&mut self, now: Now, pending: Option<(SlotSet, u64)>) {
+        let slots = self.slots_of_members();
+        if slots.is_empty() || !self.is_settled(now) {
+            return;
+        }
+        let pending = pending.filter(|(known, _)| slots.is_subset(known));
+        let since = pending.map_or(now.mono_ms(), |(_, since)| since);
+        let is_asked = |c: &Cluster, key| !c.is_seated(key) && !c.nodes.node(key).suspected();
+        if self.ask_owners(now, since, is_asked) {
+            self.group.pending_claim = Some((slots, since));
+            return;
+        }
+        let text = format!(
+            "Claiming {} slots of a former leader of the shard",
+            slots.len()
+        );
+        self.log(LogLevel::Warning, text);
+        self.inherit_slots(now, &slots);
+    }
+
+    /// The slots of the other members, but for those that may have gone to another shard.
+    fn slots_of_members(&self) -> SlotSet {
         let me = self.nodes.my_key();
         let mut slots = SlotSet::new();
         for (key, node) in self.nodes.iter() {
@@ -269,16 +303,28 @@ impl Cluster {
                 slots.unite(&node.slots);
             }
         }
-        // What a node no longer claims has gone to another shard.
         slots.subtract(&self.nodes.slots.unclaimed);
-        if !slots.is_empty() && self.is_settled(now) {
-            let text = format!(
-                "Claiming {} slots of a former leader of the shard",
-                slots.len()
-            );
-            self.log(LogLevel::Warning, text);
-            self.inherit_slots(now, &slots);
-        }
+        // The record of an offer goes when the target has said that it has not taken the slots.
+        slots.subtract(&self.ledger().slots_in(Stage::Offered));
+        slots
+    }
+
+    /// Whether we have seen the slots of a record `taken` with the leader that we followed. Then it is not from an old backup.
+    pub fn has_leader_owned(&self, record: NodeId) -> bool {
+        self.group.owned_records.contains(&record)
+    }
+
+    fn note_owned_records(&mut self) {
+        let leader = self.group.role.as_ref().and_then(|role| role.leader);
+        let leader = leader.filter(|id| *id != self.my_id());
+        let leader = leader.and_then(|id| self.node_named(id));
+        let is_owned = |record: &&Record| {
+            self.has_leader_owned(record.id)
+                || record.stage == Stage::Taken
+                    && leader.is_some_and(|leader| record.slots.is_subset(&leader.slots))
+        };
+        let records = self.ledger().records().iter().filter(is_owned);
+        self.group.owned_records = records.map(|record| record.id).collect();
     }
 
     /// `CLUSTER FAILOVER`: the leader hands over to this node. Whatever the options, only the group makes it lead.

@@ -158,14 +158,27 @@ impl Cluster {
             return false;
         }
         let since = now.mono_ms().saturating_sub(self.settings.node_timeout_ms);
+        self.ask_owners(now, since, |_, _| true)
+            || self.shard_slots().overlaps(&self.nodes.slots.unclaimed)
+    }
+
+    /// Whether some owners of slots for which `is_asked` holds have neither failed nor answered a ping that was sent since
+    /// this time, in monotonic milliseconds. Pings those that have none to answer.
+    pub(super) fn ask_owners(
+        &mut self,
+        now: Now,
+        since: u64,
+        is_asked: impl Fn(&Cluster, NodeKey) -> bool,
+    ) -> bool {
         let unheard: Vec<_> = (self.nodes.iter())
             .filter(|(_, node)| node.votes() && !node.failed() && node.lease < Some(since))
+            .filter(|(key, _)| is_asked(self, *key))
             .map(|(_, node)| node.link.filter(|_| node.ping_sent.is_none()))
             .collect();
         for conn in unheard.iter().flatten() {
             self.ping(now, *conn, Kind::Ping);
         }
-        !unheard.is_empty() || self.shard_slots().overlaps(&self.nodes.slots.unclaimed)
+        !unheard.is_empty()
     }
 
     /// Notes whether a node serves, by its packet.

@@ -6,6 +6,7 @@ use super::claims::claim;
 use super::*;
 use crate::bus::Extension;
 use crate::marks::MarkKind;
+use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
@@ -79,6 +80,96 @@ fn a_leader_claims_the_slots_of_a_member_but_not_those_that_have_left_the_shard(
     let mut bench = Bench::new(0);
     led_by(&mut bench, 0);
     assert_eq!(bench.epoch(), 1);
+}
+
+/// The leader, just after a member has claimed these slots, of which the second primary has given up the first ten.
+fn leader_with_stale_member(slots: &str) -> Bench {
+    let mut bench = Bench::new(0);
+    bench.c.nodes.slots.unclaimed.insert_range(100..110);
+    claim(&mut bench, REPLICA, 0, slots);
+    bench.pass(1);
+    led_by(&mut bench, 0);
+    bench
+}
+
+/// These nodes answer a ping of this moment.
+fn answer(bench: &mut Bench, nodes: &[usize]) {
+    for &node in nodes {
+        let now = bench.now.mono_ms();
+        (bench.node(node).lease, bench.node(node).ping_sent) = (Some(now), None);
+    }
+    bench.pass(1);
+}
+
+#[test]
+fn a_leader_claims_the_slots_of_a_member_only_when_the_other_shards_have_answered() {
+    for has_new_owner in [false, true] {
+        let mut bench = leader_with_stale_member("100-109");
+        let asked = Vec::from_iter(bench.take(Kind::Ping).iter().map(|sent| sent.to));
+        assert_eq!(asked, [id(1), id(2)]);
+        answer(&mut bench, &[1]);
+        led_by(&mut bench, 0);
+        assert!(bench.owns(REPLICA, 100));
+        if has_new_owner {
+            claim(&mut bench, 2, 3, "100-109");
+        }
+        answer(&mut bench, &[2]);
+        led_by(&mut bench, 0);
+        assert!(bench.owns(if has_new_owner { 2 } else { 0 }, 100));
+    }
+}
+
+#[test]
+fn a_leader_asks_again_when_a_member_claims_more_slots() {
+    let mut bench = leader_with_stale_member("100-104");
+    answer(&mut bench, &[1, 2]);
+    claim(&mut bench, REPLICA, 0, "105-109");
+    led_by(&mut bench, 0);
+    assert!(bench.owns(REPLICA, 100) && bench.owns(REPLICA, 109));
+}
+
+#[test]
+fn a_leader_waits_for_no_owner_that_is_away() {
+    for flag in [Flags::PFAIL, Flags::FAIL] {
+        let mut bench = leader_with_stale_member("100-109");
+        bench.node(2).flags.set(flag);
+        answer(&mut bench, &[1]);
+        led_by(&mut bench, 0);
+        assert!(bench.owns(0, 100));
+    }
+}
+
+#[test]
+fn a_leader_claims_no_slot_of_a_member_that_its_shard_has_offered_to_another() {
+    let mut bench = leader_with_stale_member("100-109");
+    let ledger = format!("offered {} {} 100-104", id(50), id(1));
+    assert!(bench.c.ledger_mut().load(ledger.as_bytes()));
+    answer(&mut bench, &[1, 2]);
+    led_by(&mut bench, 0);
+    assert!(bench.owns(REPLICA, 104) && bench.owns(0, 105));
+}
+
+#[test]
+fn a_member_remembers_the_taken_slots_that_it_has_seen_with_its_leader() {
+    for (me, leader, record, slots, is_owned) in [
+        (REPLICA, Some(0), "taken", "98-99", true),
+        (REPLICA, Some(0), "taken", "99-100", false),
+        (REPLICA, Some(0), "offered", "98-99", false),
+        (REPLICA, None, "taken", "98-99", false),
+        (0, Some(0), "taken", "98-99", false),
+    ] {
+        let mut bench = Bench::new(me);
+        set_role(&mut bench, Some(1), &[0, REPLICA], leader);
+        let ledger = format!("{record} {} {} {slots}", id(50), id(1));
+        assert!(bench.c.ledger_mut().load(ledger.as_bytes()));
+        set_role(&mut bench, Some(1), &[0, REPLICA], None);
+        claim(&mut bench, 2, 9, "98-99");
+        bench.run(Cluster::follow_group);
+        assert_eq!(bench.c.has_leader_owned(id(50)), is_owned, "{ledger}");
+        bench.c.ledger_mut().remove(id(50));
+        bench.run(Cluster::follow_group);
+        assert!(!bench.c.has_leader_owned(id(50)));
+    }
 }
 
 /// Otherwise it would answer that the keys which have moved do not exist, and take new ones.
@@ -192,6 +283,49 @@ fn a_node_keeps_its_seat_until_it_is_known_to_have_gone_elsewhere() {
     assert_eq!(members(&bench), all[..2]);
 }
 
+/// Otherwise the node would take it for one without the directive, and give up its data.
+#[test]
+fn a_nodes_primary_is_a_member_even_if_it_is_known_as_a_replica() {
+    let mut bench = Bench::with(REPLICA, 3, &[REPLICA]);
+    let (me, primary) = (bench.key(REPLICA), bench.key(0));
+    bench.c.nodes.unassign_all(primary);
+    bench.c.nodes.make_replica(primary);
+    bench.c.nodes.follow(primary, Some(me));
+    bench.c.start_in_group();
+    assert_eq!(members(&bench), [0, REPLICA].map(id));
+}
+
+#[test]
+fn a_node_that_has_lost_its_data_looks_for_it_wherever_a_member_may_be() {
+    let possible_member = |bench: &Bench| bench.c.shard_map().possible_member;
+    let mut bench = Bench::new(0);
+    // The node has not heard that its predecessor follows it.
+    bench.c.nodes.make_primary(bench.key(REPLICA));
+    set_role(&mut bench, None, &[], None);
+    assert_eq!(possible_member(&bench), None, "it has never had a group");
+    set_role(&mut bench, Some(1), &[0], None);
+    assert_eq!(possible_member(&bench), None);
+    set_role(&mut bench, None, &[], None);
+    assert_eq!(possible_member(&bench), Some(id(REPLICA)));
+    bench.node(REPLICA).shard = None;
+    assert_eq!(possible_member(&bench), None);
+
+    // After a restart, no node has answered yet.
+    bench.node(SIBLING).lease = None;
+    assert_eq!(possible_member(&bench), None, "the group calls that one");
+    bench.node(REPLICA).lease = None;
+    assert_eq!(possible_member(&bench), Some(id(REPLICA)));
+    make_outsider(&mut bench, REPLICA);
+    assert_eq!(possible_member(&bench), None);
+    bench.node(STRANGER).lease = None;
+    assert_eq!(possible_member(&bench), Some(id(STRANGER)));
+    bench.node(STRANGER).flags.set(Flags::HANDSHAKE);
+    assert_eq!(possible_member(&bench), None);
+    bench.node(1).lease = None;
+    bench.run(|c, _| c.leave_shard());
+    assert_eq!(possible_member(&bench), None, "its shard is a new one");
+}
+
 #[test]
 fn a_node_without_the_directive_is_neither_a_member_nor_a_witness() {
     let mut bench = Bench::new(REPLICA);
@@ -264,49 +398,6 @@ fn the_directive_is_announced_once_and_not_to_redis() {
     let mut started = Bench::new(0);
     started.c.start_in_group();
     assert!(started.c.group.is_active() && started.c.group_extension(None).is_some());
-}
-
-/// Otherwise the node would take it for one without the directive, and give up its data.
-#[test]
-fn a_nodes_primary_is_a_member_even_if_it_is_known_as_a_replica() {
-    let mut bench = Bench::with(REPLICA, 3, &[REPLICA]);
-    let (me, primary) = (bench.key(REPLICA), bench.key(0));
-    bench.c.nodes.unassign_all(primary);
-    bench.c.nodes.make_replica(primary);
-    bench.c.nodes.follow(primary, Some(me));
-    bench.c.start_in_group();
-    assert_eq!(members(&bench), [0, REPLICA].map(id));
-}
-
-#[test]
-fn a_node_that_has_lost_its_data_looks_for_it_wherever_a_member_may_be() {
-    let possible_member = |bench: &Bench| bench.c.shard_map().possible_member;
-    let mut bench = Bench::new(0);
-    // The node has not heard that its predecessor follows it.
-    bench.c.nodes.make_primary(bench.key(REPLICA));
-    set_role(&mut bench, None, &[], None);
-    assert_eq!(possible_member(&bench), None, "it has never had a group");
-    set_role(&mut bench, Some(1), &[0], None);
-    assert_eq!(possible_member(&bench), None);
-    set_role(&mut bench, None, &[], None);
-    assert_eq!(possible_member(&bench), Some(id(REPLICA)));
-    bench.node(REPLICA).shard = None;
-    assert_eq!(possible_member(&bench), None);
-
-    // After a restart, no node has answered yet.
-    bench.node(SIBLING).lease = None;
-    assert_eq!(possible_member(&bench), None, "the group calls that one");
-    bench.node(REPLICA).lease = None;
-    assert_eq!(possible_member(&bench), Some(id(REPLICA)));
-    make_outsider(&mut bench, REPLICA);
-    assert_eq!(possible_member(&bench), None);
-    bench.node(STRANGER).lease = None;
-    assert_eq!(possible_member(&bench), Some(id(STRANGER)));
-    bench.node(STRANGER).flags.set(Flags::HANDSHAKE);
-    assert_eq!(possible_member(&bench), None);
-    bench.node(1).lease = None;
-    bench.run(|c, _| c.leave_shard());
-    assert_eq!(possible_member(&bench), None, "its shard is a new one");
 }
 
 #[test]

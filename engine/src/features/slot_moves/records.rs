@@ -74,7 +74,10 @@ impl Watch {
             // Whoever has them now may have got them from us.
             lacking.subtract(&offered);
             self.own_claims = None;
-        } else if lacking.is_empty() && cx.has_group() && cluster.is_settled(now) {
+        } else if cx.has_group()
+            && (lacking.is_empty() && cluster.is_settled(now)
+                || cluster.has_leader_owned(record.id))
+        {
             self.own_claims.get_or_insert(OWN_CLAIMS);
         }
         self.is_asked &= !lacking.is_empty();

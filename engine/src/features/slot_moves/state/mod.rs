@@ -219,8 +219,8 @@ pub(crate) struct Watch {
     /// `taken`: the journal has to be safe up to here before the slots are claimed.
     pub unsafe_to: Option<u64>,
     /// A record that was found in the data may be outdated, as in a backup, and must not take slots from a node that
-    /// serves them. So it has no claims of its own: the source has to ask for the outcome first, or this node has to
-    /// own the slots as the leader of its group.
+    /// serves them. So it has no claims of its own: the source has to ask for the outcome first, or a leader of this
+    /// node's group has to own the slots.
     pub own_claims: Option<u32>,
     pub is_asked: bool,
     /// `offered`: what happens to commands, the question that is under way, and when the last one began or ended.
