@@ -119,7 +119,9 @@ fn add_second_primary(plan: &mut Plan, _: &mut Rng) {
     if plan.moves_keys() {
         return;
     }
-    let line = "CLUSTER DELSLOTSRANGE 0 3000 ; CLUSTER FAILOVER TAKEOVER";
+    // The node may be the primary by then. On that, `DELSLOTS` would be an order not to serve the slots any more.
+    let line = "EVAL return(redis.call('CLUSTER','NODES'):find('myself,slave')\
+                and(redis.call('CLUSTER','DELSLOTSRANGE',0,3000))) 0 ; CLUSTER FAILOVER TAKEOVER";
     (plan.faults).push((1500 * MS, Fault::Command { node: SHARDS, line }));
 }
 
