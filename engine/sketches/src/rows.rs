@@ -55,7 +55,7 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "cf.addnx" 3 [WRITE DENYOOM] [WRITE "cuckoo"] [at(1, RW | INSERT)] [QUICK] cf::add::<true>
         => "CF.ADDNX" "1.0.0" "O(F + I) with F sub-filters and up to I iterations." "Adds an item to a cuckoo filter, unless that seems to have it."
         "key item";
-    "cf.compact" -1 [READONLY FAST MAY_REPLICATE] [READ "cuckoo"] [at(1, RW | UPDATE)] [] cf::compact
+    "cf.compact" -1 [WRITE FAST] [READ "cuckoo"] [at(1, RW | UPDATE)] [] cf::compact
         => "CF.COMPACT" "1.0.0" "O(N·F) with N slots and F sub-filters." "Frees the sub-filters of a cuckoo filter that deletions have made needless."
         "key";
     "cf.count" 3 [READONLY FAST] [READ "cuckoo"] [at(1, RO)] [] cf::count

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use crate::Engine;
 use crate::config::Config;
+use crate::executor::table::{Command, Index, KeySpec, flag, key};
 use crate::face::{ConnId, DiskReply, Effect, Input, Refusal, Work};
 use crate::testing::*;
 
@@ -177,6 +178,20 @@ fn client_pause_write_delays_pfcount() {
     assert_eq!(wait(&mut engine, a, NOW), ":0");
     let flags = run(&mut engine, "COMMAND INFO pfcount");
     assert!(!flags.contains("may_replicate"));
+}
+
+/// The gates refuse a command by its flag `write`. What PFCOUNT changes is only a cache.
+#[test]
+fn only_pfcount_changes_keys_without_being_a_write() {
+    let index = Index::default();
+    let changes = |command: &Command| {
+        let is_change =
+            |spec: &KeySpec| spec.flags & (key::UPDATE | key::INSERT | key::DELETE) != 0;
+        command.changes_keys() || !command.is(flag::SCRIPT) && command.keys.iter().any(is_change)
+    };
+    let others =
+        (index.all().iter()).filter(|command| !command.is(flag::WRITE) && changes(command));
+    assert_eq!(Vec::from_iter(others.map(|it| it.name)), ["pfcount"]);
 }
 
 #[test]

@@ -355,6 +355,17 @@ fn a_replica_with_other_directives_and_readers_has_the_same_sketches() {
 }
 
 #[test]
+fn compaction_is_refused_where_writes_are() {
+    expect(
+        &mut open_engine(),
+        r#"CF.ADD c a => :1
+        CONFIG SET min-replicas-to-write 1 => +OK
+        CF.COMPACT c => -NOREPLICAS…
+        EVAL "return redis.call('CF.COMPACT', KEYS[1])" 1 c => -NOREPLICAS…"#,
+    );
+}
+
+#[test]
 fn a_sketch_beyond_a_limit_is_refused() {
     expect(
         &mut open_engine(),

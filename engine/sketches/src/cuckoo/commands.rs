@@ -6,7 +6,7 @@ use core::ops::RangeInclusive;
 use reprise_base::config::DataConfig;
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::collection::{find, of, put};
-use reprise_keyspace::data::context::{Data, Overdue};
+use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long;
 use reprise_keyspace::data::options::{after, wrong_arity};
@@ -243,7 +243,7 @@ pub(crate) fn del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `CF.COMPACT key`: moves fingerprints to older sub-filters, and frees those that this empties.
 ///
-/// Redis describes it as a read, and so do we. But it changes the filter, which a replica must leave to its primary.
+/// Redis describes it as a read, and we keep its ACL categories. But it changes the filter, so it is a write.
 pub(crate) fn compact(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let [_, key] = args else {
         return Err(wrong_arity(args));
@@ -251,11 +251,6 @@ pub(crate) fn compact(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(key);
     let place = find::<Cuckoo>(d, key).ok().flatten();
     let place = place.ok_or(CommandError::fixed("Cuckoo filter was not found"))?;
-    if d.overdue == Overdue::Hide {
-        return Err(CommandError::fixed(
-            "READONLY You can't write against a read only replica.",
-        ));
-    }
     let is_long = of::<Cuckoo>(d.value(place))?.compaction_units() > d.write_units();
     let is_done = long::edit(d, key, place, is_long, async |it: &mut Cuckoo, pace| {
         it.compact(Extent::All, pace).await;
