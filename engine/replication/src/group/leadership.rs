@@ -29,6 +29,8 @@ pub(crate) struct Leadership {
     /// Commands wait until this member has all data and can take over, at most until then.
     handover: Option<(Id, u64)>,
     next_handover_us: u64,
+    /// The member that `GROUP REMOVE` takes out by the present change. It counts until that ends, so it keeps its seat so long.
+    leaving: Option<Id>,
     pub for_witness: Option<Stamp>,
 }
 
@@ -48,6 +50,7 @@ impl Leadership {
             sampled: (first_mark, now_us),
             handover: None,
             next_handover_us: 0,
+            leaving: None,
             for_witness: None,
         }
     }
@@ -321,7 +324,9 @@ impl Member {
 
     fn keep_roster(&mut self, cx: &mut Context<'_>, serving: &Serving) {
         let now_us = cx.now.mono_us;
-        if self.voter.end_change(cx.journal) {
+        let leaving = self.office().leaving;
+        if self.voter.end_change(leaving, cx.journal) {
+            self.office().leaving = None;
             self.log_roster(cx);
         } else if self.voter.is_settled()
             && !self.office().is_handing_over()
@@ -386,9 +391,10 @@ impl Member {
             return Err("ERR Invalid address: it has no port".into());
         }
         let mut seats = self.seats().cloned().expect("a leader has seats");
+        let mut removed = None;
         match (seats.index_of(address), removes) {
             (None, true) => return Err(format!("ERR The group has no member at {address}")),
-            (Some(index), true) => drop(seats.all.remove(index)),
+            (Some(index), true) => removed = Some(seats.all.remove(index)),
             (Some(_), false) => return Ok(()),
             (None, false) if seats.all.len() == MAX_GROUP_MEMBERS => {
                 return Err(format!(
@@ -401,6 +407,14 @@ impl Member {
             .ok_or("ERR The group would have no member with data")?;
         if !roster.has_quorum(|id| self.is_ready(id, serving)) {
             return Err("ERR Too few of the other members are there and have caught up".into());
+        }
+        // (The plan may have given the seat's address or its holder to another seat.)
+        if let Some(seat) = removed.filter(|seat| seats.index_of(&seat.address).is_none())
+            && let Some(holder) = seat.holder.filter(|holder| seats.of(*holder).is_none())
+            && self.all_rosters(|current| current.contains(holder))
+        {
+            seats.all.push(seat);
+            self.office().leaving = Some(holder);
         }
         self.voter.begin_change(roster, seats, cx.journal);
         Ok(())

@@ -57,12 +57,20 @@ impl Marks {
         self.mark_change(stamp, log);
     }
 
-    /// Ends a change whose beginning is committed; false if there is none.
-    pub(crate) fn end_change(&mut self, stamp: &mut Stamp, log: &mut impl Log) -> bool {
+    /// Ends a change whose beginning is committed, and drops the seat of the `leaving` member; false if there is none.
+    pub(crate) fn end_change(
+        &mut self,
+        stamp: &mut Stamp,
+        leaving: Option<Id>,
+        log: &mut impl Log,
+    ) -> bool {
         let Some(next) = stamp.next.take_if(|_| self.allow_change()) else {
             return false;
         };
         stamp.roster = next;
+        if leaving.is_some() {
+            stamp.seats.all.retain(|seat| seat.holder != leaving);
+        }
         self.mark_change(stamp, log);
         true
     }

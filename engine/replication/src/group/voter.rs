@@ -435,9 +435,10 @@ impl Voter {
         }
     }
 
-    /// Ends a change whose beginning is committed; false if there is none.
-    pub(crate) fn end_change(&mut self, log: &mut impl Log) -> bool {
-        let has_ended = (self.leading()).is_some_and(|(marks, stamp)| marks.end_change(stamp, log));
+    /// Ends a change whose beginning is committed, and drops the seat of the `leaving` member; false if there is none.
+    pub(crate) fn end_change(&mut self, leaving: Option<Id>, log: &mut impl Log) -> bool {
+        let has_ended =
+            (self.leading()).is_some_and(|(marks, stamp)| marks.end_change(stamp, leaving, log));
         if has_ended {
             self.changed = self.position();
         }

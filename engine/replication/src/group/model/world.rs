@@ -289,7 +289,7 @@ impl World {
                     voter.begin_change(roster, seats(generation.unwrap_or(0)), data);
                 }
             }
-            Transition::EndChange => return voter.end_change(data),
+            Transition::EndChange => return voter.end_change(None, data),
             Transition::Witness(at) => {
                 let offer = self.offers.iter().find(|offer| offer.position == at);
                 voter.witness(offer.expect("it was offered"));

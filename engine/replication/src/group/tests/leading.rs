@@ -184,6 +184,19 @@ fn members_do_not_change_during_a_handover_or_without_a_reason() {
     );
 }
 
+/// A member that restarts during the change may need that one's vote, and have no other way to its address.
+#[test]
+fn a_member_that_is_removed_keeps_its_seat_while_it_counts() {
+    let mut bench = Bench::leader();
+    let has_seat = |bench: &mut Bench| bench.member().seats().unwrap().of(C).is_some();
+    bench.order(GroupOrder::Remove("c:3".parse().unwrap()));
+    assert!(!bench.member().voter.is_settled() && has_seat(&mut bench));
+    bench.acknowledge(&[B, C]);
+    assert!(!has_seat(&mut bench));
+    bench.acknowledge(&[B, C]);
+    assert!(bench.member().voter.is_settled() && !has_seat(&mut bench));
+}
+
 /// A leader whose third member is a witness, and whose first mark nobody has acknowledged.
 fn witnessed() -> Bench {
     let bench = Bench::with_seat(&format!("w{C}@c:3"));

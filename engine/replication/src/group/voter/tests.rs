@@ -123,7 +123,7 @@ fn a_change_is_settled_when_its_end_is_committed() {
     assert!(leader.is_settled());
     leader.begin_change(roster(2), seats(0), log);
     leader.commit(|_| 2);
-    assert!(!leader.is_settled() && leader.end_change(log) && !leader.is_settled());
+    assert!(!leader.is_settled() && leader.end_change(None, log) && !leader.is_settled());
     leader.commit(|_| 3);
     assert!(leader.is_settled());
 }
