@@ -99,6 +99,9 @@ impl World<'_> {
         }
         let since = (self.phase_since.max(self.slow_load_at)).max(self.group.unready_at);
         let served_at = self.group.served_at.unwrap_or(0).max(since);
+        // A server without a seat keeps the audit's client waiting for the whole command timeout, each time that it is tried.
+        let is_audit_slow = self.phase == Phase::Audit && !awaits_write && now > since + bound_us;
+        let needs_all = self.phase == Phase::Converge || is_audit_slow;
         let is_active = |node: &Node| node.group(now).is_some();
         if awaits_write && !needs_operator && now > since + bound_us {
             let (ms, state) = (bound_us / MS, self.waiting_for());
@@ -108,7 +111,7 @@ impl World<'_> {
         } else if let Some(leader) = leader {
             if awaits_write && !self.operator.waits_for(WRITE).any(|id| id == leader) {
                 self.operate(leader, WRITE.into());
-            } else if self.phase == Phase::Converge && is_turn(500 * MS) {
+            } else if needs_all && is_turn(500 * MS) {
                 self.seat_all(leader);
             }
         } else if needs_operator && now > served_at + bound_us / 2 && is_turn(5 * SEC) {

@@ -49,6 +49,12 @@ impl Founding {
             member if member == own.member() => Some(own),
             member => peers.get(member),
         };
+        let leads = |a: &&&Endpoint| status_at(a).is_some_and(Status::leads);
+        if let Some(address) = addresses.iter().find(leads) {
+            return Err(format!(
+                "this server is not a member of the group that {address} leads. GROUP ADD makes it one"
+            ));
+        }
         let has_group = |a: &&&Endpoint| status_at(a).is_some_and(|s| s.applicant.is_none());
         if let Some(address) = addresses.iter().find(has_group) {
             return Err(format!(

@@ -1,6 +1,7 @@
 //! One member of three, whose peers a test plays. So it can aim at one rule, and at one microsecond.
 
 mod elections;
+mod founding;
 mod leading;
 mod leases;
 
