@@ -95,15 +95,11 @@ impl Group {
         synced: Option<u64>,
         journal: &Journal,
     ) -> bool {
-        let timeout_us = self.settings.command_timeout_us;
-        let is_late = |since_us: u64| now_us >= since_us + timeout_us;
-        let saves_late = self.saving.as_ref().is_some_and(|save| is_late(save.2));
-        let awaited = self.synced.awaited();
         (self.synced).update((voter.position(), journal.data_end()), synced);
-        if self.synced.awaited() != awaited || !voter.syncs_first() {
-            self.syncing_since_us = now_us;
-        }
-        saves_late || self.synced.awaited().is_some() && is_late(self.syncing_since_us)
+        let awaited = self.synced.awaited().filter(|_| voter.syncs_first());
+        self.lag.update(now_us, awaited, journal.data_end());
+        let saving_since_us = self.saving.as_ref().map(|save| save.2);
+        (self.lag).check(now_us, saving_since_us, self.settings.command_timeout_us)
     }
 
     fn advance_file(&mut self, now: Now) {
@@ -257,6 +253,7 @@ impl Replication {
         let local = Local {
             facts,
             is_stuck: false,
+            has_lagged: false,
             is_healthy: false,
             is_incomplete: self.has_unapplied(),
             is_primary: !self.following(),
@@ -355,6 +352,7 @@ impl Replication {
             (group.orders.front()).is_some_and(|p| matches!(p.order, GroupOrder::Restore(_)));
         let (has_log, disk_works) = (self.synced.is_some() || restores, local.facts.disk_works);
         local.is_stuck = is_slow || group.file.is_failing() || !has_log && !disk_works;
+        local.has_lagged = group.lag.is_recent(now.mono_us);
         local.is_healthy = has_log && disk_works && !local.is_stuck;
         let gist = |l: &Local| {
             (

@@ -200,6 +200,10 @@ impl Member {
             |id| id == name || self.peers.get(id).is_some_and(|s| s.supports == Some(name));
         let has_stalled = self.stalled_us(now_us) >= self.settings.command_timeout_us;
         let helps = |id| is_with_us(id) && !self.is_stuck(id);
+        // A handover waits for commits, which may need this server's disk.
+        let holds_up_commits = (self.local.is_stuck || !self.local.facts.disk_works)
+            && self.stalled_us(now_us) >= self.settings.timeout_us;
+        let sees_better = |worse| self.peers.present().any(|other| other.fitness > worse);
         if self.other_leader().is_some_and(is_later) {
             Some("it has a later leader".into())
         } else if self.has_left_shard() {
@@ -208,9 +212,8 @@ impl Member {
             Some("a majority of the members does not follow this server".into())
         } else if has_stalled && !self.all_rosters(|roster| roster.has_quorum(helps)) {
             Some("too few of the members that follow this server have a working disk".into())
-        } else if !self.local.is_healthy
-            && has_stalled
-            && self.peers.present().any(|s| s.fitness > Fitness::Unfit)
+        } else if holds_up_commits && sees_better(Fitness::Lagging)
+            || !self.local.is_healthy && has_stalled && sees_better(Fitness::Unfit)
         {
             Some("this server's disk does not work".into())
         } else {
@@ -258,7 +261,12 @@ impl Member {
         if office.handover.is_none() && now_us >= office.next_handover_us {
             // A server that has promised a later term can follow us only in a term after that.
             let is_ahead = |s: &Status| s.supports == Some(name) && s.ballot.term > term;
-            let successor = self.successor(None, self.fitness().max(Fitness::Unfit), serving);
+            let worse = match self.fitness() {
+                // Members whose disks are all slow would pass the office around.
+                Fitness::Stuck if self.local.facts.disk_works => Fitness::Lagging,
+                own => own.max(Fitness::Unfit),
+            };
+            let successor = self.successor(None, worse, serving);
             let successor = successor.or(self.peers.present().any(is_ahead).then_some(name))?;
             self.begin_handover(cx, successor);
         }

@@ -28,6 +28,8 @@ pub(crate) struct Local {
     pub facts: Facts,
     /// The server's disk fails, or does not keep up.
     pub is_stuck: bool,
+    /// The disk has lately not kept up.
+    pub has_lagged: bool,
     /// The append-only file is on, and the disk works.
     pub is_healthy: bool,
     /// The data lacks commands of the leader.
@@ -232,6 +234,7 @@ impl Member {
             _ if local.is_stuck => Fitness::Stuck,
             (false, _) => Fitness::Unfit,
             _ if self.shard.as_ref().is_some_and(|shard| shard.is_ordered) => Fitness::Ordered,
+            _ if local.has_lagged => Fitness::Lagging,
             (true, false) => Fitness::Reluctant,
             (true, true) => Fitness::Willing,
         }

@@ -17,6 +17,7 @@ mod connect;
 mod founding;
 #[cfg(any(test, feature = "verify"))]
 pub(crate) mod fuzz;
+mod lag;
 mod leadership;
 mod lease;
 mod marks;
@@ -55,6 +56,7 @@ pub(crate) use stamp::{Id, Term};
 use alloc::collections::VecDeque;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use lag::Lag;
 use member::Member;
 use orders::Pending;
 use record::Record;
@@ -133,9 +135,9 @@ pub struct Group {
     /// What the file had; and what is being written to it, and since when, in monotonic microseconds.
     read: Option<(Option<Record>, Records)>,
     saving: Option<(Record, Records, u64)>,
-    /// How far our files have come, and since when we wait for their next step.
+    /// How far our files have come, and for how long data has waited for them.
     synced: Synced,
-    syncing_since_us: u64,
+    lag: Lag,
     /// Something has happened that the member has not acted on.
     is_stirred: bool,
     /// The status of which the others were last told at once, and how often that has happened.
@@ -244,7 +246,7 @@ impl Group {
             read: None,
             saving: None,
             synced: Synced::default(),
-            syncing_since_us: 0,
+            lag: Lag::default(),
             is_stirred: false,
             announced: None,
             news: 0,

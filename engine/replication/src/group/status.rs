@@ -51,6 +51,8 @@ pub(crate) enum Fitness {
     Stuck,
     /// The server is no member with data, it sees too few others to be elected, its files are not complete yet, or it is about to exit.
     Unfit,
+    /// The server's disk has lately not kept up.
+    Lagging,
     /// The server has `replica-priority 0`.
     Reluctant,
     Willing,
@@ -179,6 +181,7 @@ impl FromStr for Status {
                 () if fields.is("ordered") => Fitness::Ordered,
                 () if fields.is("willing") => Fitness::Willing,
                 () if fields.is("reluctant") => Fitness::Reluctant,
+                () if fields.is("lagging") => Fitness::Lagging,
                 () if fields.is("stuck") => Fitness::Stuck,
                 () => Fitness::Unfit,
             },
@@ -218,6 +221,7 @@ impl fmt::Display for Status {
             ("ordered", self.fitness == Fitness::Ordered),
             ("willing", self.fitness == Fitness::Willing),
             ("reluctant", self.fitness == Fitness::Reluctant),
+            ("lagging", self.fitness == Fitness::Lagging),
             ("stuck", self.fitness == Fitness::Stuck),
             ("filled", applicant.is_some_and(|a| a.has_data)),
             ("primary", applicant.is_some_and(|a| a.is_primary)),

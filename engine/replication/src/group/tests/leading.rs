@@ -54,11 +54,11 @@ fn a_leader_steps_down_when_no_majority_supports_it() {
 
 #[test]
 fn a_leader_whose_commits_stall_steps_down_if_disks_are_the_cause() {
-    use Fitness::{Reluctant, Stuck, Unfit};
+    use Fitness::{Lagging, Reluctant, Stuck, Unfit};
     for (disk_works, others, steps_down) in [
         (true, [Stuck, Stuck], true),
         (true, [Stuck, Reluctant], false),
-        (false, [Unfit, Reluctant], true),
+        (false, [Unfit, Lagging], true),
         (false, [Unfit, Unfit], false),
     ] {
         let mut bench = Bench::leader();

@@ -1,5 +1,6 @@
 //! One member of three, whose peers a test plays. So it can aim at one rule, and at one microsecond.
 
+mod disks;
 mod elections;
 mod founding;
 mod leading;
@@ -32,6 +33,8 @@ struct Bench {
     journal: Journal,
     now: Now,
     facts: Facts,
+    /// Up to where A's disk has the journal, if it does not keep up.
+    synced: Option<u64>,
     /// What B and C say in each turn, unless they are silent.
     others: [Status; 2],
     silent: Vec<Id>,
@@ -83,6 +86,7 @@ impl Bench {
                 is_quiet: true,
                 ..Facts::default()
             },
+            synced: None,
             others: [status(B, "b:2", "willing"), status(C, "c:3", part)],
             silent: Vec::from([B, C]),
             log: Vec::new(),
@@ -154,7 +158,7 @@ impl Bench {
         self.log.iter().any(|line| line.contains(text))
     }
 
-    /// The others speak, and A does all that follows. Its disk takes no time.
+    /// The others speak, and A does all that follows. Its own file takes no time.
     fn turn(&mut self) {
         let (now, replication) = (self.now, &mut self.replication);
         for status in (self.others.iter_mut()).filter(|s| !self.silent.contains(&s.member())) {
@@ -163,7 +167,7 @@ impl Bench {
             (replication.group.hear(now, from, text.as_bytes())).unwrap();
         }
         for _ in 0..3 {
-            replication.set_synced(Some(self.journal.end()));
+            replication.set_synced(self.synced.or(Some(self.journal.end())));
             replication.update_group(now, &mut self.journal, self.facts);
             let group = &mut replication.group;
             let member = group.member.as_mut().unwrap();

@@ -1,0 +1,64 @@
+//! What follows if a member's disk is slow, or fails.
+
+use super::*;
+
+/// A leads, its commits need its own disk, and a write waits for that.
+fn waiting_leader() -> Bench {
+    let mut bench = Bench::leader();
+    bench.replication.settings.acks_when_durable = true;
+    bench.synced = Some(bench.journal.end());
+    bench.write();
+    bench.acknowledge(&[B]);
+    bench
+}
+
+#[test]
+fn a_member_whose_disk_has_lagged_lets_others_lead_for_a_while() {
+    let mut bench = waiting_leader();
+    bench.pass(COMMAND_TIMEOUT_US);
+    assert!(!bench.leads());
+    bench.synced = None;
+    bench.set_fitness([Fitness::Reluctant, Fitness::Unfit]);
+    let position = bench.own().ballot.position();
+    bench.stamp_of(B).position = position;
+    bench.other(B).can_win = true;
+    bench.others.iter_mut().for_each(|s| s.supports = None);
+    bench.turn();
+    assert_eq!(bench.own().supports, Some(B));
+    // Nobody else can, so it does.
+    bench.other(B).can_win = false;
+    bench.turn();
+    assert_eq!(bench.own().supports, Some(A));
+    bench.other(B).can_win = true;
+    bench.pass(5 * COMMAND_TIMEOUT_US);
+    assert_eq!(bench.own().supports, Some(A));
+}
+
+#[test]
+fn a_leader_gives_way_if_a_write_waits_too_long_for_two_of_its_syncs() {
+    use Fitness::{Lagging, Willing};
+    for (others, leads) in [(Willing, false), (Lagging, true)] {
+        let mut bench = waiting_leader();
+        bench.set_fitness([others; 2]);
+        let first = bench.journal.end();
+        bench.write();
+        bench.acknowledge(&[B]);
+        bench.pass(COMMAND_TIMEOUT_US / 2);
+        bench.synced = Some(first);
+        bench.turn();
+        bench.pass(COMMAND_TIMEOUT_US / 2 - 1);
+        assert!(bench.serves());
+        bench.pass(1);
+        assert_eq!((bench.leads(), bench.serves()), (leads, leads));
+    }
+}
+
+#[test]
+fn a_leader_whose_disk_fails_does_not_wait_for_commits_that_need_it() {
+    let mut bench = waiting_leader();
+    bench.facts.disk_works = false;
+    bench.pass(TIMEOUT_US - 1);
+    assert!(bench.leads());
+    bench.pass(1);
+    assert!(!bench.leads());
+}
