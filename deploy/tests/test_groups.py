@@ -140,7 +140,7 @@ class ChartGroupWithWitness(Case):
         write(members, "key")
         for pod in pods:
             expected = {"has_leader": "1", "is_leader": str(int(pod == old)), "spare_members": "1", "absent_members": "0"}
-            self.assertLessEqual(expected.items(), gauges(pod.main).items())
+            eventually("it has heard that all have caught up", lambda: expected.items() <= gauges(pod.main).items())
         self.assertNotIn("master_link_up", gauges(witness.main))
         self.assertNotIn("db0", witness.client().info())
 

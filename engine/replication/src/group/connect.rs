@@ -257,6 +257,7 @@ impl Replication {
             is_healthy: false,
             is_incomplete: self.has_unapplied(),
             is_primary: !self.following(),
+            is_linked: self.link_up(),
             may_found: self.group.is_active || !self.following() && self.has_quorum(),
             history: self.ids.current(),
             offset: journal.end(),
@@ -537,7 +538,8 @@ impl Replication {
         let voters = view.members.iter().filter(|member| member.votes);
         let names: Vec<&str> = voters.map(|member| member.name.as_str()).collect();
         let links = self.serving.online_servers();
-        let is_there = |member: &&super::MemberView| member.votes && member.is_present;
+        let is_there =
+            |member: &&super::MemberView| member.votes && member.is_present && !member.is_behind;
         info_fields!(out;
             "group_state": view.state;
             "group_term": view.term;

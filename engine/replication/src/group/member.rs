@@ -35,6 +35,8 @@ pub(crate) struct Local {
     /// The data lacks commands of the leader.
     pub is_incomplete: bool,
     pub is_primary: bool,
+    /// As a replica: the link to the primary is up.
+    pub is_linked: bool,
     /// As a primary of a cluster: a group of its own would promise no less than it does now.
     pub may_found: bool,
     pub history: ReplId,
@@ -135,6 +137,7 @@ impl Member {
             can_win: self.can_win,
             fitness: self.fitness(),
             is_stopping: self.local.facts.is_stopping,
+            is_behind: self.is_behind(),
             is_saving: self.voter.is_witness() && !self.voter.is_saved(),
             proves: true,
             offset: self.local.offset,
@@ -246,6 +249,11 @@ impl Member {
             true => self.local.is_stuck,
             false => (self.peers.get(member)).is_some_and(|s| s.fitness == Fitness::Stuck),
         }
+    }
+
+    fn is_behind(&self) -> bool {
+        let gets_writes = self.leadership.is_some() || self.local.is_linked;
+        !(self.voter.is_witness() || self.local.is_healthy && gets_writes)
     }
 
     fn has_own_data(&self) -> bool {

@@ -32,6 +32,8 @@ pub(crate) struct Status {
     pub fitness: Fitness,
     /// The server is completing its files to exit.
     pub is_stopping: bool,
+    /// The server could acknowledge no write now: it has no link to a leader, or no complete files on a working disk.
+    pub is_behind: bool,
     /// The server is a witness whose next ballot waits for its disk.
     pub is_saving: bool,
     /// The server answers `GROUP PROVE`, which release 0.1.0 does not.
@@ -186,6 +188,7 @@ impl FromStr for Status {
                 () => Fitness::Unfit,
             },
             is_stopping: fields.is("stopping"),
+            is_behind: fields.is("behind"),
             is_saving: fields.is("saving"),
             proves: fields.is("proving"),
             offset: fields.number("offset")?,
@@ -216,6 +219,7 @@ impl fmt::Display for Status {
             ("witness", ballot.is_witness),
             ("electable", self.can_win),
             ("stopping", self.is_stopping),
+            ("behind", self.is_behind),
             ("saving", self.is_saving),
             ("proving", self.proves),
             ("ordered", self.fitness == Fitness::Ordered),

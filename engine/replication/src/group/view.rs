@@ -50,6 +50,8 @@ pub struct MemberView {
     pub is_present: bool,
     /// The member has not restarted without `appendfsync always`, or has caught up since.
     pub is_intact: bool,
+    /// The group has a leader, but the member could acknowledge none of its writes now.
+    pub is_behind: bool,
     /// The member would lead: it has a working disk and a priority, and is not about to exit.
     pub is_willing: bool,
     /// How long ago the member was last heard, in milliseconds.
@@ -101,14 +103,15 @@ impl Member {
                 votes: seat.holder.is_some_and(counts),
                 is_present: last.is_some_and(|(.., is_present)| is_present),
                 is_intact: last.is_some_and(|(status, ..)| status.ballot.is_intact),
+                is_behind: leader.is_some() && last.is_some_and(|(status, ..)| status.is_behind),
                 is_willing: last.is_some_and(|(status, ..)| status.fitness >= Fitness::Willing),
                 silent_ms: last.map(|(_, heard_us, _)| now.mono_us.saturating_sub(heard_us) / 1000),
                 offset: last.map_or(0, |(status, ..)| status.offset),
                 address: seat.address,
             }
         };
-        let is_sound =
-            |id: Id| heard(id).is_some_and(|(s, _, is_present)| is_present && s.ballot.is_intact);
+        let helps = |s: &Status| s.ballot.is_intact && !s.is_behind && s.fitness != Fitness::Stuck;
+        let is_sound = |id: Id| heard(id).is_some_and(|(s, _, is_present)| is_present && helps(s));
         let spare = |roster: &Roster| {
             // The leader of a shard is on its panel, too, and may take that one's vote with it.
             let left = |lost| roster.votes_of(|id| id != lost && is_sound(id));

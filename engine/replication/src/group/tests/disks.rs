@@ -54,6 +54,26 @@ fn a_leader_gives_way_if_a_write_waits_too_long_for_two_of_its_syncs() {
 }
 
 #[test]
+fn a_member_that_can_acknowledge_no_write_is_no_spare() {
+    let spare = |bench: &Bench| bench.replication.group.view(bench.now).spare;
+    let mut leader = Bench::leader();
+    assert_eq!(spare(&leader), 1);
+    // What a follower says while it has no link to its leader.
+    let mut follower = Bench::idle();
+    follower.promote(B, 2, Role::Leader);
+    follower.turn();
+    assert_eq!(spare(&follower), 0);
+    leader.other(C).is_behind = follower.own().is_behind;
+    leader.turn();
+    assert_eq!(spare(&leader), 0);
+    // Without its first base, a server has no synced offset.
+    let mut bench = Bench::leader();
+    bench.replication.set_synced(None);
+    (bench.replication).update_group(bench.now, &mut bench.journal, bench.facts);
+    assert_eq!(spare(&bench), 0);
+}
+
+#[test]
 fn a_leader_whose_disk_fails_does_not_wait_for_commits_that_need_it() {
     let mut bench = waiting_leader();
     bench.facts.disk_works = false;

@@ -128,7 +128,8 @@ fn address(endpoint: &Endpoint) -> Option<String> {
 }
 
 fn health(member: &MemberView) -> &'static str {
-    match (member.is_present, member.votes && member.is_intact) {
+    let counts = member.votes && member.is_intact && !member.is_behind;
+    match (member.is_present, counts) {
         (false, _) => "absent",
         (true, false) => "catching-up",
         (true, true) => "ok",
