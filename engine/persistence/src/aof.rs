@@ -12,7 +12,7 @@
 //! # Durability by `appendfsync` policy
 //!
 //! * `always`: [`Aof::durable`] is the synced offset; replies to later writes are held. A failed write or sync ends
-//!   the process, since clients were promised durability. (A checksum written on its own promises nothing: if it
+//!   the process outside a group, since clients were promised durability. (A checksum written on its own promises nothing: if it
 //!   fails it is retried, as under the other policies.)
 //! * `everysec`: replies are held until the kernel has the write, so that they survive the end of the process. A sync is
 //!   sent at most a second after the first byte that needs it, even if no more writes come.
@@ -197,6 +197,8 @@ pub(super) struct Aof {
     flush_to: Option<u64>,
     /// Up to here the journal is to be synced without delay.
     pub urgent_to: u64,
+    /// See [`crate::Persistence::set_in_group`].
+    pub is_in_group: bool,
     /// The last backoff before a rewrite: in minutes, or in seconds while writes are refused.
     backoff_steps: u64,
     pub backoff_since_ms: Option<u64>,
@@ -244,6 +246,7 @@ impl Aof {
             durable: 0,
             flush_to: None,
             urgent_to: 0,
+            is_in_group: false,
             backoff_steps: 0,
             backoff_since_ms: None,
         }
@@ -477,7 +480,7 @@ impl Aof {
                 || draining
                 || self.completing(),
             timestamps: settings.aof_timestamps,
-            promised: matches!(self.state, State::On | State::Closing),
+            promised: matches!(self.state, State::On | State::Closing) && !self.is_in_group,
         }
     }
 
@@ -498,8 +501,10 @@ impl Aof {
 
     fn release(&mut self, settings: &Settings, snapshotting: bool) {
         let conditions = self.conditions(settings, snapshotting);
-        let promised = conditions.promised || self.completing();
-        let needs_sync = conditions.fsync == Fsync::Always && !conditions.hold_sync;
+        let promised = matches!(self.state, State::On | State::Closing) || self.completing();
+        let is_left_to_group = self.is_in_group && self.error().is_some();
+        let needs_sync =
+            conditions.fsync == Fsync::Always && !conditions.hold_sync && !is_left_to_group;
         let durable = match &self.appender {
             Some(appender) if promised && needs_sync => appender.synced,
             Some(appender) if promised && self.error().is_none() => appender.written,

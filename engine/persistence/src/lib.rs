@@ -597,6 +597,11 @@ impl Persistence {
         self.aof.urgent_to = offset;
     }
 
+    /// Says whether a group decides when a write is durable. Then no error of the append-only file ends the process, or holds replies.
+    pub fn set_in_group(&mut self, is_in_group: bool) {
+        self.aof.is_in_group = is_in_group;
+    }
+
     /// Whether a sync of the append-only file is in flight; [`durable_offset`](Persistence::durable_offset) may rise
     /// when it ends.
     pub fn syncing(&self) -> bool {

@@ -10,7 +10,8 @@
 //! * A new **manifest** counts only after its rename *and* the directory's sync. If a step before the rename fails,
 //!   the old one stays. If the directory sync fails, the state on disk is unknown: nothing is deleted, no operation
 //!   starts, and the manifest is rewritten each second until it is durable.
-//! * Under `appendfsync always` replies promise durability, so each of these errors ends the process.
+//! * Under `appendfsync always` replies promise durability, so each of these errors ends the process. Not so in a
+//!   group, whose replies wait until a majority of its disks has the write.
 //! * An increment is synced before the next one is used, so that the log has no gap.
 //! * Under `everysec` a **slow** sync delays no write. Each two seconds of it are counted in `aof_delayed_fsync`.
 //! * A failed **rewrite** or **save** leaves the old files in place and is retried. Repeated failures of rewrites

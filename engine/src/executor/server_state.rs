@@ -14,6 +14,7 @@ use crate::acl::Acl;
 use crate::client::{Pending, Session, Until, Waiting, alert};
 use crate::cluster::{Cluster, View};
 use crate::config::{AppendFsync, Config};
+use crate::data::allowance::margin;
 use crate::data::context::{Data, Overdue};
 use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
@@ -372,6 +373,12 @@ impl ServerState {
     #[inline]
     pub(crate) fn replies_need_replicas(&self) -> bool {
         self.config.min_replicas_to_ack > 0 || self.replication.group().is_active()
+    }
+
+    /// Whether the journal that the disk has not taken yet exceeds the margin of `maxmemory`.
+    pub(crate) fn has_long_unwritten_journal(&self) -> bool {
+        let unwritten = |from| self.keyspace.journal.end().saturating_sub(from);
+        self.persistence.needed_from().map_or(0, unwritten) > margin(self.config.maxmemory)
     }
 
     /// Sets or clears a condition.

@@ -258,7 +258,7 @@ impl Aof {
         // After the manifest's rename its files must stay, even if a retry of the directory sync fails at an earlier
         // step.
         if step == AofStep::SyncDir || self.dir_error.is_some() {
-            let promised = self.state == State::On;
+            let promised = self.state == State::On && !self.is_in_group;
             if remedy(Failure::DirSync, settings.fsync, promised) == Remedy::Exit {
                 return Verdict::Fatal;
             }

@@ -447,7 +447,9 @@ impl Replication {
 
     /// Makes this server the replica of the member's leader, or of nobody.
     fn follow_member(&mut self, member: &Member, now: Now, journal: &mut Journal) {
-        let (leader, was_active) = (member.followed(), self.group.is_active);
+        // A leader goes on without our acknowledgements, so nothing else limits what waits for a disk that fails.
+        let leader = member.followed().filter(|_| !member.local.facts.is_clogged);
+        let was_active = self.group.is_active;
         let leader = leader.and_then(|address| match &member.shard {
             Some(shard) => (shard.nodes.get(address)).map(|(host, port)| (host.as_str(), *port)),
             None => Some((address.host.as_str(), address.port)),

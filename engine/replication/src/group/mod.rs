@@ -95,6 +95,8 @@ pub struct Facts {
     pub is_blank: bool,
     /// Writes to the disk do not fail.
     pub disk_works: bool,
+    /// Writes to the disk fail, and memory holds too much that waits for it.
+    pub is_clogged: bool,
     /// No script, transaction or long write is half done.
     pub is_quiet: bool,
     /// The server is to exit, and another should lead.

@@ -74,6 +74,21 @@ fn a_member_that_can_acknowledge_no_write_is_no_spare() {
 }
 
 #[test]
+fn a_follower_takes_no_data_while_too_much_waits_for_a_disk_that_fails() {
+    let mut bench = Bench::idle();
+    bench.promote(B, 2, Role::Leader);
+    for (is_clogged, primary) in [(false, ("b", 2)), (true, ("", 0)), (false, ("b", 2))] {
+        bench.facts.is_clogged = is_clogged;
+        bench.turn();
+        assert_eq!(
+            bench.replication.following.as_ref().unwrap().primary(),
+            primary
+        );
+        assert_eq!(bench.own().supports, Some(B));
+    }
+}
+
+#[test]
 fn a_leader_whose_disk_fails_does_not_wait_for_commits_that_need_it() {
     let mut bench = waiting_leader();
     bench.facts.disk_works = false;

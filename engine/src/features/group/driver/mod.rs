@@ -94,10 +94,12 @@ impl Engine {
         // Statuses still leave in the turn in which a shutdown ends.
         let is_stopping = self.shutdown.is_some()
             || (state.pending.outbox.iter()).any(|effect| matches!(effect, Effect::Exit { .. }));
+        let disk_works = !state.conditions.contains(Conditions::DISK_ERROR);
         let facts = Facts {
             is_blank: state.scripts.libraries.all().is_empty()
                 && databases.iter().all(|database| database.is_empty()),
-            disk_works: !state.conditions.contains(Conditions::DISK_ERROR),
+            disk_works,
+            is_clogged: !disk_works && state.has_long_unwritten_journal(),
             is_quiet: !state.suspended.owns_data() && !state.locks.has_long_write(),
             is_retiring: self.group.retirement.is_some() || is_stopping,
             is_stopping,
@@ -111,6 +113,7 @@ impl Engine {
         replication.set_synced(state.persistence.synced_offset());
         replication.update_group(now, journal, facts);
         let group = replication.group();
+        state.persistence.set_in_group(group.is_active());
         if group.is_active() {
             // Migrations of slots may be in a hurry, too.
             match group.syncs_first() {

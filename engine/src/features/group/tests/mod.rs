@@ -1,3 +1,4 @@
 //! Tests of groups.
 
+mod full_disk;
 pub(crate) mod password;

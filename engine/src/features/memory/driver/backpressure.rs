@@ -87,10 +87,7 @@ impl Engine {
 
     /// (If the disk fails, writes are refused instead.)
     fn disk_is_behind(&self) -> bool {
-        let state = &self.state;
-        let unwritten = |from| state.keyspace.journal.end().saturating_sub(from);
-        state.persistence.needed_from().map_or(0, unwritten) > margin(state.config.maxmemory)
-            && !state.is(Conditions::DISK_ERROR)
+        self.state.has_long_unwritten_journal() && !self.state.is(Conditions::DISK_ERROR)
     }
 
     /// The store counts what a snapshot keeps of small values. Which pieces of large ones were copied shows only in the

@@ -1,0 +1,40 @@
+//! A member whose append-only file takes no writes.
+
+use alloc::format;
+use alloc::vec::Vec;
+use reprise_test_disk::{Disk, Loss};
+
+use crate::engine::tests::node::{Node, client, config};
+
+/// The only member of a group, which leads.
+fn leader() -> Node {
+    let mut node = Node::start(config("group 127.0.0.1:6379"), Disk::default());
+    let conn = node.connected();
+    for _ in 0..40 {
+        let request: Vec<u8> = node.sent(conn);
+        node.receive(client(0), &request);
+        let answer = node.sent(client(0));
+        node.receive(conn, &answer);
+        node.advance(50);
+    }
+    assert_eq!(node.info("group_state"), "leader");
+    node
+}
+
+#[test]
+fn a_member_with_a_full_disk_stays_up_and_acknowledges_nothing_that_no_disk_has() {
+    let mut node = leader();
+    node.join(1);
+    node.disk.capacity = Some(0);
+    assert_eq!(node.send(1, &format!("SET k {}", "v".repeat(9000))), "");
+    assert_eq!(node.exited, None);
+    assert!(node.run("SET k v").starts_with("-MISCONF"));
+    node.advance(3500);
+    assert!(node.heard(1).starts_with("-IOERR No majority"));
+    node.disk.capacity = None;
+    node.advance(3000);
+    assert_eq!(node.run("SET k v"), "+OK");
+    let mut node = node.restart(Loss::All, 0);
+    assert_eq!(node.run("READONLY"), "+OK");
+    assert_eq!(node.run("GET k"), "$1 v");
+}
