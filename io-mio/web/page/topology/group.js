@@ -29,7 +29,7 @@ export async function drawGroup(session, info, width) {
   });
   return [
     incompleteWarning(info),
-    status.problem && h("p", { class: "problem" }, `No leader to follow: ${status.problem}.`),
+    status.problem && h("p", { class: "problem" }, `${status.state === "waiting" ? "No leader to follow" : "Problem"}: ${status.problem}.`),
     facts([
       ["This server", status.state],
       ["Leader", status.leader ?? "none"],

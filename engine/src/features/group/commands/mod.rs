@@ -91,6 +91,12 @@ pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn status(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     need_group(s)?;
     let view = s.state.replication.group().view(s.now);
+    // In a cluster that has its leader, the rights may be enough.
+    let lack = lack_of_rights(s).filter(|_| s.state.cluster.is_none() || view.leader.is_none());
+    let problem = [lack, view.obstacle]
+        .into_iter()
+        .flatten()
+        .reduce(|first, second| format!("{first}; {second}"));
     let out = &mut s.session.out;
     out.map(9);
     text_field(out, "state", Some(view.state));
@@ -99,7 +105,7 @@ pub(crate) fn status(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         "leader",
         view.leader.as_ref().and_then(address).as_deref(),
     );
-    text_field(out, "problem", view.obstacle.as_deref());
+    text_field(out, "problem", problem.as_deref());
     text_field(out, "id", Some(&view.name));
     number_field(out, "term", Some(view.term));
     number_field(out, "generation", Some(view.generation));
@@ -121,6 +127,19 @@ pub(crate) fn status(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         number_field(out, "last-heard-ms", member.silent_ms);
     }
     Ok(())
+}
+
+/// What is wrong if the user as whom members log in is limited here. All members should have the same users.
+fn lack_of_rights(s: &Server<'_>) -> Option<String> {
+    let (config, acl) = (&s.state.config, &s.state.acl);
+    let name = match config.user_for_peers() {
+        name if name.is_empty() || config.password_for_peers().is_empty() => b"default",
+        name => name,
+    };
+    let is_limited = !acl.user(acl.find_enabled(name)?)?.is_all_powerful();
+    let name = String::from_utf8_lossy(name);
+    is_limited
+        .then(|| format!("members log in as the user '{name}', who needs all rights (+@all ~* &*)"))
 }
 
 fn address(endpoint: &Endpoint) -> Option<String> {

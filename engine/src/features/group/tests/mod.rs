@@ -2,3 +2,4 @@
 
 mod full_disk;
 pub(crate) mod password;
+mod status;
