@@ -110,3 +110,17 @@ impl Marks {
         self.committed >= self.changed
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The model has a log of its own.
+    #[test]
+    fn the_journal_returns_the_offset_after_a_mark() {
+        let mut journal = Journal::new(1000);
+        let end = journal.append_mark(&Mark::Index(7));
+        assert!(end > 1000);
+        assert_eq!(end, journal.end());
+    }
+}
