@@ -230,6 +230,22 @@ fn of_ordered_failovers_only_a_coordinated_one_needs_votes() {
 }
 
 #[test]
+fn only_a_primary_that_is_up_and_has_that_role_is_asked_to_hand_over() {
+    for (is_down, role, by_handover) in [
+        (false, Kind::Primary, true),
+        (true, Kind::Primary, false),
+        (false, Kind::Replica, false),
+    ] {
+        let mut bench = Bench::new(3);
+        let primary = bench.instance(bench.primary);
+        (primary.down, primary.server.role) = (is_down, role);
+        (bench.s.fail_over(bench.now(), b"main", Order::Plain)).unwrap();
+        let failover = bench.group().failover.as_ref().unwrap();
+        assert_eq!(failover.by_handover, by_handover, "{is_down} {role:?}");
+    }
+}
+
+#[test]
 fn votes_are_asked_for_once_and_only_when_the_own_one_is_saved() {
     let mut bench = Bench::standing(3);
     let me = bench.s.my_id.clone();
