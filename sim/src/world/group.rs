@@ -45,6 +45,8 @@ pub(super) struct GroupState {
     pub unready_at: Micros,
     /// How many members have taken office in the phase `Core`.
     elections: u32,
+    /// The handovers that were ordered so late that they may still wait, for a leader or a majority, when that phase begins.
+    late_handovers: u32,
     /// The `group` directives of the nodes that have not got theirs yet.
     undeclared: BTreeMap<u16, (&'static str, String)>,
     /// Faults that wait for their moment.
@@ -179,9 +181,10 @@ impl World<'_> {
     /// L1: while nothing changes, a leader lasts.
     fn count_election(&mut self) {
         self.group.elections += 1;
-        if self.group.elections == MAX_ELECTIONS {
+        if self.group.elections == MAX_ELECTIONS + self.group.late_handovers {
             let text = format!(
-                "{MAX_ELECTIONS} elections after the faults{}",
+                "{} elections after the faults{}",
+                self.group.elections,
                 self.waiting_for()
             );
             self.violations
@@ -406,6 +409,10 @@ impl World<'_> {
     /// Sends an order about a node to the leader, or else to that node.
     pub(super) fn order_group(&mut self, order: Order, node: u16) {
         let line = format!("GROUP {} {}", order.name(), self.endpoint(node));
+        let may_wait_until = self.now + 2 * group::timeouts_us(self.plan).1;
+        if matches!(order, Order::HandOver) && may_wait_until >= self.plan.chaos_until {
+            self.group.late_handovers += 1;
+        }
         self.operate(self.group_leader().unwrap_or(node), line);
     }
 
