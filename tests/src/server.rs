@@ -4,11 +4,12 @@ use crate::conn::Conn;
 use crate::resp::Value;
 use crate::skip::{found, have};
 use crate::wait::{SOON, eventually};
+use socket2::{Domain, Socket, Type};
 use std::env;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::Write;
-use std::net::TcpListener;
+use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{self, Child, Command, ExitStatus, Stdio};
@@ -429,13 +430,18 @@ pub fn free_port() -> u16 {
             .fetch_add(1, Ordering::Relaxed)
             .wrapping_add(process::id().wrapping_mul(97));
         let port = (FIRST + n % SPAN) as u16;
-        if !RELEASED_GROUP_PORTS.contains(&port)
-            && TcpListener::bind(("127.0.0.1", port)).is_ok()
-            && TcpListener::bind(("127.0.0.1", port + 10_000)).is_ok()
-        {
+        if !RELEASED_GROUP_PORTS.contains(&port) && can_bind(port) && can_bind(port + 10_000) {
             return port;
         }
     }
+}
+
+/// The socket does not listen: a child that another test is starting shares it for a moment, and would take connections.
+fn can_bind(port: u16) -> bool {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
+    socket.set_reuse_address(true).expect("a socket's option");
+    let address = SocketAddr::from(([127, 0, 0, 1], port));
+    socket.bind(&address.into()).is_ok()
 }
 
 /// The program of the server under test.
