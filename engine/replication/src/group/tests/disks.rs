@@ -97,3 +97,16 @@ fn a_leader_whose_disk_fails_does_not_wait_for_commits_that_need_it() {
     bench.pass(1);
     assert!(!bench.leads());
 }
+
+#[test]
+fn a_leader_hands_over_to_a_slow_disk_only_if_its_own_fails() {
+    let mut bench = waiting_leader();
+    bench.set_fitness([Fitness::Lagging; 2]);
+    bench.acknowledge(&[B, C]);
+    bench.pass(COMMAND_TIMEOUT_US);
+    assert_eq!(bench.own().fitness, Fitness::Stuck);
+    assert!(bench.serves());
+    bench.facts.disk_works = false;
+    bench.turn();
+    assert!(!bench.leads());
+}
