@@ -50,7 +50,7 @@ pub struct MemberView {
     pub is_present: bool,
     /// The member has not restarted without `appendfsync always`, or has caught up since.
     pub is_intact: bool,
-    /// The group has a leader, but the member could acknowledge none of its writes now.
+    /// The member could acknowledge no write now: for its disk, or since it lacks its link to a leader that the group has.
     pub is_behind: bool,
     /// The member would lead: it has a working disk and a priority, and is not about to exit.
     pub is_willing: bool,
@@ -103,7 +103,9 @@ impl Member {
                 votes: seat.holder.is_some_and(counts),
                 is_present: last.is_some_and(|(.., is_present)| is_present),
                 is_intact: last.is_some_and(|(status, ..)| status.ballot.is_intact),
-                is_behind: leader.is_some() && last.is_some_and(|(status, ..)| status.is_behind),
+                is_behind: last.is_some_and(|(status, ..)| {
+                    status.is_behind && (leader.is_some() || status.fitness == Fitness::Stuck)
+                }),
                 is_willing: last.is_some_and(|(status, ..)| status.fitness >= Fitness::Willing),
                 silent_ms: last.map(|(_, heard_us, _)| now.mono_us.saturating_sub(heard_us) / 1000),
                 offset: last.map_or(0, |(status, ..)| status.offset),

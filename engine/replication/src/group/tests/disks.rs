@@ -110,3 +110,17 @@ fn a_leader_hands_over_to_a_slow_disk_only_if_its_own_fails() {
     bench.turn();
     assert!(!bench.leads());
 }
+
+#[test]
+fn a_failing_disk_shows_also_without_a_leader() {
+    let mut bench = Bench::idle();
+    for id in [B, C] {
+        bench.other(id).is_behind = true;
+    }
+    bench.set_fitness([Fitness::Stuck, Fitness::Unfit]);
+    bench.turn();
+    let view = bench.replication.group.view(bench.now);
+    assert_eq!(view.leader, None);
+    let behind = Vec::from_iter(view.members.iter().map(|member| member.is_behind));
+    assert_eq!(behind, [false, true, false]);
+}
