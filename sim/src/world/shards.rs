@@ -25,7 +25,14 @@ impl World<'_> {
                 && !node.shutdown_requested
                 && !node.program.is_passive()
         };
-        self.nodes.iter().any(is_settled) && members.clone().all(is_ready)
+        // For a moment, the others still count on a member that has lost its data.
+        let exists = |name: &u64| {
+            let mut all = self.nodes.iter().filter_map(|node| node.group(now));
+            all.any(|one| one.name == *name)
+        };
+        self.nodes.iter().any(is_settled)
+            && members.clone().all(is_ready)
+            && own.rosters.iter().flatten().all(exists)
     }
 
     /// A node with `cluster-replica-no-failover` may have its shard's newest data. If the shard has elected nobody long after
