@@ -221,6 +221,11 @@ impl Member {
         (self.peers).address_of(member, seat.map(|seat| &seat.address))
     }
 
+    /// For messages: where a server answers, or else its name.
+    pub(crate) fn place_of(&self, member: Id) -> String {
+        (self.address_of(member)).map_or(format!("{member}"), |address| format!("{address}"))
+    }
+
     /// Whether `holds` is true of each of our rosters.
     pub(crate) fn all_rosters(&self, holds: impl Fn(&Roster) -> bool) -> bool {
         (self.voter.stamp()).is_some_and(|stamp| stamp.rosters().all(holds))
@@ -433,8 +438,19 @@ impl Member {
             || local.is_incomplete
             || local.is_stuck
             || local.facts.is_stopping
+            || self.later_generation().is_some()
             || self.reason_not_to_stand().is_some())
             && self.all_rosters(|roster| roster.elects(vote))
+    }
+
+    /// A present server whose data is to replace ours, after `GROUP RECOVER`. Our roster may elect us without it, but then
+    /// we would outbid its leader in each election that this one holds to get past our term.
+    fn later_generation(&self) -> Option<Id> {
+        let is_later = |status: &&Status| {
+            let stamp = status.ballot.stamp.as_ref();
+            !self.voter.is_kin(&status.ballot) && stamp.is_some_and(|s| self.voter.may_take(s))
+        };
+        self.peers.present().find(is_later).map(Status::member)
     }
 
     fn why_not_electable(&self) -> String {
@@ -445,6 +461,11 @@ impl Member {
         let absent = self.absent_members().join(", ");
         if let Some(reason) = self.reason_not_to_stand() {
             reason.into()
+        } else if let Some(server) = self.later_generation() {
+            let place = self.place_of(server);
+            format!(
+                "{place} has data of a later generation of the group. If that gets no leader, see GROUP RECOVER"
+            )
         } else if !self.all_rosters(|roster| roster.has_quorum(is_there)) {
             format!(
                 "a majority of the members is away or has lost its data ({absent}). If that is for good, see GROUP RECOVER"
@@ -517,7 +538,8 @@ impl Member {
             }
             None => self.is_electable(supports),
         };
-        let supporters = self.peers.present().filter(|status| supports(status));
+        // Also those whose votes do not count can follow us only in a term after theirs.
+        let supporters = self.peers.present().filter(|s| s.supports == Some(name));
         let seen = supporters.map(|s| s.ballot.term).max().unwrap_or_default();
         if !is_supported {
             self.voter.resign();

@@ -133,10 +133,7 @@ fn recover(member: &mut Member, force: bool, cx: &mut Context<'_>) -> Outcome {
     if let Some(status) =
         newest.filter(|s| voter.is_witness() || s.ballot.position() > voter.position())
     {
-        let place = member.address_of(status.member());
-        let place = place.map_or(format!("{}", status.member()), |address| {
-            format!("{address}")
-        });
+        let place = member.place_of(status.member());
         return Err(format!(
             "ERR {place} has newer data: send GROUP RECOVER there"
         ));

@@ -156,6 +156,21 @@ fn a_member_that_recovers_its_group_follows_no_leader_that_returns() {
     assert_eq!(member.voter.role(), Role::Candidate);
 }
 
+/// The member would take a later term each time that the new generation's leader stands again to get past its last one.
+#[test]
+fn a_member_does_not_stand_while_it_hears_of_a_later_generation() {
+    for (group, stands) in [(A, false), (C, true)] {
+        let mut bench = Bench::idle();
+        let stamp = format!("{group} 2.{C}.0 1/{C} = 1 {C}@c:3,-@a:1,-@b:2");
+        *bench.stamp_of(C) = stamp.parse().unwrap();
+        bench.other(B).supports = Some(A);
+        bench.turn();
+        assert_eq!(bench.own().ballot.role == Role::Candidate, stands);
+        let obstacle = bench.member().obstacle.clone().unwrap_or_default();
+        assert_eq!(obstacle.contains("c:3 has data of a later"), !stands);
+    }
+}
+
 fn shard_of(primary: &str) -> Shard {
     Shard {
         me: "a:1".parse().unwrap(),

@@ -158,6 +158,17 @@ fn a_leader_stands_again_for_a_supporter_that_has_promised_a_later_term() {
 }
 
 #[test]
+fn a_leader_gets_past_the_term_of_an_earlier_generation_in_one_election() {
+    let mut bench = Bench::idle();
+    bench.member().recover().unwrap();
+    bench.turn();
+    assert!(bench.serves());
+    (bench.other(C).ballot.term, bench.other(C).supports) = (term(50, C), Some(A));
+    bench.turn();
+    assert_eq!(bench.own().ballot.term, term(51, A));
+}
+
+#[test]
 fn members_do_not_change_during_a_handover_or_without_a_reason() {
     let mut bench = Bench::leader();
     let position = bench.own().ballot.position();
