@@ -184,9 +184,9 @@ fn a_member_keeps_its_seat_on_another_port_and_an_empty_server_takes_a_lost_one(
     servers[first].ok("SET key 1");
     wipe(&mut servers[index]);
     servers[index].restart();
-    is_whole(&servers);
-    assert!(!info(&servers[first], "group_members").contains(&name));
-    servers[first].kill();
+    let last = is_whole(&servers);
+    assert!(!info(&servers[last], "group_members").contains(&name));
+    servers[last].kill();
     assert_eq!(get(&servers, "key"), Value::bulk("1"));
 }
 
@@ -203,18 +203,19 @@ fn an_empty_majority_waits_for_the_operator_and_replaces_nothing() {
     has_problem(&servers[0], "founding needs all members");
     servers[2].restart();
     has_problem(&servers[2], "GROUP RECOVER");
-    assert!(
-        servers[0]
-            .run("GROUP RECOVER FORCE")
-            .text()
-            .contains("has newer data")
-    );
+    has_problem(&servers[0], "waits for the leader of the group");
+    let refusal = servers[0].run("GROUP RECOVER FORCE").text();
+    assert!(refusal.contains("has newer data"), "{refusal}");
     let warning = servers[2].run("GROUP RECOVER").text();
     assert!(
         warning.contains("may have been acknowledged by")
             && warning.contains(&address(&servers[0]))
     );
-    servers[2].ok("GROUP RECOVER FORCE");
+    let reply = eventually(SOON, "it has reached itself at its address", || {
+        let reply = servers[2].run("GROUP RECOVER FORCE");
+        (!reply.text().contains("at none of the addresses")).then_some(reply)
+    });
+    assert!(reply.is_ok(), "{reply:?}");
     is_whole(&servers);
     servers[2].kill();
     assert_eq!(get(&servers, "key"), Value::bulk("1"));
@@ -431,6 +432,11 @@ fn a_witness_lets_go_of_a_group_whose_disks_are_all_lost() {
     configure(&mut servers[2], "group-witness yes");
     declare(&mut servers);
     is_whole(&servers);
+    // The leader can commit its first mark without the witness.
+    until(SOON, "the witness has recorded the group", || {
+        let record = fs::read_to_string(servers[2].path("group.conf")).unwrap();
+        record.contains(&address(&servers[0]))
+    });
     servers[..2].iter_mut().for_each(wipe);
     servers[0].restart();
     has_problem(&servers[2], "majority");

@@ -81,6 +81,10 @@ fn replies_have_the_form_of_a_redis_sentinels() {
     let watched = Setup::of(sentinels, data_servers(3)).option("down-after-milliseconds", "20000");
     let watched = watched.start();
     all_name(&servers, leader(&servers));
+    until(SOON, "each has heard that the followers could lead", || {
+        let lists = servers.iter().map(|s| s.ok("SENTINEL REPLICAS mymaster"));
+        (lists.flat_map(|list| entries(&list))).all(|replica| replica["slave-priority"] == "100")
+    });
     for protocol in ["HELLO 2", "HELLO 3"] {
         let mut theirs = watched.sentinels[0].conn();
         theirs.ok(protocol);
