@@ -26,6 +26,9 @@ loop do
   break if primary_port != first
 rescue Redis::BaseConnectionError
   next
+rescue Redis::CommandError => e
+  # Before version 5, the library passes on a sentinel's error instead of asking the next one.
+  raise unless e.message.start_with?('IDONTKNOW')
 end
 primary.set('followed:ruby', '1')
 puts 'all is well'

@@ -8,6 +8,7 @@ use crate::executor::execute;
 use crate::executor::execute::Watching;
 use crate::executor::server_state::{Conditions, Server};
 use crate::features::acl::permission;
+use crate::features::group::commands::sentinel::{check_hello, is_on_sentinel_port};
 use crate::resp::is_plain_name;
 use crate::value::number::parse_i64;
 
@@ -87,6 +88,7 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
              <pass> option can be used to authenticate the client and select the RESP protocol version at the same time",
         ));
     }
+    check_hello(s)?;
     if let Some(name) = name {
         set_name(s.session, name)?;
     }
@@ -98,7 +100,7 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         s.state.is(Conditions::REPLICA),
     );
     let id = s.session.id;
-    let is_sentinel = s.state.sentinel.is_some();
+    let is_sentinel = s.state.sentinel.is_some() || is_on_sentinel_port(&s.state.config, s.session);
     let out = &mut s.session.out;
     out.map(if is_sentinel { 6 } else { 7 });
     out.bulk(b"server");

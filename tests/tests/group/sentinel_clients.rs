@@ -239,8 +239,21 @@ fn without_a_leader_a_member_names_the_last_one_as_down_and_later_none() {
     member.ok("CONFIG SET group-command-timeout 100");
     until(SOON, "it names none", || Group::named_by(member).is_none());
     assert_eq!(member.ok("SENTINEL MASTERS").items(), []);
-    assert!((member.run("SENTINEL MASTER mymaster").text()).starts_with("MASTERDOWN"));
+    for question in ["MASTER", "GET-MASTER-ADDR-BY-NAME"] {
+        let reply = member.run(&format!("SENTINEL {question} mymaster"));
+        assert!(reply.text().starts_with("IDONTKNOW"), "{reply:?}");
+    }
+    assert!(
+        member
+            .run("SENTINEL GET-MASTER-ADDR-BY-NAME other")
+            .is_null()
+    );
     assert_eq!(ports(member, "SENTINELS mymaster").len(), 2);
+    let port = free_port();
+    member.ok(&format!("CONFIG SET group-sentinel-port {port}"));
+    let greeting = Conn::open(port).unwrap().run("HELLO 3");
+    assert!(greeting.text().starts_with("IDONTKNOW"), "{greeting:?}");
+    member.ok("HELLO 3");
 
     member.ok("CONFIG SET group-command-timeout 3000");
     servers[other].restart();
@@ -355,6 +368,12 @@ fn the_redis_crate_finds_the_leader_and_a_replica_also_after_a_failure() {
         server.ok(&format!("CONFIG SET group-sentinel-port {port}"));
         format!("redis://127.0.0.1:{port}")
     }));
+    until(SOON, "that port names those of the others", || {
+        let port = urls[0].rsplit(':').next().unwrap().parse().unwrap();
+        let others = entries(&Conn::open(port).unwrap().ok("SENTINEL SENTINELS mymaster"));
+        let is_named = |url: &String| others.iter().any(|one| url.ends_with(&one["port"]));
+        others.len() == 2 && urls[1..].iter().all(is_named)
+    });
     let connect = |kind| {
         let mut client =
             SentinelClient::build(urls.clone(), "mymaster".into(), None, kind).unwrap();
@@ -393,6 +412,12 @@ fn a_member_has_the_role_of_a_sentinel_on_that_port_alone() {
     let sentinel = Value::Array(vec![Value::bulk("sentinel"), names]);
     assert_eq!(role(), sentinel);
     assert_eq!(server.run("ROLE").items()[0].text(), "master");
+    for (port, mode) in [(port, "sentinel"), (server.port(), "standalone")] {
+        let mut conn = Conn::open(port).unwrap();
+        assert_eq!(conn.info("server", "redis_mode"), mode);
+        assert_eq!(conn.info("server", "server_mode"), mode);
+        assert_eq!(conn.ok("HELLO 2").items()[9].text(), mode);
+    }
 
     let in_use = format!("CONFIG SET group-sentinel-port {}", server.port());
     let refusal = server.run(&in_use);

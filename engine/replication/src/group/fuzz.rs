@@ -106,6 +106,7 @@ impl Server {
             command_timeout_us: 8 * STEP_US,
             is_witness,
             may_lead: !is_witness,
+            ..GroupSettings::default()
         });
         replication.start_in_group(now);
         replication.apply_mark(stamp);

@@ -132,6 +132,7 @@ impl Member {
             lease_us: if term == ballot.term { lease_us } else { 0 },
             ballot,
             address: self.address_of(self.voter.name()).cloned(),
+            sentinel_port: self.settings.sentinel_port,
             supports: self.supports,
             successor: self.successor.map(|(successor, _)| successor),
             can_win: self.can_win,

@@ -86,6 +86,7 @@ pub struct GroupSettings {
     command_timeout_us: u64,
     is_witness: bool,
     may_lead: bool,
+    sentinel_port: Option<u16>,
 }
 
 /// The facts about the server that a member needs from the engine.
@@ -202,6 +203,7 @@ impl GroupSettings {
             command_timeout_us: u64::from(config.group_command_timeout) * 1000,
             is_witness: config.group_witness,
             may_lead: config.replica_priority != 0 && !config.group_witness,
+            sentinel_port: Some(config.group_sentinel_port).filter(|port| *port != 0),
         }
     }
 

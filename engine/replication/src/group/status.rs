@@ -23,6 +23,8 @@ pub(crate) struct Status {
     pub lease_us: u64,
     /// Where the sender has reached itself.
     pub address: Option<Endpoint>,
+    /// The sender's `group-sentinel-port`.
+    pub sentinel_port: Option<u16>,
     /// Whom the server follows, or would vote for. That is its trial vote.
     pub supports: Option<Id>,
     /// The server has just handed over to this member.
@@ -176,6 +178,7 @@ impl FromStr for Status {
             ballot,
             lease_us: fields.number("lease")?,
             address: fields.optional("address")?,
+            sentinel_port: fields.optional("sentinel")?,
             supports: fields.optional("supports")?,
             successor: fields.optional("successor")?,
             can_win: fields.is("electable"),
@@ -235,6 +238,7 @@ impl fmt::Display for Status {
             }
         }
         field(f, "address", self.address.as_ref())?;
+        field(f, "sentinel", self.sentinel_port)?;
         field(f, "supports", self.supports)?;
         field(f, "successor", self.successor)?;
         field(f, "stamp", ballot.stamp.as_ref())?;

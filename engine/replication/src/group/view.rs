@@ -38,6 +38,8 @@ pub struct GroupView {
 pub struct MemberView {
     /// Where the member listens.
     pub address: Endpoint,
+    /// The member's `group-sentinel-port`, if it has one and has been heard.
+    pub sentinel_port: Option<u16>,
     /// The name of the seat's holder; empty without one.
     pub name: String,
     /// `leader`, `follower` or `witness`.
@@ -109,6 +111,7 @@ impl Member {
                 is_willing: last.is_some_and(|(status, ..)| status.fitness >= Fitness::Willing),
                 silent_ms: last.map(|(_, heard_us, _)| now.mono_us.saturating_sub(heard_us) / 1000),
                 offset: last.map_or(0, |(status, ..)| status.offset),
+                sentinel_port: last.and_then(|(status, ..)| status.sentinel_port),
                 address: seat.address,
             }
         };

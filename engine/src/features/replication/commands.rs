@@ -11,9 +11,10 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::executor::describe::ClientFacts;
 use crate::executor::server_state::Server;
-use crate::face::{Address, Effect, LogLevel};
+use crate::face::{Effect, LogLevel};
 use crate::features::cluster::slot_ledger;
 use crate::features::cluster::slot_ledger::Ledger;
+use crate::features::group::commands::sentinel::is_on_sentinel_port;
 use crate::features::recording::authors;
 use crate::features::replication::own_keys::Adoption;
 use crate::persistence::Persistence;
@@ -269,12 +270,9 @@ pub(crate) fn sync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `ROLE`. <https://redis.io/commands/role/>
 pub(crate) fn role(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    let is_sentinel = is_on_sentinel_port(&s.state.config, s.session);
     let (config, out) = (&s.state.config, &mut s.session.out);
-    // Some clients ask a sentinel for its role as they ask the primary, so only the port can tell what they expect.
-    if config.group_sentinel_port != 0
-        && config.declares_group()
-        && matches!(&s.session.local, Address::Ip(at) if at.port() == config.group_sentinel_port)
-    {
+    if is_sentinel {
         out.array(2);
         out.bulk(b"sentinel");
         out.array(1);

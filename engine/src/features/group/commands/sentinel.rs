@@ -3,16 +3,19 @@
 //! The leader is the primary, the others with data are its replicas, and all members are sentinels. During an election a
 //! member names the last leader, as Sentinel does, and marks it as down if that takes long: clients try again. When it has been
 //! down for `group-command-timeout`, the member names none: it may be cut off from the majority, and clients ask the next one.
+//!
+//! Some clients ask a sentinel what it is as they ask the primary. Only `group-sentinel-port` can tell what they expect.
 
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use crate::client::Session;
 use crate::config::{Config, Endpoint};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::executor::server_state::Server;
-use crate::face::Now;
+use crate::face::{Address, Now};
 use crate::features::group::commands as group;
 use crate::features::group::state::announced::{Leader, is_replica, sentinel_id, sentinel_name};
 use crate::features::sentinel::commands::{
@@ -21,18 +24,36 @@ use crate::features::sentinel::commands::{
 use crate::replication::{GroupOrder, GroupView, MemberView};
 use crate::sentinel::Field;
 
+/// Predis asks the next sentinel only after this code. It and Redisson take a null for a wrong name, and give up.
+const UNKNOWN_LEADER: CommandError =
+    CommandError::fixed("IDONTKNOW This member knows of no leader of its group: see GROUP STATUS");
+
+/// Whether a client has come by a member's `group-sentinel-port`.
+pub(crate) fn is_on_sentinel_port(config: &Config, session: &Session) -> bool {
+    config.group_sentinel_port != 0
+        && config.declares_group()
+        && matches!(&session.local, Address::Ip(at) if at.port() == config.group_sentinel_port)
+}
+
+/// Refuses `HELLO` on that port while no leader can be named. Lettuce asks only the first sentinel that accepts it.
+pub(crate) fn check_hello(s: &Server<'_>) -> Outcome {
+    match is_on_sentinel_port(&s.state.config, s.session) && named_leader(s).is_none() {
+        true => Err(UNKNOWN_LEADER),
+        false => Ok(()),
+    }
+}
+
 /// `SENTINEL GET-MASTER-ADDR-BY-NAME name`, `SENTINEL GET-PRIMARY-ADDR-BY-NAME name`.
 pub(crate) fn get_master_addr_by_name(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let leader = check_name(s, args).ok().and_then(|()| named_leader(s));
-    let out = &mut s.session.out;
-    match leader {
-        None => out.null_array(),
-        Some(Leader { address, .. }) => {
-            out.array(2);
-            out.bulk(address.host.as_bytes());
-            out.bulk_int(address.port.into());
-        }
+    if check_name(s, args).is_err() {
+        s.session.out.null_array();
+        return Ok(());
     }
+    let Leader { address, .. } = named_leader(s).ok_or(UNKNOWN_LEADER)?;
+    let out = &mut s.session.out;
+    out.array(2);
+    out.bulk(address.host.as_bytes());
+    out.bulk_int(address.port.into());
     Ok(())
 }
 
@@ -46,9 +67,7 @@ pub(crate) fn masters(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// `SENTINEL MASTER name`, `SENTINEL PRIMARY name`.
 pub(crate) fn master(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     check_name(s, args)?;
-    let primary = Report::of(s).primary().ok_or(CommandError::fixed(
-        "MASTERDOWN This member knows of no leader of its group: see GROUP STATUS",
-    ))?;
+    let primary = Report::of(s).primary().ok_or(UNKNOWN_LEADER)?;
     write_fields(&mut s.session.out, &primary);
     Ok(())
 }
@@ -66,7 +85,16 @@ pub(crate) fn replicas(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn sentinels(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     check_name(s, args)?;
     let report = Report::of(s);
-    let sentinels: Vec<_> = report.others().map(|m| report.sentinel(m)).collect();
+    // A client that needs this port would take the others' usual ports for those of data servers.
+    let needs_port = is_on_sentinel_port(&s.state.config, s.session);
+    let describe = |member: &MemberView| {
+        let mut member = member.clone();
+        if needs_port {
+            member.address.port = member.sentinel_port?;
+        }
+        Some(report.sentinel(&member))
+    };
+    let sentinels: Vec<_> = report.others().filter_map(describe).collect();
     write_instances(&mut s.session.out, &sentinels);
     Ok(())
 }

@@ -15,6 +15,7 @@ use crate::data::error::Outcome;
 use crate::executor::describe::ClientFacts;
 use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::face::Now;
+use crate::features::group::commands::sentinel::is_on_sentinel_port;
 use crate::features::memory::commands as memory;
 use crate::features::memory::commands::{Accounts, compression};
 use crate::features::memory::compression::is_in_use;
@@ -230,7 +231,9 @@ fn server(s: &Report<'_>, out: &mut Fields) {
         .mono_us
         .saturating_sub(s.state.process.started.mono_us)
         / 1_000_000;
-    let mode = match (config.sentinel_mode, config.cluster_enabled) {
+    let is_sentinel =
+        config.sentinel_mode || s.asking.is_some_and(|it| is_on_sentinel_port(config, it));
+    let mode = match (is_sentinel, config.cluster_enabled) {
         (true, _) => "sentinel",
         (false, true) => "cluster",
         (false, false) => "standalone",
