@@ -329,6 +329,29 @@ fn a_leader_without_a_majority_answers_with_an_error() {
 }
 
 #[test]
+fn another_member_takes_over_from_one_whose_script_does_not_end() {
+    let Some(servers) = group_of(|| subject().set("busy-reply-threshold", "100")) else {
+        return;
+    };
+    let first = leader(&servers);
+    let member = &servers[first];
+    member.ok("SET key old");
+    member.ok("CONFIG SET group-command-timeout 200");
+    let script = "redis.call('set', 'key', 'new') while true do end";
+    assert!(!member.conn().cmd(&["EVAL", script, "0"]).is_ok());
+    until(SOON * 3, "it has discarded the write", || {
+        member.log().contains("The script's writes are discarded")
+    });
+    member.ok("CONFIG SET group-command-timeout 3000");
+    is_whole(&servers);
+    for server in &servers {
+        let mut conn = server.conn();
+        conn.ok("READONLY");
+        assert_eq!(conn.run("GET key"), Value::bulk("old"));
+    }
+}
+
+#[test]
 fn a_witness_makes_two_servers_enough_and_knows_which_is_out_of_step() {
     let Some(mut servers) = plain::<3>(subject) else {
         return;

@@ -389,6 +389,9 @@ impl Engine {
         while let Some((conn, file)) = self.state.group.restores.pop_front() {
             self.begin_restore(now, conn, file);
         }
+        if self.state.replication.group().is_active() {
+            self.limit_script();
+        }
         self.reload_step(now);
         let mut may_copy = self.step_due;
         if core::mem::take(&mut self.step_due) {

@@ -269,6 +269,14 @@ impl Effects {
         *(self.wanted_after_close.as_mut()).unwrap_or(&mut self.wanted) = wanted;
     }
 
+    /// Ends the transaction without journalling anything. The caller has to take its changes out of the data.
+    pub fn discard(&mut self) {
+        (self.nested, self.commands) = (false, Pending::default());
+        self.wanted = self.wanted_after_close.take().unwrap_or(self.wanted);
+        self.begin();
+        self.data_replaced();
+    }
+
     /// Ends the transaction, and journals the effects of its commands.
     pub fn close(&mut self, journal: &mut Journal) {
         self.nested = false;

@@ -256,6 +256,7 @@ impl Replication {
             has_lagged: false,
             is_healthy: false,
             is_incomplete: self.has_unapplied(),
+            is_void: self.group.is_void,
             is_primary: !self.following(),
             is_linked: self.link_up(),
             may_found: self.group.is_active || !self.following() && self.has_quorum(),

@@ -206,6 +206,8 @@ impl Member {
         let sees_better = |worse| self.peers.present().any(|other| other.fitness > worse);
         if self.other_leader().is_some_and(is_later) {
             Some("it has a later leader".into())
+        } else if self.local.is_void {
+            Some("a script that has written does not end".into())
         } else if self.has_left_shard() {
             Some("this node has left its shard".into())
         } else if !self.all_rosters(|roster| roster.has_quorum(is_with_us)) {

@@ -34,6 +34,8 @@ pub(crate) struct Local {
     pub is_healthy: bool,
     /// The data lacks commands of the leader.
     pub is_incomplete: bool,
+    /// The data in memory has writes of a script that does not end. The journal and the files have none of them.
+    pub is_void: bool,
     pub is_primary: bool,
     /// As a replica: the link to the primary is up.
     pub is_linked: bool,
@@ -259,7 +261,7 @@ impl Member {
 
     fn is_behind(&self) -> bool {
         let gets_writes = self.leadership.is_some() || self.local.is_linked;
-        !(self.voter.is_witness() || self.local.is_healthy && gets_writes)
+        !(self.voter.is_witness() || self.local.is_healthy && gets_writes && !self.local.is_void)
     }
 
     fn has_own_data(&self) -> bool {
@@ -437,6 +439,7 @@ impl Member {
         let local = &self.local;
         !(self.voter.is_witness()
             || local.is_incomplete
+            || local.is_void
             || local.is_stuck
             || local.facts.is_stopping
             || self.later_generation().is_some()
@@ -462,6 +465,8 @@ impl Member {
         let absent = self.absent_members().join(", ");
         if let Some(reason) = self.reason_not_to_stand() {
             reason.into()
+        } else if self.local.is_void {
+            "this server has to discard the writes of a script that does not end".into()
         } else if let Some(server) = self.later_generation() {
             let place = self.place_of(server);
             format!(

@@ -141,6 +141,8 @@ pub struct Group {
     /// How far our files have come, and for how long data has waited for them.
     synced: Synced,
     lag: Lag,
+    /// See [`Group::set_void`].
+    is_void: bool,
     /// Something has happened that the member has not acted on.
     is_stirred: bool,
     /// The status of which the others were last told at once, and how often that has happened.
@@ -251,6 +253,7 @@ impl Group {
             saving: None,
             synced: Synced::default(),
             lag: Lag::default(),
+            is_void: false,
             is_stirred: false,
             announced: None,
             news: 0,
@@ -270,6 +273,11 @@ impl Group {
             member.settings = settings.clone();
         }
         (self.settings, self.is_stirred) = (settings, true);
+    }
+
+    /// Says whether the data in memory has writes that must never be committed. The member does not lead while it has.
+    pub fn set_void(&mut self, is_void: bool) {
+        self.is_stirred |= core::mem::replace(&mut self.is_void, is_void) != is_void;
     }
 
     /// The group's directives.

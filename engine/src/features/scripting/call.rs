@@ -134,6 +134,7 @@ pub(super) fn start(
         own_transaction: false,
         slices: 0,
         busy: false,
+        busy_us: 0,
         in_transaction,
         in_writing_transaction: permit::is_in_writing_transaction(executor, caller),
         is_plain: inner::is_plain(caller),

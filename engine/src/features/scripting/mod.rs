@@ -6,11 +6,12 @@
 //!
 //! `eval.rs` and `function.rs` have the commands. `call.rs` begins and ends a script, `drive.rs` runs the interpreter and
 //! executes the commands that the script calls, `parked.rs` handles suspended scripts. `permit.rs` checks what a script may do;
-//! `debugging.rs` and `rollback.rs` are the debugger.
+//! `debugging.rs` and `rollback.rs` are the debugger. `driver.rs` limits the time of scripts in a group.
 
 mod call;
 pub(crate) mod debugging;
 mod drive;
+mod driver;
 pub(crate) mod eval;
 pub(crate) mod function;
 mod handle;

@@ -19,6 +19,9 @@ use crate::features::long_commands::state::{Begun, KeptRequest};
 use crate::features::monitoring::logs::Ended;
 use crate::script::{self, Event, Finished, Kind};
 
+/// A step counts for at most this long in [`Running::busy_us`]: the process may have been frozen.
+const LONGEST_STEP_US: u64 = 100_000;
+
 /// Suspends a script; other clients wait until it continues.
 pub(super) fn park(executor: &mut Executor<'_>, caller: &mut Session, running: Box<Running>) {
     executor.suspended_mut().script = Some(running);
@@ -75,7 +78,11 @@ pub(crate) fn advance(executor: &mut Executor<'_>, now: Now) -> bool {
     let Some(vm) = running.vm.as_mut() else {
         return true;
     };
-    executor.count_step_time(now.mono_us.saturating_sub(running.step_us));
+    let step_us = now.mono_us.saturating_sub(running.step_us);
+    executor.count_step_time(step_us);
+    if running.busy {
+        running.busy_us += step_us.min(LONGEST_STEP_US);
+    }
     running.step_us = now.mono_us;
     if let Some(begun) = running.begun.take() {
         if begun.is_write() && running.pending.is_none() {
@@ -141,6 +148,11 @@ fn postpone(executor: &mut Executor<'_>, mut running: Running, write: Begun) {
         }
         None => write.abandon(&mut executor.keyspace_mut().store),
     }
+    give_up(executor, running);
+}
+
+/// Ends a script where it is, without a reply.
+pub(super) fn give_up(executor: &mut Executor<'_>, mut running: Running) {
     if let Some(mut vm) = running.vm.take() {
         vm.give_up();
         return_interpreter(executor, running, vm);

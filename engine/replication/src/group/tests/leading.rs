@@ -53,6 +53,20 @@ fn a_leader_steps_down_when_no_majority_supports_it() {
 }
 
 #[test]
+fn a_member_does_not_lead_while_it_has_writes_to_discard() {
+    let mut bench = Bench::leader();
+    (bench.facts.is_quiet, bench.other(B).can_win) = (false, true);
+    bench.replication.group.set_void(true);
+    bench.turn();
+    let own = bench.own();
+    assert!(!bench.leads() && !own.can_win && own.is_behind);
+    assert_eq!(own.supports, Some(B));
+    bench.replication.group.set_void(false);
+    bench.turn();
+    assert!(bench.own().can_win);
+}
+
+#[test]
 fn a_leader_whose_commits_stall_steps_down_if_disks_are_the_cause() {
     use Fitness::{Lagging, Reluctant, Stuck, Unfit};
     for (disk_works, others, steps_down) in [

@@ -1,25 +1,9 @@
 //! A member whose append-only file takes no writes.
 
 use alloc::format;
-use alloc::vec::Vec;
-use reprise_test_disk::{Disk, Loss};
+use reprise_test_disk::Loss;
 
-use crate::engine::tests::node::{Node, client, config};
-
-/// The only member of a group, which leads.
-fn leader() -> Node {
-    let mut node = Node::start(config("group 127.0.0.1:6379"), Disk::default());
-    let conn = node.connected();
-    for _ in 0..40 {
-        let request: Vec<u8> = node.sent(conn);
-        node.receive(client(0), &request);
-        let answer = node.sent(client(0));
-        node.receive(conn, &answer);
-        node.advance(50);
-    }
-    assert_eq!(node.info("group_state"), "leader");
-    node
-}
+use super::alone::leader;
 
 #[test]
 fn a_member_with_a_full_disk_stays_up_and_acknowledges_nothing_that_no_disk_has() {

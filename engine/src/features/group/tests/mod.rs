@@ -1,5 +1,7 @@
 //! Tests of groups.
 
+mod alone;
+mod endless_scripts;
 mod full_disk;
 pub(crate) mod password;
 mod status;

@@ -10,6 +10,7 @@
 //!
 //! A replica that has [no room](crate::features::replication::driver::flush_before_load) for two datasets loads its primary's snapshot in the same way, from
 //! the file in which it has received it. It frees its old data first, and clients get `LOADING`.
+//! So does a member of a group that loads its append-only file to discard the writes of a script.
 
 use alloc::format;
 use alloc::string::String;
@@ -31,7 +32,7 @@ use crate::store::{Signal, Store};
 
 /// A reload in progress.
 pub(crate) struct Reload {
-    /// The client that has asked; `None` for a primary's snapshot.
+    /// The client that has asked; `None` if the old data is of no use any more, and is freed first.
     conn: Option<ConnId>,
     source: ReloadSource,
     stage: Stage,
@@ -50,7 +51,7 @@ enum Stage {
     Save,
     /// Writing the rest of the log to the append-only file.
     Flush,
-    /// Freeing the old data, to make room for a primary's snapshot.
+    /// Freeing the old data, to make room for the new.
     Free,
     Load,
 }
@@ -142,6 +143,40 @@ impl Engine {
 
     /// Whether that is in progress.
     pub(crate) fn loads_received(&self) -> bool {
+        self.lacks_data() && !self.discards_changes()
+    }
+
+    /// Whether the append-only file can restore all that is in the journal.
+    pub(crate) fn can_discard_changes(&self) -> bool {
+        let state = &self.state;
+        self.files.reload.is_none()
+            && state.config.appendonly
+            && state.persistence.synced_offset().is_some()
+            && !state.is(Conditions::DISK_ERROR)
+    }
+
+    /// Begins to replace the data, which has changes that the journal lacks, by that of the append-only file.
+    pub(crate) fn discard_changes(&mut self) {
+        self.files.reload = Some(Reload {
+            conn: None,
+            source: ReloadSource::AppendOnly,
+            stage: Stage::Wait,
+            old: None,
+            keeps_expired: true,
+            backup: None,
+        });
+        self.state.set(Conditions::LOADING, true);
+    }
+
+    /// Whether that is in progress.
+    pub(crate) fn discards_changes(&self) -> bool {
+        (self.files.reload.as_ref()).is_some_and(|reload| {
+            reload.conn.is_none() && matches!(reload.source, ReloadSource::AppendOnly)
+        })
+    }
+
+    /// Whether the store has nothing that may be saved or changed, until a file is loaded.
+    pub(crate) fn lacks_data(&self) -> bool {
         (self.files.reload.as_ref()).is_some_and(|reload| reload.conn.is_none())
     }
 
@@ -169,7 +204,13 @@ impl Engine {
             // Process the end of an earlier save first, so that it is not mistaken for the end of ours.
             self.run_persistence_actions(now);
         }
-        let busy = !self.may_begin_snapshot(Reader::File) || self.shutdown.is_some();
+        let discards = self.discards_changes();
+        let busy = self.shutdown.is_some()
+            || match discards {
+                // The group stands still during the load, so a leader has to step down first.
+                true => self.snapshot_under_way() || self.state.replication.group().leads(),
+                false => !self.may_begin_snapshot(Reader::File),
+            };
         let persistence = &mut self.state.persistence;
         match stage {
             Stage::Wait if busy || persistence.saving() || persistence.rewriting() => {}
@@ -191,6 +232,12 @@ impl Engine {
             }
             Stage::Flush => match persistence.flush_state() {
                 FlushState::Pending => {}
+                FlushState::Done if discards => {
+                    persistence.end_flush();
+                    (self.state.keyspace).write(Signal::All, |store| store.replace(store.blank()));
+                    self.set_reload_stage(Stage::Free);
+                }
+                FlushState::Failed if discards => self.reload_failed(),
                 FlushState::Done => {
                     persistence.end_flush();
                     self.load_file(now);
@@ -251,7 +298,7 @@ impl Engine {
         persistence.begin_load(now, from);
         if let Some((_, file)) = &reload.backup {
             persistence.load_from(file);
-        } else if reload.conn.is_none() {
+        } else if reload.conn.is_none() && matches!(from, Source::Snapshot) {
             // (It is gone only if the server is about to exit. Loading fails then.)
             let file = String::from(persistence.received().complete().unwrap_or_default());
             persistence.load_from(&file);
@@ -280,8 +327,15 @@ impl Engine {
 
     /// The file could not be loaded: restores the old data.
     pub(super) fn reload_failed(&mut self) {
-        if self.loads_received() {
-            let text = "The master's snapshot could not be loaded from its temporary file. Exiting: the data files are unchanged";
+        if self.lacks_data() {
+            let text = match self.discards_changes() {
+                true => {
+                    "The append-only file could not be completed and loaded. Exiting: the data in memory has writes that must not stay"
+                }
+                false => {
+                    "The master's snapshot could not be loaded from its temporary file. Exiting: the data files are unchanged"
+                }
+            };
             self.state.log(LogLevel::Warning, text);
             return (self.state.pending.outbox).push_back(Effect::Exit { code: 1 });
         }
@@ -317,6 +371,10 @@ impl Engine {
         }
         self.apply_append_only();
         let Some(conn) = reload.conn else {
+            if matches!(reload.source, ReloadSource::AppendOnly) {
+                (self.state).log(LogLevel::Notice, "The script's writes are discarded");
+                return self.state.resume_all();
+            }
             self.state.persistence.remove_received();
             return self.save_synchronised(self.now);
         };

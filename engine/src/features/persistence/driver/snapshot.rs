@@ -169,7 +169,7 @@ impl Engine {
             // These readers go on with a log, which may have something even of a script that only reads.
             Reader::Base | Reader::Checkpoint | Reader::Replicas => suspended.owns_data(),
         };
-        !self.snapshot_under_way() && !would_be_torn && !self.loads_received()
+        !self.snapshot_under_way() && !would_be_torn && !self.lacks_data()
     }
 
     /// The format of snapshot files and DUMP payloads (`rdb-compatibility`).

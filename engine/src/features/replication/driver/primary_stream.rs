@@ -144,7 +144,7 @@ impl Engine {
 
     /// Whether the data must not change now: it is loaded from a file, or a script or transaction is suspended.
     pub(super) fn data_is_frozen(&self) -> bool {
-        self.state.debug.reloading || self.loads_received() || self.state.suspended.owns_data()
+        self.state.debug.reloading || self.lacks_data() || self.state.suspended.owns_data()
     }
 
     /// Applies all complete commands of the replication stream. They are held back while CLIENT PAUSE blocks writes

@@ -170,6 +170,8 @@ pub(crate) struct Running {
     pub(crate) slices: u64,
     /// The script has run for longer than `busy-reply-threshold`.
     pub busy: bool,
+    /// For how long the script has run since then, in microseconds.
+    pub(crate) busy_us: u64,
     /// The script is part of a transaction, which continues when the script has ended.
     pub(crate) in_transaction: bool,
     /// The script's transaction was allowed to write.
