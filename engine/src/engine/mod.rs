@@ -498,6 +498,9 @@ impl Engine {
     /// this without any bytes after [`Engine::handle`], which may have let waiting requests continue.
     pub fn receive<'a>(&'a mut self, reads: &'a [(ConnId, &'a [u8])]) -> Turn<'a> {
         self.begin(self.now);
+        if self.state.replication.group().is_active() {
+            self.note_large_requests(reads);
+        }
         Turn::new(self, reads)
     }
 

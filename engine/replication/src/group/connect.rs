@@ -381,6 +381,9 @@ impl Replication {
     }
 
     fn decide(&mut self, member: &mut Member, now: Now, journal: &mut Journal) {
+        let slack_us = member.slack_us(now.mono_us);
+        member.settings.set_slack(slack_us);
+        self.group.settings.set_slack(slack_us);
         let (now_us, settings) = (now.mono_us, &member.settings);
         member.clock.update(now);
         let next_absence = member.peers.expire(now_us, settings.timeout_us);

@@ -9,6 +9,7 @@ use super::lease::{self, Clock};
 use super::peers::Peers;
 use super::seats::Seats;
 use super::shard::Shard;
+use super::slack::{self, Slack};
 use super::stamp::{Id, Position, Roster, Stamp, Term};
 use super::status::{Applicant, Fitness, Status};
 use super::voter::{Role, Voter};
@@ -56,6 +57,7 @@ pub(crate) struct Member {
     pub shard: Option<Shard>,
     pub clock: Clock,
     pub leadership: Option<Leadership>,
+    pub slack: Slack,
     process: Id,
     serial: u64,
     random: Random,
@@ -94,6 +96,7 @@ impl Member {
             shard: None,
             clock: Clock::new(now),
             leadership: None,
+            slack: Slack::default(),
             process: Id(random.word()),
             serial: 0,
             random,
@@ -143,6 +146,7 @@ impl Member {
             is_behind: self.is_behind(),
             is_saving: self.voter.is_witness() && !self.voter.is_saved(),
             proves: true,
+            slack_s: self.slack.seconds(now.mono_us),
             offset: self.local.offset,
             for_witness: (self.leadership.as_ref()).and_then(|l| l.for_witness.clone()),
             applicant,
@@ -227,6 +231,13 @@ impl Member {
     /// For messages: where a server answers, or else its name.
     pub(crate) fn place_of(&self, member: Id) -> String {
         (self.address_of(member)).map_or(format!("{member}"), |address| format!("{address}"))
+    }
+
+    /// The most slack that we or another member need, in microseconds. One whose connection has ended is not just busy.
+    pub(crate) fn slack_us(&self, now_us: u64) -> u64 {
+        let connected = (self.peers.present()).filter(|s| self.address_of(s.member()).is_some());
+        let seconds = connected.map(|status| status.slack_s);
+        slack::in_us(seconds.fold(self.slack.seconds(now_us), u64::max))
     }
 
     /// Whether `holds` is true of each of our rosters.

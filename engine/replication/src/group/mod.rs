@@ -8,6 +8,7 @@
 //! | `stamp.rs`, `marks.rs`, `retention.rs` | how new the data is, what is committed, and what a restart may have lost |
 //! | `member.rs`, `founding.rs` | whom to follow or to support, and when to stand |
 //! | `leadership.rs`, `seating.rs` | when to change the members, to hand over or to step down |
+//! | `slack.rs` | how much longer the timeouts are during a very large request |
 //! | `shard.rs`, `witnesses.rs` | what differs if the group is a shard of a cluster |
 //! | `connect.rs` | what all that means for replication |
 //!
@@ -34,6 +35,7 @@ mod retention;
 mod seating;
 mod seats;
 mod shard;
+mod slack;
 mod stamp;
 mod state_file;
 mod status;
@@ -84,6 +86,8 @@ pub struct GroupSettings {
     digest: Id,
     timeout_us: u64,
     command_timeout_us: u64,
+    /// The part of both timeouts that is [slack].
+    slack_us: u64,
     is_witness: bool,
     may_lead: bool,
     sentinel_port: Option<u16>,
@@ -203,6 +207,7 @@ impl GroupSettings {
             digest: founding::digest(addresses),
             timeout_us: u64::from(config.group_timeout) * 1000,
             command_timeout_us: u64::from(config.group_command_timeout) * 1000,
+            slack_us: 0,
             is_witness: config.group_witness,
             may_lead: config.replica_priority != 0 && !config.group_witness,
             sentinel_port: Some(config.group_sentinel_port).filter(|port| *port != 0),
@@ -216,6 +221,12 @@ impl GroupSettings {
             is_witness: true,
             ..GroupSettings::default()
         }
+    }
+
+    fn set_slack(&mut self, slack_us: u64) {
+        let old_us = core::mem::replace(&mut self.slack_us, slack_us);
+        self.timeout_us = self.timeout_us - old_us + slack_us;
+        self.command_timeout_us = self.command_timeout_us - old_us + slack_us;
     }
 
     fn is_set(&self) -> bool {
@@ -278,6 +289,13 @@ impl Group {
     /// Says whether the data in memory has writes that must never be committed. The member does not lead while it has.
     pub fn set_void(&mut self, is_void: bool) {
         self.is_stirred |= core::mem::replace(&mut self.is_void, is_void) != is_void;
+    }
+
+    /// Notes that a client's request, which is not complete yet, has grown to this size.
+    pub fn note_request(&mut self, now: Now, bytes: u64) {
+        if let Some(member) = &mut self.member {
+            self.is_stirred |= member.slack.note_request(now.mono_us, bytes);
+        }
     }
 
     /// The group's directives.

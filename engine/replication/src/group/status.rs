@@ -40,6 +40,8 @@ pub(crate) struct Status {
     pub is_saving: bool,
     /// The server answers `GROUP PROVE`, which release 0.1.0 does not.
     pub proves: bool,
+    /// The seconds of [slack](super::slack) that the server's clients need.
+    pub slack_s: u64,
     /// The end of the server's journal.
     pub offset: u64,
     /// From a leader: what its witnesses are to keep.
@@ -99,6 +101,7 @@ impl Status {
                 offered,
                 s.lease_us > 0,
                 s.is_stopping,
+                s.slack_s,
             )
         };
         gist(self) != gist(earlier)
@@ -194,6 +197,7 @@ impl FromStr for Status {
             is_behind: fields.is("behind"),
             is_saving: fields.is("saving"),
             proves: fields.is("proving"),
+            slack_s: fields.optional("slack")?.unwrap_or(0),
             offset: fields.number("offset")?,
             for_witness: fields.optional("keep")?,
             applicant: fields.optional("list")?.map(applicant).transpose()?,
@@ -239,6 +243,7 @@ impl fmt::Display for Status {
         }
         field(f, "address", self.address.as_ref())?;
         field(f, "sentinel", self.sentinel_port)?;
+        field(f, "slack", Some(self.slack_s).filter(|s| *s > 0))?;
         field(f, "supports", self.supports)?;
         field(f, "successor", self.successor)?;
         field(f, "stamp", ballot.stamp.as_ref())?;

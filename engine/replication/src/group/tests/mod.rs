@@ -5,6 +5,7 @@ mod elections;
 mod founding;
 mod leading;
 mod leases;
+mod slack;
 
 use super::lease::LONGEST_US;
 use super::member::Member;

@@ -25,6 +25,9 @@ use incoming::IncomingSnapshot;
 use primary_stream::PrimaryStream;
 use sync_file::SyncFile;
 
+/// A very large request arrives in parts of at least this size, which is less than a packet has.
+const LARGE_READ_BYTES: usize = 1024;
+
 /// The synchronisations with our primary and our replicas that are in progress.
 #[derive(Default)]
 pub(crate) struct SyncDriver {
@@ -90,6 +93,20 @@ impl Engine {
     pub(crate) fn update_group(&mut self, now: Now) {
         if !self.starting() && self.state.replication.group().has_work() {
             self.update_membership(now);
+        }
+    }
+
+    /// Tells the group how large the requests are of which a further part has come.
+    pub(crate) fn note_large_requests(&mut self, reads: &[(ConnId, &[u8])]) {
+        let state = &mut self.state;
+        for (conn, _) in reads
+            .iter()
+            .filter(|(_, part)| part.len() >= LARGE_READ_BYTES)
+        {
+            if let Some(session) = state.sessions.clients.get(*conn) {
+                let bytes = session.query.len().min(session.awaited_bytes) as u64;
+                state.replication.group_mut().note_request(self.now, bytes);
+            }
         }
     }
 

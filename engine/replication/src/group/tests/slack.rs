@@ -1,0 +1,39 @@
+//! The timeouts during a very large request.
+
+use super::*;
+
+const SECOND_US: u64 = 1_000_000;
+
+#[test]
+fn a_leader_outlasts_silence_and_a_slow_commit_only_after_a_large_request() {
+    for (megabytes, slack_s) in [(15, 0), (300, 18)] {
+        let mut bench = Bench::leader();
+        (bench.replication.group).note_request(bench.now, megabytes << 20);
+        bench.write();
+        assert_eq!(bench.own().slack_s, slack_s);
+        bench.silent = Vec::from([B, C]);
+        bench.pass(17 * SECOND_US);
+        assert_eq!(bench.leads(), slack_s > 0);
+        assert!(!bench.logged("No majority"));
+        bench.pass(SECOND_US);
+        assert!(!bench.leads() && bench.own().slack_s == 0);
+    }
+}
+
+#[test]
+fn a_follower_waits_longer_for_a_leader_that_has_warned_it_and_is_still_connected() {
+    for is_connected in [true, false] {
+        let mut bench = Bench::idle();
+        bench.promote(B, 2, Role::Leader);
+        bench.other(B).slack_s = 5;
+        bench.turn();
+        bench.silent = Vec::from([B]);
+        if !is_connected {
+            (bench.replication.group).on_unreachable(&"b:2".parse().unwrap());
+        }
+        bench.pass(5 * SECOND_US);
+        assert_eq!(bench.own().supports == Some(B), is_connected);
+        bench.pass(TIMEOUT_US);
+        assert_eq!(bench.own().supports, Some(A));
+    }
+}
