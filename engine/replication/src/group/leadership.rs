@@ -241,7 +241,8 @@ impl Member {
         };
         let holders = seats.filter_map(|seat| seat.holder).filter(can);
         let fitness = |id| self.follower(id).map(|status| status.fitness);
-        holders.max_by_key(|id| (fitness(*id), serving.acknowledged_by(*id)))
+        let is_reached = |id| !self.is_unreached(id);
+        holders.max_by_key(|id| (fitness(*id), is_reached(*id), serving.acknowledged_by(*id)))
     }
 
     pub(crate) fn begin_handover(&mut self, cx: &mut Context<'_>, successor: Id) {

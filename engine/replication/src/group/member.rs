@@ -138,6 +138,7 @@ impl Member {
             ballot,
             address: self.address_of(self.voter.name()).cloned(),
             sentinel_port: self.settings.sentinel_port,
+            unreached: self.unreached().collect(),
             supports: self.supports,
             successor: self.successor.map(|(successor, _)| successor),
             can_win: self.can_win,
@@ -231,6 +232,20 @@ impl Member {
     /// For messages: where a server answers, or else its name.
     pub(crate) fn place_of(&self, member: Id) -> String {
         (self.address_of(member)).map_or(format!("{member}"), |address| format!("{address}"))
+    }
+
+    /// The members that we hear, but at no address that we call. (The witness of a shard calls nobody.)
+    fn unreached(&self) -> impl Iterator<Item = Id> {
+        let stamp = self.voter.stamp().filter(|_| self.settings.is_set());
+        let is_member = move |id: &Id| stamp.is_some_and(|stamp| stamp.names(*id));
+        let members = self.peers.present().map(Status::member).filter(is_member);
+        members.filter(|id| self.address_of(*id).is_none())
+    }
+
+    /// Whether a member that is present could not connect to this one, and so could not follow it.
+    pub(crate) fn is_unreached(&self, member: Id) -> bool {
+        let lacks = |s: &Status| self.voter.is_kin(&s.ballot) && s.unreached.contains(&member);
+        self.unreached().any(|id| id == member) || self.peers.present().any(lacks)
     }
 
     /// The most slack that we or another member need, in microseconds. One whose connection has ended is not just busy.

@@ -25,6 +25,8 @@ pub(crate) struct Status {
     pub address: Option<Endpoint>,
     /// The sender's `group-sentinel-port`.
     pub sentinel_port: Option<u16>,
+    /// The members that call the server, but do not answer its own calls: perhaps their names cannot be resolved yet.
+    pub unreached: Vec<Id>,
     /// Whom the server follows, or would vote for. That is its trial vote.
     pub supports: Option<Id>,
     /// The server has just handed over to this member.
@@ -135,6 +137,11 @@ impl<'a> Fields<'a> {
         value.map_err(|_| Malformed)
     }
 
+    fn list(&self, name: &str) -> Result<Vec<Id>, Malformed> {
+        let names = self.text(name).unwrap_or_default().split_terminator(',');
+        names.map(str::parse).collect()
+    }
+
     fn needed<T: FromStr>(&self, name: &str) -> Result<T, Malformed> {
         self.optional(name)?.ok_or(Malformed)
     }
@@ -182,6 +189,7 @@ impl FromStr for Status {
             lease_us: fields.number("lease")?,
             address: fields.optional("address")?,
             sentinel_port: fields.optional("sentinel")?,
+            unreached: fields.list("unreached")?,
             supports: fields.optional("supports")?,
             successor: fields.optional("successor")?,
             can_win: fields.is("electable"),
@@ -244,6 +252,10 @@ impl fmt::Display for Status {
         field(f, "address", self.address.as_ref())?;
         field(f, "sentinel", self.sentinel_port)?;
         field(f, "slack", Some(self.slack_s).filter(|s| *s > 0))?;
+        if !self.unreached.is_empty() {
+            f.write_str(";unreached=")?;
+            (self.unreached.iter()).try_for_each(|id| write!(f, "{id},"))?;
+        }
         field(f, "supports", self.supports)?;
         field(f, "successor", self.successor)?;
         field(f, "stamp", ballot.stamp.as_ref())?;

@@ -53,6 +53,7 @@ pub struct MemberView {
     /// The member has not restarted without `appendfsync always`, or has caught up since.
     pub is_intact: bool,
     /// The member could acknowledge no write now: for its disk, or since it lacks its link to a leader that the group has.
+    /// Or another member cannot connect to it.
     pub is_behind: bool,
     /// The member would lead: it has a working disk and a priority, and is not about to exit.
     pub is_willing: bool,
@@ -107,6 +108,7 @@ impl Member {
                 is_intact: last.is_some_and(|(status, ..)| status.ballot.is_intact),
                 is_behind: last.is_some_and(|(status, ..)| {
                     status.is_behind && (leader.is_some() || status.fitness == Fitness::Stuck)
+                        || self.is_unreached(status.member())
                 }),
                 is_willing: last.is_some_and(|(status, ..)| status.fitness >= Fitness::Willing),
                 silent_ms: last.map(|(_, heard_us, _)| now.mono_us.saturating_sub(heard_us) / 1000),
@@ -116,7 +118,10 @@ impl Member {
             }
         };
         let helps = |s: &Status| s.ballot.is_intact && !s.is_behind && s.fitness != Fitness::Stuck;
-        let is_sound = |id: Id| heard(id).is_some_and(|(s, _, is_present)| is_present && helps(s));
+        let is_sound = |id: Id| {
+            heard(id).is_some_and(|(s, _, is_present)| is_present && helps(s))
+                && !self.is_unreached(id)
+        };
         let spare = |roster: &Roster| {
             // The leader of a shard is on its panel, too, and may take that one's vote with it.
             let left = |lost| roster.votes_of(|id| id != lost && is_sound(id));

@@ -108,6 +108,33 @@ fn a_successor_follows_the_leader_has_caught_up_and_is_fit() {
     }
 }
 
+/// DNS may remember for a while that a member's name was gone.
+#[test]
+fn a_member_that_another_cannot_call_is_neither_spare_nor_the_first_successor() {
+    for (unreached, other) in [(B, C), (C, B)] {
+        let mut bench = Bench::leader();
+        let spare = |bench: &Bench| bench.replication.group.view(bench.now).spare;
+        assert_eq!(spare(&bench), 1);
+        bench.other(other).unreached = Vec::from([unreached]);
+        bench.turn();
+        assert_eq!(spare(&bench), 0);
+        bench.order(GroupOrder::HandOver(None));
+        assert_eq!(bench.own().successor, Some(other));
+    }
+}
+
+#[test]
+fn a_member_tells_whom_it_hears_but_cannot_call() {
+    let mut bench = Bench::leader();
+    assert_eq!(bench.own().unreached, []);
+    let address = bench.other(C).address.take().unwrap();
+    bench.replication.group.on_unreachable(&address);
+    bench.turn();
+    assert_eq!(bench.own().unreached, [C]);
+    let view = bench.replication.group.view(bench.now);
+    assert!(view.spare == 0 && view.members[2].is_behind);
+}
+
 #[test]
 fn a_handover_waits_for_the_successor_and_for_half_done_commands() {
     let mut bench = Bench::leader();
