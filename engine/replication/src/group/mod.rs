@@ -229,6 +229,11 @@ impl GroupSettings {
         self.command_timeout_us = self.command_timeout_us - old_us + slack_us;
     }
 
+    /// By how many bytes the members may lag behind beyond their output limit.
+    pub(crate) fn slack_bytes(&self) -> u64 {
+        slack::request_bytes(self.slack_us)
+    }
+
     fn is_set(&self) -> bool {
         self.is_shard || !self.addresses.is_empty()
     }

@@ -38,6 +38,14 @@ impl Slack {
     }
 }
 
+/// A size that the request stays below which has caused a slack of these microseconds; 0 without a slack.
+pub(crate) fn request_bytes(slack_us: u64) -> u64 {
+    match slack_us / in_us(1) {
+        0 => 0,
+        seconds => (seconds + 1) * BYTES_PER_SECOND,
+    }
+}
+
 /// What a slack of these seconds adds to a timeout, in microseconds.
 pub(crate) fn in_us(seconds: u64) -> u64 {
     seconds.min(LONGEST_S) * 1_000_000

@@ -33,10 +33,15 @@ impl Serving {
                 self.aborted_full_syncs.remove(&link.name());
             }
         }
+        // The members of a group have to take a very large request before it can be committed.
+        let slack_bytes = cx.group.settings().slack_bytes();
+        let excused = |link: &Link| link.replconf.report.map_or(0, |_| slack_bytes);
         let over: Vec<ConnId> = self
             .links
             .iter()
-            .filter(|link| lag_bytes(link, cx.journal) >= self.limit(link, limit))
+            .filter(|link| {
+                lag_bytes(link, cx.journal).saturating_sub(excused(link)) >= self.limit(link, limit)
+            })
             .map(|link| link.conn)
             .collect();
         for conn in over {

@@ -21,6 +21,21 @@ fn a_leader_outlasts_silence_and_a_slow_commit_only_after_a_large_request() {
 }
 
 #[test]
+fn a_large_request_does_not_exceed_the_output_limit_of_members() {
+    for (is_noted, links) in [(true, 2), (false, 0)] {
+        let mut bench = Bench::leader();
+        bench.replication.settings.output_hard_bytes = 2 << 20;
+        if is_noted {
+            (bench.replication.group).note_request(bench.now, 20 << 20);
+        }
+        bench.journal.append_raw(&alloc::vec![0; 20 << 20]);
+        bench.turn();
+        let _ = (bench.replication).poll_action(bench.now, &mut bench.journal);
+        assert_eq!(bench.replication.replica_count(), links);
+    }
+}
+
+#[test]
 fn a_follower_waits_longer_for_a_leader_that_has_warned_it_and_is_still_connected() {
     for is_connected in [true, false] {
         let mut bench = Bench::idle();
