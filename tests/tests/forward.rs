@@ -295,6 +295,15 @@ fn commands_on_all_keys_reach_an_open_slot_at_a_new_primary() {
     let mut keys = Vec::from_iter(conn.ok("KEYS *").items().iter().map(Value::text));
     keys.sort();
     assert_eq!(keys, ["a", "b", "c", "{c}gone"]);
+    for node in &cluster.nodes {
+        let (mut found, mut cursor) = (BTreeSet::new(), "0".to_owned());
+        while found.is_empty() || cursor != "0" {
+            let reply = node.ok(&format!("SCAN {cursor}")).items();
+            found.extend(reply[1].items().iter().map(Value::text));
+            cursor = reply[0].text();
+        }
+        assert_eq!(Vec::from_iter(found), keys);
+    }
     conn.ok("FLUSHALL");
     assert_eq!(conn.run("EXISTS a b c"), Value::Int(0));
     assert_eq!(target.run("CLUSTER COUNTKEYSINSLOT 7365"), Value::Int(0));

@@ -93,6 +93,11 @@ impl Cluster {
         table.importing.contains_key(&slot) || table.migrating.contains_key(&slot)
     }
 
+    /// Whether this node is moving a slot's keys to another, one by one.
+    pub fn is_migrating(&self, slot: u16) -> bool {
+        self.nodes.slots.migrating.contains_key(&slot)
+    }
+
     /// The slots of this node that are not moving.
     pub fn settled_slots(&self) -> SlotSet {
         let (mut slots, table) = (self.nodes.me().slots.clone(), &self.nodes.slots);

@@ -186,7 +186,7 @@ fn scan(e: &mut Engine, options: &str, mut between: impl FnMut(&mut Engine, usiz
         if cursor == "0" {
             break;
         }
-        assert!(cursor.parse::<u64>().unwrap() < 1 << 54 && call < 100_000);
+        assert!(cursor.parse::<u64>().unwrap() < 1 << 53 && call < 100_000);
         between(e, call);
     }
     all

@@ -2,6 +2,7 @@
 
 mod allowance;
 mod array;
+mod cursors;
 mod field_expiry;
 mod generic;
 mod json;

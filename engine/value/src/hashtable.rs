@@ -25,9 +25,9 @@ use leaf::{EntryPosition, Leaf, LeafIter};
 use node::{Children, Node, Range};
 use smallvec::SmallVec;
 
-/// Scan cursors omit this many low bits of the hash to stay below 2^48, since some clients store them in doubles or
-/// signed integers.
-const CURSOR_SHIFT: u32 = 16;
+/// The cursor of a collection's scan is this many leading bits of a hash. A client's cursor has no room for more.
+pub const CURSOR_BITS: u32 = 30;
+const CURSOR_SHIFT: u32 = 64 - CURSOR_BITS;
 
 /// A map from byte strings to byte strings with O(1) snapshots.
 #[derive(Clone)]

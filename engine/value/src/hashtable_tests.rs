@@ -133,7 +133,7 @@ proptest! {
             cursor = table.scan(cursor, count, |field, _| {
                 seen.insert(field.to_vec());
             });
-            prop_assert!(cursor < 1 << 48);
+            prop_assert!(cursor < 1 << crate::hashtable::CURSOR_BITS);
             if cursor == 0 {
                 break;
             }

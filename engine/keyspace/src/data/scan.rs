@@ -1,6 +1,6 @@
 //! KEYS, SCAN and RANDOMKEY, and the cursor and options that SSCAN, HSCAN and ZSCAN share with them.
 //!
-//! A cursor is a position in the order of hashes. Nothing is stored between two calls, and an element that exists all
+//! A [`Cursor`] is a position in the order of hashes. Nothing is stored between two calls, and an element that exists all
 //! the time is always returned, whatever is added or deleted meanwhile.
 //!
 //! Keys that the user may not read are left out, but count for COUNT, which bounds the work of a call. So cursors and empty
@@ -18,23 +18,26 @@ use super::pace::BYTES_PER_UNIT;
 use super::string::integer;
 use crate::acl::KeyRights;
 use crate::resp::Output;
-use crate::store::{Collection, Extent, POSITION_ZEROS, Page, Place, ValueRef};
+use crate::store::{Collection, Cursor, EntryRef, Extent, Hasher, Page, Place, ValueRef};
 use crate::value::glob::glob_match;
 use crate::value::number::parse_i64;
-
-/// The low bits of a position are always zero and left out of the cursor. It stays below 2⁵⁴, so clients may store it
-/// in doubles and signed integers.
-const CURSOR_SHIFT: u32 = POSITION_ZEROS;
 
 /// Most steps for each element that COUNT asks for: in a sparse table, a call replies fewer elements rather than search
 /// for long.
 const STEPS_PER_ELEMENT: u64 = 10;
 
-/// Parses a cursor: a number, or what C's `strtoull` makes of the text up to its first NUL byte.
+/// Reads the cursor that a client has sent.
 ///
 /// # Errors
-/// It is not a number, or plainly a negative one.
-pub fn cursor(arg: &[u8]) -> Result<u64, CommandError> {
+/// It is not a number, or the scan changes its server with each call.
+pub fn cursor(arg: &[u8], hasher: &Hasher) -> Result<Cursor, CommandError> {
+    Cursor::resume(cursor_number(arg)?, hasher).ok_or(CommandError::fixed(
+        "ERR invalid cursor: the calls of this scan go to different servers. Send them to one, or give all the same hash-seed",
+    ))
+}
+
+/// A number that is not plainly negative, or what C's `strtoull` makes of the text up to its first NUL byte.
+fn cursor_number(arg: &[u8]) -> Result<u64, CommandError> {
     const INVALID: CommandError = CommandError::fixed("ERR invalid cursor");
     let text = arg.split(|&b| b == 0).next().unwrap_or(arg);
     if let Some(plain) = parse_i64(text) {
@@ -173,9 +176,9 @@ impl<'a> ScanResults<'a> {
         self.units += 2 + text.len() / BYTES_PER_UNIT;
     }
 
-    fn end(self, out: &mut Output, cursor: u64) {
+    fn end(self, out: &mut Output, cursor: i64) {
         out.array(2);
-        out.bulk_int(cursor as i64);
+        out.bulk_int(cursor);
         out.array(self.replied);
         out.append(self.texts);
     }
@@ -184,14 +187,15 @@ impl<'a> ScanResults<'a> {
 /// A long scan of a collection looks at this many elements, at most, before it counts its work.
 const PART: usize = 256;
 
-/// SSCAN, HSCAN and ZSCAN. `part` goes on from a cursor for a number of elements, and returns the next cursor.
+/// SSCAN, HSCAN and ZSCAN. `part` goes on from a position for a number of elements, and returns the next position.
 pub(crate) fn scan_collection<C: Collection + 'static>(
     d: &mut Data<'_>,
     args: &[&[u8]],
     options: &[&[u8]],
     part: impl Fn(&C, u64, usize, &mut ScanResults<'_>) -> u64 + 'static,
 ) -> Outcome {
-    let (mut cursor, units) = (cursor(args[2])?, d.read_units());
+    let cursor = cursor(args[2], d.keyspace.store.hasher())?;
+    let (mut position, units) = (cursor.position(), d.read_units());
     let key = d.first_key(args[1]);
     let Some(place) = d.lookup_read(key) else {
         ScanResults::new(None).end(d.out, 0);
@@ -205,8 +209,8 @@ pub(crate) fn scan_collection<C: Collection + 'static>(
     let (count, len) = (usize::try_from(o.count).unwrap_or(usize::MAX), value.len());
     if !long::exceeds(units / 4, count.min(len), len, value.content_bytes()) {
         let mut found = ScanResults::new(o.pattern);
-        cursor = part(collection, cursor, count, &mut found);
-        found.end(d.out, cursor);
+        position = part(collection, position, count, &mut found);
+        found.end(d.out, cursor.next(position));
         return Ok(());
     }
     let pattern = o.pattern.map(<[u8]>::to_vec);
@@ -214,10 +218,10 @@ pub(crate) fn scan_collection<C: Collection + 'static>(
         let mut found = ScanResults::new(pattern.as_deref());
         loop {
             let most = (count - found.met).min(PART).min(pace.left());
-            cursor = part(collection, cursor, most, &mut found);
+            position = part(collection, position, most, &mut found);
             pace.spend(core::mem::take(&mut found.units)).await;
-            if cursor == 0 || found.met >= count {
-                return found.end(out, cursor);
+            if position == 0 || found.met >= count {
+                return found.end(out, cursor.next(position));
             }
         }
     })
@@ -226,14 +230,14 @@ pub(crate) fn scan_collection<C: Collection + 'static>(
 /// `SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]`. <https://redis.io/commands/scan/>
 pub fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     d.keyspace.effects.apart();
-    let cursor = cursor(args[1])?;
+    let cursor = cursor(args[1], d.keyspace.store.hasher())?;
     let (o, rights) = (Options::parse(&args[2..], true)?, d.key_rights(args));
     if d.keyspace
         .store
         .is_long_to_list(d.db, o.count, d.read_units())
     {
         let page = Page {
-            from: cursor << CURSOR_SHIFT,
+            cursor,
             keys: o.count,
             kind: o.kind.map(<[u8]>::to_ascii_lowercase),
         };
@@ -245,32 +249,36 @@ pub fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (mut met, mut looked_up) = (0, 0);
     let mut steps = o.count.saturating_mul(STEPS_PER_ELEMENT);
     let table = d.keyspace.store.database(d.db).table();
-    let mut position = Some(cursor << CURSOR_SHIFT);
+    let hash_of = |key: &[u8]| d.keyspace.store.hasher().hash(key);
+    let mut visit = |place, entry: EntryRef<'_>| {
+        let key = entry.key();
+        if !rights.may_read(key) || !o.matches(key) || d.keyspace.store.hides(key) {
+            return;
+        }
+        if d.is_due(entry.deadline()) {
+            due.push(entry.key().to_vec());
+            return;
+        }
+        looked_up += 1;
+        let name = entry.type_name().as_bytes();
+        if o.kind.is_none_or(|kind| kind.eq_ignore_ascii_case(name)) {
+            found.push(place);
+        }
+    };
+    let mut position = Some(cursor.table_position());
     while let Some(at) = position {
-        position = table.walk(at, |place, entry| {
+        position = table.walk_once(at, hash_of, |place, entry| {
             met += 1;
-            let key = entry.key();
-            if !rights.may_read(key) || !o.matches(key) || d.keyspace.store.hides(key) {
-                return;
-            }
-            if d.is_due(entry.deadline()) {
-                due.push(entry.key().to_vec());
-                return;
-            }
-            looked_up += 1;
-            let name = entry.type_name().as_bytes();
-            if o.kind.is_none_or(|kind| kind.eq_ignore_ascii_case(name)) {
-                found.push(place);
-            }
+            visit(place, entry);
         });
         if met >= o.count || steps == 0 {
             break;
         }
         steps -= 1;
     }
+    let position = position.and_then(|at| table.end_page(at, hash_of, visit));
     d.out.array(2);
-    d.out
-        .bulk_int((position.unwrap_or(0) >> CURSOR_SHIFT) as i64);
+    d.out.bulk_int(cursor.next_in_table(position));
     reply_keys(d, &found);
     if o.kind.is_some() {
         d.stats.hits += looked_up;

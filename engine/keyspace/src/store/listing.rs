@@ -11,12 +11,13 @@ use alloc::vec::Vec;
 use core::cell::RefCell;
 
 use super::Store;
+use super::cursor::Cursor;
 use super::entry::EntryRef;
 use super::key::{Hasher, Key};
 use super::old_objects::OldObjects;
 use super::old_values::OldValues;
 use super::slots::{SlotBits, has_slot};
-use super::table::{POSITION_ZEROS, Table};
+use super::table::Table;
 use crate::acl::KeyRights;
 use crate::resp::Output;
 use crate::value::glob::glob_match;
@@ -50,8 +51,8 @@ pub(crate) enum Extent {
 
 /// What SCAN lists of a database.
 pub(crate) struct Page {
-    /// The position in the table where it begins.
-    pub from: u64,
+    /// Where the page begins.
+    pub cursor: Cursor,
     /// How many keys are still to be looked at.
     pub keys: u64,
     /// The name of the type that keys must have, in lower case.
@@ -125,6 +126,16 @@ impl Listing {
         self.count += 1;
     }
 
+    fn visit(&mut self, entry: EntryRef<'_>, hasher: &Hasher) {
+        let key = entry.key();
+        if self.matches(key)
+            && (self.settled.is_empty() || !self.is_settled(hasher.key(key)))
+            && self.belongs(entry)
+        {
+            self.add(key);
+        }
+    }
+
     /// The position from which it goes on; `None` if it is complete.
     fn next(&self) -> Option<u64> {
         (self.from).filter(|_| self.page().is_none_or(|page| page.keys > 0))
@@ -139,18 +150,15 @@ impl Listing {
             spent += 1;
             let (hash_of, mut met) = (|key: &[u8]| hasher.hash(key), 0);
             self.from = table.walk_once(from, hash_of, |_, entry| {
-                let key = entry.key();
                 met += 1;
-                spent += KEY_UNITS + key.len() / 16;
-                if self.matches(key)
-                    && (self.settled.is_empty() || !self.is_settled(hasher.key(key)))
-                    && self.belongs(entry)
-                {
-                    self.add(key);
-                }
+                spent += KEY_UNITS + entry.key().len() / 16;
+                self.visit(entry, hasher);
             });
             if let Extent::Page(page) = &mut self.extent {
                 page.keys = page.keys.saturating_sub(met);
+                if let Some(from) = self.from.filter(|_| page.keys == 0) {
+                    self.from = table.end_page(from, hash_of, |_, entry| self.visit(entry, hasher));
+                }
             }
         }
         while let Some(first) = self.settled.first_entry()
@@ -264,7 +272,7 @@ impl Store {
             due_before,
             hidden: self.hidden.clone(),
             from: Some(match &extent {
-                Extent::Page(page) => page.from,
+                Extent::Page(page) => page.cursor.table_position(),
                 Extent::All | Extent::One { .. } => 0,
             }),
             extent,
@@ -292,9 +300,9 @@ impl Store {
                 }
                 return out;
             }
-            if listing.page().is_some() {
+            if let Some(page) = listing.page() {
                 out.array(2);
-                out.bulk_int((listing.from.unwrap_or(0) >> POSITION_ZEROS) as i64);
+                out.bulk_int(page.cursor.next_in_table(listing.from));
             }
             out.array(listing.count);
             out.append(listing.found);

@@ -1,6 +1,7 @@
 //! Databases: the hash table, entries, expiry, eviction, memory accounting.
 
 mod compression;
+mod cursor;
 mod database;
 mod databases;
 mod defrag;
@@ -24,6 +25,7 @@ mod types;
 mod usage;
 
 pub use compression::{CompressedTotals, CompressionCounts, CompressionReport};
+pub use cursor::Cursor;
 pub use database::{DEADLINE_BYTES, Database};
 pub use defrag::Pass;
 pub use entry::RegisteredCollection;

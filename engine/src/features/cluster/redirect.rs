@@ -308,8 +308,13 @@ impl<'a> KeyScan<'a> {
 
     /// Counts a key of an open slot as present or missing.
     fn count(&mut self, command: &Command, key: &[u8]) {
-        // Channels, and cursors of CLUSTERSCAN, do not move before their slot does.
-        if command.has_key(key::NOT_KEY) || self.is_here(key) {
+        let is_here = match command.has_key(key::NOT_KEY) {
+            // Channels do not move before their slot does.
+            true if command.has_shard_channel() => true,
+            true => !super::scan_cursor::is_for_target(key, self.cluster, self.store.hasher()),
+            false => self.is_here(key),
+        };
+        if is_here {
             self.present += 1;
         } else {
             self.missing += 1;

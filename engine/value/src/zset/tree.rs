@@ -424,19 +424,18 @@ impl Tree {
     }
 
     /// Calls `emit` with `count` members from `cursor` on, in hash order, and returns the next cursor: 0 at the end.
-    /// There are fewer at the end, and more if others have the last one's hash. Every member that exists throughout the
+    /// There are fewer at the end, and more if others share the last one's cursor position. Every member that exists throughout the
     /// scan is emitted at least once, whatever is added and removed meanwhile.
     pub(super) fn scan(&self, cursor: u64, count: usize, mut emit: impl FnMut(&[u8], f64)) -> u64 {
-        let Ok(mut from) = u32::try_from(cursor) else {
-            return 0;
-        };
+        const SHIFT: u32 = 32 - crate::hashtable::CURSOR_BITS;
+        let mut from = (cursor as u32) << SHIFT;
         let (mut left, mut last) = (count.max(1), None);
         loop {
             let (entries, end) = self.index.run(from);
             let mut previous = None;
             for (hash, number) in entries {
-                if left == 0 && last != Some(hash) {
-                    return u64::from(hash);
+                if left == 0 && last != Some(hash >> SHIFT) {
+                    return u64::from(hash >> SHIFT);
                 }
                 if previous.replace((hash, number)) == Some((hash, number)) {
                     continue; // its members were given all at once
@@ -449,11 +448,13 @@ impl Tree {
                         left = left.saturating_sub(1);
                     }
                 }
-                last = Some(hash);
+                last = Some(hash >> SHIFT);
             }
             match end {
                 None => return 0,
-                Some(end) if left == 0 => return u64::from(end),
+                Some(end) if left == 0 && last != Some(end >> SHIFT) => {
+                    return u64::from(end >> SHIFT);
+                }
                 Some(end) => from = end,
             }
         }

@@ -36,6 +36,7 @@ use core::ptr;
 
 use smallvec::SmallVec;
 
+use super::cursor::PAGE_ALIGNMENT;
 use super::entry::{Entry, EntryMut, EntryRef, ValueRef};
 use crate::value::mover::Mover;
 use directory::{DIRECTORY_BITS, Directories};
@@ -476,6 +477,26 @@ impl Table {
         visit: impl FnMut(Place, EntryRef<'_>),
     ) -> Option<u64> {
         self.walk_where(position, |entry| hash_of(entry.key()) >= position, visit)
+    }
+
+    /// Goes on from where [`Table::walk_once`] has got to the nearest position that a [`Cursor`](super::Cursor) can name.
+    pub fn end_page(
+        &self,
+        position: u64,
+        hash_of: impl Fn(&[u8]) -> u64,
+        mut visit: impl FnMut(Place, EntryRef<'_>),
+    ) -> Option<u64> {
+        let end = position.checked_next_multiple_of(PAGE_ALIGNMENT);
+        let is_inside = |hash: u64| end.is_none_or(|end| hash < end);
+        let mut next = Some(position);
+        while let Some(at) = next.filter(|at| is_inside(*at)) {
+            next = self.walk_once(at, &hash_of, |place, entry| {
+                if is_inside(hash_of(entry.key())) {
+                    visit(place, entry);
+                }
+            });
+        }
+        end
     }
 
     /// Like [`Table::walk`]; `is_ahead` decides about entries whose tag alone does not tell whether they are before the

@@ -1,17 +1,9 @@
 //! CLUSTERSCAN: walks through the keys of a whole cluster, slot by slot.
 //! Source: <https://valkey.io/commands/clusterscan/>
 //!
-//! ```text
-//! cursor := fingerprint '-{' hash tag '}-' position        the hash tag stands for the slot
-//! ```
-//!
-//! `0` begins and ends a scan. Clients are redirected by the cursor as if it were a key, so the node that serves its
-//! hash tag answers. The position is one in
-//! the order of hashes, as in SCAN, so the fingerprint depends on the secret keys of the hash function: where it does
-//! not fit, after a failover for example, the slot begins anew.
+//! The cursor `0` begins and ends a scan. Clients are redirected by any other [cursor](crate::features::cluster::scan_cursor)
+//! as if it were a key, so the node that serves its hash tag answers.
 
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::cluster::{SLOTS, slot_of};
@@ -19,8 +11,8 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::scan::Options;
 use crate::executor::server_state::Server;
 use crate::features::cluster::commands as cluster;
-use crate::store::{Hasher, POSITION_ZEROS, SLOT_SHIFT};
-use crate::value::slot::hash_tag;
+use crate::features::cluster::scan_cursor::{Fingerprint, ScanCursor};
+use crate::store::SLOT_SHIFT;
 
 const INVALID: CommandError = CommandError::fixed("ERR Invalid cursor");
 
@@ -44,35 +36,41 @@ pub(crate) fn clusterscan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
     }
     let options = Options::parse(&options, true)?;
-    let hasher = *s.state.keyspace.store.hasher();
+    let cluster = s.state.cluster.as_deref().expect("it has slots of a shard");
+    let print = Fingerprint::of(cluster, s.state.keyspace.store.hasher());
     if args[1] == b"0" {
-        reply(s, &start_of(only.unwrap_or(0)), &[]);
+        reply(s, &ScanCursor::start_of(only.unwrap_or(0)).text(print), &[]);
         return Ok(());
     }
-    let start = parse(args[1], &hasher)?;
-    let first = (start >> SLOT_SHIFT) as u16;
+    let start = ScanCursor::parse(args[1], print).ok_or(INVALID)?;
+    let first = start.slot();
     if only.is_some_and(|only| only != first) {
         return Err(CommandError::fixed(
             "ERR Cursor slot mismatch with SLOT argument",
         ));
     }
-    // The scan goes on as far as this node has the slots.
-    let served = |slot: &u16| only.is_none() && mine.binary_search(slot).is_ok();
-    let last = (first + 1..SLOTS)
-        .take_while(served)
-        .last()
-        .unwrap_or(first);
-    let (next, found) = scan(s, args, start, last, &options);
-    let cursor = match next {
-        Some(position) => {
-            let tag = hash_tag((position >> SLOT_SHIFT) as u16);
-            let rest = (position & ((1 << SLOT_SHIFT) - 1)) >> POSITION_ZEROS;
-            format!("{}-{{{tag}}}-{rest}", fingerprint(&hasher))
-        }
-        None if only.is_some() || last == SLOTS - 1 => String::from("0"),
-        None => start_of(last + 1),
+    // The scan goes on as far as this node has all keys.
+    let is_mine = |slot: u16| mine.binary_search(&slot).is_ok();
+    let is_leaving = |slot: u16| is_mine(slot) && cluster.is_migrating(slot);
+    let goes_on =
+        |slot: u16| only.is_none() && is_mine(slot) && !is_leaving(slot) && is_mine(slot + 1);
+    let last = (first..SLOTS).find(|slot| !goes_on(*slot)).unwrap_or(first);
+    let (last_is_leaving, read_at) = (is_leaving(last), start.read_at.filter(|_| !is_mine(first)));
+    let (next, found) = scan(s, args, start.position, last, &options);
+    let next = match next {
+        Some(position) => Some(ScanCursor { position, read_at }),
+        None if last_is_leaving => Some(ScanCursor {
+            read_at: Some(print),
+            ..ScanCursor::start_of(last)
+        }),
+        None if only.is_some() || last == SLOTS - 1 => None,
+        None => Some(ScanCursor::start_of(last + 1)),
     };
-    reply(s, &cursor, &found);
+    reply(
+        s,
+        &next.map_or_else(|| "0".into(), |next| next.text(print)),
+        &found,
+    );
     Ok(())
 }
 
@@ -127,28 +125,4 @@ fn reply(s: &mut Server<'_>, cursor: &str, keys: &[Vec<u8>]) {
     out.array(2);
     out.bulk(cursor.as_bytes());
     out.bulks(keys);
-}
-
-/// The cursor that begins a slot.
-fn start_of(slot: u16) -> String {
-    format!("0-{{{}}}-0", hash_tag(slot))
-}
-
-/// The position that a cursor stands for.
-fn parse(cursor: &[u8], hasher: &Hasher) -> Result<u64, CommandError> {
-    let parts: Vec<&[u8]> = cursor.split(|&byte| byte == b'-').collect();
-    let [print, tag, position] = parts[..] else {
-        return Err(INVALID);
-    };
-    let digits = !position.is_empty() && position.iter().all(u8::is_ascii_digit);
-    let position = core::str::from_utf8(position).ok().filter(|_| digits);
-    let position: u64 = position.and_then(|text| text.parse().ok()).ok_or(INVALID)?;
-    let start = u64::from(slot_of(tag)) << SLOT_SHIFT;
-    let inside = position << POSITION_ZEROS;
-    let fits = print == fingerprint(hasher).as_bytes() && inside < 1 << SLOT_SHIFT;
-    Ok(if fits { start | inside } else { start })
-}
-
-fn fingerprint(hasher: &Hasher) -> String {
-    format!("{:08x}", hasher.hash(b"CLUSTERSCAN") as u32)
 }

@@ -5,6 +5,7 @@ mod gates;
 pub(crate) mod orders;
 mod replies;
 pub(crate) mod routed_transactions;
+mod scans;
 pub(crate) mod split_shards;
 
 use alloc::string::String;

@@ -12,7 +12,7 @@ use crate::data::string::integer;
 use crate::executor::server_state::Server;
 use crate::features::acl::permission;
 use crate::resp::Output;
-use crate::store::{EntryRef, Footprint, POSITION_ZEROS, Place, Table};
+use crate::store::{EntryRef, Footprint, Place, Table};
 
 /// A call looks at no more keys than this, whatever COUNT says, and at about `NAME_BYTES_MAX` of their names.
 const KEYS_MAX: usize = 2000;
@@ -36,7 +36,7 @@ struct Options<'a> {
 
 /// `MEMORY SCAN cursor [PREFIX prefix] [DELIMITER delimiter] [COUNT count] [LARGEST count] [WITHNAMES]`.
 pub(crate) fn scan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let cursor = scan::cursor(args[2])?;
+    let cursor = scan::cursor(args[2], s.state.keyspace.store.hasher())?;
     let options = Options::parse(&args[3..])?;
     // A user who is kept from listing keys must not find another way.
     let listing = s.state.index.find_original(b"scan").expect("it exists");
@@ -49,28 +49,37 @@ pub(crate) fn scan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let store = &s.state.keyspace.store;
     let table = store.database(s.session.db).table();
     let (mut found, mut scanned, mut name_bytes) = (Vec::new(), 0, 0);
-    let mut position = Some(cursor << POSITION_ZEROS);
+    let hash_of = |name: &[u8]| store.hasher().hash(name);
+    let mut visit = |place: Place, entry: EntryRef<'_>| {
+        let name = entry.key();
+        if name.starts_with(options.prefix)
+            && entry.deadline().is_none_or(|at| at >= due_before)
+            && !store.hides(name)
+            && rights.iter().all(|rights| rights.may_read(name))
+        {
+            found.push(place);
+        }
+    };
+    let mut position = Some(cursor.table_position());
     for _ in 0..options.count * STEPS_PER_KEY {
         let is_enough = scanned >= options.count || name_bytes >= NAME_BYTES_MAX;
         let Some(at) = position.filter(|_| !is_enough) else {
             break;
         };
-        let visit = |place: Place, entry: EntryRef<'_>| {
-            let name = entry.key();
-            (scanned, name_bytes) = (scanned + 1, name_bytes + name.len());
-            if name.starts_with(options.prefix)
-                && entry.deadline().is_none_or(|at| at >= due_before)
-                && !store.hides(name)
-                && rights.iter().all(|rights| rights.may_read(name))
-            {
-                found.push(place);
-            }
-        };
-        position = table.walk_once(at, |name| store.hasher().hash(name), visit);
+        position = table.walk_once(at, hash_of, |place, entry| {
+            (scanned, name_bytes) = (scanned + 1, name_bytes + entry.key().len());
+            visit(place, entry);
+        });
     }
+    let position = position.and_then(|at| {
+        table.end_page(at, hash_of, |place, entry| {
+            scanned += 1;
+            visit(place, entry);
+        })
+    });
     let out = &mut s.session.out;
     out.array(2);
-    out.bulk_int((position.unwrap_or(0) >> POSITION_ZEROS) as i64);
+    out.bulk_int(cursor.next_in_table(position));
     Summary::new(table, &found, &options).write(out, scanned);
     Ok(())
 }
