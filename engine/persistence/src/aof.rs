@@ -551,18 +551,16 @@ impl Aof {
         grown && !idle
     }
 
-    /// Ends the file with a `#HISTORY` note: the replication ID and offset of the data.
-    pub(crate) fn name_history(&mut self, id: &str, db: u32) {
-        if let Some(appender) = self.appender.as_mut().filter(|_| self.state == State::On) {
-            appender.name_history(Some(aof_sum::history_note(id, db)));
+    /// Has the file end with a `#HISTORY` note, if it is complete and takes the journal up to `end`.
+    pub(crate) fn name_history(&mut self, history: Option<(&str, u32)>, end: u64) {
+        let is_complete = self.synced().is_some();
+        if let Some(appender) = &mut self.appender {
+            appender.name_history(history.filter(|_| is_complete && end <= appender.limit));
         }
     }
 
     pub(crate) fn end_flush(&mut self) {
         self.flush_to = None;
-        if let Some(appender) = &mut self.appender {
-            appender.name_history(None);
-        }
     }
 
     // ---- disk answers

@@ -6,8 +6,9 @@
 //! #SUM:0:\r\n                          the checksum restarts here: another program may have written the bytes before
 //! #PREV:<seq>:<bytes>\r\n              sequence number and length of the previous increment
 //! #HISTORY:<id>:<db>:<offset>:<at>\r\n replication ID, selected database and offset of the data up to here; written at
-//!                                      a clean shutdown. It counts only at position `at` of the file: elsewhere,
-//!                                      commands before it were removed or added. (Format version 2 has no `at`.)
+//!                                      a clean shutdown, and in a group with each write. It counts only at position `at`
+//!                                      of the file: elsewhere, commands before it were removed or added. (Format version
+//!                                      2 has no `at`.)
 //! ```
 //!
 //! Corruption that turns one command into another valid one can only be found with a checksum, which also tells
@@ -30,9 +31,9 @@ const PREVIOUS: &str = "#PREV:";
 /// Prefix of a note about the replication history.
 const HISTORY: &str = "#HISTORY:";
 
-/// The start of the note about the replication history; the offset and the position are appended later.
-pub(super) fn history_note(id: &str, db: u32) -> String {
-    format!("{HISTORY}{id}:{db}:")
+/// The note about the replication history, for position `at` of a file.
+pub(super) fn history_note(id: &str, db: u32, offset: u64, at: u64) -> String {
+    format!("{HISTORY}{id}:{db}:{offset}:{at}\r\n")
 }
 
 /// Parses a `#HISTORY` note (without its line end) that ends at `end` in its file: the replication ID and offset of the

@@ -88,8 +88,8 @@ pub(super) struct Appender {
     prefix: Bytes,
     /// The notes at the end of the write in flight.
     note: Bytes,
-    /// The `#HISTORY` note to end the file with; the journal's offset is appended to it.
-    history: Option<String>,
+    /// The replication ID and the database for the `#HISTORY` note that is to end the file.
+    history: Option<(String, u32)>,
     /// The offset in the last `#HISTORY` note if nothing follows it; and the value once the write in flight succeeds.
     history_at: Option<u64>,
     next_history_at: Option<u64>,
@@ -261,8 +261,10 @@ impl Appender {
     }
 
     /// Sets or clears the `#HISTORY` note that ends the file.
-    pub(crate) fn name_history(&mut self, history: Option<String>) {
-        self.history = history;
+    pub(crate) fn name_history(&mut self, history: Option<(&str, u32)>) {
+        if self.history.as_ref().map(|(id, db)| (id.as_str(), *db)) != history {
+            self.history = history.map(|(id, db)| (id.into(), db));
+        }
     }
 
     /// Whether the `#HISTORY` note is still missing or not durable.
@@ -540,7 +542,9 @@ impl Appender {
         conditions: Conditions,
         outbox: &mut Outbox,
     ) {
-        if self.at_boundary && self.prefix.is_empty() && self.written < end {
+        // (A note alone may begin a file, too.)
+        let begins_file = self.len == 0 && self.history_due();
+        if self.at_boundary && self.prefix.is_empty() && (self.written < end || begins_file) {
             self.prefix = self.prefix_due(now, conditions).into();
         }
         let to = self.cut_batch(end);
@@ -557,9 +561,9 @@ impl Appender {
         let may_note = to == end;
         let is_time = self.note_time(now, conditions);
         let history = self.history.as_ref().filter(|_| may_note);
-        let mut note = history.map_or_else(String::new, |history| {
+        let mut note = history.map_or_else(String::new, |(id, db)| {
             let at = self.len + data.iter().map(|piece| piece.len() as u64).sum::<u64>();
-            format!("{history}{to}:{at}\r\n")
+            aof_sum::history_note(id, *db, to, at)
         });
         self.next_history_at = history.map(|_| to);
         if data.is_empty() && note.is_empty() && !self.may_note() {

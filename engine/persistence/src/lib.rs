@@ -50,7 +50,7 @@ pub use aof_reader::{Command, CommandReader, Next};
 pub use aof_sum::{is_own_note, read_previous};
 pub use file::LOAD as LOAD_FILE;
 pub use info::{AofInfo, Info, LoadingInfo, Walked};
-pub use load::{LoadItem, Source};
+pub use load::{LoadItem, LoadedBacklog, Source};
 pub use load::{READ_AHEAD, is_snapshot};
 pub use manifest::{Manifest, ManifestError};
 pub use outbox::Action;
@@ -147,6 +147,8 @@ pub struct Settings {
     pub load_truncated: bool,
     /// `aof-load-corrupt-tail-max-size` in bytes.
     pub corrupt_tail_max: u64,
+    /// About this many bytes of the replication stream are kept from loading, as a [`LoadedBacklog`].
+    pub backlog_bytes: u64,
     /// `aof-use-rdb-preamble`: write the base as a snapshot instead of commands.
     pub aof_use_rdb_preamble: bool,
     /// `aof-timestamp-enabled`.
@@ -186,6 +188,7 @@ impl Default for Settings {
             aof_rewrite_min_size: 64 << 20,
             load_truncated: true,
             corrupt_tail_max: 0,
+            backlog_bytes: 0,
             aof_use_rdb_preamble: true,
             aof_timestamps: false,
             aof_rewrite_incremental_fsync: true,
@@ -525,6 +528,11 @@ impl Persistence {
             .map_or(&self.replication, |load| &load.facts.replication)
     }
 
+    /// The end of the stream that has led to the loaded data, if [`loaded_history`](Persistence::loaded_history).
+    pub fn take_loaded_backlog(&mut self) -> LoadedBacklog {
+        (self.load.as_mut()).map_or_else(LoadedBacklog::default, Load::take_backlog)
+    }
+
     /// Before [`open`](Persistence::open): the loaded history may be continued by a stream that has this database selected.
     pub fn inherit_db(&mut self, db: u32) {
         self.aof.inherited_db = Some(db);
@@ -755,10 +763,10 @@ impl Persistence {
         self.aof.flush(journal, &mut self.outbox);
     }
 
-    /// Before a shutdown, after [`flush`](Persistence::flush): ends the append-only file with its replication ID and
-    /// offset, so that the next process can continue there. `db` is the stream's selected database.
-    pub fn name_history(&mut self, id: &str, db: u32) {
-        self.aof.name_history(id, db);
+    /// Before each [`pump`](Persistence::pump): the append-only file is to end with the journal's offset `end`, this
+    /// replication ID and the stream's selected database there, so that the next process can continue.
+    pub fn name_history(&mut self, history: Option<(&str, u32)>, end: u64) {
+        self.aof.name_history(history, end);
     }
 
     /// Flushes what was added to the journal since [`flush`](Persistence::flush); false if nothing was, or if there is

@@ -22,11 +22,14 @@
 //!
 //! A refusal changes nothing on disk.
 
+mod backlog;
 mod choose;
 mod find;
 mod read;
 mod refuse;
 mod tail;
+
+pub use backlog::LoadedBacklog;
 
 use super::aof_reader::{Command, CommandReader};
 use super::chain::Chain;
@@ -38,6 +41,7 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
+use backlog::Collector;
 use choose::{Comparison, Survey};
 use reprise_base::data_type::Types;
 use reprise_base::face::{DiskErrorKind, DiskReply, DiskRequest, Now, OpenMode};
@@ -106,6 +110,7 @@ pub(super) struct Load {
     pub sizes: aof::Sizes,
     /// The data ends with a `#HISTORY` note, so `facts.replication` describes all of it.
     ends_in_history_note: bool,
+    collector: Collector,
     /// This server holds the lock on the working directory.
     pub dir_locked: bool,
     /// The append-only file is locked, or locking is not possible here.
@@ -262,6 +267,7 @@ impl Load {
             manifest: Manifest::default(),
             sizes: aof::Sizes::default(),
             ends_in_history_note: false,
+            collector: Collector::default(),
             dir_locked: false,
             locked: false,
             offered: Decompressed::default(),
@@ -305,6 +311,10 @@ impl Load {
     /// Whether the replication history and offset of the loaded data are known.
     pub(crate) fn ends_in_history(&self) -> bool {
         self.ends_in_history_note || !(self.append_only || self.snapshot_fallback)
+    }
+
+    pub(crate) fn take_backlog(&mut self) -> LoadedBacklog {
+        core::mem::take(&mut self.collector).backlog
     }
 
     pub(crate) fn over(&self) -> bool {

@@ -231,6 +231,17 @@ pub struct RdbInfo {
     pub offset: u64,
 }
 
+/// The end of the stream before an [`RdbInfo`], as far as the files had it.
+#[derive(Debug, Default)]
+pub struct Backlog<'a> {
+    /// Whole commands.
+    pub data: &'a [u8],
+    /// The keepalives that follow them.
+    pub keepalives: &'a [u8],
+    /// The earlier IDs of the history, the oldest first, each with the offset up to which it is shared.
+    pub earlier_ids: Vec<(ReplId, u64)>,
+}
+
 /// The queue of actions.
 #[derive(Debug, Default)]
 pub(super) struct Outbox(pub(super) VecDeque<Action>);

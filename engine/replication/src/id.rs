@@ -158,10 +158,17 @@ impl Ids {
         self.current = id;
     }
 
-    /// Takes the primary's ID after a full synchronisation (or a replica's own ID from its file).
+    /// Takes the primary's ID after a full synchronisation.
     pub fn adopt(&mut self, id: ReplId) {
         self.current = id;
         self.previous.clear();
+    }
+
+    /// Takes a replica's own ID from its files, and the earlier ones, the oldest first, each up to its offset.
+    pub(crate) fn restore(&mut self, id: ReplId, earlier: &[(ReplId, u64)]) {
+        self.current = id;
+        let latest = earlier.iter().rev().take(MAX_PREVIOUS);
+        self.previous = latest.map(|&(id, until)| Previous { id, until }).collect();
     }
 
     /// Makes `id` the previous ID, up to `offset`, and keeps the current one: a primary restarted from a file.

@@ -56,7 +56,7 @@ mod upgrade;
 mod tests;
 
 pub use acknowledge::to_acknowledge;
-pub use actions::{Action, RdbInfo, Settings, Stats};
+pub use actions::{Action, Backlog, RdbInfo, Settings, Stats};
 pub use failover::FailoverRequest;
 #[cfg(feature = "verify")]
 pub use group::GroupProbe;
@@ -500,16 +500,27 @@ impl Replication {
 
     /// At startup: the data was loaded from a file with this replication ID and offset. Call it before anything is
     /// added to the journal, such as DELs of expired keys.
-    pub fn restored(&mut self, now: Now, journal: &mut Journal, info: RdbInfo) {
+    pub fn restored(
+        &mut self,
+        now: Now,
+        journal: &mut Journal,
+        info: RdbInfo,
+        backlog: &Backlog<'_>,
+    ) {
         // Incomplete data continues nothing: this process may be able to load what the last one could not apply.
         if info.offset > MAX_OFFSET || self.has_unapplied() {
             return;
         }
-        journal.rebase(info.offset);
+        let start = info.offset - (backlog.data.len() + backlog.keepalives.len()) as u64;
+        journal.rebase(start);
+        // (In pieces, which the journal can drop one by one.)
+        (backlog.data.chunks(16 << 10)).for_each(|piece| journal.append_raw(piece));
+        journal.append_keepalive(backlog.keepalives);
+        journal.seal();
         let (serving, following, cx) = self.split(now, journal);
         match following {
             Some(following) => {
-                cx.ids.adopt(info.replid);
+                cx.ids.restore(info.replid, &backlog.earlier_ids);
                 following.restored(info.stream_db);
                 cx.journal.assume_db(info.stream_db);
             }
@@ -517,7 +528,7 @@ impl Replication {
                 cx.ids.descend_from(info.replid, info.offset);
             }
         }
-        serving.restored(cx.now, info.offset);
+        serving.restored(cx.now, start);
     }
 
     /// REPLICAOF host port: follows this primary from now on.

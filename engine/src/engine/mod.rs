@@ -417,6 +417,7 @@ impl Engine {
             // First, so that a mark reaches the disk with the writes before it.
             self.update_group(now);
             self.state.keyspace.journal.seal();
+            self.name_history();
             let diskless = self.snapshot_is_diskless();
             self.state
                 .persistence

@@ -321,12 +321,9 @@ impl Engine {
         let (now, state) = (self.now, &mut self.state);
         state.keyspace.journal.seal();
         state.persistence.flush(&state.keyspace.journal);
-        if let Some(history) = state.replication.rdb_info(&state.keyspace.journal) {
-            let id = history.replid.as_str();
-            state.persistence.name_history(id, history.stream_db);
-        }
         self.with_cluster(now, |cluster| cluster.flush(now));
         self.set_stage(Stage::Flush);
+        self.name_history();
     }
 
     /// Aborts BGSAVE, unless only the rename of its file is left.

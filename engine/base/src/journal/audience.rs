@@ -48,6 +48,12 @@ impl Journal {
     fn add_difference(&mut self, at: u64, bytes: Bytes) {
         self.difference_bytes += bytes.len();
         self.differences.push_back((at, bytes));
+        self.has_differed = true;
+    }
+
+    /// Whether the append-only file has ever got other commands than the replicas, since the log began.
+    pub fn has_differed(&self) -> bool {
+        self.has_differed
     }
 
     /// Like [`Journal::read`], with the bytes for the append-only file.

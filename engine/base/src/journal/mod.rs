@@ -55,6 +55,8 @@ pub struct Journal {
     differences: audience::Differences,
     /// Total bytes in `differences`.
     difference_bytes: usize,
+    /// There has been a difference, which may be forgotten by now.
+    has_differed: bool,
     /// The database selected at the end of the log, if known.
     db: Option<u32>,
     /// Start and end offset of the last run of keepalives.
@@ -84,6 +86,7 @@ impl Journal {
             small_run: 0,
             differences: VecDeque::new(),
             difference_bytes: 0,
+            has_differed: false,
             db: None,
             keepalives: (start_offset, start_offset),
         }

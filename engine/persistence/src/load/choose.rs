@@ -373,7 +373,7 @@ impl Load {
                 self.comparison = Some(Comparison::Second(digest));
                 self.append_only = !self.append_only;
                 (self.current, self.ends_in_history_note) = (0, false);
-                self.facts = Facts::default();
+                (self.facts, self.collector) = (Facts::default(), Default::default());
                 self.figures = Figures {
                     started_s: self.figures.started_s,
                     ..Figures::default()

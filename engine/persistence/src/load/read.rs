@@ -266,6 +266,7 @@ impl Load {
                 }
                 Next::Command(command) => {
                     let end = reader.offset();
+                    self.collector.on_command(&command);
                     reading.sort(command, end);
                     self.ends_in_history_note = false;
                     ParseOutcome::Nothing
@@ -287,6 +288,17 @@ impl Load {
         outbox: &mut Outbox,
     ) -> ParseOutcome {
         if let Some(history) = aof_sum::read_history(note, end) {
+            let left = self.files[self.current..]
+                .iter()
+                .map(|file| file.len)
+                .sum::<u64>()
+                - end;
+            // (Notes may take more of a file than commands do.)
+            if let (Some(id), Some(offset)) = (&history.id, history.offset)
+                && left / 4 < settings.backlog_bytes
+            {
+                self.collector.on_note(id, offset);
+            }
             self.facts.replication = history;
             self.ends_in_history_note = true;
         }

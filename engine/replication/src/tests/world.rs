@@ -442,7 +442,8 @@ impl World {
         if let Some((data, info)) = file {
             node.data = data;
             if let Some(info) = info {
-                node.repl.restored(self.now, &mut node.journal, info);
+                node.repl
+                    .restored(self.now, &mut node.journal, info, &Default::default());
             }
         }
         self.checked[n] = (String::new(), self.nodes[n].journal.end());

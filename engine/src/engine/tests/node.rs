@@ -28,6 +28,8 @@ pub(crate) struct Node {
     pub connects: usize,
     /// Connections that it has requested and that are neither established nor failed.
     pub asked_for: VecDeque<ConnId>,
+    /// The port of each connection that it has requested.
+    pub ports: BTreeMap<ConnId, u16>,
     /// Connections that it has closed.
     pub closed: Vec<ConnId>,
     /// Hold the disk's replies back.
@@ -70,14 +72,20 @@ impl Node {
 
     /// Starts a server, and leaves all its disk requests unanswered.
     pub(crate) fn cold(config: Config, disk: Disk, now: Now) -> Node {
+        Node::seeded(config, disk, now, [7; 32])
+    }
+
+    /// Like `cold`, for servers that must not draw the same IDs.
+    pub(crate) fn seeded(config: Config, disk: Disk, now: Now, seed: [u8; 32]) -> Node {
         let mut node = Node {
-            engine: Engine::new(config.clone(), [7; 32], now),
+            engine: Engine::new(config.clone(), seed, now),
             disk,
             now,
             log: Vec::new(),
             exited: None,
             connects: 0,
             asked_for: VecDeque::new(),
+            ports: BTreeMap::new(),
             closed: Vec::new(),
             hold: false,
             deaf: None,
@@ -295,7 +303,8 @@ impl Node {
             Effect::Disk { op, request } => self.held.push_back((op, request)),
             Effect::Log { text, .. } => self.log.push(text),
             Effect::Exit { code } => self.exited = Some(code),
-            Effect::Connect { conn, .. } => {
+            Effect::Connect { conn, port, .. } => {
+                self.ports.insert(conn, port);
                 self.connects += 1;
                 self.asked_for.push_back(conn);
             }

@@ -4,4 +4,6 @@ mod alone;
 mod endless_scripts;
 mod full_disk;
 pub(crate) mod password;
+mod restarts;
 mod status;
+mod trio;

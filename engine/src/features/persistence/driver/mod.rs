@@ -1,6 +1,7 @@
 //! Connects persistence to the rest of the engine: performs its actions and passes events to it.
 
 pub(crate) mod applier;
+mod history;
 pub(crate) mod key_delay;
 pub(crate) mod load;
 pub(crate) mod reload;
@@ -28,7 +29,7 @@ use crate::features::replication::gate as replica_gate;
 use crate::features::replication::gate::Acknowledging;
 use crate::persistence::{Action, Fsync, Persistence, SavePoint, Settings, Source};
 use crate::rdb::Origin;
-use crate::replication::{Filter, RdbInfo, ReplId};
+use crate::replication::Filter;
 use applier::Applier;
 use key_delay::KeyDelay;
 use reload::Reload;
@@ -76,6 +77,10 @@ pub(crate) fn settings(config: &Config, run_id: &[u8; 40]) -> Settings {
         aof_rewrite_percentage: u64::from(config.auto_aof_rewrite_percentage),
         aof_rewrite_min_size: config.auto_aof_rewrite_min_size,
         load_truncated: config.aof_load_truncated,
+        backlog_bytes: match config.is_group_member() {
+            true => config.repl_backlog_size,
+            false => 0,
+        },
         corrupt_tail_max: config.aof_load_corrupt_tail_max_size,
         aof_use_rdb_preamble: config.aof_use_rdb_preamble,
         aof_timestamps: config.aof_timestamp_enabled,
@@ -229,26 +234,9 @@ impl Engine {
 
     /// The data was loaded; opens the append-only file next.
     fn loaded(&mut self, now: Now) {
+        crate::features::scripting::libraries::refresh(&mut Executor::of(&mut self.state));
+        self.restore_history(now);
         let state = &mut self.state;
-        crate::features::scripting::libraries::refresh(&mut Executor::of(state));
-        let found = state.persistence.loaded_replication().clone();
-        if state.persistence.loaded_history()
-            && let (Some(id), Some(offset), Some(db)) = (found.id, found.offset, found.selected_db)
-            && let (Some(replid), Ok(stream_db)) = (ReplId::parse(id.as_bytes()), u32::try_from(db))
-        {
-            state.replication.restored(
-                now,
-                &mut state.keyspace.journal,
-                RdbInfo {
-                    stream_db,
-                    replid,
-                    offset,
-                },
-            );
-            if (stream_db as usize) < state.keyspace.store.databases().len() {
-                state.persistence.inherit_db(stream_db);
-            }
-        }
         if state
             .keyspace
             .store
