@@ -114,7 +114,7 @@ class Pod(Member):
 
     def create(self) -> list[Container]:
         volumes = {name: ("", path) for name, path in self.claims.items()}
-        for spec in self.spec["volumes"]:
+        for spec in self.spec.get("volumes", []):
             if "configMap" in spec:
                 volumes[spec["name"]] = ":ro", directory(self.objects["ConfigMap", spec["configMap"]["name"]]["data"])
             else:
@@ -126,7 +126,7 @@ class Pod(Member):
         env: dict[str, str] = {}
         for variable in spec["env"]:
             env[variable["name"]] = self.value(variable, env)
-        mounts = {mount["mountPath"] + volumes[mount["name"]][0]: volumes[mount["name"]][1] for mount in spec["volumeMounts"]}
+        mounts = {mount["mountPath"] + volumes[mount["name"]][0]: volumes[mount["name"]][1] for mount in spec.get("volumeMounts", [])}
         return Container(self.host, spec["args"], NO_SYNC_DELAY | env, mounts, spec["securityContext"]["readOnlyRootFilesystem"])
 
     def value(self, variable: Spec, env: dict[str, str]) -> str:
@@ -146,6 +146,27 @@ class Pod(Member):
 
     def pre_stop(self) -> subprocess.CompletedProcess[str]:
         return self.main.exec(*self.spec["containers"][0]["lifecycle"]["preStop"]["exec"]["command"])
+
+
+class JobPod(Pod):
+    def __init__(self, job: Spec, objects: Objects) -> None:
+        self.name = self.pod_name = job["metadata"]["name"]
+        self.spec, self.objects = job["spec"]["template"]["spec"], objects
+        self.labels, self.claims = job["spec"]["template"]["metadata"]["labels"], {}
+        assert not any(self.is_selected(item["spec"]) for (kind, _), item in objects.items() if kind == "Service")
+        self.start()
+
+
+def before_upgrade(objects: Objects) -> str:
+    """Runs the jobs that Helm runs before it changes anything. Returns their logs."""
+    logs = ""
+    for (kind, _), item in objects.items():
+        if kind == "Job" and "pre-upgrade" in item["metadata"]["annotations"]["helm.sh/hook"]:
+            pod = JobPod(item, objects)
+            assert pod.main.wait() == 0, pod.main.log()
+            logs += pod.main.log()
+            pod.remove()
+    return logs
 
 
 def parse(manifest: str) -> Objects:
@@ -177,6 +198,7 @@ def install(skip: int = 0, **values: Any) -> list[Pod]:
 def upgrade(pods: list[Pod], **values: Any) -> list[Pod]:
     """As Kubernetes does it for one set: pods come or go, and then the old ones are replaced, from the last to the first."""
     objects = release(values)
+    before_upgrade(objects)
     [spec] = [item["spec"] for (kind, _), item in objects.items() if kind == "StatefulSet"]
     for pod in pods[spec["replicas"] :]:
         pod.delete()

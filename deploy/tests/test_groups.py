@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 import resp
 from containers import WAIT_SECONDS, Case, Container, Host, directory, eventually, volume
-from deployments import Member, Pod, Spec, compose, install, needs, ready, recreate, upgrade
+from deployments import Member, Spec, before_upgrade, compose, install, needs, ready, recreate, release, upgrade
 from image import DEPLOY
 
 # No member is taken for absent because the machine is slow.
@@ -165,32 +165,33 @@ class ChartGroupWithWitness(Case):
 
 @needs("helm")
 class ChartGroupChangesSize(Case):
-    """As docs/guides/containers.md describes it."""
-
-    def order(self, pods: list[Pod], verb: str, index: int) -> None:
-        address = f"r-reprise-member-{index}.r-reprise-headless.default.svc.cluster.local:6379"
-        # On a busy machine the change before may outlast `group-command-timeout`.
-        replies = (pods[0].main.exec("reprise-cli", "GROUP", verb, address).stdout for _ in range(10))
-        self.assertEqual(next(reply for reply in replies if not reply.startswith("TRYAGAIN")), "OK\n")
-
     def test_grows_and_shrinks(self) -> None:
         pods = ready(install(**CHART))
         whole(pods)
         write(pods, "three")
-        for index in [3, 4]:
-            self.order(pods, "ADD", index)
         pods = upgrade(pods, **CHART, group={"members": 5})
         if whole(pods) != pods[4]:
             eventually("the last pod leads", lambda: leader(pods).client()("GROUP", "HANDOVER", f"{pods[4].name}:6379"))
         write(pods, "five")
         self.assertEqual(pods[0].client().info()["group_quorum"], "3")
 
-        for index in [4, 3]:
-            self.order(pods, "REMOVE", index)
+        before_upgrade(release(CHART))
         eventually("a removed pod gets no clients", lambda: pods[4].main.exec(*READY).returncode == 1)
         pods = upgrade(pods, **CHART)
         whole(pods).remove()
         assert_kept([pod for pod in pods if pod.main.pid()], "three", "five")
+
+    def test_job_holds_up_no_update_of_a_broken_group(self) -> None:
+        values: Spec = CHART | {"tls": {"enabled": True, "existingSecret": "certificates"}}
+        self.assertIn("no member answers", before_upgrade(release(values)))
+        pods = ready(install(**values))
+        self.assertRegex(before_upgrade(release(values | {"group": {"members": 4}})), r"GROUP ADD r-reprise-member-3\S+: OK")
+        self.assertRegex(before_upgrade(release(values)), r"GROUP REMOVE r-reprise-member-3\S+: OK")
+        whole(pods)
+        for pod in pods[:2]:
+            pod.remove()
+        eventually("there is no leader", lambda: pods[2].client().info()["group_has_leader"] == "0")
+        self.assertEqual(before_upgrade(release(values)), "")
 
 
 class DebianGroup(Case):

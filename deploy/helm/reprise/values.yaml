@@ -79,7 +79,7 @@ podSecurityContext:
   seccompProfile: {type: RuntimeDefault}
 
 group:
-  # Pods with data: at least 3, or 2 with a witness. To change it later, see docs/guides/containers.md.
+  # Pods with data: at least 3, or 2 with a witness. An upgrade adds or removes members.
   members: 3
   # For clients that ask the members as they would ask sentinels.
   name: mymaster
