@@ -28,17 +28,19 @@ mod steps;
 
 pub(super) use steps::{dir_failure, manifest_requests};
 
-use super::aof_sum::{self, RunningChecksum};
+use super::aof_sum::RunningChecksum;
 use super::appender::{Appender, Conditions, Verdict};
 use super::chain::Chain;
 use super::manifest::{Entry, Manifest};
 use super::order::{Extent, Order};
 use super::outbox::{Action, Answer, Outbox};
+use super::recall::Landmark;
 use super::stream::{Stream, StreamWait};
 use super::{Fsync, Settings, file, lock};
 use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use core::ops::Range;
 use reprise_base::face::{DiskRequest, FileId, Now};
 use reprise_base::journal::Journal;
 use steps::{AofStep, Purpose, manifest_steps};
@@ -557,6 +559,12 @@ impl Aof {
         if let Some(appender) = &mut self.appender {
             appender.name_history(history.filter(|_| is_complete && end <= appender.limit));
         }
+    }
+
+    /// The file that has these offsets of the replication stream, and the landmarks around them.
+    pub(crate) fn place_of(&self, offsets: &Range<u64>) -> Option<(&str, [Landmark; 2])> {
+        let appender = self.appender.as_ref()?;
+        Some((&appender.path, appender.landmarks()?.around(offsets)?))
     }
 
     pub(crate) fn end_flush(&mut self) {

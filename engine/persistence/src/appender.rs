@@ -9,6 +9,7 @@
 use super::aof_sum::{self, NOTE_BYTES, RunningChecksum};
 use super::outbox::{Answer, Outbox, Ticket};
 use super::policy::{Failure, RETRY_MS, Remedy, SLOW_SYNC_MS, remedy};
+use super::recall::{Landmark, Landmarks};
 use super::{Fsync, aof};
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -93,6 +94,7 @@ pub(super) struct Appender {
     /// The offset in the last `#HISTORY` note if nothing follows it; and the value once the write in flight succeeds.
     history_at: Option<u64>,
     next_history_at: Option<u64>,
+    landmarks: Landmarks,
     /// Whether the file ends with a complete command, and not inside a backlog.
     at_boundary: bool,
     /// Checksum of the bytes since the last checksum note; `None` if unknown, then a restart note is written first.
@@ -175,6 +177,7 @@ impl Appender {
             history: None,
             history_at: None,
             next_history_at: None,
+            landmarks: Landmarks::default(),
             at_boundary: true,
             sum: (len == 0).then(RunningChecksum::default),
             next_sum: None,
@@ -267,6 +270,22 @@ impl Appender {
         }
     }
 
+    /// The places from which the replication stream can be read back, if the file has that.
+    pub(crate) fn landmarks(&self) -> Option<&Landmarks> {
+        (self.history.is_some() && self.sync_error.is_none()).then_some(&self.landmarks)
+    }
+
+    /// Remembers the end of the file, if a checksum ends there and no SELECT of our own is to follow.
+    fn note_landmark(&mut self) {
+        let is_checked = self.sum.as_ref().is_some_and(|sum| sum.bytes() == 0);
+        if self.history.is_some() && is_checked && self.at_boundary && self.select.is_none() {
+            self.landmarks.add(Landmark {
+                position: self.len,
+                offset: self.written,
+            });
+        }
+    }
+
     /// Whether the `#HISTORY` note is still missing or not durable.
     pub(crate) fn needs_history_note(&self) -> bool {
         let ends = self.history_at == Some(self.written);
@@ -347,6 +366,7 @@ impl Appender {
             self.prefix = Bytes::new();
             self.history_at = self.next_history_at;
             mem::swap(&mut self.sum, &mut self.next_sum);
+            self.note_landmark();
             self.retry_ms = None;
             if self.write_error.take().is_some() {
                 outbox.warn("AOF write error looks solved, Redis can write again.".into());

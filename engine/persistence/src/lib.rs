@@ -35,6 +35,7 @@ pub mod manifest;
 mod order;
 mod outbox;
 mod policy;
+mod recall;
 mod received;
 mod save;
 mod set_aside;
@@ -95,6 +96,8 @@ pub(crate) mod file {
     /// Markers that a new base, and a new snapshot, create.
     pub(crate) const BASE_MARKER: FileId = FileId(0x33);
     pub(crate) const SNAPSHOT_MARKER: FileId = FileId(0x34);
+    /// The current increment, while a part of the journal is read back from it.
+    pub(crate) const RECALL: FileId = FileId(0x36);
     pub(crate) const RECEIVED: FileId = FileId(0x20);
     pub(crate) const SET_ASIDE: FileId = FileId(0x21);
 }
@@ -278,6 +281,7 @@ pub struct Persistence {
     walked: Walked,
     /// When a save or rewrite was requested from the engine; `None` once the engine has tried to start one.
     requested_ms: Option<u64>,
+    recall: Option<recall::Recall>,
     received: ReceivedFile,
     set_aside: set_aside::SetAside,
     synchronised: synchronised::Synchronised,
@@ -296,6 +300,7 @@ impl Persistence {
             for_replicas_ms: None,
             walked: Walked::default(),
             requested_ms: None,
+            recall: None,
             received: Default::default(),
             set_aside: Default::default(),
             synchronised: Default::default(),
@@ -342,6 +347,7 @@ impl Persistence {
                 let order = &mut self.aof.order;
                 (self.save).on_disk(now, wait, result, order, settings, outbox)
             }
+            Ticket::Recall => self.on_recall(result),
             Ticket::Received(wait) => self.received.on_disk(wait, result, outbox),
             Ticket::SetAside(wait) => self.on_set_aside(now, wait, result),
             Ticket::Nobody => {}

@@ -6,6 +6,8 @@
 use super::{aof, save, set_aside, stream};
 use alloc::collections::VecDeque;
 use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
 use reprise_base::face::{DiskError, DiskReply, DiskRequest, FileId, LogLevel};
 
 /// The disk's answer to a request.
@@ -48,6 +50,8 @@ pub enum Action {
     SaveAborted,
     /// The snapshot file is in place and durable.
     SaveDone,
+    /// The answer to [`super::Persistence::recall`]: the journal up to this offset, in pieces; none if it could not be read.
+    Recalled(u64, Vec<Bytes>),
     /// Exit at once with code 1: promised durability is lost.
     Exit,
 }
@@ -60,6 +64,7 @@ pub(super) enum Ticket {
     LoadPiece,
     /// The current step of loading.
     LoadStep,
+    Recall,
     Received(stream::StreamWait),
     Save(save::Wait),
     SetAside(set_aside::Wait),

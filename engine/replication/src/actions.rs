@@ -173,6 +173,8 @@ pub enum Action {
     },
     /// We became a primary: expire and evict keys; the append-only file may restart.
     Promoted,
+    /// Read these offsets of the journal from the append-only file, and call [`crate::Replication::recalled`].
+    Recall(core::ops::Range<u64>),
     /// Keepalives (PING, REPLCONF GETACK) at the end of the journal were undone: it continues at an earlier offset.
     Rewound,
     /// Append bytes to the output of a connection.

@@ -19,6 +19,7 @@
 
 mod channel;
 mod limits;
+mod recall;
 mod sync;
 
 pub(super) use channel::{background_state, selected_db};
@@ -274,6 +275,7 @@ pub(super) struct Serving {
     pub links: Vec<Link>,
     /// What is kept for replicas that have yet to ask for the stream after their snapshot.
     reservations: Vec<Reservation>,
+    recall: recall::Recall,
     /// Why the last full synchronisation was needed.
     pub full_sync_reason: Option<FullSyncReason>,
     /// The backlog contains nothing before this offset; `None` without a backlog.
@@ -296,6 +298,7 @@ impl Serving {
             replconf: BTreeMap::new(),
             links: Vec::new(),
             reservations: Vec::new(),
+            recall: Default::default(),
             full_sync_reason: None,
             backlog: None,
             snapshot: None,
@@ -442,7 +445,7 @@ impl Serving {
     }
 
     pub(crate) fn drop_backlog(&mut self) {
-        self.backlog = None;
+        (self.backlog, self.recall) = (None, Default::default());
     }
 
     /// Offset of the oldest byte that a returning replica can get; `None` without a backlog. Includes bytes that are
@@ -607,6 +610,7 @@ impl Serving {
         self.send_newlines_to_waiting(cx);
         self.disconnect_timed_out(cx);
         self.expire_reservations(cx);
+        self.recall.expire(cx.now.mono_us);
         self.check_soft_limits(cx);
         self.expire_backlog(cx);
     }

@@ -22,6 +22,7 @@ mod audience;
 pub use audience::{Audience, FileChunks};
 
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 use bytes::{Bytes, BytesMut};
 use core::mem::size_of;
 
@@ -254,6 +255,14 @@ impl Journal {
         self.small_run = self.small_run.min(self.chunks.len());
         if !self.differences.is_empty() {
             self.forget_differences();
+        }
+    }
+
+    /// Puts back the bytes before [`Journal::start`], in order. No piece may be empty.
+    pub fn prepend(&mut self, pieces: Vec<Bytes>) {
+        for bytes in pieces.into_iter().rev() {
+            let at = self.start() - bytes.len() as u64;
+            self.chunks.push_front(Chunk { at, bytes });
         }
     }
 

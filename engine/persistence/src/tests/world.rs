@@ -353,6 +353,7 @@ impl World {
                 self.save.clear();
                 self.saves_aborted += 1;
             }
+            Action::Recalled(..) => unreachable!("nothing is recalled here"),
             Action::Exit => self.exited = true,
         }
     }

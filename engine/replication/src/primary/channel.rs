@@ -198,7 +198,8 @@ impl Serving {
 
     /// The oldest offset that is kept for links that have yet to come.
     pub(super) fn reserved_from(&self) -> Option<u64> {
-        self.reservations.iter().map(|r| r.position).min()
+        let positions = self.reservations.iter().map(|r| r.position);
+        positions.chain(self.recall.kept_from()).min()
     }
 
     /// How many replicas have yet to ask for the stream after their snapshot.

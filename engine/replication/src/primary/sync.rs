@@ -1,6 +1,7 @@
 //! SYNC and PSYNC: whether a replica can continue from the backlog or needs a snapshot.
 
 use super::channel::common_way;
+use super::recall::READS_FILE;
 use super::{Filter, Link, LinkState, Serving};
 use crate::id::ReplId;
 use crate::{Context, Ids, MAX_OFFSET};
@@ -109,6 +110,17 @@ impl Serving {
                 return SyncReply::Error("ERR value is not an integer or out of range".into());
             };
             let data_end = link.replconf.data_end.take();
+            let is_member = link.replconf.report.is_some() && !link.is_channel();
+            let end = offset
+                .checked_sub(1)
+                .and_then(|end| u64::try_from(end).ok());
+            let mut ends = [end, data_end].into_iter().flatten();
+            if is_member
+                && let Some(position) = ends.find(|end| cx.ids.shares(replid, *end))
+                && self.recalls(cx, position)
+            {
+                return SyncReply::Error(READS_FILE.into());
+            }
             if let Some(position) = self.position_before_pings(cx, replid, offset, data_end) {
                 cx.stats.sync_partial_ok += 1;
                 self.continue_from(cx, link, position, true);
@@ -244,6 +256,7 @@ impl Serving {
         taken_back: bool,
     ) {
         link.position = position;
+        self.recall.on_continued(position);
         if self.take_reservation(&link) {
             link.state = LinkState::Background;
         } else {

@@ -567,7 +567,7 @@ impl World {
                 self.connect(n, usize::from(port) - 7000)
             }
             Action::FailoverOver => {}
-            Action::Demoted | Action::Rewound => {}
+            Action::Demoted | Action::Recall(_) | Action::Rewound => {}
             Action::Log { text, .. } => self.nodes[n]
                 .log
                 .push(reprise_base::resp::unmarked(text, false)),

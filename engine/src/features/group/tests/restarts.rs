@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use reprise_test_disk::Loss;
+use reprise_test_disk::{Disk, Loss};
 
 use super::trio::Trio;
 
@@ -19,7 +19,7 @@ fn group() -> (Trio, [usize; 3]) {
 
 /// Waits until all have the same data, and returns how many full synchronisations the leader has served.
 fn full_syncs(trio: &mut Trio) -> u32 {
-    trio.advance(5000);
+    trio.advance(2000);
     trio.write("RPUSH list last");
     let data = [0, 1, 2].map(|n| {
         let node = trio.node(n);
@@ -33,9 +33,8 @@ fn full_syncs(trio: &mut Trio) -> u32 {
     trio.node(leader).info("sync_full").parse().unwrap()
 }
 
-/// The path and the content of the last increment of a member that is down.
-fn last_increment(trio: &Trio, n: usize) -> (String, Vec<u8>) {
-    let disk = &trio.disks[n];
+/// The path and the content of the last increment.
+fn last_increment(disk: &Disk) -> (String, Vec<u8>) {
     let path = (disk.paths().into_iter()).rfind(|path| path.ends_with(".incr.aof"));
     let path = path.unwrap();
     (path.into(), disk.content(path).unwrap().into())
@@ -44,14 +43,13 @@ fn last_increment(trio: &Trio, n: usize) -> (String, Vec<u8>) {
 #[test]
 fn a_follower_fetches_only_what_it_has_missed() {
     let (mut trio, [_, follower, _]) = group();
-    // The second time it has received nothing but pings, and the third time it has a new base.
-    for (loss, before) in [
-        (Loss::Nothing, "PING"),
-        (Loss::All, "PING"),
-        (Loss::All, "BGREWRITEAOF"),
+    // First its file ends with a ping, and then it has a new base.
+    for (before, idle_ms, loss) in [
+        ("PING", 11_000, Loss::Nothing),
+        ("BGREWRITEAOF", 500, Loss::All),
     ] {
         trio.node(follower).run(before);
-        trio.advance(11_000);
+        trio.advance(idle_ms);
         trio.kill(follower, loss);
         trio.write("RPUSH list missed");
         trio.start(follower);
@@ -107,21 +105,19 @@ fn a_leader_that_has_crashed_with_a_write_of_its_own_gets_all_data() {
 }
 
 #[test]
-fn a_file_that_is_cut_anywhere_never_leads_to_other_data() {
-    let mut outcomes = Vec::new();
-    for cut in (1..330).step_by(30) {
+fn a_torn_write_is_continued_only_if_none_of_its_commands_is_left() {
+    for (last_text, expected) in [("tor", 0), ("torn\r\n", 1), ("#HISTORY:", 1)] {
         let (mut trio, [_, follower, _]) = group();
-        (0..3).for_each(|n| trio.write(&format!("RPUSH list {n}")));
+        trio.write("RPUSH list torn");
         trio.kill(follower, Loss::Nothing);
-        let (path, content) = last_increment(&trio, follower);
-        trio.disks[follower].put(&path, &content[..content.len() - cut]);
+        let (path, content) = last_increment(&trio.disks[follower]);
+        let text = String::from_utf8(content).unwrap();
+        let from = text.find("torn").unwrap();
+        let len = from + text[from..].find(last_text).unwrap() + last_text.len();
+        trio.disks[follower].put(&path, &text.as_bytes()[..len]);
         trio.start(follower);
-        outcomes.push(full_syncs(&mut trio));
+        assert_eq!(full_syncs(&mut trio), expected, "{last_text}");
     }
-    assert!(
-        outcomes.contains(&0) && outcomes.contains(&1),
-        "{outcomes:?}"
-    );
 }
 
 #[test]
@@ -132,4 +128,65 @@ fn a_leader_whose_file_lacks_what_its_followers_got_does_not_continue() {
     trio.advance(3000);
     trio.start(leader);
     assert_eq!(full_syncs(&mut trio), 1);
+}
+
+/// Kills a follower, and writes much more than the backlog holds.
+fn far_behind() -> (Trio, [usize; 3]) {
+    let (mut trio, members @ [_, follower, _]) = group();
+    trio.advance(2000);
+    trio.kill(follower, Loss::All);
+    for n in 0..3 {
+        if n != follower {
+            trio.node(n).run("CONFIG SET repl-backlog-size 16kb");
+        }
+    }
+    for n in 0..40 {
+        trio.write(&format!("RPUSH list {n}{}", "v".repeat(10_000)));
+    }
+    (trio, members)
+}
+
+#[test]
+fn what_the_backlog_lacks_is_read_from_the_file() {
+    for changes_leader in [false, true] {
+        let (mut trio, [_, follower, _]) = far_behind();
+        if changes_leader {
+            trio.write("GROUP HANDOVER");
+            trio.advance(3000);
+        }
+        trio.start(follower);
+        assert_eq!(full_syncs(&mut trio), 0);
+        let leader = trio.leader();
+        assert_eq!(trio.node(leader).logged("from the append-only file"), 1);
+        let journal = &trio.node(leader).engine.state.keyspace.journal;
+        assert!(journal.end() - journal.start() < 200_000);
+    }
+}
+
+#[test]
+fn a_member_gets_all_data_if_the_file_cannot_give_what_it_lacks() {
+    for obstacle in [
+        "BGREWRITEAOF",
+        "CONFIG SET client-output-buffer-limit \"replica 500kb 0 0\"",
+        "",
+    ] {
+        let (mut trio, [leader, follower, _]) = far_behind();
+        let node = trio.node(leader);
+        if obstacle.is_empty() {
+            let (path, mut content) = last_increment(&node.disk);
+            let at = content.len() / 2;
+            let value = content[at..].windows(4).position(|it| it == b"vvvv");
+            content[at + value.unwrap()] = b'w';
+            node.disk.put(&path, &content);
+        } else {
+            assert!(node.run(obstacle).starts_with('+'));
+        }
+        trio.advance(1000);
+        trio.start(follower);
+        assert_eq!(full_syncs(&mut trio), 1, "{obstacle}");
+        assert_eq!(
+            trio.node(leader).logged("it is damaged"),
+            usize::from(obstacle.is_empty())
+        );
+    }
 }

@@ -33,7 +33,7 @@ impl Trio {
             now: NOW,
         };
         (0..3).for_each(|n| trio.start(n));
-        trio.advance(5000);
+        trio.advance(3000);
         trio
     }
 

@@ -155,6 +155,10 @@ impl Engine {
             Action::WantSave => {
                 self.begin_save(now, true);
             }
+            Action::Recalled(end, pieces) => {
+                let state = &mut self.state;
+                (state.replication).recalled(&mut state.keyspace.journal, end, pieces);
+            }
             Action::RewriteAborted => self.cancel_snapshot(Reader::Base),
             Action::RewriteDone => {}
             Action::SaveAborted => {

@@ -197,6 +197,7 @@ impl Engine {
                     incoming.end();
                 }
             }
+            Action::Recall(offsets) => self.state.persistence.recall(offsets),
             Action::Rewound => self
                 .state
                 .persistence
