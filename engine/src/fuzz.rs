@@ -23,6 +23,7 @@ use crate::acl::Acl;
 use crate::cluster::ledger::Ledger;
 use crate::cluster::{bus, conf};
 use crate::config::{Config, DataConfig};
+use crate::features::forwarding::state::{frames, receipts};
 use crate::persistence::aof_reader::{CommandReader, Next};
 use crate::persistence::manifest::Manifest;
 use crate::rdb::dump::{DumpError, Part, Unpacking};
@@ -271,9 +272,25 @@ pub(crate) fn group(data: &[u8]) {
     crate::replication::round_trips(data);
 }
 
-/// What nodes tell each other as clients. A reply ends at the same byte however it arrives, and a ledger is the same after
-/// it was written again.
+fn frames_round_trip<Head>(mut data: &[u8])
+where
+    Head: serde::Serialize + serde::de::DeserializeOwned + PartialEq + core::fmt::Debug,
+{
+    while let Ok(Some((head, tail))) = frames::read::<Head>(&mut data) {
+        let mut written = Vec::new();
+        frames::write(&mut written, &head, tail);
+        assert_eq!(frames::read(&mut &written[..]), Ok(Some((head, tail))));
+    }
+}
+
+/// What nodes tell each other as clients. A reply ends at the same byte however it arrives. A ledger, the frames of a tunnel and
+/// receipts are the same after they were written again.
 pub(crate) fn calls(data: &[u8]) {
+    frames_round_trip::<frames::Up>(data);
+    frames_round_trip::<frames::Down>(data);
+    let mut written = Vec::new();
+    receipts::read(data).for_each(|(number, reply)| receipts::write(&mut written, number, reply));
+    assert!(receipts::read(&written).eq(receipts::read(data)));
     let whole = ReplyFramer::default().frame(data);
     let mut framer = ReplyFramer::default();
     let mut in_pieces = (0..=data.len()).map(|end| framer.frame(&data[..end]));

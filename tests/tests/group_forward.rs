@@ -107,7 +107,7 @@ fn a_follower_answers_as_a_single_server_would() {
     subscriber.ok("SUBSCRIBE channel");
     conn.ok("PUBLISH channel message");
     assert_eq!(subscriber.reply().items()[2], Value::bulk("message"));
-    let replies = pipeline(&mut conn, &["MULTI", "INCR a", "CLIENT SETNAME n", "EXEC"]);
+    let replies = pipeline(&mut conn, &["MULTI", "INCR a", "BGSAVE", "EXEC"]);
     assert!(replies[3].text().ends_with("cannot be forwarded"));
 
     // A pipeline reaches the leader as one.
@@ -144,9 +144,11 @@ fn the_leader_checks_the_rights_of_the_client() {
     let replies = pipeline(&mut conn, &["MULTI", "INCR a", "INCR b", "EXEC"]);
     assert!(replies[3].text().contains("NOPERM"), "{replies:?}");
     servers[0].ok("ACL SETUSER app -multi");
-    let replies = pipeline(&mut conn, &["MULTI", "INCR a", "EXEC", "GET a"]);
-    fails(replies[2].clone(), "NOPERM");
-    assert_eq!(replies[3], Value::bulk("1"));
+    let replies = pipeline(&mut conn, &["MULTI", "INCR a", "EXEC"]);
+    assert_eq!(replies[2], Value::Closed);
+    let mut conn = servers[1].conn();
+    conn.ok("AUTH app pw");
+    assert_eq!(conn.run("GET a"), Value::bulk("1"));
 
     // The follower's rules hold too, also inside a pipeline.
     servers[1].ok("ACL SETUSER app -incr");
@@ -155,6 +157,7 @@ fn the_leader_checks_the_rights_of_the_client() {
         "NOPERM",
     );
     fails(conn.run("GROUP FORWARD RESP2 0 default"), "NOPERM");
+    fails(conn.run("GROUP TUNNEL 1"), "NOPERM");
     fails(servers[0].run("GROUP FORWARD RESP4 0 app"), "ERR syntax");
     fails(servers[0].run("GROUP FORWARD RESP2 99 app"), "ERR DB index");
 }
@@ -235,7 +238,7 @@ fn nobody_sees_an_error_when_the_leader_hands_over_or_stops() {
 }
 
 #[test]
-fn when_the_leader_freezes_reads_go_on_and_writes_are_not_repeated() {
+fn when_the_leader_freezes_all_goes_on_with_the_next() {
     let Some(servers) = group(member) else {
         return;
     };
@@ -258,10 +261,10 @@ fn when_the_leader_freezes_reads_go_on_and_writes_are_not_repeated() {
     });
     assert_eq!(servers[1].run("PING"), Value::simple("PONG"));
     assert_eq!(reader.run("GET key"), Value::bulk("1"));
-    fails(writer.reply(), "IOERR");
+    assert_eq!(writer.reply(), Value::Int(1));
     assert_eq!(writer.reply(), Value::bulk("1"));
-    assert_eq!(writer.run("GET n"), Value::NullBulk);
-    fails(popper.reply(), "IOERR");
+    writer.ok("RPUSH list job");
+    assert_eq!(popper.reply().items()[1], Value::bulk("job"));
     writer.ok("XADD stream 1-1 f v");
     assert_eq!(
         listener.reply().items()[0].items()[0],
@@ -271,6 +274,40 @@ fn when_the_leader_freezes_reads_go_on_and_writes_are_not_repeated() {
         cache.reply().items(),
         [Value::bulk("invalidate"), Value::Null]
     );
+}
+
+#[test]
+fn fifty_clients_count_exactly_and_see_no_error_when_the_leader_is_killed() {
+    let Some(mut servers) = group(member) else {
+        return;
+    };
+    let is_over = AtomicBool::new(false);
+    let count = |mut conn: Conn| {
+        let replies = std::iter::repeat_with(|| conn.run("INCR n").int().expect("a number"));
+        Vec::from_iter(replies.take_while(|_| !is_over.load(Ordering::Relaxed)))
+    };
+    let has_grown = |server: &Server| {
+        let counter = || server.run("INCRBY n 0").int().unwrap();
+        let before = counter();
+        until(SOON * 3, "the clients count", || counter() > before + 500);
+    };
+    let conns = Vec::from_iter((0..50).map(|n| servers[1 + n % 2].conn()));
+    let mut seen = thread::scope(|scope| {
+        let clients = Vec::from_iter(conns.into_iter().map(|conn| scope.spawn(|| count(conn))));
+        let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+            has_grown(&servers[1]);
+            servers[0].kill();
+            has_grown(&servers[1]);
+        }));
+        is_over.store(true, Ordering::Relaxed);
+        outcome.unwrap();
+        Vec::from_iter(clients.into_iter().flat_map(|it| it.join().unwrap()))
+    });
+    // Each client has dropped its last reply.
+    let total = seen.len() + 50;
+    assert_eq!(servers[2].run("GET n").text(), total.to_string());
+    seen.sort_unstable();
+    assert!(seen.is_sorted_by(|a, b| a < b));
 }
 
 #[test]
@@ -408,7 +445,7 @@ fn subscribers_at_a_witness_get_each_message_once() {
     };
     hand_over(&servers[0], &servers[1]);
     has_subscribers(&servers[1], 1);
-    has_subscribers(&servers[0], 0);
+    has_subscribers(&servers[0], 1);
     // What members publish for Sentinel's clients comes from the witness alone.
     servers[1].ok("PUBLISH +switch-master foreign");
     servers[1].ok("PUBLISH news 4");
@@ -452,8 +489,8 @@ fn a_cache_hears_of_changes_at_a_follower_and_at_a_witness() {
         conn.ok("HELLO 3");
         conn.ok("CLIENT TRACKING ON");
     }
-    witness.ok("READONLY");
     assert_eq!(witness.run("GET key"), Value::bulk("1"));
+    servers[0].ok("SET key 1");
     assert_eq!(witness.reply(), invalidation);
 
     // The write reaches the follower while the reply to the earlier read may be under way.

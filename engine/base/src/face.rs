@@ -43,11 +43,23 @@ impl Now {
 pub struct ConnId(u64);
 
 const OUTGOING: u64 = 1 << 63;
+const REMOTE: u32 = 1 << 31;
 
 impl ConnId {
     /// An accepted connection in slot `index`, which had `serial` connections before (below 2³¹).
     pub fn accepted(index: u32, serial: u32) -> ConnId {
         ConnId((u64::from(serial) << 32 | u64::from(index)) & !OUTGOING)
+    }
+
+    /// A client of another member of the group, for which the engine has chosen the slot. The runtime never sees it.
+    pub fn remote(index: u32, serial: u32) -> ConnId {
+        ConnId::accepted(index | REMOTE, serial)
+    }
+
+    /// Whether the ID of a session is [remote](ConnId::remote). Such sessions have slots of their own.
+    #[inline]
+    pub fn is_remote(self) -> bool {
+        self.0 as u32 & REMOTE != 0
     }
 
     /// The `n`th connection that this engine opened.
@@ -62,7 +74,7 @@ impl ConnId {
 
     /// The slot of an accepted connection.
     pub fn index(self) -> usize {
-        self.0 as u32 as usize
+        (self.0 as u32 & !REMOTE) as usize
     }
 
     /// The ID as a number, for a poll token.
@@ -80,6 +92,8 @@ impl core::fmt::Debug for ConnId {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         if self.is_outgoing() {
             write!(f, "out#{}", self.0 & !OUTGOING)
+        } else if self.is_remote() {
+            write!(f, "remote#{}.{}", self.index(), self.0 >> 32)
         } else {
             write!(f, "in#{}.{}", self.index(), self.0 >> 32)
         }

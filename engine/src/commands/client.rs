@@ -137,7 +137,10 @@ pub(crate) fn kill(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let condemned: Vec<(u64, ConnId)> = all_clients(s)
         .into_iter()
         .filter(|c| {
-            filter.matches(&ClientFacts!(s.state), c, s.now) && !(filter.skip_self && c.id == own)
+            // (A tunnel stands for clients that the filter may spare.)
+            filter.matches(&ClientFacts!(s.state), c, s.now)
+                && !(filter.skip_self && c.id == own)
+                && (!c.is(alert::TUNNEL) || old_form || !filter.ids().is_empty())
         })
         .map(|c| (c.id, c.conn))
         .collect();

@@ -10,8 +10,8 @@ use crate::executor::execute::Watching;
 use crate::face::{Address, ConnId, Effect, Listener, Now};
 use crate::features::forwarding::state::relays::BATCH_BYTES;
 use crate::features::long_commands::LongWork;
-use crate::features::memcached;
 use crate::features::peers::driver::links::LinkKind;
+use crate::features::{forwarding, memcached};
 
 /// For this many milliseconds after its last request, a client that has closed its side waits for the disk or for replicas.
 /// They may never answer, and clients that have given up must not pile up meanwhile.
@@ -63,7 +63,9 @@ impl Engine {
         while let Some(conn) = self.state.sessions.clients.next_doomed() {
             if self.is_link(conn) || self.state.sessions.clients.get(conn).is_some() {
                 self.closed(now, conn, "");
-                self.state.pending.outbox.push_back(Effect::Close { conn });
+                if !conn.is_remote() {
+                    self.state.pending.outbox.push_back(Effect::Close { conn });
+                }
             }
         }
     }
@@ -138,10 +140,7 @@ impl Engine {
                     | Pending::History
                     | Pending::StateFile => is_patient,
                     Pending::Forwarded => is_patient && state.forwarding.relays.works_for(conn),
-                    Pending::Cluster
-                    | Pending::Group
-                    | Pending::Shutdown
-                    | Pending::Subscription => false,
+                    Pending::Cluster | Pending::Group | Pending::Shutdown => false,
                 },
                 Some(Blocked::Postponed(..)) => {
                     state.is_in_foreground_save()
@@ -233,7 +232,7 @@ impl Engine {
             &state.config,
             state.acl.is_open() && !self.group.hellos.leads_to(&peer),
             &peer,
-            state.sessions.clients.len(),
+            state.sessions.clients.len() - state.forwarding.remotes.len(),
             bus,
         );
         let id = state.sessions.clients.take_id();
@@ -256,12 +255,21 @@ impl Engine {
         }
         state.sessions.clients.add(session);
         state.sessions.clients.queue_output(conn);
+        forwarding::note_change(state, conn);
     }
 
-    pub(super) fn remove_client(&mut self, conn: ConnId) {
+    pub(crate) fn remove_client(&mut self, conn: ConnId) {
         let Some(mut session) = self.state.sessions.clients.remove(conn) else {
             return;
         };
+        if session.is(alert::TUNNEL) {
+            self.end_tunnel(conn);
+        } else if conn.is_remote() {
+            let state = &mut self.state;
+            let has_writes = (state.forwarding.receipts).has_unmarked(&state.keyspace.journal);
+            let remotes = &mut state.forwarding.remotes;
+            forwarding::remote::on_removed(remotes, &state.suspended, &session, has_writes);
+        }
         let transaction = self.state.suspended.transaction.as_mut();
         match transaction.filter(|t| t.conn == conn && t.gone.is_none()) {
             // A transaction that has begun is completed without its client.
@@ -278,7 +286,7 @@ impl Engine {
         crate::executor::execute::discard(&mut Watching!(self.state), &mut session);
         (self.state.sessions).cancel_wait(&mut self.state.keyspace.watches.waits, &mut session);
         crate::features::long_commands::forget(&mut LongWork!(self.state), session.conn);
-        crate::features::forwarding::forget(
+        forwarding::forget(
             &mut self.state.forwarding,
             &mut self.state.calls,
             session.conn,

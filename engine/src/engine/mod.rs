@@ -32,6 +32,7 @@ use crate::features::acl::driver::AclFile;
 use crate::features::acl::permission::Audit;
 use crate::features::cluster::driver as clustering;
 use crate::features::config::driver::ConfigDriver;
+use crate::features::forwarding::state::Forwarding;
 use crate::features::group::driver::GroupDriver;
 use crate::features::memory::client_memory::Closing;
 use crate::features::memory::evict::Eviction;
@@ -143,7 +144,7 @@ impl Engine {
             persistence: Persistence::new(persist::settings(&config, &run_id), TYPES, now),
             cluster: clustering::new(&config, seed, now),
             moves: Moves::new(seed),
-            forwarding: Default::default(),
+            forwarding: Forwarding::new(seed),
             key_imports: Vec::new(),
             group: Default::default(),
             memcached: Default::default(),
@@ -211,6 +212,7 @@ impl Engine {
             sentinel_stops: false,
             has_earlier_pace: false,
         };
+        engine.take_client_ids_of_member();
         engine.boot();
         engine
     }
@@ -451,7 +453,10 @@ impl Engine {
         self.close_marked_clients(now);
         self.update_backpressure();
         self.state.update_conditions();
-        self.release_replies();
+        let released = self.release_replies();
+        if self.state.config.declares_group() {
+            self.end_turn_of_tunnels(now, released);
+        }
         let state = &mut self.state;
         let replicas = state.replication.needed_from(&state.keyspace.journal);
         let others = [state.persistence.needed_from(), state.moves.needed_from()];
@@ -553,7 +558,7 @@ impl Engine {
             return self.links.advance(conn, n);
         };
         session.out.advance(n);
-        if session.is(alert::REPLICA | alert::CLOSING)
+        if session.is(alert::REPLICA | alert::CLOSING | alert::TUNNEL)
             || session.must_read_first()
             || self.state.sessions.clients.weighs()
         {
@@ -572,6 +577,9 @@ impl Engine {
             self.state
                 .replication
                 .output_pending(self.now, conn, pending);
+            self.settled = false;
+        }
+        if session.is(alert::TUNNEL) && self.state.forwarding.remotes.is_stalled(conn) {
             self.settled = false;
         }
         if session.is(alert::CLOSING) && session.out.pending() == 0 {

@@ -18,7 +18,6 @@ use crate::client::{Blocked, Session, Until, WaitKind, Waiting, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
 use crate::features::acl::revocation;
-use crate::features::forwarding::state::relays::Note;
 use crate::features::monitoring::logs::{Ended, is_large};
 use crate::store::{Object, ValueRef};
 
@@ -29,9 +28,6 @@ pub(crate) fn begin(state: &mut ServerState, session: &mut Session, number: usiz
         return;
     };
     waiting.number = number as u16;
-    if session.is(alert::FORWARDED) {
-        Note::Blocked(&waiting.request).write(&mut session.out);
-    }
     if waiting.args.is_empty() {
         (waiting.request, waiting.args) = keep(args);
     }
@@ -216,6 +212,9 @@ fn end(
     session.blocked = None;
     state.keyspace.watches.waits.remove(conn, waiting);
     replies::after_reply(state, &mut session, now, start);
+    if conn.is_remote() {
+        state.forwarding.remotes.activate(conn);
+    }
     // (A worker of a queue has sent nothing more. A turn for it would cost as much as its command.)
     if !session.query.is_empty() || session.request_bytes > 0 || session.is_held_up {
         state.sessions.clients.resume(conn);

@@ -11,7 +11,6 @@ use crate::executor::state::suspended::Suspended;
 use crate::executor::state::view::view;
 use crate::executor::table::Index;
 use crate::face::ConnId;
-use crate::features::forwarding::state::Forwarding;
 use crate::features::long_commands::state::LongCommands;
 use crate::replication::Replication;
 
@@ -21,7 +20,6 @@ view! {
         reads {
             acl: Acl,
             config: Config,
-            forwarding: Forwarding,
             index: Index,
             process: Process,
             replication: Replication,

@@ -84,7 +84,10 @@ pub(crate) fn process_inlined(
         true => process_rare(state, session, now, request),
         false => process_one(state, session, now, request),
     };
-    after_request(state, session, now, &request);
+    // (A forwarded request takes its CLIENT CACHING along.)
+    if !matches!(gated, Gated::Forward(_)) {
+        after_request(state, session, now, &request);
+    }
     gated
 }
 

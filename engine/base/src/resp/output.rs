@@ -4,6 +4,7 @@
 //! reference. A position counts all bytes ever written. A *hold* at a position keeps later bytes back until the journal
 //! is durable up to an offset.
 
+use alloc::borrow::Cow;
 use alloc::collections::VecDeque;
 use alloc::rc::Weak;
 use alloc::vec::Vec;
@@ -259,16 +260,29 @@ impl Output {
         }
     }
 
+    /// The output from `position` on, which must be unsent.
+    pub fn since(&self, position: u64) -> Cow<'_, [u8]> {
+        let Some(mut missing) = self.written.checked_sub(position).filter(|n| *n > 0) else {
+            return Cow::Borrowed(&self.tail[(position - self.written) as usize..]);
+        };
+        let mut pieces = Vec::from([&self.tail[..]]);
+        for bytes in self.chunks.iter().rev().map(Chunk::bytes) {
+            let len = bytes.len().min(missing as usize);
+            pieces.push(&bytes[bytes.len() - len..]);
+            missing -= len as u64;
+            if missing == 0 {
+                break;
+            }
+        }
+        pieces.reverse();
+        Cow::Owned(pieces.concat())
+    }
+
     /// Removes output from `position` on, which must be unsent, and returns it.
     pub fn take_back(&mut self, position: u64) -> Vec<u8> {
-        let all = self.chunks.iter().map(Chunk::bytes);
-        let unsent = all.chain(core::iter::once(&self.tail[..]));
-        let mut skip = self.offset + position.saturating_sub(self.sent) as usize;
-        let mut bytes = Vec::new();
-        for chunk in unsent {
-            bytes.extend_from_slice(&chunk[skip.min(chunk.len())..]);
-            skip = skip.saturating_sub(chunk.len());
-        }
+        let bytes = self
+            .since(position.max(self.sent).min(self.position()))
+            .into_owned();
         self.truncate(position);
         bytes
     }

@@ -62,8 +62,6 @@ pub enum Pending {
     Shutdown,
     /// A command waits until its change is in `nodes.conf`, or in a sentinel's configuration file.
     StateFile,
-    /// At a witness, SUBSCRIBE waits until the leader has the subscription.
-    Subscription,
 }
 
 /// The event that a postponed request waits for. Each has its own queue.

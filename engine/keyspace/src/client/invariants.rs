@@ -11,14 +11,18 @@ impl Clients {
     /// An invariant does not hold.
     pub fn invariants(&self) {
         let mut weight = 0;
-        for (index, session) in self.slots.iter().enumerate() {
+        for (index, session) in self.slots.iter().flat_map(|all| all.iter().enumerate()) {
             let Some(session) = session else { continue };
             assert_eq!(session.conn.index(), index, "a session in a wrong place");
             assert_eq!(self.by_id(session.id), Some(session.conn));
             assert!(session.multi.is_none() || session.is(alert::MULTI));
             let subscribed = (session.subscriptions.as_ref()).is_some_and(|own| !own.is_empty());
             assert_eq!(subscribed, session.is(alert::SUBSCRIBED));
-            let queued = self.ready.iter().filter(|conn| **conn == session.conn);
+            let queued = self
+                .ready
+                .iter()
+                .flatten()
+                .filter(|conn| **conn == session.conn);
             assert_eq!(queued.count(), usize::from(session.queued));
             weight += session.weight.bytes();
         }

@@ -22,7 +22,7 @@ pub fn idle(session: &Session, timeout_s: u32, now: Now) -> bool {
     let exempt = alert::REPLICA | alert::MONITORS | alert::TRUSTED | alert::CLOSING;
     let silent_ms = now.mono_ms().saturating_sub(session.active_ms);
     timeout_s > 0
-        && session.alerts & (exempt | alert::SUBSCRIBED | alert::FORWARDED) == 0
+        && session.alerts & (exempt | alert::SUBSCRIBED | alert::FORWARDED | alert::TUNNEL) == 0
         && session.blocked.is_none()
         && silent_ms / 1000 > u64::from(timeout_s)
 }
@@ -58,7 +58,9 @@ fn exceeds_limit(session: &mut Session, config: &DataConfig, now: Now) -> bool {
     } else {
         limits.normal
     };
-    if limit == OutputLimit::default() || session.is(alert::REPLICA | alert::CLOSING) {
+    if limit == OutputLimit::default()
+        || session.is(alert::REPLICA | alert::CLOSING | alert::TUNNEL)
+    {
         return false;
     }
     let waiting = session.out.pending().saturating_sub(EXEMPT_OUTPUT);

@@ -34,10 +34,12 @@ use weights::Weights;
 /// All client sessions. A session is taken out while one of its commands runs, and put back afterwards.
 #[derive(Debug, Default)]
 pub struct Clients {
-    slots: Vec<Option<Box<Session>>>,
+    /// The sessions of connections, and the remote ones.
+    slots: [Vec<Option<Box<Session>>>; 2],
     by_id: BTreeMap<u64, ConnId>,
     next_id: u64,
-    ready: VecDeque<ConnId>,
+    /// The sessions with output, of both kinds.
+    ready: [VecDeque<ConnId>; 2],
     /// Sessions whose replies wait until the journal is durable up to an offset.
     awaiting_journal: VecDeque<(u64, ConnId)>,
     /// Sessions that have more requests to execute without new input.
@@ -48,21 +50,36 @@ pub struct Clients {
     counting: census::PartialCount,
 }
 
+/// The index of a session's kind in [`Clients`].
+#[inline(always)]
+fn kind(conn: ConnId) -> usize {
+    conn.is_remote().into()
+}
+
 impl Clients {
+    /// Lets the ids of new clients follow this one.
+    pub fn skip_ids_to(&mut self, id: u64) {
+        self.next_id = self.next_id.max(id);
+    }
+
     /// A new client id.
     pub fn take_id(&mut self) -> u64 {
         self.next_id += 1;
+        // (A remote session may have it.)
+        while self.by_id.contains_key(&self.next_id) {
+            self.next_id += 1;
+        }
         self.next_id
     }
 
     /// Adds a session.
     pub fn add(&mut self, session: Session) {
-        let index = session.conn.index();
-        if self.slots.len() <= index {
-            self.slots.resize_with(index + 1, || None);
+        let (slots, index) = (&mut self.slots[kind(session.conn)], session.conn.index());
+        if slots.len() <= index {
+            slots.resize_with(index + 1, || None);
         }
         self.by_id.insert(session.id, session.conn);
-        self.slots[index] = Some(Box::new(session));
+        slots[index] = Some(Box::new(session));
     }
 
     /// Removes a session.
@@ -86,7 +103,7 @@ impl Clients {
     /// The session of a connection.
     #[inline]
     pub fn get(&self, conn: ConnId) -> Option<&Session> {
-        self.slots
+        self.slots[kind(conn)]
             .get(conn.index())?
             .as_deref()
             .filter(|s| s.conn == conn)
@@ -95,7 +112,7 @@ impl Clients {
     /// Prefetches the parts of a session that a request reads first into the CPU's cache.
     #[inline]
     pub fn prefetch(&self, conn: ConnId) {
-        if let Some(Some(session)) = self.slots.get(conn.index()) {
+        if let Some(Some(session)) = self.slots[kind(conn)].get(conn.index()) {
             session.prefetch();
         }
     }
@@ -103,7 +120,7 @@ impl Clients {
     /// The mutable session of a connection.
     #[inline]
     pub fn get_mut(&mut self, conn: ConnId) -> Option<&mut Session> {
-        self.slots
+        self.slots[kind(conn)]
             .get_mut(conn.index())?
             .as_deref_mut()
             .filter(|s| s.conn == conn)
@@ -112,7 +129,7 @@ impl Clients {
     /// Takes a session out to execute a command for it. Call [`Clients::put`] afterwards.
     #[inline]
     pub fn take(&mut self, conn: ConnId) -> Option<Box<Session>> {
-        self.slots
+        self.slots[kind(conn)]
             .get_mut(conn.index())?
             .take_if(|s| s.conn == conn)
     }
@@ -120,8 +137,8 @@ impl Clients {
     /// Puts a session back.
     #[inline]
     pub fn put(&mut self, session: Box<Session>) {
-        let index = session.conn.index();
-        self.slots[index] = Some(session);
+        let conn = session.conn;
+        self.slots[kind(conn)][conn.index()] = Some(session);
     }
 
     /// All sessions that are not taken out, ordered by client id.
@@ -239,20 +256,14 @@ impl Clients {
         self.weights.heaviest()
     }
 
-    /// Queues a connection for sending, if it has output that may be sent.
+    /// Queues a connection for sending, if it has output that may be sent. A remote session may have news without any.
     #[inline]
     pub fn queue_output(&mut self, conn: ConnId) {
         self.weigh(conn);
-        let Some(session) = self
-            .slots
-            .get_mut(conn.index())
-            .and_then(|s| s.as_deref_mut())
-        else {
-            return;
-        };
-        if !session.queued && session.conn == conn && session.out.sendable() > 0 {
-            session.queued = true;
-            self.ready.push_back(conn);
+        if let Some(session) = self.get_mut(conn)
+            && session.enter_queue()
+        {
+            self.ready[kind(conn)].push_back(conn);
         }
     }
 
@@ -269,9 +280,8 @@ impl Clients {
         if self.weights.on {
             self.weigh_session(session);
         }
-        if !session.queued && session.out.sendable() > 0 {
-            session.queued = true;
-            self.ready.push_back(session.conn);
+        if session.enter_queue() {
+            self.ready[kind(session.conn)].push_back(session.conn);
         }
     }
 
@@ -323,7 +333,7 @@ impl Clients {
 
     /// The next connection with output to send.
     pub fn next_ready(&mut self) -> Option<ConnId> {
-        while let Some(conn) = self.ready.pop_front() {
+        while let Some(conn) = self.ready[0].pop_front() {
             if let Some(session) = self.get_mut(conn) {
                 session.queued = false;
                 if session.out.sendable() > 0 {
@@ -332,6 +342,17 @@ impl Clients {
             }
         }
         None
+    }
+
+    /// The next remote session that may have something for its member.
+    pub fn next_remote(&mut self) -> Option<ConnId> {
+        loop {
+            let conn = self.ready[1].pop_front()?;
+            if let Some(session) = self.get_mut(conn) {
+                session.queued = false;
+                return Some(conn);
+            }
+        }
     }
 
     /// Closes a connection after the running command, without sending its remaining output.

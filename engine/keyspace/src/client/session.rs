@@ -45,12 +45,14 @@ pub mod alert {
     pub const MONITORS: u32 = 1 << 12;
     /// The session speaks memcached's protocol.
     pub const MEMCACHED: u32 = 1 << 13;
-    /// The session is another member of our group, which forwards the commands of its clients.
+    /// The session is remote: that of a client of another member of our group.
     pub const FORWARDED: u32 = 1 << 14;
-    /// Each of those commands is one word: a request in memcached's protocol.
+    /// Each of its commands is one word: a request in memcached's protocol.
     pub const FORWARDED_MEMCACHED: u32 = 1 << 15;
     /// The session's user is restricted by ACL rules.
     pub const LIMITED: u32 = 1 << 16;
+    /// The connection is another member's tunnel: it carries the bytes of remote sessions, and no requests of its own.
+    pub const TUNNEL: u32 = 1 << 17;
     /// The alerts that concern only the gates.
     pub const ORDINARY: u32 = LIMITED | READONLY | FORWARDED;
 }
@@ -229,6 +231,10 @@ pub struct Session {
     pub reply_wait: ReplyWait,
     /// CLIENT FORWARD; `None`: as `cluster-forward` says.
     pub forwards: Option<bool>,
+    /// The client's messages and invalidations come from its session at the leader of our group, and none from this server.
+    pub hears_from_leader: bool,
+    /// The last request was postponed, and comes again. Only remote sessions reset this.
+    pub repeats_request: bool,
     /// The session is another node, which has taken on the user of its client.
     pub acts_for_client: bool,
     /// The session has sent writes that were forwarded, since its last WAIT.
@@ -317,6 +323,8 @@ impl Session {
             dirty_reads: false,
             reply_wait: ReplyWait::Unknown,
             forwards: None,
+            hears_from_leader: false,
+            repeats_request: false,
             acts_for_client: false,
             has_forwarded_writes: false,
             transaction_flags: 0,
@@ -351,6 +359,14 @@ impl Session {
     #[inline]
     pub(super) fn prefetch(&self) {
         prefetch_lines(self, core::mem::offset_of!(Session, listener));
+    }
+
+    /// Whether the session has to be added to the queue of those with output. From now on it counts as added.
+    #[inline(always)]
+    pub(super) fn enter_queue(&mut self) -> bool {
+        let enters = !self.queued && (self.out.sendable() > 0 || self.conn.is_remote());
+        self.queued |= enters;
+        enters
     }
 
     /// Whether a condition of [`alert`] is set.

@@ -8,7 +8,9 @@ use crate::acl::UserId;
 use crate::face::ConnId;
 
 /// The kinds of subscriptions, each with its own namespace.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
+)]
 pub enum Scope {
     /// SUBSCRIBE: channels.
     Channel,
@@ -91,9 +93,22 @@ impl Subscriptions {
 
 /// The subscriptions of all sessions, by name.
 #[derive(Debug, Default)]
-pub struct Channels([BTreeMap<Box<[u8]>, BTreeSet<ConnId>>; 3]);
+pub struct Channels {
+    by_scope: [BTreeMap<Box<[u8]>, BTreeSet<ConnId>>; 3],
+    messages: u64,
+}
 
 impl Channels {
+    /// Counts a message or an event, whether or not anybody listens.
+    pub fn count_message(&mut self) {
+        self.messages += 1;
+    }
+
+    /// How many were [counted](Channels::count_message).
+    pub fn messages(&self) -> u64 {
+        self.messages
+    }
+
     /// Adds a subscription; false if it existed.
     pub fn subscribe(
         &mut self,
@@ -107,7 +122,9 @@ impl Channels {
             return false;
         }
         mine.bytes += name.len() + OVERHEAD;
-        let listeners = self.0[scope as usize].entry(name.into()).or_default();
+        let listeners = self.by_scope[scope as usize]
+            .entry(name.into())
+            .or_default();
         listeners.insert(conn)
     }
 
@@ -124,7 +141,7 @@ impl Channels {
             return false;
         }
         mine.bytes -= name.len() + OVERHEAD;
-        let all = &mut self.0[scope as usize];
+        let all = &mut self.by_scope[scope as usize];
         if let Some(listeners) = all.get_mut(name) {
             listeners.remove(&conn);
             if listeners.is_empty() {
@@ -146,7 +163,7 @@ impl Channels {
 
     /// The subscribers of a channel, not counting patterns.
     pub fn listeners(&self, scope: Scope, name: &[u8]) -> impl Iterator<Item = ConnId> {
-        self.0[scope as usize]
+        self.by_scope[scope as usize]
             .get(name)
             .into_iter()
             .flatten()
@@ -155,23 +172,25 @@ impl Channels {
 
     /// The number of subscribers of a channel, not counting patterns.
     pub fn count(&self, scope: Scope, name: &[u8]) -> usize {
-        self.0[scope as usize].get(name).map_or(0, BTreeSet::len)
+        self.by_scope[scope as usize]
+            .get(name)
+            .map_or(0, BTreeSet::len)
     }
 
     /// All names of one kind, with their subscribers.
     pub fn all(&self, scope: Scope) -> &BTreeMap<Box<[u8]>, BTreeSet<ConnId>> {
-        &self.0[scope as usize]
+        &self.by_scope[scope as usize]
     }
 
     /// Whether nobody is subscribed to any unsharded channel or pattern.
     #[inline]
     pub fn nobody_listens(&self) -> bool {
-        self.0[0].is_empty() && self.0[1].is_empty()
+        self.by_scope[0].is_empty() && self.by_scope[1].is_empty()
     }
 
     /// The sharded channels with subscribers that `is_wanted` selects.
     pub fn shard_channels(&self, is_wanted: impl Fn(&[u8]) -> bool) -> Vec<Box<[u8]>> {
-        let names = self.0[Scope::Shard as usize].keys();
+        let names = self.by_scope[Scope::Shard as usize].keys();
         names.filter(|name| is_wanted(name)).cloned().collect()
     }
 }

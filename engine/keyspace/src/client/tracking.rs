@@ -26,7 +26,7 @@ use crate::acl::LimitedUser;
 use crate::resp::{write_header, write_word};
 
 /// The tracking mode of a session.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Mode {
     /// REDIRECT: the id of the client that gets the messages; 0 for this client itself.
     pub redirect: u64,

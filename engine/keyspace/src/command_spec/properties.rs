@@ -94,5 +94,10 @@ bitflags::bitflags! {
         const ELEMENT_AFTER_KEY = 1 << 39;
         /// The command looks up the element that follows its key and a score.
         const ELEMENT_AFTER_SCORE = 1 << 40;
+
+        /// The command concerns the clients of a whole group: a member passes it on if it reaches a leader.
+        const OF_GROUP = 1 << 50;
+        /// The command changes its connection. If the leader has executed it, the client's member repeats it.
+        const CHANGES_SESSION = 1 << 51;
     }
 }

@@ -14,7 +14,7 @@ pub(super) static CONNECTION: &[Command] = &commands! {
         => "1.0.0" "connection" "O(1)" "Answers, to show that the server is there." "[message]";
     "echo" 2 [LOADING STALE FAST NO_STATE ALLOW_SUSPENDED] [FAST CONNECTION] [] [ANY_NODE SHOWS] Server(connection::echo)
         => "1.0.0" "connection" "O(1)" "Answers with what it was given." "message";
-    "hello" -1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::hello)
+    "hello" -1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [FAST CONNECTION] [] [CHANGES_SESSION] Server(connection::hello)
         => "6.0.0" "connection" "O(1)" "Agrees on a protocol version, and introduces the client."
         "[arguments: protover [auth: AUTH username password] [SETNAME clientname]]"
         changed "6.2.0" "Without a version, it only describes the connection.";
@@ -26,7 +26,7 @@ pub(super) static CONNECTION: &[Command] = &commands! {
         deprecated "7.2.0" "just closing the connection";
     "reset" 1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY UNQUEUED ALLOW_SUBSCRIBED] [FAST CONNECTION] [] [] Server(connection::reset)
         => "6.2.0" "connection" "O(1)" "Brings this connection back to how it began." "";
-    "select" 2 [LOADING STALE FAST SELECT NO_STATE ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::select)
+    "select" 2 [LOADING STALE FAST SELECT NO_STATE ALLOW_SUSPENDED] [FAST CONNECTION] [] [CHANGES_SESSION] Server(connection::select)
         => "1.0.0" "connection" "O(1)" "Chooses the database for this connection." "index";
     "client" -2 [] [SLOW] [] [KEEPS_CACHING] Container => CLIENT
         => "2.4.0" "connection" "O(1) or O(N), by subcommand." "Holds the commands about connections." "";
@@ -41,26 +41,26 @@ pub(super) static CLIENT: &[Command] = &commands! {
         => "0.1.0" "connection" "O(1)" "Has this connection's reads not wait for replicas, with min-replicas-to-ack." "<enabled: ON | OFF>";
     "client|forward" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(cluster::client_forward)
         => "0.1.0" "connection" "O(1)" "Has this connection's commands passed on to the cluster nodes that have their keys." "<enabled: ON | OFF>";
-    "client|no-touch" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(client::no_touch)
+    "client|no-touch" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [CHANGES_SESSION] Server(client::no_touch)
         => "7.2.0" "connection" "O(1)" "Has this connection's reads leave the age of keys alone, or no longer." "<enabled: ON | OFF>";
     "client|caching" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(tracking::caching)
         => "6.0.0" "connection" "O(1)" "Says whether the keys of the next command are to be tracked." "<mode: YES | NO>";
-    "client|getredir" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(tracking::getredir)
+    "client|getredir" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [OF_GROUP] Server(tracking::getredir)
         => "6.0.0" "connection" "O(1)" "Tells which connection receives this one's invalidation messages." "";
-    "client|tracking" -3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(tracking::tracking)
+    "client|tracking" -3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [OF_GROUP CHANGES_SESSION] Server(tracking::tracking)
         => "6.0.0" "connection" "O(1), and more with many prefixes." "Asks to be told when keys that were read change, or no longer."
         "<status: ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]";
-    "client|trackinginfo" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(tracking::trackinginfo)
+    "client|trackinginfo" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [OF_GROUP] Server(tracking::trackinginfo)
         => "6.2.0" "connection" "O(1)" "Tells how this connection tracks keys." "";
-    "client|getname" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(client::getname)
+    "client|getname" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [OF_GROUP] Server(client::getname)
         => "2.6.9" "connection" "O(1)" "Tells the name that this connection was given." "";
     "client|help" 2 [LOADING STALE] [SLOW CONNECTION] [] [] Server(client::help)
         => "5.0.0" "connection" "O(1)" "Lists the subcommands of CLIENT." "";
-    "client|id" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(client::id)
+    "client|id" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [OF_GROUP] Server(client::id)
         => "5.0.0" "connection" "O(1)" "Tells the number of this connection." "";
-    "client|info" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] ["nondeterministic_output"] Server(client::info)
+    "client|info" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] ["nondeterministic_output" OF_GROUP] Server(client::info)
         => "6.2.0" "connection" "O(1)" "Describes this connection in one line." "";
-    "client|kill" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::kill)
+    "client|kill" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [OF_GROUP] Server(client::kill)
         => "2.4.0" "connection" "O(N) with N connections." "Closes the connections that match."
         "<filter: <old-format: ip:port!2.8.12> | <new-format: [ID@2.8.12 client-id] | [TYPE@2.8.12 <client-type: NORMAL | MASTER@3.2.0 | SLAVE | REPLICA@5.0.0 | PUBSUB>] | [USER username] | [addr: ADDR ip:port] | [laddr: LADDR@6.2.0 ip:port] | [SKIPME <skipme: YES | NO>] | [MAXAGE@7.4.0 maxage=integer]> [new-format ...]>"
         changed "2.8.12" "Filters by name and value."
@@ -69,7 +69,7 @@ pub(super) static CLIENT: &[Command] = &commands! {
         changed "5.0.0" "`TYPE` knows `replica`, which means the same as `slave`."
         changed "6.2.0" "New filter `LADDR`."
         changed "7.4.0" "New filter `MAXAGE`.";
-    "client|list" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] ["nondeterministic_output" SHOWS] Server(client::list)
+    "client|list" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] ["nondeterministic_output" SHOWS OF_GROUP] Server(client::list)
         => "2.4.0" "connection" "O(N) with N connections." "Describes every connection, a line each."
         "[TYPE@5.0.0 <client-type: NORMAL | MASTER | REPLICA | PUBSUB>] [ID@6.2.0 client-id [client-id ...]]"
         changed "2.8.12" "New field `id`."
@@ -81,21 +81,21 @@ pub(super) static CLIENT: &[Command] = &commands! {
         changed "7.2.0" "New fields `lib-name` and `lib-ver`."
         changed "7.4.0" "New field `watch`."
         changed "8.0.0" "New field `io-thread`.";
-    "client|no-evict" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::no_evict)
+    "client|no-evict" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [CHANGES_SESSION] Server(client::no_evict)
         => "7.0.0" "connection" "O(1)" "Spares this connection when memory for clients runs out, or no longer." "<enabled: ON | OFF>";
     "client|reply" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(client::reply)
         => "3.2.0" "connection" "O(1)" "Switches the replies to this connection on or off." "<action: ON | OFF | SKIP>";
-    "client|setinfo" 4 [NOSCRIPT LOADING STALE ALLOW_SUSPENDED] [SLOW CONNECTION] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(client::setinfo)
+    "client|setinfo" 4 [NOSCRIPT LOADING STALE ALLOW_SUSPENDED] [SLOW CONNECTION] [] ["request_policy:all_nodes", "response_policy:all_succeeded" CHANGES_SESSION] Server(client::setinfo)
         => "7.2.0" "connection" "O(1)" "Tells the server which library is speaking, and its version." "<attr: LIB-NAME libname | LIB-VER libver>";
-    "client|setname" 3 [NOSCRIPT LOADING STALE ALLOW_SUSPENDED] [SLOW CONNECTION] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(client::setname)
+    "client|setname" 3 [NOSCRIPT LOADING STALE ALLOW_SUSPENDED] [SLOW CONNECTION] [] ["request_policy:all_nodes", "response_policy:all_succeeded" CHANGES_SESSION] Server(client::setname)
         => "2.6.9" "connection" "O(1)" "Gives this connection a name." "connection-name";
-    "client|unblock" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::unblock)
+    "client|unblock" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [OF_GROUP] Server(client::unblock)
         => "5.0.0" "connection" "O(log N) with N connections." "Wakes a client from the command that it is blocked in."
         "client-id [unblock-type: TIMEOUT | ERROR]";
-    "client|pause" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::pause)
+    "client|pause" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [OF_GROUP] Server(client::pause)
         => "3.0.0" "connection" "O(1)" "Holds back the commands of clients for a time." "timeout [mode@6.2.0: WRITE | ALL]"
         changed "6.2.0" "New modes `WRITE` and `ALL`.";
-    "client|unpause" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::unpause)
+    "client|unpause" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [OF_GROUP] Server(client::unpause)
         => "6.2.0" "connection" "O(N) with N clients held back." "Ends a pause of clients at once." "";
 };
 
@@ -119,35 +119,35 @@ pub(super) static PUBSUB_GROUP: &[Command] = &commands! {
     "spublish" 3 [PUBSUB LOADING STALE FAST MAY_REPLICATE] [PUBSUB FAST] [at(1, NOT_KEY)] [] Server(pubsub::spublish)
         => "7.0.0" "pubsub" "O(N) with N subscribers of the channel." "Sends a message to all who listen to a sharded channel."
         "shardchannel message";
-    "psubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [SUBSCRIBES_TO_PATTERNS] Server(pubsub::psubscribe)
+    "psubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [SUBSCRIBES_TO_PATTERNS OF_GROUP CHANGES_SESSION] Server(pubsub::psubscribe)
         => "2.0.0" "pubsub" "O(N) with N patterns." "Listens to all channels whose names match patterns." "pattern [pattern ...]";
-    "punsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::punsubscribe)
+    "punsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [OF_GROUP CHANGES_SESSION] Server(pubsub::punsubscribe)
         => "2.0.0" "pubsub" "O(N) with N patterns." "Ends listening to patterns, or to all of them." "[pattern [pattern ...]]";
-    "ssubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [BOUND_TO_NODE SUBSCRIBES] Server(pubsub::ssubscribe)
+    "ssubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [BOUND_TO_NODE SUBSCRIBES OF_GROUP CHANGES_SESSION] Server(pubsub::ssubscribe)
         => "7.0.0" "pubsub" "O(N) with N channels." "Listens to channels of this part of the cluster." "shardchannel [shardchannel ...]";
-    "subscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [SUBSCRIBES] Server(pubsub::subscribe)
+    "subscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [SUBSCRIBES OF_GROUP CHANGES_SESSION] Server(pubsub::subscribe)
         => "2.0.0" "pubsub" "O(N) with N channels." "Listens to channels." "channel [channel ...]";
-    "sunsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [BOUND_TO_NODE] Server(pubsub::sunsubscribe)
+    "sunsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [BOUND_TO_NODE OF_GROUP CHANGES_SESSION] Server(pubsub::sunsubscribe)
         => "7.0.0" "pubsub" "O(N) with N channels." "Ends listening to sharded channels, or to all of them." "[shardchannel [shardchannel ...]]";
-    "unsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::unsubscribe)
+    "unsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [OF_GROUP CHANGES_SESSION] Server(pubsub::unsubscribe)
         => "2.0.0" "pubsub" "O(N) with N channels." "Ends listening to channels, or to all of them." "[channel [channel ...]]";
     "pubsub" -2 [] [SLOW] [] [] Container => PUBSUB
         => "2.8.0" "pubsub" "O(1) or O(N), by subcommand." "Holds the commands that tell of channels and who listens." "";
 };
 
 static PUBSUB: &[Command] = &commands! {
-    "pubsub|channels" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [SHOWS] Server(pubsub::channels)
+    "pubsub|channels" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [SHOWS OF_GROUP] Server(pubsub::channels)
         => "2.8.0" "pubsub" "O(N) with N channels that somebody listens to." "Lists the channels that somebody listens to." "[pattern]";
-    "pubsub|numsub" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [SHOWS] Server(pubsub::numsub)
+    "pubsub|numsub" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [SHOWS OF_GROUP] Server(pubsub::numsub)
         => "2.8.0" "pubsub" "O(N) with N channels asked for." "Counts who listens to each of some channels." "[channel [channel ...]]";
-    "pubsub|numpat" 2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::numpat)
+    "pubsub|numpat" 2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [OF_GROUP] Server(pubsub::numpat)
         => "2.8.0" "pubsub" "O(1)" "Counts the patterns that clients listen to." "";
-    "pubsub|shardnumsub" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::shardnumsub)
+    "pubsub|shardnumsub" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [OF_GROUP] Server(pubsub::shardnumsub)
         => "7.0.0" "pubsub" "O(N) with N channels asked for." "Counts who listens to each of some sharded channels."
         "[shardchannel [shardchannel ...]]";
     "pubsub|help" 2 [LOADING STALE] [SLOW] [] [] Server(pubsub::help)
         => "6.2.0" "pubsub" "O(1)" "Lists the subcommands of PUBSUB." "";
-    "pubsub|shardchannels" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::shardchannels)
+    "pubsub|shardchannels" -2 [PUBSUB LOADING STALE] [PUBSUB SLOW] [] [OF_GROUP] Server(pubsub::shardchannels)
         => "7.0.0" "pubsub" "O(N) with N sharded channels that somebody listens to." "Lists the sharded channels that somebody listens to."
         "[pattern]";
 };

@@ -69,11 +69,11 @@ pub(super) static OBSERVATION: &[Command] = &commands! {
 static SLOWLOG: &[Command] = &commands! {
     "slowlog|help" 2 [LOADING STALE] [SLOW] [] [] Server(slowlog::help)
         => "6.2.0" "server" "O(1)" "Lists the subcommands of SLOWLOG." "";
-    "slowlog|reset" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(slowlog::reset)
+    "slowlog|reset" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded" OF_GROUP] Server(slowlog::reset)
         => "2.2.12" "server" "O(N) with N entries." "Forgets the slow commands on record." "";
-    "slowlog|len" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output" SHOWS] Server(slowlog::len)
+    "slowlog|len" 2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output" SHOWS OF_GROUP] Server(slowlog::len)
         => "2.2.12" "server" "O(1)" "Counts the slow commands on record." "";
-    "slowlog|get" -2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output" SHOWS READS_ALL_KEYS CALLABLE] Server(slowlog::get)
+    "slowlog|get" -2 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output" SHOWS READS_ALL_KEYS CALLABLE OF_GROUP] Server(slowlog::get)
         => "2.2.12" "server" "O(N) with N entries returned." "Shows the newest slow commands." "[count]"
         changed "4.0.0" "Shows the client's address and name.";
 };
@@ -81,11 +81,11 @@ static SLOWLOG: &[Command] = &commands! {
 static COMMANDLOG: &[Command] = &commands! {
     "commandlog|help" 2 [LOADING STALE] [SLOW] [] [] Server(slowlog::command_help)
         => "8.1.0" "server" "O(1)" "Lists the subcommands of COMMANDLOG." "";
-    "commandlog|reset" 3 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(slowlog::command_reset)
+    "commandlog|reset" 3 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded" OF_GROUP] Server(slowlog::command_reset)
         => "8.1.0" "server" "O(N) with N entries." "Forgets the commands in a log." "<type: SLOW | LARGE-REQUEST | LARGE-REPLY>";
-    "commandlog|len" 3 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"] Server(slowlog::command_len)
+    "commandlog|len" 3 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output" OF_GROUP] Server(slowlog::command_len)
         => "8.1.0" "server" "O(1)" "Counts the commands in a log." "<type: SLOW | LARGE-REQUEST | LARGE-REPLY>";
-    "commandlog|get" -4 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output" SHOWS READS_ALL_KEYS CALLABLE] Server(slowlog::command_get)
+    "commandlog|get" -4 [ADMIN LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "nondeterministic_output" SHOWS READS_ALL_KEYS CALLABLE OF_GROUP] Server(slowlog::command_get)
         => "8.1.0" "server" "O(N) with N entries returned." "Shows the newest commands in a log."
         "count=integer <type: SLOW | LARGE-REQUEST | LARGE-REPLY>";
 };

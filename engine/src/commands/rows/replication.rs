@@ -40,9 +40,9 @@ static GROUP: &[Command] = &commands! {
         => "0.1.0" "server" "O(N) with N members." "Makes the server at an address a member of the group." "address";
     "group|call" -4 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] ["nondeterministic_output"] Server(node_call::in_group)
         => "0.1.0" "server" "O(1), and that of the command." "Sends another member of the group a command that concerns it, such as INFO." "address command [arg [arg ...]]";
-    "group|forward" -5 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(group::forward)
-        => "0.1.0" "server" "O(1)" "Used between members, to prepare a connection for the commands of clients."
-        "protocol index=integer username [NO-TOUCH]" flag "syscmd";
+    "group|forward" 5 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(group::forward)
+        => "0.1.0" "server" "O(1)" "Used between members, to prepare a connection for GROUP CALL."
+        "protocol index=integer username" flag "syscmd";
     "group|handover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [NEEDS_LEADER] Server(group::handover)
         => "0.1.0" "server" "O(N) with N members." "Lets another member lead the group." "[address]";
     "group|hello" -3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(group::hello)
@@ -62,4 +62,6 @@ static GROUP: &[Command] = &commands! {
         => "0.1.0" "server" "O(N) with N keys." "Replaces the data of all members by that of a snapshot file." "file";
     "group|status" 2 [NOSCRIPT LOADING STALE] [SLOW] [] ["nondeterministic_output" SHOWS] Server(group::status)
         => "0.1.0" "server" "O(N) with N members." "Shows the group as this server sees it." "";
+    "group|tunnel" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(group::tunnel)
+        => "0.2.0" "server" "O(1)" "Used between members, to pass clients on to the leader." "origin=integer" flag "syscmd";
 };

@@ -174,6 +174,10 @@ impl Turn<'_> {
             };
             session.bytes_in += bytes.len() as u64;
             session.reads += 1;
+            if session.is(alert::TUNNEL) {
+                self.engine.receive_tunnel(now, conn, bytes);
+                continue;
+            }
             if session.query.is_empty() {
                 self.scratch.sources.push(Source::new(
                     session,

@@ -261,7 +261,7 @@ fn execute_request(
     unblocks
 }
 
-/// Gives a client's request to the executor, or to the feature above it whose business it is.
+/// Gives a request to the executor again, when its long command has done its steps.
 #[inline(never)]
 pub(super) fn dispatch(
     state: &mut ServerState,
@@ -269,7 +269,7 @@ pub(super) fn dispatch(
     now: Now,
     request: Request<'_>,
 ) {
-    dispatch_other(state, session, now, request);
+    execute_or_forward(state, session, now, request);
 }
 
 #[inline(never)]
@@ -282,7 +282,8 @@ fn dispatch_other(
     dispatch_inlined(state, session, now, request)
 }
 
-/// True if the session is to be unblocked afterwards.
+/// Gives a client's request to the executor, or to the feature above it whose business it is. True if the session is to be
+/// unblocked afterwards.
 #[inline(always)]
 fn dispatch_inlined(
     state: &mut ServerState,
@@ -290,17 +291,28 @@ fn dispatch_inlined(
     now: Now,
     request: Request<'_>,
 ) -> bool {
-    if session.is(alert::DEBUGGING | alert::FORWARDED_MEMCACHED) {
+    if session.is(alert::DEBUGGING | alert::FORWARDED) {
         return dispatch_rare(state, session, now, request);
     }
-    if let Gated::Forward(number) = execute::process_inlined(state, session, now, request) {
-        forwarding::process(state, session, now, number, request.args);
-    }
+    execute_or_forward(state, session, now, request);
     false
 }
 
-/// Dispatches a request of the script debugger, or a forwarded one of memcached. True if the session is to be unblocked.
-#[cold]
+#[inline(always)]
+fn execute_or_forward(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) {
+    if let Gated::Forward(number) = execute::process_inlined(state, session, now, request) {
+        forwarding::process(state, session, now, number, request.args);
+    } else if state.is(Conditions::NOT_SERVING) {
+        forwarding::note_change(state, session.conn);
+    }
+}
+
+/// Dispatches a request of the script debugger, or of a remote session. True if the session is to be unblocked.
 #[inline(never)]
 fn dispatch_rare(
     state: &mut ServerState,
@@ -312,11 +324,19 @@ fn dispatch_rare(
         debugging::process(&mut Executor::of(state), session, now, request);
         return false;
     }
-    let rest = memcached::process_forwarded(Executor::of(state), session, now, request.args);
-    if rest == Rest::All {
-        forwarding::leader::hold_memcached(state, session, now, request.args);
+    let refusal = forwarding::remote::begin_request(&mut state.forwarding.remotes, session);
+    match (refusal, session.is(alert::FORWARDED_MEMCACHED)) {
+        (Some(error), false) => {
+            execute::reject(state, session, session.out.position(), None, error)
+        }
+        (None, false) => dispatch(state, session, now, request),
+        (_, true) => {
+            let executor = Executor::of(state);
+            return memcached::process_forwarded(executor, session, now, request.args)
+                == Rest::Steps;
+        }
     }
-    rest == Rest::Steps
+    false
 }
 
 /// Executes a request that is no array of RESP. True if its session is to be unblocked afterwards.
@@ -344,6 +364,9 @@ fn execute_other(
         RequestKind::Broken(error) => refuse_invalid(state, session, now, error),
         RequestKind::Memcached { frame, hash } => {
             match memcached::process(Executor::of(state), session, now, (frame, bytes), hash) {
+                Rest::Nothing if state.is(Conditions::NOT_SERVING) => {
+                    forwarding::note_change(state, session.conn)
+                }
                 Rest::Nothing => {}
                 Rest::Steps => return true,
                 Rest::All => {

@@ -185,6 +185,7 @@ impl Sessions {
     pub(crate) fn postpone(&mut self, session: &mut Session, until: Until) {
         let ticket = self.next_ticket;
         self.next_ticket += 1;
+        session.repeats_request = true;
         session.blocked = Some(Box::new(Blocked::Postponed(until, ticket)));
         self.postponed.insert((until, ticket), session.conn);
     }

@@ -4,7 +4,7 @@
 //! parts for one node on one connection of a pool, and again in the next round if that node redirects or cannot serve
 //! yet. Parts for this node take the same way, so they pass the same gates. The client is blocked meanwhile.
 //!
-//! The members of a group send commands to their [`leader`], on connections of the same pool.
+//! The members of a group pass whole clients on to their [`leader`], where they have [`remote`] sessions.
 
 pub(crate) mod commands;
 pub(crate) mod define;
@@ -14,6 +14,7 @@ pub(crate) mod leader;
 pub(crate) mod node_call;
 mod plan;
 pub(crate) mod query;
+pub(crate) mod remote;
 mod request;
 mod spread;
 pub(crate) mod state;
@@ -63,6 +64,18 @@ pub(crate) fn process(
     }
 }
 
+/// A client is new, or has executed a command at a server that does not serve its group: the leader may have to hear of that.
+#[cold]
+pub(crate) fn note_change(state: &mut ServerState, conn: ConnId) {
+    let changed = &mut state.forwarding.relays.changed;
+    if state.cluster.is_none()
+        && state.replication.group().is_active()
+        && changed.last() != Some(&conn)
+    {
+        changed.push(conn);
+    }
+}
+
 /// Forwards a command, and blocks its session until the reply is there.
 ///
 /// # Errors
@@ -101,9 +114,9 @@ pub(crate) fn forget(forwarding: &mut Forwarding, calls: &mut Calls, conn: ConnI
     if let Some(call) = forwarding.node_calls.remove(&conn) {
         calls.close(call.lease.call);
     }
-    if let Some(lease) = (forwarding.relays.by_client.remove(&conn)).and_then(|r| r.lease) {
-        forwarding.owners.remove(&lease.call);
-        calls.close(lease.call);
+    forwarding.relays.by_client.remove(&conn);
+    if let Some(tunnel) = &mut forwarding.relays.tunnel {
+        tunnel.close(conn);
     }
 }
 
@@ -142,8 +155,7 @@ pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
         let forwarding = &mut state.forwarding;
         if let Some(retry_us) = request.retry_us() {
             let due_us = retry_us.max(now.mono_us + PERIOD_US);
-            forwarding.has_retries = true;
-            forwarding.next_us = forwarding.next_us.min(due_us);
+            forwarding.look_again_at(due_us);
         }
         forwarding.requests.insert(conn, request);
     }

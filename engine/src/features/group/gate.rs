@@ -36,6 +36,8 @@ view! {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Need {
     Nothing,
+    /// The clients of the whole group: the leader has them. Without one, or after `READONLY`, those of this member will do.
+    Clients,
     /// The data: after `READONLY`, that of a follower will do.
     Data,
     Leader,
@@ -48,9 +50,24 @@ fn need(command: &Command, flags: u32) -> Need {
         Need::Leader
     } else if flags & (flag::READONLY | flag::SCRIPT) != 0 || command.has(reads) {
         Need::Data
+    } else if command.has(Properties::OF_GROUP) {
+        Need::Clients
     } else {
         Need::Nothing
     }
+}
+
+/// StackExchange.Redis writes only to a server whose INFO says that it is a primary, so it gets the leader's. Other clients go by
+/// INFO to find replicas, or to monitor this process.
+fn asks_where_to_write(session: &Session, command: &Command) -> bool {
+    session.lib_name.starts_with(b"SE.Redis") && command.name == "info" && forwards(session)
+}
+
+/// Whether the reply has to come after the messages and invalidations that the leader has sent before, as that to PING or HELLO.
+fn keeps_order_with_messages(session: &Session, command: &Command) -> bool {
+    session.hears_from_leader
+        && (session.is(alert::SUBSCRIBED) || session.tracking.is_some())
+        && (command.is(flag::NO_STATE) || command.has(Properties::CHANGES_SESSION))
 }
 
 /// Whether a command with these flags may change something. (What PFCOUNT changes is only a cache.)
@@ -61,7 +78,7 @@ pub(crate) fn changes(flags: u32) -> bool {
 
 /// Whether only the leader executes a command for a plain client, leaving transactions aside.
 pub(crate) fn needs_leader(command: &Command) -> bool {
-    need(command, command.flags) != Need::Nothing
+    need(command, command.flags) >= Need::Data
 }
 
 /// Whether a session's commands are sent to the leader.
@@ -96,10 +113,14 @@ pub(crate) fn check(
             (needs.chain(watches).max()?, multi.flags)
         }
         Some(_) if command.is(flag::UNQUEUED) => return None,
+        _ if asks_where_to_write(session, command) => (Need::Data, flags),
+        _ if keeps_order_with_messages(session, command) => (Need::Clients, flags),
         _ => (need(command, flags), flags),
     };
+    let reaches_leader = forwards(session) && cx.forwarding.relays.reaches_leader();
     let is_local = match need {
         Need::Nothing => true,
+        Need::Clients => session.is(alert::READONLY) || !reaches_leader,
         // What is read after WATCH must not be older than that.
         Need::Data => session.is(alert::READONLY) && !is_watching && has_data(cx),
         Need::Leader => concerns_this_server(cx, session, command),
@@ -107,7 +128,7 @@ pub(crate) fn check(
     if is_local {
         return None;
     }
-    if cx.conditions.intersects(Conditions::LOADING) {
+    if cx.conditions.intersects(Conditions::LOADING) && !reaches_leader {
         return Some(Verdict::Refuse(CommandError::fixed(LOADING)));
     }
     if !(forwards(session) || session.is(alert::FORWARDED) || waits(cx.replication, session)) {
@@ -116,8 +137,8 @@ pub(crate) fn check(
     let is_paused = (cx.pauses.pause).is_some_and(|pause| pause.all || changes(flags));
     Some(match session.is(alert::MULTI) && !command.is(flag::EXEC) {
         true => Verdict::Pass,
-        // (Commands of another member must go on to the leader.)
-        false if is_paused && !session.is(alert::FORWARDED) => Verdict::Later(Until::StateChanges),
+        // (A remote session waits until this server serves, or ends its tunnel.)
+        false if is_paused || session.is(alert::FORWARDED) => Verdict::Later(Until::StateChanges),
         false => Verdict::Forward,
     })
 }
@@ -159,7 +180,7 @@ pub(crate) fn check_shard(
         false => Some(need((command, effective_flags(cx.scripts, command, args)))),
     };
     match need {
-        None | Some(Need::Nothing) => by_map,
+        None | Some(Need::Nothing | Need::Clients) => by_map,
         Some(Need::Data) if session.is(alert::READONLY) && has_data(cx) => by_map,
         _ if !group.is_overdue() => Some(Verdict::Later(Until::StateChanges)),
         _ => {

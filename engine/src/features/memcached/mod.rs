@@ -22,7 +22,6 @@ use alloc::format;
 use crate::client::{Session, Until, alert};
 use crate::executor::server_state::Conditions;
 use crate::face::Now;
-use crate::features::forwarding::state::relays::Note;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
 use crate::resp::{Output, Partial};
 use call::{Call, Executor, Stop, reply};
@@ -86,9 +85,8 @@ pub(crate) fn process(
         goes_on,
         ..
     } = call;
-    match session.is(alert::FORWARDED) {
-        true => wrap_reply(&mut session.out, start, goes_on),
-        false => session.skip_bytes = frame.skip(),
+    if !session.is(alert::FORWARDED) {
+        session.skip_bytes = frame.skip();
     }
     executor.after_command(session, now, start);
     if !goes_on {
@@ -121,22 +119,10 @@ pub(crate) fn process_forwarded(
         )
     });
     let Some((len, frame)) = framed else {
-        session
-            .out
-            .error("ERR The forwarded request is not complete");
+        (session.out).raw(b"SERVER_ERROR the forwarded request is not complete\r\n");
         return Rest::Nothing;
     };
     process(executor, session, now, (frame, &args[0][..len]), None)
-}
-
-/// Makes a string of the reply that begins at `start`, which may be empty, or only the part of one step.
-#[cold]
-fn wrap_reply(out: &mut Output, start: u64, goes_on: bool) {
-    let reply = out.take_back(start);
-    match goes_on {
-        true => Note::Part(&reply).write(out),
-        false => out.bulk(&reply),
-    }
 }
 
 /// Tells a new client why it is not served; `error` is the one for Redis's clients.

@@ -7,10 +7,11 @@ pub(crate) mod tests;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use super::group::state::announced;
 use super::memory::client_memory::Closing;
 use super::tracking;
 use crate::client::{
-    KeyEvent, NotifiedKey, Pending, Publication, ReplyMode, Scope, Session, alert,
+    Channels, KeyEvent, NotifiedKey, Publication, ReplyMode, Scope, Session, alert,
 };
 use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
@@ -36,29 +37,20 @@ fn announce(out: &mut Output, what: &str, name: Option<&[u8]>, count: usize) {
 
 fn subscribe_to(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, what: &str) -> Outcome {
     let session = &mut *s.session;
-    let start = session.out.position();
     let mut mine = session.subscriptions.take().unwrap_or_default();
     for name in names {
         (s.state.sessions.channels).subscribe(session.conn, &mut mine, scope, name);
         announce(&mut session.out, what, Some(name), mine.count(scope));
     }
     keep(session, mine);
-    if s.state.config.group_witness && s.state.replication.group().is_active() {
-        subscribe_at_leader(s, names, scope, start);
-    }
     Ok(())
 }
 
-/// At a witness: holds back the confirmations from `start` on, until the leader has the subscriptions.
-#[cold]
-fn subscribe_at_leader(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, start: u64) {
-    let feed = &mut s.state.forwarding.relays.feed;
-    (feed.new_names).extend(names.iter().map(|name| (scope, Box::from(*name))));
-    if !s.session.is(alert::MULTI | alert::MUTED | alert::TRUSTED) {
-        s.session.out.suspend(start);
-        s.session.begin_pending(Pending::Subscription);
-        feed.new_clients.push(s.session.conn);
-    }
+/// Gives a remote session a subscription that its client has made earlier.
+pub(crate) fn restore(channels: &mut Channels, session: &mut Session, scope: Scope, name: &[u8]) {
+    let mut mine = session.subscriptions.take().unwrap_or_default();
+    channels.subscribe(session.conn, &mut mine, scope, name);
+    keep(session, mine);
 }
 
 fn unsubscribe_from(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, what: &str) -> Outcome {
@@ -191,7 +183,15 @@ pub(crate) fn deliver_by_prefix(
     (channel, message): (&[u8], &[u8]),
     prefix: &[u8],
 ) -> usize {
-    let conns: Vec<ConnId> = cx.sessions.channels.listeners(scope, channel).collect();
+    let is_of_member = announced::is_own_channel(scope, channel);
+    if !is_of_member {
+        cx.sessions.channels.count_message();
+    }
+    let conns = audience(
+        cx,
+        is_of_member,
+        cx.sessions.channels.listeners(scope, channel),
+    );
     let mut receivers = conns.len();
     let kind: &[u8] = match scope {
         Scope::Shard => b"smessage",
@@ -217,7 +217,10 @@ pub(crate) fn deliver_by_prefix(
     let mut matches: Vec<(Box<[u8]>, Vec<ConnId>)> = Vec::new();
     for (pattern, listeners) in cx.sessions.channels.all(Scope::Pattern) {
         if pattern.starts_with(prefix) && glob_match(pattern, channel, false) {
-            matches.push((pattern.clone(), listeners.iter().copied().collect()));
+            matches.push((
+                pattern.clone(),
+                audience(cx, is_of_member, listeners.iter().copied()),
+            ));
         }
     }
     for (pattern, conns) in matches {
@@ -238,15 +241,21 @@ pub(crate) fn deliver_by_prefix(
     receivers
 }
 
-/// Sends the words of another server's message to the subscribers of the channel or pattern that it is for.
-pub(crate) fn deliver_as_it_is(cx: &mut Delivery<'_>, now: Now, scope: Scope, words: &[&[u8]]) {
-    let conns: Vec<ConnId> = cx.sessions.channels.listeners(scope, words[1]).collect();
-    let about =
-        (words.last_chunk()).and_then(|[channel, message]| notified_key::of(channel, message));
-    let message = Push::new(words);
-    for conn in conns {
-        send(cx, None, conn, now, &message, about.as_ref());
+/// The sessions among these that get a message from this server. In a group, each member tells its own clients of the group's
+/// state, and the leader tells all clients everything else.
+fn audience(
+    cx: &Delivery<'_>,
+    is_of_member: bool,
+    conns: impl Iterator<Item = ConnId>,
+) -> Vec<ConnId> {
+    if !cx.replication.group().is_active() {
+        return conns.collect();
     }
+    let hears = |conn: &ConnId| match is_of_member {
+        true => !conn.is_remote(),
+        false => (cx.sessions.clients.get(*conn)).is_none_or(|it| !it.hears_from_leader),
+    };
+    conns.filter(hears).collect()
 }
 
 /// `about`: the key of a keyspace notification, of which not every user may hear.
@@ -317,6 +326,7 @@ pub(crate) fn publish_events(cx: &mut Delivery<'_>, mut current: Option<&mut Ses
             }
         };
         if cx.sessions.channels.nobody_listens() {
+            cx.sessions.channels.count_message();
             continue;
         }
         let mut tell = |space: &str, of: &[u8], message: &[u8]| {

@@ -60,14 +60,8 @@ impl Authors<'_> {
     pub(crate) fn sign_command(&mut self, session: &Session, now: Now, command: &Command) {
         if !session.is_script() && matches!(command.handler, Handler::Server(_)) {
             let effects = &mut self.keyspace.effects;
-            if let ("auth" | "hello" | "reset" | "client|setname", Some(log)) =
-                (command.name, &mut effects.log)
-            {
-                log.forget(session.id);
-                effects
-                    .author_tags
-                    .iter_mut()
-                    .for_each(|it| it.forget_author());
+            if matches!(command.name, "auth" | "hello" | "reset" | "client|setname") {
+                forget(effects, session.id);
             }
             // (The client of a suspended script may be gone when it ends.)
             if effects.is_nested() {
@@ -110,6 +104,14 @@ impl Authors<'_> {
     }
 }
 
+/// The client with this ID has got another name or user.
+pub(crate) fn forget(effects: &mut Effects, id: u64) {
+    if let Some(log) = &mut effects.log {
+        log.forget(id);
+    }
+    (effects.author_tags.iter_mut()).for_each(|it| it.forget_author());
+}
+
 /// Takes an author tag that the primary has sent: it names the author of the changes that follow.
 pub(crate) fn hear_author_tag(keyspace: &mut Keyspace, text: &[u8]) {
     if let Some(log) = &mut keyspace.effects.log {
@@ -135,7 +137,7 @@ fn author(acl: &Acl, session: &Session) -> Author {
     let cut = |name: &[u8]| name[..name.len().min(NAME_BYTES)].into();
     Author {
         id: session.id,
-        protocol: match session.is(alert::MEMCACHED) {
+        protocol: match session.is(alert::MEMCACHED | alert::FORWARDED_MEMCACHED) {
             true => Protocol::Memcached,
             false if is_from_primary(session) => Protocol::Replication,
             false => Protocol::Resp,

@@ -15,6 +15,7 @@ use crate::face::{Effect, LogLevel};
 use crate::features::cluster::slot_ledger;
 use crate::features::cluster::slot_ledger::Ledger;
 use crate::features::group::commands::sentinel::is_on_sentinel_port;
+use crate::features::forwarding::state::receipts;
 use crate::features::recording::authors;
 use crate::features::replication::own_keys::Adoption;
 use crate::persistence::Persistence;
@@ -172,7 +173,23 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
         return Ok(());
     }
+    // (Only a primary's stream has a session with an ID, and a place in the journal.)
+    let end = (s.session.is_primary() && s.session.id != 0 && state.config.declares_group())
+        .then(|| state.keyspace.journal.end() + state.running.stream_bytes);
+    if let Some(text) = receipts::of_command(args).filter(|_| s.session.is(alert::TRUSTED)) {
+        if let Some(end) = end {
+            state.forwarding.receipts.keep(s.now, end, text);
+        }
+        return Ok(());
+    }
     if let Some(text) = mark_text(args).filter(|_| s.session.is(alert::TRUSTED)) {
+        if let Some(end) = end {
+            let (receipts, journal) = (&mut state.forwarding.receipts, &state.keyspace.journal);
+            if !text.iter().all(u8::is_ascii_digit) {
+                receipts.begin_term(journal.data_end());
+            }
+            receipts.note_mark(end);
+        }
         // (An incomplete replica does not have the data that the mark stands for.)
         if !state.replication.has_unapplied() {
             state.replication.apply_mark(text);
@@ -211,6 +228,9 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `PSYNC replicationid offset`, sent by replicas. <https://redis.io/commands/psync/>
 pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    if s.session.conn.is_remote() {
+        return Err(CommandError::fixed("ERR Replication cannot be forwarded"));
+    }
     // A new node may have got the address of a primary that is down. That one's replicas must keep their data.
     let is_new =
         |cluster: &Cluster| cluster.nodes().len() == 1 && cluster.nodes().ranges().is_empty();
@@ -394,9 +414,6 @@ fn wait_for(s: &mut Server<'_>, condition: WaitCondition, until_us: Option<u64>)
         return Ok(());
     }
     s.state.replication.request_acks();
-    if s.session.is(alert::FORWARDED) {
-        crate::features::forwarding::state::relays::Note::Blocked(b"").write(&mut s.session.out);
-    }
     (s.state.sessions).await_replicas(s.session, condition, until_us);
     Ok(())
 }

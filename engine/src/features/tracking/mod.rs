@@ -12,6 +12,7 @@ use alloc::collections::{BTreeSet, VecDeque};
 use crate::client::tracking::{Listener, Mode, Notice, Tracking};
 use crate::client::{Blocked, Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
+use crate::data::keyspace::Keyspace;
 use crate::data::string::integer;
 use crate::executor::delivery::Delivery;
 use crate::executor::describe::redirection;
@@ -22,7 +23,7 @@ use crate::features::memory::client_memory::Closing;
 use crate::resp::Output;
 
 /// The channel for invalidation messages to RESP2 clients.
-const CHANNEL: &[u8] = b"__redis__:invalidate";
+pub(crate) const CHANNEL: &[u8] = b"__redis__:invalidate";
 
 /// `CLIENT TRACKING ON | OFF [REDIRECT client-id] [PREFIX prefix …] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]`.
 /// <https://redis.io/commands/client-tracking/>
@@ -42,7 +43,10 @@ pub(crate) fn tracking(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                 mode.redirect = u64::try_from(integer(id)?)
                     .ok()
                     .filter(|id| {
-                        *id == s.session.id || s.state.sessions.clients.by_id(*id).is_some()
+                        // (The leader has looked among the clients of all members.)
+                        s.session.hears_from_leader
+                            || *id == s.session.id
+                            || s.state.sessions.clients.by_id(*id).is_some()
                     })
                     .ok_or(CommandError::fixed(
                         "ERR The client ID you want redirect to does not exist",
@@ -92,6 +96,16 @@ pub(crate) fn tracking(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     s.session.out.ok();
     Ok(())
+}
+
+/// Gives a remote session the mode that its client has chosen earlier.
+pub(crate) fn restore(keyspace: &mut Keyspace, session: &mut Session, mut mode: Box<Mode>) {
+    mode.prefix_bytes = mode.prefixes.iter().map(|prefix| prefix.len()).sum();
+    forget(&mut keyspace.watches.tracking, session);
+    let prefixes = mode.prefixes.iter().map(|prefix| &**prefix);
+    keyspace.watches.tracking.add_client(session.id, prefixes);
+    keyspace.update_listeners();
+    session.tracking = Some(mode);
 }
 
 /// Checks that the options fit together, and that they can follow the client's previous mode.
@@ -321,7 +335,7 @@ fn find_recipient(cx: &Delivery<'_>, current: Option<&Session>, id: u64) -> Reci
     let Some(conn) = cx.sessions.clients.by_id(id) else {
         return Recipient::Gone;
     };
-    match cx.is_replying(conn) || cx.forwarding.relays.holds_invalidations(conn) {
+    match cx.is_replying(conn) {
         true => Recipient::Busy(conn),
         false => Recipient::Other(conn),
     }
@@ -348,6 +362,10 @@ pub(crate) fn deliver(cx: &mut Delivery<'_>, mut current: Option<&mut Session>, 
             continue;
         };
         let flush = notice.keys.is_none();
+        // (The leader does not know when this server has lost it.)
+        if session.is_some_and(|it| it.hears_from_leader) && !(flush && notice.by == 0) {
+            continue;
+        }
         let meant = flush || mode.broadcast == notice.broadcast;
         if !meant || (mode.no_loop && notice.by == notice.client && !flush) {
             continue;

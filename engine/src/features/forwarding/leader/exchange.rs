@@ -1,70 +1,87 @@
-//! One relay on its connection: sends its requests, and passes the replies on to the client.
+//! One relay: sends its requests, and passes the replies on to the client.
 
-use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use super::caches::ScriptForwarding;
-use super::pipeline::command_of;
-use super::{caches, command_timeout_us, memcached};
-use crate::acl::Acl;
-use crate::client::{Queued, Session};
-use crate::cluster::Cluster;
-use crate::config::Config;
+use super::pipeline::{self, command_of};
+use super::scripts::{self, ScriptForwarding};
+use super::{command_timeout_us, memcached, mirror};
+use crate::client::{Queued, Session, alert};
 use crate::data::error::CommandError;
-use crate::data::keyspace::Keyspace;
-use crate::data::stats::Stats;
-use crate::executor::execute;
-use crate::executor::execute::Watching;
-use crate::executor::server_state::{Conditions, Pauses};
-use crate::executor::state::suspended::Suspended;
-use crate::executor::state::view::view;
-use crate::executor::table::{Command, Index, Properties, flag};
-use crate::face::Now;
+use crate::executor::execute::{self, Request, Watching};
+use crate::executor::server_state::ServerState;
+use crate::executor::table::{Command, Properties, flag};
+use crate::face::{ConnId, Now};
 use crate::features::forwarding::gate::not_in_transaction;
 use crate::features::forwarding::plan::{self, error};
-use crate::features::forwarding::state::pool::{Identity, Lease};
-use crate::features::forwarding::state::relays::{Entry, Note, Relay, Relayed};
-use crate::features::forwarding::state::{Forwarding, Watch};
-use crate::features::forwarding::write_reply;
-use crate::features::group::gate as leader_gate;
+use crate::features::forwarding::state::Watch;
+use crate::features::forwarding::state::frames::Up;
+use crate::features::forwarding::state::relays::{Mirror, Relay, Relayed, Stage};
+use crate::features::group::gate::{self as leader_gate, Membership};
 use crate::features::long_commands::state::KeptRequest;
-use crate::features::peers::state::calls::{Calls, Ended, Peer};
-use crate::features::scripting::state::Scripts;
 use crate::features::tracking;
-use crate::replication::{NOT_LEADER, Replication};
-use crate::resp::{Decoded, Limits, Partial, RawReply, decode, write_command};
-use crate::value::number::parse_i64;
-
-view! {
-    /// What relays need to send requests and to answer their clients.
-    pub(super) struct Relaying {
-        reads {
-            acl: Acl,
-            cluster: Option<Box<Cluster>>,
-            conditions: Conditions,
-            config: Config,
-            index: Index,
-            pauses: Pauses,
-            replication: Replication,
-            scripts: Scripts,
-            suspended: Suspended,
-        }
-        writes { calls: Calls, forwarding: Forwarding, keyspace: Keyspace, stats: Stats }
-    }
-}
-
-/// The pause before requests are sent to the same leader again, in microseconds.
-const PAUSE_US: u64 = 10_000;
+use crate::replication::NOT_LEADER;
+use crate::resp::{Decoded, Limits, Output, Partial, RawReply, decode, write_command};
 
 /// A relay with its client, both taken out of the server's state.
 pub(super) struct Exchange<'a> {
-    pub cx: Relaying<'a>,
+    pub state: &'a mut ServerState,
     pub session: &'a mut Session,
     pub relay: &'a mut Relay,
     pub now: Now,
+}
+
+/// A reply or messages from the leader.
+pub(super) enum Received<'a> {
+    Short(&'a [u8]),
+    Long(Bytes),
+}
+
+impl Received<'_> {
+    fn bytes(&self) -> &[u8] {
+        match self {
+            Received::Short(bytes) => bytes,
+            Received::Long(bytes) => bytes,
+        }
+    }
+
+    pub(super) fn write(self, out: &mut Output) {
+        match self {
+            Received::Short(bytes) => out.raw(bytes),
+            Received::Long(bytes) => out.shared(bytes),
+        }
+    }
+}
+
+/// Does something with a client's relay, and lets the client go on if that has ended. `None` if it has no relay.
+pub(super) fn with(
+    state: &mut ServerState,
+    now: Now,
+    conn: ConnId,
+    act: impl FnOnce(&mut Exchange<'_>),
+) -> Option<()> {
+    let mut relay = state.forwarding.relays.by_client.remove(&conn)?;
+    let session = state.sessions.clients.take(conn);
+    let mut session = session.expect("a relay ends with its session");
+    act(&mut Exchange {
+        state,
+        session: &mut session,
+        relay: &mut relay,
+        now,
+    });
+    if !relay.entries.is_empty() {
+        state.forwarding.relays.by_client.insert(conn, relay);
+    } else {
+        (session.blocked, session.active_ms) = (None, now.mono_ms());
+        if !session.query.is_empty() {
+            session.is_held_up = true;
+            state.sessions.clients.resume(conn);
+        }
+    }
+    state.sessions.clients.put_with_output(session);
+    Some(())
 }
 
 fn words(queued: &Queued) -> Vec<&[u8]> {
@@ -74,7 +91,7 @@ fn words(queued: &Queued) -> Vec<&[u8]> {
 impl Exchange<'_> {
     fn first_is(&self, is_meant: impl Fn(&Command) -> bool) -> bool {
         let first = self.relay.entries.front();
-        (first.and_then(|entry| command_of(self.cx.index, entry))).is_some_and(is_meant)
+        (first.and_then(|entry| command_of(&self.state.index, entry))).is_some_and(is_meant)
     }
 
     fn is_exec(&self) -> bool {
@@ -88,42 +105,65 @@ impl Exchange<'_> {
     /// The commands of the client's transaction.
     fn queued(&self) -> impl Iterator<Item = (&'static Command, &Queued)> {
         let queue = self.session.multi.iter().flat_map(|multi| &multi.queue);
-        queue.map(|queued| (self.cx.index.all()[usize::from(queued.number)], queued))
+        queue.map(|queued| (self.state.index.all()[usize::from(queued.number)], queued))
+    }
+
+    fn mirror(&mut self) -> Option<&mut Mirror> {
+        let tunnel = self.state.forwarding.relays.tunnel.as_mut()?;
+        tunnel.mirrors.get_mut(&self.session.conn)
     }
 
     // ── Sending ─────────────────────────────────────────────────────────────────────────────────
 
-    /// Sends all requests, unless the only one can be answered at once.
-    pub(crate) fn send(&mut self, peer: Peer) {
+    /// Sends all requests on the open tunnel, unless the only one can be answered at once.
+    pub(super) fn send(&mut self) {
         if let Some(CommandError(why)) = self.flaw_of_transaction() {
-            let why = String::from_utf8_lossy(&why);
-            return self.fail(1, &discarded(&why));
+            return self.fail(1, &discarded(&String::from_utf8_lossy(&why)));
         }
-        let Some(lease) = self.lease(peer) else {
-            // Nobody can tell whether the watched keys have changed.
-            let reply = match self.is_exec() {
-                true => plan::aborted(self.session.out.resp3),
-                false => Bytes::from_static(b"+OK\r\n"),
-            };
-            return self.answer(&reply);
+        let state = &mut *self.state;
+        mirror::update_session(&mut state.forwarding, &state.acl, self.session, self.now);
+        let watches = state.forwarding.is_watching(self.session.conn);
+        let mirror = self.mirror().expect("the client forwards");
+        let (handle, has_lost_watch) = (mirror.handle, watches && !mirror.watches);
+        // Nobody can tell whether the watched keys have changed.
+        if self.is_exec() && (has_lost_watch || !self.session.watched.is_empty()) {
+            return self.answer(Received::Long(plan::aborted(self.session.out.resp3)));
+        }
+        if self.is_watch() && has_lost_watch {
+            return self.answer(Received::Short(b"+OK\r\n"));
+        }
+        let (state, session, relay) = (&mut *self.state, &*self.session, &mut *self.relay);
+        let relays = &mut state.forwarding.relays;
+        let mut tunnel = relays.tunnel.take().expect("it is open");
+        relay.number = relays.next_number;
+        relays.next_number += relay.entries.iter().map(|entry| entry.count).sum::<u64>();
+        let since = tunnel.committed.expect("it is open");
+        relay.stage = Stage::UnderWay { since };
+        let batch = Up::Batch {
+            handle,
+            number: relay.number,
+            receipts: relay.receipts(),
+            caching: session.tracking.as_ref().is_some_and(|mode| mode.caching),
         };
-        let mut bytes = Vec::new();
-        let (cx, session) = (&mut self.cx, &*self.session);
-        for entry in &mut self.relay.entries {
-            encode(cx, session, entry, &mut bytes);
+        tunnel.send(&batch, b"");
+        for entry in &mut relay.entries {
+            let (script, bytes) = encode(&mut ScriptForwarding!(state), session, &entry.request);
+            entry.script = script;
+            tunnel.send_requests(&mut state.calls, handle, &bytes);
         }
-        cx.calls.send_encoded(lease.call, bytes.into());
-        cx.forwarding.owners.insert(lease.call, session.conn);
-        self.relay.lease = Some(lease);
+        state.forwarding.relays.tunnel = Some(tunnel);
     }
 
-    /// The error for a transaction with a command that would concern the wrong connection or server.
+    /// The error for a transaction with a command that would concern the wrong server.
     fn flaw_of_transaction(&self) -> Option<CommandError> {
         let means_the_same = |command: &Command| {
+            let properties = Properties::ANY_NODE
+                | Properties::SHOWS
+                | Properties::OF_GROUP
+                | Properties::CHANGES_SESSION;
             leader_gate::needs_leader(command)
                 || command.is(flag::NO_STATE)
-                || command.has(Properties::ANY_NODE)
-                || command.has(Properties::SHOWS)
+                || command.has(properties)
         };
         let (flawed, _) = self
             .queued()
@@ -131,234 +171,172 @@ impl Exchange<'_> {
         Some(not_in_transaction(flawed))
     }
 
-    /// A connection for the requests; `None` if they need the one that watches keys, and that is of no use any more.
-    fn lease(&mut self, peer: Peer) -> Option<Lease> {
-        let (is_exec, is_watch) = (self.is_exec(), self.is_watch());
-        let cx = &mut self.cx;
-        let identity = Identity::in_group(cx.acl, self.session);
-        if is_exec && !self.session.watched.is_empty() {
-            return None;
-        }
-        let watch = cx.forwarding.watches.get_mut(&self.session.conn);
-        let Some(watch) = watch.filter(|_| is_exec || is_watch) else {
-            let pool = &mut cx.forwarding.pool;
-            return Some(pool.lease(cx.calls, cx.config, peer, &identity));
-        };
-        let lease = watch.lease.take()?;
-        if lease.fits(&peer, &identity) && !cx.calls.has_ended(lease.call) {
-            return Some(lease);
-        }
-        cx.calls.close(lease.call);
-        None
-    }
-
     // ── Receiving ───────────────────────────────────────────────────────────────────────────────
 
-    /// Handles what has arrived. Afterwards the relay has a connection only if it still waits for that.
-    pub(crate) fn receive(&mut self) {
-        let Some(lease) = self.relay.lease.take() else {
-            return;
-        };
-        let (is_exec, is_watch) = (self.is_exec(), self.is_watch());
-        let selects = self.queued().any(|(command, _)| command.is(flag::SELECT));
-        let outcome = self.read(&lease);
-        if outcome == Ok(false) {
-            self.relay.lease = Some(lease);
-            return;
-        }
-        let (cx, conn) = (&mut self.cx, self.session.conn);
-        cx.forwarding.owners.remove(&lease.call);
-        let is_leader = cx.forwarding.relays.route.leads_to(&lease);
-        let is_usable = outcome.is_ok()
-            && is_leader
-            && !cx.calls.has_ended(lease.call)
-            && !(is_exec && selects);
-        let watch = cx.forwarding.watches.get_mut(&conn);
-        match watch.filter(|_| is_watch) {
-            _ if !is_usable => cx.calls.close(lease.call),
-            Some(watch) => watch.lease = Some(lease),
-            None => cx.forwarding.pool.give_back(lease, self.now),
-        }
-        if let Err(ended) = outcome {
-            self.relay.retry_us = self.now.mono_us + if is_leader { PAUSE_US } else { 0 };
-            self.on_ended(ended);
-        }
-    }
-
-    /// True if all replies have come.
-    fn read(&mut self, lease: &Lease) -> Result<bool, Ended> {
-        while !self.relay.entries.is_empty() {
-            let Some(reply) = self.cx.calls.reply(lease.call)? else {
-                return self.check_patience(lease).map(|()| false);
-            };
-            match Note::parse(&reply) {
-                None => self.on_reply(reply)?,
-                Some(Note::Refused) => return Err(Ended::Unreachable("it does not serve".into())),
-                Some(Note::Blocked(request)) => self.on_blocked(request),
-                Some(Note::Part(bytes)) => self.session.out.raw(bytes),
-            }
-        }
-        Ok(true)
-    }
-
-    /// A leader that answers the group's hellos may take any time, as a single server may. One that has been replaced has one
-    /// timeout for its last replies, if those cannot be had elsewhere.
-    fn check_patience(&mut self, lease: &Lease) -> Result<(), Ended> {
-        let (cx, relay, now_us) = (&self.cx, &mut *self.relay, self.now.mono_us);
-        let is_leader = cx.forwarding.relays.route.leads_to(lease);
-        if !cx.calls.has_sent(lease.call) {
-            return match is_leader && now_us < relay.deadline_us {
-                true => Ok(()),
-                false => Err(Ended::Unreachable("it does not answer".into())),
-            };
-        }
-        if is_leader {
-            relay.patience_us = None;
-            return Ok(());
-        }
-        let timeout_us = cx.replication.group().settings().timeout_us();
-        let until_us = *relay.patience_us.get_or_insert(now_us + timeout_us);
-        match now_us < until_us && relay.entries.iter().any(|entry| entry.writes) {
-            true => Ok(()),
-            false => Err(Ended::Broken("it does not answer".into())),
-        }
-    }
-
-    fn on_blocked(&mut self, request: &[u8]) {
+    /// The first request is blocked at the leader. From now on it is `request`, unless that is empty.
+    pub(super) fn on_blocked(&mut self, request: &[u8]) {
         self.relay.is_blocked = true;
         let limits = Limits {
             bulk: u64::from(u32::MAX),
             unauthenticated: false,
         };
         let mut places = Vec::new();
-        if let Ok(Decoded::Command { .. }) =
-            decode(request, &mut Partial::default(), &mut places, &limits)
-            && let Relayed::Command(kept) = &mut self.relay.entries[0].request
-            && self.cx.index.all()[kept.number].arity_ok(places.len())
+        if let Relayed::Command(kept) = &mut self.relay.entries[0].request
+            && kept.bytes != request
+            && let Ok(Decoded::Command { .. }) =
+                decode(request, &mut Partial::default(), &mut places, &limits)
+            && self.state.index.all()[kept.number].arity_ok(places.len())
         {
             let words: Vec<&[u8]> = places.iter().map(|place| place.of(request)).collect();
             *kept = KeptRequest::new(kept.number, &words);
         }
     }
 
-    fn on_reply(&mut self, reply: Bytes) -> Result<(), Ended> {
-        let failure = RawReply(&reply).error();
-        if self.is_exec() {
-            return self.on_reply_in_transaction(reply);
+    /// Takes the reply to the next request that the leader has got.
+    pub(super) fn on_reply(&mut self, reply: Received<'_>) {
+        if self.relay.stage == Stage::Waiting {
+            return;
+        }
+        let is_exec = self.is_exec();
+        let failure = RawReply(reply.bytes()).error();
+        if is_exec && self.relay.replies + 1 < self.relay.entries[0].count {
+            self.relay.replies += 1;
+            if let Some(failure) = failure {
+                (self.relay.early_error).get_or_insert_with(|| Bytes::copy_from_slice(failure));
+            }
+            return;
+        }
+        if let Some(why) = self.relay.early_error.take() {
+            return self.fail(1, &discarded(&String::from_utf8_lossy(&why)));
         }
         if failure == Some(NOT_LEADER.as_bytes()) && self.first_is(|it| it.is(flag::ADMIN)) {
             // The order has waited for a handover. It was not begun, and no request follows it.
-            return Err(Ended::Unreachable("it does not lead".into()));
+            self.relay.stage = Stage::Waiting;
+            return;
         }
-        if self.is_watch() && failure.is_none() {
+        let has_run = failure.is_none() && !(is_exec && is_null(reply.bytes()));
+        if has_run {
+            self.note_success();
+        }
+        if is_exec && let Some(mirror) = self.mirror() {
+            mirror.watches = false;
+        }
+        self.answer(reply);
+    }
+
+    /// The leader has executed the first request.
+    fn note_success(&mut self) {
+        let conn = self.session.conn;
+        if let Some(sha) = self.relay.entries[0].script {
+            scripts::note_sent(&mut self.state.forwarding.relays, sha);
+        }
+        if self.is_watch() {
             let watch = Watch {
                 slot: 0,
                 lease: None,
             };
-            (self.cx.forwarding.watches).insert(self.session.conn, watch);
+            self.state.forwarding.watches.insert(conn, watch);
+            (self.mirror().into_iter()).for_each(|mirror| mirror.watches = true);
         }
-        if let Some(sha) = self.relay.entries[0].script.filter(|_| failure.is_none()) {
-            caches::note_sent(&mut self.cx.forwarding.relays, sha);
+        let changes = |command: &Command| command.has(Properties::CHANGES_SESSION);
+        let repeated: Vec<KeptRequest> = match &self.relay.entries[0].request {
+            _ if self.is_exec() => (self.queued().filter(|(command, _)| changes(command)))
+                .map(|(_, queued)| KeptRequest::new(queued.number.into(), &words(queued)))
+                .collect(),
+            Relayed::Command(request) if self.first_is(changes) => {
+                Vec::from([KeptRequest::new(request.number, &request.words())])
+            }
+            _ => return,
+        };
+        if !repeated.is_empty() {
+            self.repeat_here(&repeated);
         }
-        self.answer(&reply);
-        Ok(())
     }
 
-    fn on_reply_in_transaction(&mut self, reply: Bytes) -> Result<(), Ended> {
-        let text = |reply: &Bytes| Some(String::from_utf8_lossy(RawReply(reply).error()?).into());
-        let queued = (self.session.multi.as_ref()).map_or(0, |multi| multi.queue.len());
-        self.relay.replies += 1;
-        if self.relay.replies <= queued + 1 {
-            match RawReply(&reply).error().is_some() {
-                // After it has refused MULTI, the leader executes nothing.
-                true if self.relay.replies == 1 => {
-                    return Err(Ended::Refused(text(&reply).unwrap_or_default()));
-                }
-                true => drop(self.relay.early_error.get_or_insert(reply)),
-                false => {}
-            }
-            return Ok(());
+    /// Changes the client's own session as these commands have changed that at the leader.
+    fn repeat_here(&mut self, requests: &[KeptRequest]) {
+        let (state, session) = (&mut *self.state, &mut *self.session);
+        let (start, muted_from) = (session.out.position(), session.muted_from);
+        for kept in requests {
+            let (words, command) = (kept.words(), state.index.all()[kept.number]);
+            let request = Request::new(&words, Some((kept.number, command)));
+            execute::execute(state, session, self.now, kept.number, command, &request);
         }
-        let early: Option<String> = self.relay.early_error.as_ref().and_then(text);
-        match early {
-            Some(why) => self.fail(1, &discarded(&why)),
-            None => {
-                self.session.db = self.selected_db(&reply).unwrap_or(self.session.db);
-                self.answer(&reply);
-            }
-        }
-        Ok(())
-    }
-
-    /// The database that a transaction with this reply has selected.
-    fn selected_db(&self, reply: &Bytes) -> Option<usize> {
-        self.queued().find(|(c, _)| c.is(flag::SELECT))?;
-        let outcomes = self.queued().zip(RawReply(reply).elements());
-        let selects =
-            outcomes.filter(|((c, _), reply)| c.is(flag::SELECT) && reply.error().is_none());
-        let ((_, last), _) = selects.last()?;
-        let db = usize::try_from(parse_i64(words(last)[1])?).ok()?;
-        (db < self.cx.keyspace.store.databases().len()).then_some(db)
-    }
-
-    /// The connection has ended before all its replies.
-    fn on_ended(&mut self, ended: Ended) {
-        let relay = &mut *self.relay;
-        if core::mem::take(&mut relay.is_blocked) {
-            relay.deadline_us = self.now.mono_us + command_timeout_us(self.cx.config);
-        }
-        (relay.replies, relay.early_error, relay.patience_us) = (0, None, None);
-        match ended {
-            Ended::Refused(why) if !why.starts_with("LOADING ") => {
-                let text = match why.starts_with("NOPERM ") {
-                    true => why,
-                    false => format!("ERR The leader refuses forwarded commands: {why}"),
-                };
-                self.fail(usize::MAX, &text);
-            }
-            Ended::Broken(why) => {
-                // A read that was repeated could see a write that its client has sent after it.
-                let last_write = relay.entries.iter().rposition(|entry| entry.writes);
-                let text =
-                    format!("IOERR The leader may or may not have executed the command: {why}");
-                relay.obstacle = Some(why);
-                self.fail(last_write.map_or(0, |at| at + 1), &text);
-            }
-            Ended::Unreachable(why) | Ended::Refused(why) => relay.obstacle = Some(why),
-        }
+        session.out.truncate(start);
+        session.muted_from = muted_from;
+        // A reply from a receipt comes from an earlier session.
+        let is_same =
+            session.hears_from_leader && matches!(self.relay.stage, Stage::UnderWay { .. });
+        let (conn, listens) = (session.conn, mirror::listens(session));
+        (self.mirror().into_iter()).for_each(|mirror| mirror.listens = is_same.then_some(listens));
+        self.state.forwarding.relays.changed.push(conn);
     }
 
     // ── Answering ───────────────────────────────────────────────────────────────────────────────
 
+    /// Nobody can tell whether the first request was executed, or what its reply was. A closed connection says that.
+    pub(super) fn give_up(&mut self) {
+        self.relay.entries.clear();
+        self.session.set(alert::CLOSING, true);
+        if self.session.out.pending() == 0 {
+            self.state.sessions.clients.doom(self.session.conn);
+        }
+    }
+
+    /// The leader has refused the tunnel: requests that need it get this error.
+    pub(super) fn refuse(&mut self, text: &str) {
+        let needs_tunnel = leader_gate::forwards(self.session)
+            && !pipeline::is_for_this_server(&Membership!(self.state), self.session, self.relay);
+        if self.relay.stage == Stage::Waiting && needs_tunnel {
+            self.fail(usize::MAX, text);
+        }
+    }
+
     /// Answers the first requests, at most `count`, with an error.
-    pub(crate) fn fail(&mut self, count: usize, text: &str) {
-        let reply = error(text);
+    pub(super) fn fail(&mut self, count: usize, text: &str) {
         for _ in 0..count.min(self.relay.entries.len()) {
-            self.cx.stats.error(text.as_bytes());
-            self.answer(&reply);
+            self.state.stats.error(text.as_bytes());
+            let reply = match &self.relay.entries[0].request {
+                Relayed::Command(_) => error(text),
+                Relayed::Memcached(frame, request) => memcached::error((*frame, request), text),
+            };
+            self.answer(Received::Long(reply));
         }
     }
 
     /// Answers the first request.
-    fn answer(&mut self, reply: &Bytes) {
-        if self.is_exec() {
-            execute::discard(&mut Watching!(self.cx), self.session);
-            tracking::end_caching(self.session, None);
-        }
+    fn answer(&mut self, reply: Received<'_>) {
+        let (state, session) = (&mut *self.state, &mut *self.session);
         let entry = self.relay.entries.pop_front().expect("a request waits");
-        self.relay.is_blocked = false;
-        self.relay.deadline_us = self.now.mono_us + command_timeout_us(self.cx.config);
-        self.session.commands += 1;
-        let Relayed::Memcached(frame, request) = entry.request else {
-            return write_reply(self.session, reply);
-        };
-        self.session.skip_bytes = frame.skip();
-        let (out, reply) = (&mut self.session.out, RawReply(reply));
-        match reply.error() {
-            Some(error) => memcached::write_error(out, (frame, &request), error),
-            None => out.raw(reply.bulk().unwrap_or_default()),
+        let command = command_of(&state.index, &entry);
+        if command.is_some_and(|command| command.is(flag::EXEC)) {
+            execute::discard(&mut Watching!(state), session);
+            state.forwarding.relays.changed.push(session.conn);
         }
+        tracking::end_caching(session, command);
+        let relay = &mut *self.relay;
+        (relay.number, relay.replies) = (relay.number + entry.count, 0);
+        relay.is_blocked = false;
+        relay.deadline_us = self.now.mono_us + command_timeout_us(&state.config);
+        session.commands += 1;
+        if let Relayed::Memcached(frame, _) = entry.request {
+            session.skip_bytes = frame.skip();
+        }
+        let start = session.out.position();
+        let is_error = RawReply(reply.bytes()).error().is_some();
+        reply.write(&mut session.out);
+        // The confirmations of subscriptions are pushes, which CLIENT REPLY does not suppress.
+        if !is_error
+            && command.is_some_and(|it| it.is(flag::PUBSUB) && it.is(flag::ALLOW_SUBSCRIBED))
+        {
+            session.muted_from = session.out.position();
+        }
+        session.end_reply(start);
     }
+}
+
+fn is_null(reply: &[u8]) -> bool {
+    reply.starts_with(b"*-1") || reply.starts_with(b"_")
 }
 
 fn discarded(why: &str) -> String {
@@ -366,25 +344,34 @@ fn discarded(why: &str) -> String {
     format!("EXECABORT Transaction discarded because of: {why}")
 }
 
-/// Appends a request as the leader gets it.
-fn encode(cx: &mut Relaying<'_>, session: &Session, entry: &mut Entry, bytes: &mut Vec<u8>) {
-    let request = match &entry.request {
+/// A request as the leader gets it, and the script that it gives to the leader.
+fn encode(
+    cx: &mut ScriptForwarding<'_>,
+    session: &Session,
+    request: &Relayed,
+) -> (Option<crate::script::Sha>, Bytes) {
+    let mut bytes = Vec::new();
+    let request = match request {
         Relayed::Command(request) => request,
-        Relayed::Memcached(_, request) => return write_command(bytes, &[request]),
-    };
-    let mut append = |number: usize, words: &[&[u8]], request: &[u8], bytes: &mut Vec<u8>| {
-        let command = cx.index.all()[number];
-        caches::track(&cx.forwarding.relays, cx.keyspace, session, command, words);
-        let (script, instead) =
-            caches::prepare_script(&mut ScriptForwarding!(cx), session, command, words);
-        bytes.extend_from_slice(instead.as_deref().unwrap_or(request));
-        script
-    };
-    if let Some(multi) = &session.multi {
-        write_command(bytes, &[b"MULTI"]);
-        for queued in &multi.queue {
-            append(queued.number.into(), &words(queued), &queued.request, bytes);
+        Relayed::Memcached(_, request) => {
+            write_command(&mut bytes, &[request]);
+            return (None, bytes.into());
         }
+    };
+    if !session.is(alert::MULTI) {
+        let command = cx.index.all()[request.number];
+        let (script, instead) = scripts::prepare(cx, session, command, || request.words());
+        return (
+            script,
+            instead.map_or_else(|| request.bytes.clone(), Bytes::from),
+        );
     }
-    entry.script = append(request.number, &request.words(), &request.bytes, bytes);
+    write_command(&mut bytes, &[b"MULTI"]);
+    for queued in session.multi.iter().flat_map(|multi| &multi.queue) {
+        let command = cx.index.all()[usize::from(queued.number)];
+        let (_, instead) = scripts::prepare(cx, session, command, || words(queued));
+        bytes.extend_from_slice(instead.as_deref().unwrap_or(&queued.request));
+    }
+    bytes.extend_from_slice(&request.bytes);
+    (None, bytes.into())
 }

@@ -1,11 +1,11 @@
-//! Forwards the requests of memcached's clients. Each goes as the only word of a command, and its reply comes as a string.
+//! Forwards the requests of memcached's clients. Each goes as the only word of a command, so that the leader finds the same end.
 
 use bytes::Bytes;
 
 use crate::client::{Session, alert};
 use crate::config::Config;
 use crate::executor::server_state::Pauses;
-use crate::features::forwarding::state::relays::{Entry, Relayed};
+use crate::features::forwarding::state::relays::{Effect, Entry, Relayed};
 use crate::memcached::{self, Frame, MetaCommand, Operation, Packet, Request, Status, Words};
 use crate::resp::{Output, Partial};
 
@@ -43,7 +43,11 @@ fn writes(frame: Frame, bytes: &[u8]) -> Option<bool> {
 pub(super) fn entry(frame: Frame, bytes: &[u8]) -> Entry {
     Entry {
         request: Relayed::Memcached(frame, Bytes::copy_from_slice(bytes)),
-        writes: writes(frame, bytes).unwrap_or(true),
+        count: 1,
+        effect: match writes(frame, bytes) {
+            Some(false) => Effect::None,
+            Some(true) | None => Effect::Journalled,
+        },
         script: None,
     }
 }
@@ -67,8 +71,14 @@ pub(super) fn next_entry(
     writes(frame, &bytes[..len]).map(|_| (len, entry(frame, &bytes[..len])))
 }
 
-/// Answers a request with one of Redis's errors.
-pub(super) fn write_error(out: &mut Output, (frame, bytes): (Frame, &[u8]), error: &[u8]) {
+/// The reply to a request that has failed with one of Redis's errors.
+pub(super) fn error(request: (Frame, &[u8]), text: &str) -> Bytes {
+    let mut out = Output::default();
+    write_error(&mut out, request, text.as_bytes());
+    out.take_back(0).into()
+}
+
+fn write_error(out: &mut Output, (frame, bytes): (Frame, &[u8]), error: &[u8]) {
     let line = match frame {
         Frame::Packet { .. } => {
             let packet = Packet::parse(bytes).expect("such a frame has a header and a key");

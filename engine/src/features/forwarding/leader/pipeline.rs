@@ -20,7 +20,7 @@ use crate::executor::state::view::view;
 use crate::executor::table::{Command, Index, Properties, flag};
 use crate::features::acl::permission::Permissions;
 use crate::features::forwarding::state::Forwarding;
-use crate::features::forwarding::state::relays::{BATCH_BYTES, Entry, Relay, Relayed};
+use crate::features::forwarding::state::relays::{BATCH_BYTES, Effect, Entry, Relay, Relayed};
 use crate::features::group::gate as leader_gate;
 use crate::features::group::gate::Membership;
 use crate::features::long_commands::state::KeptRequest;
@@ -57,16 +57,32 @@ pub(super) fn command_entry(
     args: &[&[u8]],
 ) -> Entry {
     // (Not by what a script declares: the leader may have another function of that name.)
-    let writes = |number: usize| {
-        let command = index.all()[number];
-        leader_gate::changes(command.flags) || command.is(flag::ADMIN)
+    let effect = |number: usize| match index.all()[number] {
+        command if command.has(Properties::SHOWS) => Effect::None,
+        command if command.is(flag::ADMIN) || command.publishes() => Effect::Other,
+        command if leader_gate::changes(command.flags) => Effect::Journalled,
+        _ => Effect::None,
     };
-    let mut queued = session.multi.iter().flat_map(|multi| &multi.queue);
+    let queue = session.multi.iter().flat_map(|multi| &multi.queue);
+    let effects = queue.clone().map(|queued| effect(queued.number.into()));
+    // A transaction that writes has not happened unless the log has it, whatever else it does.
+    let writes = effects.clone().find(|effect| *effect == Effect::Journalled);
     Entry {
         request: Relayed::Command(KeptRequest::new(number, args)),
-        writes: writes(number) || queued.any(|queued| writes(queued.number.into())),
+        count: (queue.count() + usize::from(session.is(alert::MULTI)) + 1) as u64,
+        effect: writes.unwrap_or(effects.fold(effect(number), Effect::max)),
         script: None,
     }
+}
+
+/// Whether the gates would not forward the first request any more, since no leader is within reach.
+pub(super) fn is_for_this_server(cx: &Membership<'_>, session: &Session, relay: &Relay) -> bool {
+    let Relayed::Command(request) = &relay.entries[0].request else {
+        return false;
+    };
+    let command = cx.index.all()[request.number];
+    !cx.forwarding.relays.reaches_leader()
+        && leader_gate::check(cx, session, command, &request.words()).is_none()
 }
 
 /// The command of an entry, unless that is in memcached's protocol.
@@ -77,7 +93,7 @@ pub(super) fn command_of(index: &Index, entry: &Entry) -> Option<&'static Comman
     }
 }
 
-/// Whether a command has a relay of its own: it needs the connection that watches keys, or is an order.
+/// Whether a command has a relay of its own: it depends on watched keys, or is an order.
 fn goes_alone(command: &Command) -> bool {
     command.is(flag::EXEC | flag::ADMIN) || command.has(Properties::WATCHES)
 }
@@ -87,7 +103,9 @@ fn is_last(index: &Index, entry: &Entry) -> bool {
     match &entry.request {
         Relayed::Command(request) => {
             let command = index.all()[request.number];
-            goes_alone(command) || command.is(flag::BLOCKING)
+            goes_alone(command)
+                || command.is(flag::BLOCKING)
+                || command.has(Properties::CHANGES_SESSION)
         }
         Relayed::Memcached(frame, _) => frame.skip() > 0,
     }

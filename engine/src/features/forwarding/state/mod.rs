@@ -1,11 +1,13 @@
 //! The [forwarded](crate::features::forwarding) commands that are under way, and their connections.
 
 pub(crate) mod cursors;
+pub(crate) mod frames;
 pub(crate) mod pool;
+pub(crate) mod receipts;
 pub(crate) mod relays;
+pub(crate) mod remotes;
 pub(crate) mod spreading;
 pub(crate) mod sweep;
-pub(crate) mod witness_feed;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -21,7 +23,9 @@ use crate::features::peers::state::calls::Calls;
 use crate::value::slot_set::SlotSet;
 use cursors::Cursors;
 use pool::{Identity, Lease, Pool};
+use receipts::Receipts;
 use relays::Relays;
+use remotes::Remotes;
 use spreading::Spreading;
 use sweep::Sweep;
 
@@ -32,6 +36,9 @@ pub(crate) struct Forwarding {
     pub(crate) requests: BTreeMap<ConnId, Request>,
     /// In a group, these instead.
     pub(crate) relays: Relays,
+    /// At a group's leader: the clients of the other members.
+    pub(crate) remotes: Remotes,
+    pub(crate) receipts: Receipts,
     /// Questions to one node, by the client's connection.
     pub(crate) node_calls: BTreeMap<ConnId, NodeCall>,
     /// Clients whose requests have yet to be sent.
@@ -65,11 +72,23 @@ pub(crate) struct NodeCall {
 pub(crate) struct Watch {
     /// The keys' slot; 0 in a group.
     pub slot: u16,
-    /// The connection that watches them; `None` if it was lost, so that the transaction must fail.
+    /// In a cluster, the connection that watches them; `None` if it was lost, so that the transaction must fail.
     pub lease: Option<Lease>,
 }
 
 impl Forwarding {
+    pub(crate) fn new(seed: [u8; 32]) -> Forwarding {
+        Forwarding {
+            relays: Relays::new(seed),
+            ..Forwarding::default()
+        }
+    }
+
+    /// Has the requests looked at no later than at this time, in monotonic microseconds.
+    pub(crate) fn look_again_at(&mut self, due_us: u64) {
+        (self.has_retries, self.next_us) = (true, self.next_us.min(due_us));
+    }
+
     /// Whether a client watches keys on another node.
     pub(crate) fn is_watching(&self, conn: ConnId) -> bool {
         self.watches.contains_key(&conn)
@@ -93,10 +112,7 @@ impl Forwarding {
     /// Checks that each connection that works for a client has a request that will release it.
     pub(crate) fn invariants(&self) {
         for (call, client) in &self.owners {
-            let relay = self.relays.by_client.get(client);
-            let mut calls = (self.requests.get(client).into_iter())
-                .flat_map(Request::calls)
-                .chain(relay.and_then(|relay| Some(relay.lease.as_ref()?.call)));
+            let mut calls = (self.requests.get(client).into_iter()).flat_map(Request::calls);
             assert!(
                 calls.any(|own| own == *call),
                 "a forwarded command has left a connection behind"

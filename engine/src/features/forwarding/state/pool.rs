@@ -21,10 +21,6 @@ pub(crate) struct Identity {
     user: Option<Box<[u8]>>,
     db: usize,
     pub resp3: bool,
-    /// The client speaks memcached's protocol.
-    is_memcached: bool,
-    /// CLIENT NO-TOUCH.
-    no_touch: bool,
 }
 
 impl Identity {
@@ -33,8 +29,6 @@ impl Identity {
             user: (session.is(alert::LIMITED)).then(|| acl.name(session.user).into()),
             db: session.db,
             resp3: session.out.resp3,
-            is_memcached: false,
-            no_touch: false,
         }
     }
 
@@ -44,29 +38,15 @@ impl Identity {
             user: Some(acl.name(session.user).into()),
             db: session.db,
             resp3: session.out.resp3,
-            is_memcached: session.is(alert::MEMCACHED),
-            no_touch: session.no_touch,
         }
     }
 
     fn greeting(&self, config: &Config) -> Greeting {
         let mut greeting = Greeting::of_node(config);
         if config.declares_group() {
-            let protocol: &[u8] = match (self.is_memcached, self.resp3) {
-                (true, _) => b"MEMCACHED",
-                (false, true) => b"RESP3",
-                (false, false) => b"RESP2",
-            };
+            let protocol: &[u8] = if self.resp3 { b"RESP3" } else { b"RESP2" };
             let (db, user) = (self.db.to_string(), self.user.as_deref().unwrap_or(b""));
-            let words: [&[u8]; 6] = [
-                b"GROUP",
-                b"FORWARD",
-                protocol,
-                db.as_bytes(),
-                user,
-                b"NO-TOUCH",
-            ];
-            greeting.demand(&words[..5 + usize::from(self.no_touch)]);
+            greeting.demand(&[b"GROUP", b"FORWARD", protocol, db.as_bytes(), user]);
             return greeting;
         }
         greeting.propose(&[b"CLIENT", b"FORWARD", b"OFF"]);
@@ -92,10 +72,6 @@ pub(crate) struct Lease {
 }
 
 impl Lease {
-    pub(crate) fn peer(&self) -> &Peer {
-        &self.peer
-    }
-
     /// Whether it leads to this node, and has the user, the database and the protocol of this client.
     pub(crate) fn fits(&self, peer: &Peer, identity: &Identity) -> bool {
         self.peer == *peer && self.identity == *identity
@@ -150,11 +126,6 @@ impl Pool {
     /// Closes the connections that have been idle for long.
     pub(crate) fn drop_idle(&mut self, calls: &mut Calls, now: Now) {
         self.drop_where(calls, |idle| idle.until_us < now.mono_us);
-    }
-
-    /// Closes all idle connections.
-    pub(crate) fn drop_all(&mut self, calls: &mut Calls) {
-        self.drop_where(calls, |_| true);
     }
 
     fn drop_where(&mut self, calls: &mut Calls, is_meant: impl Fn(&Idle<()>) -> bool) {

@@ -1,36 +1,47 @@
-//! The requests that a member of a group passes on to its [leader](crate::features::forwarding), or keeps until there is one.
+//! A member's side of its [tunnel](crate::features::forwarding::leader): the clients that the leader knows, and their requests.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 
-use super::pool::Lease;
-use super::witness_feed::WitnessFeed;
+use super::frames::{self, Profile, Up};
 use crate::face::ConnId;
 use crate::features::long_commands::state::KeptRequest;
-use crate::features::peers::state::calls::Peer;
+use crate::features::peers::state::calls::{Calls, Peer};
 use crate::memcached::Frame;
-use crate::resp::{Output, RawReply};
+use crate::random::Random;
 use crate::script::Sha;
 
 /// A client is not read while it has sent this many bytes that wait behind its relay.
 pub(crate) const BATCH_BYTES: usize = 1 << 20;
 
-/// All such requests.
+/// The requests that a member passes on to its leader, or keeps until there is one.
 #[derive(Default)]
 pub(crate) struct Relays {
     pub by_client: BTreeMap<ConnId, Relay>,
     /// Where they went when they were last looked at.
     pub route: Route,
-    /// Whether changes of the data have reached this server then.
-    pub hears_changes: bool,
+    pub tunnel: Option<Tunnel>,
+    /// When the next tunnel may be opened, in monotonic microseconds.
+    pub retry_us: u64,
+    /// Why the last tunnel on this route has ended, and whether the leader has refused it.
+    pub obstacle: Option<String>,
+    pub is_refused: bool,
+    /// The last count of messages that a leader has sent, and the route to that.
+    pub messages: Option<(Route, u64)>,
+    /// The process is about to exit, and opens no more tunnels.
+    pub is_leaving: bool,
+    /// Names this process to the leader.
+    pub origin: u64,
+    /// The number of the next request. It begins at random, so no other request in the group has it.
+    pub next_number: u64,
+    /// Clients that are new, or have executed a command here.
+    pub changed: Vec<ConnId>,
     /// The scripts that the leader has been given.
     pub sent_scripts: BTreeSet<Sha>,
     /// Scripts that clients have sent, for this server's own cache.
     pub scripts_to_keep: Vec<Bytes>,
-    /// At a witness: where its subscribers' messages come from.
-    pub feed: WitnessFeed,
 }
 
 /// Where commands on data are executed.
@@ -47,8 +58,73 @@ pub(crate) enum Route {
 }
 
 impl Route {
-    pub(crate) fn leads_to(&self, lease: &Lease) -> bool {
-        matches!(self, Route::There(peer, _) if peer == lease.peer())
+    pub(crate) fn is_here(&self) -> bool {
+        matches!(self, Route::Here | Route::HereLater)
+    }
+}
+
+/// The connection to a leader. Times are monotonic microseconds.
+pub(crate) struct Tunnel {
+    pub call: ConnId,
+    /// The route for which it was opened.
+    pub route: Route,
+    /// The last offset that the leader has called committed; `None` until it takes requests.
+    pub committed: Option<u64>,
+    /// The last count of messages that it has sent.
+    pub messages: Option<u64>,
+    /// The leader was asked to end the tunnel.
+    pub is_ending: bool,
+    pub heard_us: u64,
+    pub sent_us: u64,
+    /// The beginning of a frame that has arrived.
+    pub received: BytesMut,
+    /// The frames of this turn.
+    pub unsent: Vec<u8>,
+    pub mirrors: BTreeMap<ConnId, Mirror>,
+    pub by_handle: BTreeMap<u64, ConnId>,
+    pub next_handle: u64,
+}
+
+/// What the leader knows of a client.
+pub(crate) struct Mirror {
+    pub handle: u64,
+    pub profile: Profile,
+    /// Whether its session there has subscriptions, and tracks keys; `None` if it has to be opened anew.
+    pub listens: Option<(bool, bool)>,
+    /// Its session there watches keys.
+    pub watches: bool,
+    /// What has arrived of an incomplete reply or message.
+    pub parts: Vec<u8>,
+}
+
+impl Tunnel {
+    pub(crate) fn send(&mut self, head: &Up, tail: &[u8]) {
+        frames::write(&mut self.unsent, head, tail);
+    }
+
+    /// Sends requests; long ones by reference.
+    pub(crate) fn send_requests(&mut self, calls: &mut Calls, handle: u64, requests: &Bytes) {
+        if requests.len() < frames::TAIL_MAX {
+            return self.send(&Up::Requests(handle), requests);
+        }
+        for part in requests.chunks(frames::TAIL_MAX) {
+            frames::write_head(&mut self.unsent, &Up::Requests(handle), part.len());
+            calls.send_encoded(self.call, core::mem::take(&mut self.unsent).into());
+            calls.send_encoded(self.call, requests.slice_ref(part));
+        }
+    }
+
+    /// Ends a client's session at the leader.
+    pub(crate) fn close(&mut self, conn: ConnId) {
+        if let Some(mirror) = self.mirrors.remove(&conn) {
+            self.by_handle.remove(&mirror.handle);
+            self.send(&Up::Close(mirror.handle), b"");
+        }
+    }
+
+    /// Whether requests may be sent.
+    pub(crate) fn is_open(&self) -> bool {
+        self.committed.is_some() && !self.is_ending
     }
 }
 
@@ -56,32 +132,52 @@ impl Route {
 pub(crate) struct Relay {
     /// The requests that have no reply yet.
     pub entries: VecDeque<Entry>,
-    /// The connection on which all of them are under way.
-    pub lease: Option<Lease>,
+    pub stage: Stage,
+    /// The number with which the first was sent.
+    pub number: u64,
     /// How many replies of the first have come, and the first error among them, if it is a transaction.
-    pub replies: usize,
+    pub replies: u64,
     pub early_error: Option<Bytes>,
     /// The first is blocked at the leader.
     pub is_blocked: bool,
-    /// The client has a cache.
-    pub tracks: bool,
     pub since_us: u64,
-    /// When they may be sent again, and when they fail if no leader has taken them.
-    pub retry_us: u64,
+    /// When they fail, unless they are under way.
     pub deadline_us: u64,
-    /// The connection no longer leads to the leader: until when its replies are awaited.
-    pub patience_us: Option<u64>,
-    /// Why the last attempt has failed.
-    pub obstacle: Option<String>,
 }
 
-/// One request.
+/// How far a relay has got. `since`: its requests have no effect before this offset of the journal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stage {
+    /// No request was executed.
+    Waiting,
+    UnderWay {
+        since: u64,
+    },
+    /// The tunnel has ended, and only a leader's receipts can tell what was executed.
+    InDoubt {
+        since: u64,
+    },
+}
+
+/// One request; or a whole transaction, for its EXEC.
 pub(crate) struct Entry {
     pub request: Relayed,
-    /// The request must not be executed twice.
-    pub writes: bool,
+    /// How many requests the leader gets for it.
+    pub count: u64,
+    pub effect: Effect,
     /// The script that it gives to the leader.
     pub script: Option<Sha>,
+}
+
+/// What a request may change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Effect {
+    /// Nothing: it can be repeated.
+    None,
+    /// The data. Without a receipt it has not done so.
+    Journalled,
+    /// Something of which the log may not know, as PUBLISH and CLIENT KILL do.
+    Other,
 }
 
 /// A request as its client has sent it.
@@ -99,50 +195,41 @@ impl Relayed {
     }
 }
 
+impl Relay {
+    /// How many of the requests that the leader gets need a receipt: all up to the last write. A read that was repeated could
+    /// see a write that its client has sent after it.
+    pub(crate) fn receipts(&self) -> u64 {
+        let entries = self.entries.iter().rev();
+        let needed = entries.skip_while(|entry| entry.effect == Effect::None);
+        needed.map(|entry| entry.count).sum()
+    }
+}
+
 impl Relays {
-    /// Whether a client's invalidations have to wait: a reply that is under way may be older than they are.
-    pub(crate) fn holds_invalidations(&self, conn: ConnId) -> bool {
-        (self.by_client.get(&conn)).is_some_and(|r| r.tracks && r.lease.is_some() && !r.is_blocked)
+    pub(crate) fn new(seed: [u8; 32]) -> Relays {
+        let random = &mut Random::new(seed, "forwarding");
+        Relays {
+            origin: random.word() >> 1,
+            next_number: random.word() >> 8,
+            ..Relays::default()
+        }
+    }
+
+    /// The number after which this process's clients get their IDs, so that these differ from those of other members. It is small
+    /// enough for JavaScript's numbers.
+    pub(crate) fn first_client_id(&self) -> u64 {
+        (self.origin % ((1 << 20) - 1) + 1) << 32
+    }
+
+    /// Whether what concerns all clients of the group is sent to a leader. Otherwise this server answers for itself.
+    pub(crate) fn reaches_leader(&self) -> bool {
+        !self.is_refused
+            && !self.route.is_here()
+            && (self.tunnel.is_some() || self.route != Route::Nowhere)
     }
 
     /// Whether a client waits for replies that do not depend on other clients.
     pub(crate) fn works_for(&self, conn: ConnId) -> bool {
         (self.by_client.get(&conn)).is_some_and(|relay| !relay.is_blocked)
-    }
-}
-
-/// What a member tells another about a forwarded request, besides the reply. These are pushes in any protocol, which no
-/// script can forge.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Note<'a> {
-    /// The request was not executed, and nothing else on this connection will be.
-    Refused,
-    /// The request is blocked. Unless these bytes are empty, they are a request that would wait for the same elsewhere.
-    Blocked(&'a [u8]),
-    /// The reply begins or goes on with these bytes.
-    Part(&'a [u8]),
-}
-
-const REFUSED: &[u8] = b">1\r\n+refused\r\n";
-const BLOCKED: &[u8] = b">2\r\n+blocked\r\n";
-const PART: &[u8] = b">2\r\n+part\r\n";
-
-impl<'a> Note<'a> {
-    pub(crate) fn write(self, out: &mut Output) {
-        let (head, bytes) = match self {
-            Note::Refused => return out.raw(REFUSED),
-            Note::Blocked(request) => (BLOCKED, request),
-            Note::Part(bytes) => (PART, bytes),
-        };
-        out.raw(head);
-        out.bulk(bytes);
-    }
-
-    /// `None` if it is a reply.
-    pub(crate) fn parse(reply: &'a [u8]) -> Option<Note<'a>> {
-        let after = |head| RawReply(reply.strip_prefix(head)?).bulk();
-        (after(BLOCKED).map(Note::Blocked))
-            .or_else(|| after(PART).map(Note::Part))
-            .or((reply == REFUSED).then_some(Note::Refused))
     }
 }

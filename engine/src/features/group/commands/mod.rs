@@ -12,7 +12,8 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::executor::server_state::Server;
-use crate::replication::{GroupOrder, MemberView};
+use crate::features::slot_moves::commands::{NOT_ALL_RIGHTS, act_for};
+use crate::replication::{GroupOrder, MemberView, NOT_LEADER};
 use crate::resp::Output;
 
 pub(crate) const STARTING: CommandError =
@@ -42,6 +43,8 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR This is not the server that you mean",
         ));
     }
+    // (A member is no client of the group.)
+    s.session.forwards = Some(false);
     let group = s.state.replication.group_mut();
     let status = match meant.filter(Endpoint::is_witness) {
         Some(address) => group.answer_as_witness(s.now, &address, args[2]),
@@ -52,37 +55,57 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// `GROUP FORWARD RESP2 | RESP3 | MEMCACHED db user [NO-TOUCH]`, sent by members: the commands that follow are those of
-/// such clients.
-pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+fn need_member(s: &Server<'_>) -> Outcome {
     need_group(s)?;
     if s.state.cluster.is_some() {
         return Err(CommandError::fixed(
             "ERR This server is a node of a cluster",
         ));
     }
-    let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
-    let (protocol, no_touch) = (args[2], args.len() == 6 && is(args[5], "no-touch"));
-    let is_known = ["resp2", "resp3", "memcached"]
-        .iter()
-        .any(|name| is(protocol, name));
-    if !is_known || args.len() > 5 && !no_touch {
-        return Err(CommandError::SYNTAX);
+    match s.state.replication.group().is_active() && !s.session.is(alert::TRUSTED) {
+        true => Ok(()),
+        false => Err(STARTING),
     }
+}
+
+/// `GROUP TUNNEL origin`, sent by members to their leader: the [frames](crate::features::forwarding::state::frames) of their
+/// clients follow. An earlier tunnel of that process ends.
+pub(crate) fn tunnel(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    need_member(s)?;
+    let origin = integer(args[2])?.cast_unsigned();
+    if s.session.is(alert::LIMITED) {
+        return Err(NOT_ALL_RIGHTS);
+    }
+    if s.session.alerts != 0 || !s.state.replication.group().leads() {
+        return Err(CommandError::fixed(NOT_LEADER));
+    }
+    let session = &mut *s.session;
+    if let Some(earlier) = s.state.forwarding.remotes.add_tunnel(session.conn, origin) {
+        s.state.sessions.clients.doom(earlier);
+    }
+    (session.forwards, session.no_evict) = (Some(false), true);
+    session.set(alert::TUNNEL, true);
+    session.out.ok();
+    Ok(())
+}
+
+/// `GROUP FORWARD RESP2 | RESP3 db user`, sent by members for `GROUP CALL`: this server executes the commands that follow as
+/// those of such a client.
+pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    need_member(s)?;
+    let resp3 = match &args[2].to_ascii_lowercase()[..] {
+        b"resp2" => false,
+        b"resp3" => true,
+        _ => return Err(CommandError::SYNTAX),
+    };
     let databases = s.state.keyspace.store.databases().len();
     let db = usize::try_from(integer(args[3])?)
         .ok()
         .filter(|db| *db < databases);
     let db = db.ok_or(CommandError::fixed("ERR DB index is out of range"))?;
-    if !s.state.replication.group().is_active() || s.session.is(alert::TRUSTED) {
-        return Err(STARTING);
-    }
-    crate::features::slot_moves::commands::act_for(s, args[4], "leader")?;
+    act_for(s, args[4], "member")?;
     let session = &mut *s.session;
-    (session.db, session.no_touch, session.forwards) = (db, no_touch, Some(false));
-    session.set(alert::FORWARDED, true);
-    session.set(alert::FORWARDED_MEMCACHED, is(protocol, "memcached"));
-    session.out.resp3 = is(protocol, "resp3");
+    (session.db, session.out.resp3, session.forwards) = (db, resp3, Some(false));
     session.out.ok();
     Ok(())
 }

@@ -16,6 +16,7 @@ use crate::engine::shutdown::Asker;
 use crate::executor::server_state::Conditions;
 use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, LogLevel, Now};
+use crate::features::forwarding::state::relays::Tunnel;
 use crate::features::{forwarding, memcached};
 use crate::replication::{Facts, Group, GroupEvent};
 use hellos::Hellos;
@@ -32,7 +33,7 @@ pub(crate) const NEVER: Now = Now {
     unix_us: u64::MAX,
 };
 
-/// A shutdown that waits until another member leads.
+/// A shutdown that waits until another member leads, and has sent the replies that it owes to our clients.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Retirement {
     options: ShutdownFlags,
@@ -41,6 +42,8 @@ pub(crate) struct Retirement {
     until_us: u64,
     /// Since when another member leads.
     replaced_us: Option<u64>,
+    /// Our clients' requests from before that are answered.
+    has_answered: bool,
 }
 
 /// What the engine keeps for a member of a group.
@@ -86,6 +89,7 @@ impl Engine {
     }
 
     fn update_member(&mut self, now: Now) {
+        self.journal_receipts(now);
         let state = &mut self.state;
         if rest::end_if_over(&state.suspended, &mut state.conditions) {
             state.retry_waiting_commands();
@@ -111,8 +115,22 @@ impl Engine {
         let (waited, has_led, has_hurried) =
             (waiting(before), before.leads(), before.syncs_first());
         replication.set_synced(state.persistence.synced_offset());
+        let data_end = journal.data_end();
         replication.update_group(now, journal, facts);
-        let group = replication.group();
+        let has_tunnels = state.cluster.is_none();
+        if replication.group().leads() && has_tunnels {
+            let receipts = &mut state.forwarding.receipts;
+            if !has_led {
+                receipts.begin_term(data_end);
+            }
+            receipts.note_mark(journal.data_end());
+            if !has_led {
+                self.begin_gathering(now);
+            }
+        }
+        let is_gathering = self.is_gathering(now);
+        let state = &mut self.state;
+        let (group, journal) = (state.replication.group(), &state.keyspace.journal);
         state.persistence.set_in_group(group.is_active());
         if group.is_active() {
             // Migrations of slots may be in a hurry, too.
@@ -121,7 +139,12 @@ impl Engine {
                 false if has_hurried => state.persistence.hurry_to(0),
                 false => {}
             }
-            let (serves_for_us, waits) = (group.serves_for_us(now), waiting(group));
+            let serves_for_us = if is_gathering {
+                0
+            } else {
+                group.serves_for_us(now)
+            };
+            let waits = waiting(group);
             self.group.serves_until = Now {
                 mono_us: now.mono_us.saturating_add(serves_for_us),
                 unix_us: now.unix_us.saturating_add(serves_for_us),
@@ -138,12 +161,13 @@ impl Engine {
         }
         while let Some(event) = self.state.replication.group_mut().poll_event() {
             match event {
-                GroupEvent::Unconfirmed { committed } => self.fail_unconfirmed(committed),
+                GroupEvent::Unconfirmed { committed } => self.fail_unconfirmed(now, committed),
                 GroupEvent::Outcome(client, outcome) => self.answer_order(client, outcome),
             }
         }
         let is_deposed = has_led && !self.state.replication.group().leads();
-        if is_deposed && self.state.cluster.is_none() {
+        if is_deposed && has_tunnels {
+            self.dismiss_tunnels(now);
             self.repeat_blocked(now);
         }
         if let Some(request) = self.state.replication.poll_group_disk() {
@@ -164,7 +188,8 @@ impl Engine {
 
     /// Sends the replies that a majority has confirmed. Clients with others get an error, and are closed: what they have
     /// sent since is lost with those replies.
-    fn fail_unconfirmed(&mut self, committed: u64) {
+    fn fail_unconfirmed(&mut self, now: Now, committed: u64) {
+        self.dismiss_tunnels(now);
         let clients = &mut self.state.sessions.clients;
         clients.release(committed);
         // A long command may show what it has found before.
@@ -188,17 +213,14 @@ impl Engine {
                 clients.doom(conn);
                 continue;
             }
+            if conn.is_remote() {
+                // The client's member asks the next leader.
+                clients.doom(conn);
+                continue;
+            }
             forwarding::forget(&mut self.state.forwarding, &mut self.state.calls, conn);
             session.blocked = None;
             session.out.drop_held();
-            if session.is(alert::FORWARDED) {
-                // The other member knows which of the commands can be repeated.
-                session.set(alert::CLOSING, true);
-                if session.out.pending() == 0 {
-                    clients.doom(conn);
-                }
-                continue;
-            }
             match session.is(alert::MEMCACHED) {
                 true => memcached::refuse_connection(&mut session.out, UNCONFIRMED),
                 false => session.out.error(UNCONFIRMED),
@@ -216,7 +238,7 @@ impl Engine {
         }
     }
 
-    /// Has a shutdown wait for a handover; false if there is nobody to hand over to.
+    /// Has a shutdown wait for a handover, or for the end of our tunnel; false if there is neither.
     pub(crate) fn begin_retirement(
         &mut self,
         now: Now,
@@ -226,7 +248,11 @@ impl Engine {
         let group = self.state.replication.group();
         let has_heir =
             || (group.view(now).members.iter()).any(|m| m.role == "follower" && m.is_present);
-        if self.group.retirement.take().is_some() || options.now || !group.leads() || !has_heir() {
+        let must_wait = match group.leads() {
+            true => has_heir(),
+            false => (self.state.forwarding.relays.tunnel.as_ref()).is_some_and(Tunnel::is_open),
+        };
+        if self.group.retirement.take().is_some() || options.now || !must_wait {
             return false;
         }
         self.group.retirement = Some(Retirement {
@@ -234,10 +260,18 @@ impl Engine {
             asker,
             until_us: now.mono_us + 3 * group.settings().timeout_us(),
             replaced_us: None,
+            has_answered: false,
         });
-        let text = "The shutdown waits until another member leads the group.";
-        self.state.log(LogLevel::Notice, text);
+        if group.leads() {
+            let text = "The shutdown waits until another member leads the group.";
+            self.state.log(LogLevel::Notice, text);
+        }
         true
+    }
+
+    /// Whether this server is about to exit, so that no leader may execute further requests of its clients.
+    pub(crate) fn is_leaving(&self) -> bool {
+        self.shutdown.is_some() || self.group.retirement.is_some_and(|it| it.has_answered)
     }
 
     /// Goes on with that shutdown when another member leads, has answered the commands that have waited for it, and the
@@ -252,12 +286,14 @@ impl Engine {
         if !group.leads() && group.leader().is_some() && !has_slots {
             retirement.replaced_us.get_or_insert(now.mono_us);
         }
-        let is_done = retirement.replaced_us.is_some_and(|replaced_us| {
-            let mut relays = state.forwarding.relays.by_client.values();
+        let forwarding = &state.forwarding;
+        retirement.has_answered |= retirement.replaced_us.is_some_and(|replaced_us| {
+            let mut relays = forwarding.relays.by_client.values();
             !relays.any(|relay| relay.since_us <= replaced_us && !relay.is_blocked)
-                && (state.cluster.is_some()
-                    || !(state.sessions.clients.iter()).any(|session| session.is(alert::FORWARDED)))
         });
+        let is_done = retirement.has_answered
+            && forwarding.relays.tunnel.is_none()
+            && forwarding.remotes.tunnels.is_empty();
         let retirement = *retirement;
         if is_done || now.mono_us >= retirement.until_us {
             self.shut_down(now, retirement.options, retirement.asker);

@@ -15,6 +15,7 @@ impl Engine {
             state.index = Index::of_member(&state.config.renamed_commands);
             (state.stats.commands).resize_with(state.index.all().len(), Default::default);
             state.acl.reveal_commands();
+            self.take_client_ids_of_member();
         }
     }
 

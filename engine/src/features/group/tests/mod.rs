@@ -6,4 +6,4 @@ mod full_disk;
 pub(crate) mod password;
 mod restarts;
 mod status;
-mod trio;
+pub(crate) mod trio;

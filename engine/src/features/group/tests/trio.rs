@@ -10,13 +10,15 @@ use crate::testing::NOW;
 
 const FIRST_PORT: u16 = 7001;
 
-pub(super) struct Trio {
+pub(crate) struct Trio {
     /// The running members.
     nodes: [Option<Node>; 3],
     /// The disks of the others.
     pub disks: [Disk; 3],
     /// Both ends of each connection.
     wires: Vec<[(usize, ConnId); 2]>,
+    /// The ends of connections at which nothing arrives for now.
+    pub deaf: Vec<(usize, ConnId)>,
     /// Counts processes and connections, for their seeds and IDs.
     count: u32,
     now: Now,
@@ -24,11 +26,12 @@ pub(super) struct Trio {
 
 impl Trio {
     /// A group whose members have all caught up.
-    pub(super) fn new() -> Trio {
+    pub(crate) fn new() -> Trio {
         let mut trio = Trio {
             nodes: Default::default(),
             disks: Default::default(),
             wires: Vec::new(),
+            deaf: Vec::new(),
             count: 0,
             now: NOW,
         };
@@ -37,17 +40,17 @@ impl Trio {
         trio
     }
 
-    pub(super) fn node(&mut self, n: usize) -> &mut Node {
+    pub(crate) fn node(&mut self, n: usize) -> &mut Node {
         self.nodes[n].as_mut().expect("it runs")
     }
 
-    pub(super) fn leader(&mut self) -> usize {
+    pub(crate) fn leader(&mut self) -> usize {
         let leads = |node: &mut Node| node.info("group_state") == "leader";
         let mut nodes = self.nodes.iter_mut();
         (nodes.position(|node| node.as_mut().is_some_and(leads))).expect("there is a leader")
     }
 
-    pub(super) fn start(&mut self, n: usize) {
+    pub(crate) fn start(&mut self, n: usize) {
         let port = FIRST_PORT + n as u16;
         let lines = format!("port {port}\ngroup 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003");
         let disk = core::mem::take(&mut self.disks[n]);
@@ -59,14 +62,29 @@ impl Trio {
         self.nodes[n] = Some(node);
     }
 
-    pub(super) fn kill(&mut self, n: usize, loss: Loss) {
+    pub(crate) fn kill(&mut self, n: usize, loss: Loss) {
         self.disks[n] = self.nodes[n].take().expect("it runs").disk;
         self.disks[n].crash(loss);
         self.cut(|(node, _)| node == n);
     }
 
+    /// Connects a new client to a member.
+    pub(crate) fn join(&mut self, n: usize) -> u32 {
+        self.count += 1;
+        let client = self.count;
+        self.node(n).join(client);
+        client
+    }
+
+    /// The other end of a connection.
+    pub(crate) fn far_end(&self, end: (usize, ConnId)) -> (usize, ConnId) {
+        let wire = self.wires.iter().find(|wire| wire.contains(&end));
+        let [a, b] = *wire.expect("it is connected");
+        if a == end { b } else { a }
+    }
+
     /// Sends the leader a command, which has to succeed.
-    pub(super) fn write(&mut self, line: &str) {
+    pub(crate) fn write(&mut self, line: &str) {
         let leader = self.leader();
         let mut reply = self.node(leader).run(line);
         for _ in 0..100 {
@@ -78,7 +96,7 @@ impl Trio {
         assert!(reply.starts_with(['+', ':', '$']), "{line}: {reply}");
     }
 
-    pub(super) fn advance(&mut self, ms: u64) {
+    pub(crate) fn advance(&mut self, ms: u64) {
         for _ in 0..ms.div_ceil(20) {
             while self.carry() {}
             self.now = later(self.now, 20);
@@ -98,7 +116,7 @@ impl Trio {
         let mut has_carried = false;
         for [a, b] in self.wires.clone() {
             for ((from, out), (to, into)) in [(a, b), (b, a)] {
-                if self.node(to).closed.contains(&into) {
+                if self.node(to).closed.contains(&into) || self.deaf.contains(&(to, into)) {
                     continue;
                 }
                 let bytes = self.node(from).sent(out);
@@ -114,7 +132,14 @@ impl Trio {
                 .flat_map(|it| &it.closed)
                 .map(move |conn| (n, *conn))
         });
-        let closed = Vec::from_iter(closed);
+        let mut closed = Vec::from_iter(closed);
+        // The end of a connection does not overtake its bytes.
+        let has_deaf_end = |wire: &&[_; 2]| {
+            wire.iter()
+                .any(|end| self.deaf.contains(end) && !closed.contains(end))
+        };
+        let kept = Vec::from_iter(self.wires.iter().filter(has_deaf_end).flatten());
+        closed.retain(|end| !kept.contains(&end));
         self.cut(|end| closed.contains(&end));
         has_carried
     }
@@ -134,7 +159,7 @@ impl Trio {
     }
 
     /// Ends the connections that have such an end.
-    fn cut(&mut self, is_gone: impl Fn((usize, ConnId)) -> bool) {
+    pub(crate) fn cut(&mut self, is_gone: impl Fn((usize, ConnId)) -> bool) {
         let wires = self
             .wires
             .extract_if(.., |wire| wire.iter().any(|end| is_gone(*end)));

@@ -18,6 +18,7 @@ impl Engine {
         if !is_node && !self.state.config.declares_group() || self.boot.is_some() {
             return false;
         }
+        self.state.forwarding.relays.is_leaving = self.is_leaving();
         let state = &mut self.state;
         let before = state.keyspace.journal.end();
         let has_heard = state.config.is_group_member()

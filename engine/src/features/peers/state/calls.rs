@@ -110,6 +110,8 @@ struct Call {
     greeting: Greeting,
     /// Commands that wait for the end of the greeting.
     waiting: Vec<Bytes>,
+    /// What follows the replies to the greeting is not RESP.
+    is_stream: bool,
     received: BytesMut,
     framer: ReplyFramer,
     replies: VecDeque<Bytes>,
@@ -144,6 +146,22 @@ impl Calls {
         self.calls.insert(conn, call);
         self.wants.push_back(Want::Connect(conn, peer));
         conn
+    }
+
+    /// Like [`Calls::open`], for a connection whose bytes after the greeting are [taken](Calls::take_stream) as they come.
+    pub(crate) fn open_stream(&mut self, peer: Peer, greeting: Greeting) -> ConnId {
+        let conn = self.open(peer, greeting);
+        self.calls
+            .entry(conn)
+            .and_modify(|call| call.is_stream = true);
+        conn
+    }
+
+    /// Takes the bytes that have arrived on such a connection; and why no more will, if it has ended.
+    pub(crate) fn take_stream(&mut self, conn: ConnId) -> (BytesMut, Option<Ended>) {
+        let call = self.calls.get_mut(&conn).expect("it was not closed");
+        let bytes = call.is_ready().then(|| core::mem::take(&mut call.received));
+        (bytes.unwrap_or_default(), call.ended.clone())
     }
 
     /// Like [`Calls::open`], for a target of MIGRATE. The caller gives the ID, which is that of a link between servers, as in
@@ -256,7 +274,9 @@ impl Calls {
         };
         self.woken.push(conn);
         call.received.extend_from_slice(bytes);
-        while let Some(framed) = call.framer.frame(&call.received).transpose() {
+        while !(call.is_stream && call.is_ready())
+            && let Some(framed) = call.framer.frame(&call.received).transpose()
+        {
             let Ok(len) = framed else {
                 call.ended = Some(Ended::Broken("its reply is not valid".into()));
                 return;

@@ -298,7 +298,9 @@ impl Engine {
     }
 
     /// Releases replies that waited for the append-only file or for replicas (`min-replicas-to-ack`).
-    pub(crate) fn release_replies(&mut self) {
+    ///
+    /// Returns the offset up to which they may leave.
+    pub(crate) fn release_replies(&mut self) -> u64 {
         let durable = self.state.persistence.durable_offset();
         let is_logged = self.state.is(Conditions::APPEND_ONLY);
         let durable = match is_logged && durable < self.state.keyspace.journal.data_end() {
@@ -312,5 +314,6 @@ impl Engine {
         replica_gate::after_turn(&mut Acknowledging!(self.state), durable.min(acknowledged));
         // Also if nothing new became durable: a read may wait for an offset that was reached before.
         (self.state.sessions.clients).release(durable.min(acknowledged));
+        durable.min(acknowledged)
     }
 }

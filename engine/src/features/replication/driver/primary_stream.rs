@@ -84,6 +84,7 @@ impl Engine {
         }
         self.state.sessions.primary = Some(Box::new(session));
         self.sync.primary_stream = Some(PrimaryStream::new(missing_db));
+        (self.state.forwarding.receipts).begin(&self.state.keyspace.journal);
     }
 
     /// The replication stream has ended.

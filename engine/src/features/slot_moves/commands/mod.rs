@@ -526,9 +526,7 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// Gives the connection of another server the rights of a user. `role` is what this server is to that one.
 pub(crate) fn act_for(s: &mut Server<'_>, user: &[u8], role: &str) -> Outcome {
     if s.session.is(alert::LIMITED) {
-        return Err(CommandError::fixed(
-            "NOPERM Only a user with all rights can act for another one",
-        ));
+        return Err(NOT_ALL_RIGHTS);
     }
     let unknown = || {
         CommandError::showing(&[
@@ -543,3 +541,6 @@ pub(crate) fn act_for(s: &mut Server<'_>, user: &[u8], role: &str) -> Outcome {
     permission::update_session(&s.state.acl, s.session);
     Ok(())
 }
+
+pub(crate) const NOT_ALL_RIGHTS: CommandError =
+    CommandError::fixed("NOPERM Only a user with all rights can act for another one");

@@ -418,6 +418,7 @@ impl Engine {
         state.keyspace.effects.data_replaced();
         state.own_keys.clear();
         crate::features::scripting::libraries::refresh(&mut Executor::of(state));
+        state.forwarding.receipts.forget();
         state.replication.replace_stamp(incoming.stamp.as_deref());
         (state.replication).set_unapplied_note(incoming.unapplied.as_deref());
         crate::features::cluster::slot_ledger::receive_ledger(

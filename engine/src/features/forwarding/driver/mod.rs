@@ -1,5 +1,7 @@
 //! Passes on the commands that are blocked on keys whose slots move to another node, or at a leader that has stepped down.
 
+mod tunnels;
+
 use alloc::format;
 use alloc::vec::Vec;
 

@@ -1,9 +1,4 @@
-//! Keeps two caches right although commands are executed elsewhere: those of clients, and that of scripts.
-//!
-//! **Clients' caches** are invalidated by this server, when a write arrives in the leader's stream. A key is tracked from when
-//! its read is sent, and invalidations wait for the reply, so none comes too early. Without a stream, all is invalidated.
-//!
-//! **Scripts** that pass through this server stay here, too. A new leader gets each with the first call by its digest.
+//! Scripts that pass through a member stay there, too. A new leader gets each with the first call by its digest.
 
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -18,7 +13,6 @@ use crate::features::forwarding::plan;
 use crate::features::forwarding::state::Forwarding;
 use crate::features::forwarding::state::relays::Relays;
 use crate::features::scripting::state::Scripts;
-use crate::replication::Replication;
 use crate::script::{self, Sha};
 
 view! {
@@ -32,58 +26,17 @@ view! {
 /// The digests of this many scripts are remembered as sent.
 const SENT_SCRIPTS_MAX: usize = 4096;
 
-/// Tells all clients to empty their caches if this server has ceased to hear of changes.
-pub(super) fn flush_if_cut_off(
-    replication: &Replication,
-    relays: &mut Relays,
-    keyspace: &mut Keyspace,
-) {
-    let hears = replication.group().leads() || replication.link_up();
-    if core::mem::replace(&mut relays.hears_changes, hears) && !hears {
-        keyspace.watches.tracking.touch_all();
-    }
-}
-
-/// A command of a client with a cache is being sent.
-pub(super) fn track(
-    relays: &Relays,
-    keyspace: &mut Keyspace,
-    session: &Session,
-    command: &Command,
-    args: &[&[u8]],
-) {
-    let Some(mode) = session.tracking.as_deref() else {
-        return;
-    };
-    let reads = command.is(flag::READONLY | flag::SCRIPT);
-    // The client may look into its cache before its own write has come back in the stream.
-    let is_stale = match reads {
-        true => !relays.hears_changes,
-        false => command.is(flag::WRITE) && !mode.no_loop,
-    };
-    let tracking = &mut keyspace.watches.tracking;
-    // (With contradictory arguments it fails.)
-    let _ = command.each_key(
-        args.len(),
-        |i| args[i],
-        |i, _| {
-            if reads && !mode.broadcast {
-                tracking.remember(session.id, args[i]);
-            }
-            if is_stale {
-                tracking.touch_by_server(session.db, args[i]);
-            }
-        },
-    );
-}
-
 /// A command is being sent: the script that it gives to the leader, and what to send in its place.
-pub(super) fn prepare_script(
+pub(super) fn prepare<'a>(
     cx: &mut ScriptForwarding<'_>,
     session: &Session,
     command: &Command,
-    args: &[&[u8]],
+    words: impl FnOnce() -> Vec<&'a [u8]>,
 ) -> (Option<Sha>, Option<Vec<u8>>) {
+    if !command.is(flag::SCRIPT) && !command.has(Properties::LOADS_SCRIPT) {
+        return (None, None);
+    }
+    let args = &words()[..];
     if command.is(flag::SCRIPT) && command.has(Properties::SCRIPT_BY_DIGEST) {
         let sent = &cx.forwarding.relays.sent_scripts;
         let sha = script::sha_of(args[1]).filter(|sha| !sent.contains(sha));

@@ -1,0 +1,349 @@
+//! The leader's ends of the tunnels: takes their frames, and sends what their [remote sessions](remote) have to say.
+
+use alloc::vec::Vec;
+
+use crate::client::alert;
+use crate::engine::Engine;
+use crate::executor::execute::{self, Watching};
+use crate::executor::server_state::Conditions;
+use crate::face::{ConnId, Now};
+use crate::features::forwarding::leader::tunnel::{self, silence_max_us};
+use crate::features::forwarding::remote::{self, output, profile};
+use crate::features::forwarding::state::frames::{self, Down, Up};
+use crate::features::memory::unread_replies;
+use crate::features::{pubsub, tracking};
+
+/// A tunnel with this many unsent bytes takes no more output. That stays with the sessions then, under their own limits.
+const UNSENT_MAX: usize = 1 << 20;
+
+impl Engine {
+    /// Handles the bytes of a tunnel. The sessions that get requests go on in this turn.
+    pub(crate) fn receive_tunnel(&mut self, now: Now, tunnel: ConnId, bytes: &[u8]) {
+        let Some(inlet) = self.state.forwarding.remotes.tunnels.get_mut(&tunnel) else {
+            return;
+        };
+        inlet.silent_since_us = None;
+        let mut kept = core::mem::take(&mut inlet.received);
+        let mut rest = bytes;
+        if !kept.is_empty() {
+            kept.extend_from_slice(bytes);
+            rest = &kept;
+        }
+        loop {
+            match frames::read(&mut rest) {
+                Ok(Some((head, tail))) => _ = self.on_frame(now, tunnel, head, tail),
+                Ok(None) => break,
+                Err(frames::Malformed) => return self.state.sessions.clients.doom(tunnel),
+            }
+        }
+        if let Some(inlet) = self.state.forwarding.remotes.tunnels.get_mut(&tunnel) {
+            inlet.received = match rest.len() == kept.len() && !kept.is_empty() {
+                true => kept,
+                false => rest.into(),
+            };
+        }
+    }
+
+    /// `None` if the frame is for a tunnel or a session that has ended.
+    fn on_frame(&mut self, now: Now, tunnel: ConnId, head: Up, tail: &[u8]) -> Option<()> {
+        let state = &mut self.state;
+        let (remotes, clients) = (&mut state.forwarding.remotes, &mut state.sessions.clients);
+        let inlet = (remotes.tunnels.get_mut(&tunnel)).filter(|it| it.ending_us.is_none())?;
+        let handle = match head {
+            Up::Batch { handle, .. }
+            | Up::Requests(handle)
+            | Up::Profile(handle, _)
+            | Up::Subscribed(handle, _)
+            | Up::Tracks(handle, _)
+            | Up::Unwatch(handle) => handle,
+            Up::Open(handle, opening) => {
+                if inlet.by_handle.contains_key(&handle) {
+                    return None;
+                }
+                let conn = remotes.add(tunnel, handle);
+                (remotes.tunnels.get_mut(&tunnel)?.by_handle).insert(handle, conn);
+                let earlier = clients.by_id(opening.id);
+                if let Some(earlier) = earlier.filter(|conn| remotes.left.contains(conn)) {
+                    self.remove_client(earlier);
+                }
+                return Some(profile::open(
+                    &mut self.state.sessions.clients,
+                    conn,
+                    *opening,
+                    now,
+                ));
+            }
+            Up::Close(handle) => {
+                let conn = inlet.by_handle.remove(&handle)?;
+                match clients.get(conn)?.query.is_empty() {
+                    true => self.remove_client(conn),
+                    false => remotes.left.push(conn),
+                }
+                return Some(());
+            }
+            Up::Ready(heard) => {
+                let heard = heard.unwrap_or(remotes.messages_at_start);
+                inlet.has_missed = Some(state.sessions.channels.messages() != heard);
+                return Some(());
+            }
+            Up::Ask(question) => return Some(inlet.question = Some((question, None))),
+            Up::Leave => return Some(self.dismiss_tunnel(now, tunnel)),
+            Up::Heartbeat => return Some(()),
+        };
+        let conn = *inlet.by_handle.get(&handle)?;
+        let remote = remotes.get_mut(conn)?;
+        let session = (clients.get_mut(conn)).filter(|session| !session.is(alert::CLOSING))?;
+        match head {
+            Up::Batch {
+                number,
+                receipts,
+                caching,
+                ..
+            } => {
+                (remote.number, remote.receipts_due) = (number, receipts);
+                (session.tracking.iter_mut()).for_each(|mode| mode.caching = caching);
+                session.reads += 1;
+                if let Some(name) = remote.unknown_user.take() {
+                    profile::log_in(&state.acl, remote, session, Some(name));
+                }
+            }
+            Up::Requests(_) => {
+                session.bytes_in += tail.len() as u64;
+                session.query.extend_from_slice(tail);
+                clients.resume(conn);
+            }
+            Up::Profile(_, profile) => {
+                if !profile::apply((&state.acl, &mut state.keyspace), remote, session, *profile) {
+                    clients.doom(conn);
+                }
+            }
+            Up::Subscribed(_, scope) => {
+                pubsub::restore(&mut state.sessions.channels, session, scope, tail);
+            }
+            Up::Tracks(_, mode) => tracking::restore(&mut state.keyspace, session, mode),
+            _ => {
+                let mut session = clients.take(conn)?;
+                execute::discard(&mut Watching!(state), &mut session);
+                state.sessions.clients.put(session);
+            }
+        }
+        Some(())
+    }
+
+    fn dismiss_tunnel(&mut self, now: Now, tunnel: ConnId) {
+        let state = &mut self.state;
+        let blocked = (&mut state.sessions, &mut state.keyspace.watches.waits);
+        let remotes = &mut state.forwarding.remotes;
+        output::dismiss(remotes, blocked, &state.suspended, tunnel, now);
+    }
+
+    /// This server does not serve any more: the other members are to go elsewhere, once they have the replies that it owes.
+    pub(crate) fn dismiss_tunnels(&mut self, now: Now) {
+        for tunnel in self.tunnels() {
+            self.dismiss_tunnel(now, tunnel);
+        }
+    }
+
+    fn tunnels(&self) -> smallvec::SmallVec<ConnId, 4> {
+        let tunnels = &self.state.forwarding.remotes.tunnels;
+        tunnels.keys().copied().collect()
+    }
+
+    /// A tunnel's connection is being removed: so are its sessions.
+    pub(crate) fn end_tunnel(&mut self, tunnel: ConnId) {
+        let remotes = &mut self.state.forwarding.remotes;
+        let Some(inlet) = remotes.tunnels.remove(&tunnel) else {
+            return;
+        };
+        for conn in inlet.by_handle.into_values() {
+            self.remove_client(conn);
+        }
+    }
+
+    /// Before the writes of a turn are marked.
+    pub(crate) fn journal_receipts(&mut self, now: Now) {
+        while let Some(conn) = self.state.forwarding.remotes.left.pop() {
+            self.remove_client(conn);
+        }
+        let state = &mut self.state;
+        let (forwarding, group) = (&mut state.forwarding, state.replication.group());
+        if !group.leads() {
+            forwarding.remotes.orphaned_receipts.clear();
+        } else if !forwarding.remotes.tunnels.is_empty()
+            || !forwarding.remotes.orphaned_receipts.is_empty()
+        {
+            let log = (&state.suspended, &mut state.keyspace.journal);
+            remote::journal_receipts(forwarding, &mut state.sessions.clients, log, now);
+        }
+    }
+
+    /// This server has been elected.
+    pub(crate) fn begin_gathering(&mut self, now: Now) {
+        let state = &mut self.state;
+        let remotes = &mut state.forwarding.remotes;
+        let timeout_us = state.replication.group().settings().timeout_us();
+        remotes.gathers_until_us = Some(now.mono_us + timeout_us / 2);
+        remotes.messages_at_start = state.sessions.channels.messages();
+    }
+
+    /// Whether this new leader waits for the clients of a member that is present. They would miss messages and events.
+    pub(crate) fn is_gathering(&mut self, now: Now) -> bool {
+        let (forwarding, group) = (&mut self.state.forwarding, self.state.replication.group());
+        let remotes = &mut forwarding.remotes;
+        remotes.gathers_until_us = remotes.gathers_until_us.filter(|until_us| {
+            let members = group.view(now).members.into_iter();
+            let others = members.filter(|member| member.is_present && !member.is_me);
+            let inlets = remotes.tunnels.values();
+            let ready = inlets.filter(|it| it.has_missed.is_some() && it.ending_us.is_none());
+            let is_complete = ready.count() >= others.count() && forwarding.relays.tunnel.is_none();
+            group.leads() && now.mono_us < *until_us && !is_complete
+        });
+        remotes.gathers_until_us.is_some()
+    }
+
+    /// After replies were released up to this offset: sends what the turn has left for the other members and for the leader.
+    pub(crate) fn end_turn_of_tunnels(&mut self, now: Now, released: u64) {
+        self.answer_tunnels(now, released.min(self.state.keyspace.journal.end()));
+        tunnel::flush(
+            &mut self.state.forwarding.relays,
+            &mut self.state.calls,
+            now,
+        );
+        self.perform_wants();
+    }
+
+    /// Lets a member's new clients have IDs that no client of another member has.
+    pub(crate) fn take_client_ids_of_member(&mut self) {
+        let state = &mut self.state;
+        if state.config.declares_group() {
+            (state.sessions.clients).skip_ids_to(state.forwarding.relays.first_client_id());
+        }
+    }
+
+    fn answer_tunnels(&mut self, now: Now, committed: u64) {
+        let serves = !self.state.is(Conditions::NOT_SERVING);
+        let remotes = &mut self.state.forwarding.remotes;
+        if serves {
+            remotes.served_us = now.mono_us;
+        }
+        if remotes.tunnels.is_empty() {
+            return;
+        }
+        let served_us = remotes.served_us;
+        for tunnel in self.tunnels() {
+            let (state, inlet) = (&self.state, &self.state.forwarding.remotes.tunnels[&tunnel]);
+            let group = state.replication.group();
+            let is_overdue = now.mono_us >= served_us + group.settings().timeout_us();
+            if !group.leads() || inlet.is_welcome && is_overdue {
+                self.dismiss_tunnel(now, tunnel);
+            }
+            let remotes = &mut self.state.forwarding.remotes;
+            let inlet = remotes.tunnels.get_mut(&tunnel);
+            for conn in inlet
+                .map(|it| core::mem::take(&mut it.stalled))
+                .unwrap_or_default()
+            {
+                if let Some(remote) = remotes.get_mut(conn) {
+                    remote.is_stalled = false;
+                    self.state.sessions.clients.queue_output(conn);
+                }
+            }
+        }
+        while let Some(conn) = self.state.sessions.clients.next_remote() {
+            self.send_remote(conn);
+        }
+        self.close_marked_clients(now);
+        for tunnel in self.tunnels() {
+            self.flush_tunnel(now, tunnel, serves.then_some(committed));
+        }
+        self.close_marked_clients(now);
+    }
+
+    fn send_remote(&mut self, conn: ConnId) -> Option<()> {
+        let state = &mut self.state;
+        let (remote, inlet) = state.forwarding.remotes.with_inlet(conn)?;
+        let clients = &mut state.sessions.clients;
+        let room = UNSENT_MAX.saturating_sub(clients.get(remote.tunnel)?.out.pending() as usize);
+        let session = clients.get_mut(conn)?;
+        if !output::send((remote, inlet), &state.suspended, session, room)
+            && !core::mem::replace(&mut remote.is_stalled, true)
+        {
+            inlet.stalled.push_back(conn);
+        }
+        if session.is(alert::CLOSING) && output::is_done(remote, session) {
+            clients.doom(conn);
+        } else if unread_replies::has_read_enough(session) {
+            state.sessions.unblock(conn);
+        }
+        state.sessions.clients.weigh(conn);
+        Some(())
+    }
+
+    /// Adds what a tunnel has to say itself, and sends its frames. `committed` is `None` unless this server serves.
+    fn flush_tunnel(&mut self, now: Now, tunnel: ConnId, committed: Option<u64>) -> Option<()> {
+        let state = &mut self.state;
+        let inlet = state.forwarding.remotes.tunnels.get_mut(&tunnel)?;
+        let (clients, settings) = (
+            &mut state.sessions.clients,
+            state.replication.group().settings(),
+        );
+        let is_late = |since_us| now.mono_us >= since_us + 2 * settings.timeout_us();
+        if inlet.ending_us.is_some_and(is_late)
+            || now.mono_us - *inlet.silent_since_us.get_or_insert(now.mono_us)
+                >= silence_max_us(&state.config)
+            || clients.get(tunnel)?.is(alert::LIMITED)
+        {
+            return Some(clients.doom(tunnel));
+        }
+        let session = clients.get_mut(tunnel).filter(|_| !inlet.has_ended)?;
+        let is_due = now.mono_us >= inlet.sent_us + settings.heartbeat_us();
+        let out = &mut inlet.unsent;
+        match (inlet.ending_us, committed.zip(inlet.has_missed)) {
+            (Some(_), _) if inlet.by_handle.is_empty() => {
+                // (If this end closed first, a frame that was still arriving would make the system drop the last replies.)
+                let has_lost_reply = inlet.has_lost_reply;
+                frames::write(out, &Down::Bye { has_lost_reply }, b"");
+                inlet.has_ended = true;
+            }
+            (None, Some((committed, has_published))) => {
+                if !core::mem::replace(&mut inlet.is_welcome, true) {
+                    let welcome = Down::Welcome {
+                        committed,
+                        has_published,
+                    };
+                    frames::write(out, &welcome, b"");
+                }
+                let is_answerable =
+                    |(_, at): &mut (_, Option<u64>)| at.is_some_and(|at| at <= committed);
+                if let Some((question, _)) = inlet.question.take_if(is_answerable) {
+                    let (found, known_from) = state.forwarding.receipts.answer(question);
+                    frames::write(out, &Down::Receipts { known_from }, &found);
+                }
+                if inlet.stalled.is_empty() && (is_due || !out.is_empty()) {
+                    let messages = state.sessions.channels.messages();
+                    frames::write(
+                        out,
+                        &Down::Progress {
+                            committed,
+                            messages,
+                        },
+                        b"",
+                    );
+                }
+            }
+            _ => {}
+        }
+        if out.is_empty() && is_due && session.out.pending() == 0 {
+            frames::write(out, &Down::Heartbeat, b"");
+        }
+        if !out.is_empty() {
+            inlet.sent_us = now.mono_us;
+            match out.len() < frames::TAIL_MAX / 16 {
+                true => session.out.raw(out.drain(..).as_slice()),
+                false => session.out.shared(core::mem::take::<Vec<u8>>(out).into()),
+            }
+        }
+        clients.queue_output(tunnel);
+        Some(())
+    }
+}

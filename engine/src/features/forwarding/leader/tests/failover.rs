@@ -1,0 +1,174 @@
+//! What becomes of requests that are under way when a tunnel ends. Of the two followers, one comes to lead.
+
+use alloc::format;
+
+use super::Group;
+use crate::face::Input;
+use crate::features::forwarding::state::receipts::REPLY_MAX;
+
+/// A pipeline on a key of the member, whose reads show where they were executed.
+fn pipeline(member: usize) -> alloc::string::String {
+    format!("GET k{member}|INCR k{member}|GET k{member}|INCR k{member}|GET k{member}")
+}
+
+const REPLIES: &str = "$-1 :1 $1 1 :2 $1 2";
+
+#[test]
+fn writes_that_the_log_has_get_their_replies_and_are_not_repeated() {
+    let mut group = Group::new();
+    let (clients, others) = (group.clients(), group.clients());
+    for client in others {
+        assert_eq!(
+            group.run(client, "MULTI|INCR n|SELECT 1"),
+            "+OK +QUEUED +QUEUED"
+        );
+    }
+    group.deafen(Group::tunnel);
+    for (client, other) in clients.into_iter().zip(others) {
+        assert_eq!(group.run(client, &pipeline(client.0)), "");
+        assert_eq!(group.run(other, "EXEC"), "");
+    }
+    group.kill_leader();
+    for (n, (client, other)) in clients.into_iter().zip(others).enumerate() {
+        assert_eq!(group.heard(client), REPLIES);
+        assert_eq!(group.run(client, "GET n"), "$1 2");
+        assert_eq!(group.run(other, "GET n"), format!("*2 :{} +OK $-1", n + 1));
+    }
+}
+
+#[test]
+fn writes_that_the_log_lacks_are_sent_again() {
+    for is_executed in [false, true] {
+        let mut group = Group::new();
+        let clients = group.clients();
+        match is_executed {
+            true => group.deafen(Group::stream),
+            false => group.deafen(|group, member| {
+                let end = group.tunnel(member);
+                group.trio.far_end(end)
+            }),
+        }
+        for client in clients {
+            group.send(client, &pipeline(client.0));
+        }
+        group.kill_leader();
+        assert_eq!(clients.map(|client| group.heard(client)), [REPLIES; 2]);
+    }
+}
+
+#[test]
+fn the_same_leader_answers_for_a_tunnel_that_has_broken() {
+    let mut group = Group::new();
+    let [client, _] = group.clients();
+    let end = group.tunnel(client.0);
+    group.trio.deaf.push(end);
+    assert_eq!(group.run(client, &pipeline(client.0)), "");
+    group.trio.cut(|other| other == end);
+    group.trio.advance(200);
+    assert_eq!(group.heard(client), REPLIES);
+}
+
+#[test]
+fn a_worker_that_has_waited_for_long_gets_its_job_once() {
+    let mut group = Group::new();
+    let (served, waiting) = (group.clients(), group.clients());
+    for client in [served, waiting].concat() {
+        group.send(client, "BLPOP jobs 0");
+    }
+    // The receipts of the time when they began to wait are gone by the end.
+    let [writer, _] = group.clients();
+    assert_eq!(group.run(writer, "INCR n"), ":1");
+    group.trio.advance(12_000);
+    group.deafen(Group::tunnel);
+    group.trio.write("RPUSH jobs a b");
+    group.kill_leader();
+    let replies = served.map(|client| group.heard(client));
+    assert_eq!(replies, ["*2 $4 jobs $1 a", "*2 $4 jobs $1 b"]);
+    group.trio.write("RPUSH jobs c c");
+    group.trio.advance(40);
+    assert_eq!(
+        waiting.map(|client| group.heard(client)),
+        ["*2 $4 jobs $1 c"; 2]
+    );
+}
+
+#[test]
+fn a_write_whose_receipt_was_lost_with_the_leader_closes_its_client() {
+    let mut group = Group::new();
+    let clients = group.clients();
+    group.deafen(Group::stream);
+    for client in clients {
+        assert_eq!(group.run(client, "INCR n"), "");
+    }
+    for member in group.followers {
+        let end = group.stream(member);
+        let (leader, link) = group.trio.far_end(end);
+        let bytes = group.trio.node(leader).sent(link);
+        let write = memchr::memmem::find(&bytes, b"n\r\n").expect("the stream has it");
+        group.trio.node(member).receive(end.1, &bytes[..write + 3]);
+    }
+    group.kill_leader();
+    for client in clients {
+        assert!(group.is_closed(client) && group.heard(client).is_empty());
+    }
+    let [reader, _] = group.clients();
+    assert_eq!(group.run(reader, "GET n"), "$1 1");
+}
+
+#[test]
+fn what_the_log_cannot_tell_closes_the_client() {
+    let mut group = Group::new();
+    let (popper, [publisher, _]) = (group.clients()[0], group.clients());
+    assert_eq!(
+        group.run(popper, &format!("RPUSH list {} b", "a".repeat(REPLY_MAX))),
+        ":2"
+    );
+    group.deafen(Group::tunnel);
+    assert_eq!(group.run(popper, "LPOP list"), "");
+    group.deafen(Group::stream);
+    assert_eq!(group.run(publisher, "PUBLISH news 1"), "");
+    group.kill_leader();
+    assert!(group.is_closed(popper) && group.is_closed(publisher));
+    let [reader, _] = group.clients();
+    assert_eq!(group.run(reader, "LRANGE list 0 -1"), "*1 $1 b");
+}
+
+#[test]
+fn a_member_that_stops_delivers_the_jobs_that_were_taken_for_its_workers() {
+    let mut group = Group::new();
+    let member = group.followers[0];
+    let [first, second] = [(); 2].map(|()| group.connect(member));
+    group.send(first, "BLPOP jobs 0");
+    group.send(second, "BLPOP jobs 0");
+    let end = group.tunnel(member);
+    group.trio.deaf.push(end);
+    group.trio.write("RPUSH jobs a");
+    let node = group.trio.node(member);
+    node.engine
+        .handle(node.now, Input::Shutdown { signal: "SIGTERM" });
+    group.trio.advance(100);
+    group.trio.write("RPUSH jobs b");
+    assert_eq!(group.trio.node(member).exited, None);
+    group.trio.deaf.clear();
+    group.trio.advance(100);
+    assert_eq!(group.trio.node(member).exited, Some(0));
+    assert_eq!(
+        [first, second].map(|it| group.heard(it)),
+        ["*2 $4 jobs $1 a", ""]
+    );
+    let [_, reader] = group.clients();
+    assert_eq!(group.run(reader, "LRANGE jobs 0 -1"), "*1 $1 b");
+}
+
+#[test]
+fn writes_without_an_effect_leave_the_log_alone() {
+    let mut group = Group::new();
+    let [client, _] = group.clients();
+    let end = |group: &mut Group| {
+        let journal = &group.trio.node(group.leader).engine.state.keyspace.journal;
+        journal.data_end()
+    };
+    let before = end(&mut group);
+    assert_eq!(group.run(client, "RPOP none|DEL none"), "$-1 :0");
+    assert_eq!(end(&mut group), before);
+}

@@ -1,0 +1,160 @@
+//! At a group's leader: the clients of the other members. Each has a *remote session*, which is like any other, except that its
+//! bytes come and go on its member's [tunnel](super::leader).
+//!
+//! This module finds where each reply ends, and journals the [receipts](super::state::receipts). `output` sends the replies.
+
+pub(crate) mod output;
+pub(crate) mod profile;
+
+use super::state::Forwarding;
+use super::state::receipts::{self, REPLY_MAX};
+use super::state::remotes::{Remote, Remotes};
+use crate::client::{Blocked, Clients, Session, alert};
+use crate::data::error::CommandError;
+use crate::executor::state::suspended::Suspended;
+use crate::face::Now;
+use crate::journal::Journal;
+
+/// How far a session's last request has got.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Progress {
+    Ended,
+    /// The request waits, and has had no effect.
+    Waits,
+    /// The request has begun, and may have had one.
+    Runs,
+}
+
+fn progress(suspended: &Suspended, session: &Session) -> Progress {
+    match session.blocked.as_deref() {
+        _ if (suspended.transaction.as_ref()).is_some_and(|it| it.conn == session.conn) => {
+            Progress::Runs
+        }
+        Some(Blocked::Keys(_) | Blocked::Wait { .. } | Blocked::Postponed(..)) => Progress::Waits,
+        Some(Blocked::Pending(_) | Blocked::Script | Blocked::Steps) => Progress::Runs,
+        None if session.repeats_request => Progress::Waits,
+        None => Progress::Ended,
+    }
+}
+
+/// A remote session's next request is about to be executed. Returns the error if it must not be.
+pub(crate) fn begin_request(remotes: &mut Remotes, session: &mut Session) -> Option<CommandError> {
+    remotes.activate(session.conn);
+    let remote = remotes.get_mut(session.conn)?;
+    let is_repeated = core::mem::take(&mut session.repeats_request);
+    if !is_repeated {
+        end_request(remote, session);
+    }
+    // (A request of memcached's is repeated for each step of its reply.)
+    if !(is_repeated && session.is(alert::FORWARDED_MEMCACHED)) {
+        remote.running_from = Some(session.out.position());
+    }
+    let user = remote.unknown_user.as_deref()?;
+    Some(CommandError::showing(&[
+        b"NOPERM User ",
+        user,
+        b" is not enabled on the leader",
+    ]))
+}
+
+/// Notes the end of the session's request, if that has come.
+pub(crate) fn look_at(remote: &mut Remote, suspended: &Suspended, session: &Session) {
+    if remote.running_from.is_some() && progress(suspended, session) == Progress::Ended {
+        end_request(remote, session);
+    }
+}
+
+fn end_request(remote: &mut Remote, session: &Session) {
+    let Some(start) = remote.running_from.take() else {
+        return;
+    };
+    let reply = start..session.out.position();
+    // A session that is closing may give up a long command before it has had an effect.
+    if reply.is_empty() && !session.is(alert::FORWARDED_MEMCACHED) {
+        return;
+    }
+    if remote.receipts_due > 0 {
+        remote.receipts_due -= 1;
+        let fits = reply.end - start <= REPLY_MAX as u64 && start >= session.out.sent();
+        let bytes = fits.then(|| session.out.since(start));
+        receipts::write(&mut remote.receipts, remote.number, bytes.as_deref());
+    }
+    remote.replies.push_back(reply);
+    remote.number = remote.number.wrapping_add(1);
+    (remote.is_known_blocked, remote.is_known_running) = (false, false);
+}
+
+/// Gives a request that has begun a receipt without a reply, once.
+fn note_running(remote: &mut Remote) {
+    if remote.receipts_due > 0 && !core::mem::replace(&mut remote.is_known_running, true) {
+        receipts::write(&mut remote.receipts, remote.number, None);
+    }
+}
+
+/// Before the leader marks the writes of a turn: journals the receipts. A turn without writes needs none.
+pub(crate) fn journal_receipts(
+    forwarding: &mut Forwarding,
+    clients: &mut Clients,
+    (suspended, journal): (&Suspended, &mut Journal),
+    now: Now,
+) {
+    let remotes = &mut forwarding.remotes;
+    let has_writes = forwarding.receipts.has_unmarked(journal);
+    let mut record = core::mem::take(&mut remotes.orphaned_receipts);
+    let mut active = core::mem::take(&mut remotes.active);
+    active.retain(|&conn| {
+        let (Some(remote), Some(session)) = (remotes.get_mut(conn), clients.get(conn)) else {
+            return false;
+        };
+        look_at(remote, suspended, session);
+        let runs = remote.running_from.is_some() && progress(suspended, session) == Progress::Runs;
+        if has_writes {
+            if runs {
+                note_running(remote);
+            }
+            record.append(&mut remote.receipts);
+        }
+        // (Replies before a write are kept for the turn of that.)
+        if remote.receipts_due == 0 {
+            remote.receipts.clear();
+            remote.receipts.shrink_to(1024);
+        }
+        remote.is_active = runs;
+        // Also a request without a reply has its frame.
+        clients.queue_output(conn);
+        runs
+    });
+    remotes.active = active;
+    if !record.is_empty() {
+        forwarding.receipts.journal(journal, now, &record);
+    }
+    for inlet in remotes.tunnels.values_mut() {
+        if let Some((_, offset)) = &mut inlet.question {
+            offset.get_or_insert(journal.data_end());
+        }
+    }
+}
+
+/// A remote session is being removed. `has_writes`: the journal has some that are not marked yet.
+pub(crate) fn on_removed(
+    remotes: &mut Remotes,
+    suspended: &Suspended,
+    session: &Session,
+    has_writes: bool,
+) {
+    let Some(mut remote) = remotes.remove(session.conn) else {
+        return;
+    };
+    look_at(&mut remote, suspended, session);
+    // A script or transaction goes on without its client.
+    let runs = remote.running_from.is_some() && progress(suspended, session) == Progress::Runs;
+    if runs {
+        note_running(&mut remote);
+    }
+    if runs || has_writes {
+        remotes.orphaned_receipts.append(&mut remote.receipts);
+    }
+    if let Some(inlet) = remotes.tunnels.get_mut(&remote.tunnel) {
+        output::report_closed(inlet, &remote, runs || !remote.replies.is_empty());
+    }
+}
