@@ -24,6 +24,8 @@ use crate::cluster::ledger::Ledger;
 use crate::cluster::{bus, conf};
 use crate::config::{Config, DataConfig};
 use crate::features::forwarding::state::{frames, receipts};
+use crate::features::settings::commands::apply;
+use crate::features::settings::state::record::Record;
 use crate::persistence::aof_reader::{CommandReader, Next};
 use crate::persistence::manifest::Manifest;
 use crate::rdb::dump::{DumpError, Part, Unpacking};
@@ -55,6 +57,7 @@ const TARGETS: &[(&str, Target)] = &[
     ("rdb", rdb),
     ("resp", resp),
     ("session", session),
+    ("settings", settings),
     ("value", value),
 ];
 
@@ -67,6 +70,25 @@ fn targets() -> impl Iterator<Item = &'static (&'static str, Target)> {
 pub fn target(name: &str) -> Option<Target> {
     let found = targets().find(|(known, _)| *known == name);
     found.map(|(_, target)| *target)
+}
+
+/// A record of a group's users and directives: it is written as it was read, and any value can be put into effect.
+pub fn settings(data: &[u8]) {
+    let Some(record) = Record::parse(data) else {
+        return;
+    };
+    assert_eq!(Record::parse(&record.text()).as_ref(), Some(&record));
+    let now = Now {
+        mono_us: 0,
+        unix_us: 0,
+    };
+    let state = &mut Engine::new(Config::default(), [0; 32], now).state;
+    let users = state.acl.text();
+    for record in [record, Record::NONE] {
+        let items = state.group.settings.store(record);
+        apply::put_into_effect(state, items);
+    }
+    assert_eq!(state.acl.text(), users);
 }
 
 /// ACL rules, as lines of a file and as arguments: the rules that describe a user must create the same user again,

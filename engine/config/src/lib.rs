@@ -20,6 +20,7 @@ mod modules;
 mod portable;
 pub mod rewrite;
 pub mod sentinel_lines;
+mod shared;
 mod suggestion;
 mod table;
 #[cfg(test)]

@@ -66,7 +66,7 @@ pub use group::{
     Facts, Group, GroupEvent, GroupOrder, GroupSettings, GroupView, MemberView, NOT_LEADER, Shard,
     ShardRole, forgotten_membership,
 };
-pub use group::{mark_command, mark_text};
+pub use group::{Fingerprints, PeerSettings, mark_command, mark_text};
 pub use id::{Ids, ReplId};
 pub use info::{ReplicaRole, Role};
 pub use primary::{Filter, SyncReply, SyncRequest};

@@ -132,6 +132,7 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `AUTH [username] password`. <https://redis.io/commands/auth/>
 pub(crate) fn auth(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     match args {
+        _ if crate::features::settings::commands::keys::admits_member(s, args) => {}
         [_, _] if s.state.acl.is_open() => {
             return Err(CommandError::fixed(
                 "ERR AUTH <password> called without any password configured for the default user. Are you sure your \

@@ -46,6 +46,7 @@ use crate::features::replication::driver as replicate;
 use crate::features::replication::driver::SyncDriver;
 use crate::features::scripting;
 use crate::features::sentinel::driver as sentinel;
+use crate::features::settings::driver::SettingsDriver;
 use crate::features::slot_moves::state::Moves;
 use crate::persistence::Persistence;
 use crate::random::Random;
@@ -96,6 +97,7 @@ pub struct Engine {
     pub(crate) has_earlier_pace: bool,
     /// What the engine keeps for a member of a group.
     pub(crate) group: GroupDriver,
+    pub(crate) settings: SettingsDriver,
     /// The synchronisations with our primary and our replicas that are in progress.
     pub(crate) sync: SyncDriver,
     /// The loading and saving of data that is in progress.
@@ -190,6 +192,7 @@ impl Engine {
         crate::features::memory::evict::configure(&mut Eviction!(state));
         let mut engine = Engine {
             group: GroupDriver::new(seed),
+            settings: SettingsDriver::default(),
             sync: SyncDriver::default(),
             files: FilesDriver::default(),
             config_driver: ConfigDriver::new(&state.config),
@@ -478,7 +481,11 @@ impl Engine {
     /// Performs what a command has requested to be done after it.
     pub(crate) fn perform(&mut self, now: Now, request: DeferredRequest) {
         match request {
-            DeferredRequest::AclFile { conn, save } => self.acl_file(conn, save),
+            DeferredRequest::AclFile {
+                conn,
+                save,
+                for_group,
+            } => self.acl_file(conn, save, for_group),
             DeferredRequest::AbortShutdown => self.abort_shutdown(),
             DeferredRequest::Bgsave => {
                 if !self.begin_save(now, true) {

@@ -252,6 +252,7 @@ pub(crate) fn end_exec(
     // (Commands that were blocked on keys see the current time.)
     after_command(state, session, now, start);
     crate::features::config::confirmation::end_exec(&state.pending, session, start);
+    crate::features::settings::gate::end_exec(&mut state.group.settings, session, start);
     session.set(alert::ASKING, false);
     if state.keyspace.watches.tracking.is_on() {
         tracking::end_caching(session, Some(command));

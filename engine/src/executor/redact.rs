@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use super::table::Command;
 use crate::config::Directive;
+use crate::features::settings::state::record;
 
 /// A command's words with passwords and other secrets replaced, for logs and MONITOR.
 pub(crate) fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8]> {
@@ -28,6 +29,7 @@ pub(crate) fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8
             }
         }
         "group|prove" => shown[2..].fill(b"(redacted)"),
+        "replconf" if record::text_of(words).is_some() => shown[4..].fill(b"(redacted)"),
         "hello" => secrets_after(&mut shown, 2, "auth", 2),
         "migrate" | "cluster|import-from" => {
             let from = if command.name == "migrate" { 6 } else { 4 };

@@ -136,6 +136,10 @@ fn shows_unacknowledged(state: &ServerState, session: &Session) -> bool {
         {
             true
         }
+        // This is `cache_memlimit`, which sets a directive of the group.
+        _ if is_leader && command.name == "config|set" => {
+            session.is(alert::MEMCACHED | alert::FORWARDED_MEMCACHED)
+        }
         _ if command.is(flag::EXEC) => session.transaction_flags & (flag::READONLY | changes) != 0,
         _ if command.has(Properties::ASSIGNS_SLOT) => true,
         // An operator gives a slot away when it seems empty.

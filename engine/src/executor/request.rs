@@ -211,7 +211,7 @@ pub(crate) fn queued_commands(
 }
 
 /// The commands of a session's transaction, with their words.
-pub(super) fn queued_requests<'a>(
+pub(crate) fn queued_requests<'a>(
     index: &Index,
     session: &'a Session,
 ) -> impl Iterator<Item = (&'static Command, SmallVec<&'a [u8], 8>)> {

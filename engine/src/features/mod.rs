@@ -29,6 +29,7 @@ pub(crate) mod recording;
 pub(crate) mod replication;
 pub(crate) mod scripting;
 pub(crate) mod sentinel;
+pub(crate) mod settings;
 pub(crate) mod slot_moves;
 pub(crate) mod tracking;
 pub(crate) mod undo;

@@ -45,6 +45,15 @@ impl Acl {
         agrees
     }
 
+    /// Gives `default` the passwords that it has in `running`, if the files from which the users were just read give it none.
+    pub fn keep_passwords(&mut self, running: &Acl) {
+        let mut default = self.default_user().clone();
+        if default.passwords().next().is_none() {
+            default.copy_passwords(running.default_user());
+            self.put(DEFAULT, default);
+        }
+    }
+
     /// Takes a password from `default` if it is its only one, before the users are written beside that `requirepass`.
     pub fn omit_password(&mut self, password: &[u8]) {
         let mut default = self.default_user().clone();

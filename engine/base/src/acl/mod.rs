@@ -85,6 +85,8 @@ pub struct Acl {
     names: BTreeMap<Box<[u8]>, UserId>,
     users: BTreeMap<UserId, Account>,
     last: u64,
+    /// Counts the changes.
+    revision: u64,
     /// New users may access all channels (`acl-pubsub-default`).
     pub all_channels: bool,
 }
@@ -97,6 +99,7 @@ impl Acl {
             names: BTreeMap::new(),
             users: BTreeMap::new(),
             last: 0,
+            revision: 0,
             all_channels,
         };
         acl.put(DEFAULT, User::all_powerful());
@@ -136,6 +139,11 @@ impl Acl {
     /// All users, by the ID that sessions have.
     pub fn by_id(&self) -> impl Iterator<Item = (UserId, &User)> {
         (self.users.iter()).map(|(id, account)| (*id, &account.user))
+    }
+
+    /// A number that grows whenever a user changes.
+    pub fn revision(&self) -> u64 {
+        self.revision
     }
 
     /// Number of users.
@@ -217,6 +225,7 @@ impl Acl {
             self.find(name).unwrap_or(UserId(self.last + 1))
         };
         self.last = self.last.max(id.0);
+        self.revision += 1;
         self.names.insert(name.into(), id);
         let name = name.into();
         self.users.insert(id, Account { name, user });
@@ -230,6 +239,7 @@ impl Acl {
         }
         let id = self.names.remove(name)?;
         self.users.remove(&id);
+        self.revision += 1;
         Some(id)
     }
 
@@ -237,6 +247,7 @@ impl Acl {
     pub fn set_default_password(&mut self, password: &[u8]) {
         if let Some(default) = self.users.get_mut(&UserId::DEFAULT) {
             default.user.set_password(password);
+            self.revision += 1;
         }
     }
 

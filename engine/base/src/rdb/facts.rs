@@ -45,6 +45,7 @@ impl Facts {
                     super::INDEX_AUX,
                     super::ITEM_AUX,
                     super::MODULE_AUX,
+                    super::SETTINGS_AUX,
                     super::UNAPPLIED_AUX,
                 ]
                 .map(str::as_bytes)

@@ -81,6 +81,8 @@ pub use text::{HeldText, TextPosition};
 pub const VERSION: u32 = 10;
 /// The aux field with the stamp of a group (`engine/replication/src/group/stamp.rs`). Other servers skip it.
 pub const GROUP_AUX: &str = "reprise-group";
+/// The aux field with the users and directives of a group (`engine/src/features/settings/state/record.rs`). Other servers skip it.
+pub const SETTINGS_AUX: &str = "reprise-settings";
 /// The aux field with the slots that are changing hands (`engine/cluster/src/ledger.rs`). Other servers skip it.
 pub const LEDGER_AUX: &str = "reprise-slots";
 /// The aux field with what memcached keeps with the next key (`store/item.rs`). Other servers skip it.

@@ -81,6 +81,15 @@ impl Effects {
         }
     }
 
+    /// Journals a command that the change log must not get, since it may have the hash of a password.
+    pub fn journal_only(&mut self, journal: &mut Journal, db: usize, args: &[&[u8]]) {
+        match (self.wanted, self.nested) {
+            (true, true) => _ = self.commands.push(db, Audience::Everyone, args, None),
+            (true, false) => journal.append_command(args),
+            (false, _) => {}
+        }
+    }
+
     /// Collects the effects of a [draft](super::draft), if anybody would read them now.
     pub(crate) fn draft(&self) -> Effects {
         Effects {

@@ -12,6 +12,7 @@ use super::voter::Voter;
 use super::witnesses::{self, Witnesses};
 use super::{Facts, Group, GroupEvent, GroupOrder};
 use crate::Replication;
+use crate::primary::LinkState;
 use crate::replica::Following;
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -153,6 +154,12 @@ impl Replication {
             self.serving.replconf.entry(conn).or_default().report = Some(report);
             Ok(answer.to_string())
         })
+    }
+
+    /// Whether a member of the group is among the replicas that wait for a snapshot.
+    pub fn member_awaits_snapshot(&self) -> bool {
+        let mut links = self.serving.links.iter();
+        links.any(|link| link.replconf.report.is_some() && link.state != LinkState::Online)
     }
 
     /// The stamp of the present data, for a snapshot.

@@ -3,6 +3,7 @@
 //! It acts on the latest status of each server, not on messages, so none of them needs to arrive, and none twice.
 //! Nothing here can make the group unsafe, except the times of [leases](super::lease): the [`Voter`] refuses the rest.
 
+use super::fingerprints::Fingerprints;
 use super::founding::{self, Founding};
 use super::leadership::Leadership;
 use super::lease::{self, Clock};
@@ -76,6 +77,8 @@ pub(crate) struct Member {
     yields: bool,
     /// Why we have no leader, unless we only wait for an election.
     pub obstacle: Option<String>,
+    /// What our status says of users and directives.
+    pub fingerprints: Fingerprints,
     /// The next time at which a timer may change something.
     pub next_us: u64,
 }
@@ -109,6 +112,7 @@ impl Member {
             recovers: false,
             yields: false,
             obstacle: None,
+            fingerprints: Fingerprints::default(),
             next_us: 0,
         }
     }
@@ -148,6 +152,7 @@ impl Member {
             is_saving: self.voter.is_witness() && !self.voter.is_saved(),
             proves: true,
             slack_s: self.slack.seconds(now.mono_us),
+            fingerprints: (!self.settings.addresses.is_empty()).then_some(self.fingerprints),
             offset: self.local.offset,
             for_witness: (self.leadership.as_ref()).and_then(|l| l.for_witness.clone()),
             applicant,

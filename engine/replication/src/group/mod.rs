@@ -15,6 +15,7 @@
 //! The engine calls each of [`Group::addresses`] with [`Group::next_status`], at each heartbeat and when there is news.
 
 mod connect;
+mod fingerprints;
 mod founding;
 #[cfg(any(test, feature = "verify"))]
 pub(crate) mod fuzz;
@@ -45,6 +46,7 @@ mod view;
 mod voter;
 mod witnesses;
 
+pub use fingerprints::{Fingerprints, PeerSettings};
 pub use orders::{GroupOrder, NOT_LEADER};
 #[cfg(feature = "verify")]
 pub use probe::GroupProbe;

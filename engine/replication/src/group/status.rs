@@ -2,6 +2,7 @@
 //!
 //! A status is `name=value` fields between semicolons. Unknown ones are ignored, and an empty one is left out.
 
+use super::fingerprints::Fingerprints;
 use super::stamp::{Id, Malformed, Stamp, number};
 use super::voter::{Ballot, Role};
 use crate::ReplId;
@@ -44,6 +45,8 @@ pub(crate) struct Status {
     pub proves: bool,
     /// The seconds of [slack](super::slack) that the server's clients need.
     pub slack_s: u64,
+    /// `None` in a cluster, and from release 0.2.0 or an earlier one.
+    pub fingerprints: Option<Fingerprints>,
     /// The end of the server's journal.
     pub offset: u64,
     /// From a leader: what its witnesses are to keep.
@@ -104,6 +107,7 @@ impl Status {
                 s.lease_us > 0,
                 s.is_stopping,
                 s.slack_s,
+                s.fingerprints.map(|it| it.shared),
             )
         };
         gist(self) != gist(earlier)
@@ -206,6 +210,7 @@ impl FromStr for Status {
             is_saving: fields.is("saving"),
             proves: fields.is("proving"),
             slack_s: fields.optional("slack")?.unwrap_or(0),
+            fingerprints: fields.optional("settings")?,
             offset: fields.number("offset")?,
             for_witness: fields.optional("keep")?,
             applicant: fields.optional("list")?.map(applicant).transpose()?,
@@ -260,6 +265,7 @@ impl fmt::Display for Status {
         field(f, "successor", self.successor)?;
         field(f, "stamp", ballot.stamp.as_ref())?;
         field(f, "keep", self.for_witness.as_ref())?;
+        field(f, "settings", self.fingerprints)?;
         field(f, "list", applicant.map(|a| a.list))?;
         field(f, "history", applicant.map(|a| a.history))
     }

@@ -6,6 +6,7 @@ use crate::features::forwarding::commands as node_call;
 use crate::features::group::commands as group;
 use crate::features::group::commands::proof;
 use crate::features::replication::commands as replication;
+use crate::features::settings::commands as settings;
 
 pub(super) static REPLICATION: &[Command] = &commands! {
     "replicaof" 3 [NO_ASYNC_LOADING ADMIN NOSCRIPT STALE] [ADMIN SLOW DANGEROUS] [] [CHANGES_PRIMARY] Server(replication::replicaof)
@@ -60,6 +61,8 @@ static GROUP: &[Command] = &commands! {
         => "0.1.0" "server" "O(N) with N members." "Takes a member out of the group." "address";
     "group|restore" 3 [ADMIN NOSCRIPT NO_MULTI STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::restore)
         => "0.1.0" "server" "O(N) with N keys." "Replaces the data of all members by that of a snapshot file." "file";
+    "group|settings" 2 [ADMIN NOSCRIPT NO_MULTI STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(settings::settings)
+        => "0.3.0" "server" "O(N) with N users." "Used between members, to get the users and directives of the group." "" flag "syscmd";
     "group|status" 2 [NOSCRIPT LOADING STALE] [SLOW] [] ["nondeterministic_output" SHOWS] Server(group::status)
         => "0.1.0" "server" "O(N) with N members." "Shows the group as this server sees it." "";
     "group|tunnel" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(group::tunnel)

@@ -19,6 +19,8 @@ pub(crate) enum DeferredRequest {
         conn: ConnId,
         /// ACL SAVE.
         save: bool,
+        /// The users are loaded for all members of a group.
+        for_group: bool,
     },
     /// BGSAVE.
     Bgsave,

@@ -14,6 +14,8 @@ use crate::executor::request;
 use crate::executor::server_state::{PendingWork, Server};
 use crate::executor::state::requests::DeferredRequest;
 use crate::face::LogLevel;
+use crate::features::settings::commands::{self as settings, Change};
+use crate::features::settings::state::Reply;
 use crate::registry::CATEGORIES;
 use crate::resp::{Output, c_string, shown};
 
@@ -52,8 +54,10 @@ pub(crate) fn setuser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR Usernames can't contain spaces or null characters",
         ));
     }
+    s.state.acl.all_channels = all_channels(&s.state.config);
+    settings::check_edit(s, &[name], |acl| _ = acl.set(name, rules))?;
+    let for_group = Change::of_users(s, &[name]);
     let acl = &mut s.state.acl;
-    acl.all_channels = all_channels(&s.state.config);
     let wanted_authentication = acl.wants_authentication();
     let change = (acl.set(name, rules)).map_err(|why| CommandError::showing(&[b"ERR ", &why]))?;
     let open = acl.wants_authentication() == wanted_authentication;
@@ -77,7 +81,7 @@ pub(crate) fn setuser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             &before,
         );
     }
-    s.session.out.ok();
+    settings::finish(s, for_group, Reply::Ok);
     Ok(())
 }
 
@@ -89,11 +93,16 @@ pub(crate) fn deluser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR The 'default' user cannot be removed",
         ));
     }
+    settings::check_edit(s, names, |acl| {
+        names.iter().for_each(|it| _ = acl.remove(it))
+    })?;
+    // Also a user that only the files of other members have.
+    let for_group = Change::of_users(s, names);
     let gone: Vec<_> = (names.iter())
         .filter_map(|name| s.state.acl.remove(name))
         .collect();
     revocation::after_removal(&mut AllSessions!(s.state), Some(s.session), &gone);
-    s.session.out.int(gone.len() as i64);
+    settings::finish(s, for_group, Reply::Count(gone.len() as i64));
     Ok(())
 }
 
@@ -308,11 +317,13 @@ fn request_acl_file(s: &mut Server<'_>, save: bool) -> Outcome {
              order to store users in the Redis configuration.",
         ));
     }
-    let conn = s.session.conn;
-    s.state
-        .pending
-        .requests
-        .push_back(DeferredRequest::AclFile { conn, save });
+    let (conn, for_group) = (s.session.conn, settings::is_for_group(s.state, s.session));
+    let request = DeferredRequest::AclFile {
+        conn,
+        save,
+        for_group,
+    };
+    s.state.pending.requests.push_back(request);
     if s.session.is(alert::MULTI | alert::TRUSTED) {
         // A transaction cannot wait for the file; failures appear in the log.
         s.session.out.ok();

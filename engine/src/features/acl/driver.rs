@@ -39,6 +39,8 @@ enum Job {
     Boot,
     /// ACL LOAD.
     Load(ConnId),
+    /// ACL LOAD for all members of a group.
+    LoadForGroup(ConnId),
     /// ACL SAVE.
     Save(ConnId),
     /// The end of a CONFIG REWRITE: read the file, and save it without the passwords that `requirepass` has replaced.
@@ -126,11 +128,11 @@ impl Engine {
     }
 
     /// Queues an ACL LOAD or ACL SAVE.
-    pub(crate) fn acl_file(&mut self, conn: ConnId, save: bool) {
-        self.queue_acl_job(if save {
-            Job::Save(conn)
-        } else {
-            Job::Load(conn)
+    pub(crate) fn acl_file(&mut self, conn: ConnId, save: bool, for_group: bool) {
+        self.queue_acl_job(match (save, for_group) {
+            (true, _) => Job::Save(conn),
+            (false, false) => Job::Load(conn),
+            (false, true) => Job::LoadForGroup(conn),
         });
     }
 
@@ -243,19 +245,30 @@ impl Engine {
             if !fresh.clone().require_password(stored) {
                 return Err(conflict());
             }
+            let for_group = self.begin_edit();
             self.apply_user_edits(&[self.stored_users()], &fresh, is_password_edited)?;
+            self.end_edit(for_group);
             return Ok(Vec::new());
         }
         // A password that ACL SETUSER has revoked conflicts with nothing.
         let password = &state.config.requirepass;
         let is_valid = job == Some(Job::Boot) || state.acl.default_user().has_password(password);
-        if !fresh.require_password(password) && is_valid {
+        let is_for_group = matches!(job, Some(Job::LoadForGroup(_)));
+        if is_for_group && !is_valid {
+            // This member's `requirepass` is older than the group's password.
+            fresh.keep_passwords(&state.acl);
+        } else if !fresh.require_password(password) && is_valid {
             return Err(conflict());
         }
+        let for_group = is_for_group.then(|| self.begin_load_for_group(&fresh));
+        let (for_group, state) = (for_group.transpose()?, &mut self.state);
         let before = copy_users(&core::mem::replace(&mut state.acl, fresh));
+        if let Some(change) = for_group {
+            change.share(state, 0);
+        }
         // The client that asked for it gets its answer before its connection is closed.
         let mut asking = match job {
-            Some(Job::Load(conn)) => state.sessions.clients.take(conn),
+            Some(Job::Load(conn) | Job::LoadForGroup(conn)) => state.sessions.clients.take(conn),
             _ => None,
         };
         for (id, before) in &before {
@@ -433,7 +446,7 @@ impl Engine {
                 state.log(LogLevel::Warning, text);
                 state.pending.outbox.push_back(Effect::Exit { code: 1 });
             }
-            (Some(Job::Load(conn)), Ok(gone)) => {
+            (Some(Job::Load(conn) | Job::LoadForGroup(conn)), Ok(gone)) => {
                 // Answer the client before its connection is closed, in case its own user was removed.
                 let mut asking = state.sessions.clients.take(conn);
                 revocation::after_removal(&mut AllSessions!(state), asking.as_deref_mut(), &gone);
@@ -441,15 +454,20 @@ impl Engine {
                     .into_iter()
                     .for_each(|s| state.sessions.clients.put(s));
                 AllSessions!(state).update_permissions(None);
-                self.answer_acl_client(conn, None);
+                match job {
+                    Some(Job::LoadForGroup(_)) => self.await_loaded_users(conn),
+                    _ => self.answer_acl_client(conn, None),
+                }
             }
-            (Some(Job::Load(conn) | Job::Revoke(conn)), Err(why)) => {
+            (Some(Job::Load(conn) | Job::LoadForGroup(conn) | Job::Revoke(conn)), Err(why)) => {
                 self.answer_acl_client(conn, Some([b"ERR ", &*why].concat()));
             }
             (Some(Job::Reload { is_password_edited }), Err(why)) => {
                 let text = format!("The users stay as they are: {}", user_data(why));
                 state.log(LogLevel::Warning, text);
+                let for_group = self.begin_edit();
                 self.keep_users(is_password_edited);
+                self.end_edit(for_group);
             }
             (Some(Job::Reload { .. } | Job::Save(_) | Job::Revoke(_)) | None, _) => {}
         }

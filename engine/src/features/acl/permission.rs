@@ -487,16 +487,21 @@ pub(crate) fn authenticate(
             "WRONGPASS invalid username-password pair or user is disabled.",
         ));
     };
-    if user != s.session.user
-        && let Some(subscriptions) = &mut s.session.subscriptions
-    {
-        subscriptions.hand_over(s.session.user);
-    }
-    s.session.user = user;
-    s.session.acts_for_client = false;
-    s.session.authenticated = true;
-    update_session(&s.state.acl, s.session);
+    log_in(&s.state.acl, s.session, user);
     Ok(())
+}
+
+/// Gives a session the user whose password it has shown.
+pub(crate) fn log_in(acl: &Acl, session: &mut Session, user: UserId) {
+    if user != session.user
+        && let Some(subscriptions) = &mut session.subscriptions
+    {
+        subscriptions.hand_over(session.user);
+    }
+    session.user = user;
+    session.acts_for_client = false;
+    session.authenticated = true;
+    update_session(acl, session);
 }
 
 /// Sets the user of a new or reset session to `default`; authenticated, if that needs no password.

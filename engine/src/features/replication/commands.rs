@@ -18,6 +18,8 @@ use crate::features::group::commands::sentinel::is_on_sentinel_port;
 use crate::features::forwarding::state::receipts;
 use crate::features::recording::authors;
 use crate::features::replication::own_keys::Adoption;
+use crate::features::settings::commands::apply;
+use crate::features::settings::state::record;
 use crate::persistence::Persistence;
 use crate::replication::{
     FailoverRequest, OTHER_NODE, ReplconfReply, Replication, Role, SyncReply, SyncRequest,
@@ -198,6 +200,10 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     if let Some(text) = ledger::text_of(args).filter(|_| s.session.is(alert::TRUSTED)) {
         slot_ledger::receive_ledger(&mut Ledger!(state), s.now, text);
+        return Ok(());
+    }
+    if let Some(text) = record::text_of(args).filter(|_| s.session.is(alert::TRUSTED)) {
+        apply::receive_text(state, text);
         return Ok(());
     }
     if let Some((key, item)) = ItemMeta::of_command(args).filter(|_| s.session.is(alert::TRUSTED)) {

@@ -21,6 +21,8 @@ use crate::face::{ConnId, Effect, LogLevel, Refusal};
 use crate::features::acl::permission::AllSessions;
 use crate::features::memory::evict;
 use crate::features::memory::evict::{Eviction, MemoryUse};
+use crate::features::settings::commands::{self as settings, Change};
+use crate::features::settings::state::Reply;
 use crate::replication::Replication;
 use reload::Plan;
 
@@ -47,6 +49,7 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         };
         pairs.push((name, value));
     }
+    let for_group = Change::of_directives(s, &pairs)?;
     let state = &mut *s.state;
     let outside =
         (pairs.iter()).any(|(name, _)| Directive::find(name).is_some_and(|d| d.is_outside()));
@@ -61,12 +64,12 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         .config
         .set_many(&pairs, access)
         .map_err(|error| CommandError::text(error.reply()))?;
-    // ACL SETUSER may have replaced a password that is now set again.
+    // ACL SETUSER, or an earlier leader of the group, may have replaced a password that is now set again.
     let password = &state.config.requirepass;
     let names = |wanted: &[u8]| (pairs.iter()).any(|(name, _)| name.eq_ignore_ascii_case(wanted));
     let is_restored = names(b"requirepass")
-        && !password.is_empty()
-        && !state.acl.default_user().has_password(password);
+        && (for_group.is_some()
+            || !password.is_empty() && !state.acl.default_user().has_password(password));
     if is_restored && !changed.contains(&"requirepass") {
         changed.push("requirepass");
     }
@@ -84,7 +87,7 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     apply_changes(state, Some(&mut *s.session), changed, before);
     if !waits || s.session.is(alert::TRUSTED) {
-        s.session.out.ok();
+        settings::finish(s, for_group, Reply::Ok);
     } else if s.session.is(alert::MULTI) {
         // The next commands of the transaction do not wait for the runtime, but the reply to EXEC does. Remember where
         // this reply is, to replace it if the runtime refuses the change.

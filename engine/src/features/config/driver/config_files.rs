@@ -87,12 +87,14 @@ impl Engine {
         let is_edited = |it: &&Directive| files.versions().all(|known| !it.is_same(known, &fresh));
         let edited: Vec<&Directive> = Directive::all().iter().filter(is_edited).collect();
         let password = self.state.config.requirepass.clone();
+        let for_group = self.begin_edit();
         let refused = reload(&mut self.state, &fresh, &edited);
         if !self.reload_users(&fresh, password != self.state.config.requirepass) {
             fresh
                 .users
                 .clone_from(&self.config_driver.config_files.read.users);
         }
+        self.end_edit(for_group);
         fresh.restore(&self.config_driver.config_files.read, &refused);
         self.config_driver.config_files.read = fresh;
     }

@@ -19,7 +19,13 @@ pub(crate) fn prove(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     let token = |word: &[u8]| Token::try_from(word).map_err(|_| CommandError::SYNTAX);
     let (challenge, proofs) = (token(args[2])?, [token(args[3])?, token(args[4])?]);
-    let keys = peer_keys::accepted(&s.state.config, &s.state.acl, b"group|hello");
+    let of_group = s.state.group.settings.accepted_keys();
+    let mut keys = Vec::from_iter(of_group.filter_map(peer_keys::of_password));
+    keys.extend(peer_keys::accepted(
+        &s.state.config,
+        &s.state.acl,
+        b"group|hello",
+    ));
     for address in &own_addresses(s) {
         let proof = |by_connector| AddressProof {
             challenge,

@@ -6,6 +6,7 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 
 use crate::face::ConnId;
+use crate::features::settings::state::Settings;
 use announced::Announced;
 
 /// What the commands of a group keep.
@@ -15,4 +16,6 @@ pub(crate) struct GroupState {
     pub restores: VecDeque<(ConnId, String)>,
     /// What this member has told Sentinel's clients.
     pub announced: Announced,
+    /// The users and directives that commands have set for the group.
+    pub settings: Settings,
 }

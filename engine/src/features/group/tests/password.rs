@@ -88,6 +88,7 @@ fn a_password_can_be_set_and_changed_member_by_member() {
         let after = |done: usize| {
             let mut node = member("127.0.0.1:6379", &format!("requirepass {first}"));
             node.run("AUTH old");
+            node.run("CLIENT FORWARD OFF");
             (steps[..done].iter()).for_each(|step| assert_eq!(node.run(step), "+OK"));
             node
         };

@@ -14,6 +14,8 @@ use crate::data::help::write_help;
 use crate::executor::server_state::Server;
 use crate::face::LogLevel;
 use crate::features::config::commands as config;
+use crate::features::settings::commands::{Change, finish};
+use crate::features::settings::state::Reply;
 use crate::registry::{self, MODULES, Module};
 use crate::resp::Output;
 use crate::value::glob::glob_match;
@@ -168,10 +170,11 @@ pub(crate) fn configure_by_command(s: &mut Server<'_>, args: &[&[u8]]) -> Outcom
             .iter()
             .map(|(name, value)| (name.as_bytes(), *value)),
     );
+    let for_group = Change::of_directives(s, &settings)?;
     let changed = s.state.config.set_many(&settings, Access::default());
     let changed = changed.map_err(|why| CommandError::text(why.reply()))?;
     config::apply_changes(s.state, Some(&mut *s.session), changed, None);
-    s.session.out.ok();
+    finish(s, for_group, Reply::Ok);
     Ok(())
 }
 

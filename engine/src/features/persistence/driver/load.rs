@@ -18,8 +18,10 @@ use crate::executor::server_state::Conditions;
 use crate::face::{LogLevel, Now};
 use crate::features::cluster::slot_ledger;
 use crate::features::cluster::slot_ledger::Ledger;
+use crate::features::settings::commands::apply;
+use crate::features::settings::state::record;
 use crate::persistence::LoadItem;
-use crate::rdb::{Decompressed, Event, LEDGER_AUX, UNAPPLIED_AUX};
+use crate::rdb::{Decompressed, Event, LEDGER_AUX, SETTINGS_AUX, UNAPPLIED_AUX};
 use crate::replication::{mark_text, note_text};
 use crate::snapshot::digest;
 use crate::store::Signal;
@@ -142,6 +144,7 @@ impl Engine {
         {
             return match core::str::from_utf8(name) {
                 Ok(LEDGER_AUX) => self.load_ledger(value),
+                Ok(SETTINGS_AUX) => self.load_settings(value),
                 Ok(UNAPPLIED_AUX) => self.load_unapplied(value),
                 _ => self.load_mark(value),
             };
@@ -221,6 +224,13 @@ impl Engine {
         }
     }
 
+    /// Handles a record of a group's users and directives. Neither a reload nor a backup that is restored changes those.
+    fn load_settings(&mut self, text: &[u8]) {
+        if self.loads_server_state() {
+            apply::receive_text(&mut self.state, text);
+        }
+    }
+
     fn load_command(&mut self, now: Now, words: &[Vec<u8>]) {
         let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
         if let Some(text) = mark_text(&words) {
@@ -231,6 +241,10 @@ impl Engine {
         }
         if let Some(note) = note_text(&words) {
             return self.load_unapplied(note);
+        }
+        // (A record that counts is executed, since it may be in a transaction.)
+        if record::text_of(&words).is_some() && !self.loads_server_state() {
+            return;
         }
         let Some(mut session) = self.files.loader.take() else {
             return;

@@ -11,9 +11,11 @@ use crate::data::access::idle_mask;
 use crate::engine::Engine;
 use crate::executor::server_state::Conditions;
 use crate::face::{LogLevel, Now};
+use crate::features::settings::state::record;
 use crate::persistence::Walked;
 use crate::rdb::{
-    Encoder, GROUP_AUX, Header, LEDGER_AUX, Options, Origin, ReplicationPoint, UNAPPLIED_AUX,
+    Encoder, GROUP_AUX, Header, LEDGER_AUX, Options, Origin, ReplicationPoint, SETTINGS_AUX,
+    UNAPPLIED_AUX,
 };
 use crate::replication::{Filter, mark_command, note_command};
 use crate::snapshot::dataset::{AccessMeta, Writer};
@@ -191,6 +193,7 @@ impl Engine {
         if self.snapshot_under_way() {
             return false;
         }
+        let settings = self.settings_for_snapshot(reader).filter(|_| filter.data);
         let state = &mut self.state;
         state.stats.snapshots += 1;
         // The journal may have its first reader from here on, and this turn more changes.
@@ -219,6 +222,9 @@ impl Engine {
             let mut writer = CommandWriter::new(&state.keyspace.store, sizes.is_some());
             if let Some(stamp) = &stamp {
                 writer.add(&mark_command(stamp));
+            }
+            if let Some(text) = &settings {
+                writer.add(&record::command(text));
             }
             if let Some(text) = &ledger {
                 writer.add(&ledger::command(text));
@@ -278,6 +284,9 @@ impl Engine {
         });
         if let Some(stamp) = &stamp {
             encoder.aux(GROUP_AUX, stamp);
+        }
+        if let Some(text) = &settings {
+            encoder.plain_aux(SETTINGS_AUX, text);
         }
         if let Some(text) = &ledger {
             encoder.aux(LEDGER_AUX, text);

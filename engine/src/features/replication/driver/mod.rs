@@ -92,7 +92,9 @@ impl Engine {
     /// Does the work of this server's group, if it has one.
     pub(crate) fn update_group(&mut self, now: Now) {
         if !self.starting() && self.state.replication.group().has_work() {
+            self.advance_settings(now);
             self.update_membership(now);
+            self.confirm_settings(now);
         }
     }
 

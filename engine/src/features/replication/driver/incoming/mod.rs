@@ -21,6 +21,8 @@ use crate::features::peers::driver::links::LinkKind;
 use crate::features::persistence::driver::applier::{Applier, LoadRules, batch_cost, event_cost};
 use crate::features::persistence::driver::load::LOAD_STEP;
 use crate::features::recording::driver::earlier_pace::plain_events;
+use crate::features::settings::commands::apply;
+use crate::features::settings::state::record::Record;
 use crate::rdb::{Decoder, Event, Facts};
 use crate::store::{Signal, Store};
 
@@ -44,6 +46,8 @@ pub(crate) struct IncomingSnapshot {
     facts: Facts,
     /// The stamp of its group.
     stamp: Option<Vec<u8>>,
+    /// The record of its group's users and directives.
+    settings: Option<Vec<u8>>,
     /// The ledger of its shard.
     ledger: Vec<u8>,
     /// The snapshot's note, if it comes from an incomplete replica.
@@ -89,6 +93,7 @@ impl IncomingSnapshot {
             applier: Applier::default(),
             facts: Facts::default(),
             stamp: None,
+            settings: None,
             ledger: Vec::new(),
             unapplied: None,
             keys: 0,
@@ -264,6 +269,7 @@ impl IncomingSnapshot {
         {
             match core::str::from_utf8(name) {
                 Ok(crate::rdb::LEDGER_AUX) => self.ledger = value.to_vec(),
+                Ok(crate::rdb::SETTINGS_AUX) => self.settings = Some(value.to_vec()),
                 Ok(crate::rdb::UNAPPLIED_AUX) => self.unapplied = Some(value.to_vec()),
                 _ => self.stamp = Some(value.to_vec()),
             }
@@ -420,6 +426,10 @@ impl Engine {
         crate::features::scripting::libraries::refresh(&mut Executor::of(state));
         state.forwarding.receipts.forget();
         state.replication.replace_stamp(incoming.stamp.as_deref());
+        match &incoming.settings {
+            Some(text) => apply::receive_text(state, text),
+            None => apply::receive(state, Record::NONE),
+        }
         (state.replication).set_unapplied_note(incoming.unapplied.as_deref());
         crate::features::cluster::slot_ledger::receive_ledger(
             &mut Ledger!(state),

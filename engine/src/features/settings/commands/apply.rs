@@ -1,0 +1,122 @@
+//! Puts the settings that come from the leader, or from this server's data files, into effect.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use crate::acl::User;
+use crate::config::Directive;
+use crate::executor::server_state::{Conditions, ServerState};
+use crate::face::LogLevel;
+use crate::features::acl::permission::{AllSessions, Permissions};
+use crate::features::acl::revocation;
+use crate::features::config::commands::apply_changes;
+use crate::features::settings::state::record::{Item, Record};
+use crate::resp::user_data;
+
+/// The value that an item has on this server, as a record would have it.
+pub(crate) fn in_effect(state: &ServerState, item: &Item) -> Vec<u8> {
+    let value = match item {
+        Item::Directive(name) => shared_directive(name).map(|it| it.shared_value(&state.config)),
+        Item::Keys => None,
+        Item::User(name) => state.acl.named(name).map(User::describe),
+    };
+    value.unwrap_or_default()
+}
+
+/// Whether somebody who could log in under the rules `before` cannot do so any more.
+fn withdraws_password(before: &[u8], after: &[u8]) -> bool {
+    let has = |wanted: &[u8]| rules(after).any(|rule| rule == wanted);
+    let admits = |rule: &&[u8]| rule.starts_with(b"#") || *rule == b"nopass";
+    !has(b"nopass") && rules(before).filter(admits).any(|rule| !has(rule))
+}
+
+/// Takes the text of a record.
+pub(crate) fn receive_text(state: &mut ServerState, text: &[u8]) {
+    match Record::parse(text) {
+        Some(record) => receive(state, record),
+        None => {
+            let text = "The data has an invalid record of its group's users and directives";
+            state.log(LogLevel::Warning, text);
+        }
+    }
+}
+
+/// Takes a record. A server outside the group only keeps it with the data: it has its own users, and may join later.
+pub(crate) fn receive(state: &mut ServerState, record: Record) {
+    let items = state.group.settings.store(record);
+    if state.config.declares_group() {
+        put_into_effect(state, items);
+    }
+}
+
+/// Gives these items the group's values, or this server's own if the group has none.
+pub(crate) fn put_into_effect(state: &mut ServerState, items: Vec<Item>) {
+    let (mut directives, revision) = (Vec::new(), state.acl.revision());
+    for item in items {
+        let before = in_effect(state, &item);
+        let settings = &mut state.group.settings;
+        let wanted = match settings.get(&item).map(Vec::from) {
+            _ if item == Item::Keys => continue,
+            Some(value) => {
+                (settings.own.entry(item.clone())).or_insert_with(|| before.clone());
+                value
+            }
+            None => (settings.own.remove(&item)).unwrap_or_else(|| before.clone()),
+        };
+        match &item {
+            _ if wanted == before => {}
+            Item::Directive(name) => directives.extend(set_directive(state, name, &wanted)),
+            Item::Keys => {}
+            Item::User(name) => set_user(state, name, &before, &wanted),
+        }
+    }
+    if state.acl.revision() != revision {
+        AllSessions!(state).update_permissions(None);
+    }
+    apply_changes(state, None, directives, None);
+}
+
+/// Returns the name of the directive if that has taken the value.
+fn set_directive(state: &mut ServerState, name: &[u8], value: &[u8]) -> Option<&'static str> {
+    let directive = shared_directive(name).filter(|it| it.adopt(&mut state.config, value));
+    if directive.is_none() {
+        let (name, value) = (name.escape_ascii(), value.escape_ascii());
+        let text = format!("This release cannot take the group's directive: {name} {value}");
+        state.log(LogLevel::Warning, text);
+    }
+    directive.map(|it| it.name)
+}
+
+fn set_user(state: &mut ServerState, name: &[u8], before: &[u8], wanted: &[u8]) {
+    if wanted.is_empty() {
+        let gone = state.acl.remove(name);
+        return revocation::after_removal(&mut AllSessions!(state), None, gone.as_slice());
+    }
+    let all = Vec::from_iter([&b"reset"[..]].into_iter().chain(rules(wanted)));
+    let change = state.acl.set(name, &all).unwrap_or_else(|_| {
+        // (The reason may quote a hash.)
+        let user = user_data(name);
+        let text = format!(
+            "This release cannot take the group's rules for '{user}': the user is off here"
+        );
+        state.log(LogLevel::Warning, text);
+        (state.acl.set(name, &all[..1])).expect("any user can be reset")
+    });
+    if let Some(before) = &change.before {
+        let sessions = &mut state.sessions;
+        revocation::after_change(&Permissions!(state), sessions, None, change.user, before);
+    }
+    // While the files are loaded, clients can log in with a password that was withdrawn long ago.
+    let is_off = || rules(wanted).any(|rule| rule == b"off");
+    if state.is(Conditions::LOADING) && (withdraws_password(before, wanted) || is_off()) {
+        revocation::after_removal(&mut AllSessions!(state), None, &[change.user]);
+    }
+}
+
+fn shared_directive(name: &[u8]) -> Option<&'static Directive> {
+    Directive::find(name).filter(|it| it.is_shared() && !it.is_sensitive())
+}
+
+fn rules(description: &[u8]) -> impl Iterator<Item = &[u8]> {
+    description.split(|byte| *byte == b' ')
+}

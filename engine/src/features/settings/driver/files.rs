@@ -1,0 +1,58 @@
+//! What `ACL LOAD` and SIGHUP do to a group's settings.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use crate::acl::{Acl, DEFAULT};
+use crate::client::Pending;
+use crate::engine::Engine;
+use crate::face::ConnId;
+use crate::features::settings::commands::{self, Change, may_journal};
+use crate::features::settings::state::Reply;
+use crate::features::settings::state::record::Item;
+
+impl Engine {
+    /// Before a reload of edited files: the change of the items that the group has set, if this server leads. Otherwise the
+    /// next start would undo the edit.
+    pub(crate) fn begin_edit(&self) -> Option<Change> {
+        let entries = self.state.group.settings.whole().entries;
+        let items = entries.into_iter().map(|(item, _)| item);
+        may_journal(&self.state).then(|| Change::of(&self.state, items))
+    }
+
+    /// After that reload.
+    pub(crate) fn end_edit(&mut self, change: Option<Change>) {
+        if let Some(change) = change {
+            (change.only_differences(&self.state)).share(&mut self.state, 0);
+        }
+    }
+
+    /// Before `ACL LOAD` replaces the users of a group by `fresh`.
+    ///
+    /// # Errors
+    /// It must not do so.
+    pub(crate) fn begin_load_for_group(&self, fresh: &Acl) -> Result<Change, Vec<u8>> {
+        let state = &self.state;
+        if !may_journal(state) {
+            return Err(b"The group's leader is changing, paused or busy: try again".into());
+        }
+        commands::keep_members_in(state, fresh)?;
+        let names = BTreeSet::from_iter(state.acl.iter().chain(fresh.iter()).map(|(name, _)| name));
+        // The members' files go on giving `default` its password, unless this one changes it.
+        let stays =
+            |name: &[u8]| name == DEFAULT && state.acl.default_user() == fresh.default_user();
+        let names = names.into_iter().filter(|name| !stays(name));
+        Ok(Change::of(state, names.map(|name| Item::User(name.into()))))
+    }
+
+    /// Has the client of that `ACL LOAD` wait for the members.
+    pub(crate) fn await_loaded_users(&mut self, conn: ConnId) {
+        let state = &mut self.state;
+        if let Some(mut session) = state.sessions.clients.take(conn) {
+            if session.awaits(Pending::AclFile) {
+                commands::await_members(state, &mut session, Reply::Ok);
+            }
+            state.sessions.clients.put(session);
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Which commands change the settings of a group, and so need its leader.
+
+use crate::client::{Pending, Session, alert};
+use crate::config::Directive;
+use crate::executor::request::queued_requests;
+use crate::executor::table::{Command, Index, Properties, flag};
+use crate::replication::Replication;
+
+use super::state::Settings;
+
+/// Whether only the leader executes this command, or this `EXEC`, for a client of a member.
+pub(crate) fn needs_leader(
+    index: &Index,
+    replication: &Replication,
+    session: &Session,
+    (command, args): (&Command, &[&[u8]]),
+) -> bool {
+    let is_about_settings = match command.is(flag::EXEC) {
+        true => queued_requests(index, session).any(|(queued, args)| concerns(queued, &args)),
+        false => concerns(command, args),
+    };
+    is_about_settings && !is_for_one_process(session) && members_share(replication)
+}
+
+/// Whether a client has asked, by `CLIENT FORWARD OFF`, to change only the server that it is connected to.
+pub(crate) fn is_for_one_process(session: &Session) -> bool {
+    session.forwards == Some(false) && !session.is(alert::FORWARDED) || session.is(alert::TRUSTED)
+}
+
+/// Whether all members that are present can share settings. During an upgrade each keeps its own.
+pub(crate) fn members_share(replication: &Replication) -> bool {
+    (replication.group().settings_of_members()).all(|member| member.fingerprints.is_some())
+}
+
+fn concerns(command: &Command, args: &[&[u8]]) -> bool {
+    match command.name {
+        // (`ACL SAVE` writes the file that the next `ACL LOAD` reads.)
+        "acl|deluser" | "acl|load" | "acl|save" | "acl|setuser" => true,
+        "config|set" => args.iter().skip(2).step_by(2).any(|name| is_shared(name)),
+        _ => {
+            command.has(Properties::CONFIGURES)
+                && (args.get(1)).is_some_and(|word| word.eq_ignore_ascii_case(b"set"))
+        }
+    }
+}
+
+fn is_shared(name: &[u8]) -> bool {
+    Directive::find(name).is_some_and(Directive::is_shared)
+}
+
+/// After `EXEC`, whose reply begins at `start`: holds that back if the transaction has changed settings.
+pub(crate) fn end_exec(settings: &mut Settings, session: &mut Session, start: u64) {
+    let Some(at) = (settings.waiters.iter()).position(|waiter| waiter.conn == session.conn) else {
+        return;
+    };
+    if session.blocked.is_some() {
+        // The reply waits for the runtime, and like any other for the commit.
+        settings.waiters.remove(at);
+        return;
+    }
+    session.out.suspend(start);
+    settings.waiters[at].closes = begin_waiting(session);
+}
+
+/// Blocks a client until its change is confirmed. True if it is to be closed after the reply.
+pub(crate) fn begin_waiting(session: &mut Session) -> bool {
+    let closes = session.is(alert::CLOSING);
+    session.set(alert::CLOSING, false);
+    session.begin_pending(Pending::Group);
+    closes
+}
