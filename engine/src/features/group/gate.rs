@@ -14,6 +14,7 @@ use crate::executor::state::view::view;
 use crate::executor::table::{Command, Index, Properties, flag};
 use crate::features::forwarding::state::Forwarding;
 use crate::features::scripting::state::Scripts;
+use crate::features::settings::gate as settings;
 use crate::replication::Replication;
 
 view! {
@@ -104,8 +105,14 @@ pub(crate) fn check(
 ) -> Option<Verdict> {
     let is_watching = !session.watched.is_empty() || cx.forwarding.is_watching(session.conn);
     let flags = effective_flags(cx.scripts, command, args);
+    let changes_settings =
+        || settings::needs_leader(cx.index, cx.replication, session, (command, args));
     let (need, flags) = match &session.multi {
         Some(multi) if command.is(flag::EXEC) && multi.aborted => return Some(Verdict::Pass),
+        Some(multi) if command.is(flag::EXEC) && changes_settings() => {
+            (Need::Leader, multi.flags | flag::MAY_REPLICATE)
+        }
+        None if changes_settings() => (Need::Leader, flags | flag::MAY_REPLICATE),
         Some(multi) if command.is(flag::EXEC) => {
             let needs = queued_commands(cx.index, cx.scripts, session)
                 .map(|(queued, flags)| need(queued, flags));

@@ -116,7 +116,7 @@ pub(crate) fn status(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let view = s.state.replication.group().view(s.now);
     // In a cluster that has its leader, the rights may be enough.
     let lack = lack_of_rights(s).filter(|_| s.state.cluster.is_none() || view.leader.is_none());
-    let problem = [lack, view.obstacle]
+    let problem = [lack, view.obstacle, s.state.group.settings.problem()]
         .into_iter()
         .flatten()
         .reduce(|first, second| format!("{first}; {second}"));

@@ -190,6 +190,7 @@ impl Engine {
     /// sent since is lost with those replies.
     fn fail_unconfirmed(&mut self, now: Now, committed: u64) {
         self.dismiss_tunnels(now);
+        self.state.group.settings.on_committed(committed);
         let clients = &mut self.state.sessions.clients;
         clients.release(committed);
         // A long command may show what it has found before.
