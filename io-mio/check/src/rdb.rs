@@ -150,6 +150,10 @@ impl Check {
             Event::Aux { name, .. } if name == reprise_engine::rdb::MODULE_AUX.as_bytes() => {
                 writeln!(out, "[offset {from}] MODULE AUX of search, taken over")?;
             }
+            // It has the hashes of passwords.
+            Event::Aux { name, .. } if name == reprise_engine::rdb::SETTINGS_AUX.as_bytes() => {
+                writeln!(out, "[offset {to}] The users and directives of a group")?;
+            }
             Event::Aux { name, value } => {
                 let (name, value) = (name.escape_ascii(), value.escape_ascii());
                 writeln!(out, "[offset {to}] AUX FIELD {name} = '{value}'")?;

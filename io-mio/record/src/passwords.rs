@@ -1,6 +1,6 @@
 //! Keeps passwords out of recordings.
 //!
-//! Snapshots and changes have none. Inputs may have one anywhere: in a mistyped request, in a peer's error, in a configuration
+//! Their snapshots and changes have none. Inputs may have one anywhere: in a mistyped request, in a peer's error, in a configuration
 //! file that is read back, in the checksum of what was sent. So they are recorded only while the server knows no password, and
 //! no input has a word after which one can come. Hashes count as passwords, since they are enough to join a cluster.
 
@@ -8,8 +8,11 @@ use reprise_engine::config::{Config, Directive};
 use reprise_engine::{ConnId, DiskReply, DiskRequest, Effect, FileId, Input, OpId};
 use std::collections::{HashMap, HashSet};
 
+/// Precedes the users and keys of a group, in its stream and in its data files.
+const GROUP_LABEL: &str = "reprise-passwords";
+
 /// The words that announce a password, in any case: commands, options, directives and a header of HTTP.
-const WORDS: [&str; 12] = [
+const WORDS: [&str; 13] = [
     "auth",
     "auth-pass",
     "auth2",
@@ -17,6 +20,7 @@ const WORDS: [&str; 12] = [
     "genpass",
     "masterauth",
     "primaryauth",
+    GROUP_LABEL,
     "requirepass",
     "sentinel-pass",
     "setuser",
@@ -53,6 +57,8 @@ pub(crate) struct Lookout {
     unfinished: HashMap<ConnId, Vec<u8>>,
     /// The reads of the configuration file that have no answer yet.
     config_reads: HashSet<OpId>,
+    /// The end of what was last read from any other file.
+    file_tail: Vec<u8>,
 }
 
 impl Lookout {
@@ -92,6 +98,22 @@ impl Lookout {
                 };
                 let mut words = text.split(|it| it.is_ascii_whitespace() || b"\"'".contains(it));
                 has_word(text) || words.any(is_password_rule)
+            }
+            Input::Disk {
+                result: Ok(DiskReply::Data(data)),
+                ..
+            } => {
+                let label = GROUP_LABEL.as_bytes();
+                self.file_tail.extend(data.iter().take(label.len()));
+                let is_found = [&self.file_tail[..], data]
+                    .iter()
+                    .any(|bytes| memchr::memmem::find(bytes, label).is_some());
+                if data.len() > label.len() {
+                    self.file_tail = data[data.len() - label.len()..].into();
+                }
+                let excess = self.file_tail.len().saturating_sub(label.len());
+                self.file_tail.drain(..excess);
+                is_found
             }
             Input::Closed { conn, .. } => {
                 self.unfinished.remove(conn);
@@ -173,6 +195,7 @@ mod tests {
             "HELLO 3 \"AUTH\" u SECRET\r\n",
             "ACL SETUSER u >SECRET\r\n",
             "CONFIG SET primaryauth SECRET\r\n",
+            "*2\r\n$17\r\nreprise-passwords\r\n$6\r\nSECRET\r\n",
             "MIGRATE h 1 k 0 1 AUTH2 u SECRET\r\n",
             "SENTINEL SET m auth-pass SECRET\r\n",
             "SENTINEL CONFIG SET sentinel-pass SECRET\r\n",
@@ -188,6 +211,20 @@ mod tests {
                     "{text:?} {size}"
                 );
             }
+        }
+    }
+
+    #[test]
+    fn the_users_of_a_group_do_not_pass_when_its_files_are_loaded() {
+        let text = format!("SET auth x {GROUP_LABEL} SECRET");
+        let label_end = text.find(" SECRET").unwrap();
+        for size in 1..=text.len() {
+            let mut lookout = Lookout::default();
+            let passed = text.as_bytes().chunks(size).take_while(|piece| {
+                let (op, result) = (OpId(1), Ok(DiskReply::Data(piece.to_vec())));
+                !lookout.finds_in_input(&Input::Disk { op, result })
+            });
+            assert_eq!(passed.count(), (label_end - 1) / size, "{size}");
         }
     }
 
