@@ -473,6 +473,37 @@ fn a_witness_lets_go_of_a_group_whose_disks_are_all_lost() {
 }
 
 #[test]
+fn users_and_directives_reach_a_member_that_was_away_while_its_password_changed() {
+    let launch = || {
+        (subject().set("requirepass", "old"))
+            .set("user", "admin on >pw +@all ~* &*")
+            .login("admin", "pw")
+    };
+    let Some(mut servers) = group_of(launch) else {
+        return;
+    };
+    let first = leader(&servers);
+    let (follower, away) = ((first + 1) % 3, (first + 2) % 3);
+    let set = |server: &Server, line: &str| until(SOON * 3, line, || server.run(line).is_ok());
+    // The reply also says that all have the key with which members log in.
+    set(&servers[follower], "ACL SETUSER app on nopass");
+    servers[away].terminate();
+    set(
+        &servers[follower],
+        "CONFIG SET requirepass new slowlog-max-len 7",
+    );
+    assert!(servers[follower].run("AUTH old").is_error());
+
+    servers[first].kill();
+    servers[away].restart();
+    servers[leader(&servers)].ok("AUTH new");
+    until(SOON, "the member has caught up", || {
+        servers[away].run("CONFIG GET slowlog-max-len").items()[1].text() == "7"
+    });
+    assert!(servers[away].run("AUTH old").is_error());
+}
+
+#[test]
 fn redis_reads_the_stream_and_the_files_of_a_group() {
     let (Some(redis), Some(mut servers)) = (oracle(), group_of(subject)) else {
         return;
@@ -483,6 +514,7 @@ fn redis_reads_the_stream_and_the_files_of_a_group() {
     until(SOON * 2, "Redis is connected, but no member", || {
         info(member, "group_outsiders") == "1"
     });
+    member.ok("ACL SETUSER app on >pw");
     member.ok("SET key value");
     until(SOON, "Redis has the write", || {
         replica.run("GET key") == Value::bulk("value")

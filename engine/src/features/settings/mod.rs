@@ -12,3 +12,5 @@ pub(crate) mod commands;
 pub(crate) mod driver;
 pub(crate) mod gate;
 pub(crate) mod state;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,114 @@
+//! Changes of the password with which the members log in to each other.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use reprise_test_disk::Disk;
+
+use super::WITNESS;
+use super::members::Members;
+
+fn keys(group: &Members, at: usize) -> Vec<String> {
+    let keys = group.nodes[at].engine.state.group.settings.keys();
+    keys.map(|key| String::from_utf8_lossy(key).into())
+        .collect()
+}
+
+#[test]
+fn the_password_is_changed_while_a_member_is_away() {
+    let two_commands = "ACL SETUSER default >new; ACL SETUSER default <old";
+    for (lines, third, change) in [
+        ("requirepass old", "", two_commands),
+        ("requirepass old\nmasterauth old", WITNESS, two_commands),
+        ("requirepass old", "", "CONFIG SET requirepass new"),
+    ] {
+        for away in [1, 2] {
+            let mut group = Members::start(&[lines, lines, &format!("{lines}\n{third}")]);
+            group.kill(away);
+            group.settle();
+            assert_eq!(group.run(0, &format!("AUTH old; {change}")), "+OK");
+            group.kill(0);
+            group.revive(0);
+            group.revive(away);
+            group.settle();
+            group.all_say("AUTH old", "WRONGPASS");
+            group.restart_all();
+            group.all_say("AUTH old", "WRONGPASS");
+            group.all_say("AUTH new; SET k v", "+OK");
+        }
+    }
+}
+
+#[test]
+fn a_group_without_a_password_can_be_given_one() {
+    let mut group = Members::start(&["", "", WITNESS]);
+    assert_eq!(group.run(2, "CONFIG SET requirepass new"), "+OK");
+    group.restart_all();
+    group.all_say("GET k", "NOAUTH");
+    group.all_say("AUTH new; SET k v", "+OK");
+    assert_eq!(group.run(1, "AUTH new; CONFIG SET requirepass ''"), "+OK");
+    group.all_say("SET k v", "+OK");
+}
+
+#[test]
+fn an_empty_server_joins_with_a_password_that_no_member_has_in_its_files() {
+    let mut group = Members::start(&["requirepass old"; 3]);
+    let [leader, emptied, _] = group.roles();
+    assert_eq!(
+        group.run(leader, "AUTH old; SET k v; ACL SETUSER default >new <old"),
+        "+OK"
+    );
+    group.kill(emptied);
+    group.nodes[emptied].disk = Disk::default();
+    group.revive(emptied);
+    group.advance(5000);
+    // Whoever has the old password stays outside.
+    assert!(keys(&group, emptied).is_empty());
+    assert!(
+        !group.nodes[emptied]
+            .engine
+            .state
+            .replication
+            .group()
+            .has_data()
+    );
+    let repair = "AUTH old; CLIENT FORWARD OFF; CONFIG SET requirepass new";
+    assert_eq!(group.run(emptied, repair), "+OK");
+    group.settle();
+    assert_eq!(group.run(emptied, "AUTH new; READONLY; GET k"), "$1 v");
+}
+
+#[test]
+fn the_key_goes_with_the_password_when_no_member_needs_it() {
+    let mut group = Members::start(&["requirepass old"; 3]);
+    let [leader, away, _] = group.roles();
+    let login = format!("AUTH default {}", keys(&group, leader)[0]);
+    group.kill(away);
+    assert_eq!(
+        group.run(leader, "AUTH old; CONFIG SET requirepass new"),
+        "+OK"
+    );
+    group.advance(65_000);
+    group.all_say(&login, "+OK");
+    group.revive(away);
+    group.advance(65_000);
+    group.all_say(&login, "WRONGPASS");
+    group.restart_all();
+    group.all_say("AUTH new; SET k v", "+OK");
+}
+
+#[test]
+fn no_command_locks_the_members_out() {
+    let lines = "user peer on >pw +@all ~* &*\nmasteruser peer\nmasterauth pw";
+    let mut group = Members::start(&[lines; 3]);
+    for line in [
+        "ACL DELUSER peer",
+        "ACL SETUSER peer off",
+        "ACL SETUSER peer -psync",
+    ] {
+        group.all_say(line, "who must stay on and keep all rights");
+    }
+    assert_eq!(group.run(1, "ACL SETUSER default off"), "+OK");
+    group.restart_all();
+    group.all_say("AUTH peer pw; SET k v", "+OK");
+}
