@@ -128,11 +128,16 @@ fn the_leader_checks_the_rights_of_the_client() {
     let Some(servers) = group(launch) else {
         return;
     };
-    servers[1].ok("ACL SETUSER app on >pw +@all ~*");
+    let set_at = |index: usize, rules: &str| {
+        let mut admin = servers[index].conn();
+        admin.ok("CLIENT FORWARD OFF");
+        admin.ok(&format!("ACL SETUSER app {rules}"));
+    };
+    set_at(1, "on >pw +@all ~*");
     let mut conn = servers[1].conn();
     conn.ok("AUTH app pw");
     fails(conn.run("GET a"), "NOPERM User app is not enabled");
-    servers[0].ok("ACL SETUSER app on >pw +@all ~a");
+    set_at(0, "on >pw +@all ~a");
     conn.ok("SET a 1");
     fails(conn.run("SET b 1"), "NOPERM");
     servers[0].ok("HSET b field text");
@@ -143,7 +148,7 @@ fn the_leader_checks_the_rights_of_the_client() {
     }
     let replies = pipeline(&mut conn, &["MULTI", "INCR a", "INCR b", "EXEC"]);
     assert!(replies[3].text().contains("NOPERM"), "{replies:?}");
-    servers[0].ok("ACL SETUSER app -multi");
+    set_at(0, "-multi");
     let replies = pipeline(&mut conn, &["MULTI", "INCR a", "EXEC"]);
     assert_eq!(replies[2], Value::Closed);
     let mut conn = servers[1].conn();
@@ -151,7 +156,7 @@ fn the_leader_checks_the_rights_of_the_client() {
     assert_eq!(conn.run("GET a"), Value::bulk("1"));
 
     // The follower's rules hold too, also inside a pipeline.
-    servers[1].ok("ACL SETUSER app -incr");
+    set_at(1, "-incr");
     fails(
         pipeline(&mut conn, &["GET a", "INCR a"]).remove(1),
         "NOPERM",
