@@ -280,6 +280,11 @@ impl Engine {
         self.state.keyspace.store.functions()
     }
 
+    /// A digest of the users and directives that commands have set for its group.
+    pub fn settings_fingerprint(&self) -> u64 {
+        self.state.group.settings.fingerprint()
+    }
+
     /// The commands that make the definitions of its indexes, each after the number of its database.
     pub fn definitions(&self) -> Vec<Vec<u8>> {
         let (store, mut all) = (&self.state.keyspace.store, Vec::new());

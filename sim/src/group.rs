@@ -77,7 +77,7 @@ pub fn plan(seed: u64) -> Plan {
     };
     let from = if rng.chance(200) { 0 } else { SEC };
     plan.faults = menu.schedule(&mut Rng::new(seed, Concern::Faults), from, plan.chaos_until);
-    let variations: [(u64, Variation); 16] = [
+    let variations: [(u64, Variation); 17] = [
         (700, add_aimed_faults),
         (500, add_orders),
         (250, add_losses),
@@ -94,6 +94,7 @@ pub fn plan(seed: u64) -> Plan {
         (1000, tuning::add_for_group),
         (400, add_joins),
         (200, add_restores),
+        (200, add_setting_changes),
     ];
     varied::draw(&mut plan, Concern::GroupVariation, &variations);
     plan
@@ -365,6 +366,27 @@ fn add_unwilling_members(plan: &mut Plan, rng: &mut Rng) {
             directives.push(("replica-priority", "0".into()));
         }
     }
+}
+
+/// Any member is told to change users and directives for all. Another password of the members makes the leader renew their key.
+fn add_setting_changes(plan: &mut Plan, rng: &mut Rng) {
+    let mut lines = vec![
+        "ACL DELUSER app",
+        "ACL SETUSER app on >one +@read",
+        "ACL SETUSER app resetpass >two ~app:*",
+        "CONFIG SET slowlog-max-len 5",
+        "CONFIG SET slowlog-max-len 500 acllog-max-len 5",
+    ];
+    if plan.programs[0].directive("requirepass").is_some() {
+        lines.extend([
+            "ACL SETUSER default >other",
+            "CONFIG SET requirepass secret",
+        ]);
+    }
+    add_series(plan, rng, (100 * MS, 2 * SEC), |rng, node, _| {
+        let line = rng.pick::<Line>(&lines);
+        Fault::Command { node, line }
+    });
 }
 
 /// Members need not agree on their timeouts.

@@ -93,6 +93,11 @@ impl Node {
         self.whole_data().map(Engine::definitions)
     }
 
+    /// A digest of the users and directives of its group; `None` like its [keys](Node::dump).
+    pub(crate) fn settings(&self) -> Option<u64> {
+        self.whole_data().map(Engine::settings_fingerprint)
+    }
+
     fn whole_data(&self) -> Option<&Engine> {
         match &self.process {
             Some(Process::Engine(engine)) if !self.is_sentinel() && !engine.is_suspended() => {

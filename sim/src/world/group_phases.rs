@@ -173,6 +173,7 @@ impl World<'_> {
             office.rosters[0].contains(&member.name)
                 && member.is_intact
                 && (has_all || node.is_witness())
+                && node.settings() == leader.settings()
         };
         office.is_settled
             && office.rosters[0].len() == self.nodes.len()
