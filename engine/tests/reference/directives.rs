@@ -11,7 +11,7 @@ lines of a configuration file: `include`, `user`, `rename-command` and `loadmodu
 
 - A *size* is a number of bytes. `k`, `m` and `g` after it are powers of 1000; `kb`, `mb` and `gb` are powers of 1024.
 - `CONFIG SET` changes a directive at run time, unless it is marked *needs a restart*. It changes one that is marked
-  *protected* only if `enable-protected-configs` allows that.
+  *protected* only if `enable-protected-configs` allows that. In a group it changes a *shared* one [for all members](groups.md#users-and-directives).
 - A second name in the first column means the same directive.
 ";
 
@@ -44,6 +44,9 @@ pub(crate) fn page() -> String {
             let mut meaning = described(directive.name, about.meaning).to_string();
             if directive.is_immutable() {
                 meaning += " *Needs a restart.*";
+            }
+            if directive.is_shared() {
+                meaning += " *Shared.*";
             }
             if about.is_protected {
                 meaning += " *Protected.*";
