@@ -8,7 +8,8 @@ use crate::executor::execute;
 use crate::executor::execute::Watching;
 use crate::executor::server_state::{Conditions, Server};
 use crate::features::acl::permission;
-use crate::features::group::commands::sentinel::{check_hello, is_on_sentinel_port};
+use crate::features::group::commands::sentinel::check_hello;
+use crate::features::group::gate::is_on_sentinel_port;
 use crate::resp::is_plain_name;
 use crate::value::number::parse_i64;
 

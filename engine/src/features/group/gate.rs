@@ -5,6 +5,7 @@ use alloc::format;
 
 use crate::client::{Session, Until, alert};
 use crate::cluster::Cluster;
+use crate::config::Config;
 use crate::data::error::CommandError;
 use crate::executor::gates::{LOADING, READ_ONLY, Verdict};
 use crate::executor::request::{effective_flags, queued_commands};
@@ -12,6 +13,7 @@ use crate::executor::server_state::{Conditions, Pauses};
 use crate::executor::state::suspended::Suspended;
 use crate::executor::state::view::view;
 use crate::executor::table::{Command, Index, Properties, flag};
+use crate::face::Address;
 use crate::features::forwarding::state::Forwarding;
 use crate::features::scripting::state::Scripts;
 use crate::features::settings::gate as settings;
@@ -23,6 +25,7 @@ view! {
         reads {
             cluster: Option<Box<Cluster>>,
             conditions: Conditions,
+            config: Config,
             forwarding: Forwarding,
             index: Index,
             pauses: Pauses,
@@ -58,10 +61,20 @@ fn need(command: &Command, flags: u32) -> Need {
     }
 }
 
+/// Whether a client has come by a member's `group-sentinel-port`.
+pub(crate) fn is_on_sentinel_port(config: &Config, session: &Session) -> bool {
+    config.group_sentinel_port != 0
+        && config.declares_group()
+        && matches!(&session.local, Address::Ip(at) if at.port() == config.group_sentinel_port)
+}
+
 /// StackExchange.Redis writes only to a server whose INFO says that it is a primary, so it gets the leader's. Other clients go by
 /// INFO to find replicas, or to monitor this process.
-fn asks_where_to_write(session: &Session, command: &Command) -> bool {
-    session.lib_name.starts_with(b"SE.Redis") && command.name == "info" && forwards(session)
+fn asks_where_to_write(config: &Config, session: &Session, command: &Command) -> bool {
+    session.lib_name.starts_with(b"SE.Redis")
+        && command.name == "info"
+        && forwards(session)
+        && !is_on_sentinel_port(config, session)
 }
 
 /// Whether the reply has to come after the messages and invalidations that the leader has sent before, as that to PING or HELLO.
@@ -120,7 +133,7 @@ pub(crate) fn check(
             (needs.chain(watches).max()?, multi.flags)
         }
         Some(_) if command.is(flag::UNQUEUED) => return None,
-        _ if asks_where_to_write(session, command) => (Need::Data, flags),
+        _ if asks_where_to_write(cx.config, session, command) => (Need::Data, flags),
         _ if keeps_order_with_messages(session, command) => (Need::Clients, flags),
         _ => (need(command, flags), flags),
     };

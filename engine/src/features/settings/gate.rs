@@ -32,7 +32,8 @@ pub(crate) fn members_share(replication: &Replication) -> bool {
     (replication.group().settings_of_members()).all(|member| member.fingerprints.is_some())
 }
 
-fn concerns(command: &Command, args: &[&[u8]]) -> bool {
+/// Whether a command changes settings.
+pub(crate) fn concerns(command: &Command, args: &[&[u8]]) -> bool {
     match command.name {
         // (`ACL SAVE` writes the file that the next `ACL LOAD` reads.)
         "acl|deluser" | "acl|load" | "acl|save" | "acl|setuser" => true,

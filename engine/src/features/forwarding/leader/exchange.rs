@@ -21,6 +21,7 @@ use crate::features::forwarding::state::frames::Up;
 use crate::features::forwarding::state::relays::{Mirror, Relay, Relayed, Stage};
 use crate::features::group::gate::{self as leader_gate, Membership};
 use crate::features::long_commands::state::KeptRequest;
+use crate::features::settings::gate as settings;
 use crate::features::tracking;
 use crate::replication::NOT_LEADER;
 use crate::resp::{Decoded, Limits, Output, Partial, RawReply, decode, write_command};
@@ -165,9 +166,9 @@ impl Exchange<'_> {
                 || command.is(flag::NO_STATE)
                 || command.has(properties)
         };
-        let (flawed, _) = self
-            .queued()
-            .find(|(command, _)| !means_the_same(command))?;
+        let (flawed, _) = self.queued().find(|(command, queued)| {
+            !means_the_same(command) && !settings::concerns(command, &words(queued))
+        })?;
         Some(not_in_transaction(flawed))
     }
 

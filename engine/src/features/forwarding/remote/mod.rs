@@ -12,6 +12,7 @@ use super::state::remotes::{Remote, Remotes};
 use crate::client::{Blocked, Clients, Session, alert};
 use crate::data::error::CommandError;
 use crate::executor::state::suspended::Suspended;
+use crate::executor::table::flag;
 use crate::face::Now;
 use crate::journal::Journal;
 
@@ -44,6 +45,7 @@ pub(crate) fn begin_request(remotes: &mut Remotes, session: &mut Session) -> Opt
     let is_repeated = core::mem::take(&mut session.repeats_request);
     if !is_repeated {
         end_request(remote, session);
+        session.transaction_flags = 0;
     }
     // (A request of memcached's is repeated for each step of its reply.)
     if !(is_repeated && session.is(alert::FORWARDED_MEMCACHED)) {
@@ -76,7 +78,9 @@ fn end_request(remote: &mut Remote, session: &Session) {
     if remote.receipts_due > 0 {
         remote.receipts_due -= 1;
         let fits = reply.end - start <= REPLY_MAX as u64 && start >= session.out.sent();
-        let bytes = fits.then(|| session.out.since(start));
+        // (An administrative command in a transaction may show a password.)
+        let bytes = (fits && session.transaction_flags & flag::ADMIN == 0)
+            .then(|| session.out.since(start));
         receipts::write(&mut remote.receipts, remote.number, bytes.as_deref());
     }
     remote.replies.push_back(reply);

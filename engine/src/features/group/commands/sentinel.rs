@@ -10,13 +10,13 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use crate::client::Session;
 use crate::config::{Config, Endpoint};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::executor::server_state::Server;
-use crate::face::{Address, Now};
+use crate::face::Now;
 use crate::features::group::commands as group;
+use crate::features::group::gate::is_on_sentinel_port;
 use crate::features::group::state::announced::{Leader, is_replica, sentinel_id, sentinel_name};
 use crate::features::sentinel::commands::{
     enough_votes, failover_order, write_fields, write_instances,
@@ -27,13 +27,6 @@ use crate::sentinel::Field;
 /// Predis asks the next sentinel only after this code. It and Redisson take a null for a wrong name, and give up.
 const UNKNOWN_LEADER: CommandError =
     CommandError::fixed("IDONTKNOW This member knows of no leader of its group: see GROUP STATUS");
-
-/// Whether a client has come by a member's `group-sentinel-port`.
-pub(crate) fn is_on_sentinel_port(config: &Config, session: &Session) -> bool {
-    config.group_sentinel_port != 0
-        && config.declares_group()
-        && matches!(&session.local, Address::Ip(at) if at.port() == config.group_sentinel_port)
-}
 
 /// Refuses `HELLO` on that port while no leader can be named. Lettuce asks only the first sentinel that accepts it.
 pub(crate) fn check_hello(s: &Server<'_>) -> Outcome {

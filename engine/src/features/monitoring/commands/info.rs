@@ -15,7 +15,7 @@ use crate::data::error::Outcome;
 use crate::executor::describe::ClientFacts;
 use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::face::Now;
-use crate::features::group::commands::sentinel::is_on_sentinel_port;
+use crate::features::group::gate::is_on_sentinel_port;
 use crate::features::memory::commands as memory;
 use crate::features::memory::commands::{Accounts, compression};
 use crate::features::memory::compression::is_in_use;
