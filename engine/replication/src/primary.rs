@@ -587,6 +587,15 @@ impl Serving {
         offsets.max().unwrap_or(0)
     }
 
+    /// The sum of the offsets up to which members have been sent the journal, of those that still lack much before `end`.
+    pub(crate) fn sent_to_members_far_from(&self, end: u64) -> u64 {
+        let members = self.online().filter(|link| link.replconf.report.is_some());
+        let positions = members.map(|link| link.position);
+        positions
+            .filter(|at| at + WINDOW_BYTES < end)
+            .fold(0, u64::saturating_add)
+    }
+
     pub(crate) fn online_replicas(&self) -> usize {
         count_servers(self.counting_servers())
     }

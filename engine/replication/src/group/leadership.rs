@@ -26,6 +26,8 @@ pub(crate) struct Leadership {
     recent: u64,
     /// The next such offset, and when it was the last mark.
     sampled: (u64, u64),
+    /// The first mark that was not committed at the last look, and how far the data before it had been sent.
+    sending: (u64, u64),
     /// Commands wait until this member has all data and can take over, at most until then.
     handover: Option<(Id, u64)>,
     next_handover_us: u64,
@@ -48,6 +50,7 @@ impl Leadership {
             progress_us: now_us,
             recent: first_mark,
             sampled: (first_mark, now_us),
+            sending: (0, 0),
             handover: None,
             next_handover_us: 0,
             leaving: None,
@@ -175,6 +178,7 @@ impl Member {
         if now_us >= office.sampled.1 + heartbeat_us {
             (office.recent, office.sampled) = (office.sampled.0, (last, now_us));
         }
+        self.note_sending(now_us, serving);
         if let Some(reason) = self.reason_to_step_down(now_us) {
             cx.out
                 .warning(format!("No longer leading the group: {reason}"));
@@ -187,6 +191,18 @@ impl Member {
         }
         self.keep_roster(cx, serving);
         None
+    }
+
+    /// While a very large request is still flowing to the members, its commit has not stalled, however slow the network is.
+    fn note_sending(&mut self, now_us: u64, serving: &Serving) {
+        let Some(mark) = self.voter.marks().and_then(|marks| marks.first_pending()) else {
+            return;
+        };
+        let sent = serving.sent_to_members_far_from(mark);
+        let earlier = core::mem::replace(&mut self.office().sending, (mark, sent));
+        if earlier.0 == mark && earlier.1 < sent && self.slack.renew(now_us) {
+            self.office().progress_us = now_us;
+        }
     }
 
     fn reason_to_step_down(&self, now_us: u64) -> Option<String> {

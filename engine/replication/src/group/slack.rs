@@ -30,6 +30,15 @@ impl Slack {
         self.seconds(now_us) > before
     }
 
+    /// Lets the present slack begin anew; false if there is none.
+    pub(crate) fn renew(&mut self, now_us: u64) -> bool {
+        let is_running = now_us < self.until_us;
+        if is_running {
+            self.until_us = now_us + in_us(self.seconds);
+        }
+        is_running
+    }
+
     pub(crate) fn seconds(&self, now_us: u64) -> u64 {
         match now_us < self.until_us {
             true => self.seconds,

@@ -21,6 +21,21 @@ fn a_leader_outlasts_silence_and_a_slow_commit_only_after_a_large_request() {
 }
 
 #[test]
+fn the_slack_lasts_while_the_request_is_being_sent() {
+    let mut bench = Bench::leader();
+    (bench.replication.group).note_request(bench.now, 20 << 20);
+    bench.journal.append_raw(&alloc::vec![0; 20 << 20]);
+    bench.turn();
+    for _ in 0..15 {
+        bench.replication.serving.links[0].position += 1 << 20;
+        bench.pass(SECOND_US / 2);
+        assert!(bench.serves() && bench.own().slack_s == 1);
+    }
+    bench.pass(COMMAND_TIMEOUT_US);
+    assert!(!bench.serves() && bench.own().slack_s == 0);
+}
+
+#[test]
 fn a_large_request_does_not_exceed_the_output_limit_of_members() {
     for (is_noted, links) in [(true, 2), (false, 0)] {
         let mut bench = Bench::leader();
