@@ -140,7 +140,14 @@ pub(crate) fn check(
     let reaches_leader = forwards(session) && cx.forwarding.relays.reaches_leader();
     let is_local = match need {
         Need::Nothing => true,
-        Need::Clients => session.is(alert::READONLY) || !reaches_leader,
+        Need::Clients => {
+            // During an election, a list of clients would be incomplete. But Sentinel's clients subscribe to hear of its end.
+            let waits = forwards(session)
+                && cx.forwarding.relays.expects_leader
+                && command.has(Properties::OF_GROUP)
+                && !command.has(Properties::CHANGES_SESSION);
+            session.is(alert::READONLY) || !(reaches_leader || waits)
+        }
         // What is read after WATCH must not be older than that.
         Need::Data => session.is(alert::READONLY) && !is_watching && has_data(cx),
         Need::Leader => concerns_this_server(cx, session, command),

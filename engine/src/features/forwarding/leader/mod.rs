@@ -86,7 +86,7 @@ fn command_timeout_us(config: &Config) -> u64 {
 
 /// Follows the leader, passes on what it has sent, and sends it what is new.
 pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
-    let has_moved = update_route(state);
+    let has_moved = update_route(state) | update_patience(state, now);
     let has_news = tunnel::advance(state, now);
     for conn in core::mem::take(&mut state.forwarding.relays.changed) {
         mirror::update(state, now, conn);
@@ -155,6 +155,16 @@ fn update_route(state: &mut ServerState) -> bool {
         mirror::invalidate_caches(state);
     }
     true
+}
+
+/// True if this server has just ceased to expect a leader.
+fn update_patience(state: &mut ServerState, now: Now) -> bool {
+    let relays = &mut state.forwarding.relays;
+    let is_served = matches!(relays.route, Route::Here | Route::There(..));
+    relays.unserved_us = (!is_served).then(|| relays.unserved_us.unwrap_or(now.mono_us));
+    let timeout_us = command_timeout_us(&state.config);
+    let expects = (relays.unserved_us).is_some_and(|us| now.mono_us < us + timeout_us);
+    core::mem::replace(&mut relays.expects_leader, expects) && !expects
 }
 
 /// Decides about requests that are not under way.

@@ -59,7 +59,7 @@ pub(super) fn command_entry(
     // (Not by what a script declares: the leader may have another function of that name.)
     let effect = |number: usize| match index.all()[number] {
         command if command.has(Properties::SHOWS) => Effect::None,
-        command if command.is(flag::ADMIN) || command.publishes() => Effect::Other,
+        command if command.is(flag::ADMIN) => Effect::Other,
         command if leader_gate::changes(command.flags) => Effect::Journalled,
         _ => Effect::None,
     };

@@ -22,6 +22,9 @@ pub(crate) struct Relays {
     pub by_client: BTreeMap<ConnId, Relay>,
     /// Where they went when they were last looked at.
     pub route: Route,
+    /// Since when no leader is known to serve, in monotonic microseconds; and whether that is no longer than an election may take.
+    pub unserved_us: Option<u64>,
+    pub expects_leader: bool,
     pub tunnel: Option<Tunnel>,
     /// When the next tunnel may be opened, in monotonic microseconds.
     pub retry_us: u64,
@@ -174,9 +177,9 @@ pub(crate) struct Entry {
 pub(crate) enum Effect {
     /// Nothing: it can be repeated.
     None,
-    /// The data. Without a receipt it has not done so.
+    /// What the log has: the data, and messages. Without a receipt it has not done so.
     Journalled,
-    /// Something of which the log may not know, as PUBLISH and CLIENT KILL do.
+    /// Something of which the log may not know, as CLIENT KILL does.
     Other,
 }
 

@@ -118,7 +118,7 @@ fn a_write_whose_receipt_was_lost_with_the_leader_closes_its_client() {
 #[test]
 fn what_the_log_cannot_tell_closes_the_client() {
     let mut group = Group::new();
-    let (popper, [publisher, _]) = (group.clients()[0], group.clients());
+    let (popper, [operator, _]) = (group.clients()[0], group.clients());
     assert_eq!(
         group.run(popper, &format!("RPUSH list {} b", "a".repeat(REPLY_MAX))),
         ":2"
@@ -126,11 +126,30 @@ fn what_the_log_cannot_tell_closes_the_client() {
     group.deafen(Group::tunnel);
     assert_eq!(group.run(popper, "LPOP list"), "");
     group.deafen(Group::stream);
-    assert_eq!(group.run(publisher, "PUBLISH news 1"), "");
+    assert_eq!(group.run(operator, "CLIENT KILL ID 1"), "");
     group.kill_leader();
-    assert!(group.is_closed(popper) && group.is_closed(publisher));
+    assert!(group.is_closed(popper) && group.is_closed(operator));
     let [reader, _] = group.clients();
     assert_eq!(group.run(reader, "LRANGE list 0 -1"), "*1 $1 b");
+}
+
+#[test]
+fn messages_and_questions_about_clients_wait_for_the_next_leader() {
+    let mut group = Group::new();
+    let (subscribers, [publisher, asker]) = (group.clients(), group.clients());
+    for subscriber in subscribers {
+        group.run(subscriber, "SUBSCRIBE news");
+    }
+    let end = group.tunnel(publisher.0);
+    group.trio.deaf.push(group.trio.far_end(end));
+    assert_eq!(group.run(publisher, "PUBLISH news 1"), "");
+    group.trio.kill(group.leader, reprise_test_disk::Loss::All);
+    assert_eq!(group.run(asker, "PUBSUB NUMSUB news"), "");
+    group.trio.advance(2500);
+    assert_eq!(group.heard(publisher), ":2");
+    assert_eq!(group.heard(asker), "*2 $4 news :2");
+    let messages = subscribers.map(|subscriber| group.heard(subscriber));
+    assert_eq!(messages, ["*3 $7 message $4 news $1 1"; 2]);
 }
 
 #[test]
