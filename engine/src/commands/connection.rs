@@ -180,6 +180,7 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     session.out.resp3 = false;
     session.set(alert::ASKING | alert::READONLY | alert::MUTED, false);
     permission::begin(&s.state.acl, session);
+    s.state.group.settings.logins.note(session, || None);
     session.out.simple("RESET");
     Ok(())
 }

@@ -251,6 +251,7 @@ impl Engine {
             None => {
                 state.stats.connections += 1;
                 crate::features::acl::permission::begin(&state.acl, &mut session);
+                state.group.settings.logins.note(&session, || None);
             }
         }
         state.sessions.clients.add(session);
@@ -291,6 +292,7 @@ impl Engine {
             &mut self.state.calls,
             session.conn,
         );
+        self.state.group.settings.logins.forget(session.conn);
         (self.state.undo).forget(&mut self.state.keyspace, session.id);
         crate::features::pubsub::forget(
             &mut self.state.sessions,

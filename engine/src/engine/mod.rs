@@ -216,6 +216,7 @@ impl Engine {
             has_earlier_pace: false,
         };
         engine.take_client_ids_of_member();
+        engine.confirm_logins();
         engine.boot();
         engine
     }

@@ -24,6 +24,7 @@ use crate::executor::state::view::view;
 use crate::executor::table::{Command, Index, Properties, Uses, access, flag, key};
 use crate::face::{CertificateNames, ConnId, Now};
 use crate::features::monitoring::state::logs::Logs;
+use crate::features::peers::peer_keys;
 use crate::features::scripting::state::Scripts;
 use crate::registry;
 use crate::replication::Replication;
@@ -488,6 +489,7 @@ pub(crate) fn authenticate(
         ));
     };
     log_in(&s.state.acl, s.session, user);
+    (s.state.group.settings.logins).note(s.session, || peer_keys::of_password(password));
     Ok(())
 }
 

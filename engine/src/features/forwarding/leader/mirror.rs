@@ -28,7 +28,9 @@ pub(super) fn update(state: &mut ServerState, now: Now, conn: ConnId) {
     if state.replication.is_server(conn) {
         session.forwards = Some(false);
     }
-    update_session(&mut state.forwarding, &state.acl, session, now);
+    if !state.group.settings.logins.is_unconfirmed(conn) {
+        update_session(&mut state.forwarding, &state.acl, session, now);
+    }
 }
 
 /// [`update`] for a session that is taken out.

@@ -177,6 +177,7 @@ fn dispatch(exchange: &mut Exchange<'_>) {
     } = exchange;
     let is_late = now.mono_us >= relay.deadline_us;
     let (relays, forwards) = (&state.forwarding.relays, leader_gate::forwards(session));
+    let is_confirmed = !state.group.settings.logins.is_unconfirmed(session.conn);
     match relay.stage {
         _ if session.is(alert::CLOSING) => return,
         Stage::UnderWay { .. } => return,
@@ -186,7 +187,9 @@ fn dispatch(exchange: &mut Exchange<'_>) {
         Stage::Waiting if !forwards && !leader_gate::waits(&state.replication, session) => {
             return take_back(session, relay);
         }
-        Stage::Waiting if forwards && relays.tunnel.as_ref().is_some_and(Tunnel::is_open) => {
+        Stage::Waiting
+            if forwards && is_confirmed && relays.tunnel.as_ref().is_some_and(Tunnel::is_open) =>
+        {
             pipeline::extend(&Batching!(state), session, relay);
             return exchange.send();
         }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use crate::acl::User;
 use crate::config::Directive;
-use crate::executor::server_state::{Conditions, ServerState};
+use crate::executor::server_state::ServerState;
 use crate::face::LogLevel;
 use crate::features::acl::permission::{AllSessions, Permissions};
 use crate::features::acl::revocation;
@@ -21,13 +21,6 @@ pub(crate) fn in_effect(state: &ServerState, item: &Item) -> Vec<u8> {
         Item::User(name) => state.acl.named(name).map(User::describe),
     };
     value.unwrap_or_default()
-}
-
-/// Whether somebody who could log in under the rules `before` cannot do so any more.
-fn withdraws_password(before: &[u8], after: &[u8]) -> bool {
-    let has = |wanted: &[u8]| rules(after).any(|rule| rule == wanted);
-    let admits = |rule: &&[u8]| rule.starts_with(b"#") || *rule == b"nopass";
-    !has(b"nopass") && rules(before).filter(admits).any(|rule| !has(rule))
 }
 
 /// Takes the text of a record.
@@ -67,11 +60,12 @@ pub(crate) fn put_into_effect(state: &mut ServerState, items: Vec<Item>) {
             _ if wanted == before => {}
             Item::Directive(name) => directives.extend(set_directive(state, name, &wanted)),
             Item::Keys => {}
-            Item::User(name) => set_user(state, name, &before, &wanted),
+            Item::User(name) => set_user(state, name, &wanted),
         }
     }
     if state.acl.revision() != revision {
         AllSessions!(state).update_permissions(None);
+        (state.group.settings.logins).check(&state.acl, &mut state.sessions.clients);
     }
     apply_changes(state, None, directives, None);
 }
@@ -87,7 +81,7 @@ fn set_directive(state: &mut ServerState, name: &[u8], value: &[u8]) -> Option<&
     directive.map(|it| it.name)
 }
 
-fn set_user(state: &mut ServerState, name: &[u8], before: &[u8], wanted: &[u8]) {
+fn set_user(state: &mut ServerState, name: &[u8], wanted: &[u8]) {
     if wanted.is_empty() {
         let gone = state.acl.remove(name);
         return revocation::after_removal(&mut AllSessions!(state), None, gone.as_slice());
@@ -105,11 +99,6 @@ fn set_user(state: &mut ServerState, name: &[u8], before: &[u8], wanted: &[u8]) 
     if let Some(before) = &change.before {
         let sessions = &mut state.sessions;
         revocation::after_change(&Permissions!(state), sessions, None, change.user, before);
-    }
-    // While the files are loaded, clients can log in with a password that was withdrawn long ago.
-    let is_off = || rules(wanted).any(|rule| rule == b"off");
-    if state.is(Conditions::LOADING) && (withdraws_password(before, wanted) || is_off()) {
-        revocation::after_removal(&mut AllSessions!(state), None, &[change.user]);
     }
 }
 

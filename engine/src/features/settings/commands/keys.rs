@@ -74,6 +74,7 @@ pub(crate) fn admits_member(s: &mut Server<'_>, args: &[&[u8]]) -> bool {
     let clients = &state.sessions.clients;
     (settings.logged_in).retain(|other| clients.by_id(*other).is_some());
     settings.logged_in.insert(id);
+    settings.logins.forget(s.session.conn);
     permission::log_in(&state.acl, s.session, user);
     true
 }

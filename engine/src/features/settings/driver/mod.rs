@@ -87,6 +87,7 @@ impl Engine {
 
     /// Does what follows from the group's own work.
     pub(crate) fn confirm_settings(&mut self, now: Now) {
+        self.confirm_logins();
         let state = &mut self.state;
         if !state.group.settings.waiters.is_empty() {
             waiters::answer(state, now);
@@ -102,6 +103,29 @@ impl Engine {
                 .journal
                 .append_command(&record::command(&text));
             state.group.settings.store(Record::NONE);
+        }
+    }
+
+    /// Finds out whether this member has its leader's users.
+    pub(crate) fn confirm_logins(&mut self) {
+        let state = &mut self.state;
+        let (group, settings) = (state.replication.group(), &mut state.group.settings);
+        if !state.config.declares_group() || !group.is_active() {
+            return;
+        }
+        let is_as_ours = |leader: PeerSettings<'_>| {
+            (leader.fingerprints).is_none_or(|it| it.shared == settings.fingerprint())
+        };
+        let is_current = match group.leads() {
+            true => group.is_established(),
+            false => group.settings_of_leader().is_some_and(is_as_ours),
+        };
+        if !is_current {
+            return settings.logins.doubt();
+        }
+        for conn in settings.logins.confirm() {
+            state.forwarding.relays.changed.push(conn);
+            state.forwarding.new.push(conn);
         }
     }
 

@@ -1,5 +1,6 @@
 //! What a member keeps of its group's settings.
 
+mod logins;
 pub(crate) mod record;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -11,6 +12,7 @@ use crate::acl::DEFAULT;
 use crate::cluster::{Key, Provable};
 use crate::config::{Config, Endpoint};
 use crate::face::ConnId;
+use logins::Logins;
 use record::{Item, Record};
 
 #[derive(Default)]
@@ -24,6 +26,7 @@ pub(crate) struct Settings {
     pub leaders_keys: Vec<u8>,
     /// The IDs of the clients that have logged in with a key, and whose next `AUTH` has a password that may be outdated.
     pub logged_in: BTreeSet<u64>,
+    pub logins: Logins,
     /// The clients whose changes are under way, the oldest first.
     pub waiters: Vec<Waiter>,
     /// What the members have that are not like this one.

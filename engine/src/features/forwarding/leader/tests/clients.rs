@@ -40,6 +40,26 @@ fn a_client_has_its_name_and_id_at_each_member_and_under_each_leader() {
 }
 
 #[test]
+fn a_password_that_was_withdrawn_while_a_member_was_away_gets_nobody_in() {
+    let mut group = Group::new();
+    let member = group.followers[0];
+    group.trio.write("ACL SETUSER app on >old >kept +@all ~*");
+    group.trio.kill(member, reprise_test_disk::Loss::All);
+    group.trio.write("ACL SETUSER app <old");
+    group.trio.start(member);
+    let [old, kept] = ["old", "kept"].map(|password| {
+        let client = group.connect(member);
+        let node = group.trio.node(member);
+        assert_eq!(node.send(client.1, &format!("AUTH app {password}")), "+OK");
+        assert_eq!(node.send(client.1, "INCR n"), "");
+        client
+    });
+    group.trio.advance(1500);
+    assert!(group.is_closed(old));
+    assert_eq!([old, kept].map(|client| group.heard(client)), ["", ":1"]);
+}
+
+#[test]
 fn the_slow_log_names_the_client() {
     let mut group = Group::new();
     let [named, asker] = group.clients();
