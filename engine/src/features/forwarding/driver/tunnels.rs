@@ -49,29 +49,25 @@ impl Engine {
         let state = &mut self.state;
         let (remotes, clients) = (&mut state.forwarding.remotes, &mut state.sessions.clients);
         let inlet = (remotes.tunnels.get_mut(&tunnel)).filter(|it| it.ending_us.is_none())?;
-        let handle = match head {
+        match head {
             Up::Batch { handle, .. }
             | Up::Requests(handle)
             | Up::Profile(handle, _)
             | Up::Subscribed(handle, _)
             | Up::Tracks(handle, _)
-            | Up::Unwatch(handle) => handle,
+            | Up::Unwatch(handle) => {
+                let conn = *inlet.by_handle.get(&handle)?;
+                self.on_frame_for_session(conn, head, tail)?;
+            }
+            Up::Open(handle, _) if inlet.by_handle.contains_key(&handle) => {}
             Up::Open(handle, opening) => {
-                if inlet.by_handle.contains_key(&handle) {
-                    return None;
-                }
                 let conn = remotes.add(tunnel, handle);
                 (remotes.tunnels.get_mut(&tunnel)?.by_handle).insert(handle, conn);
                 let earlier = clients.by_id(opening.id);
                 if let Some(earlier) = earlier.filter(|conn| remotes.left.contains(conn)) {
                     self.remove_client(earlier);
                 }
-                return Some(profile::open(
-                    &mut self.state.sessions.clients,
-                    conn,
-                    *opening,
-                    now,
-                ));
+                profile::open(&mut self.state.sessions.clients, conn, *opening, now);
             }
             Up::Close(handle) => {
                 let conn = inlet.by_handle.remove(&handle)?;
@@ -79,18 +75,21 @@ impl Engine {
                     true => self.remove_client(conn),
                     false => remotes.left.push(conn),
                 }
-                return Some(());
             }
             Up::Ready(heard) => {
                 let heard = heard.unwrap_or(remotes.messages_at_start);
                 inlet.has_missed = Some(state.sessions.channels.messages() != heard);
-                return Some(());
             }
-            Up::Ask(question) => return Some(inlet.question = Some((question, None))),
-            Up::Leave => return Some(self.dismiss_tunnel(now, tunnel)),
-            Up::Heartbeat => return Some(()),
-        };
-        let conn = *inlet.by_handle.get(&handle)?;
+            Up::Ask(question) => inlet.question = Some((question, None)),
+            Up::Leave => self.dismiss_tunnel(now, tunnel),
+            Up::Heartbeat => {}
+        }
+        Some(())
+    }
+
+    fn on_frame_for_session(&mut self, conn: ConnId, head: Up, tail: &[u8]) -> Option<()> {
+        let state = &mut self.state;
+        let (remotes, clients) = (&mut state.forwarding.remotes, &mut state.sessions.clients);
         let remote = remotes.get_mut(conn)?;
         let session = (clients.get_mut(conn)).filter(|session| !session.is(alert::CLOSING))?;
         match head {
@@ -293,7 +292,8 @@ impl Engine {
                 >= silence_max_us(&state.config)
             || clients.get(tunnel)?.is(alert::LIMITED)
         {
-            return Some(clients.doom(tunnel));
+            clients.doom(tunnel);
+            return Some(());
         }
         let session = clients.get_mut(tunnel).filter(|_| !inlet.has_ended)?;
         let is_due = now.mono_us >= inlet.sent_us + settings.heartbeat_us();

@@ -10,7 +10,7 @@ use super::{command_timeout_us, doubts, exchange, mirror};
 use crate::client::{alert, limits};
 use crate::config::Config;
 use crate::executor::server_state::ServerState;
-use crate::face::Now;
+use crate::face::{ConnId, Now};
 use crate::features::forwarding::state::frames::{self, Down, Up};
 use crate::features::forwarding::state::relays::{Relays, Route, Stage, Tunnel};
 use crate::features::memory::client_memory::Closing;
@@ -129,15 +129,7 @@ fn receive(state: &mut ServerState, now: Now) -> Result<(), End> {
         let mut rest = &received[..];
         let invalid = |_| End::Lost(Ended::Broken("its reply is not valid".into()));
         while let Some((head, tail)) = frames::read(&mut rest).map_err(invalid)? {
-            match head {
-                Down::Bye {
-                    has_lost_reply: false,
-                } => return Err(End::Bye),
-                Down::Bye { .. } => {
-                    return Err(End::Lost(Ended::Broken("it does not serve".into())));
-                }
-                _ => _ = on_frame(state, now, head, tail),
-            }
+            on_frame(state, now, head, tail)?;
         }
         let kept = received.split_off(received.len() - rest.len());
         if let Some(tunnel) = state.forwarding.relays.tunnel.as_mut() {
@@ -151,16 +143,15 @@ fn receive(state: &mut ServerState, now: Now) -> Result<(), End> {
     ended.map_or(Ok(()), |ended| Err(End::Lost(ended)))
 }
 
-/// `None` if the frame is for a client that has left.
-fn on_frame(state: &mut ServerState, now: Now, head: Down, tail: &[u8]) -> Option<()> {
+fn on_frame(state: &mut ServerState, now: Now, head: Down, tail: &[u8]) -> Result<(), End> {
     let relays = &mut state.forwarding.relays;
-    let tunnel = relays.tunnel.as_mut()?;
-    let handle = match head {
+    let tunnel = relays.tunnel.as_mut().expect("it has brought the frame");
+    match head {
         Down::Reply(handle)
         | Down::Messages(handle)
         | Down::Part(handle)
         | Down::Blocked(handle)
-        | Down::Closed(handle) => handle,
+        | Down::Closed(handle) => _ = on_frame_for_client(state, now, handle, head, tail),
         Down::Welcome {
             committed,
             has_published,
@@ -170,32 +161,65 @@ fn on_frame(state: &mut ServerState, now: Now, head: Down, tail: &[u8]) -> Optio
             if has_published {
                 mirror::close_subscribers(&mut state.sessions.clients);
             }
-            return Some(mirror::invalidate_caches(state));
+            mirror::invalidate_caches(state);
         }
         Down::Progress {
             committed,
             messages,
         } => {
             tunnel.messages = Some(messages);
-            return Some(*tunnel.committed.as_mut()? = committed);
+            tunnel.committed = tunnel.committed.and(Some(committed));
         }
-        Down::Receipts { known_from } => {
-            return Some(doubts::resolve(state, now, tail, known_from));
-        }
-        Down::Bye { .. } | Down::Heartbeat => return Some(()),
-    };
+        Down::Receipts { known_from } => doubts::resolve(state, now, tail, known_from),
+        Down::Bye {
+            has_lost_reply: false,
+        } => return Err(End::Bye),
+        Down::Bye { .. } => return Err(End::Lost(Ended::Broken("it does not serve".into()))),
+        Down::Heartbeat => {}
+    }
+    Ok(())
+}
+
+/// `None` if the client has left.
+fn on_frame_for_client(
+    state: &mut ServerState,
+    now: Now,
+    handle: u64,
+    head: Down,
+    tail: &[u8],
+) -> Option<()> {
+    let tunnel = state.forwarding.relays.tunnel.as_mut()?;
     let conn = *tunnel.by_handle.get(&handle)?;
     let parts = &mut tunnel.mirrors.get_mut(&conn)?.parts;
     match head {
-        Down::Part(_) => return Some(parts.extend_from_slice(tail)),
-        Down::Blocked(_) => return exchange::with(state, now, conn, |it| it.on_blocked(tail)),
+        Down::Part(_) => parts.extend_from_slice(tail),
+        Down::Blocked(_) => exchange::with(state, now, conn, |it| it.on_blocked(tail))?,
         Down::Closed(_) => {
             tunnel.close(conn);
-            return Some(mirror::close_client(&mut state.sessions.clients, conn));
+            mirror::close_client(&mut state.sessions.clients, conn);
         }
-        _ => {}
+        _ => {
+            let parts = core::mem::take(parts);
+            deliver(
+                state,
+                now,
+                conn,
+                matches!(head, Down::Reply(_)),
+                (parts, tail),
+            )?;
+        }
     }
-    let mut whole = core::mem::take(parts);
+    Some(())
+}
+
+/// Gives a client a reply or messages, of which `tail` is the end.
+fn deliver(
+    state: &mut ServerState,
+    now: Now,
+    conn: ConnId,
+    is_reply: bool,
+    (mut whole, tail): (Vec<u8>, &[u8]),
+) -> Option<()> {
     let bytes = match whole.is_empty() {
         true => exchange::Received::Short(tail),
         false => {
@@ -203,9 +227,9 @@ fn on_frame(state: &mut ServerState, now: Now, head: Down, tail: &[u8]) -> Optio
             exchange::Received::Long(whole.into())
         }
     };
-    match head {
-        Down::Reply(_) => exchange::with(state, now, conn, |it| it.on_reply(bytes))?,
-        _ => {
+    match is_reply {
+        true => exchange::with(state, now, conn, |it| it.on_reply(bytes))?,
+        false => {
             let session = state.sessions.clients.get_mut(conn)?;
             if !session.is(alert::CLOSING) {
                 bytes.write(&mut session.out);
