@@ -62,7 +62,7 @@ static GROUP: &[Command] = &commands! {
     "group|restore" 3 [ADMIN NOSCRIPT NO_MULTI STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::restore)
         => "0.1.0" "server" "O(N) with N keys." "Replaces the data of all members by that of a snapshot file." "file";
     "group|settings" 2 [ADMIN NOSCRIPT NO_MULTI STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(settings::settings)
-        => "0.3.0" "server" "O(N) with N users." "Used between members, to get the users and directives of the group." "" flag "syscmd";
+        => "0.2.0" "server" "O(N) with N users." "Used between members, to get the users and directives of the group." "" flag "syscmd";
     "group|status" 2 [NOSCRIPT LOADING STALE] [SLOW] [] ["nondeterministic_output" SHOWS] Server(group::status)
         => "0.1.0" "server" "O(N) with N members." "Shows the group as this server sees it." "";
     "group|tunnel" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(group::tunnel)

@@ -237,6 +237,11 @@ pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if s.session.conn.is_remote() {
         return Err(CommandError::fixed("ERR Replication cannot be forwarded"));
     }
+    if s.state.group.settings.are_hidden_from(s.session) {
+        return Err(CommandError::fixed(
+            "NOPERM Only a user with all rights may replicate this data: it has the users and keys of a group",
+        ));
+    }
     // A new node may have got the address of a primary that is down. That one's replicas must keep their data.
     let is_new =
         |cluster: &Cluster| cluster.nodes().len() == 1 && cluster.nodes().ranges().is_empty();

@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 
 use super::commands::{self, apply, keys, may_journal};
 use super::state::record::{self, Item, Record};
+use crate::client::alert;
 use crate::config::Directive;
 use crate::engine::Engine;
 use crate::face::{LogLevel, Now};
@@ -38,6 +39,8 @@ pub(crate) struct SettingsDriver {
     told: Fingerprints,
     /// The revision of the users for which `told` was made.
     users_revision: u64,
+    /// The fingerprint and the revision of the users at which the replicas' rights were last checked.
+    replicas_checked: (u64, u64),
     next_round_us: u64,
     /// For how many rounds the settings have not changed, and all members have had them, or one that follows has not.
     rounds_agreed: u32,
@@ -88,6 +91,7 @@ impl Engine {
     /// Does what follows from the group's own work.
     pub(crate) fn confirm_settings(&mut self, now: Now) {
         self.confirm_logins();
+        self.close_limited_replicas(now);
         let state = &mut self.state;
         if !state.group.settings.waiters.is_empty() {
             waiters::answer(state, now);
@@ -103,6 +107,21 @@ impl Engine {
                 .journal
                 .append_command(&record::command(&text));
             state.group.settings.store(Record::NONE);
+        }
+    }
+
+    /// After a change of settings or users, and before any output leaves: closes the replicas that must not get the settings.
+    fn close_limited_replicas(&mut self, now: Now) {
+        let state = &mut self.state;
+        let version = (state.group.settings.fingerprint(), state.acl.revision());
+        if core::mem::replace(&mut self.settings.replicas_checked, version) == version {
+            return;
+        }
+        let replicas = (state.sessions.clients.iter()).filter(|it| it.is(alert::REPLICA));
+        let limited = replicas.filter(|it| state.group.settings.are_hidden_from(it));
+        for conn in Vec::from_iter(limited.map(|session| session.conn)) {
+            state.replication.condemn(now, conn);
+            state.sessions.clients.doom(conn);
         }
     }
 

@@ -9,6 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::acl::DEFAULT;
+use crate::client::{Session, alert};
 use crate::cluster::{Key, Provable};
 use crate::config::{Config, Endpoint};
 use crate::face::ConnId;
@@ -87,6 +88,11 @@ impl Settings {
     /// The members' keys, the newest first.
     pub(crate) fn keys(&self) -> impl Iterator<Item = &[u8]> {
         split_keys(self.get(&Item::Keys).unwrap_or_default())
+    }
+
+    /// Whether a client must not get the replication stream or a snapshot. The keys in these would give it all rights.
+    pub(crate) fn are_hidden_from(&self, session: &Session) -> bool {
+        session.is(alert::LIMITED) && self.keys().next().is_some()
     }
 
     /// The keys with which another member may log in here.

@@ -112,3 +112,18 @@ fn no_command_locks_the_members_out() {
     group.restart_all();
     group.all_say("AUTH peer pw; SET k v", "+OK");
 }
+
+#[test]
+fn a_limited_user_gets_no_stream_with_the_keys() {
+    let mut group = Members::start(&["requirepass old"; 3]);
+    let [leader, ..] = group.roles();
+    let rules = "AUTH old; ACL SETUSER copy on >copy +@all ~* &*";
+    assert_eq!(group.run(leader, rules), "+OK");
+    let replica = group.connect(leader);
+    assert_eq!(group.send(replica, "AUTH copy copy"), "+OK");
+    assert!(!group.send(replica, "PSYNC ? -1").starts_with('-'));
+    assert!(!group.is_closed(replica));
+    assert_eq!(group.run(leader, "AUTH old; ACL SETUSER copy -set"), "+OK");
+    assert!(group.is_closed(replica));
+    group.all_say("AUTH copy copy; PSYNC ? -1", "NOPERM");
+}
