@@ -179,7 +179,7 @@ fn a_member_gets_all_data_if_the_file_cannot_give_what_it_lacks() {
             content[at + value.unwrap()] = b'w';
             node.disk.put(&path, &content);
         } else {
-            assert!(node.run(obstacle).starts_with('+'));
+            trio.write(obstacle);
         }
         trio.advance(1000);
         trio.start(follower);

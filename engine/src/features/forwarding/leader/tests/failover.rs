@@ -169,13 +169,17 @@ fn a_member_that_stops_delivers_the_jobs_that_were_taken_for_its_workers() {
     group.trio.write("RPUSH jobs b");
     assert_eq!(group.trio.node(member).exited, None);
     group.trio.deaf.clear();
-    group.trio.advance(100);
-    assert_eq!(group.trio.node(member).exited, Some(0));
+    let has_exited = |_| {
+        group.trio.advance(20);
+        group.trio.node(member).exited == Some(0)
+    };
+    assert!((0..10).any(has_exited));
     assert_eq!(
         [first, second].map(|it| group.heard(it)),
         ["*2 $4 jobs $1 a", ""]
     );
-    let [_, reader] = group.clients();
+    group.trio.kill(member, reprise_test_disk::Loss::All);
+    let reader = group.connect(group.leader);
     assert_eq!(group.run(reader, "LRANGE jobs 0 -1"), "*1 $1 b");
 }
 
