@@ -587,7 +587,9 @@ impl Engine {
                 .output_pending(self.now, conn, pending);
             self.settled = false;
         }
-        if session.is(alert::TUNNEL) && self.state.forwarding.remotes.is_stalled(conn) {
+        if session.is(alert::TUNNEL)
+            && (self.state.forwarding.remotes).can_refill(conn, session.out.pending())
+        {
             self.settled = false;
         }
         if session.is(alert::CLOSING) && session.out.pending() == 0 {

@@ -10,11 +10,9 @@ use crate::face::{ConnId, Now};
 use crate::features::forwarding::leader::tunnel::{self, silence_max_us};
 use crate::features::forwarding::remote::{self, output, profile};
 use crate::features::forwarding::state::frames::{self, Down, Up};
+use crate::features::forwarding::state::remotes::UNSENT_MAX;
 use crate::features::memory::unread_replies;
 use crate::features::{pubsub, tracking};
-
-/// A tunnel with this many unsent bytes takes no more output. That stays with the sessions then, under their own limits.
-const UNSENT_MAX: usize = 1 << 20;
 
 impl Engine {
     /// Handles the bytes of a tunnel. The sessions that get requests go on in this turn.

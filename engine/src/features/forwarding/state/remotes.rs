@@ -8,6 +8,9 @@ use core::ops::Range;
 use super::frames::Question;
 use crate::face::ConnId;
 
+/// A tunnel with this many unsent bytes takes no more output. That stays with the sessions then, under their own limits.
+pub(crate) const UNSENT_MAX: usize = 1 << 20;
+
 /// All tunnels and remote sessions.
 #[derive(Default)]
 pub(crate) struct Remotes {
@@ -141,9 +144,10 @@ impl Remotes {
         Some(remote)
     }
 
-    /// Whether output waits until this tunnel has sent more.
-    pub(crate) fn is_stalled(&self, tunnel: ConnId) -> bool {
-        (self.tunnels.get(&tunnel)).is_some_and(|inlet| !inlet.stalled.is_empty())
+    /// Whether output has waited for this tunnel, which has only `unsent` bytes left, and can go on.
+    pub(crate) fn can_refill(&self, tunnel: ConnId, unsent: u64) -> bool {
+        unsent <= UNSENT_MAX as u64 / 2
+            && (self.tunnels.get(&tunnel)).is_some_and(|inlet| !inlet.stalled.is_empty())
     }
 
     /// The number of remote sessions.

@@ -197,6 +197,22 @@ fn long_requests_and_replies_pass_whole() {
 }
 
 #[test]
+fn a_tunnel_that_takes_nothing_does_not_keep_the_leader_busy() {
+    let mut group = Group::new();
+    let [client, _] = group.clients();
+    group.trio.write("SETRANGE k 3000000 x");
+    let end = group.tunnel(client.0);
+    let (leader, tunnel) = group.trio.far_end(end);
+    group.trio.node(leader).deaf = Some(tunnel);
+    assert_eq!(group.run(client, "GET k"), "");
+    let engine = &mut group.trio.node(leader).engine;
+    assert!(engine.output(tunnel).map(<[u8]>::len).sum::<usize>() < 2_000_000);
+    engine.sent(tunnel, 0);
+    assert!(engine.poll_effect().is_none());
+    assert_eq!(engine.poll_output(), None);
+}
+
+#[test]
 fn garbage_on_a_tunnel_harms_nobody_else() {
     let mut group = Group::new();
     let random = &mut Random::new([5; 32], "test");
