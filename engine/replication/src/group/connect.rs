@@ -196,7 +196,13 @@ impl Replication {
     /// Whether this server leads, and could have a backup replace the data now.
     pub fn may_restore(&self, now: Now) -> bool {
         let group = &self.group;
-        let is_free = |member: &Member| member.serves_for_us(now) > 0 && !member.has_duties();
+        // A leader that was removed is about to hand over, and the others would wait for it.
+        let stays = |member: &Member| {
+            member.all_rosters(|roster| roster.voters().any(|id| id == member.voter.name()))
+        };
+        let is_free = |member: &Member| {
+            member.serves_for_us(now) > 0 && !member.has_duties() && stays(member)
+        };
         group.orders.is_empty() && group.member.as_ref().is_some_and(is_free)
     }
 
