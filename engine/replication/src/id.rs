@@ -127,7 +127,7 @@ impl Ids {
     }
 
     /// Whether history `id` up to `offset` is a prefix of ours. Does not check that our history reaches that far.
-    pub(crate) fn shares(&self, id: &[u8], offset: u64) -> bool {
+    pub fn shares(&self, id: &[u8], offset: u64) -> bool {
         self.current.matches(id)
             || (self.previous.iter())
                 .any(|previous| previous.id.matches(id) && offset <= previous.until)

@@ -78,7 +78,9 @@ impl Engine {
                 let heard = heard.unwrap_or(remotes.messages_at_start);
                 inlet.has_missed = Some(state.sessions.channels.messages() != heard);
             }
-            Up::Ask(question) => inlet.question = Some((question, None)),
+            Up::Ask(question) => {
+                (inlet.question, inlet.history_of_question) = (Some((question, None)), tail.into())
+            }
             Up::Leave => self.dismiss_tunnel(now, tunnel),
             Up::Heartbeat => {}
         }
@@ -304,6 +306,10 @@ impl Engine {
                 inlet.has_ended = true;
             }
             (None, Some((committed, has_published))) => {
+                let ids = state.replication.ids();
+                if inlet.history.replace(ids.current()) != Some(ids.current()) {
+                    frames::write(out, &Down::History, ids.current().as_str().as_bytes());
+                }
                 if !core::mem::replace(&mut inlet.is_welcome, true) {
                     let welcome = Down::Welcome {
                         committed,
@@ -314,7 +320,11 @@ impl Engine {
                 let is_answerable =
                     |(_, at): &mut (_, Option<u64>)| at.is_some_and(|at| at <= committed);
                 if let Some((question, _)) = inlet.question.take_if(is_answerable) {
-                    let (found, known_from) = state.forwarding.receipts.answer(question);
+                    let (found, known_from) =
+                        state
+                            .forwarding
+                            .receipts
+                            .answer(ids, question, &inlet.history_of_question);
                     frames::write(out, &Down::Receipts { known_from }, &found);
                 }
                 if inlet.stalled.is_empty() && (is_due || !out.is_empty()) {

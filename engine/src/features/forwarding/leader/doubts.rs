@@ -39,7 +39,11 @@ pub(super) fn resolve_here(state: &mut ServerState, now: Now) {
     if forwarding.relays.route == Route::Here
         && let Some(question) = question(&forwarding.relays)
     {
-        let (found, known_from) = forwarding.receipts.answer(question);
+        let (found, known_from) = forwarding.receipts.answer(
+            state.replication.ids(),
+            question,
+            &forwarding.relays.history_in_doubt,
+        );
         resolve(state, now, &found, known_from);
     }
 }

@@ -60,6 +60,7 @@ fn open(state: &mut ServerState, now: Now) {
         call: state.calls.open_stream(peer.clone(), greeting),
         route: relays.route.clone(),
         committed: None,
+        history: Vec::new(),
         messages: None,
         is_ending: false,
         heard_us: now.mono_us,
@@ -79,7 +80,7 @@ fn open(state: &mut ServerState, now: Now) {
     let tunnel = relays.tunnel.as_mut().expect("it was just opened");
     tunnel.send(&Up::Ready(heard.map(|(_, messages)| *messages)), b"");
     if let Some(question) = question {
-        tunnel.send(&Up::Ask(question), b"");
+        tunnel.send(&Up::Ask(question), &relays.history_in_doubt);
     }
 }
 
@@ -175,6 +176,7 @@ fn on_frame(state: &mut ServerState, now: Now, head: Down, tail: &[u8]) -> Resul
             has_lost_reply: false,
         } => return Err(End::Bye),
         Down::Bye { .. } => return Err(End::Lost(Ended::Broken("it does not serve".into()))),
+        Down::History => tunnel.history = tail.into(),
         Down::Heartbeat => {}
     }
     Ok(())
@@ -249,6 +251,9 @@ fn on_end(state: &mut ServerState, now: Now, end: End) {
     let tunnel = relays.tunnel.take().expect("only a tunnel ends");
     state.calls.close(tunnel.call);
     relays.sent_scripts.clear();
+    if doubts::question(relays).is_none() {
+        relays.history_in_doubt = tunnel.history;
+    }
     if let Some(messages) = tunnel.messages {
         relays.messages = Some((tunnel.route.clone(), messages));
     }

@@ -45,6 +45,7 @@ pub(crate) enum Up {
     /// All clients are open that the member had when the tunnel began. With the last count of messages that an earlier tunnel
     /// to this leader has brought.
     Ready(Option<u64>),
+    /// The tail is the replication ID of the history that the question's offset belongs to.
     Ask(Question),
     /// The leader is to execute no more requests, to send the replies that it owes, and to end the tunnel.
     Leave,
@@ -75,6 +76,8 @@ pub(crate) enum Down {
         committed: u64,
         messages: u64,
     },
+    /// The tail is the replication ID of the history that the leader's offsets belong to, from now on.
+    History,
     /// The answer to [`Up::Ask`]. The tail has the receipts; all there are from this offset of the journal on.
     Receipts {
         known_from: u64,

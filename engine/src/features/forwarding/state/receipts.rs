@@ -14,6 +14,7 @@ use alloc::vec::Vec;
 use super::frames::Question;
 use crate::face::Now;
 use crate::journal::Journal;
+use crate::replication::Ids;
 
 const COMMAND: [&[u8]; 2] = [b"REPLCONF", b"capa"];
 const PREFIX: &[u8] = b"receipts=";
@@ -140,8 +141,9 @@ impl Receipts {
         }
     }
 
-    /// The receipts that are asked for, and from which offset on none is missing.
-    pub(crate) fn answer(&self, question: Question) -> (Vec<u8>, u64) {
+    /// The receipts that are asked for, and from which offset on none is missing. The question's offset is one of `history`.
+    /// Unless ours continues that, offsets say nothing: they begin anew at a member whose last write to disk was torn.
+    pub(crate) fn answer(&self, ids: &Ids, question: Question, history: &[u8]) -> (Vec<u8>, u64) {
         let first = (self.records).partition_point(|record| record.end <= question.since);
         let all = (self.records.range(first..)).flat_map(|record| read(&record.receipts));
         let mut found = Vec::new();
@@ -150,6 +152,9 @@ impl Receipts {
                 write(&mut found, number, reply);
             }
         }
-        (found, self.known_from.unwrap_or(u64::MAX))
+        let known_from = self
+            .known_from
+            .filter(|_| ids.shares(history, question.since));
+        (found, known_from.unwrap_or(u64::MAX))
     }
 }

@@ -33,6 +33,8 @@ pub(crate) struct Relays {
     pub is_refused: bool,
     /// The last count of messages that a leader has sent, and the route to that.
     pub messages: Option<(Route, u64)>,
+    /// The history in which the oldest requests that are in doubt were sent.
+    pub history_in_doubt: Vec<u8>,
     /// The process is about to exit, and opens no more tunnels.
     pub is_leaving: bool,
     /// Names this process to the leader.
@@ -73,6 +75,8 @@ pub(crate) struct Tunnel {
     pub route: Route,
     /// The last offset that the leader has called committed; `None` until it takes requests.
     pub committed: Option<u64>,
+    /// The replication ID of the history that this offset belongs to.
+    pub history: Vec<u8>,
     /// The last count of messages that it has sent.
     pub messages: Option<u64>,
     /// The leader was asked to end the tunnel.

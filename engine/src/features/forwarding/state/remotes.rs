@@ -7,6 +7,7 @@ use core::ops::Range;
 
 use super::frames::Question;
 use crate::face::ConnId;
+use crate::replication::ReplId;
 
 /// A tunnel with this many unsent bytes takes no more output. That stays with the sessions then, under their own limits.
 pub(crate) const UNSENT_MAX: usize = 1 << 20;
@@ -53,6 +54,9 @@ pub(crate) struct Inlet {
     pub is_welcome: bool,
     /// The member's question, and the offset that has to be committed before it is answered.
     pub question: Option<(Question, Option<u64>)>,
+    pub history_of_question: Vec<u8>,
+    /// The replication ID that the member was last told.
+    pub history: Option<ReplId>,
     /// The sessions whose output waits until the tunnel has sent more.
     pub stalled: VecDeque<ConnId>,
     /// Since when it takes no more requests.

@@ -4,6 +4,7 @@ use alloc::format;
 
 use super::Group;
 use crate::face::Input;
+use crate::features::forwarding::state::frames::Question;
 use crate::features::forwarding::state::receipts::REPLY_MAX;
 
 /// A pipeline on a key of the member, whose reads show where they were executed.
@@ -113,6 +114,24 @@ fn a_write_whose_receipt_was_lost_with_the_leader_closes_its_client() {
     }
     let [reader, _] = group.clients();
     assert_eq!(group.run(reader, "GET n"), "$1 1");
+}
+
+#[test]
+fn receipts_say_nothing_about_the_offsets_of_another_history() {
+    let mut group = Group::new();
+    group.trio.write("SET k v");
+    let state = &group.trio.node(group.leader).engine.state;
+    let (ids, since) = (state.replication.ids(), state.keyspace.journal.end());
+    let question = Question {
+        since,
+        lowest: 0,
+        highest: 0,
+    };
+    let is_known = |history: &str| {
+        let receipts = &state.forwarding.receipts;
+        receipts.answer(ids, question, history.as_bytes()).1 <= since
+    };
+    assert!(is_known(ids.current().as_str()) && !is_known(&"1".repeat(40)));
 }
 
 #[test]
