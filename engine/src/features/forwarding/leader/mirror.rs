@@ -79,6 +79,12 @@ pub(super) fn listens(session: &Session) -> (bool, bool) {
     )
 }
 
+/// Whether a client has ended its subscriptions or its tracking, although its session at the leader still `listens`.
+pub(super) fn has_stopped_listening(session: &Session, listens: Option<(bool, bool)>) -> bool {
+    let (subscribes, tracks) = listens.unwrap_or_default();
+    subscribes && !session.is(alert::SUBSCRIBED) || tracks && session.tracking.is_none()
+}
+
 fn open(tunnel: &mut Tunnel, acl: &Acl, session: &Session, now: Now) {
     let (handle, profile) = (tunnel.next_handle, Profile::of(acl, session));
     tunnel.next_handle += 1;

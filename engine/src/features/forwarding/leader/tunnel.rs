@@ -12,7 +12,7 @@ use crate::config::Config;
 use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, Now};
 use crate::features::forwarding::state::frames::{self, Down, Up};
-use crate::features::forwarding::state::relays::{Relays, Route, Stage, Tunnel};
+use crate::features::forwarding::state::relays::{Mirror, Relays, Route, Stage, Tunnel};
 use crate::features::memory::client_memory::Closing;
 use crate::features::peers::state::calls::{Calls, Ended, Greeting};
 
@@ -192,8 +192,14 @@ fn on_frame_for_client(
 ) -> Option<()> {
     let tunnel = state.forwarding.relays.tunnel.as_mut()?;
     let conn = *tunnel.by_handle.get(&handle)?;
-    let parts = &mut tunnel.mirrors.get_mut(&conn)?.parts;
+    let Mirror { parts, listens, .. } = tunnel.mirrors.get_mut(&conn)?;
     match head {
+        // The client has sent RESET in this turn, and its session at the leader is about to end.
+        Down::Messages(_)
+            if mirror::has_stopped_listening(state.sessions.clients.get(conn)?, *listens) =>
+        {
+            parts.clear()
+        }
         Down::Part(_) => parts.extend_from_slice(tail),
         Down::Blocked(_) => exchange::with(state, now, conn, |it| it.on_blocked(tail))?,
         Down::Closed(_) => {

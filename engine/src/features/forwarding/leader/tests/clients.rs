@@ -131,6 +131,22 @@ fn a_subscriber_is_closed_only_if_it_may_have_missed_a_message() {
 }
 
 #[test]
+fn no_message_follows_a_reset() {
+    let mut group = Group::new();
+    let [subscriber, _] = group.clients();
+    group.run(subscriber, "SUBSCRIBE news");
+    let (member, tunnel) = group.tunnel(subscriber.0);
+    let (leader, far_end) = group.trio.far_end((member, tunnel));
+    assert_eq!(group.trio.node(leader).run("PUBLISH news 1"), ":1");
+    let frames = group.trio.node(leader).sent(far_end);
+    // Both arrive before the engine settles.
+    let node = group.trio.node(member);
+    node.feed(subscriber.1, b"RESET\r\n", 0);
+    node.receive(tunnel, &frames);
+    assert_eq!(group.heard(subscriber), "+RESET");
+}
+
+#[test]
 fn a_transaction_may_change_its_connection() {
     let mut group = Group::new();
     let [client, other] = group.clients();
