@@ -313,6 +313,14 @@ pub(crate) fn calls(data: &[u8]) {
     let mut written = Vec::new();
     receipts::read(data).for_each(|(number, reply)| receipts::write(&mut written, number, reply));
     assert!(receipts::read(&written).eq(receipts::read(data)));
+    let messages = crate::features::pubsub::state::read(data).unwrap_or_default();
+    assert!(
+        messages
+            .iter()
+            .map(|it| it.channel.len() + it.text.len())
+            .sum::<usize>()
+            <= data.len()
+    );
     let whole = ReplyFramer::default().frame(data);
     let mut framer = ReplyFramer::default();
     let mut in_pieces = (0..=data.len()).map(|end| framer.frame(&data[..end]));

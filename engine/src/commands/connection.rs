@@ -9,7 +9,7 @@ use crate::executor::execute::Watching;
 use crate::executor::server_state::{Conditions, Server};
 use crate::features::acl::permission;
 use crate::features::group::commands::sentinel::check_hello;
-use crate::features::group::gate::is_on_sentinel_port;
+use crate::features::group::gate::{forwards, is_on_sentinel_port};
 use crate::resp::is_plain_name;
 use crate::value::number::parse_i64;
 
@@ -96,10 +96,10 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if let Some(protocol) = protocol {
         s.session.out.resp3 = protocol == 3;
     }
-    let (cluster, replica) = (
-        s.state.config.cluster_enabled,
-        s.state.is(Conditions::REPLICA),
-    );
+    let cluster = s.state.config.cluster_enabled;
+    // A member of a group takes writes, if it passes its client on to the leader.
+    let takes_writes = s.state.config.declares_group() && forwards(s.session);
+    let replica = s.state.is(Conditions::REPLICA) && !takes_writes;
     let id = s.session.id;
     let is_sentinel = s.state.sentinel.is_some() || is_on_sentinel_port(&s.state.config, s.session);
     let out = &mut s.session.out;

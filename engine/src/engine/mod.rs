@@ -457,9 +457,9 @@ impl Engine {
         self.close_marked_clients(now);
         self.update_backpressure();
         self.state.update_conditions();
-        let released = self.release_replies();
+        self.release_replies();
         if self.state.config.declares_group() {
-            self.end_turn_of_tunnels(now, released);
+            self.end_turn_of_tunnels(now);
         }
         let state = &mut self.state;
         let replicas = state.replication.needed_from(&state.keyspace.journal);

@@ -108,6 +108,7 @@ impl Engine {
             || (scripts && !suspended.transfers.suspends_server())
             || suspended.transfers.nested_has_ended()
             || suspended.transaction_rests
+            || self.has_messages_to_journal()
     }
 
     fn next_periodic_work_us(&self) -> u64 {

@@ -28,6 +28,9 @@ pub(crate) fn begin(state: &mut ServerState, session: &mut Session, number: usiz
         return;
     };
     waiting.number = number as u16;
+    waiting.until_us = waiting
+        .until_us
+        .map(|us| session.kept_deadline_us().unwrap_or(us));
     if waiting.args.is_empty() {
         (waiting.request, waiting.args) = keep(args);
     }

@@ -144,8 +144,8 @@ fn shows_unacknowledged(state: &ServerState, session: &Session) -> bool {
         _ if command.has(Properties::ASSIGNS_SLOT) => true,
         // An operator gives a slot away when it seems empty.
         _ if command.has(Properties::READS_SLOT) => read_waits(),
-        // Only the number of subscribers.
-        _ if command.publishes() => false,
+        // Elsewhere a message is not committed, and the reply is only the number of subscribers.
+        _ if command.publishes() => is_leader,
         _ => command.flags & flag::READONLY != 0 && read_waits() || command.flags & changes != 0,
     }
 }

@@ -13,6 +13,7 @@ use crate::acl::Context;
 use crate::client::{Multi, Queued, Session, Watched, alert};
 use crate::data::allowance::NO_MEMORY;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::keyspace::Keyspace;
 use crate::data::long::Allowed;
 use crate::executor::execute::Watching;
 use crate::face::Now;
@@ -422,25 +423,39 @@ pub(crate) fn watch(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     let db = s.session.db;
     for &key in &args[1..] {
-        if Watched::is_in(&s.session.watched, db, key) {
-            continue;
-        }
-        if s.session.watched.is_empty() {
-            s.state.keyspace.watches.count_watcher(true);
-        }
         let found = lookup(s.state, db, key, s.now);
-        s.session.watched_bytes += key.len() + size_of::<Watched>();
-        let watched = Watched {
-            db,
-            key: key.to_vec(),
-            version: s.state.keyspace.watch(db, key),
-            was_expired: found == KeyState::Overdue,
-            was_absent: found == KeyState::Absent,
-        };
-        watched.add_to(&mut s.session.watched);
+        add_watch(&mut s.state.keyspace, s.session, (db, key), found);
     }
     s.session.out.ok();
     Ok(())
+}
+
+/// Watches a key whose `WATCH` another member of a group executes. That may find it alive, so here it counts as changed if it has expired.
+pub(crate) fn watch_copy(keyspace: &mut Keyspace, session: &mut Session, db: usize, key: &[u8]) {
+    add_watch(keyspace, session, (db, key), KeyState::Present);
+}
+
+fn add_watch(
+    keyspace: &mut Keyspace,
+    session: &mut Session,
+    (db, key): (usize, &[u8]),
+    found: KeyState,
+) {
+    if Watched::is_in(&session.watched, db, key) {
+        return;
+    }
+    if session.watched.is_empty() {
+        keyspace.watches.count_watcher(true);
+    }
+    session.watched_bytes += key.len() + size_of::<Watched>();
+    let watched = Watched {
+        db,
+        key: key.to_vec(),
+        version: keyspace.watch(db, key),
+        was_expired: found == KeyState::Overdue,
+        was_absent: found == KeyState::Absent,
+    };
+    watched.add_to(&mut session.watched);
 }
 
 /// `UNWATCH`. <https://redis.io/commands/unwatch/>
@@ -451,7 +466,7 @@ pub(crate) fn unwatch(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 /// Whether a watched key has changed or expired.
-fn watched_changed(state: &ServerState, session: &Session, now: Now) -> bool {
+pub(crate) fn watched_changed(state: &ServerState, session: &Session, now: Now) -> bool {
     session.watched.iter().any(|watched| {
         let version = state.keyspace.watches.version(watched.db, &watched.key);
         let changes = version.saturating_sub(watched.version);

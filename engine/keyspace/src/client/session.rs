@@ -213,7 +213,7 @@ pub struct Session {
     pub reply_mode: ReplyMode,
     /// CLIENT REPLY SKIP: the next command is not answered.
     pub skip_next: bool,
-    /// While replies are discarded: the output position from which on they are.
+    /// The output position after the last message. While replies are discarded, they are so only from there on.
     pub muted_from: u64,
     /// CLIENT SETNAME.
     pub name: Box<[u8]>,
@@ -231,8 +231,10 @@ pub struct Session {
     pub reply_wait: ReplyWait,
     /// CLIENT FORWARD; `None`: as `cluster-forward` says.
     pub forwards: Option<bool>,
-    /// The client's messages and invalidations come from its session at the leader of our group, and none from this server.
+    /// The session gets no messages and invalidations from this server. In a group, its client has them from another.
     pub hears_from_leader: bool,
+    /// A value of [`Session::commands`], and when the command after that many times out, if it has waited at another server before.
+    pub earlier_deadline: Option<(u64, u64)>,
     /// The last request was postponed, and comes again. Only remote sessions reset this.
     pub repeats_request: bool,
     /// The session is another node, which has taken on the user of its client.
@@ -324,6 +326,7 @@ impl Session {
             reply_wait: ReplyWait::Unknown,
             forwards: None,
             hears_from_leader: false,
+            earlier_deadline: None,
             repeats_request: false,
             acts_for_client: false,
             has_forwarded_writes: false,
@@ -400,6 +403,18 @@ impl Session {
     #[inline]
     pub fn runs(&self) -> bool {
         self.blocked.is_none() && !self.is(alert::CLOSING)
+    }
+
+    /// When the current command times out, in monotonic microseconds, if it has waited at another server before.
+    pub fn kept_deadline_us(&self) -> Option<u64> {
+        let (commands, until_us) = self.earlier_deadline?;
+        (commands == self.commands).then_some(until_us)
+    }
+
+    /// The current command is going to wait anew, but keeps the timeout that it had first.
+    pub fn keep_deadline(&mut self, until_us: Option<u64>) {
+        let until_us = self.kept_deadline_us().or(until_us);
+        self.earlier_deadline = until_us.map(|until_us| (self.commands, until_us));
     }
 
     /// Notes that a request of `bytes` bytes has left the query buffer.

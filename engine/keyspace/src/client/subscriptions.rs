@@ -95,20 +95,9 @@ impl Subscriptions {
 #[derive(Debug, Default)]
 pub struct Channels {
     by_scope: [BTreeMap<Box<[u8]>, BTreeSet<ConnId>>; 3],
-    messages: u64,
 }
 
 impl Channels {
-    /// Counts a message or an event, whether or not anybody listens.
-    pub fn count_message(&mut self) {
-        self.messages += 1;
-    }
-
-    /// How many were [counted](Channels::count_message).
-    pub fn messages(&self) -> u64 {
-        self.messages
-    }
-
     /// Adds a subscription; false if it existed.
     pub fn subscribe(
         &mut self,

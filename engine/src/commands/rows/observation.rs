@@ -62,7 +62,7 @@ pub(super) static OBSERVATION: &[Command] = &commands! {
         => "0.1.0" "server" "O(1) or O(N), by subcommand." "Holds the commands that show recorded changes." "";
     "undo" -2 [] [SLOW] [] [] Container => UNDO
         => "0.1.0" "server" "O(1) or O(N), by subcommand." "Holds the commands that take recorded changes back." "";
-    "monitor" 1 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [READS_ALL_KEYS] Server(monitor::monitor)
+    "monitor" 1 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [READS_ALL_KEYS OF_GROUP CHANGES_SESSION] Server(monitor::monitor)
         => "1.0.0" "server" "" "Shows every command that the server runs, as it runs." "";
 };
 
@@ -91,33 +91,33 @@ static COMMANDLOG: &[Command] = &commands! {
 };
 
 static LATENCY: &[Command] = &commands! {
-    "latency|graph" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"] Server(latency::graph)
+    "latency|graph" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" OF_GROUP] Server(latency::graph)
         => "2.8.13" "server" "O(1)" "Draws the delays of one kind of event." "event";
-    "latency|doctor" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"] Server(latency::doctor)
+    "latency|doctor" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" OF_GROUP] Server(latency::doctor)
         => "2.8.13" "server" "O(1)" "Explains the delays seen, in prose." "";
-    "latency|latest" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" SHOWS] Server(latency::latest)
+    "latency|latest" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" SHOWS OF_GROUP] Server(latency::latest)
         => "2.8.13" "server" "O(1)" "Shows the newest delay of every kind of event." "";
-    "latency|histogram" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" CALLABLE] Server(latency::histogram)
+    "latency|histogram" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" CALLABLE OF_GROUP] Server(latency::histogram)
         => "7.0.0" "server" "O(N) with N commands that have figures." "Shows how the durations of commands are spread." "[command [command ...]]";
     "latency|help" 2 [LOADING STALE] [SLOW] [] [] Server(latency::help)
         => "2.8.13" "server" "O(1)" "Lists the subcommands of LATENCY." "";
-    "latency|reset" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum"] Server(latency::reset)
+    "latency|reset" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:agg_sum" OF_GROUP] Server(latency::reset)
         => "2.8.13" "server" "O(1)" "Forgets the delays of some kinds of events, or of all." "[event [event ...]]";
-    "latency|history" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" SHOWS] Server(latency::history)
+    "latency|history" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special" SHOWS OF_GROUP] Server(latency::history)
         => "2.8.13" "server" "O(1)" "Lists the delays of one kind of event with their times." "event";
 };
 
 static HOTKEYS: &[Command] = &commands! {
-    "hotkeys|start" -2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS CALLABLE] Server(hotkeys::start)
+    "hotkeys|start" -2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS CALLABLE OF_GROUP] Server(hotkeys::start)
         => "8.6.0" "server" "O(1)" "Begins to count how much each key is used."
         "<metrics: METRICS count [CPU] [NET]> [COUNT k=integer] [DURATION seconds] [SAMPLE ratio=integer] [slots: SLOTS count slot [slot ...]]";
-    "hotkeys|get" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:special", "response_policy:special" READS_ALL_KEYS CALLABLE] Server(hotkeys::get)
+    "hotkeys|get" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:special", "response_policy:special" READS_ALL_KEYS CALLABLE OF_GROUP] Server(hotkeys::get)
         => "8.6.0" "server" "O(N log N) with N keys that were counted." "Shows the keys that were used most." "";
-    "hotkeys|stop" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS] Server(hotkeys::stop)
+    "hotkeys|stop" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS OF_GROUP] Server(hotkeys::stop)
         => "8.6.0" "server" "O(1)" "Stops counting; the result can still be read." "";
     "hotkeys|help" 2 [LOADING STALE] [SLOW] [] [] Server(hotkeys::help)
         => "8.6.1" "server" "O(1)" "Lists the subcommands of HOTKEYS." "";
-    "hotkeys|reset" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS] Server(hotkeys::reset)
+    "hotkeys|reset" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["request_policy:special" READS_ALL_KEYS OF_GROUP] Server(hotkeys::reset)
         => "8.6.0" "server" "O(N) with N keys that were counted." "Forgets which keys were used most." "";
 };
 

@@ -292,7 +292,11 @@ impl Node {
 
     /// A field of INFO.
     pub(crate) fn info(&mut self, name: &str) -> String {
-        let text = self.run("INFO everything");
+        // (A follower would ask its leader.)
+        let text = match self.engine.state.forwarding.relays.reaches_leader() {
+            true => self.engine.crash_report().replace("\r\n", " "),
+            false => self.run("INFO everything"),
+        };
         let from = text.find(&alloc::format!(" {name}:"));
         let value = from.map_or("", |from| &text[from + name.len() + 2..]);
         value.split(' ').next().unwrap_or_default().into()

@@ -18,6 +18,7 @@ use crate::client::{
 };
 use crate::data::stats::Stats;
 use crate::face::{ConnId, Now};
+use crate::features::pubsub::state::Batches;
 use crate::resp::Output;
 
 /// All client sessions, and which of them are blocked, monitor or subscribe.
@@ -31,6 +32,8 @@ pub(crate) struct Sessions {
     pub monitors: Vec<ConnId>,
     /// Subscriptions to channels and patterns.
     pub channels: Channels,
+    /// At a group's leader: the messages that subscribers are not to get yet.
+    pub(crate) batches: Batches,
     /// The replies of writes that wait for the append-only file, in the journal's order.
     pub(crate) unwritten: VecDeque<UnwrittenReply>,
     /// The clients that are blocked in WAIT or WAITAOF, in the order of arrival.

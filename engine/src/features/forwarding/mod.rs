@@ -18,6 +18,7 @@ pub(crate) mod remote;
 mod request;
 mod spread;
 pub(crate) mod state;
+mod subscribers;
 pub(crate) mod sweep;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -115,6 +116,7 @@ pub(crate) fn forget(forwarding: &mut Forwarding, calls: &mut Calls, conn: ConnI
         calls.close(call.lease.call);
     }
     forwarding.relays.by_client.remove(&conn);
+    forwarding.relays.late_subscribers.remove(&conn);
     if let Some(tunnel) = &mut forwarding.relays.tunnel {
         tunnel.close(conn);
     }

@@ -3,7 +3,9 @@
 use alloc::boxed::Box;
 use alloc::format;
 
-use crate::client::{Session, Until, alert};
+use super::state::announced;
+use crate::client::limits::is_local;
+use crate::client::{Scope, Session, Subscriptions, Until, alert};
 use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::data::error::CommandError;
@@ -68,13 +70,85 @@ pub(crate) fn is_on_sentinel_port(config: &Config, session: &Session) -> bool {
         && matches!(&session.local, Address::Ip(at) if at.port() == config.group_sentinel_port)
 }
 
-/// StackExchange.Redis writes only to a server whose INFO says that it is a primary, so it gets the leader's. Other clients go by
-/// INFO to find replicas, or to monitor this process.
-fn asks_where_to_write(config: &Config, session: &Session, command: &Command) -> bool {
+/// The sections of INFO that describe a process. The others describe the data and the clients, and are the leader's.
+const SECTIONS_OF_PROCESS: [&str; 11] = [
+    "cluster",
+    "compression",
+    "cpu",
+    "debug",
+    "memory",
+    "persistence",
+    "recording",
+    "replication",
+    "server",
+    "threads",
+    "tls",
+];
+
+/// Whether a client of a follower gets this section of INFO from that server itself. Clients for Sentinel go by `replication` to find
+/// replicas. But StackExchange.Redis writes only to a server that calls itself a primary there, so it gets all from the leader.
+pub(crate) fn has_own_section(session: &Session, name: &[u8]) -> bool {
+    let is_it = |own: &&str| name.eq_ignore_ascii_case(own.as_bytes());
+    !asks_where_to_write(session) && SECTIONS_OF_PROCESS.iter().any(is_it)
+}
+
+/// Whether the client takes the role in INFO for where it may write.
+pub(crate) fn asks_where_to_write(session: &Session) -> bool {
     session.lib_name.starts_with(b"SE.Redis")
-        && command.name == "info"
-        && forwards(session)
-        && !is_on_sentinel_port(config, session)
+}
+
+/// What INFO needs.
+fn need_of_info(config: &Config, session: &Session, sections: &[&[u8]]) -> Need {
+    let is_own = !sections.is_empty() && sections.iter().all(|it| has_own_section(session, it));
+    match asks_where_to_write(session) {
+        _ if is_own || !forwards(session) || is_on_sentinel_port(config, session) => Need::Nothing,
+        true => Need::Data,
+        false => Need::Clients,
+    }
+}
+
+/// Whether a command is a DEBUG that shows a key, or changes how commands are executed.
+pub(crate) fn debugs_leader(command: &Command, args: &[&[u8]]) -> bool {
+    const OF_LEADER: [&str; 13] = [
+        "htstats-key",
+        "listpack",
+        "object",
+        "pause-cron",
+        "populate",
+        "quicklist",
+        "quicklist-packed-threshold",
+        "replicate",
+        "sdslen",
+        "set-active-expire",
+        "set-disable-deny-scripts",
+        "set-skip-checksum-validation",
+        "sleep",
+    ];
+    let is_it = |name: &&str| args[1].eq_ignore_ascii_case(name.as_bytes());
+    command.name == "debug" && OF_LEADER.iter().any(is_it)
+}
+
+/// Whether a session has subscribed to anything but what each member publishes for itself.
+pub(crate) fn hears_whole_group(session: &Session) -> bool {
+    let has_other = |all: &Subscriptions, scope| {
+        (all.names(scope).iter()).any(|name| !announced::is_own_channel(scope, name))
+    };
+    (session.subscriptions.as_deref())
+        .is_some_and(|all| Scope::ALL.into_iter().any(|scope| has_other(all, scope)))
+}
+
+/// Whether a command on the clients of the group waits for the end of an election. A list of clients would be incomplete, and
+/// subscribers would miss messages. But Sentinel's clients subscribe to hear of that end.
+fn awaits_election(session: &Session, command: &Command, args: &[&[u8]]) -> bool {
+    let is_of_group = |name: &&[u8]| !announced::is_own_channel(Scope::Channel, name);
+    match command.name {
+        "info" => false,
+        _ if command.has(Properties::SUBSCRIBES | Properties::SUBSCRIBES_TO_PATTERNS) => {
+            args[1..].iter().any(is_of_group) || hears_whole_group(session)
+        }
+        _ if command.has(Properties::OF_GROUP) && !command.has(Properties::CHANGES_SESSION) => true,
+        _ => hears_whole_group(session),
+    }
 }
 
 /// Whether the reply has to come after the messages and invalidations that the leader has sent before, as that to PING or HELLO.
@@ -98,7 +172,7 @@ pub(crate) fn needs_leader(command: &Command) -> bool {
 /// Whether a session's commands are sent to the leader.
 pub(crate) fn forwards(session: &Session) -> bool {
     session.forwards.unwrap_or(!session.goes_elsewhere)
-        && !session.is(alert::REPLICA | alert::MONITORS | alert::DEBUGS)
+        && !session.is(alert::REPLICA | alert::DEBUGS)
 }
 
 /// Whether the commands of a session that does not forward wait: until this server serves, or knows where to send the client.
@@ -133,26 +207,25 @@ pub(crate) fn check(
             (needs.chain(watches).max()?, multi.flags)
         }
         Some(_) if command.is(flag::UNQUEUED) => return None,
-        _ if asks_where_to_write(cx.config, session, command) => (Need::Data, flags),
+        _ if command.name == "info" => (need_of_info(cx.config, session, &args[1..]), flags),
+        _ if debugs_leader(command, args) && may_debug(cx.config, session) => (Need::Data, flags),
         _ if keeps_order_with_messages(session, command) => (Need::Clients, flags),
         _ => (need(command, flags), flags),
     };
     let reaches_leader = forwards(session) && cx.forwarding.relays.reaches_leader();
-    let is_local = match need {
+    let stays = match need {
         Need::Nothing => true,
         Need::Clients => {
-            // During an election, a list of clients would be incomplete. But Sentinel's clients subscribe to hear of its end.
             let waits = forwards(session)
                 && cx.forwarding.relays.expects_leader
-                && command.has(Properties::OF_GROUP)
-                && !command.has(Properties::CHANGES_SESSION);
+                && awaits_election(session, command, args);
             session.is(alert::READONLY) || !(reaches_leader || waits)
         }
         // What is read after WATCH must not be older than that.
         Need::Data => session.is(alert::READONLY) && !is_watching && has_data(cx),
         Need::Leader => concerns_this_server(cx, session, command),
     };
-    if is_local {
+    if stays {
         return None;
     }
     if cx.conditions.intersects(Conditions::LOADING) && !reaches_leader {
@@ -218,7 +291,12 @@ pub(crate) fn check_shard(
     }
 }
 
-fn has_data(cx: &Membership<'_>) -> bool {
+fn may_debug(config: &Config, session: &Session) -> bool {
+    forwards(session) && config.enable_debug_command.allows(is_local(&session.peer))
+}
+
+/// Whether this member has a whole copy of the data, however old.
+pub(crate) fn has_data(cx: &Membership<'_>) -> bool {
     cx.replication.group().has_data()
         && !cx.conditions.intersects(Conditions::AWAITS_DATA)
         && !cx.replication.is_incomplete()

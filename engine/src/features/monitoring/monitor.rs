@@ -17,13 +17,18 @@ pub(crate) fn monitor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
             "ERR MONITOR isn't allowed for DENY BLOCKING client",
         ));
     }
-    if !s.state.sessions.monitors.contains(&s.session.conn) {
-        s.state.sessions.monitors.push(s.session.conn);
-        s.session.set(alert::MONITORS, true);
-    }
-    s.session.monitor_user = s.session.user;
+    begin(&mut s.state.sessions.monitors, s.session);
     s.session.out.ok();
     Ok(())
+}
+
+/// Adds a session to the monitors.
+pub(crate) fn begin(monitors: &mut Vec<ConnId>, session: &mut Session) {
+    if !session.is(alert::MONITORS) {
+        monitors.push(session.conn);
+        session.set(alert::MONITORS, true);
+    }
+    session.monitor_user = session.user;
 }
 
 /// Sends a command to all monitors, unless it is hidden from them.

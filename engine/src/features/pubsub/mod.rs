@@ -1,17 +1,19 @@
 //! Pub/sub: channels, patterns, sharded channels of the cluster, and keyspace notifications.
 
 pub(crate) mod notified_key;
+pub(crate) mod state;
 #[cfg(test)]
 pub(crate) mod tests;
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use smallvec::SmallVec;
 
 use super::group::state::announced;
 use super::memory::client_memory::Closing;
 use super::tracking;
 use crate::client::{
-    Channels, KeyEvent, NotifiedKey, Publication, ReplyMode, Scope, Session, alert,
+    Channels, Clients, KeyEvent, NotifiedKey, Publication, ReplyMode, Scope, Session, alert,
 };
 use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
@@ -23,6 +25,7 @@ use crate::executor::state::sessions::Sessions;
 use crate::face::{ConnId, Now};
 use crate::resp::{Output, Push};
 use crate::value::glob::glob_match;
+use state::Message;
 
 /// Writes the confirmation of a subscription change.
 fn announce(out: &mut Output, what: &str, name: Option<&[u8]>, count: usize) {
@@ -177,124 +180,125 @@ pub(crate) fn deliver(
 #[inline]
 pub(crate) fn deliver_by_prefix(
     cx: &mut Delivery<'_>,
-    mut current: Option<&mut Session>,
+    current: Option<&mut Session>,
     now: Now,
     scope: Scope,
-    (channel, message): (&[u8], &[u8]),
+    (channel, text): (&[u8], &[u8]),
     prefix: &[u8],
 ) -> usize {
-    let is_of_member = announced::is_own_channel(scope, channel);
-    if !is_of_member {
-        cx.sessions.channels.count_message();
-    }
-    let conns = audience(
-        cx,
-        is_of_member,
-        cx.sessions.channels.listeners(scope, channel),
-    );
-    let mut receivers = conns.len();
-    let kind: &[u8] = match scope {
-        Scope::Shard => b"smessage",
-        _ => b"message",
+    let message = Message {
+        scope,
+        channel,
+        text,
     };
-    if !conns.is_empty() {
-        let about = notified_key::of(channel, message);
-        let message = Push::new(&[kind, channel, message]);
-        for conn in conns {
-            send(
-                cx,
-                current.as_deref_mut(),
-                conn,
-                now,
-                &message,
-                about.as_ref(),
-            );
-        }
+    // In a group, each member tells its own clients of the group's state, and the leader tells all clients everything else.
+    let is_member = cx.replication.group().is_active();
+    let is_of_member = is_member && announced::is_own_channel(scope, channel);
+    let is_held = !is_of_member && commits_messages(cx);
+    if is_held {
+        cx.sessions.batches.add(&cx.keyspace.journal, message);
     }
+    let hears = |clients: &Clients, conn: ConnId| match is_of_member {
+        true => !conn.is_remote(),
+        false => !is_member || clients.get(conn).is_none_or(|it| !it.hears_from_leader),
+    };
+    fan_out(cx, current, now, (message, is_held), prefix, hears)
+}
+
+/// At a group's leader: sends a message of an earlier batch to those subscribers that are meant.
+pub(crate) fn deliver_again(
+    cx: &mut Delivery<'_>,
+    now: Now,
+    message: Message<'_>,
+    is_meant: impl Fn(ConnId) -> bool,
+) {
+    fan_out(cx, None, now, (message, true), b"", |_, it| is_meant(it));
+}
+
+/// Whether messages go into [batches](state). In a cluster they go by the bus.
+fn commits_messages(cx: &Delivery<'_>) -> bool {
+    cx.replication.group().leads() && !cx.config.cluster_enabled
+}
+
+#[inline]
+fn fan_out(
+    cx: &mut Delivery<'_>,
+    mut current: Option<&mut Session>,
+    now: Now,
+    (message, is_held): (Message<'_>, bool),
+    prefix: &[u8],
+    hears: impl Fn(&Clients, ConnId) -> bool,
+) -> usize {
+    let (scope, channel, text) = (message.scope, message.channel, message.text);
+    let hears = |conn: &ConnId| hears(&cx.sessions.clients, *conn);
+    let channels = &cx.sessions.channels;
+    let mut audiences = SmallVec::<(Push, Vec<ConnId>), 1>::new();
+    let mut add = |words: &[&[u8]], conns: Vec<ConnId>| {
+        if !conns.is_empty() {
+            audiences.push((Push::new(words), conns));
+        }
+    };
+    let conns = channels.listeners(scope, channel).filter(hears).collect();
     if scope == Scope::Shard {
-        return receivers;
-    }
-    let mut matches: Vec<(Box<[u8]>, Vec<ConnId>)> = Vec::new();
-    for (pattern, listeners) in cx.sessions.channels.all(Scope::Pattern) {
-        if pattern.starts_with(prefix) && glob_match(pattern, channel, false) {
-            matches.push((
-                pattern.clone(),
-                audience(cx, is_of_member, listeners.iter().copied()),
-            ));
+        add(&[b"smessage", channel, text], conns);
+    } else {
+        add(&[b"message", channel, text], conns);
+        for (pattern, listeners) in channels.all(Scope::Pattern) {
+            if pattern.starts_with(prefix) && glob_match(pattern, channel, false) {
+                let conns = listeners.iter().copied().filter(hears).collect();
+                add(&[b"pmessage", pattern, channel, text], conns);
+            }
         }
     }
-    for (pattern, conns) in matches {
+    let mut receivers = 0;
+    for (push, conns) in audiences {
         receivers += conns.len();
-        let about = notified_key::of(channel, message);
-        let message = Push::new(&[b"pmessage", &pattern, channel, message]);
+        let about = notified_key::of(channel, text);
         for conn in conns {
-            send(
-                cx,
-                current.as_deref_mut(),
-                conn,
-                now,
-                &message,
-                about.as_ref(),
-            );
+            let current = current.as_deref_mut();
+            send(cx, current, conn, now, (&push, is_held), about.as_ref());
         }
     }
     receivers
 }
 
-/// The sessions among these that get a message from this server. In a group, each member tells its own clients of the group's
-/// state, and the leader tells all clients everything else.
-fn audience(
-    cx: &Delivery<'_>,
-    is_of_member: bool,
-    conns: impl Iterator<Item = ConnId>,
-) -> Vec<ConnId> {
-    if !cx.replication.group().is_active() {
-        return conns.collect();
-    }
-    let hears = |conn: &ConnId| match is_of_member {
-        true => !conn.is_remote(),
-        false => (cx.sessions.clients.get(*conn)).is_none_or(|it| !it.hears_from_leader),
-    };
-    conns.filter(hears).collect()
-}
-
-/// `about`: the key of a keyspace notification, of which not every user may hear.
+/// `is_held`: the message may not leave before its batch is committed. `about`: the key of a keyspace notification, of which not
+/// every user may hear.
 fn send(
     cx: &mut Delivery<'_>,
     current: Option<&mut Session>,
     conn: ConnId,
     now: Now,
-    message: &Push,
+    (message, is_held): (&Push, bool),
     about: Option<&NotifiedKey>,
 ) {
-    let acl = cx.acl;
-    let write = |session: &mut Session| {
-        let limits = about.zip(session.limited_user(acl));
-        if limits.is_none_or(|(about, user)| user.may_hear_of(about.db, &about.key)) {
-            message.write(&mut session.out);
-            mark_as_push(session);
-        }
+    let current = current.filter(|session| session.conn == conn);
+    if current.is_none() && cx.is_replying(conn) {
+        return (cx.keyspace.events).hold(conn, message.clone(), about.cloned());
+    }
+    let offset = is_held.then(|| cx.sessions.batches.hold_offset(&cx.keyspace.journal));
+    let is_other = current.is_none();
+    let Some(session) = current.or_else(|| cx.sessions.clients.get_mut(conn)) else {
+        return;
     };
-    if let Some(session) = current.filter(|session| session.conn == conn) {
-        return write(session);
+    let limits = about.zip(session.limited_user(cx.acl));
+    if limits.is_some_and(|(about, user)| !user.may_hear_of(about.db, &about.key)) {
+        return;
     }
-    if cx.is_replying(conn) {
-        return cx
-            .keyspace
-            .events
-            .hold(conn, message.clone(), about.cloned());
+    let new_hold = offset.filter(|offset| session.out.last_hold() < Some(*offset));
+    if let Some(offset) = new_hold {
+        session.out.hold(session.out.position(), offset);
     }
-    let overrun = match cx.sessions.clients.get_mut(conn) {
-        Some(session) => {
-            write(session);
-            crate::client::limits::overrun(session, cx.config, now)
-        }
-        None => return,
-    };
-    if overrun {
-        return Closing!(cx).close_for_output(conn, now);
+    message.write(&mut session.out);
+    session.muted_from = session.out.position();
+    let overrun = is_other && crate::client::limits::overrun(session, cx.config, now);
+    if let Some(offset) = new_hold {
+        cx.sessions.clients.hold(conn, offset);
     }
-    cx.sessions.clients.queue_output(conn);
+    match overrun {
+        true => Closing!(cx).close_for_output(conn, now),
+        false => cx.sessions.clients.queue_output(conn),
+    }
 }
 
 /// Publishes the queued keyspace notifications, and sends the messages that had to wait for the end of a reply. For
@@ -314,19 +318,13 @@ pub(crate) fn publish_events(cx: &mut Delivery<'_>, mut current: Option<&mut Ses
                 message,
                 about,
             } => {
-                send(
-                    cx,
-                    current.as_deref_mut(),
-                    conn,
-                    now,
-                    &message,
-                    about.as_ref(),
-                );
+                let (current, message) = (current.as_deref_mut(), (&message, commits_messages(cx)));
+                send(cx, current, conn, now, message, about.as_ref());
                 continue;
             }
         };
-        if cx.sessions.channels.nobody_listens() {
-            cx.sessions.channels.count_message();
+        // (Somebody may listen at a member that has no tunnel just now.)
+        if cx.sessions.channels.nobody_listens() && !commits_messages(cx) {
             continue;
         }
         let mut tell = |space: &str, of: &[u8], message: &[u8]| {

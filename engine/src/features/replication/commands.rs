@@ -425,6 +425,7 @@ fn wait_for(s: &mut Server<'_>, condition: WaitCondition, until_us: Option<u64>)
         return Ok(());
     }
     s.state.replication.request_acks();
+    let until_us = s.session.kept_deadline_us().or(until_us);
     (s.state.sessions).await_replicas(s.session, condition, until_us);
     Ok(())
 }

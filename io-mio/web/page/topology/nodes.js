@@ -27,7 +27,12 @@ const COLUMNS = [
 ];
 
 export function nodesPanel(session) {
-  const link = new Link(() => session.open());
+  const link = new Link(async () => {
+    const connection = await session.open();
+    // Otherwise a follower would give its leader's figures.
+    await connection.attempt([["CLIENT", "FORWARD", "OFF"]]);
+    return connection;
+  });
   const panel = new Panel({ title: "Keys and memory", everyMs: 3000, width: "full" }, async () => {
     const nodes = await listNodes(session);
     for (const node of nodes.filter((node) => !node.problem)) Object.assign(node, await ask(link, node));

@@ -41,7 +41,7 @@ impl Engine {
         }
     }
 
-    /// Has a blocked command wait on the node that has its keys now. Its time-out begins anew.
+    /// Has a blocked command wait on the node that has its keys now. Its timeout begins anew.
     fn forward_blocked(&mut self, conn: ConnId, now: Now, waiting: &Waiting) {
         let Some(mut session) = self.state.sessions.clients.take(conn) else {
             return;
@@ -57,8 +57,7 @@ impl Engine {
     }
 
     /// This server no longer leads its group: has blocked commands pass the gates again, so that they wait at the next leader.
-    /// The timeouts of those on keys begin anew.
-    pub(crate) fn repeat_blocked(&mut self, now: Now) {
+    pub(crate) fn repeat_blocked(&mut self) {
         for conn in [
             self.state.keyspace.watches.waits.conns(),
             self.state.sessions.replica_waits().to_vec(),
@@ -69,29 +68,26 @@ impl Engine {
             let Some(session) = session.filter(|session| !session.is(alert::CLOSING)) else {
                 continue;
             };
-            let request = match session.blocked.as_deref() {
+            let (request, until_us) = match session.blocked.as_deref() {
                 Some(Blocked::Keys(waiting)) => {
                     self.state.keyspace.watches.waits.remove(conn, waiting);
-                    waiting.request.to_vec()
+                    (waiting.request.to_vec(), waiting.until_us)
                 }
                 Some(Blocked::Wait { wish, until_us }) => {
-                    let left_ms =
-                        until_us.map_or(0, |us| us.saturating_sub(now.mono_us) / 1000 + 1);
                     let line = match wish.on_disk {
-                        Some(local) => {
-                            format!("WAITAOF {} {} {left_ms}", u8::from(local), wish.replicas)
-                        }
-                        None => format!("WAIT {} {left_ms}", wish.replicas),
+                        Some(local) => format!("WAITAOF {} {} 0", u8::from(local), wish.replicas),
+                        None => format!("WAIT {} 0", wish.replicas),
                     };
                     let mut request = Vec::new();
                     write_command(
                         &mut request,
                         &Vec::from_iter(line.split(' ').map(str::as_bytes)),
                     );
-                    request
+                    (request, *until_us)
                 }
                 _ => continue,
             };
+            session.keep_deadline(until_us);
             forwarding::leader::put_in_front(session, request);
             self.state.sessions.unblock(conn);
         }

@@ -4,14 +4,18 @@ use alloc::vec::Vec;
 
 use crate::client::alert;
 use crate::engine::Engine;
+use crate::executor::delivery::Delivery;
 use crate::executor::execute::{self, Watching};
 use crate::executor::server_state::Conditions;
+use crate::executor::transaction;
 use crate::face::{ConnId, Now};
 use crate::features::forwarding::leader::tunnel::{self, silence_max_us};
 use crate::features::forwarding::remote::{self, output, profile};
 use crate::features::forwarding::state::frames::{self, Down, Up};
 use crate::features::forwarding::state::remotes::UNSENT_MAX;
+use crate::features::forwarding::subscribers;
 use crate::features::memory::unread_replies;
+use crate::features::monitoring::monitor;
 use crate::features::{pubsub, tracking};
 
 impl Engine {
@@ -53,19 +57,23 @@ impl Engine {
             | Up::Profile(handle, _)
             | Up::Subscribed(handle, _)
             | Up::Tracks(handle, _)
+            | Up::Monitors(handle)
+            | Up::Watches(handle, _)
             | Up::Unwatch(handle) => {
                 let conn = *inlet.by_handle.get(&handle)?;
-                self.on_frame_for_session(conn, head, tail)?;
+                self.on_frame_for_session(now, conn, head, tail)?;
             }
             Up::Open(handle, _) if inlet.by_handle.contains_key(&handle) => {}
             Up::Open(handle, opening) => {
-                let conn = remotes.add(tunnel, handle);
+                let is_ready = inlet.ready_at.is_some();
+                let conn = remotes.add(tunnel, handle, opening.is_late);
                 (remotes.tunnels.get_mut(&tunnel)?.by_handle).insert(handle, conn);
                 let earlier = clients.by_id(opening.id);
                 if let Some(earlier) = earlier.filter(|conn| remotes.left.contains(conn)) {
                     self.remove_client(earlier);
                 }
-                profile::open(&mut self.state.sessions.clients, conn, *opening, now);
+                let clients = &mut self.state.sessions.clients;
+                profile::open(clients, conn, *opening, is_ready, now);
             }
             Up::Close(handle) => {
                 let conn = inlet.by_handle.remove(&handle)?;
@@ -74,9 +82,13 @@ impl Engine {
                     false => remotes.left.push(conn),
                 }
             }
-            Up::Ready(heard) => {
-                let heard = heard.unwrap_or(remotes.messages_at_start);
-                inlet.has_missed = Some(state.sessions.channels.messages() != heard);
+            Up::Ready(_) if !state.replication.group().leads() => {}
+            Up::Ready(since) => {
+                inlet.ready_at = Some(state.keyspace.journal.data_end());
+                let conns = Vec::from_iter(inlet.by_handle.values().copied());
+                let with_lateness = |conn| Some((conn, remotes.get_mut(conn)?.is_late));
+                let sessions = Vec::from_iter(conns.into_iter().filter_map(with_lateness));
+                subscribers::catch_up(state, now, sessions, (tail, since));
             }
             Up::Ask(question) => {
                 (inlet.question, inlet.history_of_question) = (Some((question, None)), tail.into())
@@ -87,7 +99,13 @@ impl Engine {
         Some(())
     }
 
-    fn on_frame_for_session(&mut self, conn: ConnId, head: Up, tail: &[u8]) -> Option<()> {
+    fn on_frame_for_session(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        head: Up,
+        tail: &[u8],
+    ) -> Option<()> {
         let state = &mut self.state;
         let (remotes, clients) = (&mut state.forwarding.remotes, &mut state.sessions.clients);
         let remote = remotes.get_mut(conn)?;
@@ -97,8 +115,11 @@ impl Engine {
                 number,
                 receipts,
                 caching,
+                left_us,
                 ..
             } => {
+                session.earlier_deadline = None;
+                session.keep_deadline(left_us.map(|us| now.mono_us.saturating_add(us)));
                 (remote.number, remote.receipts_due) = (number, receipts);
                 (session.tracking.iter_mut()).for_each(|mode| mode.caching = caching);
                 session.reads += 1;
@@ -120,6 +141,14 @@ impl Engine {
                 pubsub::restore(&mut state.sessions.channels, session, scope, tail);
             }
             Up::Tracks(_, mode) => tracking::restore(&mut state.keyspace, session, mode),
+            Up::Monitors(_) => monitor::begin(&mut state.sessions.monitors, session),
+            // (A suspended transaction may have changed the key, and is not in the journal yet.)
+            Up::Watches(_, db)
+                if state.suspended.owns_data() || db >= state.keyspace.store.databases().len() =>
+            {
+                state.forwarding.spoil_watch(conn);
+            }
+            Up::Watches(_, db) => transaction::watch_copy(&mut state.keyspace, session, db, tail),
             _ => {
                 let mut session = clients.take(conn)?;
                 execute::discard(&mut Watching!(state), &mut session);
@@ -133,7 +162,8 @@ impl Engine {
         let state = &mut self.state;
         let blocked = (&mut state.sessions, &mut state.keyspace.watches.waits);
         let remotes = &mut state.forwarding.remotes;
-        output::dismiss(remotes, blocked, &state.suspended, tunnel, now);
+        let log = (&state.suspended, &state.keyspace.journal);
+        output::dismiss(remotes, blocked, log, tunnel, now);
     }
 
     /// This server does not serve any more: the other members are to go elsewhere, once they have the replies that it owes.
@@ -165,15 +195,23 @@ impl Engine {
             self.remove_client(conn);
         }
         let state = &mut self.state;
-        let (forwarding, group) = (&mut state.forwarding, state.replication.group());
-        if !group.leads() {
-            forwarding.remotes.orphaned_receipts.clear();
-        } else if !forwarding.remotes.tunnels.is_empty()
-            || !forwarding.remotes.orphaned_receipts.is_empty()
-        {
-            let log = (&state.suspended, &mut state.keyspace.journal);
-            remote::journal_receipts(forwarding, &mut state.sessions.clients, log, now);
+        if !state.replication.group().leads() || state.cluster.is_some() {
+            return state.forwarding.remotes.orphaned_receipts.clear();
         }
+        // The events of expiry and eviction belong to this turn's batch.
+        if !state.keyspace.events.is_empty() {
+            pubsub::publish_events(&mut Delivery!(state), None, now);
+        }
+        let log = (&state.suspended, &mut state.keyspace.journal);
+        remote::journal_receipts(&mut state.forwarding, &mut state.sessions, log, now);
+    }
+
+    /// Whether messages were published after the turn's writes were marked.
+    pub(crate) fn has_messages_to_journal(&self) -> bool {
+        let state = &self.state;
+        !state.sessions.batches.open().is_empty()
+            && state.replication.group().leads()
+            && !state.suspended.owns_data()
     }
 
     /// This server has been elected.
@@ -182,10 +220,10 @@ impl Engine {
         let remotes = &mut state.forwarding.remotes;
         let timeout_us = state.replication.group().settings().timeout_us();
         remotes.gathers_until_us = Some(now.mono_us + timeout_us / 2);
-        remotes.messages_at_start = state.sessions.channels.messages();
+        state.sessions.batches = Default::default();
     }
 
-    /// Whether this new leader waits for the clients of a member that is present. They would miss messages and events.
+    /// Whether this new leader waits for the clients of a member that is present. Lists and counts of clients would lack them.
     pub(crate) fn is_gathering(&mut self, now: Now) -> bool {
         let (forwarding, group) = (&mut self.state.forwarding, self.state.replication.group());
         let remotes = &mut forwarding.remotes;
@@ -193,16 +231,18 @@ impl Engine {
             let members = group.view(now).members.into_iter();
             let others = members.filter(|member| member.is_present && !member.is_me);
             let inlets = remotes.tunnels.values();
-            let ready = inlets.filter(|it| it.has_missed.is_some() && it.ending_us.is_none());
+            let ready = inlets.filter(|it| it.ready_at.is_some() && it.ending_us.is_none());
             let is_complete = ready.count() >= others.count() && forwarding.relays.tunnel.is_none();
             group.leads() && now.mono_us < *until_us && !is_complete
         });
         remotes.gathers_until_us.is_some()
     }
 
-    /// After replies were released up to this offset: sends what the turn has left for the other members and for the leader.
-    pub(crate) fn end_turn_of_tunnels(&mut self, now: Now, released: u64) {
-        self.answer_tunnels(now, released.min(self.state.keyspace.journal.end()));
+    /// After replies were released: sends what the turn has left for the other members and for the leader.
+    pub(crate) fn end_turn_of_tunnels(&mut self, now: Now) {
+        let (keyspace, batches) = (&self.state.keyspace, &mut self.state.sessions.batches);
+        batches.end_turn(&keyspace.journal, !keyspace.events.is_empty());
+        self.answer_tunnels(now);
         tunnel::flush(
             &mut self.state.forwarding.relays,
             &mut self.state.calls,
@@ -219,7 +259,7 @@ impl Engine {
         }
     }
 
-    fn answer_tunnels(&mut self, now: Now, committed: u64) {
+    fn answer_tunnels(&mut self, now: Now) {
         let serves = !self.state.is(Conditions::NOT_SERVING);
         let remotes = &mut self.state.forwarding.remotes;
         if serves {
@@ -249,22 +289,22 @@ impl Engine {
             }
         }
         while let Some(conn) = self.state.sessions.clients.next_remote() {
-            self.send_remote(conn);
+            self.send_remote(now, conn);
         }
         self.close_marked_clients(now);
         for tunnel in self.tunnels() {
-            self.flush_tunnel(now, tunnel, serves.then_some(committed));
+            self.flush_tunnel(now, tunnel, serves);
         }
         self.close_marked_clients(now);
     }
 
-    fn send_remote(&mut self, conn: ConnId) -> Option<()> {
+    fn send_remote(&mut self, now: Now, conn: ConnId) -> Option<()> {
         let state = &mut self.state;
         let (remote, inlet) = state.forwarding.remotes.with_inlet(conn)?;
         let clients = &mut state.sessions.clients;
         let room = UNSENT_MAX.saturating_sub(clients.get(remote.tunnel)?.out.pending() as usize);
         let session = clients.get_mut(conn)?;
-        if !output::send((remote, inlet), &state.suspended, session, room)
+        if !output::send((remote, inlet), &state.suspended, session, now, room)
             && !core::mem::replace(&mut remote.is_stalled, true)
         {
             inlet.stalled.push_back(conn);
@@ -278,8 +318,8 @@ impl Engine {
         Some(())
     }
 
-    /// Adds what a tunnel has to say itself, and sends its frames. `committed` is `None` unless this server serves.
-    fn flush_tunnel(&mut self, now: Now, tunnel: ConnId, committed: Option<u64>) -> Option<()> {
+    /// Adds what a tunnel has to say itself, and sends its frames.
+    fn flush_tunnel(&mut self, now: Now, tunnel: ConnId, serves: bool) -> Option<()> {
         let state = &mut self.state;
         let inlet = state.forwarding.remotes.tunnels.get_mut(&tunnel)?;
         let (clients, settings) = (
@@ -297,49 +337,23 @@ impl Engine {
         }
         let session = clients.get_mut(tunnel).filter(|_| !inlet.has_ended)?;
         let is_due = now.mono_us >= inlet.sent_us + settings.heartbeat_us();
+        let batches = &state.sessions.batches;
+        let committed = batches.released();
+        if serves && inlet.ending_us.is_none() && inlet.ready_at.is_some_and(|at| at <= committed) {
+            let (ids, receipts) = (state.replication.ids(), &state.forwarding.receipts);
+            output::take_requests(inlet, (ids, receipts), committed);
+        }
         let out = &mut inlet.unsent;
-        match (inlet.ending_us, committed.zip(inlet.has_missed)) {
-            (Some(_), _) if inlet.by_handle.is_empty() => {
-                // (If this end closed first, a frame that was still arriving would make the system drop the last replies.)
-                let has_lost_reply = inlet.has_lost_reply;
-                frames::write(out, &Down::Bye { has_lost_reply }, b"");
-                inlet.has_ended = true;
-            }
-            (None, Some((committed, has_published))) => {
-                let ids = state.replication.ids();
-                if inlet.history.replace(ids.current()) != Some(ids.current()) {
-                    frames::write(out, &Down::History, ids.current().as_str().as_bytes());
-                }
-                if !core::mem::replace(&mut inlet.is_welcome, true) {
-                    let welcome = Down::Welcome {
-                        committed,
-                        has_published,
-                    };
-                    frames::write(out, &welcome, b"");
-                }
-                let is_answerable =
-                    |(_, at): &mut (_, Option<u64>)| at.is_some_and(|at| at <= committed);
-                if let Some((question, _)) = inlet.question.take_if(is_answerable) {
-                    let (found, known_from) =
-                        state
-                            .forwarding
-                            .receipts
-                            .answer(ids, question, &inlet.history_of_question);
-                    frames::write(out, &Down::Receipts { known_from }, &found);
-                }
-                if inlet.stalled.is_empty() && (is_due || !out.is_empty()) {
-                    let messages = state.sessions.channels.messages();
-                    frames::write(
-                        out,
-                        &Down::Progress {
-                            committed,
-                            messages,
-                        },
-                        b"",
-                    );
-                }
-            }
-            _ => {}
+        let progress = inlet.hears_until.map_or(committed, |it| it.min(committed));
+        let has_sent_all = inlet.is_welcome && inlet.stalled.is_empty() && batches.is_exact();
+        if has_sent_all && progress > 0 && (is_due || !out.is_empty()) {
+            frames::write(out, &Down::Progress(progress), b"");
+        }
+        if inlet.ending_us.is_some() && inlet.by_handle.is_empty() {
+            // (If this end closed first, a frame that was still arriving would make the system drop the last replies.)
+            let has_lost_reply = inlet.has_lost_reply;
+            frames::write(out, &Down::Bye { has_lost_reply }, b"");
+            inlet.has_ended = true;
         }
         if out.is_empty() && is_due && session.out.pending() == 0 {
             frames::write(out, &Down::Heartbeat, b"");

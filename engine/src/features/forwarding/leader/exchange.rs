@@ -7,7 +7,8 @@ use bytes::Bytes;
 
 use super::pipeline::{self, command_of};
 use super::scripts::{self, ScriptForwarding};
-use super::{command_timeout_us, memcached, mirror};
+use super::watches::{self, Outlook};
+use super::{command_timeout_us, info, memcached, mirror};
 use crate::client::{Queued, Session, alert};
 use crate::data::error::CommandError;
 use crate::executor::execute::{self, Request, Watching};
@@ -16,15 +17,17 @@ use crate::executor::table::{Command, Properties, flag};
 use crate::face::{ConnId, Now};
 use crate::features::forwarding::gate::not_in_transaction;
 use crate::features::forwarding::plan::{self, error};
-use crate::features::forwarding::state::Watch;
 use crate::features::forwarding::state::frames::Up;
-use crate::features::forwarding::state::relays::{Mirror, Relay, Relayed, Stage};
+use crate::features::forwarding::state::relays::{Mirror, Relay, Relayed, Stage, Watches};
 use crate::features::group::gate::{self as leader_gate, Membership};
 use crate::features::long_commands::state::KeptRequest;
 use crate::features::settings::gate as settings;
 use crate::features::tracking;
 use crate::replication::NOT_LEADER;
 use crate::resp::{Decoded, Limits, Output, Partial, RawReply, decode, write_command};
+
+/// How often a transaction looks whether this server has caught up, in microseconds.
+const RETRY_US: u64 = 2000;
 
 /// A relay with its client, both taken out of the server's state.
 pub(super) struct Exchange<'a> {
@@ -103,6 +106,10 @@ impl Exchange<'_> {
         self.first_is(|command| command.has(Properties::WATCHES))
     }
 
+    pub(super) fn is_info(&self) -> bool {
+        self.first_is(|command| command.name == "info")
+    }
+
     /// The commands of the client's transaction.
     fn queued(&self) -> impl Iterator<Item = (&'static Command, &Queued)> {
         let queue = self.session.multi.iter().flat_map(|multi| &multi.queue);
@@ -122,17 +129,29 @@ impl Exchange<'_> {
             return self.fail(1, &discarded(&String::from_utf8_lossy(&why)));
         }
         let state = &mut *self.state;
-        mirror::update_session(&mut state.forwarding, &state.acl, self.session, self.now);
-        let watches = state.forwarding.is_watching(self.session.conn);
-        let mirror = self.mirror().expect("the client forwards");
-        let (handle, has_lost_watch) = (mirror.handle, watches && !mirror.watches);
-        // Nobody can tell whether the watched keys have changed.
-        if self.is_exec() && (has_lost_watch || !self.session.watched.is_empty()) {
-            return self.answer(Received::Long(plan::aborted(self.session.out.resp3)));
+        if !mirror::update_session(
+            &mut state.forwarding.relays,
+            &state.acl,
+            self.session,
+            self.now,
+        ) {
+            return self.give_up();
         }
-        if self.is_watch() && has_lost_watch {
-            return self.answer(Received::Short(b"+OK\r\n"));
+        if self.is_watch()
+            && let Relayed::Command(request) = &self.relay.entries[0].request
+        {
+            watches::begin(self.state, self.session, &request.words()[1..]);
         }
+        match (self.is_exec()).then(|| watches::outlook(self.state, self.session, self.now)) {
+            None | Some(Outlook::Send) => {}
+            Some(Outlook::Wait) if self.now.mono_us < self.relay.deadline_us => {
+                return (self.state.forwarding).look_again_at(self.now.mono_us + RETRY_US);
+            }
+            Some(Outlook::Wait | Outlook::Abort) => {
+                return self.answer(Received::Long(plan::aborted(self.session.out.resp3)));
+            }
+        }
+        let handle = self.mirror().expect("the client forwards").handle;
         let (state, session, relay) = (&mut *self.state, &*self.session, &mut *self.relay);
         let relays = &mut state.forwarding.relays;
         let mut tunnel = relays.tunnel.take().expect("it is open");
@@ -145,6 +164,7 @@ impl Exchange<'_> {
             number: relay.number,
             receipts: relay.receipts(),
             caching: session.tracking.as_ref().is_some_and(|mode| mode.caching),
+            left_us: (session.kept_deadline_us()).map(|us| us.saturating_sub(self.now.mono_us)),
         };
         tunnel.send(&batch, b"");
         for entry in &mut relay.entries {
@@ -167,16 +187,20 @@ impl Exchange<'_> {
                 || command.has(properties)
         };
         let (flawed, _) = self.queued().find(|(command, queued)| {
-            !means_the_same(command) && !settings::concerns(command, &words(queued))
+            !means_the_same(command) && {
+                let words = words(queued);
+                !settings::concerns(command, &words) && !leader_gate::debugs_leader(command, &words)
+            }
         })?;
         Some(not_in_transaction(flawed))
     }
 
     // ── Receiving ───────────────────────────────────────────────────────────────────────────────
 
-    /// The first request is blocked at the leader. From now on it is `request`, unless that is empty.
-    pub(super) fn on_blocked(&mut self, request: &[u8]) {
+    /// The first request is blocked at the leader, at most for `left_us`. From now on it is `request`, unless that is empty.
+    pub(super) fn on_blocked(&mut self, request: &[u8], left_us: Option<u64>) {
         self.relay.is_blocked = true;
+        (self.session).keep_deadline(left_us.map(|us| self.now.mono_us.saturating_add(us)));
         let limits = Limits {
             bulk: u64::from(u32::MAX),
             unauthenticated: false,
@@ -220,24 +244,18 @@ impl Exchange<'_> {
             self.note_success();
         }
         if is_exec && let Some(mirror) = self.mirror() {
-            mirror.watches = false;
+            mirror.watches = Watches::None;
         }
-        self.answer(reply);
+        match has_run && self.is_info() {
+            true => self.answer_info(reply.bytes()),
+            false => self.answer(reply),
+        }
     }
 
     /// The leader has executed the first request.
     fn note_success(&mut self) {
-        let conn = self.session.conn;
         if let Some(sha) = self.relay.entries[0].script {
             scripts::note_sent(&mut self.state.forwarding.relays, sha);
-        }
-        if self.is_watch() {
-            let watch = Watch {
-                slot: 0,
-                lease: None,
-            };
-            self.state.forwarding.watches.insert(conn, watch);
-            (self.mirror().into_iter()).for_each(|mirror| mirror.watches = true);
         }
         let changes = |command: &Command| command.has(Properties::CHANGES_SESSION);
         let repeated: Vec<KeptRequest> = match &self.relay.entries[0].request {
@@ -256,21 +274,27 @@ impl Exchange<'_> {
 
     /// Changes the client's own session as these commands have changed that at the leader.
     fn repeat_here(&mut self, requests: &[KeptRequest]) {
-        let (state, session) = (&mut *self.state, &mut *self.session);
-        let (start, muted_from) = (session.out.position(), session.muted_from);
-        for kept in requests {
-            let (words, command) = (kept.words(), state.index.all()[kept.number]);
-            let request = Request::new(&words, Some((kept.number, command)));
-            execute::execute(state, session, self.now, kept.number, command, &request);
+        for request in requests {
+            self.execute_here(request);
         }
-        session.out.truncate(start);
-        session.muted_from = muted_from;
+        let session = &*self.session;
         // A reply from a receipt comes from an earlier session.
         let is_same =
             session.hears_from_leader && matches!(self.relay.stage, Stage::UnderWay { .. });
         let (conn, listens) = (session.conn, mirror::listens(session));
         (self.mirror().into_iter()).for_each(|mirror| mirror.listens = is_same.then_some(listens));
         self.state.forwarding.relays.changed.push(conn);
+    }
+
+    /// Executes a command for the client at this server, and returns the reply instead of sending it.
+    fn execute_here(&mut self, kept: &KeptRequest) -> Vec<u8> {
+        let (state, session) = (&mut *self.state, &mut *self.session);
+        let (start, muted_from) = (session.out.position(), session.muted_from);
+        let (words, command) = (kept.words(), state.index.all()[kept.number]);
+        let request = Request::new(&words, Some((kept.number, command)));
+        execute::execute(state, session, self.now, kept.number, command, &request);
+        session.muted_from = muted_from;
+        session.out.take_back(start)
     }
 
     // ── Answering ───────────────────────────────────────────────────────────────────────────────
@@ -303,6 +327,16 @@ impl Exchange<'_> {
             };
             self.answer(Received::Long(reply));
         }
+    }
+
+    /// Answers the first request, an `INFO`, with the leader's reply if there is one.
+    pub(super) fn answer_info(&mut self, of_leader: &[u8]) {
+        let Relayed::Command(request) = &self.relay.entries[0].request else {
+            unreachable!("INFO is a command");
+        };
+        let own = self.execute_here(&KeptRequest::new(request.number, &request.words()));
+        let reply = info::merge(self.session, &own, of_leader);
+        self.answer(Received::Long(reply.into()));
     }
 
     /// Answers the first request.

@@ -5,14 +5,13 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use crate::acl::Acl;
-use crate::client::{Clients, Scope, Session, alert};
+use crate::client::{Scope, Session, alert};
 use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, Now};
-use crate::features::forwarding::state::Forwarding;
 use crate::features::forwarding::state::frames::{Opening, Profile, Up};
-use crate::features::forwarding::state::relays::{Mirror, Tunnel};
-use crate::features::group::gate as leader_gate;
-use crate::features::group::state::announced;
+use crate::features::forwarding::state::relays::{Mirror, Relays, Tunnel, Watches};
+use crate::features::forwarding::subscribers::close_client;
+use crate::features::group::gate::{self as leader_gate, hears_whole_group};
 use crate::features::tracking;
 
 /// Tells the leader what has changed about a client.
@@ -28,31 +27,51 @@ pub(super) fn update(state: &mut ServerState, now: Now, conn: ConnId) {
     if state.replication.is_server(conn) {
         session.forwards = Some(false);
     }
-    if !state.group.settings.logins.is_unconfirmed(conn) {
-        update_session(&mut state.forwarding, &state.acl, session, now);
+    if !state.group.settings.logins.is_unconfirmed(conn)
+        && !update_session(&mut state.forwarding.relays, &state.acl, session, now)
+    {
+        close_client(&mut state.sessions.clients, conn);
     }
 }
 
-/// [`update`] for a session that is taken out.
+/// A client has executed a command here: notes if that was a subscription, for which there was no leader.
+pub(super) fn note_subscription(state: &mut ServerState, conn: ConnId) {
+    let (relays, session) = (
+        &mut state.forwarding.relays,
+        state.sessions.clients.get(conn),
+    );
+    let is_alone = relays.tunnel.is_none() || relays.route.is_here();
+    let subscribes = |it: &Session| is_to_hear_from_leader(relays, it) && hears_whole_group(it);
+    if is_alone && session.is_some_and(subscribes) {
+        relays.late_subscribers.insert(conn);
+    }
+}
+
+pub(super) fn is_to_hear_from_leader(relays: &Relays, session: &Session) -> bool {
+    leader_gate::forwards(session) && !relays.hears_here && !session.is(alert::READONLY)
+}
+
+/// [`update`] for a session that is taken out. False if the client is to be closed, since it may miss messages.
+#[must_use]
 pub(super) fn update_session(
-    forwarding: &mut Forwarding,
+    relays: &mut Relays,
     acl: &Acl,
     session: &mut Session,
     now: Now,
-) {
-    let (conn, watches) = (session.conn, forwarding.is_watching(session.conn));
-    let relays = &mut forwarding.relays;
-    let is_passed_on = leader_gate::forwards(session) && !relays.route.is_here();
-    session.hears_from_leader = is_passed_on && !session.is(alert::READONLY);
+) -> bool {
+    let (conn, has_heard) = (session.conn, session.hears_from_leader);
+    session.hears_from_leader = is_to_hear_from_leader(relays, session);
     let Some(tunnel) = relays.tunnel.as_mut().filter(|tunnel| !tunnel.is_ending) else {
-        return;
+        return true;
     };
     match tunnel.mirrors.get_mut(&conn) {
-        _ if !is_passed_on => tunnel.close(conn),
+        _ if !leader_gate::forwards(session) => tunnel.close(conn),
         Some(mirror) if mirror.listens == Some(listens(session)) => {
             let handle = mirror.handle;
-            let unwatches = mirror.watches && !watches;
-            mirror.watches &= watches;
+            let unwatches = mirror.watches != Watches::None && session.watched.is_empty();
+            if unwatches {
+                mirror.watches = Watches::None;
+            }
             if !mirror.profile.is_of(acl, session) {
                 mirror.profile = Profile::of(acl, session);
                 let head = Up::Profile(handle, Box::new(mirror.profile.clone()));
@@ -65,32 +84,39 @@ pub(super) fn update_session(
         _ if session.is(alert::CLOSING) => {}
         _ => {
             tunnel.close(conn);
-            open(tunnel, acl, session, now);
+            let is_late = relays.late_subscribers.contains(&conn);
+            open(tunnel, acl, session, is_late, now);
+            let listens = has_heard && session.hears_from_leader && hears_whole_group(session);
+            return !(tunnel.is_ready && listens);
         }
+    }
+    true
+}
+
+/// The alerts by which a session gets messages.
+const LISTENING: u32 = alert::SUBSCRIBED | alert::MONITORS;
+
+/// Which of these the client's session at the leader is to have, and whether it is to track keys.
+pub(super) fn listens(session: &Session) -> (u32, bool) {
+    match session.hears_from_leader {
+        true => (session.alerts & LISTENING, session.tracking.is_some()),
+        false => (0, false),
     }
 }
 
-/// Whether the client's session at the leader is to have subscriptions, and to track keys.
-pub(super) fn listens(session: &Session) -> (bool, bool) {
-    let hears = session.hears_from_leader;
-    (
-        hears && session.is(alert::SUBSCRIBED),
-        hears && session.tracking.is_some(),
-    )
+/// Whether a client has ended any of that, although its session at the leader still `listens`.
+pub(super) fn has_stopped_listening(session: &Session, listens: Option<(u32, bool)>) -> bool {
+    let (alerts, tracks) = listens.unwrap_or_default();
+    alerts & !session.alerts != 0 || tracks && session.tracking.is_none()
 }
 
-/// Whether a client has ended its subscriptions or its tracking, although its session at the leader still `listens`.
-pub(super) fn has_stopped_listening(session: &Session, listens: Option<(bool, bool)>) -> bool {
-    let (subscribes, tracks) = listens.unwrap_or_default();
-    subscribes && !session.is(alert::SUBSCRIBED) || tracks && session.tracking.is_none()
-}
-
-fn open(tunnel: &mut Tunnel, acl: &Acl, session: &Session, now: Now) {
+fn open(tunnel: &mut Tunnel, acl: &Acl, session: &Session, is_late: bool, now: Now) {
     let (handle, profile) = (tunnel.next_handle, Profile::of(acl, session));
     tunnel.next_handle += 1;
     let opening = Opening {
         id: session.id,
         age_ms: now.mono_ms().saturating_sub(session.since_ms),
+        is_late,
         listener: session.listener,
         peer: session.peer.clone(),
         local: session.local.clone(),
@@ -104,12 +130,24 @@ fn open(tunnel: &mut Tunnel, acl: &Acl, session: &Session, now: Now) {
         if let Some(mode) = &session.tracking {
             tunnel.send(&Up::Tracks(handle, mode.clone()), b"");
         }
+        if session.is(alert::MONITORS) {
+            tunnel.send(&Up::Monitors(handle), b"");
+        }
     }
+    let watches = match &session.watched[..] {
+        [] => Watches::None,
+        _ if tunnel.is_ready => Watches::Lost,
+        all => {
+            (all.iter()).for_each(|it| tunnel.send(&Up::Watches(handle, it.db), &it.key));
+            Watches::Restored
+        }
+    };
     let mirror = Mirror {
         handle,
         profile,
         listens: Some(listens(session)),
-        watches: false,
+        watches,
+        output_at: None,
         parts: Vec::new(),
     };
     tunnel.mirrors.insert(session.conn, mirror);
@@ -121,24 +159,6 @@ fn subscriptions(session: &Session) -> impl Iterator<Item = (Scope, &[u8])> {
         let of = |scope| all.names(scope).iter().map(move |name| (scope, &**name));
         Scope::ALL.into_iter().flat_map(of)
     })
-}
-
-/// Closes a client when it has got the output that it has so far.
-pub(super) fn close_client(clients: &mut Clients, conn: ConnId) {
-    match clients.get_mut(conn) {
-        Some(session) if session.out.pending() > 0 => session.set(alert::CLOSING, true),
-        _ => clients.doom(conn),
-    }
-}
-
-/// Closes the subscribers that may have missed messages. That is how Redis's clients learn of a gap.
-pub(super) fn close_subscribers(clients: &mut Clients) {
-    let is_of_leader = |(scope, name)| !announced::is_own_channel(scope, name);
-    let subscribers = (clients.iter())
-        .filter(|session| session.hears_from_leader && subscriptions(session).any(is_of_leader));
-    for conn in Vec::from_iter(subscribers.map(|session| session.conn)) {
-        close_client(clients, conn);
-    }
 }
 
 /// No leader knows any more what the clients have read: they are told to empty their caches. Those whose invalidations go from

@@ -10,6 +10,7 @@
 
 mod doubts;
 mod exchange;
+mod info;
 mod memcached;
 mod mirror;
 mod pipeline;
@@ -17,6 +18,7 @@ mod scripts;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tunnel;
+mod watches;
 
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -24,6 +26,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::state::relays::{Entry, Relay, Relays, Route, Stage, Tunnel};
+use super::subscribers;
 use crate::client::{Pending, Session, alert};
 use crate::config::Config;
 use crate::executor::delivery::Delivery;
@@ -87,8 +90,11 @@ fn command_timeout_us(config: &Config) -> u64 {
 /// Follows the leader, passes on what it has sent, and sends it what is new.
 pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
     let has_moved = update_route(state) | update_patience(state, now);
+    stop_hearing_here(state);
     let has_news = tunnel::advance(state, now);
+    begin_hearing_here(state, now);
     for conn in core::mem::take(&mut state.forwarding.relays.changed) {
+        mirror::note_subscription(state, conn);
         mirror::update(state, now, conn);
     }
     if has_moved || has_news {
@@ -148,13 +154,45 @@ fn update_route(state: &mut ServerState) -> bool {
     if route == relays.route {
         return false;
     }
-    let has_led = core::mem::replace(&mut relays.route, route).is_here();
+    relays.route = route;
     (relays.retry_us, relays.obstacle, relays.is_refused) = (0, None, false);
-    if has_led != relays.route.is_here() {
-        relays.changed = state.sessions.clients.conns();
-        mirror::invalidate_caches(state);
-    }
     true
+}
+
+/// When this server leads, and the last leader has no more messages for its clients: gives them the rest.
+fn begin_hearing_here(state: &mut ServerState, now: Now) {
+    let relays = &mut state.forwarding.relays;
+    if relays.hears_here || !relays.route.is_here() || relays.tunnel.is_some() {
+        return;
+    }
+    relays.hears_here = true;
+    let (history, since) = relays.heard.clone();
+    let late = core::mem::take(&mut relays.late_subscribers);
+    let own = (state.sessions.clients.conns().into_iter()).filter(|conn| !conn.is_remote());
+    let sessions = own.map(|conn| (conn, late.contains(&conn)));
+    subscribers::catch_up(state, now, sessions, (&history, since));
+    mirror::invalidate_caches(state);
+}
+
+/// When this server has ceased to lead: its clients get their messages from the next leader.
+fn stop_hearing_here(state: &mut ServerState) {
+    let relays = &mut state.forwarding.relays;
+    if !relays.hears_here || relays.route.is_here() {
+        return;
+    }
+    relays.hears_here = false;
+    let released = state.sessions.batches.released();
+    if released > 0 {
+        let history = state.replication.ids().current();
+        relays.heard = (history.as_str().into(), released);
+    }
+    for conn in state.sessions.clients.conns() {
+        if let Some(session) = (state.sessions.clients.get_mut(conn)).filter(|_| !conn.is_remote())
+        {
+            session.hears_from_leader = mirror::is_to_hear_from_leader(relays, session);
+        }
+    }
+    mirror::invalidate_caches(state);
 }
 
 /// True if this server has just ceased to expect a leader.
@@ -169,6 +207,7 @@ fn update_patience(state: &mut ServerState, now: Now) -> bool {
 
 /// Decides about requests that are not under way.
 fn dispatch(exchange: &mut Exchange<'_>) {
+    let is_info = exchange.is_info();
     let Exchange {
         state,
         session,
@@ -192,6 +231,11 @@ fn dispatch(exchange: &mut Exchange<'_>) {
         {
             pipeline::extend(&Batching!(state), session, relay);
             return exchange.send();
+        }
+        // Monitoring does not wait for a leader.
+        Stage::Waiting if is_info && !leader_gate::asks_where_to_write(session) => {
+            state.forwarding.look_again_at(0);
+            return exchange.answer_info(b"");
         }
         Stage::Waiting if pipeline::is_for_this_server(&Membership!(state), session, relay) => {
             return take_back(session, relay);

@@ -13,6 +13,7 @@ use crate::executor::server_state::ServerState;
 use crate::face::{ConnId, Now};
 use crate::features::forwarding::state::frames::{self, Down, Up};
 use crate::features::forwarding::state::relays::{Mirror, Relays, Route, Stage, Tunnel};
+use crate::features::forwarding::subscribers;
 use crate::features::memory::client_memory::Closing;
 use crate::features::peers::state::calls::{Calls, Ended, Greeting};
 
@@ -61,7 +62,9 @@ fn open(state: &mut ServerState, now: Now) {
         route: relays.route.clone(),
         committed: None,
         history: Vec::new(),
-        messages: None,
+        welcomed_at: 0,
+        is_ready: false,
+        progress: 0,
         is_ending: false,
         heard_us: now.mono_us,
         sent_us: now.mono_us,
@@ -76,9 +79,10 @@ fn open(state: &mut ServerState, now: Now) {
     }
     let relays = &mut state.forwarding.relays;
     let question = doubts::question(relays);
-    let heard = (relays.messages.as_ref()).filter(|(route, _)| *route == relays.route);
     let tunnel = relays.tunnel.as_mut().expect("it was just opened");
-    tunnel.send(&Up::Ready(heard.map(|(_, messages)| *messages)), b"");
+    let (history, heard) = &relays.heard;
+    tunnel.send(&Up::Ready(*heard), history);
+    tunnel.is_ready = true;
     if let Some(question) = question {
         tunnel.send(&Up::Ask(question), &relays.history_in_doubt);
     }
@@ -97,7 +101,8 @@ fn watch(state: &mut ServerState, now: Now) -> Option<End> {
         false => settings.timeout_us(),
     };
     let must_end = relays.is_leaving || !is_current && relays.route != Route::Nowhere;
-    if now.mono_us >= tunnel.heard_us + patience_us || must_end && tunnel.committed.is_none() {
+    let owes_nothing = tunnel.committed.is_none() || relays.route == Route::Here;
+    if now.mono_us >= tunnel.heard_us + patience_us || must_end && owes_nothing {
         return Some(End::Lost(Ended::Broken("it does not answer".into())));
     }
     if must_end && !core::mem::replace(&mut tunnel.is_ending, true) {
@@ -151,25 +156,19 @@ fn on_frame(state: &mut ServerState, now: Now, head: Down, tail: &[u8]) -> Resul
         Down::Reply(handle)
         | Down::Messages(handle)
         | Down::Part(handle)
-        | Down::Blocked(handle)
+        | Down::Blocked(handle, _)
         | Down::Closed(handle) => _ = on_frame_for_client(state, now, handle, head, tail),
-        Down::Welcome {
-            committed,
-            has_published,
-        } => {
-            tunnel.committed = Some(committed);
+        Down::Welcome(committed) => {
+            (tunnel.committed, tunnel.welcomed_at) = (Some(committed), committed);
             (relays.obstacle, relays.is_refused) = (None, false);
-            if has_published {
-                mirror::close_subscribers(&mut state.sessions.clients);
-            }
             mirror::invalidate_caches(state);
         }
-        Down::Progress {
-            committed,
-            messages,
-        } => {
-            tunnel.messages = Some(messages);
+        Down::Progress(committed) => {
             tunnel.committed = tunnel.committed.and(Some(committed));
+            tunnel.progress += 1;
+            relays.heard.0.clone_from(&tunnel.history);
+            relays.heard.1 = committed;
+            relays.late_subscribers.clear();
         }
         Down::Receipts { known_from } => doubts::resolve(state, now, tail, known_from),
         Down::Bye {
@@ -192,7 +191,12 @@ fn on_frame_for_client(
 ) -> Option<()> {
     let tunnel = state.forwarding.relays.tunnel.as_mut()?;
     let conn = *tunnel.by_handle.get(&handle)?;
-    let Mirror { parts, listens, .. } = tunnel.mirrors.get_mut(&conn)?;
+    let Mirror {
+        parts,
+        listens,
+        output_at,
+        ..
+    } = tunnel.mirrors.get_mut(&conn)?;
     match head {
         // The client has sent RESET in this turn, and its session at the leader is about to end.
         Down::Messages(_)
@@ -201,12 +205,15 @@ fn on_frame_for_client(
             parts.clear()
         }
         Down::Part(_) => parts.extend_from_slice(tail),
-        Down::Blocked(_) => exchange::with(state, now, conn, |it| it.on_blocked(tail))?,
+        Down::Blocked(_, left_us) => {
+            exchange::with(state, now, conn, |it| it.on_blocked(tail, left_us))?;
+        }
         Down::Closed(_) => {
             tunnel.close(conn);
-            mirror::close_client(&mut state.sessions.clients, conn);
+            subscribers::close_client(&mut state.sessions.clients, conn);
         }
         _ => {
+            *output_at = Some(tunnel.progress);
             let parts = core::mem::take(parts);
             deliver(
                 state,
@@ -260,9 +267,9 @@ fn on_end(state: &mut ServerState, now: Now, end: End) {
     if doubts::question(relays).is_none() {
         relays.history_in_doubt = tunnel.history;
     }
-    if let Some(messages) = tunnel.messages {
-        relays.messages = Some((tunnel.route.clone(), messages));
-    }
+    // Nobody can tell which messages these have had.
+    let ahead = (tunnel.mirrors.iter()).filter(|(_, it)| it.output_at == Some(tunnel.progress));
+    subscribers::close(&mut state.sessions.clients, ahead.map(|(conn, _)| *conn));
     let deadline_us = now.mono_us + command_timeout_us(&state.config);
     for relay in relays.by_client.values_mut() {
         let Stage::UnderWay { since } = relay.stage else {

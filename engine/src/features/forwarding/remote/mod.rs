@@ -9,8 +9,9 @@ pub(crate) mod profile;
 use super::state::Forwarding;
 use super::state::receipts::{self, REPLY_MAX};
 use super::state::remotes::{Remote, Remotes};
-use crate::client::{Blocked, Clients, Session, alert};
+use crate::client::{Blocked, Session, alert};
 use crate::data::error::CommandError;
+use crate::executor::state::sessions::Sessions;
 use crate::executor::state::suspended::Suspended;
 use crate::executor::table::flag;
 use crate::face::Now;
@@ -59,6 +60,15 @@ pub(crate) fn begin_request(remotes: &mut Remotes, session: &mut Session) -> Opt
     ]))
 }
 
+/// A remote session's request has been executed. The messages that a subscriber gets from now on are no part of the reply.
+pub(crate) fn after_request(remotes: &mut Remotes, suspended: &Suspended, session: &Session) {
+    if session.is(alert::SUBSCRIBED)
+        && let Some(remote) = remotes.get_mut(session.conn)
+    {
+        look_at(remote, suspended, session);
+    }
+}
+
 /// Notes the end of the session's request, if that has come.
 pub(crate) fn look_at(remote: &mut Remote, suspended: &Suspended, session: &Session) {
     if remote.running_from.is_some() && progress(suspended, session) == Progress::Ended {
@@ -78,9 +88,9 @@ fn end_request(remote: &mut Remote, session: &Session) {
     if remote.receipts_due > 0 {
         remote.receipts_due -= 1;
         let fits = reply.end - start <= REPLY_MAX as u64 && start >= session.out.sent();
-        // (An administrative command in a transaction may show a password.)
-        let bytes = (fits && session.transaction_flags & flag::ADMIN == 0)
-            .then(|| session.out.since(start));
+        // (An administrative command in a transaction may show a password. Messages would come again from their batch.)
+        let is_plain = session.transaction_flags & flag::ADMIN == 0 && session.muted_from <= start;
+        let bytes = (fits && is_plain).then(|| session.out.since(start));
         receipts::write(&mut remote.receipts, remote.number, bytes.as_deref());
     }
     remote.replies.push_back(reply);
@@ -95,10 +105,12 @@ fn note_running(remote: &mut Remote) {
     }
 }
 
-/// Before the leader marks the writes of a turn: journals the receipts. A turn without writes needs none.
+/// Before the leader marks the writes of a turn: journals the receipts and the messages. A turn without writes needs no receipts.
 pub(crate) fn journal_receipts(
     forwarding: &mut Forwarding,
-    clients: &mut Clients,
+    Sessions {
+        clients, batches, ..
+    }: &mut Sessions,
     (suspended, journal): (&Suspended, &mut Journal),
     now: Now,
 ) {
@@ -129,8 +141,16 @@ pub(crate) fn journal_receipts(
         runs
     });
     remotes.active = active;
+    // (The messages of a suspended script or transaction are committed with its writes.)
+    let has_messages = !batches.open().is_empty() && !suspended.owns_data();
+    if has_messages {
+        receipts::write(&mut record, receipts::OF_MESSAGES, Some(batches.open()));
+    }
     if !record.is_empty() {
         forwarding.receipts.journal(journal, now, &record);
+    }
+    if has_messages {
+        batches.close(journal.end());
     }
     for inlet in remotes.tunnels.values_mut() {
         if let Some((_, offset)) = &mut inlet.question {
@@ -160,5 +180,8 @@ pub(crate) fn on_removed(
     }
     if let Some(inlet) = remotes.tunnels.get_mut(&remote.tunnel) {
         output::report_closed(inlet, &remote, runs || !remote.replies.is_empty());
+        if session.is(alert::SUBSCRIBED) && session.out.pending() > 0 {
+            inlet.hears_until = inlet.hears_until.and(Some(0));
+        }
     }
 }

@@ -8,13 +8,17 @@ use crate::executor::state::sessions::Sessions;
 use crate::executor::state::suspended::Suspended;
 use crate::face::{ConnId, Now};
 use crate::features::forwarding::state::frames::{self, Down, TAIL_MAX};
+use crate::features::forwarding::state::receipts::Receipts;
 use crate::features::forwarding::state::remotes::{Inlet, Remote, Remotes};
+use crate::journal::Journal;
+use crate::replication::Ids;
 
 /// Moves a session's output into frames, until the tunnel has `room` bytes of them. True if nothing is left that may be sent.
 pub(crate) fn send(
     (remote, inlet): (&mut Remote, &mut Inlet),
     suspended: &Suspended,
     session: &mut Session,
+    now: Now,
     room: usize,
 ) -> bool {
     look_at(remote, suspended, session);
@@ -64,15 +68,33 @@ pub(crate) fn send(
             remote.replies.pop_front();
         }
     }
-    let instead: &[u8] = match session.blocked.as_deref() {
-        Some(Blocked::Keys(waiting)) => &waiting.request,
-        Some(Blocked::Wait { .. }) => b"",
+    let (instead, until_us): (&[u8], _) = match session.blocked.as_deref() {
+        Some(Blocked::Keys(waiting)) => (&waiting.request, waiting.until_us),
+        Some(Blocked::Wait { until_us, .. }) => (b"", *until_us),
         _ => return true,
     };
     if remote.replies.is_empty() && !core::mem::replace(&mut remote.is_known_blocked, true) {
-        frames::write(&mut inlet.unsent, &Down::Blocked(remote.handle), instead);
+        let left_us = until_us.map(|us| us.saturating_sub(now.mono_us));
+        let head = Down::Blocked(remote.handle, left_us);
+        frames::write(&mut inlet.unsent, &head, instead);
     }
     true
+}
+
+/// This server serves, and has committed its journal up to this offset: welcomes a member, and answers its question.
+pub(crate) fn take_requests(inlet: &mut Inlet, (ids, receipts): (&Ids, &Receipts), committed: u64) {
+    let out = &mut inlet.unsent;
+    if inlet.history.replace(ids.current()) != Some(ids.current()) {
+        frames::write(out, &Down::History, ids.current().as_str().as_bytes());
+    }
+    if !core::mem::replace(&mut inlet.is_welcome, true) {
+        frames::write(out, &Down::Welcome(committed), b"");
+    }
+    let is_answerable = |(_, at): &mut (_, Option<u64>)| at.is_some_and(|at| at <= committed);
+    if let Some((question, _)) = inlet.question.take_if(is_answerable) {
+        let (found, known_from) = receipts.answer(ids, question, &inlet.history_of_question);
+        frames::write(out, &Down::Receipts { known_from }, &found);
+    }
 }
 
 /// A remote session has ended. Its client is closed, too, unless it will have another after this tunnel.
@@ -86,11 +108,11 @@ pub(super) fn report_closed(inlet: &mut Inlet, remote: &Remote, owes_reply: bool
     }
 }
 
-/// Begins to end a tunnel: its sessions execute nothing more, but those requests that have begun are completed and answered.
+/// Begins to end a tunnel: its sessions execute nothing more and get no new messages, but those requests that have begun are completed and answered.
 pub(crate) fn dismiss(
     remotes: &mut Remotes,
     (sessions, waits): (&mut Sessions, &mut Waits),
-    suspended: &Suspended,
+    (suspended, journal): (&Suspended, &Journal),
     tunnel: ConnId,
     now: Now,
 ) {
@@ -99,6 +121,8 @@ pub(crate) fn dismiss(
         return;
     };
     inlet.ending_us = Some(now.mono_us);
+    let is_between_batches = sessions.batches.open().is_empty() && sessions.batches.is_exact();
+    inlet.hears_until = Some(u64::from(is_between_batches) * journal.end());
     for conn in Vec::from_iter(inlet.by_handle.values().copied()) {
         let (Some((remote, inlet)), Some(mut session)) =
             (remotes.with_inlet(conn), sessions.clients.take(conn))
@@ -123,6 +147,7 @@ pub(crate) fn dismiss(
             session.repeats_request = false;
         }
         session.set(alert::CLOSING, true);
+        session.hears_from_leader = true;
         sessions.clients.put(session);
         sessions.clients.queue_output(conn);
     }

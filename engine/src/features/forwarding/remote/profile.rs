@@ -11,8 +11,14 @@ use crate::features::forwarding::state::frames::{Opening, Profile};
 use crate::features::forwarding::state::remotes::Remote;
 use crate::features::recording::authors;
 
-/// Adds the session of a client. It has the client's own ID, unless that is taken.
-pub(crate) fn open(clients: &mut Clients, conn: ConnId, opening: Opening, now: Now) {
+/// Adds the session of a client. It has the client's own ID, unless that is taken. It gets no messages yet unless its tunnel `is_ready`.
+pub(crate) fn open(
+    clients: &mut Clients,
+    conn: ConnId,
+    opening: Opening,
+    is_ready: bool,
+    now: Now,
+) {
     let id = match clients.by_id(opening.id) {
         None if opening.id != 0 => opening.id,
         _ => clients.take_id(),
@@ -23,6 +29,7 @@ pub(crate) fn open(clients: &mut Clients, conn: ConnId, opening: Opening, now: N
     (session.forwards, session.needs_password) = (Some(false), true);
     session.alerts = alert::FORWARDED | alert::UNAUTHENTICATED;
     session.set(alert::FORWARDED_MEMCACHED, listener == Listener::Memcached);
+    session.hears_from_leader = !is_ready;
     clients.add(session);
 }
 

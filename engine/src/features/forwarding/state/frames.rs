@@ -30,6 +30,8 @@ pub(crate) enum Up {
         receipts: u64,
         /// The client has sent CLIENT CACHING before the first.
         caching: bool,
+        /// The first was blocked at another leader, and times out after this many microseconds.
+        left_us: Option<u64>,
     },
     /// The tail has bytes of requests.
     Requests(u64),
@@ -40,11 +42,15 @@ pub(crate) enum Up {
     Subscribed(u64, Scope),
     /// The client has turned tracking on before that.
     Tracks(u64, Box<crate::client::tracking::Mode>),
+    /// The client has sent MONITOR before that.
+    Monitors(u64),
+    /// The client has watched the key in the tail, of this database, before that.
+    Watches(u64, usize),
     Unwatch(u64),
     Close(u64),
-    /// All clients are open that the member had when the tunnel began. With the last count of messages that an earlier tunnel
-    /// to this leader has brought.
-    Ready(Option<u64>),
+    /// All clients are open that the member had when the tunnel began. They have had the messages up to this offset, of the history
+    /// whose replication ID is the tail.
+    Ready(u64),
     /// The tail is the replication ID of the history that the question's offset belongs to.
     Ask(Question),
     /// The leader is to execute no more requests, to send the replies that it owes, and to end the tunnel.
@@ -61,21 +67,16 @@ pub(crate) enum Down {
     Messages(u64),
     /// The tail is a part of a reply or of messages.
     Part(u64),
-    /// The client's next request is blocked. Unless the tail is empty, it is a request that would wait for the same elsewhere.
-    Blocked(u64),
+    /// The client's next request is blocked, at most for this many microseconds. Unless the tail is empty, it is a request that would
+    /// wait for the same elsewhere.
+    Blocked(u64, Option<u64>),
     /// The leader has closed the client.
     Closed(u64),
-    /// The leader takes requests from now on. `has_published`: it has sent messages while this member had no tunnel.
-    Welcome {
-        committed: u64,
-        has_published: bool,
-    },
-    /// The journal is committed up to this offset. Commands that are still blocked have no effect before it. The leader
-    /// has counted this many messages, and sent those that are for this member.
-    Progress {
-        committed: u64,
-        messages: u64,
-    },
+    /// The leader takes requests from now on. It has opened the clients before this offset of the journal, which is committed.
+    Welcome(u64),
+    /// The journal is committed up to this offset. Commands that are still blocked have no effect before it. The frames so far
+    /// have all messages up to it, and no others.
+    Progress(u64),
     /// The tail is the replication ID of the history that the leader's offsets belong to, from now on.
     History,
     /// The answer to [`Up::Ask`]. The tail has the receipts; all there are from this offset of the journal on.
@@ -102,6 +103,8 @@ pub(crate) struct Question {
 pub(crate) struct Opening {
     pub id: u64,
     pub age_ms: u64,
+    /// The client has changed its subscriptions while its member had no leader.
+    pub is_late: bool,
     pub listener: Listener,
     pub peer: Address,
     pub local: Address,

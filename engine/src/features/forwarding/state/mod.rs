@@ -94,6 +94,12 @@ impl Forwarding {
         self.watches.contains_key(&conn)
     }
 
+    /// Nobody can tell whether a client's watched keys have changed: its transaction is to fail.
+    pub(crate) fn spoil_watch(&mut self, conn: ConnId) {
+        let (slot, lease) = (0, None);
+        self.watches.insert(conn, Watch { slot, lease });
+    }
+
     /// A client's keys on another node are watched no more.
     #[inline]
     pub(crate) fn unwatch(&mut self, calls: &mut Calls, conn: ConnId) {

@@ -7,6 +7,8 @@
 //! record  := REPLCONF capa receipts=receipt…     Redis, Valkey and earlier releases ignore it
 //! receipt := number length reply                 in postcard's encoding; the length is absent if the reply is
 //! ```
+//!
+//! The turn's [batch of messages](crate::features::pubsub::state) is the reply of a receipt with the number 2^64 − 1.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -21,6 +23,9 @@ const PREFIX: &[u8] = b"receipts=";
 
 /// A longer reply is not put into its receipt.
 pub(crate) const REPLY_MAX: usize = 256 << 10;
+
+/// The number of the receipt that has a batch of messages. No request has it.
+pub(crate) const OF_MESSAGES: u64 = u64::MAX;
 
 /// Receipts are kept up to this many bytes, and for this many microseconds.
 const KEPT_BYTES: usize = 4 << 20;
@@ -144,10 +149,8 @@ impl Receipts {
     /// The receipts that are asked for, and from which offset on none is missing. The question's offset is one of `history`.
     /// Unless ours continues that, offsets say nothing: they begin anew at a member whose last write to disk was torn.
     pub(crate) fn answer(&self, ids: &Ids, question: Question, history: &[u8]) -> (Vec<u8>, u64) {
-        let first = (self.records).partition_point(|record| record.end <= question.since);
-        let all = (self.records.range(first..)).flat_map(|record| read(&record.receipts));
         let mut found = Vec::new();
-        for (number, reply) in all {
+        for (number, reply) in self.after(question.since) {
             if (question.lowest..=question.highest).contains(&number) {
                 write(&mut found, number, reply);
             }
@@ -156,5 +159,19 @@ impl Receipts {
             .known_from
             .filter(|_| ids.shares(history, question.since));
         (found, known_from.unwrap_or(u64::MAX))
+    }
+
+    /// The batches of messages after this offset of `history`. `None` if some may be missing.
+    pub(crate) fn messages(&self, ids: &Ids, history: &[u8], since: u64) -> Option<Vec<u8>> {
+        let batches = self
+            .after(since)
+            .filter(|(number, _)| *number == OF_MESSAGES);
+        (since >= self.known_from? && ids.shares(history, since))
+            .then(|| Vec::from_iter(batches.filter_map(|(_, batch)| batch)).concat())
+    }
+
+    fn after(&self, offset: u64) -> impl Iterator<Item = (u64, Option<&[u8]>)> {
+        let first = (self.records).partition_point(|record| record.end <= offset);
+        (self.records.range(first..)).flat_map(|record| read(&record.receipts))
     }
 }

@@ -31,8 +31,12 @@ pub(crate) struct Relays {
     /// Why the last tunnel on this route has ended, and whether the leader has refused it.
     pub obstacle: Option<String>,
     pub is_refused: bool,
-    /// The last count of messages that a leader has sent, and the route to that.
-    pub messages: Option<(Route, u64)>,
+    /// This server's subscribers have had the messages up to this offset of this replication history.
+    pub heard: (Vec<u8>, u64),
+    /// Those that have changed their subscriptions since, without a leader.
+    pub late_subscribers: BTreeSet<ConnId>,
+    /// This server leads, and gives its clients their messages and invalidations itself.
+    pub hears_here: bool,
     /// The history in which the oldest requests that are in doubt were sent.
     pub history_in_doubt: Vec<u8>,
     /// The process is about to exit, and opens no more tunnels.
@@ -77,8 +81,12 @@ pub(crate) struct Tunnel {
     pub committed: Option<u64>,
     /// The replication ID of the history that this offset belongs to.
     pub history: Vec<u8>,
-    /// The last count of messages that it has sent.
-    pub messages: Option<u64>,
+    /// The offset with which it has begun to take them.
+    pub welcomed_at: u64,
+    /// The leader knows the clients that this server had when the tunnel began.
+    pub is_ready: bool,
+    /// How often the leader has said up to where it has sent all messages.
+    pub progress: u64,
     /// The leader was asked to end the tunnel.
     pub is_ending: bool,
     pub heard_us: u64,
@@ -96,12 +104,26 @@ pub(crate) struct Tunnel {
 pub(crate) struct Mirror {
     pub handle: u64,
     pub profile: Profile,
-    /// Whether its session there has subscriptions, and tracks keys; `None` if it has to be opened anew.
-    pub listens: Option<(bool, bool)>,
-    /// Its session there watches keys.
-    pub watches: bool,
+    /// The [alerts](crate::client::alert) by which its session there gets messages, and whether that tracks keys; `None` if it has
+    /// to be opened anew.
+    pub listens: Option<(u32, bool)>,
+    pub watches: Watches,
+    /// The tunnel's `progress` when the client last got output.
+    pub output_at: Option<u64>,
     /// What has arrived of an incomplete reply or message.
     pub parts: Vec<u8>,
+}
+
+/// How a client's session at the leader watches its keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Watches {
+    None,
+    /// Since their `WATCH`.
+    Kept,
+    /// Only since the tunnel began.
+    Restored,
+    /// Not all of them.
+    Lost,
 }
 
 impl Tunnel {

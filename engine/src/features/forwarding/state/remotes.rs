@@ -31,8 +31,6 @@ pub(crate) struct Remotes {
     pub gathers_until_us: Option<u64>,
     /// When this server has last served, in monotonic microseconds.
     pub served_us: u64,
-    /// How many messages had been published when this server was elected.
-    pub messages_at_start: u64,
 }
 
 /// A tunnel from another member. Times are monotonic microseconds.
@@ -48,8 +46,10 @@ pub(crate) struct Inlet {
     /// Since when nothing has arrived; `None` if something has in this turn.
     pub silent_since_us: Option<u64>,
     pub sent_us: u64,
-    /// Once the member has opened all its clients' sessions: whether they may have missed messages before.
-    pub has_missed: Option<bool>,
+    /// Once the member has opened all its clients' sessions: the offset that has to be committed before it may send requests.
+    pub ready_at: Option<u64>,
+    /// While the tunnel ends: the offset up to which its sessions get all messages; 0 if there is none such.
+    pub hears_until: Option<u64>,
     /// The member was told that it may send requests.
     pub is_welcome: bool,
     /// The member's question, and the offset that has to be committed before it is answered.
@@ -88,6 +88,8 @@ pub(crate) struct Remote {
     /// The session is in [`Remotes::active`], or in [`Inlet::stalled`].
     pub is_active: bool,
     pub is_stalled: bool,
+    /// See [`Opening::is_late`](super::frames::Opening::is_late).
+    pub is_late: bool,
     /// The client's user is not enabled here.
     pub unknown_user: Option<Box<[u8]>>,
 }
@@ -106,7 +108,7 @@ impl Remotes {
     }
 
     /// Makes the connection of a new remote session.
-    pub(crate) fn add(&mut self, tunnel: ConnId, handle: u64) -> ConnId {
+    pub(crate) fn add(&mut self, tunnel: ConnId, handle: u64, is_late: bool) -> ConnId {
         let index = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
             self.slots.len() as u32 - 1
@@ -126,6 +128,7 @@ impl Remotes {
             receipts: Vec::new(),
             is_active: false,
             is_stalled: false,
+            is_late,
             unknown_user: None,
         });
         conn

@@ -168,7 +168,7 @@ impl Engine {
         let is_deposed = has_led && !self.state.replication.group().leads();
         if is_deposed && has_tunnels {
             self.dismiss_tunnels(now);
-            self.repeat_blocked(now);
+            self.repeat_blocked();
         }
         if let Some(request) = self.state.replication.poll_group_disk() {
             self.disk(DiskOwner::Group, request);
@@ -191,8 +191,9 @@ impl Engine {
     fn fail_unconfirmed(&mut self, now: Now, committed: u64) {
         self.dismiss_tunnels(now);
         self.state.group.settings.on_committed(committed);
-        let clients = &mut self.state.sessions.clients;
-        clients.release(committed);
+        let (sessions, journal) = (&mut self.state.sessions, &self.state.keyspace.journal);
+        let clients = &mut sessions.clients;
+        clients.release(sessions.batches.release(journal, committed));
         // A long command may show what it has found before.
         let in_steps = clients
             .iter()

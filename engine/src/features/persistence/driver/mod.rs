@@ -298,9 +298,7 @@ impl Engine {
     }
 
     /// Releases replies that waited for the append-only file or for replicas (`min-replicas-to-ack`).
-    ///
-    /// Returns the offset up to which they may leave.
-    pub(crate) fn release_replies(&mut self) -> u64 {
+    pub(crate) fn release_replies(&mut self) {
         let durable = self.state.persistence.durable_offset();
         let is_logged = self.state.is(Conditions::APPEND_ONLY);
         let durable = match is_logged && durable < self.state.keyspace.journal.data_end() {
@@ -310,10 +308,13 @@ impl Engine {
         if unwritten::before_release(&mut Unwritten!(self.state), durable) {
             self.close_marked_clients(self.now);
         }
-        let acknowledged = self.state.replication.allowed_replies();
-        replica_gate::after_turn(&mut Acknowledging!(self.state), durable.min(acknowledged));
+        let state = &mut self.state;
+        let mut released = durable.min(state.replication.allowed_replies());
+        if state.replication.group().leads() {
+            released = (state.sessions.batches).release(&state.keyspace.journal, released);
+        }
+        replica_gate::after_turn(&mut Acknowledging!(state), released);
         // Also if nothing new became durable: a read may wait for an offset that was reached before.
-        (self.state.sessions.clients).release(durable.min(acknowledged));
-        durable.min(acknowledged)
+        state.sessions.clients.release(released);
     }
 }

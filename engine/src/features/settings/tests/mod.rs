@@ -241,6 +241,7 @@ fn no_hash_is_shown_or_recorded_and_a_backup_has_no_key() {
     let [leader, follower, _] = group.roles();
     for node in &mut group.nodes {
         node.engine.log_changes(true);
+        assert_eq!(node.run("CLIENT FORWARD OFF"), "+OK");
         assert_eq!(node.run("MONITOR"), "+OK");
     }
     assert_eq!(group.run(follower, APP), "+OK");

@@ -114,30 +114,14 @@ fn a_subscriber_that_has_left_does_not_count_for_the_next_request() {
 }
 
 #[test]
-fn a_subscriber_is_closed_only_if_it_may_have_missed_a_message() {
-    for is_published in [false, true] {
-        let mut group = Group::new();
-        let [subscriber, _] = group.clients();
-        group.run(subscriber, "SUBSCRIBE news");
-        let end = group.tunnel(subscriber.0);
-        if is_published {
-            group.trio.deaf.push(end);
-            group.trio.write("PUBLISH news 1");
-        }
-        group.trio.cut(|other| other == end);
-        group.trio.advance(200);
-        assert_eq!(group.is_closed(subscriber), is_published);
-    }
-}
-
-#[test]
 fn no_message_follows_a_reset() {
     let mut group = Group::new();
     let [subscriber, _] = group.clients();
     group.run(subscriber, "SUBSCRIBE news");
     let (member, tunnel) = group.tunnel(subscriber.0);
     let (leader, far_end) = group.trio.far_end((member, tunnel));
-    assert_eq!(group.trio.node(leader).run("PUBLISH news 1"), ":1");
+    group.trio.deaf.push((member, tunnel));
+    group.trio.write("PUBLISH news 1");
     let frames = group.trio.node(leader).sent(far_end);
     // Both arrive before the engine settles.
     let node = group.trio.node(member);
@@ -201,6 +185,49 @@ fn stackexchange_redis_finds_a_primary_and_other_libraries_a_replica() {
         let lines = format!("CLIENT SETINFO LIB-NAME {library}|INFO replication");
         assert!(group.run(client, &lines).contains(role), "{library}");
     }
+}
+
+#[test]
+fn info_has_the_figures_of_the_group_beside_those_of_the_process() {
+    let mut group = Group::new();
+    let [worker, asker] = group.clients();
+    group.send(worker, "GET none|BLPOP jobs 0");
+    let port = format!(" tcp_port:{} ", 7001 + asker.0);
+    for hello in ["HELLO 2", "HELLO 3"] {
+        assert!(group.run(asker, hello).contains("role $6 master"));
+        let text = group.run(asker, "INFO");
+        for field in [
+            " blocked_clients:1 ",
+            " keyspace_misses:1 ",
+            " role:slave ",
+            &port,
+        ] {
+            assert!(text.contains(field), "{text}");
+        }
+    }
+    let text = group.run(asker, "CONFIG RESETSTAT|INFO stats");
+    assert!(text.contains(" keyspace_misses:0 "), "{text}");
+    let text = group.run(asker, "CLIENT FORWARD OFF|INFO clients|CLIENT FORWARD ON");
+    assert!(text.contains(" blocked_clients:0 "), "{text}");
+    group.trio.kill(group.leader, reprise_test_disk::Loss::All);
+    assert!(group.run(asker, "INFO").contains(&port));
+}
+
+#[test]
+fn a_monitor_sees_the_clients_of_all_members_under_each_leader() {
+    let mut group = Group::new();
+    let [monitor, client] = group.clients();
+    assert_eq!(group.run(monitor, "MONITOR"), "+OK");
+    let line = format!(r#"[0 127.0.0.1:{}] \"GET\" \"k\""#, 50_000 + client.1);
+    for _ in 0..3 {
+        group.run(client, "GET k");
+        let shown = group.heard(monitor);
+        assert_eq!(shown.matches(&line).count(), 1, "{shown}");
+        group.hand_over();
+    }
+    assert!(group.run(monitor, "RESET").ends_with("+RESET"));
+    group.run(client, "GET k");
+    assert_eq!(group.heard(monitor), "");
 }
 
 #[test]

@@ -94,6 +94,78 @@ fn a_worker_that_has_waited_for_long_gets_its_job_once() {
 }
 
 #[test]
+fn a_blocked_command_keeps_its_timeout() {
+    for is_killed in [false, true] {
+        let mut group = Group::new();
+        let mut clients = alloc::vec::Vec::from(group.clients());
+        if !is_killed {
+            clients.push(group.connect(group.leader));
+        }
+        for client in &clients {
+            group.send(*client, "BLPOP none 6|BLPOP none 6");
+        }
+        group.trio.advance(2000);
+        match is_killed {
+            true => group.kill_leader(),
+            false => (0..4).for_each(|_| group.hand_over()),
+        }
+        assert!(clients.iter().all(|client| group.heard(*client).is_empty()));
+        group.trio.advance(2500);
+        assert!(clients.iter().all(|client| group.heard(*client) == "*-1"));
+    }
+}
+
+#[test]
+fn a_watch_outlives_its_leader_and_misses_no_change() {
+    for (write, expected) in [("SET other 1", "*1 +OK"), ("SET k 1", "*-1")] {
+        // The write comes before or after the change of leader, and may reach a follower only from the next one.
+        for (is_before, lagging) in [
+            (true, None),
+            (true, Some(0)),
+            (true, Some(1)),
+            (false, None),
+        ] {
+            let mut group = Group::new();
+            let clients = group.clients();
+            for client in clients {
+                assert_eq!(group.run(client, "WATCH k|GET k"), "+OK $-1");
+            }
+            let end = lagging.map(|n: usize| group.stream(group.followers[n]));
+            group.trio.deaf.extend(end);
+            if is_before {
+                group.trio.write(write);
+            }
+            group.kill_leader();
+            if !is_before {
+                group.trio.write(write);
+            }
+            for client in clients {
+                let replies = group.run(client, "MULTI|SET done 1|EXEC");
+                assert_eq!(replies, format!("+OK +QUEUED {expected}"));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_transaction_waits_until_its_member_knows_whether_a_watched_key_has_changed() {
+    let mut group = Group::new();
+    let [client, _] = group.clients();
+    assert_eq!(group.run(client, "WATCH k"), "+OK");
+    let (stream, tunnel) = (group.stream(client.0), group.tunnel(client.0));
+    group.trio.deaf.push(stream);
+    let writer = group.connect(group.leader);
+    assert_eq!(group.run(writer, "SET k 1"), "+OK");
+    assert_eq!(group.stream(client.0), stream);
+    group.trio.cut(|end| end == tunnel);
+    group.trio.advance(100);
+    assert_eq!(group.run(client, "MULTI|SET k 2|EXEC"), "+OK +QUEUED");
+    group.trio.deaf.clear();
+    group.trio.advance(100);
+    assert_eq!(group.heard(client), "*-1");
+}
+
+#[test]
 fn a_write_whose_receipt_was_lost_with_the_leader_closes_its_client() {
     let mut group = Group::new();
     let clients = group.clients();

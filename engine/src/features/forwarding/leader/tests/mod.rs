@@ -2,6 +2,7 @@
 
 mod clients;
 mod failover;
+mod messages;
 
 use alloc::string::String;
 use alloc::vec::Vec;
