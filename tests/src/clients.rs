@@ -4,6 +4,7 @@
 
 use crate::skip::{have, installed};
 use std::env;
+use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
@@ -20,11 +21,27 @@ impl Program {
     /// Like `start`, for a command that names its program already.
     pub fn spawn(mut command: Command, ports: &[u16]) -> Program {
         command.args(ports.iter().map(u16::to_string));
+        command.stdin(Stdio::piped());
         let child = command.stdout(Stdio::piped()).stderr(Stdio::piped());
         Program(child.spawn().expect("it runs"))
     }
 
-    /// Waits for its end, which must be that of its last line.
+    /// Sends it a line, and waits until it answers `done`.
+    #[track_caller]
+    pub fn obeys(&mut self, order: &str) {
+        let (input, output) = (self.0.stdin.as_mut(), self.0.stdout.as_mut());
+        let mut answer = [0; 5];
+        let asked = writeln!(input.expect("its input"), "{order}")
+            .and_then(|()| output.expect("its output").read_exact(&mut answer));
+        if asked.is_err() || answer != *b"done\n" {
+            self.0.stdin = None;
+            let (mut errors, stderr) = (String::new(), self.0.stderr.as_mut());
+            let _ = stderr.expect("its errors").read_to_string(&mut errors);
+            panic!("it has not obeyed `{order}`:\n{errors}");
+        }
+    }
+
+    /// Ends its input, and waits for its end, which must be that of its last line.
     #[track_caller]
     pub fn succeeds(self) {
         let output = self.0.wait_with_output().expect("it ends");

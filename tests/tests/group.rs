@@ -1,5 +1,6 @@
 //! Groups: what an operator does with them, and what happens to them on an ordinary day.
 
+mod applications;
 mod directives;
 mod sentinel_clients;
 mod shards;

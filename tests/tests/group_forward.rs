@@ -12,19 +12,19 @@ use std::thread;
 use std::time::Duration;
 
 /// Commands outlast an election on a slow machine.
-fn member() -> Launch {
+pub(crate) fn member() -> Launch {
     subject().set("group-command-timeout", "15000")
 }
 
 /// A group whose leader is the first.
-fn group(launch: impl Fn() -> Launch) -> Option<[Server; 3]> {
+pub(crate) fn group(launch: impl Fn() -> Launch) -> Option<[Server; 3]> {
     let mut servers = group_of(launch)?;
     let first = leader(&servers);
     servers.swap(0, first);
     Some(servers)
 }
 
-fn hand_over(at: &Server, to: &Server) {
+pub(crate) fn hand_over(at: &Server, to: &Server) {
     until(SOON, "the successor has taken over", || {
         at.run(&format!("GROUP HANDOVER {}", address(to))).is_ok()
     });
@@ -42,7 +42,7 @@ fn send(conn: &mut Conn, lines: &[&str]) {
 }
 
 /// Sends the lines at once, and returns their replies.
-fn pipeline(conn: &mut Conn, lines: &[&str]) -> Vec<Value> {
+pub(crate) fn pipeline(conn: &mut Conn, lines: &[&str]) -> Vec<Value> {
     send(conn, lines);
     lines.iter().map(|_| conn.reply()).collect()
 }
