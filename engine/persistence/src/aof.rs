@@ -21,6 +21,7 @@
 //! What happens when the disk fails: see `policy`. When it runs out of space: see `room`.
 
 mod chains;
+mod cut;
 mod power;
 mod rewrite;
 mod room;
@@ -312,6 +313,7 @@ impl Aof {
         }
         match (&self.chain, &self.rewrite) {
             (Some((Purpose::Start { offset, .. }, _)), _) => Some(*offset),
+            (Some((Purpose::Cut(next), _)), _) => Some(next.written),
             (_, Some(rewrite)) if self.state == State::Waiting => Some(rewrite.at),
             _ => None,
         }
@@ -483,6 +485,7 @@ impl Aof {
                 || self.completing(),
             timestamps: settings.aof_timestamps,
             promised: matches!(self.state, State::On | State::Closing) && !self.is_in_group,
+            announces_stream: self.is_in_group,
         }
     }
 

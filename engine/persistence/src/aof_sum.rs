@@ -9,6 +9,9 @@
 //!                                      a clean shutdown, and in a group with each write. It counts only at position `at`
 //!                                      of the file: elsewhere, commands before it were removed or added. (Format version
 //!                                      2 has no `at`.)
+//! #HISTORY:+<bytes>\r\n                in a group, before each write: this many bytes continue the history of the last note,
+//!                                      unless another note comes first. So each command has an offset, also in a torn write
+//! #HISTORY:+<bytes>:<id>:<offset>:<at>\r\n  the same, where no note says from which ID and offset they continue
 //! ```
 //!
 //! Corruption that turns one command into another valid one can only be found with a checksum, which also tells
@@ -48,6 +51,31 @@ pub(super) fn read_history(note: &[u8], end: u64) -> Option<LoadedReplication> {
     };
     let at = end.checked_sub(note.len() as u64 + 2);
     (words.next().is_none_or(|said| said.parse().ok() == at)).then_some(history)
+}
+
+/// The note before this many bytes of the replication stream. `from`: their ID, their offset and the note's position.
+pub(super) fn stream_note(bytes: u64, from: Option<(&str, u64, u64)>) -> String {
+    match from {
+        Some((id, offset, at)) => format!("{HISTORY}+{bytes}:{id}:{offset}:{at}\r\n"),
+        None => format!("{HISTORY}+{bytes}\r\n"),
+    }
+}
+
+/// Parses such a note (without its line end) that ends at `end` in its file.
+pub(super) fn read_stream(note: &[u8], end: u64) -> Option<(u64, Option<(&str, u64)>)> {
+    let said = core::str::from_utf8(note).ok()?.strip_prefix(HISTORY)?;
+    let mut words = said.strip_prefix('+')?.splitn(4, ':');
+    let bytes = words.next()?.parse().ok()?;
+    let Some(id) = words.next() else {
+        return Some((bytes, None));
+    };
+    let (offset, at) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+    (end.checked_sub(note.len() as u64 + 2) == Some(at)).then_some((bytes, Some((id, offset))))
+}
+
+/// Whether a note is about the replication history, valid or not.
+pub(super) fn is_history(note: &[u8]) -> bool {
+    note.starts_with(HISTORY.as_bytes())
 }
 
 /// Whether a note is one of these, and not one of Redis or of a person.

@@ -42,6 +42,8 @@ pub(super) struct Conditions {
     pub timestamps: bool,
     /// Replies depend on this file: under `always` an error ends the process.
     pub promised: bool,
+    /// Say before each write which part of the replication stream it has.
+    pub announces_stream: bool,
 }
 
 /// An event that the owner must react to.
@@ -94,6 +96,8 @@ pub(super) struct Appender {
     /// The offset in the last `#HISTORY` note if nothing follows it; and the value once the write in flight succeeds.
     history_at: Option<u64>,
     next_history_at: Option<u64>,
+    /// The last note that has announced a part of the stream is of another history than the present one.
+    has_new_id: bool,
     landmarks: Landmarks,
     /// Whether the file ends with a complete command, and not inside a backlog.
     at_boundary: bool,
@@ -177,6 +181,7 @@ impl Appender {
             history: None,
             history_at: None,
             next_history_at: None,
+            has_new_id: true,
             landmarks: Landmarks::default(),
             at_boundary: true,
             sum: (len == 0).then(RunningChecksum::default),
@@ -263,9 +268,27 @@ impl Appender {
         self.sync_error.clone_from(&self.write_error);
     }
 
+    /// The journal has dropped its keepalives after this offset, which may stay in the file. False if some are being written.
+    pub(crate) fn rewind(&mut self, to: u64) -> bool {
+        if self.flight != Flight::None || !self.at_boundary || !self.prefix.is_empty() {
+            return false;
+        }
+        if self.written > to {
+            (self.written, self.synced) = (to, self.synced.min(to));
+            (self.history_at, self.landmarks) = (None, Landmarks::default());
+        }
+        if let Some(syncing) = &mut self.syncing {
+            syncing.to = syncing.to.min(to);
+        }
+        self.cuts.clear();
+        true
+    }
+
     /// Sets or clears the `#HISTORY` note that ends the file.
     pub(crate) fn name_history(&mut self, history: Option<(&str, u32)>) {
         if self.history.as_ref().map(|(id, db)| (id.as_str(), *db)) != history {
+            let id = history.map(|(id, _)| id);
+            self.has_new_id |= self.history.as_ref().map(|(id, _)| id.as_str()) != id;
             self.history = history.map(|(id, db)| (id.into(), db));
         }
     }
@@ -565,7 +588,7 @@ impl Appender {
         // (A note alone may begin a file, too.)
         let begins_file = self.len == 0 && self.history_due();
         if self.at_boundary && self.prefix.is_empty() && (self.written < end || begins_file) {
-            self.prefix = self.prefix_due(now, conditions).into();
+            self.prefix = self.prefix_due(now, end, conditions).into();
         }
         let to = self.cut_batch(end);
         let mut data = Vec::new();
@@ -634,8 +657,10 @@ impl Appender {
         uncovered && self.at_boundary && self.syncing.is_none()
     }
 
-    /// What must be written before the next command: a checksum restart, a `#PREV` note, a `#TS:` line, a SELECT.
-    fn prefix_due(&mut self, now: Now, conditions: Conditions) -> String {
+    /// What must be written before the next command: a checksum restart, a `#PREV` note, a `#TS:` line, a SELECT, and the
+    /// note that the journal follows up to `end`.
+    fn prefix_due(&mut self, now: Now, end: u64, conditions: Conditions) -> String {
+        let follows_note = self.history_at == Some(self.written) && self.select.is_none();
         let mut prefix = String::new();
         if self.sum.is_none() {
             prefix += RunningChecksum::RESTART_TEXT;
@@ -651,6 +676,15 @@ impl Appender {
         if let Some(db) = self.select.take() {
             let db = format!("{db}");
             prefix += &format!("*2\r\n$6\r\nSELECT\r\n${}\r\n{db}\r\n", db.len());
+        }
+        if let Some((id, _)) = self
+            .history
+            .as_ref()
+            .filter(|_| conditions.announces_stream)
+        {
+            let is_implied = !mem::take(&mut self.has_new_id) && follows_note;
+            let from = (id.as_str(), self.written, self.len + prefix.len() as u64);
+            prefix += &aof_sum::stream_note(end - self.written, (!is_implied).then_some(from));
         }
         prefix
     }

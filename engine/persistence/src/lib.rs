@@ -455,6 +455,18 @@ impl Persistence {
         }
     }
 
+    /// Says whether the load of an append-only file is to end as soon as the replication offset of its data is known.
+    pub fn stop_load(&mut self, may_stop: bool) {
+        if let Some(load) = &mut self.load {
+            load.may_stop = may_stop;
+        }
+    }
+
+    /// Whether the load has ended in that way. Then [`cut`](Persistence::cut) has to follow.
+    pub fn has_stopped_load(&self) -> bool {
+        self.load.as_ref().is_some_and(|load| load.stop.is_some())
+    }
+
     /// Limits the load that has just begun to reading `pieces` pieces ahead.
     pub fn limit_read_ahead(&mut self, pieces: usize) {
         if let Some(load) = &mut self.load {

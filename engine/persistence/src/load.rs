@@ -25,6 +25,7 @@
 mod backlog;
 mod choose;
 mod find;
+mod place;
 mod read;
 mod refuse;
 mod tail;
@@ -43,6 +44,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use backlog::Collector;
 use choose::{Comparison, Survey};
+use place::Place;
 use reprise_base::data_type::Types;
 use reprise_base::face::{DiskErrorKind, DiskReply, DiskRequest, Now, OpenMode};
 use reprise_base::rdb::{Decoder, Decompressed, Event, Facts};
@@ -108,8 +110,10 @@ pub(super) struct Load {
     pub manifest: Manifest,
     /// File sizes after loading.
     pub sizes: aof::Sizes,
-    /// The data ends with a `#HISTORY` note, so `facts.replication` describes all of it.
-    ends_in_history_note: bool,
+    place: Place,
+    /// See [`crate::Persistence::stop_load`]; and where that has happened.
+    pub may_stop: bool,
+    pub stop: Option<Stop>,
     collector: Collector,
     /// This server holds the lock on the working directory.
     pub dir_locked: bool,
@@ -146,6 +150,16 @@ pub(super) struct Load {
     files: Vec<File>,
     current: usize,
     reading: Option<Reading>,
+}
+
+/// Where a load has left the rest of an append-only file out.
+#[derive(Debug)]
+pub(super) struct Stop {
+    pub path: String,
+    /// How many bytes of that file were loaded.
+    pub len: u64,
+    /// The database that is selected after them.
+    pub db: u32,
 }
 
 #[derive(Debug)]
@@ -266,7 +280,9 @@ impl Load {
             facts: Facts::default(),
             manifest: Manifest::default(),
             sizes: aof::Sizes::default(),
-            ends_in_history_note: false,
+            place: Place::default(),
+            may_stop: false,
+            stop: None,
             collector: Collector::default(),
             dir_locked: false,
             locked: false,
@@ -310,7 +326,7 @@ impl Load {
 
     /// Whether the replication history and offset of the loaded data are known.
     pub(crate) fn ends_in_history(&self) -> bool {
-        self.ends_in_history_note || !(self.append_only || self.snapshot_fallback)
+        self.place.known().is_some() || !(self.append_only || self.snapshot_fallback)
     }
 
     pub(crate) fn take_backlog(&mut self) -> LoadedBacklog {
@@ -404,6 +420,12 @@ impl Load {
     fn finish(&mut self, outbox: &mut Outbox) {
         if self.comparison.is_some() {
             return self.ask_for_digest(outbox);
+        }
+        if let Some((id, offset, _)) = self.place.known() {
+            self.collector.finish(id, offset);
+        }
+        if let Some(history) = self.place.history() {
+            self.facts.replication = history;
         }
         self.sizes = aof::Sizes::default();
         self.drop_empty_increments();

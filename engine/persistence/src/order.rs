@@ -225,6 +225,14 @@ impl Order {
         }
     }
 
+    /// Whether a start would still take the append-only file for the later one, if its last increment were cut to this extent.
+    pub(crate) fn allows(&self, cut: Extent) -> bool {
+        let extents = self.markers.iter().filter_map(|marker| marker.extent);
+        (extents.filter(|then| then.base_seq == cut.base_seq)).all(|then| {
+            then.bytes <= cut.bytes || (1..cut.increment_seq).contains(&then.increment_seq)
+        })
+    }
+
     /// Whether the markers show that there was a manifest. `has_writes`: some increment is not empty. (A crash while
     /// the append-only file is first created leaves parts without one, but none that anybody has counted on.)
     pub(crate) fn proves_manifest(&self, has_writes: bool) -> bool {

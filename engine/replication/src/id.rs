@@ -133,6 +133,15 @@ impl Ids {
                 .any(|previous| previous.id.matches(id) && offset <= previous.until)
     }
 
+    /// Up to which offset we are known to share this earlier history.
+    pub(crate) fn shared_until(&self, id: &[u8]) -> Option<u64> {
+        let previous = self
+            .previous
+            .iter()
+            .find(|previous| previous.id.matches(id));
+        previous.map(|previous| previous.until)
+    }
+
     /// Takes a new ID and forgets the previous ones.
     pub(crate) fn renew(&mut self) {
         self.current = ReplId::random(&mut self.rng);

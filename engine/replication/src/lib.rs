@@ -66,7 +66,7 @@ pub use group::{
     Facts, Group, GroupEvent, GroupOrder, GroupSettings, GroupView, MemberView, NOT_LEADER, Shard,
     ShardRole, forgotten_membership,
 };
-pub use group::{Fingerprints, PeerSettings, mark_command, mark_text};
+pub use group::{Fingerprints, PeerSettings, Retrace, mark_command, mark_text};
 pub use id::{Ids, ReplId};
 pub use info::{ReplicaRole, Role};
 pub use primary::{Filter, SyncReply, SyncRequest};
@@ -498,7 +498,7 @@ impl Replication {
         self.following = Some(Following::new(now, host, port));
     }
 
-    /// At startup: the data was loaded from a file with this replication ID and offset. Call it before anything is
+    /// At startup, or after [going back](Replication::went_back): the data was loaded from a file with this replication ID and offset. Call it before anything is
     /// added to the journal, such as DELs of expired keys.
     pub fn restored(
         &mut self,

@@ -92,6 +92,8 @@ pub(super) struct ReplconfOptions {
     pub channel_client: Option<u64>,
     /// What the replica has said of its place in our group.
     pub report: Option<Report>,
+    /// The member would drop what we lack, instead of taking all our data.
+    pub goes_back: bool,
 }
 
 fn peer_ip(peer: &Address) -> String {
@@ -121,6 +123,7 @@ impl Default for ReplconfOptions {
             link_client: None,
             channel_client: None,
             report: None,
+            goes_back: false,
         }
     }
 }

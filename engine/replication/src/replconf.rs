@@ -4,6 +4,7 @@
 //! force, as in Redis.
 
 use super::Context;
+use super::group::GO_BACK;
 use super::primary::{Filter, ReplconfOptions, Serving};
 use super::replica::{PROBE, Probe};
 use super::unapplied::INCOMPLETE;
@@ -121,6 +122,7 @@ impl ReplconfOptions {
                 ALL_HASH_FORMATS => self.reads_all_hash_formats = true,
                 DUAL_CHANNEL => self.knows_dual_channel = true,
                 RDB_CHANNEL => self.knows_rdb_channel = true,
+                GO_BACK => self.goes_back = true,
                 INCOMPLETE => self.is_incomplete = true,
                 // Any but a name is a capability of newer replicas: ignore it.
                 other => {

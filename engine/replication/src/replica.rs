@@ -109,6 +109,8 @@ pub(super) struct Following {
     /// The primary could not continue from our end: the next request is for what follows the data before the last
     /// keepalives, which we undo.
     from_data_end: bool,
+    /// In a group: this leader has said once which of our marks it lacks.
+    was_sent_back: bool,
     /// The part of the stream that is not applied yet.
     received: Received,
     /// The connection for the snapshot, if it is not the link.
@@ -211,6 +213,7 @@ impl Following {
             refusals: 0,
             announced_no_port: false,
             from_data_end: false,
+            was_sent_back: false,
             received: Received::default(),
             channel: None,
             avoids_channel: false,
@@ -336,6 +339,7 @@ impl Following {
         self.synced = false;
         self.avoids_channel = false;
         self.from_data_end = false;
+        self.was_sent_back = false;
         self.load_failures = None;
         self.full_sync.is_ordered = true;
     }
@@ -451,7 +455,7 @@ impl Following {
     fn attempt(&mut self, cx: &mut Context<'_>, attempt: Attempt) {
         // Not more than once a second: a primary might accept and close each connection at once.
         let soon = cx.now.mono_us.saturating_sub(self.attempt_us) < CRON_US;
-        if soon && !matches!(attempt, Attempt::First) {
+        if soon && !matches!(attempt, Attempt::First) || cx.group.is_going_back() {
             return;
         }
         self.attempt_us = cx.now.mono_us;

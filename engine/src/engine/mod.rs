@@ -396,6 +396,7 @@ impl Engine {
             self.begin_restore(now, conn, file);
         }
         if self.state.replication.group().is_active() {
+            self.go_back_if_due(now);
             self.limit_script();
         }
         self.reload_step(now);

@@ -36,6 +36,8 @@ impl Replication {
         standing: &Standing,
     ) -> Option<Violation> {
         if standing.loading {
+            // A member of a group may be going back to an earlier mark.
+            self.last.remove(&node);
             return None;
         }
         if !standing.primary && standing.link_up {

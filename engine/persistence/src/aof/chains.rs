@@ -141,6 +141,7 @@ impl Aof {
                 outbox.notice("Background AOF rewrite finished successfully".into());
                 self.clean_up(settings, outbox);
             }
+            Purpose::Cut(appender) => self.appender = Some(*appender),
             Purpose::Manifest { target } => self.manifest = target,
             Purpose::Lock => {}
         }
@@ -230,6 +231,11 @@ impl Aof {
         outbox: &mut Outbox,
     ) -> Verdict {
         outbox.warn(failure_text(step, &purpose, settings, &error.message));
+        if let Purpose::Cut(appender) = purpose {
+            outbox.close(appender.file);
+            self.rebase(appender.written, outbox);
+            return Verdict::Fine;
+        }
         if let Purpose::Lock = purpose {
             self.lock_refusal = Some(failure_text(step, &purpose, settings, &error.message));
             self.scheduled = false;
@@ -300,7 +306,7 @@ impl Aof {
                 }
                 outbox.disk(sync_dir(settings), Ticket::Nobody);
             }
-            Purpose::Start { .. } | Purpose::Manifest { .. } | Purpose::Lock => {}
+            Purpose::Start { .. } | Purpose::Cut(_) | Purpose::Manifest { .. } | Purpose::Lock => {}
         }
         self.fail_rewrite(now, error.message, outbox);
         Verdict::Fine

@@ -1,7 +1,9 @@
 //! The chains of disk operations that change the set of files, and their error messages.
 
+use super::super::appender::Appender;
 use super::super::manifest::Manifest;
 use super::super::{Settings, file, lock};
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
@@ -16,6 +18,7 @@ pub(super) enum AofStep {
     Lock,
     OpenIncrement,
     SyncIncrement,
+    Truncate,
     Base,
     Mark,
     MoveStray,
@@ -62,6 +65,8 @@ pub(super) enum Purpose {
         file: FileId,
         path: String,
     },
+    /// Shortens the increment, which then has this appender.
+    Cut(Box<Appender>),
     /// Updates the manifest, for the same files.
     Manifest { target: Manifest },
     /// Creates the directory and locks the append-only file, for a CONFIG SET that switches it on or moves it.
@@ -77,7 +82,7 @@ impl Purpose {
             | Purpose::Switch { target, .. }
             | Purpose::Prepare { target, .. }
             | Purpose::Manifest { target } => Some(target),
-            Purpose::Lock => None,
+            Purpose::Cut(_) | Purpose::Lock => None,
         }
     }
 }
@@ -187,6 +192,7 @@ pub(super) fn failure_text(
         | Purpose::Rotate { path, .. }
         | Purpose::Prepare { path, .. } => file_name(path),
         Purpose::Switch { increment_path, .. } => increment_path.as_deref().map_or("", file_name),
+        Purpose::Cut(appender) => file_name(&appender.path),
         Purpose::Manifest { .. } | Purpose::Lock => "",
     };
     match step {
@@ -194,6 +200,7 @@ pub(super) fn failure_text(
         AofStep::Lock => lock::refusal(settings, why),
         AofStep::OpenIncrement => format!("Can't open the append-only file {increment}: {why}"),
         AofStep::SyncIncrement => format!("Fail to fsync the AOF file: {why}"),
+        AofStep::Truncate => format!("Error truncating the AOF file {increment}: {why}"),
         AofStep::Base => format!("Write error writing append only file on disk: {why}"),
         AofStep::Mark => format!("Can't create a file in the append-only dir {dir}: {why}"),
         AofStep::MoveStray => {

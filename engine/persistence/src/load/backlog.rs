@@ -27,6 +27,8 @@ pub(super) struct Collector {
     noted: Option<(String, u64, usize)>,
     /// The length of the first command after that note, if it is a SELECT.
     select_bytes: usize,
+    /// The length of the backlog, and of its keepalives, before the transaction that is being read.
+    applied: (usize, usize),
 }
 
 impl Collector {
@@ -49,6 +51,18 @@ impl Collector {
         };
     }
 
+    /// No transaction is open.
+    pub(super) fn on_applied(&mut self) {
+        self.applied = (self.backlog.bytes.len(), self.backlog.keepalive_bytes);
+    }
+
+    /// The load has ended at this offset of the history `id`, without the transaction that may be open.
+    pub(super) fn finish(&mut self, id: &str, offset: u64) {
+        self.backlog.bytes.truncate(self.applied.0);
+        self.backlog.keepalive_bytes = self.applied.1;
+        self.on_note(id, offset);
+    }
+
     /// A note says that the data so far is that of the history `id` up to `offset`.
     pub(super) fn on_note(&mut self, id: &str, offset: u64) {
         let select_bytes = core::mem::take(&mut self.select_bytes);
@@ -65,6 +79,7 @@ impl Collector {
             }
         }
         self.noted = Some((id.into(), offset, self.backlog.bytes.len()));
+        self.on_applied();
     }
 }
 

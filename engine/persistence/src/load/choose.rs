@@ -372,7 +372,7 @@ impl Load {
             Comparison::First => {
                 self.comparison = Some(Comparison::Second(digest));
                 self.append_only = !self.append_only;
-                (self.current, self.ends_in_history_note) = (0, false);
+                (self.current, self.place) = (0, Default::default());
                 (self.facts, self.collector) = (Facts::default(), Default::default());
                 self.figures = Figures {
                     started_s: self.figures.started_s,

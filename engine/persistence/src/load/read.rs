@@ -7,7 +7,7 @@ use super::refuse::{remedies, unreadable_log, unreadable_snapshot};
 use super::tail::Tail;
 use super::{
     Figures, File, Form, Kind, Load, LoadItem, PIECE, ParseOutcome, Reading, SIGNATURES, Stage,
-    is_snapshot,
+    Stop, is_snapshot,
 };
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -244,6 +244,16 @@ impl Load {
         if let Some(command) = reading.ready.pop_front() {
             return ParseOutcome::Item(LoadItem::Command(command));
         }
+        if self.may_stop
+            && reading.transaction.is_none()
+            && let Some((.., db)) = self.place.known()
+        {
+            let (path, len) = (self.files[self.current].path.clone(), reading.valid);
+            (self.stop, self.reading) = (Some(Stop { path, len, db }), None);
+            outbox.close(file::LOAD);
+            self.finish(outbox);
+            return ParseOutcome::Nothing;
+        }
         match &mut reading.form {
             Form::Unknown(_) | Form::Zeros(_) | Form::Tail(_) => ParseOutcome::NeedMore,
             Form::Commands(reader) => match reader.next_command() {
@@ -267,8 +277,12 @@ impl Load {
                 Next::Command(command) => {
                     let end = reader.offset();
                     self.collector.on_command(&command);
+                    self.place.on_command(&command);
                     reading.sort(command, end);
-                    self.ends_in_history_note = false;
+                    if reading.transaction.is_none() {
+                        self.collector.on_applied();
+                        self.place.on_applied(end);
+                    }
                     ParseOutcome::Nothing
                 }
             },
@@ -287,6 +301,7 @@ impl Load {
         settings: &Settings,
         outbox: &mut Outbox,
     ) -> ParseOutcome {
+        self.place.on_note(note, end);
         if let Some(history) = aof_sum::read_history(note, end) {
             let left = self.files[self.current..]
                 .iter()
@@ -300,7 +315,6 @@ impl Load {
                 self.collector.on_note(id, offset);
             }
             self.facts.replication = history;
-            self.ends_in_history_note = true;
         }
         let Some((seq, len)) = aof_sum::read_previous(note) else {
             return ParseOutcome::Nothing;
@@ -430,6 +444,7 @@ impl Load {
             }
             (true, _) => format!("DB loaded from incr file {}: {seconds} seconds", this.name),
         });
+        self.place.end_file();
         self.current += 1;
         if self.append_only {
             self.open_current(now, outbox)

@@ -180,6 +180,7 @@ impl Replication {
     /// The data was replaced by the primary's snapshot, which has this stamp.
     pub fn replace_stamp(&mut self, text: Option<&[u8]>) {
         self.apply_mark(text.unwrap_or(b"-"));
+        self.group.term_ends = Default::default();
     }
 
     /// Has an order carried out for the client with this ID. [`GroupEvent::Outcome`] answers it.
@@ -446,7 +447,9 @@ impl Replication {
         }
         serving.check_snapshot_replicas(&mut cx);
         serving.create_first_backlog(&mut cx);
+        let inherited = member.voter.stamp().cloned();
         member.voter.take_office(journal);
+        (self.group.term_ends).on_mark(inherited.as_ref(), member.voter.stamp());
         member.on_took_office(now.mono_us);
         let term = member.voter.term().number;
         self.out.notice(format!("Leading the group in term {term}"));

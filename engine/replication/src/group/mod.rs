@@ -8,6 +8,7 @@
 //! | `stamp.rs`, `marks.rs`, `retention.rs` | how new the data is, what is committed, and what a restart may have lost |
 //! | `member.rs`, `founding.rs` | whom to follow or to support, and when to stand |
 //! | `leadership.rs`, `seating.rs` | when to change the members, to hand over or to step down |
+//! | `go_back.rs`, `term_ends.rs` | how a member drops the writes that its leader lacks |
 //! | `slack.rs` | how much longer the timeouts are during a very large request |
 //! | `shard.rs`, `witnesses.rs` | what differs if the group is a shard of a cluster |
 //! | `connect.rs` | what all that means for replication |
@@ -19,6 +20,7 @@ mod fingerprints;
 mod founding;
 #[cfg(any(test, feature = "verify"))]
 pub(crate) mod fuzz;
+mod go_back;
 mod lag;
 mod leadership;
 mod lease;
@@ -40,6 +42,7 @@ mod slack;
 mod stamp;
 mod state_file;
 mod status;
+mod term_ends;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -47,6 +50,7 @@ mod voter;
 mod witnesses;
 
 pub use fingerprints::{Fingerprints, PeerSettings};
+pub use go_back::Retrace;
 pub use orders::{GroupOrder, NOT_LEADER};
 #[cfg(feature = "verify")]
 pub use probe::GroupProbe;
@@ -54,8 +58,9 @@ pub use shard::{Shard, ShardRole};
 pub use stamp::{mark_command, mark_text};
 pub use view::{GroupView, MemberView};
 
+pub(crate) use go_back::{DIVERGED, GO_BACK};
 pub(crate) use message::{GROUP, NOT_NOW, Report};
-pub(crate) use stamp::{Id, Term};
+pub(crate) use stamp::{Id, Position, Term};
 
 use alloc::collections::VecDeque;
 use alloc::string::{String, ToString};
@@ -70,6 +75,7 @@ use retention::Synced;
 use stamp::{Mark, Stamp, parse};
 use state_file::StateFile;
 use status::{Fitness, Status};
+use term_ends::TermEnds;
 use witnesses::{Records, Witnesses};
 
 const FILE: FileId = FileId(0x3_0001);
@@ -133,6 +139,7 @@ pub struct Group {
     is_active: bool,
     /// The stamp of a group's data, while there is no `member` to have it.
     stamp: Option<Stamp>,
+    term_ends: TermEnds,
     /// This server's member; `None` until the file has been read.
     member: Option<Member>,
     witnesses: Witnesses,
@@ -262,6 +269,7 @@ impl Group {
             seed,
             is_active: false,
             stamp: None,
+            term_ends: TermEnds::default(),
             member: None,
             witnesses: Witnesses::default(),
             shard: None,
@@ -539,6 +547,10 @@ impl Group {
             Mark::Whole(stamp) => Some(stamp),
             Mark::End => None,
         };
+        let old = voter
+            .as_ref()
+            .map_or(self.stamp.as_ref(), |voter| voter.stamp());
+        self.term_ends.on_mark(old, stamp.as_ref());
         match voter {
             Some(voter) => voter.on_stamp(stamp),
             None => self.stamp = stamp,

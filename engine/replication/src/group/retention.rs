@@ -108,6 +108,11 @@ impl Retention {
         }
     }
 
+    /// Our data has lost the marks after this position, which were not committed.
+    pub(crate) fn on_went_back(&mut self, position: Position) {
+        self.complete_from = self.complete_from.min(position);
+    }
+
     /// We were elected, so we have all that was committed. Our first mark has this position.
     pub(crate) fn on_elected(&mut self, first: Position) {
         (self.memory, self.complete_from) = (Memory::Intact, first);

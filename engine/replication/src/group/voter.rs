@@ -6,6 +6,7 @@
 //! - It takes and acknowledges data only from the leader of [`Voter::durable_term`], and none once that has changed.
 //! - It takes only data that [`Voter::may_take`] allows, and no snapshot from before that leader's position at the handshake.
 //! - While [`Voter::syncs_first`], it acknowledges only what is on its disk. That holds for a leader's own copy, too.
+//! - It drops only marks that the leader of its term lacks, when its record is saved and no other save is under way.
 //! - It calls [`Voter::unbind`] only when the leases that it has granted have run out at their holder.
 
 #[cfg(test)]
@@ -50,6 +51,8 @@ pub(crate) struct Voter {
     changed: Position,
     synced: Position,
     retention: Retention,
+    /// The mark to which the leader of this term has sent us back.
+    back_to: Option<(Term, Position)>,
     /// The leader of our term may hold a lease of ours.
     is_bound: bool,
     role_state: RoleState,
@@ -109,6 +112,7 @@ impl Voter {
             stamp,
             changed: position,
             synced: Position::default(),
+            back_to: None,
             role_state: RoleState::Follower,
         }
     }
@@ -215,7 +219,8 @@ impl Voter {
         (self.retention).on_synced(&mut self.record.is_complete, data, synced, policy);
         if policy == Policy::Stopping || self.record.floor < self.changed && self.changed <= synced
         {
-            self.record.floor = self.record.floor.max(synced);
+            let kept = self.back_to().map_or(synced, |target| target.min(synced));
+            self.record.floor = self.record.floor.max(kept);
         }
     }
 
@@ -269,7 +274,7 @@ impl Voter {
 
     /// Our data has reached a mark with this stamp, or was replaced by a snapshot that has it.
     pub(crate) fn on_stamp(&mut self, stamp: Option<Stamp>) {
-        self.stamp = stamp;
+        (self.stamp, self.back_to) = (stamp, None);
         self.changed = self.position();
         // A primary that founds a shard's group asks its replicas for no vote.
         self.record.term = self.record.term.max(self.changed.term);
@@ -282,6 +287,29 @@ impl Voter {
             stamp.position.index = index;
         }
         self.retention.on_position(self.position());
+    }
+
+    /// The leader of our term lacks our marks after this one, so none of them is committed. Our files are going to lose them.
+    pub(crate) fn prepare_going_back(&mut self, target: Position) {
+        self.back_to = Some((self.record.term, target));
+        self.record.floor = self.record.floor.min(target);
+    }
+
+    /// The mark to which we are going back. Another term ends that: its leader may have the later ones.
+    pub(crate) fn back_to(&self) -> Option<Position> {
+        let (term, target) = self.back_to?;
+        (term == self.record.term).then_some(target)
+    }
+
+    pub(crate) fn give_up_going_back(&mut self) {
+        self.back_to = None;
+    }
+
+    /// Our data has gone back to that mark, which has this stamp.
+    pub(crate) fn on_went_back(&mut self, stamp: Stamp) {
+        self.synced = Position::default();
+        self.retention.on_went_back(stamp.position);
+        self.on_stamp(Some(stamp));
     }
 
     /// As a witness: keeps a stamp of our term's leader. We then count as a holder of all data up to it.
@@ -411,6 +439,11 @@ impl Voter {
             position: self.changed,
             ..stamp.clone()
         })
+    }
+
+    /// Whether we lead, and our disk has a mark of our term. Until then, a witness may keep a mark that only a follower has on disk.
+    pub(crate) fn may_send_back(&self) -> bool {
+        self.marks().is_some() && self.synced.term == self.record.term
     }
 
     /// Up to which offset a witness with this ballot counts as a holder.

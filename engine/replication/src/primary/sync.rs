@@ -114,12 +114,10 @@ impl Serving {
             let end = offset
                 .checked_sub(1)
                 .and_then(|end| u64::try_from(end).ok());
-            let mut ends = [end, data_end].into_iter().flatten();
             if is_member
-                && let Some(position) = ends.find(|end| cx.ids.shares(replid, *end))
-                && self.recalls(cx, position)
+                && let Some(error) = self.prepare_member(cx, &link, replid, [end, data_end])
             {
-                return SyncReply::Error(READS_FILE.into());
+                return SyncReply::Error(error);
             }
             if let Some(position) = self.position_before_pings(cx, replid, offset, data_end) {
                 cx.stats.sync_partial_ok += 1;
@@ -158,6 +156,32 @@ impl Serving {
         self.add_link(cx, link);
         self.add_waiting_replica(cx);
         SyncReply::Taken
+    }
+
+    /// The error for a member that can continue later: when we have read our file, or when it has dropped what we lack.
+    /// `ends`: those of its history `replid`, with and without keepalives.
+    fn prepare_member(
+        &mut self,
+        cx: &mut Context<'_>,
+        link: &Link,
+        replid: &[u8],
+        ends: [Option<u64>; 2],
+    ) -> Option<String> {
+        if let Some(end) = ends
+            .into_iter()
+            .flatten()
+            .find(|end| cx.ids.shares(replid, *end))
+        {
+            return self.recalls(cx, end).then(|| READS_FILE.into());
+        }
+        let report = link.replconf.report.filter(|_| link.replconf.goes_back)?;
+        let error = cx.group.send_back(&report, cx.synced.is_some())?;
+        // It would load its files in vain if we could not go on from there.
+        match cx.ids.shared_until(replid) {
+            Some(fork) if self.recalls(cx, fork) => Some(READS_FILE.into()),
+            Some(fork) if fork < self.backlog_start(cx.settings, cx.journal)? => None,
+            _ => Some(error),
+        }
     }
 
     pub(super) fn add_link(&mut self, cx: &mut Context<'_>, link: Link) {

@@ -2,7 +2,7 @@
 
 use super::{Dialect, Following, HandshakeRequest, Probe, State, parse_origin};
 use crate::failover::Handover;
-use crate::group::GROUP;
+use crate::group::{DIVERGED, GO_BACK, GROUP, Position};
 use crate::id::ReplId;
 use crate::primary::Serving;
 use crate::replconf::{ALL_HASH_FORMATS, DUAL_CHANNEL, OTHER_NODE, RDB_CHANNEL};
@@ -158,6 +158,9 @@ impl Following {
         if cx.incomplete {
             capabilities.extend([&b"capa"[..], INCOMPLETE]);
         }
+        if cx.group.is_active() && self.resume.is_some() && !self.was_sent_back {
+            capabilities.extend([&b"capa"[..], GO_BACK]);
+        }
         capabilities.extend(self.naming_options());
         self.send(cx, &capabilities);
         steps.push_back(HandshakeRequest::Capa);
@@ -243,6 +246,10 @@ impl Following {
             self.accept_full(cx, line);
         } else if line.starts_with(b"+CONTINUE") {
             self.accept_partial(cx, serving, line);
+        } else if let Some(text) = (line.strip_prefix(b"-").filter(|_| cx.group.is_active()))
+            .and_then(|error| error.strip_prefix(DIVERGED.as_bytes()))
+        {
+            self.go_back(cx, serving, text);
         } else if PASSING_ERRORS.iter().any(|error| line.starts_with(error)) {
             cx.out.notice(format!(
                 "Master is currently unable to PSYNC but should be in the future: {text}"
@@ -266,6 +273,22 @@ impl Following {
                 cx.out.push(Action::Send { conn, bytes });
             }
             self.state = State::AwaitPayload(None);
+        }
+    }
+
+    /// Our leader lacks some of our data, and says with this text where its own differs.
+    fn go_back(&mut self, cx: &mut Context<'_>, serving: &mut Serving, text: &[u8]) {
+        self.was_sent_back = true;
+        self.cut(cx);
+        match cx.group.on_sent_back(text, cx.journal) {
+            Some(Position { term, index }) => {
+                cx.out.warning(format!(
+                    "This member has writes that were never committed: going back to mark {index} of term {}",
+                    term.number
+                ));
+                serving.disconnect_all(cx);
+            }
+            None => self.connect(cx),
         }
     }
 

@@ -74,6 +74,9 @@ cases! {
     changes: { candidacies: 1, writes: 1, changes: 2 }, { candidacies: 2, writes: 1, changes: 2 };
     unsynced_change: { candidacies: 2, changes: 1, restarts: 1 }, { candidacies: 2, writes: 1, changes: 1, restarts: 1 };
     growth: { candidacies: 2, restarts: 1 }, { candidacies: 2, writes: 1, restarts: 1 };
+    going_back: { candidacies: 1, writes: 1, restarts: 1, switches: 1, returns: 1 }, { candidacies: 2, writes: 1, restarts: 1, switches: 1, returns: 1 };
+    going_back_over_terms: { candidacies: 2, writes: 2, returns: 1 }, { candidacies: 3, writes: 1, returns: 2 };
+    going_back_with_witness: { candidacies: 1, changes: 1, restarts: 1, returns: 1 }, { candidacies: 2, changes: 1, restarts: 1, returns: 1 };
     slow_data: { candidacies: 1, writes: 1, restarts: 2 }, { candidacies: 2, writes: 1, restarts: 1 };
     witness: { candidacies: 1, writes: 1, changes: 2 }, { candidacies: 2, writes: 1, changes: 2 };
     panel: { candidacies: 1, writes: 1, changes: 1 }, { candidacies: 2, writes: 1, changes: 1 };
@@ -168,6 +171,52 @@ fn slow_data() -> Case {
         ..three()
     }
 }
+
+/// A deposed leader drops a write, with a slow disk.
+fn going_back() -> Case {
+    Case {
+        slow_syncs: &[A],
+        slow_saves: &[A],
+        candidates: &[B],
+        failing: &[A],
+        faults: &[PowerLoss, PowerLossAfterSave, Kill],
+        goals: &[SUCCESSION, WENT_BACK],
+        ..three()
+    }
+}
+
+fn going_back_over_terms() -> Case {
+    Case {
+        candidates: &[A, B],
+        goals: &[SUCCESSION, WENT_BACK],
+        ..three()
+    }
+}
+
+/// A change is dropped that a witness keeps, while the new leader's disk is slow.
+fn going_back_with_witness() -> Case {
+    Case {
+        servers: 5,
+        founders: &[A, B, C, D, E],
+        witnesses: &[E],
+        slow_syncs: &[B],
+        candidates: &[B],
+        failing: &[B],
+        rosters: &[&[A, B, E]],
+        goals: &[SUCCESSION, WENT_BACK],
+        ..three()
+    }
+}
+
+const WENT_BACK: Goal = ("a member has dropped a mark", |case, w| {
+    let first = &w.servers[A];
+    w.budget.returns < case.budget.returns
+        && w.budget.restarts == case.budget.restarts
+        && first.voter.back_to().is_none()
+        && first.voter.term() > FIRST
+        && first.data.0.len() == 1
+        && w.servers[B..].iter().all(|s| s.voter.back_to().is_none())
+});
 
 fn forgetting() -> Case {
     Case {

@@ -74,6 +74,8 @@ struct Budget {
     /// Changes of policy, and beginnings of orderly stops.
     switches: u8,
     recoveries: u8,
+    /// Orders to go back to an earlier mark.
+    returns: u8,
 }
 
 impl Model for Case {

@@ -3,6 +3,7 @@
 use super::super::marks::Log;
 use super::super::record::Record;
 use super::super::stamp::{Id, Mark, Position, Roster, Stamp, Term};
+use super::super::term_ends::TermEnds;
 use super::super::voter::Voter;
 use crate::group::retention::Policy;
 use alloc::sync::Arc;
@@ -85,6 +86,16 @@ impl Data {
 
     pub(crate) fn is_prefix_of(&self, other: &Data) -> bool {
         other.0.starts_with(&self.0)
+    }
+
+    fn term_ends(&self) -> TermEnds {
+        let (mut ends, mut data) = (TermEnds::default(), Data::default());
+        for entry in &self.0 {
+            let old = data.stamp();
+            data.0.push(entry.clone());
+            ends.on_mark(old.as_ref(), data.stamp().as_ref());
+        }
+        ends
     }
 
     pub(crate) fn stamp(&self) -> Option<Stamp> {
@@ -202,6 +213,26 @@ impl Server {
         self.data.0.push(entry);
     }
 
+    /// False if there is nothing to drop, or a snapshot is needed.
+    pub(crate) fn be_sent_back(&mut self, leader: &Server) -> bool {
+        let own = self.voter.position();
+        let may = leader.voter.may_send_back() && own.term < leader.voter.term();
+        let last = leader.data.term_ends().last_up_to(own.term).filter(|_| may);
+        let shared = last.and_then(|last| self.data.term_ends().shared(own, last));
+        let target = shared.filter(|target| *target < own);
+        target
+            .inspect(|target| self.voter.prepare_going_back(*target))
+            .is_some()
+    }
+
+    /// The files follow with the next sync.
+    pub(crate) fn go_back(&mut self) {
+        let target = self.voter.back_to().expect("it was sent back");
+        self.data.0.retain(|entry| entry.position <= target);
+        self.voter
+            .on_went_back(self.data.stamp().expect("it has that mark"));
+    }
+
     /// Syncs the next mark, or all of a snapshot.
     pub(crate) fn sync(&mut self) {
         match self.synced.is_prefix_of(&self.data) && !self.synced.0.is_empty() {
@@ -228,7 +259,10 @@ impl Server {
         if !syncs_slowly {
             self.synced.0.clone_from(&self.data.0);
         }
-        self.voter.on_synced(self.synced.position(), self.policy());
+        // (Files that have yet to go back count for nothing.)
+        let synced = Some(self.synced.position()).filter(|at| *at <= self.data.position());
+        self.voter
+            .on_synced(synced.unwrap_or_default(), self.policy());
         self.begin_save();
         if self.saving.is_some() && !saves_slowly {
             self.finish_save();

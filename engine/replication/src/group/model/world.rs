@@ -50,6 +50,9 @@ pub(crate) enum Transition {
     EndChange,
     /// From the leader of its term.
     Receive,
+    /// The leader of its term tells it where their data differs; and it drops what follows.
+    BeSentBack,
+    GoBack,
     /// The offer with this position.
     Witness(Position),
     Sync,
@@ -174,6 +177,12 @@ impl World {
                 self.source_of(server).is_some_and(is_behind),
                 Transition::Receive,
             );
+            may(
+                left.returns > 0 && self.source_of(server).is_some(),
+                Transition::BeSentBack,
+            );
+            let is_saved = voter.is_saved() && server.saving.is_none();
+            may(voter.back_to().is_some() && is_saved, Transition::GoBack);
             may(server.data != server.synced, Transition::Sync);
             may(server.saving.is_some(), Transition::Save);
             may(
@@ -298,6 +307,10 @@ impl World {
             Transition::Receive => {
                 server.receive(&self.source_of(server).expect("it follows").data)
             }
+            Transition::BeSentBack => {
+                return server.be_sent_back(self.source_of(server).expect("it follows"));
+            }
+            Transition::GoBack => server.go_back(),
             Transition::Sync => server.sync(),
             Transition::Save => server.finish_save(),
             Transition::SwitchPolicy => server.is_lazy ^= true,
@@ -324,6 +337,7 @@ impl World {
         match step {
             Transition::Stand(_) => left.candidacies = left.candidacies.saturating_sub(1),
             Transition::Recover => left.recoveries = left.recoveries.saturating_sub(1),
+            Transition::BeSentBack => left.returns = left.returns.saturating_sub(1),
             Transition::Write => left.writes = left.writes.saturating_sub(1),
             Transition::BeginChange(_) => left.changes = left.changes.saturating_sub(1),
             Transition::SwitchPolicy | Transition::BeginStop => {

@@ -93,30 +93,131 @@ fn members_that_have_all_crashed_get_the_rest_from_the_next_leaders_file() {
     assert_eq!(full_syncs(&mut trio), 0);
 }
 
+/// Cuts the last increment of a member that is down after this text, which follows the word `torn`.
+fn tear(disk: &mut Disk, last_text: &str) {
+    let (path, content) = last_increment(disk);
+    let text = String::from_utf8(content).unwrap();
+    let from = text.find("torn").unwrap();
+    let len = from + text[from..].find(last_text).unwrap() + last_text.len();
+    disk.put(&path, &text.as_bytes()[..len]);
+}
+
 #[test]
-fn a_leader_that_has_crashed_with_a_write_of_its_own_gets_all_data() {
-    let (mut trio, [leader, ..]) = group();
-    assert_eq!(trio.node(leader).run("RPUSH list lost"), "");
+fn a_torn_write_is_continued_after_its_last_whole_command() {
+    for last_text in ["tor", "torn\r\n", "EXEC\r\n", "#HISTORY:"] {
+        let (mut trio, [_, follower, _]) = group();
+        trio.write("EVAL \"redis.call('select', 3) redis.call('incr', 'n') return redis.call('rpush', 'list', 'torn')\" 0");
+        trio.write("EVAL \"redis.call('select', 3) return redis.call('incr', 'n')\" 0");
+        trio.kill(follower, Loss::Nothing);
+        tear(&mut trio.disks[follower], last_text);
+        trio.start(follower);
+        assert_eq!(full_syncs(&mut trio), 0, "{last_text}");
+    }
+}
+
+/// Lets the leader execute these commands, of which nobody hears before it is killed and replaced.
+fn depose(trio: &mut Trio, leader: usize, lines: &str) {
+    assert_eq!(trio.node(leader).run(lines), "");
     trio.kill(leader, Loss::Nothing);
     trio.advance(3000);
     trio.write("RPUSH list other");
+}
+
+/// Checks that a member has gone back with so many rewrites, and that its files have followed.
+fn assert_went_back(trio: &mut Trio, member: usize, rewrites: &str) {
+    assert_eq!(full_syncs(trio), 0);
+    let node = trio.node(member);
+    assert_eq!(node.logged("never committed are discarded"), 1);
+    assert_eq!(node.info("aof_rewrites"), rewrites);
+    node.engine.invariants();
+    let name = node.info("group_myid");
+    trio.kill(member, Loss::All);
+    trio.start(member);
+    assert_eq!(full_syncs(trio), 0);
+    assert_eq!(trio.node(member).info("group_myid"), name);
+}
+
+#[test]
+fn a_deposed_leader_goes_back_to_the_last_shared_mark() {
+    for (before, torn_after) in [
+        ("PING", None),
+        ("PING", Some("torn\r\n")),
+        ("BGREWRITEAOF", None),
+    ] {
+        let (mut trio, [leader, ..]) = group();
+        trio.write(before);
+        trio.advance(500);
+        depose(&mut trio, leader, "RPUSH list torn");
+        if let Some(text) = torn_after {
+            tear(&mut trio.disks[leader], text);
+        }
+        trio.start(leader);
+        assert_went_back(&mut trio, leader, "0");
+    }
+}
+
+#[test]
+fn users_go_back_with_the_data() {
+    let (mut trio, [leader, ..]) = group();
+    trio.write("ACL SETUSER kept");
+    depose(&mut trio, leader, "ACL SETUSER lost");
+    trio.start(leader);
+    trio.advance(2000);
+    let node = trio.node(leader);
+    node.run("CLIENT FORWARD OFF");
+    assert_eq!(node.run("ACL USERS"), "*2 $7 default $4 kept");
+    assert_went_back(&mut trio, leader, "0");
+}
+
+/// A start would not know whether a shortened append-only file is later than the snapshot.
+#[test]
+fn a_file_is_rewritten_and_not_cut_if_a_snapshot_has_the_lost_writes() {
+    let (mut trio, [leader, ..]) = group();
+    let other = trio.join(leader);
+    assert_eq!(trio.node(leader).run("RPUSH list lost"), "");
+    trio.node(leader).send(other, "BGSAVE");
+    trio.node(leader).advance(200);
+    trio.kill(leader, Loss::Nothing);
+    trio.advance(3000);
+    trio.start(leader);
+    assert_went_back(&mut trio, leader, "1");
+}
+
+#[test]
+fn a_deposed_leader_gets_all_data_if_its_base_has_the_lost_writes() {
+    let (mut trio, [leader, ..]) = group();
+    let other = trio.join(leader);
+    assert_eq!(trio.node(leader).run("RPUSH list lost"), "");
+    trio.node(leader).send(other, "BGREWRITEAOF");
+    trio.node(leader).advance(200);
+    trio.kill(leader, Loss::Nothing);
+    trio.advance(3000);
     trio.start(leader);
     assert_eq!(full_syncs(&mut trio), 1);
 }
 
 #[test]
-fn a_torn_write_is_continued_only_if_none_of_its_commands_is_left() {
-    for (last_text, expected) in [("tor", 0), ("torn\r\n", 1), ("#HISTORY:", 1)] {
-        let (mut trio, [_, follower, _]) = group();
-        trio.write("RPUSH list torn");
-        trio.kill(follower, Loss::Nothing);
-        let (path, content) = last_increment(&trio.disks[follower]);
-        let text = String::from_utf8(content).unwrap();
-        let from = text.find("torn").unwrap();
-        let len = from + text[from..].find(last_text).unwrap() + last_text.len();
-        trio.disks[follower].put(&path, &text.as_bytes()[..len]);
-        trio.start(follower);
-        assert_eq!(full_syncs(&mut trio), expected, "{last_text}");
+fn a_leader_that_was_cut_off_drops_its_writes_or_pings_without_a_rewrite() {
+    for has_write in [true, false] {
+        let (mut trio, [leader, ..]) = group();
+        let rewrites = trio.node(leader).info("aof_rewrites");
+        let writer = trio.join(leader);
+        trio.isolated = Some(leader);
+        match has_write {
+            true => assert_eq!(trio.node(leader).send(writer, "RPUSH list lost"), ""),
+            false => (trio.node(leader).engine.state.keyspace.journal)
+                .append_keepalive(b"*1\r\n$4\r\nPING\r\n"),
+        }
+        trio.advance(3000);
+        trio.write("RPUSH list other");
+        trio.isolated = None;
+        assert_eq!(full_syncs(&mut trio), 0);
+        let node = trio.node(leader);
+        assert_eq!(node.logged("are discarded"), usize::from(has_write));
+        assert_eq!(node.info("aof_rewrites"), rewrites);
+        trio.kill(leader, Loss::All);
+        trio.start(leader);
+        assert_eq!(full_syncs(&mut trio), 0);
     }
 }
 

@@ -19,6 +19,8 @@ pub(crate) struct Trio {
     wires: Vec<[(usize, ConnId); 2]>,
     /// The ends of connections at which nothing arrives for now.
     pub deaf: Vec<(usize, ConnId)>,
+    /// A member that nothing reaches or leaves for now.
+    pub isolated: Option<usize>,
     /// Counts processes and connections, for their seeds and IDs.
     count: u32,
     now: Now,
@@ -32,6 +34,7 @@ impl Trio {
             disks: Default::default(),
             wires: Vec::new(),
             deaf: Vec::new(),
+            isolated: None,
             count: 0,
             now: NOW,
         };
@@ -116,7 +119,11 @@ impl Trio {
         let mut has_carried = false;
         for [a, b] in self.wires.clone() {
             for ((from, out), (to, into)) in [(a, b), (b, a)] {
-                if self.node(to).closed.contains(&into) || self.deaf.contains(&(to, into)) {
+                let is_cut = self
+                    .isolated
+                    .is_some_and(|n| from != to && [from, to].contains(&n));
+                if is_cut || self.node(to).closed.contains(&into) || self.deaf.contains(&(to, into))
+                {
                     continue;
                 }
                 let bytes = self.node(from).sent(out);

@@ -11,20 +11,24 @@ use crate::replication::{Backlog, RdbInfo, ReplId};
 impl Engine {
     /// Tells the append-only file which history its next write is to name. Call it after the journal was sealed.
     pub(crate) fn name_history(&mut self) {
+        let has_stream = self.files_have_stream();
         let (is_stopping, state) = (self.flushing(), &mut self.state);
         let (replication, journal) = (&state.replication, &state.keyspace.journal);
         let is_named = match replication.group().is_active() {
-            // The files must have exactly the data that the stream gives.
-            true => {
-                !(journal.has_differed()
-                    || state.own_keys.has_writes
-                    || replication.has_unapplied())
-            }
+            true => has_stream,
             false => is_stopping,
         };
         let info = is_named.then(|| replication.rdb_info(journal)).flatten();
         let history = (info.as_ref()).map(|info| (info.replid.as_str(), info.stream_db));
         state.persistence.name_history(history, journal.end());
+    }
+
+    /// Whether the files have exactly the data that the replication stream gives.
+    pub(super) fn files_have_stream(&self) -> bool {
+        let state = &self.state;
+        !(state.keyspace.journal.has_differed()
+            || state.own_keys.has_writes
+            || state.replication.has_unapplied())
     }
 
     /// After loading: goes on from the history that the files name, if they do.

@@ -205,7 +205,10 @@ impl Engine {
 
     /// Handles the stamp or a mark of a group. A reload changes nothing of the server's place in it.
     fn load_mark(&mut self, text: &[u8]) {
-        if self.loads_server_state() && !self.state.replication.has_unapplied() {
+        if let Some(back) = self.going_back() {
+            let is_target = back.retrace.on_mark(text);
+            self.state.persistence.stop_load(is_target);
+        } else if self.loads_server_state() && !self.state.replication.has_unapplied() {
             self.state.replication.apply_mark(text);
         }
     }
@@ -219,14 +222,18 @@ impl Engine {
 
     /// Handles the ledger of a cluster's shard, which a reload does not change, either.
     fn load_ledger(&mut self, text: &[u8]) {
-        if self.loads_server_state() {
+        if let Some(back) = self.going_back() {
+            back.ledger = text.into();
+        } else if self.loads_server_state() {
             slot_ledger::load_ledger(&mut Ledger!(self.state), text);
         }
     }
 
     /// Handles a record of a group's users and directives. Neither a reload nor a backup that is restored changes those.
     fn load_settings(&mut self, text: &[u8]) {
-        if self.loads_server_state() {
+        if let Some(back) = self.going_back() {
+            back.on_settings(text);
+        } else if self.loads_server_state() {
             apply::receive_text(&mut self.state, text);
         }
     }
@@ -243,8 +250,8 @@ impl Engine {
             return self.load_unapplied(note);
         }
         // (A record that counts is executed, since it may be in a transaction.)
-        if record::text_of(&words).is_some() && !self.loads_server_state() {
-            return;
+        if let Some(text) = record::text_of(&words).filter(|_| !self.loads_server_state()) {
+            return self.load_settings(text);
         }
         let Some(mut session) = self.files.loader.take() else {
             return;

@@ -1,6 +1,7 @@
 //! Connects persistence to the rest of the engine: performs its actions and passes events to it.
 
 pub(crate) mod applier;
+mod go_back;
 mod history;
 pub(crate) mod key_delay;
 pub(crate) mod load;

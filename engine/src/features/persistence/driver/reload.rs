@@ -10,13 +10,14 @@
 //!
 //! A replica that has [no room](crate::features::replication::driver::flush_before_load) for two datasets loads its primary's snapshot in the same way, from
 //! the file in which it has received it. It frees its old data first, and clients get `LOADING`.
-//! So does a member of a group that loads its append-only file to discard the writes of a script.
+//! So does a member of a group that loads its append-only file to discard the writes of a script, or to [go back](super::go_back).
 
 use alloc::format;
 use alloc::string::String;
 use bytes::Bytes;
 use core::mem;
 
+use super::go_back::GoingBack;
 use super::snapshot::Reader;
 use crate::client::{Pending, alert};
 use crate::engine::Engine;
@@ -41,6 +42,7 @@ pub(crate) struct Reload {
     keeps_expired: bool,
     /// For GROUP RESTORE: the ID of its client, and the file.
     backup: Option<(u64, String)>,
+    pub(super) going_back: Option<GoingBack>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,6 +56,8 @@ enum Stage {
     /// Freeing the old data, to make room for the new.
     Free,
     Load,
+    /// Dropping the part of the append-only file that was not loaded.
+    Cut,
 }
 
 impl Reload {
@@ -80,6 +84,7 @@ impl Engine {
             old: None,
             keeps_expired: self.state.keyspace.effects.wanted || is_replica,
             backup: None,
+            going_back: None,
         });
     }
 
@@ -136,6 +141,7 @@ impl Engine {
             old: None,
             keeps_expired: true,
             backup: None,
+            going_back: None,
         });
         self.files.loader = Some(crate::client::Session::trusted(now));
         self.state.set(Conditions::LOADING, true);
@@ -164,6 +170,7 @@ impl Engine {
             old: None,
             keeps_expired: true,
             backup: None,
+            going_back: None,
         });
         self.state.set(Conditions::LOADING, true);
     }
@@ -204,7 +211,7 @@ impl Engine {
             // Process the end of an earlier save first, so that it is not mistaken for the end of ours.
             self.run_persistence_actions(now);
         }
-        let discards = self.discards_changes();
+        let (discards, goes_back) = (self.discards_changes(), self.going_back().is_some());
         let busy = self.shutdown.is_some()
             || match discards {
                 // The group stands still during the load, so a leader has to step down first.
@@ -237,7 +244,7 @@ impl Engine {
                     (self.state.keyspace).write(Signal::All, |store| store.replace(store.blank()));
                     self.set_reload_stage(Stage::Free);
                 }
-                FlushState::Failed if discards => self.reload_failed(),
+                FlushState::Failed if discards && !goes_back => self.reload_failed(),
                 FlushState::Done => {
                     persistence.end_flush();
                     self.load_file(now);
@@ -251,7 +258,8 @@ impl Engine {
                 self.state.keyspace.store.free_some(FREED_IN_STEP);
             }
             Stage::Free => self.load_file(now),
-            Stage::Save | Stage::Load => {}
+            Stage::Cut if !persistence.is_cutting() => self.end_reload(None),
+            Stage::Save | Stage::Load | Stage::Cut => {}
         }
     }
 
@@ -322,6 +330,17 @@ impl Engine {
         }
         libraries::refresh(&mut Executor::of(state));
         state.keyspace.write(Signal::All, Store::announce_all);
+        if state.persistence.has_stopped_load()
+            && let Some(back) = self
+                .files
+                .reload
+                .as_mut()
+                .and_then(|it| it.going_back.take())
+        {
+            self.went_back(self.now, back);
+            self.set_reload_stage(Stage::Cut);
+            return self.reload_step(self.now);
+        }
         self.end_reload(None);
     }
 
@@ -365,14 +384,20 @@ impl Engine {
         let state = &mut self.state;
         mem::take(&mut self.files.applier).discard(&mut state.keyspace.store);
         state.set(Conditions::LOADING, false);
-        if reload.stage == Stage::Load {
+        if matches!(reload.stage, Stage::Load | Stage::Cut) {
             state.keyspace.effects.data_replaced();
             state.persistence.end_load(state.keyspace.changes);
         }
         self.apply_append_only();
         let Some(conn) = reload.conn else {
             if matches!(reload.source, ReloadSource::AppendOnly) {
-                (self.state).log(LogLevel::Notice, "The script's writes are discarded");
+                if reload.going_back.is_some() {
+                    self.give_up_going_back();
+                } else if reload.stage != Stage::Cut {
+                    (self.state).log(LogLevel::Notice, "The script's writes are discarded");
+                } else if self.state.persistence.writes_first_base() {
+                    self.save_synchronised(self.now);
+                }
                 return self.state.resume_all();
             }
             self.state.persistence.remove_received();

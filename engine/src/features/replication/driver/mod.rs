@@ -203,7 +203,7 @@ impl Engine {
             Action::Rewound => self
                 .state
                 .persistence
-                .rebase(self.state.keyspace.journal.end()),
+                .rewind(self.state.keyspace.journal.end()),
             Action::Send { conn, bytes } => self.send(now, conn, bytes),
             Action::Stream(bytes) => self.apply_stream(now, &bytes),
             Action::StreamBegin { conn, db } => self.begin_stream(conn, db, now),
