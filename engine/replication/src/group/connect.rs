@@ -467,6 +467,10 @@ impl Replication {
 
     /// Makes this server the replica of the member's leader, or of nobody.
     fn follow_member(&mut self, member: &Member, now: Now, journal: &mut Journal) {
+        if member.voter.back_to().is_some() {
+            // The link stays down until the data has gone back.
+            return;
+        }
         // A leader goes on without our acknowledgements, so nothing else limits what waits for a disk that fails.
         let leader = member.followed().filter(|_| !member.local.facts.is_clogged);
         let was_active = self.group.is_active;

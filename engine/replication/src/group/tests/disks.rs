@@ -124,3 +124,22 @@ fn a_failing_disk_shows_also_without_a_leader() {
     let behind = Vec::from_iter(view.members.iter().map(|member| member.is_behind));
     assert_eq!(behind, [false, true, false]);
 }
+
+/// A new handshake would end in a full synchronisation, beside the reload.
+#[test]
+fn a_member_that_is_going_back_does_not_connect_while_it_saves_its_floor() {
+    let mut bench = Bench::idle();
+    bench.promote(B, 2, Role::Leader);
+    bench.turn();
+    let (now, link) = (bench.now, reprise_base::ConnId::outgoing(1));
+    bench.replication.connecting(link);
+    (bench.replication).closed(now, &mut bench.journal, link, "");
+    let voter = &mut bench.member().voter;
+    voter.prepare_going_back(voter.position());
+    bench.log.clear();
+    bench.pass(TIMEOUT_US / 2);
+    assert!(!bench.logged("Connecting to MASTER"));
+    bench.replication.group.give_up_going_back();
+    bench.turn();
+    assert!(bench.logged("Connecting to MASTER"));
+}
