@@ -7,3 +7,4 @@ pub(crate) mod password;
 mod restarts;
 mod status;
 pub(crate) mod trio;
+mod unmarked;

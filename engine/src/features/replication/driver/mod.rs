@@ -2,6 +2,7 @@
 
 pub(crate) mod flush_before_load;
 pub(crate) mod incoming;
+mod marked;
 pub(crate) mod primary_stream;
 pub(crate) mod sync_file;
 

@@ -4,6 +4,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use super::marked::Marked;
 use crate::client::{Session, alert};
 use crate::config::PropagationErrorBehavior;
 use crate::data::long::Allowed;
@@ -49,10 +50,12 @@ pub(crate) struct PrimaryStream {
     /// The next command is a TRIMSLOTS, whose keys are being deleted in steps.
     trims: bool,
     missing_db: MissingDb,
+    /// Only if the primary leads our group.
+    marked: Option<Marked>,
 }
 
 impl PrimaryStream {
-    fn new(missing_db: MissingDb) -> PrimaryStream {
+    fn new(missing_db: MissingDb, marked: Option<Marked>) -> PrimaryStream {
         PrimaryStream {
             bytes: Vec::new(),
             partial: Partial::default(),
@@ -63,6 +66,7 @@ impl PrimaryStream {
             behind_since_us: None,
             trims: false,
             missing_db,
+            marked,
         }
     }
 }
@@ -83,7 +87,10 @@ impl Engine {
             session.db = db as usize;
         }
         self.state.sessions.primary = Some(Box::new(session));
-        self.sync.primary_stream = Some(PrimaryStream::new(missing_db));
+        let has_receipts =
+            self.state.config.declares_group() && self.state.replication.group().is_active();
+        let marked = has_receipts.then(Marked::default);
+        self.sync.primary_stream = Some(PrimaryStream::new(missing_db, marked));
         (self.state.forwarding.receipts).begin(&self.state.keyspace.journal);
     }
 
@@ -179,7 +186,13 @@ impl Engine {
             bulk: u64::from(u32::MAX),
             unauthenticated: false,
         };
+        if let Some(marked) = &mut link.marked {
+            marked.update(&link.bytes, done);
+        }
         let corrupt = loop {
+            if (link.marked.as_ref()).is_some_and(|it| !it.allows(&link.bytes, done)) {
+                break false;
+            }
             let rest = &link.bytes[done..];
             let len = match decode(rest, &mut link.partial, &mut link.args, &limits) {
                 Ok(Decoded::Command { len, canonical }) => {
@@ -258,6 +271,9 @@ impl Engine {
         // (Not after each of many long writes.)
         if !link.held || done > link.bytes.len() / 2 {
             link.bytes.drain(..core::mem::take(&mut link.applied));
+            if let Some(marked) = &mut link.marked {
+                marked.on_drained(done);
+            }
         }
         link.behind_since_us = link
             .held
@@ -320,8 +336,8 @@ fn process(
         )
     });
     let allowed = Allowed {
-        reads: false,
         writes,
+        ..Allowed::default()
     };
     inner::before(
         &mut state.long,
