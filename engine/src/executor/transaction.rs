@@ -67,6 +67,7 @@ pub(crate) fn step(
     let allowed = Allowed {
         reads: transaction.is_plain,
         writes: transaction.is_plain,
+        repeats: state.replication.group().is_active(),
     };
     let first_hash = hash_first_key(
         state,
@@ -85,6 +86,7 @@ pub(crate) fn step(
     ) {
         Executed::Wholly => transaction.next += 1,
         Executed::NotYet => {}
+        Executed::InPart(part) if part.is_repeated() => {}
         Executed::InPart(write) if write.is_write() => transaction.write = Some(write),
         Executed::InPart(read) => {
             transaction.reads.push((session.out.position(), read));
@@ -376,7 +378,10 @@ fn execute_queued(
             }
             let own = match command.is_on_data() {
                 true => allowed,
-                false => Allowed::default(),
+                false => Allowed {
+                    repeats: allowed.repeats,
+                    ..Allowed::default()
+                },
             };
             inner::before(&mut state.long, &mut state.keyspace, session.db, args, own);
             execute::call(state, session, now, number, command, &request);

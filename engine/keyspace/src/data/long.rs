@@ -98,6 +98,8 @@ pub struct Allowed {
     pub reads: bool,
     /// Long writes may go on in steps.
     pub writes: bool,
+    /// A command may do a part of its work and leave [`Work::Wait`]. It is executed again before anything else.
+    pub repeats: bool,
 }
 
 impl Allowed {
@@ -181,6 +183,12 @@ impl Data<'_> {
     #[inline]
     pub fn write_units(&self) -> usize {
         self.units(self.keyspace.long.allowed.writes)
+    }
+
+    /// How many units of work a command may do before it leaves [`Work::Wait`].
+    #[inline]
+    pub fn repeat_units(&self) -> usize {
+        self.units(self.keyspace.long.allowed.repeats)
     }
 
     /// Like `read_units`, for a pop, which may read or write in steps.

@@ -109,12 +109,7 @@ pub(crate) fn query(
     timeout_ms: Option<u64>,
     write: impl AsyncFnOnce(&View, &Finder, &mut Output, &mut Pace) -> Outcome + 'static,
 ) -> Outcome {
-    let units = if d.may_step {
-        d.read_units()
-    } else {
-        usize::MAX
-    };
-    if !build(d, name, units)? {
+    if !build(d, name, d.repeat_units())? {
         d.keyspace.long.begun = Some(Work::Wait);
         return Ok(());
     }

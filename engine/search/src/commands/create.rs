@@ -176,11 +176,7 @@ pub(crate) fn drop_if_present(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// Deletes keys of an index for one step; returns whether those were the last.
 fn delete_some(d: &mut Data<'_>, name: &[u8]) -> Result<bool, CommandError> {
-    let units = if d.may_step {
-        d.write_units()
-    } else {
-        usize::MAX
-    };
+    let units = d.repeat_units();
     d.keyspace.effects.nothing();
     d.keyspace.effects.apart();
     if !catalog::build(d, name, units)? {

@@ -104,6 +104,12 @@ impl Executor<'_, Scripts> {
         demotion::is_replica_or_about_to_be(self.0) && self.0.config.replica_read_only
     }
 
+    /// Whether other members wait to hear from this server.
+    #[inline]
+    pub(crate) fn is_in_group(&self) -> bool {
+        self.0.replication.group().is_active()
+    }
+
     /// Why the disk allows no writes now.
     pub(crate) fn write_gate(&self) -> Option<WriteGate> {
         self.0.persistence.write_gate()

@@ -64,9 +64,10 @@ pub(crate) fn begin(
 ) -> bool {
     let is_write = matches!(cx.keyspace.long.begun, Some(Work::Build(..)));
     let is_repeated = matches!(cx.keyspace.long.begun, Some(Work::Wait | Work::Evict(_)));
-    if cx.keyspace.long.allowed.any() {
+    let allowed = cx.keyspace.long.allowed;
+    if allowed.any() || allowed.repeats {
         // The transaction, script or stream that has allowed the steps takes the work over.
-        return !is_write;
+        return !is_write && !is_repeated;
     }
     if is_write && cx.locks.has_long_write() {
         let handover = &mut cx.keyspace.long;

@@ -156,7 +156,7 @@ fn command(
         }
         d.show_reply(reply);
     });
-    has_own_step || running.begun.is_some()
+    has_own_step || running.begun.is_some() || running.pending.is_some()
 }
 
 /// Calls `f` if the script is being debugged line by line.
@@ -222,9 +222,11 @@ fn execute(
     let wanted = effects.wanted;
     effects.wanted &= audience.is_some();
     effects.audience = audience.unwrap_or_default();
-    let allowed = allowed(running, command, through);
+    let allowed = allowed(running, command, through, executor.is_in_group());
     running.begun = executor.call_nested(running, (number, command), args, allowed);
-    if running.begun.as_ref().is_some_and(|begun| begun.is_write()) {
+    if running.begun.take_if(|begun| begun.is_repeated()).is_some() {
+        running.pending = Some(number);
+    } else if running.begun.as_ref().is_some_and(|begun| begun.is_write()) {
         running.pending = (!is_worth_repeating(running)).then_some(number);
     }
     running.can_be_repeated &= inner::can_be_repeated(command);
@@ -246,13 +248,14 @@ fn take_reply(out: &mut Output, reply: &mut Vec<u8>) {
 
 /// What a script's command may do in steps.
 #[inline]
-fn allowed(running: &Running, command: &Command, through: bool) -> Allowed {
+fn allowed(running: &Running, command: &Command, through: bool, is_in_group: bool) -> Allowed {
     let may_wait = running.is_plain
         && command.is_on_data()
         && !(through || running.busy || running.debug.is_some());
     Allowed {
         reads: may_wait,
         writes: may_wait,
+        repeats: is_in_group && !through && running.debug.is_none(),
     }
 }
 

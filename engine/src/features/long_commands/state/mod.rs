@@ -197,6 +197,11 @@ impl Begun {
         matches!(self.work, Work::Build(..))
     }
 
+    /// Whether the command has done a part of its work, and is to be executed again.
+    pub(crate) fn is_repeated(&self) -> bool {
+        matches!(self.work, Work::Wait)
+    }
+
     /// Gives the command up.
     pub(crate) fn abandon(self, store: &mut Store) {
         abandon(store, self.work);
