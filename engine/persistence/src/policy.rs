@@ -15,7 +15,7 @@
 //! * An increment is synced before the next one is used, so that the log has no gap.
 //! * Under `everysec` a **slow** sync delays no write. Each two seconds of it are counted in `aof_delayed_fsync`.
 //! * A failed **rewrite** or **save** leaves the old files in place and is retried. Repeated failures of rewrites
-//!   delay the next one by 1, 2, 4, … 60 minutes, or seconds while writes are refused.
+//!   delay the next one by 1, 2, 4, … 60 minutes, or seconds while writes are refused; in a group by two seconds at most then.
 //! * At **startup** any failure ends the process with code 1, with nothing changed.
 //!
 //! For operators: `docs/reference/persistence.md`.
@@ -32,6 +32,8 @@ pub(super) const SAVE_RETRY_MS: u64 = 5000;
 pub(super) const FAILURES_BEFORE_BACKOFF: u64 = 3;
 /// The longest delay: in minutes, or in seconds while writes are refused.
 pub(super) const MAX_BACKOFF_STEPS: u64 = 60;
+/// The longest delay in seconds for a member of a group, which lacks that member meanwhile.
+pub(super) const MAX_BACKOFF_STEPS_IN_GROUP: u64 = 2;
 /// How long to wait for another server's lock, in case that server is shutting down.
 pub(super) const LOCK_TIMEOUT_MS: u64 = 1000;
 

@@ -2,7 +2,9 @@
 
 use super::super::aof_sum::{NOTE_BYTES, RunningChecksum};
 use super::super::outbox::{Action, Answer, Outbox, Ticket};
-use super::super::policy::{FAILURES_BEFORE_BACKOFF, MAX_BACKOFF_STEPS};
+use super::super::policy::{
+    FAILURES_BEFORE_BACKOFF, MAX_BACKOFF_STEPS, MAX_BACKOFF_STEPS_IN_GROUP,
+};
 use super::super::stream::{Stream, StreamOp, StreamProgress, StreamWait};
 use super::super::{Fsync, Settings, file};
 use super::steps::{AofStep, Purpose, create_increment, manifest_steps, sync_dir};
@@ -99,7 +101,11 @@ impl Aof {
         if let Some(since) = self.backoff_since_ms {
             return now.mono_ms() < since + self.backoff_steps * step_ms;
         }
-        self.backoff_steps = (self.backoff_steps * 2).clamp(1, MAX_BACKOFF_STEPS);
+        let most_steps = match is_urgent && self.is_in_group {
+            true => MAX_BACKOFF_STEPS_IN_GROUP,
+            false => MAX_BACKOFF_STEPS,
+        };
+        self.backoff_steps = (self.backoff_steps * 2).clamp(1, most_steps);
         self.backoff_since_ms = Some(now.mono_ms());
         outbox.warn(format!(
             "Background AOF rewrite has repeatedly failed and triggered the limit, will retry in {} {unit}",

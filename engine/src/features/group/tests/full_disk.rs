@@ -22,3 +22,16 @@ fn a_member_with_a_full_disk_stays_up_and_acknowledges_nothing_that_no_disk_has(
     assert_eq!(node.run("READONLY"), "+OK");
     assert_eq!(node.run("GET k"), "$1 v");
 }
+
+#[test]
+fn a_member_that_needs_a_rewrite_is_back_soon_after_a_long_lack_of_room() {
+    let mut node = leader();
+    node.disk.capacity = Some(0);
+    let journal = &node.engine.state.keyspace.journal;
+    node.engine.state.persistence.rebase(journal.end());
+    node.advance(140_000);
+    assert!(node.logged("rewrite terminated with error") > 3);
+    node.disk.capacity = None;
+    node.advance(4000);
+    assert_eq!(node.run("SET k v"), "+OK");
+}
