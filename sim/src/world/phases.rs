@@ -309,7 +309,6 @@ impl World<'_> {
             self.repair();
         } else if (now - self.plan.chaos_until).is_multiple_of(3 * SEC) {
             self.repair_membership();
-            self.order_passive_nodes_to_lead();
         }
         // (A synchronous primary answers nobody without its replicas, and these replicas nobody without a primary.)
         let serves_stale_data = self.plan.programs[0]

@@ -2,7 +2,6 @@
 
 use super::World;
 use crate::node::Node;
-use crate::time::SEC;
 use std::collections::BTreeSet;
 
 impl World<'_> {
@@ -33,22 +32,6 @@ impl World<'_> {
         self.nodes.iter().any(is_settled)
             && members.clone().all(is_ready)
             && own.rosters.iter().flatten().all(exists)
-    }
-
-    /// A node with `cluster-replica-no-failover` may have its shard's newest data. If the shard has elected nobody long after
-    /// the faults, the operator gives the order that the node asks for.
-    pub(super) fn order_passive_nodes_to_lead(&mut self) {
-        if self.now < self.plan.chaos_until + 30 * SEC {
-            return;
-        }
-        let asks = |node: &&Node| {
-            let obstacle = node.group_view(self.now).obstacle;
-            obstacle.is_some_and(|text| text.contains("waits for CLUSTER FAILOVER"))
-        };
-        let passive = self.nodes.iter().filter(|node| node.program.is_passive());
-        for id in Vec::from_iter(passive.filter(asks).map(|node| node.id)) {
-            self.operate(id, "CLUSTER FAILOVER FORCE".into());
-        }
     }
 
     /// One node, if all run and are in step, and the operator has no order left.

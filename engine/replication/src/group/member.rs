@@ -73,6 +73,8 @@ pub(crate) struct Member {
     successor: Option<(Id, u64)>,
     /// We stand for a new generation, alone.
     recovers: bool,
+    /// We were elected [against our directive](Member::is_passive), and have followed nobody since.
+    stands_in: bool,
     /// An operator has let the group replace our data.
     yields: bool,
     /// Why we have no leader, unless we only wait for an election.
@@ -110,6 +112,7 @@ impl Member {
             can_win: false,
             successor: None,
             recovers: false,
+            stands_in: false,
             yields: false,
             obstacle: None,
             fingerprints: Fingerprints::default(),
@@ -148,6 +151,10 @@ impl Member {
             can_win: self.can_win,
             fitness: self.fitness(),
             is_stopping: self.local.facts.is_stopping,
+            is_passive: self
+                .shard
+                .as_ref()
+                .is_some_and(|shard| !shard.may_take_over),
             is_behind: self.is_behind(),
             is_saving: self.voter.is_witness() && !self.voter.is_saved(),
             proves: true,
@@ -272,7 +279,8 @@ impl Member {
             && !self.has_left_shard()
             && (self.leadership.is_some() || self.is_electable(|s| self.voter.is_kin(&s.ballot)))
             && (self.voter.stamp()).is_some_and(|stamp| stamp.roster.contains(name));
-        match (is_fit, self.settings.may_lead) {
+        let is_willing = self.settings.may_lead && !self.stands_in && !self.is_passive();
+        match (is_fit, is_willing) {
             _ if local.is_stuck => Fitness::Stuck,
             (false, _) => Fitness::Unfit,
             _ if self.shard.as_ref().is_some_and(|shard| shard.is_ordered) => Fitness::Ordered,
@@ -386,6 +394,7 @@ impl Member {
             self.followed = Some((ballot.term, address.clone()));
         }
         (self.supports, self.can_win, self.successor) = (Some(leader), false, None);
+        self.stands_in = false;
         true
     }
 
@@ -518,19 +527,25 @@ impl Member {
         }
     }
 
-    /// The addresses, or else the names, of the members that are not present with the group's data.
-    pub(crate) fn absent_members(&self) -> Vec<String> {
+    /// Whether a member is not present with the group's data.
+    pub(crate) fn is_absent(&self, member: Id) -> bool {
+        member != self.voter.name()
+            && (self.peers.get(member)).is_none_or(|s| !self.voter.is_kin(&s.ballot))
+    }
+
+    /// The addresses, or else the names, of the members that are not.
+    fn absent_members(&self) -> Vec<String> {
         let rosters = self.voter.stamp().into_iter().flat_map(Stamp::rosters);
-        let is_absent = |id: &Id| {
-            *id != self.voter.name()
-                && (self.peers.get(*id)).is_none_or(|s| !self.voter.is_kin(&s.ballot))
-        };
+
         let describe = |id: Id| match self.seats().and_then(|seats| seats.of(id)) {
             Some(seat) => format!("{}", seat.address),
             None => format!("{id}"),
         };
         let members = rosters.flat_map(Roster::voters);
-        let mut absent: Vec<String> = members.filter(is_absent).map(describe).collect();
+        let mut absent: Vec<String> = members
+            .filter(|id| self.is_absent(*id))
+            .map(describe)
+            .collect();
         absent.sort_unstable();
         absent.dedup();
         absent
@@ -594,6 +609,7 @@ impl Member {
     pub(crate) fn on_took_office(&mut self, now_us: u64) {
         let first = self.voter.marks().map_or(0, |marks| marks.last);
         self.leadership = Some(Leadership::new(now_us, first));
+        self.stands_in |= self.is_passive() && !self.recovers;
         (self.supports, self.can_win) = (Some(self.voter.name()), false);
         (self.successor, self.obstacle, self.recovers) = (None, None, false);
     }

@@ -9,7 +9,8 @@ use super::voter::Role;
 use crate::Context;
 use crate::primary::Serving;
 use alloc::format;
-use alloc::string::String;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use reprise_config::Endpoint;
 
 /// The error for what only a leader can do. Nothing was done.
@@ -144,19 +145,42 @@ fn recover(member: &mut Member, force: bool, cx: &mut Context<'_>) -> Outcome {
     if voter.is_witness() || voter.stamp().is_none() {
         return Err("ERR This server has no data of a group".into());
     }
+    let (mut holders, mut away) = (Vec::new(), Vec::new());
+    let seats = member.seats().into_iter().flat_map(|seats| &seats.all);
+    // (A witness has no writes.)
+    for seat in seats.filter(|seat| !seat.is_witness && !seat.address.is_witness()) {
+        let Some(holder) = seat.holder.filter(|id| member.is_absent(*id)) else {
+            continue;
+        };
+        let server = (member.peers.at(&seat.address)).and_then(|id| member.peers.get(id));
+        match server.or(member.peers.get(holder)) {
+            Some(status) if status.ballot.stamp.is_none() => {
+                holders.push(format!("{} (which has lost its data)", seat.address));
+            }
+            _ => {
+                holders.push(seat.address.to_string());
+                away.push(seat.address.to_string());
+            }
+        }
+    }
     let position = voter.position();
     let loss = format!(
         "This server's data ends with mark {} of term {}. Later writes may have been acknowledged by {}",
         position.index,
         position.term.number,
-        match member.absent_members() {
-            absent if absent.is_empty() => "nobody".into(),
-            absent => absent.join(", "),
+        match holders.is_empty() {
+            true => "nobody".into(),
+            false => holders.join(", "),
         }
     );
     if !force {
+        let advice = match &away[..] {
+            [] => String::new(),
+            [server] => format!(": make sure first that {server} does not run"),
+            servers => format!(": make sure first that {} do not run", servers.join(", ")),
+        };
         return Err(format!(
-            "ERR {loss}. GROUP RECOVER FORCE gives them up for good: make sure first that those servers do not run"
+            "ERR {loss}. GROUP RECOVER FORCE gives them up for good{advice}"
         ));
     }
     member.recover()?;

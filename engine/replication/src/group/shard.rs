@@ -71,16 +71,33 @@ impl Member {
 
     /// Why the cluster keeps us from standing.
     pub(crate) fn reason_not_to_stand(&self) -> Option<&'static str> {
-        let shard = self.shard.as_ref()?;
+        self.shard.as_ref()?;
         // Our own marks may be on no other node, which then cannot be elected.
         let has_led_last = self.voter.position().term.leader == self.voter.name();
         if self.has_left_shard() {
             Some("this node's data may be that of another shard")
-        } else if !(shard.is_primary() || shard.may_take_over || shard.is_ordered || has_led_last) {
+        } else if self.is_passive() && !has_led_last && !self.is_needed_as_stand_in() {
             Some("this node has cluster-replica-no-failover, and waits for CLUSTER FAILOVER")
         } else {
             None
         }
+    }
+
+    /// Whether we are a replica with `cluster-replica-no-failover`, and have no order to take over.
+    pub(crate) fn is_passive(&self) -> bool {
+        (self.shard.as_ref()).is_some_and(|s| !(s.is_primary() || s.may_take_over || s.is_ordered))
+    }
+
+    /// Whether there is no leader, and a node that may take over lacks some of our data. It gets that only if we lead.
+    fn is_needed_as_stand_in(&self) -> bool {
+        let is_behind = |status: &Status| {
+            !(status.is_passive || status.is_stopping)
+                && self.voter.is_kin(&status.ballot)
+                && status.ballot.position() < self.voter.position()
+        };
+        let nodes = self.shard.iter().flat_map(|shard| shard.nodes.keys());
+        self.other_leader().is_none()
+            && (nodes.filter_map(|node| self.status_at(node))).any(is_behind)
     }
 
     /// Whether our data is of no use any more: we have been reset, or the shard that we are in now has a leader.

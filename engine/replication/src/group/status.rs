@@ -37,6 +37,8 @@ pub(crate) struct Status {
     pub fitness: Fitness,
     /// The server is completing its files to exit.
     pub is_stopping: bool,
+    /// The node has `cluster-replica-no-failover`.
+    pub is_passive: bool,
     /// The server could acknowledge no write now: it has no link to a leader, or no complete files on a working disk.
     pub is_behind: bool,
     /// The server is a witness whose next ballot waits for its disk.
@@ -206,6 +208,7 @@ impl FromStr for Status {
                 () => Fitness::Unfit,
             },
             is_stopping: fields.is("stopping"),
+            is_passive: fields.is("passive"),
             is_behind: fields.is("behind"),
             is_saving: fields.is("saving"),
             proves: fields.is("proving"),
@@ -239,6 +242,7 @@ impl fmt::Display for Status {
             ("witness", ballot.is_witness),
             ("electable", self.can_win),
             ("stopping", self.is_stopping),
+            ("passive", self.is_passive),
             ("behind", self.is_behind),
             ("saving", self.is_saving),
             ("proving", self.proves),

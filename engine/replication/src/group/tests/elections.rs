@@ -205,3 +205,57 @@ fn a_node_that_may_not_take_over_stands_again_if_it_has_led_last() {
         assert_eq!(bench.member().reason_not_to_stand().is_none(), has_led);
     }
 }
+
+#[test]
+fn a_node_that_may_not_take_over_leads_until_another_has_its_data() {
+    for (is_behind, is_passive) in [(true, false), (true, true), (false, false)] {
+        let mut bench = Bench::idle();
+        let mut shard = shard_of("b:2");
+        for node in ["a:1", "b:2", "c:3"] {
+            shard
+                .nodes
+                .insert(node.parse().unwrap(), Default::default());
+        }
+        bench.member().shard = Some(shard);
+        bench.member().voter.on_index(is_behind.into());
+        bench
+            .others
+            .iter_mut()
+            .for_each(|it| it.is_passive = is_passive);
+        bench.turn();
+        let stands = bench.member().reason_not_to_stand().is_none();
+        assert_eq!(stands, is_behind && !is_passive);
+        if stands {
+            bench = bench.elected();
+            bench.member().shard.as_mut().unwrap().primary = "a:1".parse().ok();
+            assert_eq!(bench.own().fitness, Fitness::Reluctant);
+            bench.acknowledge(&[B, C]);
+            assert!(bench.logged("Handing the group over"));
+        }
+    }
+}
+
+#[test]
+fn a_recovery_asks_to_stop_only_members_that_are_away() {
+    let mut bench = Bench::idle();
+    let empty = Id(4);
+    (bench.other(C).ballot.member, bench.other(C).ballot.stamp) = (empty, None);
+    bench.silent.push(B);
+    bench.other(C).process = empty;
+    bench.pass(TIMEOUT_US / 2);
+    bench.pass(TIMEOUT_US);
+    bench.order(GroupOrder::Recover { force: false });
+    let Some(super::super::GroupEvent::Outcome(_, Err(text))) =
+        bench.replication.group.poll_event()
+    else {
+        panic!("it is refused");
+    };
+    assert!(
+        text.contains("by b:2, c:3 (which has lost its data)."),
+        "{text}"
+    );
+    assert!(
+        text.ends_with("make sure first that b:2 does not run"),
+        "{text}"
+    );
+}
