@@ -112,12 +112,17 @@ impl Node {
     }
 
     pub(crate) fn join(&mut self, n: u32) {
+        self.join_at(n, Listener::Tcp, 6379);
+    }
+
+    /// Connects the `n`th client to this port.
+    pub(crate) fn join_at(&mut self, n: u32, listener: Listener, port: u16) {
         let ip = |port| Address::Ip(([127, 0, 0, 1], port).into());
         let accepted = Input::Accepted {
             conn: client(n),
-            listener: Listener::Tcp,
+            listener,
             peer: ip(50_000 + n as u16),
-            local: ip(6379),
+            local: ip(port),
         };
         self.engine.handle(self.now, accepted);
     }

@@ -202,7 +202,7 @@ fn a_leader_that_was_cut_off_drops_its_writes_or_pings_without_a_rewrite() {
         let (mut trio, [leader, ..]) = group();
         let rewrites = trio.node(leader).info("aof_rewrites");
         let writer = trio.join(leader);
-        trio.isolated = Some(leader);
+        trio.cut_off = Some(leader);
         match has_write {
             true => assert_eq!(trio.node(leader).send(writer, "RPUSH list lost"), ""),
             false => (trio.node(leader).engine.state.keyspace.journal)
@@ -210,7 +210,7 @@ fn a_leader_that_was_cut_off_drops_its_writes_or_pings_without_a_rewrite() {
         }
         trio.advance(3000);
         trio.write("RPUSH list other");
-        trio.isolated = None;
+        trio.cut_off = None;
         assert_eq!(full_syncs(&mut trio), 0);
         let node = trio.node(leader);
         assert_eq!(node.logged("are discarded"), usize::from(has_write));

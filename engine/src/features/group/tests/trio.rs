@@ -1,14 +1,20 @@
-//! Three members of a group, with connections between them.
+//! Three members of a group, or nodes of a cluster, with connections between them.
 
-use alloc::format;
+mod clients;
+mod setups;
+
+use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_test_disk::{Disk, Loss};
 
-use crate::engine::tests::node::{Node, client, config, later};
-use crate::face::{ConnId, Now};
+use crate::engine::tests::node::{Node, client, later};
+use crate::face::{ConnId, Listener, Now};
 use crate::testing::NOW;
 
 const FIRST_PORT: u16 = 7001;
+
+/// The port of a node's bus is this much higher.
+const BUS_OFFSET: u16 = 10_000;
 
 pub(crate) struct Trio {
     /// The running members.
@@ -19,8 +25,10 @@ pub(crate) struct Trio {
     wires: Vec<[(usize, ConnId); 2]>,
     /// The ends of connections at which nothing arrives for now.
     pub deaf: Vec<(usize, ConnId)>,
-    /// A member that nothing reaches or leaves for now.
-    pub isolated: Option<usize>,
+    /// No byte leaves or reaches this server, but its connections stay.
+    pub cut_off: Option<usize>,
+    /// The configuration files, without the ports.
+    pub lines: [String; 3],
     /// Counts processes and connections, for their seeds and IDs.
     count: u32,
     now: Now,
@@ -29,17 +37,23 @@ pub(crate) struct Trio {
 impl Trio {
     /// A group whose members have all caught up.
     pub(crate) fn new() -> Trio {
+        let mut trio = Trio::started([""; 3].map(setups::of_member), Default::default());
+        trio.advance(3000);
+        trio
+    }
+
+    fn started(lines: [String; 3], disks: [Disk; 3]) -> Trio {
         let mut trio = Trio {
             nodes: Default::default(),
-            disks: Default::default(),
+            disks,
             wires: Vec::new(),
             deaf: Vec::new(),
-            isolated: None,
+            cut_off: None,
+            lines,
             count: 0,
             now: NOW,
         };
         (0..3).for_each(|n| trio.start(n));
-        trio.advance(3000);
         trio
     }
 
@@ -54,13 +68,11 @@ impl Trio {
     }
 
     pub(crate) fn start(&mut self, n: usize) {
-        let port = FIRST_PORT + n as u16;
-        let lines = format!("port {port}\ngroup 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003");
         let disk = core::mem::take(&mut self.disks[n]);
         self.count += 1;
         let mut seed = [0; 32];
         seed[..4].copy_from_slice(&self.count.to_le_bytes());
-        let mut node = Node::seeded(config(&lines), disk, self.now, seed);
+        let mut node = Node::seeded(self.config(n, ""), disk, self.now, seed);
         node.settle();
         self.nodes[n] = Some(node);
     }
@@ -119,10 +131,9 @@ impl Trio {
         let mut has_carried = false;
         for [a, b] in self.wires.clone() {
             for ((from, out), (to, into)) in [(a, b), (b, a)] {
-                let is_cut = self
-                    .isolated
-                    .is_some_and(|n| from != to && [from, to].contains(&n));
-                if is_cut || self.node(to).closed.contains(&into) || self.deaf.contains(&(to, into))
+                if self.node(to).closed.contains(&into)
+                    || self.deaf.contains(&(to, into))
+                    || self.is_cut(from, to)
                 {
                     continue;
                 }
@@ -141,9 +152,9 @@ impl Trio {
         });
         let mut closed = Vec::from_iter(closed);
         // The end of a connection does not overtake its bytes.
-        let has_deaf_end = |wire: &&[_; 2]| {
-            wire.iter()
-                .any(|end| self.deaf.contains(end) && !closed.contains(end))
+        let has_deaf_end = |wire: &&[(usize, ConnId); 2]| {
+            let is_deaf = |end| self.deaf.contains(end) || self.is_cut(wire[0].0, wire[1].0);
+            wire.iter().any(|end| is_deaf(end) && !closed.contains(end))
         };
         let kept = Vec::from_iter(self.wires.iter().filter(has_deaf_end).flatten());
         closed.retain(|end| !kept.contains(&end));
@@ -152,17 +163,28 @@ impl Trio {
     }
 
     fn connect(&mut self, from: usize, conn: ConnId) {
-        let to = usize::from(self.node(from).ports[&conn] - FIRST_PORT);
+        let port = self.node(from).ports[&conn];
+        let to = usize::from(port % BUS_OFFSET - FIRST_PORT);
         if self.node(from).closed.contains(&conn) {
             return;
         }
-        let Some(server) = &mut self.nodes[to] else {
+        let is_cut = self.is_cut(from, to);
+        let Some(server) = self.nodes[to].as_mut().filter(|_| !is_cut) else {
             return self.node(from).lose(conn);
         };
         self.count += 1;
-        server.join(self.count);
+        let listener = if port > BUS_OFFSET {
+            Listener::Bus
+        } else {
+            Listener::Tcp
+        };
+        server.join_at(self.count, listener, port);
         self.node(from).open(conn);
         self.wires.push([(from, conn), (to, client(self.count))]);
+    }
+
+    fn is_cut(&self, one: usize, other: usize) -> bool {
+        one != other && [Some(one), Some(other)].contains(&self.cut_off)
     }
 
     /// Ends the connections that have such an end.

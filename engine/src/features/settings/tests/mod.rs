@@ -1,16 +1,15 @@
 //! Tests of a group's users and directives.
 
-mod members;
 mod passwords;
 
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use reprise_test_disk::Disk;
+use reprise_test_disk::{Disk, Loss};
 
 use crate::face::Input;
-use members::Members;
+use crate::features::group::tests::trio::Trio;
 
 const APP: &str = "ACL SETUSER app on >pw +@all ~* &*";
 
@@ -22,7 +21,7 @@ const WITNESS: &str = "group-witness yes";
 #[test]
 fn a_change_at_any_member_is_in_effect_at_all_when_it_is_answered() {
     for third in ["", WITNESS] {
-        let mut group = Members::start(&["", "", third]);
+        let mut group = Trio::group(["", "", third]);
         for at in 0..3 {
             assert_eq!(group.run(at, APP), "+OK");
             group.all_say("AUTH app pw", "+OK");
@@ -50,7 +49,7 @@ fn a_change_at_any_member_is_in_effect_at_all_when_it_is_answered() {
 
 #[test]
 fn a_transaction_changes_settings_with_its_writes() {
-    let mut group = Members::start(&["", "", WITNESS]);
+    let mut group = Trio::group(["", "", WITNESS]);
     let [leader, ..] = group.roles();
     let lines = format!("MULTI; SET k v; {APP}; CONFIG SET slowlog-max-len 7; EXEC");
     assert_eq!(group.run(leader, &lines), "*3 +OK +OK +OK");
@@ -63,23 +62,23 @@ fn a_transaction_changes_settings_with_its_writes() {
 fn settings_reach_members_that_were_away_and_outlast_the_data() {
     for format in ["aof-use-rdb-preamble yes", "aof-use-rdb-preamble no"] {
         let lines = format!("{format}\nuser old on >pw +@all");
-        let mut group = Members::start(&[&lines, &lines, &lines]);
+        let mut group = Trio::group([&lines, &lines, &lines]);
         let [leader, away, emptied] = group.roles();
         assert_eq!(group.run(leader, "SET k backup; SAVE"), "+OK");
-        group.kill(away);
+        group.kill(away, Loss::All);
         let changes = format!("{APP}; ACL DELUSER old; CONFIG SET slowlog-max-len 7");
         assert_eq!(group.run(leader, &changes), "+OK");
-        let check = |group: &mut Members| {
+        let check = |group: &mut Trio| {
             group.settle();
             group.all_say("AUTH old pw", "WRONGPASS");
             group.all_say("AUTH app pw", "+OK");
             group.all_say("CONFIG GET slowlog-max-len", "$1 7");
         };
-        group.revive(away);
+        group.start(away);
         check(&mut group);
-        group.kill(emptied);
-        group.nodes[emptied].disk = Disk::default();
-        group.revive(emptied);
+        group.kill(emptied, Loss::All);
+        group.disks[emptied] = Disk::default();
+        group.start(emptied);
         check(&mut group);
         assert_eq!(group.run(leader, "FLUSHALL; GROUP RESTORE dump.rdb"), "+OK");
         check(&mut group);
@@ -89,7 +88,9 @@ fn settings_reach_members_that_were_away_and_outlast_the_data() {
         group.restart_all();
         check(&mut group);
         assert_eq!(
-            group.nodes[0].logged("counts instead of this member's files"),
+            group
+                .node(0)
+                .logged("counts instead of this member's files"),
             1
         );
     }
@@ -97,11 +98,11 @@ fn settings_reach_members_that_were_away_and_outlast_the_data() {
 
 #[test]
 fn a_change_that_is_not_committed_is_taken_back() {
-    let mut group = Members::start(&["slowlog-max-len 5"; 3]);
+    let mut group = Trio::group(["slowlog-max-len 5"; 3]);
     let [leader, ..] = group.roles();
     group.cut_off = Some(leader);
-    let other = group.connect(leader);
-    group.nodes[leader].run("CONFIG SET slowlog-max-len 7");
+    let other = group.client(leader);
+    group.node(leader).run("CONFIG SET slowlog-max-len 7");
     assert!(group.send(other, APP).starts_with("-IOERR"));
     group.settle();
     group.cut_off = None;
@@ -112,14 +113,14 @@ fn a_change_that_is_not_committed_is_taken_back() {
 
 #[test]
 fn revocation_closes_connections_at_all_members() {
-    let mut group = Members::start(&["", "", WITNESS]);
+    let mut group = Trio::group(["", "", WITNESS]);
     let [leader, ..] = group.roles();
     for (work, change) in [
         ("SUBSCRIBE news", "ACL SETUSER app resetchannels"),
         ("PING", "ACL DELUSER app"),
     ] {
         assert_eq!(group.run(leader, APP), "+OK");
-        let clients = [0, 1, 2].map(|at| group.connect(at));
+        let clients = [0, 1, 2].map(|at| group.client(at));
         for client in clients {
             assert_eq!(group.send(client, "AUTH app pw"), "+OK");
             assert!(!group.send(client, work).starts_with('-'));
@@ -129,7 +130,7 @@ fn revocation_closes_connections_at_all_members() {
         assert!(clients.iter().all(|client| group.is_closed(*client)));
     }
     assert_eq!(group.run(leader, APP), "+OK");
-    let own = group.connect(leader);
+    let own = group.client(leader);
     assert_eq!(group.send(own, "AUTH app pw"), "+OK");
     assert_eq!(group.send(own, "ACL DELUSER app"), ":1");
     assert!(group.is_closed(own));
@@ -137,14 +138,14 @@ fn revocation_closes_connections_at_all_members() {
 
 #[test]
 fn one_member_is_changed_only_explicitly_and_the_difference_is_reported() {
-    let mut group = Members::start(&["", "", "user extra on nopass"]);
+    let mut group = Trio::group(["", "", "user extra on nopass"]);
     group.advance(2000);
     assert!(
         group
             .run(0, "GROUP STATUS")
-            .contains("127.0.0.1:7002 has other users:")
+            .contains("127.0.0.1:7003 has other users:")
     );
-    assert_eq!(group.nodes[0].logged("has other users"), 1);
+    assert_eq!(group.node(0).logged("has other users"), 1);
     assert_eq!(group.run(2, "AUTH extra x"), "+OK");
     group.run(0, "ACL DELUSER extra");
     group.advance(3000);
@@ -163,11 +164,11 @@ fn one_member_is_changed_only_explicitly_and_the_difference_is_reported() {
     assert!(
         group
             .run(0, "GROUP STATUS")
-            .contains("127.0.0.1:7001 has other directives")
+            .contains("127.0.0.1:7002 has other directives")
     );
 
-    group.kill(0);
-    group.kill(2);
+    group.kill(0, Loss::All);
+    group.kill(2, Loss::All);
     group.advance(1000);
     assert!(group.run(1, APP).starts_with("-MASTERDOWN"));
     assert_eq!(
@@ -178,7 +179,7 @@ fn one_member_is_changed_only_explicitly_and_the_difference_is_reported() {
 
 #[test]
 fn an_edit_that_the_leader_reloads_replaces_the_value_of_the_group() {
-    let mut group = Members::start(&[
+    let mut group = Trio::group([
         "user app on >first",
         "user app on >first",
         "user app on >first",
@@ -193,7 +194,7 @@ fn an_edit_that_the_leader_reloads_replaces_the_value_of_the_group() {
     );
     let mut config = Box::new(group.config(leader, "slowlog-max-len 9\nacllog-max-len 9"));
     config.users[0][2] = b">second".into();
-    let (node, names) = (&mut group.nodes[leader], Vec::new());
+    let (node, names) = (group.node(leader), Vec::new());
     node.engine
         .handle(node.now, Input::Reload { config, names });
     group.advance(100);
@@ -211,7 +212,10 @@ fn acl_load_gives_the_file_of_the_leader_to_all() {
         disk.put("users.acl", b"user old on >pw +@all\n");
         disk
     };
-    let mut group = Members::start_on(&["aclfile users.acl\nrequirepass a"; 3], &disk);
+    let mut group = Trio::group_on(
+        ["aclfile users.acl\nrequirepass a"; 3],
+        [(); 3].map(|()| disk()),
+    );
     let [leader, follower, _] = group.roles();
     assert_eq!(
         group.run(follower, &format!("AUTH a; {APP}; ACL SAVE; ACL LOAD")),
@@ -222,7 +226,7 @@ fn acl_load_gives_the_file_of_the_leader_to_all() {
         group.run(follower, "AUTH a; ACL SETUSER default >b <a"),
         "+OK"
     );
-    (group.nodes[leader].disk).put("users.acl", b"user new on >pw +@all\n");
+    (group.node(leader).disk).put("users.acl", b"user new on >pw +@all\n");
     assert_eq!(group.run(follower, "AUTH b; ACL LOAD"), "+OK");
     for (login, reply) in [
         ("new pw", "+OK"),
@@ -237,9 +241,10 @@ fn acl_load_gives_the_file_of_the_leader_to_all() {
 
 #[test]
 fn no_hash_is_shown_or_recorded_and_a_backup_has_no_key() {
-    let mut group = Members::start(&["slowlog-log-slower-than 0\nloglevel debug"; 3]);
+    let mut group = Trio::group(["slowlog-log-slower-than 0\nloglevel debug"; 3]);
     let [leader, follower, _] = group.roles();
-    for node in &mut group.nodes {
+    for at in 0..3 {
+        let node = group.node(at);
         node.engine.log_changes(true);
         assert_eq!(node.run("CLIENT FORWARD OFF"), "+OK");
         assert_eq!(node.run("MONITOR"), "+OK");
@@ -252,24 +257,18 @@ fn no_hash_is_shown_or_recorded_and_a_backup_has_no_key() {
     group.all_say("ACL LIST", HASH);
     let limited = "ACL SETUSER ops on nopass +group; AUTH ops x; GROUP SETTINGS";
     assert!(group.run(leader, limited).starts_with("-NOPERM"));
-    let key = group.nodes[leader]
-        .engine
-        .state
-        .group
-        .settings
-        .keys()
-        .next();
+    let key = group.node(leader).engine.state.group.settings.keys().next();
     let key = String::from_utf8(key.unwrap().into()).unwrap();
     for at in 0..3 {
         let slow_log = group.run(at, "SLOWLOG GET -1");
-        let (node, mut changes) = (&mut group.nodes[at], Vec::new());
+        let (node, mut changes) = (group.node(at), Vec::new());
         node.engine.drain_changes(&mut changes);
         let changes = String::from_utf8_lossy(&changes).into();
         let shown = [slow_log, node.heard(0), node.log.concat(), changes].concat();
         assert!(shown.contains("SET") && !shown.contains(HASH) && !shown.contains(&key));
     }
     assert_eq!(group.run(leader, "SAVE"), "+OK");
-    let backup = String::from_utf8_lossy(group.nodes[leader].disk.content("dump.rdb").unwrap());
+    let backup = String::from_utf8_lossy(group.node(leader).disk.content("dump.rdb").unwrap());
     assert!(
         backup.contains("reprise-passwords") && backup.contains(HASH) && !backup.contains(&key)
     );
@@ -277,11 +276,11 @@ fn no_hash_is_shown_or_recorded_and_a_backup_has_no_key() {
 
 #[test]
 fn a_member_that_has_missed_settings_gets_them_again() {
-    let mut group = Members::start(&["", "", ""]);
+    let mut group = Trio::group(["", "", ""]);
     let [leader, follower, _] = group.roles();
     assert_eq!(group.run(leader, APP), "+OK");
     // As after an upgrade, before which it has rewritten its file.
-    let state = &mut group.nodes[follower].engine.state;
+    let state = &mut group.node(follower).engine.state;
     super::commands::apply::receive(state, super::state::record::Record::NONE);
     assert!(group.run(follower, "AUTH app pw").starts_with("-WRONGPASS"));
     group.advance(7000);

@@ -3,13 +3,13 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use reprise_test_disk::Disk;
+use reprise_test_disk::{Disk, Loss};
 
 use super::WITNESS;
-use super::members::Members;
+use crate::features::group::tests::trio::Trio;
 
-fn keys(group: &Members, at: usize) -> Vec<String> {
-    let keys = group.nodes[at].engine.state.group.settings.keys();
+fn keys(group: &mut Trio, at: usize) -> Vec<String> {
+    let keys = group.node(at).engine.state.group.settings.keys();
     keys.map(|key| String::from_utf8_lossy(key).into())
         .collect()
 }
@@ -23,13 +23,13 @@ fn the_password_is_changed_while_a_member_is_away() {
         ("requirepass old", "", "CONFIG SET requirepass new"),
     ] {
         for away in [1, 2] {
-            let mut group = Members::start(&[lines, lines, &format!("{lines}\n{third}")]);
-            group.kill(away);
+            let mut group = Trio::group([lines, lines, &format!("{lines}\n{third}")]);
+            group.kill(away, Loss::All);
             group.settle();
             assert_eq!(group.run(0, &format!("AUTH old; {change}")), "+OK");
-            group.kill(0);
-            group.revive(0);
-            group.revive(away);
+            group.kill(0, Loss::All);
+            group.start(0);
+            group.start(away);
             group.settle();
             group.all_say("AUTH old", "WRONGPASS");
             group.restart_all();
@@ -41,7 +41,7 @@ fn the_password_is_changed_while_a_member_is_away() {
 
 #[test]
 fn a_group_without_a_password_can_be_given_one() {
-    let mut group = Members::start(&["", "", WITNESS]);
+    let mut group = Trio::group(["", "", WITNESS]);
     assert_eq!(group.run(2, "CONFIG SET requirepass new"), "+OK");
     group.restart_all();
     group.all_say("GET k", "NOAUTH");
@@ -52,20 +52,21 @@ fn a_group_without_a_password_can_be_given_one() {
 
 #[test]
 fn an_empty_server_joins_with_a_password_that_no_member_has_in_its_files() {
-    let mut group = Members::start(&["requirepass old"; 3]);
+    let mut group = Trio::group(["requirepass old"; 3]);
     let [leader, emptied, _] = group.roles();
     assert_eq!(
         group.run(leader, "AUTH old; SET k v; ACL SETUSER default >new <old"),
         "+OK"
     );
-    group.kill(emptied);
-    group.nodes[emptied].disk = Disk::default();
-    group.revive(emptied);
+    group.kill(emptied, Loss::All);
+    group.disks[emptied] = Disk::default();
+    group.start(emptied);
     group.advance(5000);
     // Whoever has the old password stays outside.
-    assert!(keys(&group, emptied).is_empty());
+    assert!(keys(&mut group, emptied).is_empty());
     assert!(
-        !group.nodes[emptied]
+        !group
+            .node(emptied)
             .engine
             .state
             .replication
@@ -80,17 +81,17 @@ fn an_empty_server_joins_with_a_password_that_no_member_has_in_its_files() {
 
 #[test]
 fn the_key_goes_with_the_password_when_no_member_needs_it() {
-    let mut group = Members::start(&["requirepass old"; 3]);
+    let mut group = Trio::group(["requirepass old"; 3]);
     let [leader, away, _] = group.roles();
-    let login = format!("AUTH default {}", keys(&group, leader)[0]);
-    group.kill(away);
+    let login = format!("AUTH default {}", keys(&mut group, leader)[0]);
+    group.kill(away, Loss::All);
     assert_eq!(
         group.run(leader, "AUTH old; CONFIG SET requirepass new"),
         "+OK"
     );
     group.advance(65_000);
     group.all_say(&login, "+OK");
-    group.revive(away);
+    group.start(away);
     group.advance(65_000);
     group.all_say(&login, "WRONGPASS");
     group.restart_all();
@@ -100,7 +101,7 @@ fn the_key_goes_with_the_password_when_no_member_needs_it() {
 #[test]
 fn no_command_locks_the_members_out() {
     let lines = "user peer on >pw +@all ~* &*\nmasteruser peer\nmasterauth pw";
-    let mut group = Members::start(&[lines; 3]);
+    let mut group = Trio::group([lines; 3]);
     for line in [
         "ACL DELUSER peer",
         "ACL SETUSER peer off",
@@ -115,11 +116,11 @@ fn no_command_locks_the_members_out() {
 
 #[test]
 fn a_limited_user_gets_no_stream_with_the_keys() {
-    let mut group = Members::start(&["requirepass old"; 3]);
+    let mut group = Trio::group(["requirepass old"; 3]);
     let [leader, ..] = group.roles();
     let rules = "AUTH old; ACL SETUSER copy on >copy +@all ~* &*";
     assert_eq!(group.run(leader, rules), "+OK");
-    let replica = group.connect(leader);
+    let replica = group.client(leader);
     assert_eq!(group.send(replica, "AUTH copy copy"), "+OK");
     assert!(!group.send(replica, "PSYNC ? -1").starts_with('-'));
     assert!(!group.is_closed(replica));
