@@ -17,6 +17,7 @@ use crate::executor::state::view::view;
 use crate::executor::table::{Command, Index, Properties, flag};
 use crate::face::Address;
 use crate::features::forwarding::state::Forwarding;
+use crate::features::group::state::GroupState;
 use crate::features::scripting::state::Scripts;
 use crate::features::settings::gate as settings;
 use crate::replication::Replication;
@@ -29,6 +30,7 @@ view! {
             conditions: Conditions,
             config: Config,
             forwarding: Forwarding,
+            group: GroupState,
             index: Index,
             pauses: Pauses,
             replication: Replication,
@@ -222,7 +224,12 @@ pub(crate) fn check(
             session.is(alert::READONLY) || !(reaches_leader || waits)
         }
         // What is read after WATCH must not be older than that.
-        Need::Data => session.is(alert::READONLY) && !is_watching && has_data(cx),
+        Need::Data => {
+            session.is(alert::READONLY)
+                && !is_watching
+                && has_data(cx)
+                && !(cx.group.settings.logins).has_doubtful_password(session.conn)
+        }
         Need::Leader => concerns_this_server(cx, session, command),
     };
     if stays {

@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::confirmation::{awaits_first_base, waits_for_runtime};
+use crate::acl::DEFAULT;
 use crate::client::limits::is_local;
 use crate::client::{Pending, Session, alert};
 use crate::config::{Access, Config, ConfigError, Directive, ReplicaOf};
@@ -23,6 +24,7 @@ use crate::features::memory::evict;
 use crate::features::memory::evict::{Eviction, MemoryUse};
 use crate::features::settings::commands::{self as settings, Change};
 use crate::features::settings::state::Reply;
+use crate::features::settings::state::record::Item;
 use crate::replication::Replication;
 use reload::Plan;
 
@@ -30,7 +32,18 @@ use reload::Plan;
 pub(crate) fn get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let state = &mut *s.state;
     update_replicaof(&mut state.config, &state.replication);
-    let found = state.config.get(&args[2..]);
+    let mut found = state.config.get(&args[2..]);
+    // Of the password that commands have set in its place, this server knows only the hash.
+    let is_shared = state
+        .group
+        .settings
+        .get(&Item::User(DEFAULT.into()))
+        .is_some();
+    if is_shared && !(state.acl.default_user()).has_password(&state.config.requirepass) {
+        let shown =
+            (found.iter_mut()).filter(|(name, _)| name.eq_ignore_ascii_case(b"requirepass"));
+        shown.for_each(|(_, value)| value.clear());
+    }
     let out = &mut s.session.out;
     out.map(found.len());
     for (name, value) in &found {

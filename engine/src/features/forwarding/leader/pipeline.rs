@@ -23,6 +23,7 @@ use crate::features::forwarding::state::Forwarding;
 use crate::features::forwarding::state::relays::{BATCH_BYTES, Effect, Entry, Relay, Relayed};
 use crate::features::group::gate as leader_gate;
 use crate::features::group::gate::Membership;
+use crate::features::group::state::GroupState;
 use crate::features::long_commands::state::KeptRequest;
 use crate::features::scripting::state::Scripts;
 use crate::replication::Replication;
@@ -37,6 +38,7 @@ view! {
             conditions: Conditions,
             config: Config,
             forwarding: Forwarding,
+            group: GroupState,
             index: Index,
             keyspace: Keyspace,
             pauses: Pauses,

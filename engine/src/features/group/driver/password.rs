@@ -22,7 +22,6 @@ use crate::features::peers::driver::links::LinkKind;
 use crate::features::peers::peer_keys;
 use crate::features::settings::commands::keys::has_all_rights;
 use crate::features::settings::state::members_user;
-use crate::features::settings::state::record::Item;
 use crate::random::Random;
 use crate::resp::{RawReply, ReplyFramer, write_command};
 
@@ -150,9 +149,7 @@ fn secrets(state: &ServerState) -> VecDeque<Secret> {
     };
     let mut secrets = VecDeque::from_iter(keys.filter_map(of_group));
     // Whoever knows a password that the group has withdrawn is no member.
-    let is_withdrawn = settings.get(&Item::User(name.into())).is_some()
-        && state.acl.authenticate(name, password).is_none();
-    if secrets.is_empty() || !is_withdrawn {
+    if secrets.is_empty() || !settings.have_withdrawn(&state.acl, name, password) {
         let password = peer_keys::of_password(password);
         secrets.push_back(password.map_or(Secret::Nothing, Secret::Password));
     }

@@ -1,6 +1,7 @@
 //! The logins at a member whose users may be out of date, as after a restart. A password may have been withdrawn meanwhile.
 //!
-//! Such a client is not passed on until the member has the leader's users. Each change on the way checks its login again.
+//! Such a client is not passed on, and reads no data by its password, until the member has the leader's users.
+//! Each change on the way checks its login again.
 
 use alloc::collections::BTreeMap;
 
@@ -33,6 +34,11 @@ impl Logins {
 
     pub(crate) fn is_unconfirmed(&self, conn: ConnId) -> bool {
         self.unconfirmed.contains_key(&conn)
+    }
+
+    /// Whether a client has logged in by a password that may have been withdrawn.
+    pub(crate) fn has_doubtful_password(&self, conn: ConnId) -> bool {
+        matches!(self.unconfirmed.get(&conn), Some((_, Some(_))))
     }
 
     /// A client has left.

@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::acl::DEFAULT;
+use crate::acl::{Acl, DEFAULT};
 use crate::client::{Session, alert};
 use crate::cluster::{Key, Provable};
 use crate::config::{Config, Endpoint};
@@ -98,6 +98,11 @@ impl Settings {
     /// The keys with which another member may log in here.
     pub(crate) fn accepted_keys(&self) -> impl Iterator<Item = &[u8]> {
         self.keys().chain(split_keys(&self.leaders_keys))
+    }
+
+    /// Whether commands have left a user without this password, which this server's files may still give it.
+    pub(crate) fn have_withdrawn(&self, acl: &Acl, name: &[u8], password: &[u8]) -> bool {
+        self.get(&Item::User(name.into())).is_some() && acl.authenticate(name, password).is_none()
     }
 
     /// All settings.

@@ -128,3 +128,48 @@ fn a_limited_user_gets_no_stream_with_the_keys() {
     assert!(group.is_closed(replica));
     group.all_say("AUTH copy copy; PSYNC ? -1", "NOPERM");
 }
+
+#[test]
+fn a_member_that_may_have_old_users_gives_no_data_for_a_password() {
+    let mut group = Trio::group(["requirepass old"; 3]);
+    let [leader, away, _] = group.roles();
+    assert_eq!(group.run(leader, "AUTH old; SET k v"), "+OK");
+    group.advance(100);
+    group.kill(away, Loss::All);
+    assert_eq!(
+        group.run(leader, "AUTH old; ACL SETUSER default >new <old"),
+        "+OK"
+    );
+    group.cut_off = Some(away);
+    group.start(away);
+    group.advance(100);
+    for read in [
+        "GET k",
+        "CLIENT FORWARD OFF; KEYS *",
+        "MULTI; GET k; EXEC",
+        "EVAL_RO 'return 1' 0",
+    ] {
+        let reply = group.run(away, &format!("AUTH old; READONLY; {read}"));
+        assert!(reply.contains("MASTERDOWN"), "{read}: {reply}");
+    }
+    for (order, text) in [
+        ("GROUP STATUS", "problem"),
+        ("GROUP RECOVER", "FORCE"),
+        ("INFO", "group_state"),
+    ] {
+        let reply = group.run(away, &format!("AUTH old; {order}"));
+        assert!(reply.contains(text), "{order}: {reply}");
+    }
+    group.cut_off = None;
+    group.settle();
+    assert_eq!(group.run(away, "AUTH new; READONLY; GET k"), "$1 v");
+}
+
+#[test]
+fn config_get_shows_no_withdrawn_password() {
+    let mut group = Trio::group(["requirepass old"; 3]);
+    assert_eq!(group.run(0, "AUTH old; ACL SETUSER default >new"), "+OK");
+    group.all_say("AUTH new; CONFIG GET requirepass", "$3 old");
+    assert_eq!(group.run(0, "AUTH old; ACL SETUSER default <old"), "+OK");
+    group.all_say("AUTH new; CONFIG GET requirepass", "requirepass $0");
+}
