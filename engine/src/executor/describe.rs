@@ -244,3 +244,11 @@ pub(crate) fn redirection(session: &Session) -> i64 {
     let mode = session.tracking.as_ref();
     mode.map_or(-1, |mode| mode.redirect as i64)
 }
+
+/// The address of the client whose commands a session executes, in one line.
+pub(crate) fn address_of_author(session: &Session) -> String {
+    match &session.author {
+        Some(author) => crate::resp::one_line(&String::from_utf8_lossy(&author.address)).into(),
+        None => address(&session.peer),
+    }
+}

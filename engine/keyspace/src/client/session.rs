@@ -10,6 +10,7 @@ use super::tracking;
 use super::watch::Watched;
 use super::weights::Weight;
 use crate::acl::{Acl, LimitedUser, UserId};
+use crate::changes::Author;
 use crate::face::{Address, ConnId, Listener, Now};
 use crate::resp::{Arg, Output, Partial};
 use crate::value::hashtable::prefetch_lines;
@@ -239,6 +240,8 @@ pub struct Session {
     pub repeats_request: bool,
     /// The session is another node, which has taken on the user of its client.
     pub acts_for_client: bool,
+    /// The session is another node, which forwards the commands of this client. Logs and recordings name that one.
+    pub author: Option<Box<Author>>,
     /// The session has sent writes that were forwarded, since its last WAIT.
     pub has_forwarded_writes: bool,
     /// All flags of the commands in the last transaction; for a script's session, of its commands so far.
@@ -329,6 +332,7 @@ impl Session {
             earlier_deadline: None,
             repeats_request: false,
             acts_for_client: false,
+            author: None,
             has_forwarded_writes: false,
             transaction_flags: 0,
             is_held_up: false,
@@ -385,6 +389,12 @@ impl Session {
         } else {
             self.alerts & !alert
         };
+    }
+
+    /// The ID of the client whose commands it executes.
+    #[inline]
+    pub fn author_id(&self) -> u64 {
+        self.author.as_ref().map_or(self.id, |author| author.id)
     }
 
     /// Whether the session belongs to no connection but to a running script.

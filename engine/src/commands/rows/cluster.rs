@@ -93,6 +93,9 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|call" -4 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] ["nondeterministic_output"] Server(node_call::in_cluster)
         => "0.1.0" "cluster" "O(1), and that of the command." "Sends another node a command that concerns it, such as INFO."
         "node-id command [arg [arg ...]]";
+    "cluster|author" 7 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED SKIP_SLOWLOG] [ADMIN SLOW DANGEROUS] [] [] Server(node_call::author)
+        => "0.2.0" "cluster" "O(1)" "Used between nodes: names the client whose commands are forwarded."
+        "id protocol address name user" flag "syscmd";
     "cluster|slot-stats" -4 [STALE] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards"] Server(stats::slot_stats)
         => "8.2.0" "cluster" "O(N) with N slots asked for; O(N) with N keys where they are to be ordered." "Shows how many keys this shard's slots have, and what they use."
         "<filter: slotsrange@[SLOTSRANGE start-slot end-slot] | orderby@[ORDERBY metric=string [LIMIT limit] [order: ASC | DESC]]>";

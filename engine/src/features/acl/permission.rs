@@ -408,7 +408,8 @@ pub(crate) fn definitions_refusal(
 
 /// Whether a node sends this command beside those that it forwards. Its client cannot have sent it, and needs no right to it.
 fn is_added_by_node(command: &Command, args: &[&[u8]]) -> bool {
-    command.name == "asking" || command.name == "cluster|peer" && args[2] == b"HOLDINGS"
+    matches!(command.name, "asking" | "cluster|author")
+        || command.name == "cluster|peer" && args[2] == b"HOLDINGS"
 }
 
 fn context_of(session: &Session) -> Context {
@@ -501,7 +502,7 @@ pub(crate) fn log_in(acl: &Acl, session: &mut Session, user: UserId) {
         subscriptions.hand_over(session.user);
     }
     session.user = user;
-    session.acts_for_client = false;
+    (session.acts_for_client, session.author) = (false, None);
     session.authenticated = true;
     update_session(acl, session);
 }
@@ -509,7 +510,7 @@ pub(crate) fn log_in(acl: &Acl, session: &mut Session, user: UserId) {
 /// Sets the user of a new or reset session to `default`; authenticated, if that needs no password.
 pub(crate) fn begin(acl: &Acl, session: &mut Session) {
     session.user = UserId::DEFAULT;
-    session.acts_for_client = false;
+    (session.acts_for_client, session.author) = (false, None);
     session.authenticated = !acl.wants_authentication() && !session.needs_password;
     update_session(acl, session);
 }

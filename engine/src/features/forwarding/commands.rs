@@ -1,6 +1,10 @@
-//! CLUSTER CALL and GROUP CALL, of Reprise: which node a client may [ask](crate::features::forwarding::node_call) what.
+//! CLUSTER CALL and GROUP CALL, of Reprise: which node a client may [ask](crate::features::forwarding::node_call) what. And
+//! CLUSTER AUTHOR, by which that node learns of the client.
+
+use alloc::boxed::Box;
 
 use super::node_call;
+use crate::changes::{Author, Protocol};
 use crate::client::alert;
 use crate::cluster::node::NodeId;
 use crate::data::error::{CommandError, Outcome};
@@ -13,6 +17,37 @@ use crate::features::forwarding::node_call::NodeCalls;
 use crate::features::group::commands as group;
 use crate::features::group::gate::needs_leader;
 use crate::features::peers::state::calls::Peer;
+use crate::features::recording::authors::{self, NAME_BYTES};
+use crate::features::slot_moves::commands::NOT_ALL_RIGHTS;
+use crate::value::number::parse_i64;
+
+/// `CLUSTER AUTHOR id RESP | MEMCACHED address name user`, which a node sends ahead of each command of a client. It gives no rights.
+pub(crate) fn author(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    cluster::cluster_and_session(s)?;
+    if s.session.is(alert::LIMITED) && !s.session.acts_for_client {
+        return Err(NOT_ALL_RIGHTS);
+    }
+    let id = parse_i64(args[2]).filter(|id| *id > 0);
+    let id = id.ok_or(CommandError::SYNTAX)?.cast_unsigned();
+    let protocol = match args[3] {
+        b"RESP" => Protocol::Resp,
+        b"MEMCACHED" => Protocol::Memcached,
+        _ => return Err(CommandError::SYNTAX),
+    };
+    let [address, name, user] =
+        [4, 5, 6].map(|at| args[at][..args[at].len().min(NAME_BYTES)].into());
+    // It may have had another name or user when it last wrote, on any connection.
+    authors::forget(&mut s.state.keyspace.effects, id);
+    s.session.author = Some(Box::new(Author {
+        id,
+        protocol,
+        address,
+        name,
+        user,
+    }));
+    s.session.out.ok();
+    Ok(())
+}
 
 /// `CLUSTER CALL node-id command [argument …]`.
 pub(crate) fn in_cluster(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {

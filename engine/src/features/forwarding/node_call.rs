@@ -21,6 +21,7 @@ use crate::executor::state::view::view;
 use crate::face::Now;
 use crate::features::forwarding::state::Forwarding;
 use crate::features::peers::state::calls::{Calls, Peer};
+use crate::features::recording::authors;
 
 view! {
     /// What calls to single nodes need.
@@ -51,6 +52,9 @@ pub(crate) fn begin(
         ),
     };
     let lease = (cx.forwarding.pool).lease(cx.calls, config, peer, &identity);
+    if cx.cluster.is_some() {
+        lease.introduce(cx.calls, &authors::author(cx.acl, session));
+    }
     cx.calls.send(lease.call, words);
     let deadline_us = now.mono_us + u64::from(timeout_ms) * 1000;
     let call = NodeCall {

@@ -19,6 +19,7 @@ use crate::cluster::{ClientSide, Cluster};
 use crate::config::Config;
 use crate::face::{ConnId, Now};
 use crate::features::peers::state::calls::{Calls, Ended, Peer};
+use crate::features::recording::authors;
 use crate::random::Random;
 use crate::resp::RawReply;
 
@@ -93,6 +94,7 @@ impl Request {
             defining: plan.defining,
             blocks: plan.blocks,
             identity: Identity::of(acl, session),
+            author: authors::author(acl, session),
             legs: Vec::new(),
             rounds: 0,
             holds: 0,
@@ -349,6 +351,7 @@ impl Request {
                 None if self.is_watched => return,
                 None => (cx.forwarding.pool).lease(cx.calls, cx.config, peer, &self.identity),
             };
+            lease.introduce(cx.calls, &self.author);
             let mut waiting = VecDeque::new();
             for index in indexes {
                 let state = &mut self.states[index];

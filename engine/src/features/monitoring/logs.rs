@@ -6,7 +6,7 @@ use super::state::logs::Logs;
 use super::state::slowlog::{Limits, SlowLog};
 use crate::client::Session;
 use crate::config::Config;
-use crate::executor::describe::address;
+use crate::executor::describe::address_of_author;
 use crate::executor::redact::redacted;
 use crate::executor::table::{Command, flag, key};
 use crate::face::Now;
@@ -63,8 +63,8 @@ impl Ended<'_> {
             return;
         }
         let words = redacted(command, self.words);
-        let peer = client.map(|session| address(&session.peer));
-        let (peer, name) = (peer.unwrap_or_default(), client.map(|s| &s.name[..]));
+        let peer = client.map(address_of_author).unwrap_or_default();
+        let name = client.map(|it| it.author.as_ref().map_or(&it.name[..], |it| &it.name));
         let add = |log: &mut SlowLog, value: Option<u64>, entries, later| {
             let Some(value) = value else { return };
             let limits = Limits::new(config, entries);

@@ -83,8 +83,9 @@ fn show_words(cx: &mut Closing<'_>, session: &mut Session, now: Now, words: &[&[
 /// The line that monitors get, as a simple string.
 fn line(session: &Session, now: Now, words: &[&[u8]]) -> Vec<u8> {
     let (seconds, micros) = (now.unix_us / 1_000_000, now.unix_us % 1_000_000);
-    let peer = crate::executor::describe::address(&session.peer);
+    let peer = crate::executor::describe::address_of_author(session);
     let peer = match &session.peer {
+        _ if session.author.is_some() => peer,
         // A script's session has no connection; its address is the path `lua`.
         crate::face::Address::Unix(path) if session.conn.is_outgoing() => path.clone(),
         crate::face::Address::Unix(path) => alloc::format!("unix:{path}"),

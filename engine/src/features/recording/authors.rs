@@ -12,7 +12,7 @@ use crate::executor::table::{Command, Handler};
 use crate::face::Now;
 
 /// The names of a client and of its user are cut to this length, since each write may repeat them.
-const NAME_BYTES: usize = 256;
+pub(crate) const NAME_BYTES: usize = 256;
 
 view! {
     /// What it takes to sign changes with their author.
@@ -32,7 +32,7 @@ pub(crate) fn before_end(
     write: bool,
 ) {
     if let Some(author_tags) = keyspace.effects.author_tags_before_end(write) {
-        author_tags.set_author(session.id, || author(acl, session));
+        author_tags.set_author(session.author_id(), || author(acl, session));
         (keyspace.effects).write_author_tag(&mut keyspace.journal, command, write);
     }
 }
@@ -41,7 +41,7 @@ impl Authors<'_> {
     /// Journals and signs the effects of the transaction or script that the session has begun with this command.
     pub(crate) fn close_effects(&mut self, session: &Session, command: &str) {
         if let Some(author_tags) = self.keyspace.effects.author_tags_before_close() {
-            author_tags.set_author(session.id, || author(self.acl, session));
+            author_tags.set_author(session.author_id(), || author(self.acl, session));
             (self.keyspace.effects).write_author_tag(&mut self.keyspace.journal, command, false);
         }
         self.keyspace.effects.close(&mut self.keyspace.journal);
@@ -99,7 +99,7 @@ impl Authors<'_> {
             introduce(&mut self.keyspace.effects, self.acl, session);
         }
         if let Some(log) = &mut self.keyspace.effects.log {
-            log.sign(offset, session.id, command);
+            log.sign(offset, session.author_id(), command);
         }
     }
 }
@@ -127,13 +127,17 @@ fn is_from_primary(session: &Session) -> bool {
 #[inline]
 fn introduce(effects: &mut Effects, acl: &Acl, session: &Session) {
     let log = effects.log.as_mut();
-    let Some(log) = log.filter(|log| session.id != 0 && !log.knows(session.id)) else {
+    let Some(log) = log.filter(|log| session.id != 0 && !log.knows(session.author_id())) else {
         return;
     };
     log.introduce(&author(acl, session));
 }
 
-fn author(acl: &Acl, session: &Session) -> Author {
+/// The client whose commands a session executes.
+pub(crate) fn author(acl: &Acl, session: &Session) -> Author {
+    if let Some(author) = &session.author {
+        return Author::clone(author);
+    }
     let cut = |name: &[u8]| name[..name.len().min(NAME_BYTES)].into();
     Author {
         id: session.id,

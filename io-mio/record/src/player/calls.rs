@@ -132,6 +132,7 @@ impl<'a> Run<'a> {
             file::EARLIER_PACE.contains(&version) || file::EARLIER_SIZES.contains(&version);
         if has_earlier_sizes || file::EARLIER_FILES.contains(&version) {
             engine.keep_earlier_files();
+            engine.keep_earlier_calls();
         }
         if has_earlier_sizes {
             engine.keep_earlier_sizes();

@@ -318,7 +318,10 @@ fn help_names_every_subcommand_for_users() {
         .collect();
     missing.sort_unstable();
     // An old name, and what nodes send each other.
-    assert_eq!(missing, ["peer", "slaves", "syncslots", "transfer"]);
+    assert_eq!(
+        missing,
+        ["author", "peer", "slaves", "syncslots", "transfer"]
+    );
 }
 
 #[test]

@@ -251,10 +251,10 @@ impl Engine {
         self.perform_wants();
     }
 
-    /// Lets a member's new clients have IDs that no client of another member has.
+    /// Lets new clients have IDs that no client of another member of the group, or node of the cluster, has.
     pub(crate) fn take_client_ids_of_member(&mut self) {
         let state = &mut self.state;
-        if state.config.declares_group() {
+        if state.config.declares_group() || state.cluster.is_some() {
             (state.sessions.clients).skip_ids_to(state.forwarding.relays.first_client_id());
         }
     }

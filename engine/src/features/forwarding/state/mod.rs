@@ -17,6 +17,7 @@ use bytes::Bytes;
 use reprise_keyspace::module::definitions::{Command, Version};
 use reprise_keyspace::module::query::KeyDigest;
 
+use crate::changes::Author;
 use crate::cluster::node::NodeId;
 use crate::face::ConnId;
 use crate::features::peers::state::calls::Calls;
@@ -135,6 +136,7 @@ pub(crate) struct Request {
     pub blocks: bool,
     pub defining: Option<Defining>,
     pub identity: Identity,
+    pub author: Author,
     /// The connections of this round.
     pub legs: Vec<Leg>,
     pub rounds: u32,

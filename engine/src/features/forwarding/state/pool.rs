@@ -5,6 +5,7 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use crate::acl::Acl;
+use crate::changes::{Author, Protocol};
 use crate::client::{Session, alert};
 use crate::config::Config;
 use crate::face::{ConnId, Now};
@@ -75,6 +76,32 @@ impl Lease {
     /// Whether it leads to this node, and has the user, the database and the protocol of this client.
     pub(crate) fn fits(&self, peer: &Peer, identity: &Identity) -> bool {
         self.peer == *peer && self.identity == *identity
+    }
+
+    /// Tells a node of the cluster whose commands come next.
+    pub(crate) fn introduce(&self, calls: &mut Calls, author: &Author) {
+        let (id, address, name, user) = (
+            author.id.to_string(),
+            &author.address,
+            &author.name,
+            &author.user,
+        );
+        let protocol: &[u8] = match author.protocol {
+            Protocol::Memcached => b"MEMCACHED",
+            Protocol::Resp | Protocol::Replication => b"RESP",
+        };
+        calls.hint(
+            self.call,
+            &[
+                b"CLUSTER",
+                b"AUTHOR",
+                id.as_bytes(),
+                protocol,
+                address,
+                name,
+                user,
+            ],
+        );
     }
 }
 

@@ -112,6 +112,9 @@ struct Call {
     waiting: Vec<Bytes>,
     /// What follows the replies to the greeting is not RESP.
     is_stream: bool,
+    /// How many replies to [hints](Calls::hint) are due, and whether the server has refused one.
+    hints_due: usize,
+    refuses_hints: bool,
     received: BytesMut,
     framer: ReplyFramer,
     replies: VecDeque<Bytes>,
@@ -132,6 +135,8 @@ pub(crate) struct Calls {
     wants: VecDeque<Want>,
     /// Connections that have got replies, or ended.
     woken: Vec<ConnId>,
+    /// No hints are sent, as in the recordings of earlier releases.
+    pub omits_hints: bool,
 }
 
 impl Calls {
@@ -177,6 +182,16 @@ impl Calls {
         let mut bytes = Vec::new();
         write_command(&mut bytes, words);
         self.send_encoded(conn, bytes.into());
+    }
+
+    /// Sends a command that only Reprise knows, on a connection that awaits no other reply. Its own is dropped. A server that
+    /// refuses one gets no more.
+    pub(crate) fn hint(&mut self, conn: ConnId, words: &[&[u8]]) {
+        let call = self.calls.get_mut(&conn);
+        if let Some(call) = call.filter(|call| !call.refuses_hints && !self.omits_hints) {
+            call.hints_due += 1;
+            self.send(conn, words);
+        }
     }
 
     /// Sends commands in RESP.
@@ -283,6 +298,10 @@ impl Calls {
             };
             let reply = call.received.split_to(len).freeze();
             match (call.greeting.needed.front(), RawReply(&reply).error()) {
+                (None, error) if call.hints_due > 0 => {
+                    call.hints_due -= 1;
+                    call.refuses_hints |= error.is_some();
+                }
                 (None, _) => call.replies.push_back(reply),
                 (Some(true), Some(error)) => {
                     call.ended = Some(Ended::Refused(String::from_utf8_lossy(error).into()));

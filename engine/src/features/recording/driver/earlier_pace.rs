@@ -42,6 +42,14 @@ impl Engine {
         self.state.persistence.keep_earlier_files();
     }
 
+    /// Makes a new node of a cluster number its clients, and talk to other nodes, as releases up to `0.1.0+8` did.
+    pub fn keep_earlier_calls(&mut self) {
+        if self.state.cluster.is_some() {
+            self.state.sessions.clients = Default::default();
+            self.state.calls.omits_hints = true;
+        }
+    }
+
     /// A step of loading that ends after the same item as it did then; true if there is more.
     pub(crate) fn load_at_earlier_pace(&mut self, now: Now, mut left: usize) -> bool {
         let takes_many = left > 1;

@@ -1,5 +1,7 @@
 //! `cluster-forward` to a node that the test plays.
 
+mod whole_cluster;
+
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -11,6 +13,8 @@ use crate::resp::Output;
 use crate::testing::shown;
 use crate::value::slot_set::SlotSet;
 
+/// The replies to the greeting, and to `CLUSTER AUTHOR`. Like Redis, the node does not know that.
+const GREETED: &[u8] = b"+OK\r\n-ERR unknown subcommand\r\n";
 const MOVED: &[u8] = b"-MOVED 15495 127.0.0.1:1\r\n";
 const ASK: &[u8] = b"-ASK 15495 127.0.0.1:1\r\n";
 const TRYAGAIN: &[u8] = b"+OK\r\n-TRYAGAIN not now\r\n";
@@ -21,7 +25,7 @@ fn pauses(command: &str, replies: &[&[u8]], after_ms: u64) -> Vec<u64> {
     let mut node = node(false, "cluster-forward yes\ncluster-forward-timeout 1000");
     assert_eq!(node.run(command), "");
     let call = node.called_with("FORWARD");
-    node.receive(call, b"+OK\r\n");
+    node.receive(call, GREETED);
     node.sent(call);
     let mut pauses = Vec::new();
     for reply in replies.iter().cycle().take(200) {
@@ -73,7 +77,7 @@ fn a_forwarded_transaction_does_not_wait_for_this_nodes_replicas() {
     assert_eq!(node.run("SET {a}key 1"), "+QUEUED");
     assert_eq!(node.run("EXEC"), "");
     let call = node.called_with("FORWARD");
-    node.receive(call, b"+OK\r\n");
+    node.receive(call, GREETED);
     node.receive(call, b"+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
     assert_eq!(node.heard(0), "*1 +OK");
 }
@@ -92,7 +96,7 @@ fn a_forwarded_transaction_follows_ask_only_if_the_source_has_none_of_its_keys()
             node.run(line);
         }
         let call = node.called_with("FORWARD");
-        node.receive(call, b"+OK\r\n");
+        node.receive(call, GREETED);
         node.sent(call);
         let replies = ["+OK", ask, reply, "-EXECABORT no", ""].join("\r\n");
         node.receive(call, replies.as_bytes());
@@ -120,7 +124,7 @@ fn a_forwarded_transaction_is_not_executed_without_its_multi() {
     }
     node.heard(0);
     let call = node.called_with("FORWARD");
-    node.receive(call, b"+OK\r\n");
+    node.receive(call, GREETED);
     node.receive(call, &refusal);
     let reply = node.heard(0);
     assert!(
@@ -139,7 +143,7 @@ fn a_forwarded_reply_does_not_wait_for_this_nodes_disk() {
     assert_eq!(node.send(1, "SET 06S 1"), "");
     assert_eq!(node.run("GET {a}key"), "");
     let call = node.called_with("FORWARD");
-    node.receive(call, b"+OK\r\n");
+    node.receive(call, GREETED);
     node.receive(call, b"$-1\r\n");
     assert_eq!((node.heard(0), node.heard(1)), ("$-1".into(), "".into()));
 }
@@ -150,7 +154,7 @@ fn divided(line: &str) -> (Node, [ConnId; 2]) {
     assert_eq!(node.run(line), "");
     let calls = [(); 2].map(|()| node.called_with("FORWARD"));
     for call in calls {
-        node.receive(call, b"+OK\r\n");
+        node.receive(call, GREETED);
     }
     (node, calls)
 }
@@ -231,7 +235,7 @@ fn watching() -> (Node, ConnId) {
     let mut node = node(false, "cluster-forward yes\ncluster-databases 2");
     assert_eq!(node.run("WATCH {a}key"), "");
     let call = node.called_with("FORWARD");
-    node.receive(call, b"+OK\r\n");
+    node.receive(call, GREETED);
     node.receive(call, b"+OK\r\n");
     assert_eq!(node.heard(0), "+OK");
     node.sent(call);
@@ -306,11 +310,12 @@ fn a_call_passes_on_one_nodes_reply_and_keeps_the_connection() {
     let mut node = node(false, "");
     assert_eq!(node.run(&format!("{CALL} INFO keyspace")), "");
     let call = node.called_with("FORWARD");
-    node.receive(call, b"+OK\r\n");
-    assert_eq!(node.sent(call), b"*2\r\n$4\r\nINFO\r\n$8\r\nkeyspace\r\n");
+    node.receive(call, GREETED);
+    assert!(shown(&node.sent(call)).ends_with("default *2 $4 INFO $8 keyspace"));
     node.receive(call, b"$3\r\nits\r\n");
     assert_eq!(node.heard(0), "$3 its");
     assert_eq!(node.run(&format!("{CALL} MEMORY SCAN 0")), "");
+    assert_eq!(shown(&node.sent(call)), "*3 $6 MEMORY $4 SCAN $1 0");
     node.receive(call, b"-LOADING not now\r\n");
     assert_eq!(node.heard(0), "-LOADING not now");
 }

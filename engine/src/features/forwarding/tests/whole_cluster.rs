@@ -1,0 +1,111 @@
+//! `cluster-forward` between nodes that all run.
+
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use alloc::{format, vec};
+
+use crate::changes::Decoder;
+use crate::changes::wire::Reader;
+use crate::features::group::tests::trio::Trio;
+
+const LINES: &str =
+    "cluster-forward yes\nslowlog-log-slower-than 0\nuser app on >pw ~* +@all -@admin";
+
+/// The ID, the address, the name and the user of the author of each change.
+fn authors(cluster: &mut Trio, n: usize) -> Vec<String> {
+    let (mut log, mut authors) = (Vec::new(), Vec::new());
+    cluster.node(n).engine.drain_changes(&mut log);
+    let (mut decoder, mut log) = (Decoder::default(), Reader(&log));
+    while let Some(change) = decoder.next(&mut log).unwrap() {
+        let it = change.author.expect("a client has made it");
+        let texts = [&it.address, &it.name, &it.user].map(|text| String::from_utf8_lossy(text));
+        authors.push(format!(":{} {}", it.id, texts.join(" ")));
+    }
+    authors
+}
+
+fn address((_, number): (usize, u32)) -> String {
+    format!("127.0.0.1:{}", 50_000 + number)
+}
+
+/// The clients of a node take turns on one connection to the owner.
+#[test]
+fn the_owner_of_a_key_knows_who_has_written_it() {
+    let mut cluster = Trio::cluster([LINES; 3]);
+    cluster.node(1).engine.log_changes(true);
+    let monitor = cluster.client(1);
+    assert_eq!(cluster.send(monitor, "MONITOR"), "+OK");
+    let clients = [0, 0, 0, 1, 2].map(|n| cluster.client(n));
+    assert_eq!(cluster.send(clients[2], "AUTH app pw"), "+OK");
+    let mut ids = clients.map(|client| cluster.send(client, "CLIENT ID"));
+    let mut expected = Vec::new();
+    for (round, write) in [
+        vec!["SET a 1"],
+        vec!["MULTI", "SET a 2", "EXEC"],
+        vec!["WATCH a", "MULTI", "SET a 3", "EXEC"],
+        vec!["EVAL \"return redis.call('SET', 'a', 4)\" 1 a"],
+        vec!["MSET a 5 06S 5"],
+    ]
+    .iter()
+    .enumerate()
+    {
+        for (at, client) in clients.into_iter().enumerate() {
+            let (name, user) = (
+                format!("job-{at}-{round}"),
+                if at == 2 { "app" } else { "default" },
+            );
+            cluster.send(client, &format!("CLIENT SETNAME {name}"));
+            for line in write {
+                assert!(cluster.send(client, line).contains('+'), "{line}");
+            }
+            expected.push(format!("{} {} {name} {user}", ids[at], address(client)));
+            let shown = cluster.node(1).heard(monitor.1);
+            assert!(
+                shown.contains(&format!("[0 {}]", address(client))),
+                "{shown}"
+            );
+            assert!(!shown.contains("AUTHOR"), "{shown}");
+            if round == 0 {
+                let slow = cluster.run(1, "SLOWLOG GET 1");
+                assert!(
+                    slow.contains(&address(client)) && slow.contains(&name),
+                    "{slow}"
+                );
+            }
+        }
+    }
+    assert_eq!(authors(&mut cluster, 1), expected);
+    ids.sort();
+    assert!(ids.array_windows().all(|[one, other]| one != other));
+    let first = |n| {
+        cluster
+            .node(n)
+            .engine
+            .state
+            .forwarding
+            .relays
+            .first_client_id()
+    };
+    for (n, first) in [0, 1, 2].map(first).into_iter().enumerate() {
+        assert_eq!(
+            cluster.node(n).run("CLIENT ID")[1..],
+            (first + 1).to_string()
+        );
+    }
+}
+
+#[test]
+fn only_a_user_with_all_rights_names_another_author() {
+    let mut cluster = Trio::cluster(["user ops on >pw ~app:* +@all"; 3]);
+    let order = "CLUSTER AUTHOR 7 RESP 10.0.0.1:1 name user";
+    assert!(
+        cluster
+            .run(0, &format!("AUTH ops pw; {order}"))
+            .starts_with("-NOPERM")
+    );
+    assert_eq!(cluster.run(0, order), "+OK");
+    for wrong in ["0 RESP", "x RESP", "7 HTTP"] {
+        let reply = cluster.run(0, &format!("CLUSTER AUTHOR {wrong} a b c"));
+        assert_eq!(reply, "-ERR syntax error");
+    }
+}
