@@ -81,6 +81,10 @@ pub(crate) fn check(
         }
         let is_for_other_shards = match command.is(flag::EXEC) {
             true => !is_doomed && cx.forwarding.is_watching(session.conn),
+            // (A primary passes definitions on when it executes the command, which a replica would refuse.)
+            false if command.has(Properties::DEFINES) => {
+                !is_queued && cx.conditions.intersects(Conditions::REPLICA)
+            }
             false => command.is(flag::ALL_SHARDS),
         };
         return is_for_other_shards.then_some(Verdict::Forward);

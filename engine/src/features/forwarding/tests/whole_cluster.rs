@@ -109,3 +109,20 @@ fn only_a_user_with_all_rights_names_another_author() {
         assert_eq!(reply, "-ERR syntax error");
     }
 }
+
+#[test]
+fn a_replica_forwards_the_definition_of_an_index() {
+    let mut cluster = Trio::cluster([LINES; 3]);
+    let create = "FT.CREATE index PREFIX 1 doc: SCHEMA text TEXT";
+    for local in ["CLIENT FORWARD OFF", "MULTI"] {
+        let reply = cluster.run(2, &format!("{local}; {create}"));
+        assert!(reply.starts_with("-READONLY"), "{reply}");
+    }
+    assert_eq!(
+        cluster.run(2, &format!("{create}; HSET doc:1 text word")),
+        ":1"
+    );
+    cluster.all_say("FT.SEARCH index word NOCONTENT", "doc:1");
+    assert_eq!(cluster.run(2, "FT.DROPINDEX index DD"), "+OK");
+    cluster.all_say("EXISTS doc:1", ":0");
+}
