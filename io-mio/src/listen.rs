@@ -134,7 +134,11 @@ pub(crate) fn open_clients(
     };
     let has_sentinel_port = (kind == Listener::Tls) == config.tls_replication;
     let sentinel_port = has_sentinel_port.then_some(config.group_sentinel_port);
-    let ports = [Some(port), sentinel_port].into_iter().flatten();
+    let has_forward_port = config.cluster_enabled && (kind == Listener::Tls) == config.tls_cluster;
+    let forward_port = has_forward_port.then_some(config.cluster_forward_port);
+    let ports = [Some(port), sentinel_port, forward_port]
+        .into_iter()
+        .flatten();
     let mut open = Vec::new();
     for port in ports.filter(|port| *port != 0) {
         open.extend(tcp(config, (&config.bind.0, port), kind, log)?);

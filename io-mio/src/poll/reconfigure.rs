@@ -32,20 +32,24 @@ impl Server {
         for &name in names {
             match name {
                 "tls-replication" if self.engine.config().group_sentinel_port == 0 => {}
+                "tls-cluster" if self.engine.config().cluster_forward_port == 0 => {}
                 "port"
                 | "tls-port"
                 | "memcached-port"
                 | "memcached-tls-port"
                 | "memcached-udp-port"
                 | "bind"
+                | "cluster-forward-port"
+                | "tls-cluster"
                 | "group-sentinel-port"
                 | "tls-replication" => {
                     let kinds: &[Listener] = match name {
                         "port" => &[Listener::Tcp],
                         "tls-port" => &[Listener::Tls],
-                        "group-sentinel-port" | "tls-replication" => {
-                            &[Listener::Tcp, Listener::Tls]
-                        }
+                        "cluster-forward-port"
+                        | "tls-cluster"
+                        | "group-sentinel-port"
+                        | "tls-replication" => &[Listener::Tcp, Listener::Tls],
                         "bind" => &[Listener::Tcp, Listener::Tls, Listener::Memcached],
                         _ => &[Listener::Memcached],
                     };

@@ -95,6 +95,8 @@ subject! {
     cluster_rebalance_replicas: u32 = 0, "cluster-rebalance-replicas" => COUNT, [UNLISTED];
     /// Whether a command on another node's keys is forwarded to that node, instead of getting `MOVED`.
     cluster_forward: bool = false, "cluster-forward", [UNLISTED];
+    /// A further port for clients, on which commands are always forwarded; 0 for none. It speaks TLS with `tls-cluster`.
+    cluster_forward_port: u16 = 0, "cluster-forward-port" => PORT, [UNLISTED | APPLIED_BY_RUNTIME];
     /// Milliseconds for which a forwarded command is tried again.
     cluster_forward_timeout: u32 = 20_000, "cluster-forward-timeout" => Rule::range(1, INT_MAX), [UNLISTED];
     /// Whether a command may use keys of several slots, as long as one node has them all.

@@ -8,14 +8,22 @@ use crate::client::{Session, alert};
 use crate::config::Config;
 use crate::data::error::CommandError;
 use crate::executor::table::{Begin, Command, Find, KeySpec, Properties, tip};
+use crate::face::Address;
 
 /// Whether a session's commands are forwarded. Those of a client that follows an ASK are not, nor those of one with a
 /// cache, which other nodes would not invalidate.
 #[inline]
 pub(crate) fn is_on(config: &Config, session: &Session) -> bool {
-    session.forwards.unwrap_or(config.cluster_forward)
+    (session.forwards)
+        .unwrap_or_else(|| config.cluster_forward || is_on_forward_port(config, session))
         && !session.is(alert::ASKING | alert::REPLICA | alert::MONITORS | alert::DEBUGS)
         && session.tracking.is_none()
+}
+
+#[inline]
+fn is_on_forward_port(config: &Config, session: &Session) -> bool {
+    let port = config.cluster_forward_port;
+    port != 0 && matches!(&session.local, Address::Ip(at) if at.port() == port)
 }
 
 /// For a command that can be divided by its keys: the words for each key, and how replies are merged.

@@ -6,6 +6,7 @@ use alloc::{format, vec};
 
 use crate::changes::Decoder;
 use crate::changes::wire::Reader;
+use crate::face::Listener;
 use crate::features::group::tests::trio::Trio;
 
 const LINES: &str =
@@ -125,4 +126,17 @@ fn a_replica_forwards_the_definition_of_an_index() {
     cluster.all_say("FT.SEARCH index word NOCONTENT", "doc:1");
     assert_eq!(cluster.run(2, "FT.DROPINDEX index DD"), "+OK");
     cluster.all_say("EXISTS doc:1", ":0");
+}
+
+/// Clients that know clusters ask each primary for its keys, and plain ones ask one node for all.
+#[test]
+fn only_the_forward_port_answers_for_the_whole_cluster() {
+    let mut cluster = Trio::cluster(["cluster-forward-port 8000"; 3]);
+    let plain = (0, 5000);
+    cluster.node(0).join_at(plain.1, Listener::Tcp, 8000);
+    assert_eq!(cluster.send(plain, "MSET a 1 06S 2"), "+OK");
+    assert_eq!(cluster.send(plain, "DBSIZE"), ":2");
+    assert!(cluster.run(0, "GET a").starts_with("-MOVED"));
+    assert_eq!(cluster.run(0, "SCAN 0"), "*2 $1 0 *1 $3 06S");
+    assert_eq!(cluster.run(1, "SCAN 0"), "*2 $1 0 *1 $1 a");
 }
