@@ -299,7 +299,7 @@ fn a_file_with_a_foreign_value_names_its_type_and_key() {
     let module = b"\x07\x03odd\x81\x6e\x5a\x28\x99\xf9\x6d\xac\x01\x00";
     for (item, what) in [
         (&module[..], "a Bloom filter of the module type 'bloomfltr'"),
-        (b"\x1d\x03odd\x00", "type 29"),
+        (b"\x28\x03odd\x00", "type 40"),
         (
             b"\xf3\x01abcd\x02\x07\x00\x00\x03odd\x01v",
             "a module's metadata",

@@ -127,7 +127,7 @@ pub enum Format {
     Native {
         /// The type byte.
         rdb_type: u8,
-        /// The first version of Redis's format that has it; DUMP payloads claim that one.
+        /// The first version of the format that has it, from 80 on Valkey's. Snapshots and DUMP payloads claim that one.
         rdb_version: u32,
     },
 }

@@ -51,8 +51,8 @@ pub use aof_reader::{Command, CommandReader, Next};
 pub use aof_sum::{is_own_note, read_previous};
 pub use file::LOAD as LOAD_FILE;
 pub use info::{AofInfo, Info, LoadingInfo, Walked};
+pub use load::READ_AHEAD;
 pub use load::{LoadItem, LoadedBacklog, Source};
-pub use load::{READ_AHEAD, is_snapshot};
 pub use manifest::{Manifest, ManifestError};
 pub use outbox::Action;
 pub use received::ReceivedFile;
@@ -164,7 +164,7 @@ pub struct Settings {
     pub rdb_save_incremental_fsync: bool,
     /// `rdbchecksum`.
     pub rdb_checksum: bool,
-    /// `rdb-version-check relaxed`: load snapshots of unknown versions, as far as their content is known.
+    /// `rdb-version-check relaxed`: load snapshots of later versions even without a checksum.
     pub any_rdb_version: bool,
     /// `save`.
     pub save_points: Vec<SavePoint>,

@@ -50,19 +50,14 @@ use reprise_base::face::{DiskErrorKind, DiskReply, DiskRequest, Now, OpenMode};
 use reprise_base::rdb::{Decoder, Decompressed, Event, Facts};
 use tail::Tail;
 
-/// Magic strings of Redis's and Valkey's snapshots; no command begins like this.
-const SIGNATURES: [&[u8]; 2] = [b"REDIS", b"VALKE"];
+/// This many bytes tell a snapshot from commands.
+const SIGNATURE_BYTES: usize = 5;
 /// Bytes per read.
 const PIECE: u64 = 1 << 20;
 /// How many pieces to read ahead, in flight and waiting together.
 pub const READ_AHEAD: usize = 4;
 /// A larger file cannot be a manifest.
 const MAX_MANIFEST: u64 = 16 << 20;
-
-/// Whether a file that begins with these bytes is a snapshot.
-pub fn is_snapshot(head: &[u8]) -> bool {
-    SIGNATURES.iter().any(|magic| head.starts_with(magic))
-}
 
 /// Which files to load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -269,7 +269,7 @@ impl Aof {
     fn holds_snapshot(&self) -> io::Result<bool> {
         let mut head = Vec::new();
         self.open()?.take(6).read_to_end(&mut head)?;
-        Ok(head.starts_with(b"REDIS") || head == b"VALKEY")
+        Ok(reprise_engine::rdb::has_signature(&head))
     }
 
     fn open(&self) -> io::Result<File> {

@@ -109,7 +109,7 @@ impl Check {
 
     /// The end of the snapshot, or of its valid part.
     pub(crate) fn offset(&self) -> u64 {
-        self.decoder.offset()
+        self.decoder.file_offset()
     }
 
     /// Checks the next bytes. If they are damaged, prints an error and returns false.

@@ -2,7 +2,7 @@
 
 use super::Answer;
 use crate::allocator;
-use reprise_engine::persistence::{LOAD_FILE, READ_AHEAD, is_snapshot};
+use reprise_engine::persistence::{LOAD_FILE, READ_AHEAD};
 use reprise_engine::rdb::Decompressed;
 use reprise_engine::{DiskReply, DiskRequest};
 
@@ -58,7 +58,7 @@ impl Decompressor {
             return None;
         };
         if offset == 0 {
-            self.is_snapshot = is_snapshot(piece);
+            self.is_snapshot = reprise_engine::rdb::has_signature(piece);
         }
         let pays = self.is_snapshot && self.has_spare_cpu && waiting + 1 < READ_AHEAD;
         pays.then(|| Decompressed::of(piece))

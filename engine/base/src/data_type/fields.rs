@@ -22,14 +22,19 @@ const STRING: u64 = 5;
 const VERSION_BITS: u32 = 10;
 
 impl TypeInfo {
-    /// The type byte of its values, and the version of the format that they need.
-    pub(crate) fn rdb_type(&self) -> (u8, u32) {
+    /// The type byte of its values.
+    pub(crate) fn rdb_type(&self) -> u8 {
         match self.format {
-            Format::Module { .. } => (kind::MODULE_2, rdb::VERSION),
-            Format::Native {
-                rdb_type,
-                rdb_version,
-            } => (rdb_type, rdb_version),
+            Format::Module { .. } => kind::MODULE_2,
+            Format::Native { rdb_type, .. } => rdb_type,
+        }
+    }
+
+    /// The version of a snapshot or payload that has one of its values.
+    pub fn version(&self) -> u32 {
+        match self.format {
+            Format::Module { .. } => rdb::VERSION,
+            Format::Native { rdb_version, .. } => rdb_version,
         }
     }
 
@@ -172,9 +177,9 @@ impl Loading {
         Loading::new(types.iter().find(is_named)?, version as u16)
     }
 
-    /// Begins to load a value with this type byte of Redis, if a type has it for its own.
+    /// Begins to load a value with this type byte, if a type has it for its own.
     pub(crate) fn of_native(types: Types, rdb_type: u8) -> Option<Loading> {
-        let has_it = |info: &&&TypeInfo| !info.has_tags() && info.rdb_type().0 == rdb_type;
+        let has_it = |info: &&&TypeInfo| !info.has_tags() && info.rdb_type() == rdb_type;
         Loading::new(types.iter().find(has_it)?, 0)
     }
 

@@ -6,6 +6,7 @@
 //! with its file offset; never a panic.
 
 mod batch;
+mod ends;
 mod plain;
 
 use super::foreign::foreign_type;
@@ -14,6 +15,7 @@ pub use plain::{PLAIN_KEYS, Plain, PlainValue};
 
 use super::checksum::Checksum;
 use super::collection::PartialCollection;
+use super::container::Container;
 use super::event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
 use super::foreign::{self, describe_module_type};
 use super::lzf::{self, Unpacking};
@@ -21,6 +23,7 @@ use super::module_aux::TAKEN_OVER;
 use super::reader::{ReadError, ReadResult, Reader, StringHeader, corrupt};
 use super::steps::InSteps;
 use super::stream::{self, ACTIVE_TIMES};
+use super::templates::{Names, TemplatedHash, Templates};
 use super::{Decompressed, KeyMeta, Origin, kind, legacy, list, op};
 use crate::data_type::{Loading, Types};
 use crate::value::hash::MAX_TIME_MS;
@@ -45,7 +48,9 @@ const SHOWN_KEY_BYTES: usize = 256;
 
 /// Decodes one snapshot: call [`feed`](Decoder::feed), then [`next`](Decoder::next_event) until it needs more bytes.
 pub struct Decoder {
+    /// The bytes that have arrived; of a compressed file, those that are unpacked.
     buffer: Vec<u8>,
+    container: Option<Box<Container>>,
     /// Index in `buffer` of the first unconsumed byte.
     at: usize,
     /// File offset of `buffer[at]`.
@@ -70,7 +75,8 @@ pub struct Decoder {
     active_times: Vec<u8>,
     types: Types,
     /// The module type at which decoding has failed.
-    module_type: Option<[u8; 9]>,
+    pub(super) module_type: Option<[u8; 9]>,
+    templates: Templates,
     /// Strings of the piece that was fed last.
     decompressed: Decompressed,
     pub(super) expansion: super::reader::Expansion,
@@ -108,7 +114,16 @@ enum State {
         key: Vec<u8>,
         builder: Box<dyn InSteps>,
     },
+    /// The names of a hash template.
+    Template {
+        id: u64,
+        names: Names,
+    },
     Checksum,
+    /// What follows the checksum in a compressed file.
+    Trailer {
+        checked: bool,
+    },
     Done,
 }
 
@@ -131,6 +146,7 @@ impl Decoder {
     pub fn new(total: Option<u64>, verify: bool, types: Types) -> Decoder {
         Decoder {
             buffer: Vec::new(),
+            container: None,
             at: 0,
             offset: 0,
             wanted: 0,
@@ -149,14 +165,15 @@ impl Decoder {
             active_times: Vec::new(),
             types,
             module_type: None,
+            templates: Templates::default(),
             decompressed: Decompressed::default(),
             expansion: Default::default(),
             scratch: Vec::new(),
         }
     }
 
-    /// Whether to decode snapshots of unknown versions, too (`rdb-version-check relaxed`). Unknown types of values remain
-    /// errors.
+    /// Whether to decode snapshots of later versions even without a checksum (`rdb-version-check relaxed`). Unknown types
+    /// of values remain errors.
     pub fn any_version(self, allowed: bool) -> Decoder {
         Decoder {
             any_version: allowed,
@@ -180,15 +197,15 @@ impl Decoder {
         decoder
     }
 
-    /// A decoder for a single value without a key, as in a DUMP payload from a server of type `origin`.
-    pub(super) fn object(payload: &[u8], origin: Origin, types: Types) -> Decoder {
-        Decoder::object_of(payload.len() as u64, payload, origin, types)
+    /// A decoder for a single value without a key, as in a DUMP payload of this version.
+    pub(super) fn object(payload: &[u8], version: u32, types: Types) -> Decoder {
+        Decoder::object_of(payload.len() as u64, payload, version, types)
     }
 
     /// Like [`Decoder::object`], for a value of `len` bytes, of which `payload` has the first.
-    pub(super) fn object_of(len: u64, payload: &[u8], origin: Origin, types: Types) -> Decoder {
+    pub(super) fn object_of(len: u64, payload: &[u8], version: u32, types: Types) -> Decoder {
         let mut decoder = Decoder::new(Some(len), false, types);
-        decoder.origin = origin;
+        (decoder.version, decoder.origin) = (version, Origin::of_version(version));
         decoder.feed(payload);
         decoder.state = match payload.first() {
             Some(&kind) => {
@@ -210,19 +227,31 @@ impl Decoder {
 
     /// Like `feed`, with [`Decompressed::of`] these bytes. That saves time, and changes nothing else.
     pub fn feed_decompressed(&mut self, bytes: &[u8], decompressed: Decompressed) {
-        if self.at > 0 {
-            self.update_checksum();
-            self.buffer.drain(..self.at);
-            (self.at, self.summed) = (0, 0);
+        if let Some(container) = &mut self.container {
+            return container.feed(bytes);
         }
+        self.drop_consumed();
         self.decompressed = decompressed;
         self.decompressed.start = self.buffer.len();
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// File offset of the first unconsumed byte.
+    fn drop_consumed(&mut self) {
+        if self.at > 0 {
+            self.update_checksum();
+            self.buffer.drain(..self.at);
+            (self.at, self.summed) = (0, 0);
+        }
+    }
+
+    /// The number of consumed bytes; of a compressed file, as they are unpacked.
     pub fn offset(&self) -> u64 {
         self.offset
+    }
+
+    /// The number of consumed bytes of the file.
+    pub fn file_offset(&self) -> u64 {
+        (self.container.as_ref()).map_or(self.offset, |container| container.offset())
     }
 
     /// Whether [`Event::End`] was returned.
@@ -232,6 +261,9 @@ impl Decoder {
 
     /// Bytes after the end of the snapshot that were passed to [`feed`](Decoder::feed).
     pub fn take_rest(&mut self) -> Vec<u8> {
+        if let Some(container) = &mut self.container {
+            return container.take_rest();
+        }
         (self.summed, self.decompressed) = (0, Decompressed::default());
         let mut rest = mem::take(&mut self.buffer);
         rest.drain(..mem::take(&mut self.at));
@@ -240,8 +272,9 @@ impl Decoder {
 
     /// The error for a file that ends here.
     pub fn cut_short(&self) -> RdbError {
+        let unread = (self.container.as_ref()).map_or(self.available(), |it| it.available());
         RdbError {
-            offset: self.offset + self.available() as u64,
+            offset: self.file_offset() + unread as u64,
             kind: RdbErrorKind::ShortRead(self.expected()),
         }
     }
@@ -251,17 +284,18 @@ impl Decoder {
         if let Some(error) = &self.failed {
             return Err(error.clone());
         }
-        let answer = self.advance();
-        if let Err(error) = &answer {
-            self.failed = Some(error.clone());
-        }
-        answer
+        self.advance().map_err(|kind| {
+            let offset = self.file_offset();
+            self.failed.insert(RdbError { offset, kind }).clone()
+        })
     }
 
-    fn advance(&mut self) -> Result<Event, RdbError> {
+    fn advance(&mut self) -> Result<Event, RdbErrorKind> {
         while !self.is_done() {
-            if self.available() < self.wanted {
-                return Ok(Event::NeedMore);
+            while self.available() < self.wanted {
+                if !self.unpack()? {
+                    return Ok(Event::NeedMore);
+                }
             }
             self.wanted = 0;
             match self.step() {
@@ -272,20 +306,11 @@ impl Decoder {
                         .total
                         .is_some_and(|total| self.offset.saturating_add(wanted) > total)
                     {
-                        let kind = RdbErrorKind::ShortRead(self.expected());
-                        return Err(RdbError {
-                            offset: self.offset,
-                            kind,
-                        });
+                        return Err(RdbErrorKind::ShortRead(self.expected()));
                     }
                     self.wanted = usize::try_from(wanted).unwrap_or(usize::MAX);
                 }
-                Err(ReadError::Invalid(kind)) => {
-                    return Err(RdbError {
-                        offset: self.offset,
-                        kind,
-                    });
-                }
+                Err(ReadError::Invalid(kind)) => return Err(kind),
             }
         }
         Ok(Event::NeedMore)
@@ -458,9 +483,25 @@ impl Decoder {
                 self.state = State::InSteps { key, builder };
                 Err(stop)
             }
+            State::Template { id, mut names } => {
+                let mut reader = self.reader();
+                let outcome = names.step(&mut reader).map(|()| reader.at);
+                match names.is_complete() {
+                    true => self.templates.add(id, names)?,
+                    false => self.state = State::Template { id, names },
+                }
+                self.consume(outcome?);
+                Ok(None)
+            }
             State::Checksum => {
                 self.state = State::Checksum;
                 let checked = self.checksum()?;
+                self.state = State::Trailer { checked };
+                Ok(None)
+            }
+            State::Trailer { checked } => {
+                self.state = State::Trailer { checked };
+                let checked = self.trailer(checked)?;
                 self.state = State::Done;
                 Ok(Some(Event::End { checked }))
             }
@@ -469,37 +510,6 @@ impl Decoder {
                 Ok(Some(Event::NeedMore))
             }
         }
-    }
-
-    fn header(&mut self) -> ReadResult<()> {
-        let mut reader = self.reader();
-        // Even a very short file is rejected if its first bytes are wrong.
-        let starts = |magic: &[u8]| {
-            let common = reader.bytes.len().min(magic.len());
-            reader.bytes[..common] == magic[..common]
-        };
-        let (origin, magic) = match () {
-            () if starts(Origin::Redis.magic()) => (Origin::Redis, Origin::Redis.magic()),
-            () if starts(Origin::Valkey.magic()) => (Origin::Valkey, Origin::Valkey.magic()),
-            () => return Err(ReadError::Invalid(RdbErrorKind::Signature)),
-        };
-        if reader.bytes.len() < 9 {
-            return Err(ReadError::Incomplete(reader.bytes.len() as u64 + 1));
-        }
-        let head = reader.take(9)?;
-        let mut version = 0;
-        for digit in &head[magic.len()..] {
-            if !digit.is_ascii_digit() {
-                return Err(ReadError::Invalid(RdbErrorKind::Version(version)));
-            }
-            version = version * 10 + u32::from(digit - b'0');
-        }
-        if Origin::of_version(version) != Some(origin) && !self.any_version {
-            return Err(ReadError::Invalid(RdbErrorKind::Version(version)));
-        }
-        (self.version, self.origin) = (version, origin);
-        self.consume(9);
-        Ok(())
     }
 
     /// Decodes one item, for a key up to its value. `self.state` is `Item`, and remains so unless a value or the end
@@ -528,10 +538,12 @@ impl Decoder {
                 event = Some(Event::SelectDb(db));
             }
             op::RESIZE_DB => {
-                let left = self
-                    .total
-                    .map_or(u64::MAX, |total| total - self.offset.min(total));
-                let most = left / SMALLEST_KEY;
+                // (A compressed file may have more keys. The hint need not be right.)
+                let left = match &self.container {
+                    Some(container) => container.file_len,
+                    None => self.total.map(|total| total - self.offset.min(total)),
+                };
+                let most = left.unwrap_or(u64::MAX) / SMALLEST_KEY;
                 event = Some(Event::ResizeDb {
                     db,
                     keys: reader.length()?.min(most),
@@ -547,6 +559,10 @@ impl Decoder {
                 }
             }
             op::FUNCTION => event = Some(Event::Function(reader.string()?)),
+            op::HASH_TEMPLATE if self.origin == Origin::Redis => {
+                let (id, names) = (reader.length()?, Names::begin(&mut reader)?);
+                state = State::Template { id, names };
+            }
             op::SLOT_IMPORT if self.origin == Origin::Valkey => {
                 reader.string()?;
                 let mut slots = Vec::new();
@@ -617,6 +633,18 @@ impl Decoder {
     fn value(&mut self, kind: u8) -> ReadResult<ValueStart> {
         let mut reader = self.reader();
         let found = match kind {
+            // Its next types will have numbers that Redis has given to others.
+            _ if kind > kind::LAST_OF_VALKEY && self.is_of_later_valkey() => {
+                return Err(ReadError::Invalid(RdbErrorKind::UnknownType(kind)));
+            }
+            kind::PATH_HASH_VALKEY if self.origin == Origin::Valkey => self.native(kind)?,
+            kind::HASH_NAMES
+            | kind::HASH_NAMES_PACKED
+            | kind::HASH_TEMPLATE
+            | kind::HASH_TEMPLATE_PACKED => {
+                let hash = TemplatedHash::begin(kind, &self.templates, &mut reader)?;
+                ValueStart::InSteps(Box::new(hash))
+            }
             kind::STRING => match reader.text()? {
                 StringHeader::Int(number) => ValueStart::Value(Some(Value::Int(i64::from(number)))),
                 StringHeader::Plain(length) if length >= LARGE_MIN_BYTES => {
@@ -690,11 +718,7 @@ impl Decoder {
                     0 => ValueStart::Value(None),
                     left => ValueStart::Collection(gathered, left),
                 },
-                None => {
-                    // Also in Valkey's format, which `rdb-compatibility` may have chosen for our own file.
-                    let loading = Loading::of_native(self.types, kind);
-                    ValueStart::InSteps(Box::new(loading.ok_or_else(|| foreign_type(kind))?))
-                }
+                None => self.native(kind)?,
             },
         };
         let read = reader.at;
@@ -702,19 +726,10 @@ impl Decoder {
         Ok(found)
     }
 
-    fn checksum(&mut self) -> ReadResult<bool> {
-        let found = u64::from_le_bytes(self.reader().array()?);
-        self.update_checksum();
-        let expected = self.digest.0;
-        let checked = self.verify && found != 0;
-        if checked && found != expected {
-            return Err(ReadError::Invalid(RdbErrorKind::Checksum {
-                expected,
-                found,
-            }));
-        }
-        self.consume(8);
-        Ok(checked)
+    /// Begins a value of a registered type that has an RDB type of its own.
+    fn native(&self, kind: u8) -> ReadResult<ValueStart> {
+        let loading = Loading::of_native(self.types, kind).ok_or_else(|| foreign_type(kind))?;
+        Ok(ValueStart::InSteps(Box::new(loading)))
     }
 
     /// The event for a key with `value`; `None` is an empty collection.
@@ -773,7 +788,12 @@ impl Decoder {
             | State::Packed { key, .. }
             | State::Collection { key, .. }
             | State::InSteps { key, .. } => Some(key),
-            State::Header | State::Item | State::Checksum | State::Done => None,
+            State::Header
+            | State::Item
+            | State::Template { .. }
+            | State::Checksum
+            | State::Trailer { .. }
+            | State::Done => None,
         }
     }
 
@@ -806,7 +826,9 @@ impl Decoder {
             State::Value { .. } | State::Large { .. } | State::Packed { .. } => "a value",
             State::Collection { ref gathered, .. } => gathered.expected(),
             State::InSteps { ref builder, .. } => builder.expected(),
+            State::Template { .. } => "the names of a hash template",
             State::Checksum => "the checksum",
+            State::Trailer { .. } => "the end of the compressed data",
             State::Done => "nothing",
         }
     }

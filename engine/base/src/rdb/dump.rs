@@ -5,24 +5,31 @@
 //! ```
 //!
 //! As in RDB files, eight zero bytes mean "no checksum". Redis 8.8 sends such payloads when it moves slots, and accepts
-//! them from any client.
+//! them from any client. A payload of a later version is accepted if its type is known, and its value ends at the footer.
 
 use super::checksum::Checksum;
-pub use super::foreign::describe_inconvertible;
+use super::foreign::describe_module_type;
 use super::stream::kind_of;
-use super::{Decoder, Encoder, Event, Options, Origin, Value, ValueView, checksum, kind};
+use super::{
+    Decoder, Encoder, Event, Options, Origin, RdbErrorKind, Value, ValueView, checksum, kind,
+};
 use crate::data_type::{TypeInfo, Types};
 use crate::value::listpack::Entry;
 use crate::value::stream::Stream;
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
 const NO_CHECKSUM: u64 = 0;
 
+/// No snapshot has room for a later version of Valkey.
+const VERSION_MAX: u16 = 999;
+
 /// Why a payload is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DumpError {
-    /// Too short, from a newer server, or with a wrong checksum.
+    /// Too short, or with an impossible version or a wrong checksum.
     #[error("DUMP payload version or checksum are wrong")]
     Footer,
     /// The checksum is correct, but the value is invalid.
@@ -41,17 +48,13 @@ pub fn dump_for(reader: Origin, value: ValueView<'_>, compress: bool) -> Vec<u8>
         compress,
         checksum: false,
     });
-    let version = match (value, reader) {
-        (ValueView::HashTimed(_), Origin::Redis) => super::VERSION_WITH_TIMES,
-        (ValueView::HashTimed(_), Origin::Valkey) => {
-            encoder.with_times_for_valkey();
-            super::VALKEY_VERSION
-        }
-        (ValueView::Stream(stream), _) => version_of_stream(kind_of(stream)),
+    encoder.require(match value {
+        ValueView::HashTimed(_) => reader.version_with_times(),
+        ValueView::Stream(stream) => version_of_stream(kind_of(stream)),
         _ => super::VERSION,
-    };
+    });
     encoder.object(value);
-    with_footer(encoder, version)
+    with_footer(encoder)
 }
 
 /// The first version that has this kind of stream.
@@ -77,7 +80,7 @@ pub fn dump_hash<'a>(
     for (field, value) in pairs {
         encoder.pair(field, value);
     }
-    with_footer(encoder, super::VERSION)
+    with_footer(encoder)
 }
 
 /// The payload of a sorted set with `count` members, which must be the length of the iterator; highest score first.
@@ -94,7 +97,7 @@ pub fn dump_zset<'a>(
     for (member, score) in members {
         encoder.member(&member.text(), score);
     }
-    with_footer(encoder, super::VERSION)
+    with_footer(encoder)
 }
 
 /// The payload of a large value, in pieces that are checksummed as they are written.
@@ -102,7 +105,6 @@ pub struct Pieces {
     /// For the elements, as in a snapshot.
     pub encoder: Encoder,
     pieces: Vec<Bytes>,
-    version: u32,
 }
 
 /// What [`Pieces`] hold, with the number of pairs, nodes or members.
@@ -137,27 +139,22 @@ impl Pieces {
             Shape::Set(members) => (kind::SET, Some(members)),
             Shape::ZSet(members) => (kind::ZSET_2, Some(members)),
             Shape::Stream(stream) => (kind_of(stream), None),
-            Shape::Registered(info) => (info.rdb_type().0, None),
+            Shape::Registered(info) => (info.rdb_type(), None),
         };
         encoder.raw(&[kind]);
-        let version = match shape {
-            Shape::TimedHash(_, first_ms, Origin::Redis) => {
-                encoder.raw(&first_ms.to_le_bytes());
-                super::VERSION_WITH_TIMES
-            }
-            Shape::TimedHash(_, _, Origin::Valkey) => {
-                encoder.with_times_for_valkey();
-                super::VALKEY_VERSION
-            }
+        if let Shape::TimedHash(_, first_ms, Origin::Redis) = shape {
+            encoder.raw(&first_ms.to_le_bytes());
+        }
+        encoder.require(match shape {
+            Shape::TimedHash(_, _, reader) => reader.version_with_times(),
             Shape::Stream(_) => version_of_stream(kind),
-            Shape::Registered(info) => info.rdb_type().1,
+            Shape::Registered(info) => info.version(),
             _ => super::VERSION,
-        };
+        });
         len.into_iter().for_each(|len| encoder.length(len as u64));
         Pieces {
             encoder,
             pieces: Vec::new(),
-            version,
         }
     }
 
@@ -170,7 +167,8 @@ impl Pieces {
 
     /// The whole payload, after the last element.
     pub fn end(mut self) -> Vec<Bytes> {
-        self.encoder.raw(&(self.version as u16).to_le_bytes());
+        let version = self.encoder.version() as u16;
+        self.encoder.raw(&version.to_le_bytes());
         self.encoder.checksum();
         self.pieces.push(self.encoder.take());
         self.pieces
@@ -181,7 +179,7 @@ impl Pieces {
 pub fn dump_functions<'a>(libraries: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
     let mut encoder = Encoder::new(Options::default());
     libraries.for_each(|code| encoder.function(code));
-    with_footer(encoder, super::VERSION)
+    with_footer(encoder)
 }
 
 /// Decodes the payload of FUNCTION DUMP.
@@ -203,11 +201,26 @@ pub fn restore_functions(payload: &[u8]) -> Result<Vec<Vec<u8>>, DumpError> {
 
 /// Decodes a DUMP payload of a core type, or of one of `types`. Empty collections are rejected, as in Redis.
 pub fn restore(payload: &[u8], types: Types) -> Result<Value, DumpError> {
-    let (body, origin) = verified(payload)?;
-    let mut decoder = Decoder::object(body, origin, types);
+    let (body, version) = verified(payload)?;
+    let mut decoder = Decoder::object(body, version, types);
     match decoder.next_event() {
         Ok(Event::Key { value, .. }) if decoder.offset() == body.len() as u64 => Ok(value),
         _ => Err(DumpError::Format),
+    }
+}
+
+/// Says what the value of a payload is, if its type is a module's or a later version's, and not one of `types`.
+pub fn describe_unknown(payload: &[u8], types: Types) -> Option<String> {
+    /// The type, and the id of a module.
+    const HEAD_BYTES: usize = 10;
+    let (body, version, _) = split_footer(payload).ok()?;
+    let head = &body[..body.len().min(HEAD_BYTES)];
+    let mut decoder = Decoder::object_of(body.len() as u64, head, version, types);
+    match decoder.next_event().err()?.kind {
+        RdbErrorKind::UnknownType(number) if decoder.is_of_later_version() => Some(format!(
+            "a value of the unknown type {number}, from RDB version {version}"
+        )),
+        _ => decoder.module_type.as_ref().map(describe_module_type),
     }
 }
 
@@ -236,7 +249,7 @@ pub enum Part {
 impl<'a> Unpacking<'a> {
     /// Checks the length and the version.
     pub fn new(payload: &'a [u8], types: Types) -> Result<Unpacking<'a>, DumpError> {
-        let (body, origin, sum) = split_footer(payload)?;
+        let (body, version, sum) = split_footer(payload)?;
         let (&kind, unread) = body.split_first().ok_or(DumpError::Footer)?;
         let len = body.len() as u64;
         Ok(Unpacking {
@@ -244,7 +257,7 @@ impl<'a> Unpacking<'a> {
             digest: Checksum::default(),
             sum,
             unread,
-            decoder: Decoder::object_of(len, &[kind], origin, types).in_parts(),
+            decoder: Decoder::object_of(len, &[kind], version, types).in_parts(),
             len,
         })
     }
@@ -291,7 +304,7 @@ fn take_up_to<'a>(rest: &mut &'a [u8], bytes: usize) -> &'a [u8] {
 }
 
 /// Checks the footer and returns the payload without it.
-fn verified(payload: &[u8]) -> Result<(&[u8], Origin), DumpError> {
+fn verified(payload: &[u8]) -> Result<(&[u8], u32), DumpError> {
     without_footer(payload).and_then(|found| match found.0 {
         [] => Err(DumpError::Footer),
         _ => Ok(found),
@@ -299,28 +312,29 @@ fn verified(payload: &[u8]) -> Result<(&[u8], Origin), DumpError> {
 }
 
 /// Like [`verified`], but accepts a payload that consists only of the footer.
-fn without_footer(payload: &[u8]) -> Result<(&[u8], Origin), DumpError> {
-    let (body, origin, sum) = split_footer(payload)?;
+fn without_footer(payload: &[u8]) -> Result<(&[u8], u32), DumpError> {
+    let (body, version, sum) = split_footer(payload)?;
     if sum == NO_CHECKSUM || sum == checksum(&payload[..payload.len() - size_of_val(&sum)]) {
-        Ok((body, origin))
+        Ok((body, version))
     } else {
         Err(DumpError::Footer)
     }
 }
 
-/// The value's bytes, who wrote them, and the checksum that the payload claims.
-fn split_footer(payload: &[u8]) -> Result<(&[u8], Origin, u64), DumpError> {
+/// The value's bytes, the version, and the checksum that the payload claims.
+fn split_footer(payload: &[u8]) -> Result<(&[u8], u32, u64), DumpError> {
     let (checked, sum) = payload.split_last_chunk().ok_or(DumpError::Footer)?;
     let (body, version) = checked.split_last_chunk().ok_or(DumpError::Footer)?;
     let (sum, version) = (u64::from_le_bytes(*sum), u16::from_le_bytes(*version));
-    // No server writes version 0, but Redis accepts it.
-    let origin = Origin::of_version(u32::from(version).max(1)).ok_or(DumpError::Footer)?;
-    Ok((body, origin, sum))
+    if version > VERSION_MAX {
+        return Err(DumpError::Footer);
+    }
+    Ok((body, version.into(), sum))
 }
 
-fn with_footer(mut encoder: Encoder, version: u32) -> Vec<u8> {
+fn with_footer(mut encoder: Encoder) -> Vec<u8> {
     let mut payload = Vec::from(encoder.take());
-    payload.extend_from_slice(&(version as u16).to_le_bytes());
+    payload.extend_from_slice(&(encoder.version() as u16).to_le_bytes());
     let sum = checksum(&payload);
     payload.extend_from_slice(&sum.to_le_bytes());
     payload

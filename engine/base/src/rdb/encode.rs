@@ -3,7 +3,7 @@
 
 use super::checksum::Checksum;
 use super::stream::{ACTIVE_TIMES, StreamPosition, active_times, kind_of};
-use super::{Origin, VALKEY_VERSION, VERSION, VERSION_WITH_TIMES, kind, lzf, op, special};
+use super::{Origin, VERSION, kind, lzf, op, special};
 use crate::data_type::{AnyValue, Purpose, Saving, TypeInfo};
 use crate::value::hash::Hash;
 use crate::value::list::List;
@@ -141,15 +141,16 @@ impl Encoder {
         }
     }
 
-    /// Must be called before [`begin`](Encoder::begin) if some hash has expiring fields: selects the RDB version of
-    /// Redis 7.4.
-    pub fn with_times(&mut self) {
-        self.version = VERSION_WITH_TIMES;
+    /// Raises the version, if the data needs that; before [`begin`](Encoder::begin). A version of Valkey also selects its
+    /// format for hashes with expiring fields.
+    pub fn require(&mut self, version: u32) {
+        self.version = self.version.max(version);
+        self.origin = Origin::of_version(self.version);
     }
 
-    /// Like `with_times`, but selects the format of Valkey 9.0 and later.
-    pub fn with_times_for_valkey(&mut self) {
-        (self.version, self.origin) = (VALKEY_VERSION, Origin::Valkey);
+    /// The version that is written.
+    pub(super) fn version(&self) -> u32 {
+        self.version
     }
 
     /// Writes the signature and the aux fields.
@@ -297,7 +298,7 @@ impl Encoder {
     /// Starts a key with a value of a registered type; all steps of its [`Saving`] must come next.
     pub fn registered(&mut self, key: &[u8], meta: &KeyMeta, info: &TypeInfo) {
         self.meta(meta);
-        self.out.push(info.rdb_type().0);
+        self.out.push(info.rdb_type());
         self.string(key);
     }
 
@@ -533,7 +534,7 @@ fn value_kind(value: ValueView<'_>, origin: Origin) -> u8 {
         ValueView::Set(set) if set.as_intset().is_some() => kind::SET_INTSET,
         ValueView::Set(_) => kind::SET,
         ValueView::Stream(stream) => kind_of(stream),
-        ValueView::Module(value) => value.info().rdb_type().0,
+        ValueView::Module(value) => value.info().rdb_type(),
         ValueView::ZSetPack(_) => kind::ZSET_LISTPACK,
     }
 }

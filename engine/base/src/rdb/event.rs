@@ -143,9 +143,15 @@ pub enum RdbErrorKind {
     /// The file does not start with `REDIS` or `VALKEY`.
     #[error("Wrong signature trying to load DB from file")]
     Signature,
-    /// The version is invalid or newer than `MAX_VERSION`.
+    /// The version is invalid.
     #[error("Can't handle RDB format version {0}")]
     Version(u32),
+    /// The version is later than all that we know, and no checksum shows that we have read it as it was meant.
+    #[error(
+        "Can't handle RDB format version {0} without a checksum. Save it with 'rdbchecksum yes', or load it with \
+         'rdb-version-check relaxed'"
+    )]
+    Unchecked(u32),
     /// The checksum is wrong.
     #[error("Wrong RDB checksum expected: ({expected:x}) but got ({found:x}). Aborting now.")]
     Checksum {

@@ -30,6 +30,7 @@ pub(super) fn foreign_type(number: u8) -> ReadError {
     let name = match number {
         kind::MODULE_PRE_GA | kind::MODULE_2 => "module",
         kind::ARRAY => "array",
+        kind::PATH_HASH_VALKEY => "path hash",
         op::KEY_META => "a module's metadata of a key",
         _ => return ReadError::Invalid(RdbErrorKind::UnknownType(number)),
     };
@@ -45,12 +46,4 @@ pub(super) fn describe_module_type(name: &[u8; 9]) -> String {
         VALKEY_BLOOM => format!("{text} ({OTHER_HASHES})"),
         _ => text,
     }
-}
-
-/// Says what the value of a DUMP payload is, if it has a type that cannot be converted.
-pub fn describe_inconvertible(payload: &[u8]) -> Option<String> {
-    const LENGTH_OF_64_BITS: u8 = 0x81;
-    let id = payload.strip_prefix(&[kind::MODULE_2, LENGTH_OF_64_BITS])?;
-    let name = super::module_name(u64::from_be_bytes(*id.first_chunk()?));
-    (name == *VALKEY_BLOOM).then(|| describe_module_type(&name))
 }

@@ -5,6 +5,7 @@
 //!          CRC-64 (Jones), little-endian, of everything before it; eight zero bytes stand for "no checksum"
 //! item     0xFA string string          an aux field about the file (redis-ver, ctime, repl-id, …)
 //!          0xF5 string                 a function library
+//!          0xF2 length length string…  only Redis: a hash template (see `templates.rs`)
 //!          0xF3 string length [length length]…   only Valkey: slots being imported from another node: the job's
 //!                                      name, the number of ranges, first and last slot of each
 //!          0xF3 length [class:4 [form value]… 0]…   only Redis: what modules have attached to the next key
@@ -21,7 +22,7 @@
 //! value    by type: 0 string; 4 length (string string)…: hash; 9, 13, 16 string: a hash as one blob
 //!          (zipmap, ziplist, listpack); 2 length string…: set; 11, 20 string: a set as one blob (intset,
 //!          listpack); 1, 10, 14, 18: a list (see `list.rs`); 15, 19, 21, 26, 27: a stream (see `stream.rs`);
-//!          7: a module's value (see `data_type/fields.rs`);
+//!          7: a module's value (see `data_type/fields.rs`); 29 to 32: a hash with a template (see `templates.rs`);
 //!          5 length (string f64 LE)…: members with scores, 3 the same with scores as text (a
 //!          byte for its length, or 253 NaN, 254 infinite, 255 minus that); 12, 17 string: a sorted set as
 //!          one blob (ziplist, listpack);
@@ -35,14 +36,18 @@
 //!          or 0xC3 length length bytes: LZF, compressed and plain length first
 //! ```
 //!
-//! [`Encoder`] writes version 10, which Redis 7.0 reads. Hashes with expiring fields need version 12 (Redis 7.4 and
-//! later, not Valkey) or 80 (Valkey 9.0 and later, not Redis). [`Decoder`] reads versions 1 to 14 and 80, in pieces of
-//! any size. [`dump`] uses the same value encoding for DUMP, RESTORE and MIGRATE.
+//! [`Encoder`] writes version 10, which Redis 7.0 reads, unless the data [requires](Encoder::require) a later one.
+//! [`Decoder`] reads Redis's versions 1 to 17 and Valkey's 80 and 81, in pieces of any size, also from Valkey's compressed
+//! files (see `container.rs`). It reads a later version if it knows all types in it, and if a checksum at the end shows
+//! that it has not lost its way. [`dump`] uses the same value encoding for DUMP, RESTORE and MIGRATE.
 //!
-//! Source: Redis's RDB documentation and files written by Redis 2.4 to 8.0 and by Valkey 9.1.
+//! Data that needs both Valkey's types and Redis's gets Valkey's version, and each type keeps its number. Only we read that.
+//!
+//! Source: Redis's RDB documentation and files written by Redis 2.4 to 8.12 and by Valkey 9.1 and 9.2.
 
 mod checksum;
 mod collection;
+mod container;
 mod decode;
 mod decompressed;
 pub mod dump;
@@ -57,6 +62,7 @@ pub(crate) mod reader;
 pub mod record;
 pub(crate) mod steps;
 mod stream;
+mod templates;
 mod text;
 
 #[cfg(test)]
@@ -94,15 +100,23 @@ pub const INDEX_AUX: &str = "reprise-index";
 /// The name of the [`Event::Aux`] with a [`ModuleAux`]. Only a decoder with the server's types reports it.
 pub const MODULE_AUX: &str = "module-aux";
 /// The version for hashes with expiring fields; Redis 7.4 and later read it.
-pub(crate) const VERSION_WITH_TIMES: u32 = 12;
-/// The newest Redis version of the format that [`Decoder`] reads.
-pub(crate) const MAX_VERSION: u32 = 14;
+const VERSION_WITH_TIMES: u32 = 12;
+/// The newest version of Redis that we know.
+const MAX_VERSION: u32 = 17;
 /// The version for streams with released entries; Redis 8.8 and later read it.
 pub(crate) const VERSION_OF_STREAMS: u32 = 14;
 /// The version for streams that remember messages; Redis 8.6 and later read it.
 pub(crate) const VERSION_WITH_MESSAGES: u32 = 13;
 /// Valkey's versions start here, to avoid confusion with future versions of Redis.
 const VALKEY_VERSION: u32 = 80;
+/// The newest version of Valkey that we know.
+const MAX_VALKEY_VERSION: u32 = 81;
+
+/// Whether a file that begins with these bytes, at least five, is a snapshot. No command begins like one.
+pub fn has_signature(head: &[u8]) -> bool {
+    let magics = [Origin::Redis.magic(), b"VALKE", container::MAGIC];
+    magics.iter().any(|magic| head.starts_with(magic))
+}
 
 /// Whose variant of the format a snapshot or payload uses: some type numbers have different meanings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,12 +128,27 @@ pub enum Origin {
 }
 
 impl Origin {
-    /// The server that writes this version; `None` if we cannot read it.
-    fn of_version(version: u32) -> Option<Origin> {
+    /// The server that writes this version.
+    pub fn of_version(version: u32) -> Origin {
         match version {
-            1..=MAX_VERSION => Some(Origin::Redis),
-            VALKEY_VERSION => Some(Origin::Valkey),
-            _ => None,
+            ..VALKEY_VERSION => Origin::Redis,
+            VALKEY_VERSION.. => Origin::Valkey,
+        }
+    }
+
+    /// The server's first version with hashes whose fields expire.
+    pub fn version_with_times(self) -> u32 {
+        match self {
+            Origin::Redis => VERSION_WITH_TIMES,
+            Origin::Valkey => VALKEY_VERSION,
+        }
+    }
+
+    /// The server's newest version that we know.
+    fn max_version(self) -> u32 {
+        match self {
+            Origin::Redis => MAX_VERSION,
+            Origin::Valkey => MAX_VALKEY_VERSION,
         }
     }
 
@@ -142,6 +171,7 @@ pub(crate) fn module_name(number: u64) -> [u8; 9] {
 }
 
 mod op {
+    pub(crate) const HASH_TEMPLATE: u8 = 0xF2;
     pub(crate) const SLOT_IMPORT: u8 = 0xF3;
     pub(crate) const KEY_META: u8 = 0xF3;
     pub(crate) const SLOT_INFO: u8 = 0xF4;
@@ -187,7 +217,13 @@ pub(crate) mod kind {
     pub(crate) const HASH_TIMED: u8 = 24;
     pub(crate) const HASH_LISTPACK_TIMED: u8 = 25;
     pub(crate) const HASH_TIMED_VALKEY: u8 = 22;
+    pub(crate) const PATH_HASH_VALKEY: u8 = 23;
+    pub(crate) const LAST_OF_VALKEY: u8 = PATH_HASH_VALKEY;
     pub(crate) const ARRAY: u8 = 28;
+    pub(crate) const HASH_NAMES_PACKED: u8 = 29;
+    pub(crate) const HASH_TEMPLATE_PACKED: u8 = 30;
+    pub(crate) const HASH_NAMES: u8 = 31;
+    pub(crate) const HASH_TEMPLATE: u8 = 32;
 }
 
 /// First bytes of specially encoded strings.

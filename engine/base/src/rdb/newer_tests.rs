@@ -5,6 +5,7 @@ use super::{
     Decoder, Encoder, Event, Header, Options, Origin, RdbErrorKind, Value, ValueView, checksum,
 };
 use crate::value::hash::Hash;
+use crate::value::listpack::Listpack;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -73,8 +74,6 @@ fn slot_hints_are_skipped() {
 fn magic_bytes_and_version_must_match() {
     let kind = |head: &[u8]| items(head).unwrap_err();
     assert_eq!(kind(b"VALKEY011"), RdbErrorKind::Version(11));
-    assert_eq!(kind(b"VALKEY081"), RdbErrorKind::Version(81));
-    assert_eq!(kind(b"REDIS0080"), RdbErrorKind::Version(80));
     assert_eq!(kind(b"VALUE0080"), RdbErrorKind::Signature);
 }
 
@@ -99,12 +98,9 @@ fn the_version_of_a_payload_selects_its_format() {
         restore(&with_footer(&body, 12), &[]),
         Err(DumpError::Format)
     );
+    assert_eq!(restore(&with_footer(&body, 85), &[]), Ok(timed_hash()));
     assert_eq!(
-        restore(&with_footer(&body, 15), &[]),
-        Err(DumpError::Footer)
-    );
-    assert_eq!(
-        restore(&with_footer(&body, 79), &[]),
+        restore(&with_footer(&body, 1000), &[]),
         Err(DumpError::Footer)
     );
 }
@@ -162,7 +158,7 @@ fn expiring_fields_are_encoded_for_valkey() {
     read.sort();
     assert_eq!(read, pairs);
     let mut encoder = Encoder::new(Options::default());
-    encoder.with_times_for_valkey();
+    encoder.require(Origin::Valkey.version_with_times());
     encoder.begin(&Header {
         redis_version: "7.0.15",
         ctime_s: 0,
@@ -190,4 +186,122 @@ fn slot_imports_are_reported() {
     };
     assert_eq!(decoder.next_event(), Ok(aux));
     core::assert_matches!(decoder.next_event(), Ok(Event::Key { .. }));
+}
+
+/// A file with these items and a checksum.
+fn file(signature: &str, items: &[u8]) -> Vec<u8> {
+    let file = [signature.as_bytes(), items, b"\xff"].concat();
+    [&file[..], &checksum(&file).to_le_bytes()].concat()
+}
+
+#[test]
+fn a_later_version_is_loaded_if_its_types_are_known_and_it_has_a_checksum() {
+    for (signature, version) in [("REDIS0018", 18), ("VALKEY082", 82)] {
+        let mut later = file(signature, b"\0\x01k\x01v");
+        let expected = vec![
+            key("k", Value::Str("v".into())),
+            Event::End { checked: true },
+        ];
+        assert_eq!(items(&later), Ok(expected));
+        let last = |file: &[u8], is_relaxed| {
+            // `rdbchecksum no` does not waive it.
+            let mut decoder = Decoder::new(None, false, &[]).any_version(is_relaxed);
+            decoder.feed(file);
+            decoder
+                .next_event()
+                .and_then(|_| decoder.next_event())
+                .map_err(|error| error.kind)
+        };
+        assert_eq!(last(&later, false), Ok(Event::End { checked: true }));
+        later.last_chunk_mut::<8>().unwrap().fill(0);
+        assert_eq!(last(&later, false), Err(RdbErrorKind::Unchecked(version)));
+        assert_eq!(last(&later, true), Ok(Event::End { checked: false }));
+    }
+    let unknown = |signature, item: &[u8]| items(&file(signature, item)).unwrap_err();
+    assert_eq!(
+        unknown("REDIS0018", b"\x28\x01k"),
+        RdbErrorKind::UnknownType(40)
+    );
+    // Redis has these numbers, but Valkey would mean something else.
+    assert_eq!(
+        unknown("VALKEY082", b"\x18\x01k"),
+        RdbErrorKind::UnknownType(24)
+    );
+    assert_eq!(
+        unknown("VALKEY081", b"\xf2\0\x01\x01f"),
+        RdbErrorKind::UnknownType(242)
+    );
+    let (number, name) = (23, "path hash");
+    assert_eq!(
+        unknown("VALKEY081", b"\x17\x01k"),
+        RdbErrorKind::Unsupported { number, name }
+    );
+}
+
+#[test]
+fn a_payload_of_a_later_version_is_loaded_or_refused_by_its_type() {
+    assert_eq!(
+        restore(&with_footer(b"\0\x01v", 18), &[]),
+        Ok(Value::Str("v".into()))
+    );
+    assert_eq!(
+        restore(&with_footer(b"\0\x01v!", 18), &[]),
+        Err(DumpError::Format)
+    );
+    let described = |body: &[u8], version| dump::describe_unknown(&with_footer(body, version), &[]);
+    let expected = "a value of the unknown type 40, from RDB version 18";
+    assert_eq!(described(b"\x28", 18).as_deref(), Some(expected));
+    assert_eq!(described(b"\x28", 17), None);
+    let module = described(b"\x07\x81\x6e\x5a\x28\x99\xf9\x6d\xac\x01\x00", 11);
+    assert!(module.unwrap().contains("'bloomfltr'"));
+}
+
+/// A listpack as a string of a snapshot.
+fn packed(entries: &[&str]) -> Vec<u8> {
+    let mut list = Listpack::new();
+    entries
+        .iter()
+        .for_each(|entry| list.append(entry.as_bytes()));
+    [&[list.bytes().len() as u8], list.bytes()].concat()
+}
+
+#[test]
+fn hashes_with_templates_are_ordinary_hashes() {
+    let hash = || Value::Hash(vec![("a".into(), "1".into()), ("bb".into(), "x".into())]);
+    let (template, values) = (
+        &b"\xf2\x07\x02\x01a\x02bb"[..],
+        &packed(&["7", "1", "x"])[..],
+    );
+    let both = [
+        template,
+        b"\x1e\x01k",
+        values,
+        b"\x20\x01l\x07\xc0\x01\x01x",
+    ]
+    .concat();
+    let expected = vec![
+        key("k", hash()),
+        key("l", hash()),
+        Event::End { checked: true },
+    ];
+    assert_eq!(items(&file("REDIS0015", &both)), Ok(expected));
+    for names in [
+        &[b"\0", &packed(&["a", "bb"])[..]].concat()[..],
+        b"\x01\x02\x01a\x02bb",
+    ] {
+        for body in [[b"\x1d", names, values], [b"\x1f", names, b"\x011\x01x"]] {
+            assert_eq!(restore(&with_footer(&body.concat(), 15), &[]), Ok(hash()));
+        }
+    }
+    for damaged in [
+        [template, template, b""],
+        [b"\xf2\x07\x00", b"", b""],
+        [template, b"\x1e\x01k", &packed(&["8", "1", "x"])],
+        [template, b"\x1e\x01k", &packed(&["7"])],
+        [template, b"\x1e\x01k", &packed(&["7", "1"])],
+        [template, b"\x1e\x01k", &packed(&["7", "1", "x", "y"])],
+    ] {
+        let outcome = items(&file("REDIS0015", &damaged.concat()));
+        core::assert_matches!(outcome, Err(RdbErrorKind::Corrupt(_)));
+    }
 }

@@ -338,10 +338,6 @@ fn unknown_signatures_and_versions_give_the_errors_of_redis() {
         "Wrong signature trying to load DB from file"
     );
     assert_eq!(
-        format!("{}", text(b"REDIS0015")),
-        "Can't handle RDB format version 15"
-    );
-    assert_eq!(
         format!("{}", text(b"REDIS0000")),
         "Can't handle RDB format version 0"
     );
@@ -642,8 +638,8 @@ proptest! {
         file.extend_from_slice(&tail);
         let _ = read(&file, step, None);
         let _ = dump::restore(&tail, &[]);
-        let _ = Decoder::object(&tail, super::Origin::Redis, &[]).next_event();
-        let _ = Decoder::object(&tail, super::Origin::Valkey, &[]).next_event();
+        let _ = Decoder::object(&tail, super::VERSION, &[]).next_event();
+        let _ = Decoder::object(&tail, super::VALKEY_VERSION, &[]).next_event();
     }
 }
 

@@ -14,7 +14,7 @@ subject! {
     /// Which server can read hashes with expiring fields in snapshots and `DUMP` payloads: Redis (from 7.4) or Valkey (from
     /// 9.0).
     rdb_compatibility, "rdb-compatibility", [HIDDEN];
-    /// With `relaxed`, a snapshot of an unknown version is loaded as long as it has only known types.
+    /// With `relaxed`, a snapshot of an unknown version is loaded even without a checksum.
     rdb_version_check: VersionCheck = VersionCheck::Strict, "rdb-version-check", [UNLISTED];
     /// Whether a snapshot that was written only for a replica is deleted afterwards. It applies without save points and
     /// append-only file.

@@ -11,7 +11,7 @@
 //!          sorted set: as a hash, of members and scores; a list: mix its elements in order; a stream: mix
 //!          `ms.seq`, field, value, … of each entry in turn; a registered type: xor a digest to which is xored, for each
 //!          sequence that the type gives, the one that mixes its parts, but one with an RDB type of its own (an array): mix all
-//!          parts in order; with a deadline: xor "!!expire!!"
+//!          parts in order, and one of Valkey's (a path hash): as a hash; with a deadline: xor "!!expire!!"
 //! ```
 
 use alloc::format;
@@ -20,6 +20,7 @@ use alloc::vec::Vec;
 use sha1::{Digest as _, Sha1};
 
 use crate::data_type::Format;
+use crate::rdb::Origin;
 use crate::store::{EntryRef, Object, Store, ValueRef};
 use crate::value::list::End;
 use crate::value::number::{ItoaBuffer, write_score};
@@ -36,6 +37,8 @@ const HASH: u32 = 4;
 const STREAM: u32 = 6;
 const MODULE: u32 = 5;
 const ARRAY: u32 = 7;
+/// Valkey's.
+const PATH_HASH: u32 = 7;
 
 fn xor(digest: &mut Digest, bytes: &[u8]) {
     for (d, s) in digest.iter_mut().zip(Sha1::digest(bytes)) {
@@ -161,6 +164,10 @@ fn add_contents(digest: &mut Digest, value: ValueRef<'_>, zero: Zero) {
                 write_score(&mut text, if is_plain_zero { 0.0 } else { score });
                 xor(digest, &mixed(&[&member.text(), &text]));
             }
+        }
+        Object::Module(value) if Origin::of_version(value.info().version()) == Origin::Valkey => {
+            mix(digest, &PATH_HASH.to_be_bytes());
+            value.digest(&mut |parts| xor(digest, &mixed(parts)));
         }
         Object::Module(value) if matches!(value.info().format, Format::Native { .. }) => {
             mix(digest, &ARRAY.to_be_bytes());

@@ -9,3 +9,4 @@ pub mod preview;
 pub mod rebuild;
 pub mod restore;
 pub mod slots;
+pub mod version;

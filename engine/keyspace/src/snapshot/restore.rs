@@ -11,7 +11,7 @@ use crate::data::pace::{LOOKUP, Pace};
 use crate::data::string::integer;
 use crate::data::{access, long};
 use crate::data_type::Types;
-use crate::rdb::dump::{DumpError, Part, Unpacking, describe_inconvertible};
+use crate::rdb::dump::{DumpError, Part, Unpacking, describe_unknown};
 use crate::store::{Deadline, OwnedValue};
 use crate::value::number::ItoaBuffer;
 
@@ -138,9 +138,9 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             return Err(allowance.refusal());
         }
         value.map_err(|error| {
-            CommandError::text(match describe_inconvertible(payload) {
-                Some(what) => format!("ERR {error}: {what}"),
-                None => format!("ERR {error}"),
+            CommandError::text(match (error, describe_unknown(payload, types)) {
+                (DumpError::Format, Some(what)) => format!("ERR {error}: {what}"),
+                _ => format!("ERR {error}"),
             })
         })
     })?;

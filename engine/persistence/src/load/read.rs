@@ -6,8 +6,7 @@ use super::super::{Settings, aof_sum, file};
 use super::refuse::{remedies, unreadable_log, unreadable_snapshot};
 use super::tail::Tail;
 use super::{
-    Figures, File, Form, Kind, Load, LoadItem, PIECE, ParseOutcome, Reading, SIGNATURES, Stage,
-    Stop, is_snapshot,
+    Figures, File, Form, Kind, Load, LoadItem, PIECE, ParseOutcome, Reading, SIGNATURE_BYTES, Stage, Stop,
 };
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -206,10 +205,10 @@ impl Load {
             }
             Form::Unknown(head) => {
                 head.extend_from_slice(piece);
-                if head.len() < SIGNATURES[0].len() {
+                if head.len() < SIGNATURE_BYTES {
                     return;
                 }
-                if !self.append_only || is_snapshot(head) {
+                if !self.append_only || reprise_base::rdb::has_signature(head) {
                     if self.append_only {
                         outbox.notice(if this.name == settings.append_filename {
                             "Reading RDB preamble from AOF file...".into()
@@ -579,8 +578,9 @@ impl Load {
             if self.files[self.current].name == settings.append_filename {
                 outbox.notice("Reading the remaining AOF tail...".into());
             }
-            let mut reader = CommandReader::new(decoder.offset(), self.files[self.current].len);
-            reading.valid = decoder.offset();
+            let mut reader =
+                CommandReader::new(decoder.file_offset(), self.files[self.current].len);
+            reading.valid = decoder.file_offset();
             reader.feed(&decoder.take_rest());
             reading.form = Form::Commands(reader);
         }

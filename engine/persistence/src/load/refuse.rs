@@ -125,7 +125,7 @@ impl Load {
         settings: &Settings,
         outbox: &mut Outbox,
     ) -> ParseOutcome {
-        use rdb::RdbErrorKind::{Checksum, ShortRead, Signature, Version};
+        use rdb::RdbErrorKind::{Checksum, ShortRead, Signature, Unchecked, Version};
         let at = error.offset;
         let inside = |what: &dyn core::fmt::Display| {
             format!("Internal error in RDB reading offset {at} -> {what}")
@@ -136,7 +136,7 @@ impl Load {
             _ => None,
         };
         let mut lines = match &error.kind {
-            kind @ (Signature | Version(_)) => {
+            kind @ (Signature | Version(_) | Unchecked(_)) => {
                 let last = match (self.append_only, self.files.get(self.current)) {
                     (true, Some(file)) => format!(
                         "Error reading the RDB base file {}, AOF loading aborted",

@@ -378,6 +378,7 @@ fn a_truncated_base_is_refused() {
     assert!(start(&[("a.base.rdb", &flipped)]).failed);
     let mut other = base;
     other[5..9].copy_from_slice(b"0099");
+    other.last_chunk_mut::<8>().unwrap().fill(0);
     // Valkey's snapshots have another magic string.
     let valkey = b"VALKEY080\xfe\x00\x00\x01n\xc0\x05\xff\0\0\0\0\0\0\0\0";
     let world = start(&[("a.base.rdb", valkey)]);

@@ -20,6 +20,7 @@ use crate::rdb::{
 use crate::replication::{Filter, mark_command, note_command};
 use crate::snapshot::dataset::{AccessMeta, Writer};
 use crate::snapshot::rebuild::CommandWriter;
+use crate::snapshot::version;
 use crate::store::Store;
 
 /// The walk pauses while more bytes than this wait for a replica's socket.
@@ -269,12 +270,7 @@ impl Engine {
                 id,
                 offset: info.offset,
             });
-        if timed {
-            match origin {
-                Origin::Redis => encoder.with_times(),
-                Origin::Valkey => encoder.with_times_for_valkey(),
-            }
-        }
+        encoder.require(version::oldest(&state.keyspace.store, origin));
         encoder.begin(&Header {
             redis_version: crate::REDIS_VERSION,
             ctime_s: now.unix_us / 1_000_000,
