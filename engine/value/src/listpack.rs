@@ -9,7 +9,7 @@
 //! `count` is 65535 if there are at least that many entries; then they must be counted. `backlen` is the length of the
 //! element in groups of 7 bits, most significant first; all bytes but the first have the high bit set. So it can be
 //! read from its end, for backward iteration. It takes 1 byte up to 127, 2 below 16383, 3 below 2097151, 4 below
-//! 268435455, otherwise 5.
+//! 268435455, otherwise 5. Redis 8.8 to 8.10 write one byte less for exactly these three lengths; that is accepted, and widened.
 //!
 //! Streams consist of listpacks, and lists of entries in this encoding. Hashes, sets and sorted sets are converted to
 //! listpacks when they are written ([`Pack::write_listpack`](super::pack::Pack::write_listpack)).
@@ -63,8 +63,11 @@ impl Listpack {
     }
 
     /// Checks untrusted bytes and converts them.
-    pub fn from_bytes(bytes: Vec<u8>) -> Result<Listpack, Malformed> {
-        checked(&bytes)?;
+    pub fn from_bytes(mut bytes: Vec<u8>) -> Result<Listpack, Malformed> {
+        if checked(&bytes).is_err() {
+            bytes = with_wide_backlens(&bytes).ok_or(Malformed)?;
+            checked(&bytes)?;
+        }
         Ok(Listpack {
             bytes: bytes.into(),
         })
@@ -346,6 +349,32 @@ pub(super) fn checked(bytes: &[u8]) -> Result<Iter<'_>, Malformed> {
         _ => return Err(Malformed),
     }
     Ok(Iter::between(bytes, HEADER, len - 1))
+}
+
+/// A copy in which all backlens have their usual length. It is still to be checked.
+#[cold]
+fn with_wide_backlens(bytes: &[u8]) -> Option<Vec<u8>> {
+    let body = bytes.strip_suffix(&[END])?;
+    let mut wide = body.get(..HEADER)?.to_vec();
+    let mut at = HEADER;
+    while at < body.len() {
+        let size = checked_size(body, at)?;
+        let is_backlen = |len: &usize| {
+            (body.get(at + size..at + size + len)).and_then(read_backlen) == Some(size)
+        };
+        let found = [backlen_size(size), backlen_size(size) - 1]
+            .into_iter()
+            .find(is_backlen)?;
+        let mut backlen = [0; BACKLEN_MAX];
+        let len = write_backlen(size, &mut backlen);
+        wide.extend_from_slice(&body[at..at + size]);
+        wide.extend_from_slice(&backlen[..len]);
+        at += size + found;
+    }
+    wide.push(END);
+    let total = u32::try_from(wide.len()).ok()?;
+    wide[..4].copy_from_slice(&total.to_le_bytes());
+    (read_u32(bytes, 0) as usize == bytes.len()).then_some(wide)
 }
 
 /// Checks the entry at `at` in `bytes`, which exclude the end mark; returns its end.

@@ -202,3 +202,20 @@ proptest! {
         }
     }
 }
+
+/// Redis 8.8 to 8.10 write two bytes for an element of 16383, where all other releases write three.
+#[test]
+fn short_backlens_are_widened() {
+    let long = vec![b'x'; 16383 - 5];
+    let list = of(&[&long, b"next"]);
+    let (at, mut short) = (HEADER + 16383, list.bytes().to_vec());
+    assert_eq!(short[at..at + 3], [0, 0xFF, 0xFF]);
+    short.splice(at..at + 3, [0x7F, 0xFF]);
+    assert_eq!(Listpack::from_bytes(short.clone()), Err(Malformed));
+    short[0] -= 1;
+    assert_eq!(
+        crate::pack::Pack::from_listpack(&short).map(|pack| pack.len()),
+        Ok(2)
+    );
+    assert_eq!(Listpack::from_bytes(short), Ok(list));
+}

@@ -70,7 +70,10 @@ impl Pack {
         if let Some(pack) = Pack::from_usual_listpack(bytes) {
             return Ok(pack);
         }
-        let entries = listpack::checked(bytes)?;
+        let Ok(entries) = listpack::checked(bytes) else {
+            // Its backlens may only have to be widened.
+            return Pack::from_listpack(listpack::Listpack::from_bytes(bytes.to_vec())?.bytes());
+        };
         Ok(Pack::of(bytes.len(), entries.map(Element::of_entry)))
     }
 
