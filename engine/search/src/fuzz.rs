@@ -15,6 +15,7 @@ use crate::commands::search;
 use crate::index::SearchIndex;
 use crate::query::{Query, Request, View};
 use crate::schema::Definition;
+use crate::shape::{Relation, Shape, Surface};
 
 pub(crate) const TARGETS: &[FuzzTarget] = &[
     ("search-expression", crate::expression::fuzz::evaluate),
@@ -22,6 +23,7 @@ pub(crate) const TARGETS: &[FuzzTarget] = &[
     ("search-query", query),
     ("search-schema", schema),
     ("search-part", part),
+    ("search-shape", shapes),
 ];
 
 const SCHEMA: &[u8] = b"i SYNONYMS 4 cat 1 kitten 1 SCHEMA a TEXT WEIGHT 2 INDEXEMPTY b TEXT NOSTEM INDEXMISSING t TAG \
@@ -88,6 +90,22 @@ fn part(input: &[u8]) {
         Output::default(),
         Pace::new(10),
     ));
+}
+
+/// A shape on each of two lines.
+fn shapes(input: &[u8]) {
+    for surface in [Surface::Flat, Surface::Spherical] {
+        let mut shapes = (input.split(|byte| *byte == b'\n')).map(|it| Shape::parse(it, surface));
+        let (Some(Ok(a)), Some(Ok(b))) = (shapes.next(), shapes.next()) else {
+            continue;
+        };
+        let relations = |a, b| Relation::ALL.map(|it| at_once(it.holds(a, b, &mut Pace::new(10))));
+        let [within, contains, intersects, disjoint] = relations(&a, &b);
+        assert_eq!(
+            relations(&b, &a),
+            [contains, within, !disjoint, !intersects]
+        );
+    }
 }
 
 /// The documents are written to four keys in turn.

@@ -11,7 +11,7 @@ use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 
 use crate::schema::Definition;
-use crate::text::tokens;
+use crate::text::{Language, tokens};
 use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, quoting};
 
 /// The longest tag or separator.
@@ -95,7 +95,7 @@ impl Highlighting {
     pub(crate) async fn apply(
         &self,
         field: &[u8],
-        text: Vec<u8>,
+        (text, language): (Vec<u8>, Language),
         is_match: impl Fn(&[u8]) -> bool,
         pace: &mut Pace,
     ) -> Result<Vec<u8>, CommandError> {
@@ -103,10 +103,17 @@ impl Highlighting {
         if tags.is_none() && summary.is_none() {
             return Ok(text);
         }
-        let mut places = Vec::new();
-        for token in tokens(&text) {
+        let mut places = Vec::<WordSpan>::new();
+        for token in tokens(&text, language) {
             let (span, is_match) = (token.span, is_match(&token.word));
-            places.extend((is_match || summary.is_some()).then_some(WordSpan { span, is_match }));
+            match places.last_mut() {
+                // Chinese characters have nothing between them.
+                Some(last) if is_match && last.is_match && last.span.end == span.start => {
+                    last.span.end = span.end
+                }
+                _ => places
+                    .extend((is_match || summary.is_some()).then_some(WordSpan { span, is_match })),
+            }
             pace.spend_on(WORD, &token.word).await;
         }
         let mut writer = Writer {
@@ -319,7 +326,12 @@ mod tests {
         while highlighting.take_option(words).unwrap() {}
         assert!(words.is_empty());
         let pace = &mut Pace::new(10);
-        let shown = highlighting.apply(b"body", text.into(), |word| word[0] == b'x', pace);
+        let shown = highlighting.apply(
+            b"body",
+            (text.into(), Language::default()),
+            |word| word[0] == b'x',
+            pace,
+        );
         String::from_utf8(at_once(shown).unwrap()).unwrap()
     }
 

@@ -18,6 +18,7 @@ mod query;
 mod rights;
 mod saved;
 mod schema;
+mod shape;
 mod source;
 mod spelling;
 mod suggest;

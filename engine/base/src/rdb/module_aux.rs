@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use super::Decompressed;
 use super::reader::{ReadResult, Reader, corrupt};
 
-/// The types of Redis's search module: definitions of indexes, and dictionaries.
-pub(super) const TAKEN_OVER: [&[u8; 9]; 2] = [b"ft_index0", b"scdtype00"];
+/// The types of Redis's search module: definitions of indexes, and dictionaries. Then that of Valkey's, which has to be refused.
+pub(super) const TAKEN_OVER: [&[u8; 9]; 3] = [b"ft_index0", b"scdtype00", b"Vk-Search"];
 
 /// A module's data, from the value of the aux field [`MODULE_AUX`](super::MODULE_AUX).
 #[derive(Clone, Debug, PartialEq)]

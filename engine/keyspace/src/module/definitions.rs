@@ -40,8 +40,8 @@ pub struct Definitions {
     pub save: fn(&Store) -> Records,
     /// Takes the next record; fails if it is damaged.
     pub load: fn(&mut Store, &[u8]) -> Result<(), String>,
-    /// Takes what Redis's module has saved, if it is this one's. Returns warnings about what had to be left out.
-    pub take_over: fn(&mut Store, &ModuleAux) -> Vec<String>,
+    /// Takes what Redis's module has saved, if it is this one's. Fails rather than leave anything out.
+    pub take_over: fn(&mut Store, &ModuleAux) -> Result<(), String>,
     /// The commands that make them.
     pub commands: fn(&Store, usize) -> Vec<Command>,
     /// Whether a command that changes them also deletes keys, so that each shard has to do its part.
@@ -134,19 +134,18 @@ pub fn is_aux(name: &[u8]) -> bool {
     name == INDEX_AUX.as_bytes() || name == MODULE_AUX.as_bytes()
 }
 
-/// Takes an aux field of a snapshot; returns warnings.
+/// Takes an aux field of a snapshot.
 ///
 /// # Errors
-/// It is damaged.
-pub fn load(store: &mut Store, name: &[u8], value: &[u8]) -> Result<Vec<String>, String> {
+/// It is damaged, or cannot be taken over.
+pub fn load(store: &mut Store, name: &[u8], value: &[u8]) -> Result<(), String> {
     if name == MODULE_AUX.as_bytes() {
         let aux = ModuleAux::parse(value).ok_or("a module's data is damaged")?;
-        let warnings = all(store).flat_map(|(_, it)| (it.take_over)(store, &aux));
-        return Ok(warnings.collect());
+        return all(store).try_for_each(|(_, it)| (it.take_over)(store, &aux));
     }
     for (module, definitions) in all(store) {
         if let Some([b' ', record @ ..]) = value.strip_prefix(module.as_bytes()) {
-            return (definitions.load)(store, record).map(|()| Vec::new());
+            return (definitions.load)(store, record);
         }
     }
     Err("it has an index of an unknown kind".into())

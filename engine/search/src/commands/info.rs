@@ -365,6 +365,7 @@ fn write_attribute(out: &mut Output, field: &Field) {
             FieldKind::Text { weight, .. } => pairs.key("WEIGHT").double(*weight),
             FieldKind::Tag { separator, .. } => pairs.key("SEPARATOR").bulk(separator.as_slice()),
             FieldKind::Numeric | FieldKind::Geo => {}
+            FieldKind::Shape(surface) => pairs.key("coord_system").simple(surface.name()),
             FieldKind::Vector(options) => {
                 for (name, value) in options.info() {
                     match value {

@@ -40,7 +40,7 @@ pub(crate) struct Contents {
 
 #[derive(Clone)]
 pub(super) enum FieldIndex {
-    /// For text and vectors.
+    /// For text, shapes and vectors.
     Elsewhere,
     Tags(Dictionary),
     Numbers(Numbers),
@@ -106,7 +106,9 @@ impl Contents {
     pub(super) fn redefine(&mut self, definition: Rc<Definition>) {
         let added = definition.fields[self.fields.len()..].iter();
         self.fields.extend(added.map(|field| match field.kind {
-            FieldKind::Text { .. } | FieldKind::Vector(_) => FieldIndex::Elsewhere,
+            FieldKind::Text { .. } | FieldKind::Shape(_) | FieldKind::Vector(_) => {
+                FieldIndex::Elsewhere
+            }
             FieldKind::Tag { .. } => FieldIndex::Tags(Dictionary::default()),
             FieldKind::Numeric | FieldKind::Geo => FieldIndex::Numbers(Numbers::default()),
         }));
@@ -163,7 +165,7 @@ impl Contents {
         match field.kind {
             FieldKind::Numeric => true,
             FieldKind::Text { .. } | FieldKind::Tag { .. } => field.is_sortable,
-            FieldKind::Geo | FieldKind::Vector(_) => false,
+            FieldKind::Geo | FieldKind::Shape(_) | FieldKind::Vector(_) => false,
         }
     }
 
@@ -232,7 +234,7 @@ impl Contents {
     pub(super) fn update(&mut self, id: DocumentId, extract: &Extract<'_>) {
         let (definition, old) = (Rc::clone(&self.definition), self.document(id).clone());
         let is_stored =
-            |it: &Extracted<'_>| matches!(it, Extracted::Numbers(_) | Extracted::Strings(_));
+            |it: &Extracted<'_>| !matches!(it, Extracted::Missing | Extracted::Vectors(_));
         let last = extract.values.iter().rposition(is_stored);
         let values = (extract.values.iter().enumerate()).map(|(field, value)| match value {
             Extracted::Missing | Extracted::Vectors(_) => Stored::Missing,
@@ -240,6 +242,7 @@ impl Contents {
                 [only] => Stored::Number(only),
                 _ => Stored::Numbers(numbers[..].into()),
             },
+            Extracted::Shape(shape) => Stored::Shape(Rc::clone(shape)),
             Extracted::Strings(strings) => {
                 self.terms(field, strings, extract.language, old.value(field))
             }

@@ -9,6 +9,7 @@ use reprise_value::size_class::size_class;
 use reprise_value::varint;
 
 use super::dictionary::TermId;
+use crate::shape::Shape;
 
 /// An indexed key.
 #[derive(Clone)]
@@ -47,6 +48,7 @@ pub(crate) enum Stored {
     Number(f64),
     Numbers(Box<[f64]>),
     Terms(Terms),
+    Shape(Rc<Shape>),
 }
 
 impl Document {
@@ -102,7 +104,7 @@ impl Document {
             let is_moved = match value {
                 Stored::Numbers(numbers) => mover.wants(&**numbers),
                 Stored::Terms(terms) => mover.wants(&*terms.0),
-                Stored::Missing | Stored::Number(_) => false,
+                Stored::Missing | Stored::Number(_) | Stored::Shape(_) => false,
             };
             if is_moved {
                 *value = value.clone();
@@ -123,6 +125,7 @@ impl Document {
         let owned = self.values().iter().map(|value| match value {
             Stored::Numbers(numbers) => size_of_val(&**numbers),
             Stored::Terms(terms) => size_class(terms.0.len()),
+            Stored::Shape(shape) => shape.memory(),
             Stored::Missing | Stored::Number(_) => 0,
         });
         counted(self.key.len())

@@ -3,6 +3,7 @@
 
 use alloc::borrow::Cow;
 use alloc::format;
+use alloc::rc::Rc;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
@@ -16,6 +17,7 @@ use smallvec::SmallVec;
 
 use super::document::Extras;
 use crate::schema::{Definition, Field, FieldKind};
+use crate::shape::{Shape, Surface};
 use crate::source::Source;
 use crate::text::Language;
 use crate::vector::Vectors;
@@ -33,6 +35,7 @@ pub(super) enum Extracted<'a> {
     Missing,
     Strings(Strings<'a>),
     Numbers(SmallVec<f64, 1>),
+    Shape(Rc<Shape>),
     Vectors(Vectors),
 }
 
@@ -117,6 +120,7 @@ fn of_hash<'a>(hash: &'a Hash, field: &Field, room: &mut Room) -> Result<Extract
             Extracted::Numbers(SmallVec::from([number]))
         }
         FieldKind::Geo => Extracted::Numbers(SmallVec::from([place(&text)?])),
+        FieldKind::Shape(surface) => shape(&text, surface)?,
         _ => Extracted::Strings(SmallVec::from([text])),
     })
 }
@@ -128,6 +132,13 @@ fn of_json<'a>(root: Value<'a>, field: &Field, room: &mut Room) -> Result<Extrac
     }
     if matches.iter().all(|it| it.view() == View::Null) {
         return Ok(Extracted::Missing);
+    }
+    if let (FieldKind::Shape(surface), [only]) = (&field.kind, &matches[..])
+        && let View::String(text) = only.view()
+    {
+        let text = text.to_str();
+        room.take(text.len())?;
+        return shape(text.as_bytes(), *surface);
     }
     let (mut strings, mut numbers) = (Strings::new(), SmallVec::new());
     let mut add = |value: Value<'a>| {
@@ -171,6 +182,12 @@ fn vectors<'a>(vectors: Vectors) -> Extracted<'a> {
         true => Extracted::Missing,
         false => Extracted::Vectors(vectors),
     }
+}
+
+fn shape<'a>(text: &[u8], surface: Surface) -> Result<Extracted<'a>, String> {
+    let shape =
+        Shape::parse(text, surface).map_err(|why| format!("Error indexing geoshape: {why}"))?;
+    Ok(Extracted::Shape(Rc::new(shape)))
 }
 
 /// The geohash of `longitude,latitude`.

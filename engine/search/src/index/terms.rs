@@ -53,7 +53,9 @@ pub(super) fn intern(
                 if text.is_empty() && field.indexes_empty {
                     items.push(Item::Word(dictionary.intern(b"")));
                 }
-                for token in tokens(text).filter(|it| !definition.stop_words.contains(&it.word)) {
+                for token in
+                    tokens(text, language).filter(|it| !definition.stop_words.contains(&it.word))
+                {
                     let is_stemmed = is_stemmed && token.word.len() >= Language::STEMMED_MIN;
                     let stem =
                         || Some(stem_term(&is_stemmed.then(|| language.stem(&token.word))??));

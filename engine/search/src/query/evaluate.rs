@@ -260,6 +260,19 @@ impl Evaluator<'_> {
                 self.keep(&mut found, 8, pace, is_within).await;
                 found
             }
+            Kind::Shapes(field, relation, asked) => {
+                let mut found = Vec::new();
+                for Match { document, .. } in self.all(among, pace).await {
+                    if let Stored::Shape(own) =
+                        view.index.document(document).live_value(*field, due_before)
+                        && relation.holds(own, asked, pace).await
+                    {
+                        found.push(Match { document, score });
+                    }
+                    pace.spend(4).await;
+                }
+                found
+            }
             Kind::Vectors {
                 field,
                 radius,

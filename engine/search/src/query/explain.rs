@@ -137,6 +137,13 @@ impl<'a> Printer<'a> {
                 let circle = format!(":{{{longitude:.6},{latitude:.6} --> {radius:.6} {unit}}}");
                 self.put(&[b"GEO ", self.name(*field), circle.as_bytes()]);
             }
+            Kind::Shapes(field, relation, _) => self.put(&[
+                b"GEOSHAPE{@",
+                self.name(*field),
+                b" ",
+                relation.name().as_bytes(),
+                b"}",
+            ]),
             Kind::Missing(field) => self.put(&[b"ISMISSING{", self.name(*field), b"}"]),
             Kind::Vectors {
                 field,

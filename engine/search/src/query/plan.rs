@@ -219,7 +219,9 @@ impl<'a> Planner<'a> {
             }
             Kind::Nothing => leaf(0),
             Kind::Places(..) => leaf(index.len() / 8),
-            Kind::Missing(_) | Kind::Vectors { .. } | Kind::All => leaf(index.len()),
+            Kind::Shapes(..) | Kind::Missing(_) | Kind::Vectors { .. } | Kind::All => {
+                leaf(index.len())
+            }
         };
         plan.weight *= node.weight;
         Ok(plan)
@@ -329,7 +331,7 @@ fn list_of(dictionary: &Dictionary, id: TermId, fields: TextFields) -> List<'_> 
 /// The words that a query looks for, with their stems, expansions and synonyms, but without negated ones.
 pub(crate) struct MatchedTerms<'a> {
     index: &'a Contents,
-    language: Language,
+    pub language: Language,
     phonetic: TextFields,
     /// In order.
     terms: Vec<(TermId, TextFields)>,

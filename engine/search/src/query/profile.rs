@@ -103,6 +103,7 @@ fn kind_name(step: &PlanOperator<'_>) -> &'static str {
         PlanOperator::Leaf(Kind::All) => "WILDCARD",
         PlanOperator::Leaf(Kind::Numbers(..)) => "NUMERIC",
         PlanOperator::Leaf(Kind::Places(..)) => "GEO",
+        PlanOperator::Leaf(Kind::Shapes(..)) => "GEO-SHAPE",
         PlanOperator::Leaf(Kind::Missing(_)) => "MISSING",
         PlanOperator::Leaf(Kind::Vectors { .. }) => "VECTOR",
         PlanOperator::Leaf(_) => "EMPTY",

@@ -8,6 +8,7 @@ use reprise_value::geohash::Area;
 
 use super::Scorer;
 use crate::schema::TextFields;
+use crate::shape::{Relation, Shape};
 use crate::text::{Language, Pattern, Word};
 use crate::vector::VectorQuery;
 
@@ -56,6 +57,7 @@ pub(crate) enum Kind {
     Tags(usize, Vec<Pattern>),
     Numbers(usize, Range),
     Places(usize, Area),
+    Shapes(usize, Relation, Box<Shape>),
     Missing(usize),
     /// The vectors within a radius. `yielded` is an index of [`Query::yields`].
     Vectors {

@@ -158,24 +158,16 @@ pub(crate) fn restore(catalog: &mut Catalog, words: &[&[u8]]) -> Outcome {
 }
 
 /// Redis has indexes in database 0 only.
-pub(crate) fn take_over(store: &mut Store, aux: &ModuleAux) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for commands in redis::commands_of(aux) {
-        let Some(commands) = commands else {
-            let (name, version) = (aux.name.escape_ascii(), aux.version);
-            warnings.push(format!(
-                "Redis's search data '{name}' of version {version} cannot be read to its end. Indexes may be missing; \
-                 the keys are loaded"
-            ));
-            continue;
-        };
-        let mut restore = |command| restore_in(store, 0, &borrowed(command));
-        if let Err(why) = commands.iter().try_for_each(&mut restore) {
-            let (name, why) = (user_data(&commands[0][1]), user_data(&why.0));
-            warnings.push(format!(
-                "The search index '{name}' of Redis is left out: {why}. Its keys are loaded"
-            ));
+pub(crate) fn take_over(store: &mut Store, aux: &ModuleAux) -> Result<(), String> {
+    const ADVICE: &str =
+        "Nothing is left out: drop the index where the data comes from, and create it here anew";
+    for commands in redis::commands_of(aux).map_err(|why| format!("{why}. {ADVICE}"))? {
+        for command in &commands {
+            restore_in(store, 0, &borrowed(command)).map_err(|why| {
+                let (name, why) = (user_data(&commands[0][1]), user_data(&why.0));
+                format!("the search index '{name}' cannot be taken over: {why}. {ADVICE}")
+            })?;
         }
     }
-    warnings
+    Ok(())
 }

@@ -1,24 +1,29 @@
 //! Takes over what Redis's search module has put into a snapshot, as the commands that would make it.
 //!
 //! ```text
-//! ft_index0   count, then each index                                                    versions 24 to 27
+//! ft_index0   count, then each index                                                    versions 20 to 29
 //! index       name flags count field… rule [stop words] [synonyms] idle-ms count alias…
 //! field       name [path] type options sort-place, then for TEXT: number weight; TAG: flags separator;
-//!             VECTOR: bytes parameters; GEOSHAPE: system
-//! parameters  0 vector | 2 1 threshold vector M ef-construction ef-runtime epsilon (from 27 on: rerank)
-//!             | 2 3 threshold vector, five numbers, epsilon                              FLAT, HNSW, SVS-VAMANA
-//! vector      type dimension metric is-multi
-//! rule        key-type count prefix… [filter] [language field] [score field] [payload field] score language indexes-all
+//!             VECTOR: bytes parameters; GEOSHAPE: system (from 23 on)
+//! parameters  0 vector                                                                  FLAT
+//!             | 1 vector M ef-construction ef-runtime                                   HNSW, up to 21
+//!             | 2 1 threshold vector M ef-construction ef-runtime tuning                HNSW
+//!             | 2 3 threshold vector compression degree window reduce window epsilon    SVS-VAMANA
+//! vector      type dimension metric is-multi (from 21 on); up to 24 a capacity, and for FLAT a block size
+//! tuning      from 25 on: epsilon; from 27 on: rerank; from 28 on: compression threshold
+//! rule        key-type count prefix… [filter] [language field] [score field] [payload field] score language indexes-all (from 24 on)
 //! stop words  count word…
 //! synonyms    count (term count group…)…
-//! scdtype00   count (name count (word score)…)…                                          version 1
+//! scdtype00   count (name count (word score)…)…                                          version 1; or nothing
 //! ```
 //!
 //! What is in brackets follows a number that says whether it is there; stop words and synonyms have a flag of the index.
-//! All strings but stop words and separators end with a zero byte.
+//! All strings but stop words and separators end with a zero byte. A parameter of 0 stands for its default.
+//! Each item has its type, so a later version is taken if it reads like the last known one, to its very end.
 
 use alloc::collections::BTreeMap;
-use alloc::string::ToString;
+use alloc::format;
+use alloc::string::{String, ToString};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -63,25 +68,22 @@ const LANGUAGES: &str = "english arabic basque catalan chinese danish dutch finn
     italian indonesian irish lithuanian nepali norwegian portuguese romanian russian spanish swedish tamil turkish armenian \
     serbian yiddish tagalog malay";
 
-/// For each index or dictionary, its commands. The last is `None` if the data could not be read to its end.
-pub(super) fn commands_of(aux: &ModuleAux) -> Vec<Option<Vec<Command>>> {
-    let mut input = Input {
-        fields: aux.fields.iter(),
-        version: aux.version,
+/// For each index or dictionary, its commands.
+///
+/// # Errors
+/// Says what cannot be read.
+pub(super) fn commands_of(aux: &ModuleAux) -> Result<Vec<Vec<Command>>, String> {
+    let (fields, version) = (aux.fields.iter(), aux.version);
+    let mut input = Input { fields, version };
+    let all = match (&aux.name, version) {
+        _ if aux.fields.is_empty() => Some(Vec::new()),
+        (b"ft_index0", 20..) => input.list(Input::index),
+        (b"scdtype00", _) => input.list(Input::dictionary),
+        _ => None,
     };
-    let read = match (&aux.name, aux.version) {
-        (b"ft_index0", 24..=27) => Input::index,
-        (b"scdtype00", 1) => Input::dictionary,
-        _ => return vec![None],
-    };
-    let Some(count) = input.number() else {
-        return vec![None];
-    };
-    let mut all = Vec::new();
-    while (all.len() as u64) < count && all.last() != Some(&None) {
-        all.push(read(&mut input));
-    }
-    all
+    let name = aux.name.escape_ascii();
+    (all.filter(|_| input.fields.len() == 0))
+        .ok_or_else(|| format!("the search data '{name}' of version {version} cannot be read"))
 }
 
 /// A command that is being put together.
@@ -98,6 +100,14 @@ impl Words {
         match is_wanted {
             true => self.add(word),
             false => self,
+        }
+    }
+
+    /// Adds an option, unless its value is 0.
+    fn add_option(&mut self, name: &str, value: impl ToString) {
+        let value = value.to_string();
+        if value != "0" {
+            self.add(name).add(value);
         }
     }
 
@@ -119,6 +129,10 @@ impl<'a> Input<'a> {
             ModuleField::Unsigned(number) => Some(*number),
             _ => None,
         }
+    }
+
+    fn skip_numbers(&mut self, count: usize) -> Option<()> {
+        (0..count).try_for_each(|_| self.number().map(drop))
     }
 
     fn double(&mut self) -> Option<f64> {
@@ -217,6 +231,7 @@ impl<'a> Input<'a> {
             NUMERIC => _ = words.add("NUMERIC"),
             GEO => _ = words.add("GEO"),
             VECTOR => self.vector(words.add("VECTOR"))?,
+            GEOSHAPE if self.version < 23 => _ = words.add("GEOSHAPE").add("FLAT"),
             GEOSHAPE => _ = words.add("GEOSHAPE").add(self.one_of("FLAT SPHERICAL")?),
             _ => return None,
         }
@@ -231,36 +246,47 @@ impl<'a> Input<'a> {
     }
 
     fn vector(&mut self, words: &mut Words) -> Option<()> {
-        let (_bytes, outer) = (self.number()?, self.number()?);
-        let inner = match outer {
-            0 => None,
-            2 => Some((self.number()?, self.number()?).0),
-            _ => return None,
-        };
+        const TIERED: u64 = 2;
+        let (version, _bytes) = (self.version, self.number()?);
+        let mut algorithm = self.number()?;
+        if algorithm == TIERED {
+            algorithm = self.number()?;
+            let _threshold = self.number()?;
+        }
         let mut options = Words::default();
         options.add("TYPE").add(self.one_of(ELEMENTS)?);
         options.add("DIM").add(self.number()?.to_string());
         options.add("DISTANCE_METRIC").add(self.one_of(METRICS)?);
-        let _is_multi = self.number()?;
-        match inner {
-            None => _ = words.add("FLAT"),
-            Some(1) => {
+        self.skip_numbers(usize::from(version >= 21) + usize::from(version <= 24))?;
+        match algorithm {
+            0 => {
+                words.add("FLAT");
+                self.skip_numbers(usize::from(version <= 24))?;
+            }
+            1 => {
                 words.add("HNSW");
                 for name in ["M", "EF_CONSTRUCTION", "EF_RUNTIME"] {
-                    options.add(name).add(self.number()?.to_string());
+                    options.add_option(name, self.number()?);
                 }
-                options.add("EPSILON").add(self.double()?.to_string());
-                if self.version >= 27 {
-                    self.number()?;
+                if version >= 25 {
+                    options.add_option("EPSILON", self.double()?);
                 }
+                self.skip_numbers(usize::from(version >= 27) + 2 * usize::from(version >= 28))?;
             }
-            // This algorithm's graph serves the same queries as ours.
-            Some(3) => {
-                words.add("HNSW");
-                (0..5).try_for_each(|_| self.number().map(drop))?;
-                self.double()?;
+            3 => {
+                words.add("SVS-VAMANA");
+                let _compression = self.number()?;
+                for name in [
+                    "GRAPH_MAX_DEGREE",
+                    "CONSTRUCTION_WINDOW_SIZE",
+                    "REDUCE",
+                    "SEARCH_WINDOW_SIZE",
+                ] {
+                    options.add_option(name, self.number()?);
+                }
+                options.add_option("EPSILON", self.double()?);
             }
-            Some(_) => return None,
+            _ => return None,
         }
         words.add_counted(&options.0);
         Some(())
@@ -277,7 +303,7 @@ impl<'a> Input<'a> {
         create.add("SCORE").add(self.double()?.to_string());
         create.add("LANGUAGE").add(self.one_of(LANGUAGES)?);
         // Whether a list of all documents is kept: ours always is.
-        self.number().map(drop)
+        self.skip_numbers(usize::from(self.version >= 24))
     }
 
     fn synonyms(&mut self, index: &[u8]) -> Option<Vec<Command>> {

@@ -8,6 +8,7 @@ use reprise_keyspace::data::options::is;
 
 use super::parse::number_word;
 use super::{KeyType, TextFields};
+use crate::shape::Surface;
 use crate::source::Locator;
 use crate::vector::VectorOptions;
 use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, quoting};
@@ -56,6 +57,7 @@ pub(crate) enum FieldKind {
     },
     Numeric,
     Geo,
+    Shape(Surface),
     Vector(VectorOptions),
 }
 
@@ -66,6 +68,7 @@ impl FieldKind {
             FieldKind::Tag { .. } => "TAG",
             FieldKind::Numeric => "NUMERIC",
             FieldKind::Geo => "GEO",
+            FieldKind::Shape(_) => "GEOSHAPE",
             FieldKind::Vector(_) => "VECTOR",
         }
     }
@@ -193,6 +196,7 @@ impl Field {
                 words.extend(is_case_sensitive.then(|| b"CASESENSITIVE".into()));
             }
             FieldKind::Numeric | FieldKind::Geo => {}
+            FieldKind::Shape(surface) => words.push(surface.name().into()),
             FieldKind::Vector(options) => words.extend(options.words()),
         }
         let flags = [
@@ -236,7 +240,10 @@ fn parse_kind(
             words.0 = &words.0[used..];
             FieldKind::Vector(options)
         }
-        b"GEOSHAPE" => return Err(CommandError::fixed("GEOSHAPE fields are not supported")),
+        b"GEOSHAPE" => FieldKind::Shape(match !words.take("SPHERICAL") && words.take("FLAT") {
+            true => Surface::Flat,
+            false => Surface::Spherical,
+        }),
         _ => return Err(quoting("Invalid field type for field `", name, "`")),
     })
 }

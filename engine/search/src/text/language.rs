@@ -1,4 +1,4 @@
-//! The languages whose words are stemmed.
+//! The languages of text, and their stems.
 
 use frostem::{Algorithm, Stemmer};
 use reprise_keyspace::data::error::CommandError;
@@ -7,13 +7,22 @@ use reprise_keyspace::data::options::is;
 use super::Word;
 use crate::words::quoting;
 
-/// A language with a Snowball stemmer.
+/// Decides how a text is split, and how its words are stemmed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Language(Algorithm);
+pub(crate) enum Language {
+    /// One with a Snowball stemmer.
+    Stemmed(Algorithm),
+    /// Each character is a word, and a word of a query is a phrase.
+    Chinese,
+    /// It is stemmed as Indonesian.
+    Malay,
+    /// It is not stemmed.
+    Tagalog,
+}
 
 impl Default for Language {
     fn default() -> Language {
-        Language(Algorithm::English)
+        Language::Stemmed(Algorithm::English)
     }
 }
 
@@ -25,29 +34,36 @@ impl Language {
     const STEMMED_MAX: usize = 128;
 
     pub(crate) fn named(name: &[u8]) -> Option<Language> {
-        let mut all = Algorithm::all().iter().copied();
-        all.find(|it| is(name, it.name())).map(Language)
+        let stemmed = Algorithm::all().iter().copied().map(Language::Stemmed);
+        let mut all = stemmed.chain([Language::Chinese, Language::Malay, Language::Tagalog]);
+        all.find(|it| is(name, it.name()))
     }
 
-    /// # Errors
-    /// There is no stemmer for it.
     pub(crate) fn parse(name: &[u8]) -> Result<Language, CommandError> {
-        Language::named(name).ok_or_else(|| match is(name, "chinese") {
-            true => CommandError::fixed("LANGUAGE chinese is not supported"),
-            false => quoting("Invalid language: no such language `", name, "`"),
-        })
+        Language::named(name)
+            .ok_or_else(|| quoting("Invalid language: no such language `", name, "`"))
     }
 
     pub(crate) fn name(self) -> &'static str {
-        self.0.name()
+        match self {
+            Language::Stemmed(algorithm) => algorithm.name(),
+            Language::Chinese => "chinese",
+            Language::Malay => "malay",
+            Language::Tagalog => "tagalog",
+        }
     }
 
     /// The stem of a word in lower case, unless that is the word itself.
     pub(crate) fn stem(self, word: &[u8]) -> Option<Word> {
+        let algorithm = match self {
+            Language::Stemmed(algorithm) => algorithm,
+            Language::Malay => Algorithm::Indonesian,
+            Language::Chinese | Language::Tagalog => return None,
+        };
         let word = (str::from_utf8(word).ok()).filter(|it| it.len() <= Language::STEMMED_MAX)?;
         // Stemmers expect the final form of sigma, which words in the index do not have.
         let written = word.strip_suffix('σ').map(|start| [start, "ς"].concat());
-        let stem = Stemmer::new(self.0).stem(written.as_deref().unwrap_or(word));
+        let stem = Stemmer::new(algorithm).stem(written.as_deref().unwrap_or(word));
         let stem = super::lower_case(stem.as_bytes());
         (!stem.is_empty() && *stem != *word.as_bytes()).then_some(stem)
     }

@@ -30,14 +30,18 @@ pub(crate) struct Token {
 }
 
 /// The words of a text, with its stop words.
-pub(crate) fn tokens(text: &[u8]) -> impl Iterator<Item = Token> {
+pub(crate) fn tokens(text: &[u8], language: Language) -> impl Iterator<Item = Token> {
     let mut at = 0;
     core::iter::from_fn(move || {
         loop {
             let start = at + text[at..].iter().position(|it| begins_word(*it))?;
-            at = start + word_len(&text[start..]);
+            let (len, is_word) = match language {
+                Language::Chinese => chinese_word(&text[start..]),
+                _ => (word_len(&text[start..]), true),
+            };
+            at = start + len;
             let (word, span) = (normalized(&text[start..at]), start..at);
-            if !word.is_empty() {
+            if is_word && !word.is_empty() {
                 return Some(Token { word, span });
             }
         }
@@ -55,6 +59,24 @@ pub(crate) fn word_len(text: &[u8]) -> usize {
         len += if byte == b'\\' { 2 } else { 1 };
     }
     len.min(text.len())
+}
+
+/// Like [`word_len`], but a Chinese character stands alone. Also says whether it is a word, and not punctuation.
+fn chinese_word(text: &[u8]) -> (usize, bool) {
+    let stands_alone = |it: &char| matches!(u32::from(*it), 0x2000..=0x206f | 0x2e80..=0x9fff | 0xf900..=0xfaff | 0xfe30..=0xfe4f | 0xff00..=0xffef | 0x2_0000..=0x3_ffff);
+    let mut len = 0;
+    while let Some(&byte) = text.get(len).filter(|it| begins_word(**it)) {
+        let start = text[len..text.len().min(len + 4)].utf8_chunks().next();
+        match start
+            .and_then(|it| it.valid().chars().next())
+            .filter(stands_alone)
+        {
+            Some(letter) if len == 0 => return (letter.len_utf8(), letter.is_alphanumeric()),
+            Some(_) => break,
+            None => len += if byte == b'\\' { 2 } else { 1 },
+        }
+    }
+    (len.min(text.len()), true)
 }
 
 /// A word as the index has it.
@@ -97,7 +119,7 @@ mod tests {
 
     fn words(text: &[u8]) -> Vec<String> {
         let text_of = |token: Token| String::from_utf8_lossy(&token.word).into_owned();
-        tokens(text).map(text_of).collect()
+        tokens(text, Language::default()).map(text_of).collect()
     }
 
     #[test]

@@ -27,6 +27,20 @@ const DISTANCES: [(&str, Distance); 3] = [
     ("L2", Distance::Euclidean),
 ];
 
+/// Another kind of graph, which serves the same queries.
+const SVS: &str = "SVS-VAMANA";
+
+/// Vectors are never compressed here, so these change nothing.
+const COMPRESSIONS: [&str; 7] = [
+    "SQ8",
+    "LVQ8",
+    "LVQ4",
+    "LVQ4x4",
+    "LVQ4x8",
+    "LeanVec4x8",
+    "LeanVec8x8",
+];
+
 /// Linking one vector is not interrupted, and takes time in proportion to both.
 const MAX_M: usize = 512;
 const MAX_EF_CONSTRUCTION: usize = 4096;
@@ -89,6 +103,11 @@ impl VectorOptions {
         let (algorithm, mut hnsw) = parse_algorithm(words.first().copied())?;
         let pairs = parse_pairs(&words[1..])?;
         let (mut component, mut dim, mut distance) = (None, None, None);
+        let is_svs = algorithm == SVS;
+        let (linking_effort, effort) = match is_svs {
+            true => ("CONSTRUCTION_WINDOW_SIZE", "SEARCH_WINDOW_SIZE"),
+            false => ("EF_CONSTRUCTION", "EF_RUNTIME"),
+        };
         for [name, value] in pairs {
             let name = String::from_utf8_lossy(name).to_ascii_uppercase();
             let bad = |why: String| {
@@ -102,14 +121,26 @@ impl VectorOptions {
                 ("INITIAL_CAP" | "BLOCK_SIZE", _) => {
                     integer(value, 0..=*POSITIVE.end()).map_err(bad)?;
                 }
-                ("M", Some(hnsw)) => hnsw.m = integer(value, 2..=MAX_M).map_err(bad)?,
-                ("EF_CONSTRUCTION", Some(hnsw)) => {
+                ("M", Some(hnsw)) if !is_svs => hnsw.m = integer(value, 2..=MAX_M).map_err(bad)?,
+                ("GRAPH_MAX_DEGREE", Some(hnsw)) if is_svs => {
+                    hnsw.m = (integer(value, 1..=2 * MAX_M).map_err(bad)? / 2).max(2);
+                }
+                (name, Some(hnsw)) if name == linking_effort => {
                     hnsw.ef_construction = integer(value, 1..=MAX_EF_CONSTRUCTION).map_err(bad)?;
                 }
-                ("EF_RUNTIME", Some(hnsw)) => {
+                (name, Some(hnsw)) if name == effort => {
                     hnsw.ef_runtime = integer(value, POSITIVE).map_err(bad)?;
                 }
+                ("EPSILON", Some(hnsw)) if parse_f64(value) == Some(0.0) => {
+                    hnsw.epsilon = Hnsw::DEFAULT.epsilon
+                }
                 ("EPSILON", Some(hnsw)) => hnsw.epsilon = positive(value).map_err(bad)?,
+                ("COMPRESSION", Some(_)) => {
+                    named(&COMPRESSIONS.map(|it| (it, ())), value).map_err(bad)?
+                }
+                ("TRAINING_THRESHOLD" | "REDUCE", Some(_)) => {
+                    integer(value, 0..=*POSITIVE.end()).map_err(bad)?;
+                }
                 _ => return Err(format!("Bad arguments for algorithm {algorithm}: {name}")),
             }
         }
@@ -191,7 +222,7 @@ fn parse_algorithm(word: Option<&[u8]>) -> Result<(&'static str, Option<Hnsw>), 
     let why = match word.map(<[u8]>::to_ascii_uppercase).as_deref() {
         Some(b"FLAT") => return Ok(("FLAT", None)),
         Some(b"HNSW") => return Ok(("HNSW", Some(Hnsw::DEFAULT))),
-        Some(b"SVS-VAMANA") => "SVS-VAMANA is not supported; use HNSW",
+        Some(b"SVS-VAMANA") => return Ok((SVS, Some(Hnsw::DEFAULT))),
         Some(_) => "Unknown argument",
         None => "Expected an argument, but none provided",
     };

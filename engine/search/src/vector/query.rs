@@ -3,6 +3,8 @@
 use alloc::format;
 use alloc::string::String;
 
+use reprise_keyspace::data::options::is;
+
 use super::options::{POSITIVE, VectorOptions, integer, positive};
 use super::value::Vector;
 
@@ -50,7 +52,9 @@ impl VectorQuery {
         let invalid = || error("Invalid value was given");
         match name.as_str() {
             // FLAT needs neither, but RedisVL's hybrid queries have them whatever the field is.
-            "EF_RUNTIME" => self.effort = integer(value, POSITIVE).map_err(|_| invalid())?,
+            "EF_RUNTIME" | "SEARCH_WINDOW_SIZE" => {
+                self.effort = integer(value, POSITIVE).map_err(|_| invalid())?
+            }
             "EPSILON" => self.epsilon = positive(value).map_err(|_| invalid())?,
             "HYBRID_POLICY" if value.eq_ignore_ascii_case(b"ADHOC_BF") => self.is_exact = true,
             "HYBRID_POLICY" if value.eq_ignore_ascii_case(b"BATCHES") => self.is_exact = false,
@@ -58,8 +62,11 @@ impl VectorQuery {
             // `BATCH_SIZE` and `SHARD_K_RATIO` let Redis do less. Here a filter applies inside one search, and each shard
             // gives k hits.
             "BATCH_SIZE" => drop(integer(value, POSITIVE).map_err(|_| invalid())?),
+            // These tune the graph and the compression of SVS-VAMANA.
+            "SEARCH_BUFFER_CAPACITY" => drop(integer(value, POSITIVE).map_err(|_| invalid())?),
+            "USE_SEARCH_HISTORY" if ["OFF", "ON", "AUTO"].iter().any(|it| is(value, it)) => {}
             "SHARD_K_RATIO" if positive(value).is_ok_and(|ratio| ratio <= 1.0) => {}
-            "SHARD_K_RATIO" => return Err(invalid()),
+            "SHARD_K_RATIO" | "USE_SEARCH_HISTORY" => return Err(invalid()),
             _ => return Err(error("Invalid option")),
         }
         Ok(())

@@ -184,7 +184,7 @@ fn options_go_through_their_words() {
     }
     for (text, error) in [
         ("", "none provided"),
-        ("SVS-VAMANA 0", "SVS-VAMANA is not supported"),
+        ("SVS-VAMANA 0", "cannot create SVS-VAMANA index"),
         ("FLAT", "none provided"),
         ("FLAT 3 DIM 2 TYPE", "expected even"),
         ("FLAT 4 DIM 2", "Expected 4 parameters but got 2"),

@@ -146,6 +146,10 @@ impl Content {
             return Ok(value);
         };
         let is_match = |word: &[u8]| terms.has(word, field.text_bit());
-        Box::pin(self.highlighting.apply(&field.name, value, is_match, pace)).await
+        Box::pin(
+            self.highlighting
+                .apply(&field.name, (value, terms.language), is_match, pace),
+        )
+        .await
     }
 }

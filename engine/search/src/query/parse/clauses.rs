@@ -14,6 +14,7 @@ use super::{Parsed, Parser};
 use crate::index::position;
 use crate::query::tree::{Kind, Node, Range};
 use crate::schema::{Field, FieldKind};
+use crate::shape::{Relation, Shape};
 use crate::text::{Pattern, Word, lower_case, word_len};
 use crate::words::quoting;
 
@@ -190,8 +191,9 @@ impl<'a> Parser<'a> {
             self.at += keyword.len();
             return self.vector_range(named);
         }
-        if (["WITHIN", "CONTAINS", "INTERSECTS", "DISJOINT"].iter()).any(|it| is(keyword, it)) {
-            return Err(CommandError::fixed("GEOSHAPE queries are not supported"));
+        if let Some(relation) = Relation::ALL.into_iter().find(|it| is(keyword, it.name())) {
+            self.at += keyword.len();
+            return self.shape(named, relation);
         }
         let min = self.end_of_range()?;
         let max = match self.rest() {
@@ -209,6 +211,20 @@ impl<'a> Parser<'a> {
         let area = circle([min.0, max.0, radius], &unit)?;
         let field = self.field_of(named, "GEO")?;
         Ok(Some(or_nothing(field, |at| Kind::Places(at, area))))
+    }
+
+    /// What follows `WITHIN` and its like.
+    fn shape(&mut self, named: Named, relation: Relation) -> Parsed {
+        self.skip_blanks();
+        let text = self.parameter()?;
+        self.expect(b"]")?;
+        let field = self.field_of(named, "GEOSHAPE")?;
+        let Some((at, &FieldKind::Shape(surface))) = field.map(|(at, it)| (at, &it.kind)) else {
+            return Ok(Some(Kind::Nothing.into()));
+        };
+        let invalid = |why| CommandError::text(format!("Error querying geoshape index: {why}"));
+        let shape = Shape::parse(text, surface).map_err(invalid)?;
+        Ok(Some(Kind::Shapes(at, relation, shape.into()).into()))
     }
 
     /// A number and whether it is included; then the blanks or the comma behind it.

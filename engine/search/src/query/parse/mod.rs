@@ -34,6 +34,7 @@ pub(super) use clauses::unit_name;
 use super::request::{Request, slop};
 use super::tree::{Kind, Nearest, Node, Proximity, Query};
 use crate::schema::{Definition, TextFields};
+use crate::text::Language;
 use crate::words::quoting;
 
 /// The longest query, in bytes.
@@ -54,6 +55,7 @@ type Parsed = Result<Option<Node>, CommandError>;
 struct Parser<'a> {
     request: &'a Request<'a>,
     definition: &'a Definition,
+    language: Language,
     text: &'a [u8],
     at: usize,
     /// Where words are looked for at this point.
@@ -78,6 +80,7 @@ impl Query {
         let mut parser = Parser {
             request,
             definition,
+            language: request.language.unwrap_or(definition.language),
             text: request.text,
             at: 0,
             fields: match request.in_fields {
@@ -108,7 +111,7 @@ impl Query {
             scorer: Some(request.scorer.unwrap_or(request.default_scorer)),
             tanh_factor: request.tanh_factor,
             payload: request.payload.map(Box::from),
-            language: request.language.unwrap_or(definition.language),
+            language: parser.language,
             in_keys: (request.in_keys).map(|keys| keys.iter().map(|it| Box::from(*it)).collect()),
         })
     }

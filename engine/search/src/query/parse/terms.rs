@@ -7,7 +7,7 @@ use reprise_keyspace::data::options::is;
 
 use super::{Parsed, Parser, joined};
 use crate::query::tree::{Kind, Node, Proximity};
-use crate::text::{Pattern, Word, begins_word, lower_case, normalized, tokens, word_len};
+use crate::text::{Language, Pattern, Word, begins_word, lower_case, normalized, tokens, word_len};
 
 /// The most edits of a fuzzy term.
 const EDITS_MAX: usize = 3;
@@ -65,7 +65,11 @@ impl<'a> Parser<'a> {
     fn affixed(&mut self) -> Parsed {
         let is_suffix = self.take_here(b"*");
         let word = self.word_or_parameter()?;
-        match affixed(word, is_suffix, self.take_here(b"*")) {
+        let is_prefix = self.take_here(b"*");
+        if self.language == Language::Chinese && !word.is_ascii() {
+            return self.words_in_a_row(&word);
+        }
+        match affixed(word, is_suffix, is_prefix) {
             Pattern::Exact(word) if word.is_empty() => self.empty(),
             Pattern::Exact(word) => Ok(self.word_node(word, false)),
             pattern => self.pattern(pattern),
@@ -102,16 +106,19 @@ impl<'a> Parser<'a> {
         if text.is_empty() {
             return self.empty();
         }
+        match self.words_in_a_row(text)? {
+            Some(node) if self.take_here(b"*") => self.with_last_as_prefix(node),
+            node => Ok(node),
+        }
+    }
+
+    fn words_in_a_row(&mut self, text: &[u8]) -> Parsed {
         let mut nodes = Vec::new();
-        for token in tokens(text) {
+        for token in tokens(text, self.language) {
             self.count_node()?;
             nodes.extend(self.word_node(token.word, true));
         }
-        let node = joined(nodes, |nodes| Kind::And(nodes, Proximity::PHRASE));
-        match node {
-            Some(node) if self.take_here(b"*") => self.with_last_as_prefix(node),
-            _ => Ok(node),
-        }
+        Ok(joined(nodes, |nodes| Kind::And(nodes, Proximity::PHRASE)))
     }
 
     /// For `"a b"*`.

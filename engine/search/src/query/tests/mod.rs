@@ -38,7 +38,17 @@ fn index_of(schema: &str, documents: &[&str]) -> SearchIndex {
 }
 
 fn parse(index: &SearchIndex, text: &str, options: &str) -> Result<Query, String> {
-    let (options, mut request) = (words(options), Request::plain(text.as_bytes()));
+    // In a shape, `_` stands for a blank.
+    let with_blanks = |it: &str| {
+        if it.ends_with(')') {
+            it.replace('_', " ")
+        } else {
+            it.into()
+        }
+    };
+    let options = Vec::from_iter(options.split_whitespace().map(with_blanks));
+    let options = Vec::from_iter(options.iter().map(String::as_bytes));
+    let mut request = Request::plain(text.as_bytes());
     let options = &mut Words(&options);
     while request.take_option(options).unwrap() {}
     assert!(options.is_empty());
@@ -137,7 +147,7 @@ fn bad_queries_are_refused_with_the_reason() {
         ("@n:[$w 1]", "Invalid numeric value"),
         ("@g:[0 99 1 km]", "lat/lon"),
         ("@g:[0 0 1 ly]", "unit"),
-        ("@g:[WITHIN $w]", "GEOSHAPE"),
+        ("@g:[WITHIN $w]", "Expected a GEOSHAPE field"),
         ("@t:{\"\"}", "INDEXEMPTY"),
         ("ismissing(@t)", "INDEXMISSING"),
         ("$x", "No such parameter `x`"),
@@ -190,6 +200,51 @@ fn words_are_found_by_their_stems_and_synonyms() {
         ("hauses", "LANGUAGE german", &[5]),
     ] {
         assert_eq!(keys(&index, text, options), expected, "{text} {options}");
+    }
+}
+
+#[test]
+fn chinese_words_are_found_without_blanks() {
+    let index = index_of(
+        "LANGUAGE chinese SCHEMA a TEXT",
+        &["a|Redis支持主从同步。数据可以", "a|据数，redis", "a|数据库"],
+    );
+    for (text, expected) in [
+        ("数据", &[0, 2][..]),
+        ("同步 数据", &[0]),
+        ("redis", &[0, 1]),
+        ("REDIS支持", &[0]),
+        ("数据库*", &[2]),
+        ("步同", &[]),
+    ] {
+        assert_eq!(keys(&index, text, ""), expected, "{text}");
+    }
+}
+
+#[test]
+fn shapes_are_found_by_how_they_lie() {
+    let documents = [
+        "s|POINT(1 1)",
+        "s|POLYGON((1 1, 9 1, 9 9, 1 1))",
+        "s|POINT(7 1)",
+        "s|CIRCLE",
+        "t|x",
+    ];
+    let index = index_of("SCHEMA s GEOSHAPE FLAT t TAG", &documents);
+    index.invariants();
+    assert_eq!(index.failures().count, 1);
+    let options = "DIALECT 3 PARAMS 2 p POLYGON((0_0,4_0,4_4,0_4))";
+    for (relation, expected) in [
+        ("within", &[0][..]),
+        ("CONTAINS", &[]),
+        ("INTERSECTS", &[0, 1]),
+        ("DISJOINT", &[2]),
+    ] {
+        assert_eq!(
+            keys(&index, &format!("@s:[{relation} $p]"), options),
+            expected,
+            "{relation}"
+        );
     }
 }
 

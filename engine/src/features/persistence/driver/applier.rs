@@ -71,8 +71,6 @@ pub(crate) struct Applier {
     item: Option<ItemMeta>,
     /// Expired keys that were dropped, with their databases.
     pub expired: Vec<(usize, Vec<u8>)>,
-    /// What had to be left out, for the log.
-    pub warnings: Vec<String>,
 }
 
 impl Applier {
@@ -200,9 +198,7 @@ impl Applier {
                 Ok(())
             }
             Event::Aux { name, value } if definitions::is_aux(&name) => {
-                let warnings = definitions::load(store, &name, &value);
-                self.warnings.extend(warnings.map_err(|why| corrupt(&why))?);
-                Ok(())
+                definitions::load(store, &name, &value)
             }
             Event::Function(code) => self.library(store, code, rules.replace_existing),
             _ => Ok(()),

@@ -162,9 +162,6 @@ impl Engine {
         let mut outcome = state.keyspace.write(Signal::None, |store| {
             self.files.applier.apply(store, event, &rules)
         });
-        for warning in self.files.applier.warnings.drain(..) {
-            state.log(LogLevel::Warning, warning);
-        }
         if is_fatal {
             outcome = outcome.map_err(|why| format!("FATAL: {why}. Exiting"));
         }

@@ -219,6 +219,22 @@ fn a_snapshot_that_cannot_be_loaded_is_named_and_asked_for_ever_more_rarely() {
     assert_eq!(node.info("replica_incomplete"), "0");
 }
 
+#[test]
+fn a_search_index_that_cannot_be_taken_over_makes_a_replica_incomplete() {
+    // `ft_index0` of version 27 says that it has an index, and ends.
+    let index = b"$900\r\nREDIS0012\xf7\x81\x7e\xdf\xe2\x9d\xd7\xb1\xd0\x1b\x02\x01\x02\x01\x00";
+    let mut node = Node::start(config(FOLLOWS), Disk::default());
+    let (link, _) = asked(&mut node);
+    node.receive(link, format!("+FULLRESYNC {:b<40} 9\r\n", "").as_bytes());
+    node.receive(link, index);
+    node.advance(100);
+    assert_eq!(node.info("replica_incomplete"), "1");
+    assert!(
+        node.run("INFO replication")
+            .contains("of version 27 cannot be read")
+    );
+}
+
 /// A primary whose client 1 is an online replica.
 fn primary() -> Node {
     let mut node = Node::start(config("repl-diskless-sync no"), Disk::default());

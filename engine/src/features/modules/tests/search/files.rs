@@ -195,25 +195,30 @@ fn from_redis(before_keys: &[u8], after_keys: &[u8]) -> Node {
 
 #[test]
 fn the_definitions_of_redis_are_taken_over() {
-    for (version, rerank) in [(24, ""), (25, ""), (26, ""), (27, "1")] {
+    // Of the later version nothing is known.
+    for version in 20..=30 {
+        let from = |first, words| if version >= first { words } else { "" };
+        let until = |last, words| if version <= last { words } else { "" };
+        let (multi, capacity, block) = (from(21, "0"), until(24, "99"), until(24, "1024"));
+        let hnsw = if version >= 22 { "2 1 0" } else { "1" };
+        let tuning = [from(25, "0.0"), from(27, "1"), from(28, "1 10240")].join(" ");
+        let (flat, all) = (from(23, "0"), from(24, "0"));
         let indexes = format!(
-            "2 shapes 115 1  place 0 32 0 -1 1  HASH 1 s: 0 0 0 0 1.0 0 0  0 0
+            "2 shapes 115 1  place 0 32 0 -1 {flat}  HASH 1 s: 0 0 0 0 1.0 4 {all}  0 0
              i 379 5
                t 1 title 1 3 0 0 2.5
                g 0 8 512 -1 3 :;
                n 0 2 33 1
-               v 0 16 0 -1 2 2 1 0 4 2 0 0 8 100 20 0.01 {rerank}
-               w 0 16 0 -1 12 0 0 3 2 0
-             HASH 1 d: 0 0 1 rank 0 0.5 9 0  1 :und  2 boy 1 young child 1 young  0 1 a"
+               v 0 16 0 -1 2 {hnsw} 4 2 0 {multi} {capacity} 8 100 20 {tuning}
+               w 0 16 0 -1 12 0 0 3 2 {multi} {capacity} {block}
+             HASH 1 d: 0 0 1 rank 0 0.5 9 {all}  1 :und  2 boy 1 young child 1 young  0 1 a"
         );
         let words = module_aux("scdtype00", 1, "1 slang 2 yo 1.0 hey 1.0");
-        let node = &mut from_redis(&module_aux("ft_index0", version, &indexes), &words);
-        assert_eq!(
-            node.logged("'shapes' of Redis is left out: GEOSHAPE"),
-            1,
-            "{:?}",
-            node.log
-        );
+        let before = [
+            module_aux("scdtype00", 1, ""),
+            module_aux("ft_index0", version, &indexes),
+        ];
+        let node = &mut from_redis(&before.concat(), &words);
         let same = &mut server("");
         talk(
             same,
@@ -221,6 +226,7 @@ fn the_definitions_of_redis_are_taken_over() {
                title AS t TEXT WEIGHT 2.5 NOSTEM SORTABLE g TAG SEPARATOR ; CASESENSITIVE INDEXMISSING n NUMERIC SORTABLE UNF \
                v VECTOR HNSW 12 TYPE INT8 DIM 2 DISTANCE_METRIC L2 M 8 EF_CONSTRUCTION 100 EF_RUNTIME 20 \
                w VECTOR FLAT 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC COSINE
+             FT.CREATE shapes PREFIX 1 s: LANGUAGE chinese SCHEMA place GEOSHAPE FLAT
              FT.SYNUPDATE i young boy child
              FT.ALIASADD a i
              FT.DICTADD slang yo hey",
@@ -231,11 +237,70 @@ fn the_definitions_of_redis_are_taken_over() {
 }
 
 #[test]
-fn definitions_of_redis_that_cannot_be_read_cost_no_key() {
-    for (version, words) in [(23, "0"), (27, "1 i 115 99999999999"), (27, "1 i 1.5")] {
-        let node = &mut from_redis(&module_aux("ft_index0", version, words), b"");
-        assert_eq!(node.logged("cannot be read to its end"), 1);
-        talk(node, "KEYS * => d:1\nFT._LIST =>");
+fn an_index_of_svs_vamana_becomes_hnsw() {
+    let index = "1 i 115 1  v 0 16 0 -1 8 2 3 10240 0 2 0 0 8 40 250 0 30 0.5  HASH 1 v: 0 0 0 0 1.0 0 0  0 0";
+    talk(
+        &mut from_redis(&module_aux("ft_index0", 25, index), b""),
+        "FT.INFO i => …HNSW data_type FLOAT32 dim 2 distance_metric L2 M 20 ef_construction 250 ef_runtime 30",
+    );
+}
+
+#[test]
+fn an_index_that_cannot_be_taken_over_stops_the_start() {
+    let unfit = "1 i 115 1  t 0 1 0 -1 0 1.0  HASH 1 d: 1 @a< 0 0 0 1.0 0 0  0 0";
+    for (name, version, words, reason) in [
+        (
+            "ft_index0",
+            17,
+            "0",
+            "'ft_index0' of version 17 cannot be read",
+        ),
+        ("ft_index0", 27, "1 i 115 99999999999", "cannot be read"),
+        ("ft_index0", 30, "0 1", "of version 30 cannot be read"),
+        ("ft_index0", 27, unfit, "index 'i' cannot be taken over"),
+        (
+            "Vk-Search",
+            1,
+            "1 1",
+            "'Vk-Search' of version 1 cannot be read",
+        ),
+    ] {
+        let node = from_redis(&module_aux(name, version, words), b"");
+        assert_eq!(
+            (node.exited, node.logged(reason)),
+            (Some(1), 1),
+            "{:?}",
+            node.log
+        );
+    }
+}
+
+/// The files are RediSearch's own, and under its licence.
+#[test]
+#[ignore = "needs SEARCH_SNAPSHOTS: a folder with snapshots of Redis that have indexes"]
+fn real_snapshots_open_with_their_indexes() {
+    extern crate std;
+    let folder = std::fs::read_dir(std::env::var("SEARCH_SNAPSHOTS").unwrap()).unwrap();
+    let mut paths = Vec::from_iter(folder.map(|it| it.unwrap().path()));
+    paths.retain(|it| it.extension().is_some_and(|it| it == "rdb"));
+    assert!(!paths.is_empty());
+    for path in paths {
+        let mut disk = Disk::default();
+        disk.put("dump.rdb", &std::fs::read(&path).unwrap());
+        let node = &mut Node::start(config(""), disk);
+        assert_eq!(node.exited, None, "{path:?}: {:?}", node.log);
+        let names = plain(&node.run("FT._LIST"));
+        assert!(!names.is_empty(), "{path:?}");
+        for name in names.split(' ') {
+            assert_ne!(
+                plain(&node.run(&format!("FT.SEARCH {name} * LIMIT 0 0"))),
+                "0"
+            );
+            talk(
+                node,
+                &format!("FT.INFO {name} => …hash_indexing_failures 0"),
+            );
+        }
     }
 }
 

@@ -286,8 +286,6 @@ impl IncomingSnapshot {
             return;
         }
         self.failed = self.applier.apply(&mut self.store, event, rules).err();
-        let warnings = self.applier.warnings.drain(..);
-        (self.log).extend(warnings.map(|text| (LogLevel::Warning, text)));
     }
 
     /// Discards the loaded part, in steps.
