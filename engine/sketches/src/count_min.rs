@@ -1,9 +1,10 @@
 //! Count-min sketches (Cormode and Muthukrishnan, 2005), with the same counters as Redis's.
 //!
-//! An item adds to one counter of 32 bits in each row, and its estimate is the smallest of them.
+//! An item adds to one counter in each row, and its estimate is the smallest of them.
 //!
 //! ```text
-//! snapshot   width  depth  total  counters:string          the counters are little-endian, row after row
+//! version 0   width  depth  total  counters:string                 the counters are little-endian, row after row
+//! version 1   width  depth  total  cell size  counters:string      a counter has 1, 2, 4 or 8 bytes, and in version 0 four
 //! ```
 
 pub(crate) mod commands;
@@ -18,90 +19,137 @@ use reprise_base::data_type::{
 };
 use reprise_keyspace::data::pace::Pace;
 use reprise_keyspace::store::RegisteredCollection;
+use smallvec::SmallVec;
 
 use crate::command::{Figures, show_figures};
 use crate::grid::Grid;
 use crate::paged::{BytesLoader, BytesSaver, PAGE, PagedBytes};
 
-const COUNTER_BYTES: usize = size_of::<u32>();
+/// The bytes of a counter, unless `CELL_SIZE` says otherwise.
+const DEFAULT_CELL_BYTES: usize = 4;
+
+/// The most that a counter or the total reaches: replies are signed.
+const COUNT_MAX: u64 = i64::MAX as u64;
 
 pub(crate) const TYPE: TypeInfo = TypeInfo {
     name: "CMSk-TYPE",
     encoding: "raw",
     format: Format::Module { version: 0 },
-    load: |version| (version == 0).then(|| Box::<CountMinLoader>::default() as _),
+    load: |version| {
+        let loader = CountMinLoader {
+            has_cell_size: version == 1,
+            ..CountMinLoader::default()
+        };
+        (version <= 1).then(|| Box::new(loader) as _)
+    },
     expected: "the rest of a count-min sketch",
     damaged: "A count-min sketch is damaged, or too large.",
 };
 
+/// Only Redis 8.12 and later read this version, so it is written only for a sketch that needs it.
+const TYPE_WITH_CELL_SIZE: TypeInfo = TypeInfo {
+    format: Format::Module { version: 1 },
+    ..TYPE
+};
+
+/// The bytes of a counter, if it can have so many.
+fn cell_size(bytes: u64) -> Option<usize> {
+    matches!(bytes, 1 | 2 | 4 | 8).then_some(bytes as usize)
+}
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CountMin {
     grid: Grid,
-    /// The sum of all increments, modulo 2⁶⁴.
+    /// The sum of all increments.
     total: u64,
     counters: PagedBytes,
 }
 
 impl CountMin {
     /// `None` if it would have no counters, or exceed a limit.
-    pub(crate) fn new(width: u64, depth: u64) -> Option<CountMin> {
-        Grid::new(width, depth, COUNTER_BYTES).map(CountMin::of_grid)
+    pub(crate) fn new(width: u64, depth: u64, cell_bytes: usize) -> Option<CountMin> {
+        Grid::new(width, depth, cell_bytes).map(|grid| CountMin::of_grid(grid, cell_bytes))
     }
 
-    fn of_grid(grid: Grid) -> CountMin {
+    fn of_grid(grid: Grid, cell_bytes: usize) -> CountMin {
         CountMin {
             grid,
             total: 0,
-            counters: PagedBytes::new(grid.cells() * COUNTER_BYTES),
+            counters: PagedBytes::new(grid.cells() * cell_bytes),
         }
     }
 
-    fn counter(&self, cell: usize) -> u32 {
-        u32::from_le_bytes(self.counters.read(cell * COUNTER_BYTES))
+    fn cell_bytes(&self) -> usize {
+        (self.counters.len().checked_div(self.grid.cells())).unwrap_or(DEFAULT_CELL_BYTES)
     }
 
-    pub(crate) fn estimate(&self, item: &[u8]) -> u32 {
-        let counters = self.grid.cells_of(item).map(|cell| self.counter(cell));
-        counters.fold(u32::MAX, u32::min)
+    fn counter(&self, cell: usize, cell_bytes: usize) -> u64 {
+        let at = cell * cell_bytes;
+        let page = self.counters.page(at / PAGE);
+        page.map_or(0, |page| count_of(&page[at % PAGE..][..cell_bytes]))
     }
 
-    /// Returns the new estimate. A counter stays at its maximum.
-    pub(crate) fn add(&mut self, item: &[u8], increment: u64) -> u32 {
+    fn set_counter(&mut self, cell: usize, cell_bytes: usize, count: u64) {
+        (self.counters).write(cell * cell_bytes, &count.to_le_bytes()[..cell_bytes]);
+    }
+
+    pub(crate) fn estimate(&self, item: &[u8]) -> u64 {
+        let (cells, cell_bytes) = (self.grid.cells_of(item), self.cell_bytes());
+        (cells.map(|cell| self.counter(cell, cell_bytes))).fold(COUNT_MAX, u64::min)
+    }
+
+    /// Returns the new estimate. `None`, and no change, if a counter or the total would leave its range.
+    pub(crate) fn add(&mut self, item: &[u8], increment: i64) -> Option<u64> {
+        let cell_bytes = self.cell_bytes();
+        let added = |count: u64, max| count.checked_add_signed(increment).filter(|it| *it <= max);
+        let (total, mut counts) = (added(self.total, COUNT_MAX)?, SmallVec::<_, 16>::new());
+        for cell in self.grid.cells_of(item) {
+            let count = added(self.counter(cell, cell_bytes), counter_max(cell_bytes))?;
+            counts.push((cell, count));
+        }
+        self.total = total;
+        for &(cell, count) in &counts {
+            self.set_counter(cell, cell_bytes, count);
+        }
+        counts.iter().map(|(_, count)| *count).min()
+    }
+
+    /// Adds as Redis did before 8.12, which had only the default cells: a counter stays at its maximum.
+    fn add_saturating(&mut self, item: &[u8], increment: u64) {
         self.total = self.total.wrapping_add(increment);
-        let increment = u32::try_from(increment).unwrap_or(u32::MAX);
-        self.grid.cells_of(item).fold(u32::MAX, |least, cell| {
-            let counter = self.counter(cell).saturating_add(increment);
-            (self.counters).write(cell * COUNTER_BYTES, &counter.to_le_bytes());
-            least.min(counter)
-        })
+        for cell in self.grid.cells_of(item) {
+            let count = (self.counter(cell, DEFAULT_CELL_BYTES)).saturating_add(increment);
+            self.set_counter(cell, DEFAULT_CELL_BYTES, count.min(u32::MAX.into()));
+        }
     }
 
-    /// The sum of sketches with this grid, each times its weight. `None` if a counter or the total is out of range.
-    pub(crate) async fn merged(
-        grid: Grid,
-        sources: &[(&CountMin, i64)],
-        pace: &mut Pace,
-    ) -> Option<CountMin> {
+    /// The sum of sketches of one shape, each times its weight. `None` if a counter or the total is out of range.
+    pub(crate) async fn merged(sources: &[(&CountMin, i64)], pace: &mut Pace) -> Option<CountMin> {
         let total = sources.iter().try_fold(0i64, |sum, (source, weight)| {
             sum.checked_add(i64::try_from(i128::from(source.total) * i128::from(*weight)).ok()?)
         });
-        let mut merged = CountMin::of_grid(grid);
+        let (first, _) = sources.first()?;
+        let cell_bytes = first.cell_bytes();
+        let mut merged = CountMin::of_grid(first.grid, cell_bytes);
         merged.total = total?.try_into().ok()?;
         let (mut sums, mut bytes) = (Vec::new(), Vec::new());
         for number in 0..merged.counters.len().div_ceil(PAGE) {
             sums.clear();
             for (source, weight) in sources {
-                let (counters, _) = source.counters.page(number).unwrap_or_default().as_chunks();
-                sums.resize(sums.len().max(counters.len()), 0i64);
-                for (sum, counter) in sums.iter_mut().zip(counters) {
-                    let counter = i64::from(u32::from_le_bytes(*counter));
+                let page = source.counters.page(number).unwrap_or_default();
+                let len = page.len() / cell_bytes;
+                sums.resize(sums.len().max(len), 0i64);
+                for (sum, counter) in sums.iter_mut().zip(page.chunks_exact(cell_bytes)) {
+                    let counter = i64::try_from(count_of(counter)).ok()?;
                     *sum = sum.checked_add(counter.checked_mul(*weight)?)?;
                 }
-                pace.spend(1 + counters.len() / 16).await;
+                pace.spend(1 + len / 16).await;
             }
             bytes.clear();
             for sum in &sums {
-                bytes.extend(u32::try_from(*sum).ok()?.to_le_bytes());
+                let sum = u64::try_from(*sum).ok();
+                let sum = sum.filter(|sum| *sum <= counter_max(cell_bytes))?;
+                bytes.extend_from_slice(&sum.to_le_bytes()[..cell_bytes]);
             }
             merged.counters.write(number * PAGE, &bytes);
             pace.spend(sums.len() / 4).await;
@@ -109,20 +157,43 @@ impl CountMin {
         Some(merged)
     }
 
-    fn figures(&self) -> Figures<3> {
+    fn figures(&self) -> Figures<4> {
         [
             ("width", self.grid.width as u64),
             ("depth", self.grid.depth as u64),
             ("count", self.total),
+            ("cell_size", self.cell_bytes() as u64),
         ]
     }
+
+    /// The numbers before the counters in a snapshot.
+    fn header(&self) -> impl Iterator<Item = u64> {
+        let len = 3 + usize::from(self.cell_bytes() != DEFAULT_CELL_BYTES);
+        (self.figures().into_iter().take(len)).map(|(_, figure)| figure)
+    }
+}
+
+/// The value of a counter.
+#[inline]
+fn count_of(bytes: &[u8]) -> u64 {
+    match *bytes {
+        [a, b, c, d] => u32::from_le_bytes([a, b, c, d]).into(),
+        _ => (bytes.iter().rev()).fold(0, |count, byte| count << 8 | u64::from(*byte)),
+    }
+}
+
+fn counter_max(cell_bytes: usize) -> u64 {
+    (u64::MAX >> (64 - 8 * cell_bytes)).min(COUNT_MAX)
 }
 
 impl RegisteredCollection for CountMin {}
 
 impl DataType for CountMin {
     fn info(&self) -> &'static TypeInfo {
-        &TYPE
+        match self.cell_bytes() {
+            DEFAULT_CELL_BYTES => &TYPE,
+            _ => &TYPE_WITH_CELL_SIZE,
+        }
     }
 
     fn len(&self) -> usize {
@@ -142,8 +213,7 @@ impl DataType for CountMin {
     }
 
     fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
-        let figures = self.figures().map(|(_, figure)| figure.to_le_bytes());
-        add(&[figures.as_flattened()]);
+        add(&[&Vec::from_iter(self.header().flat_map(u64::to_le_bytes))]);
         self.counters.digest(b"counters", add);
     }
 
@@ -172,7 +242,8 @@ impl DataType for CountMin {
     fn invariants(&self) {
         self.counters.invariants();
         assert!(self.grid.cells() > 0);
-        assert_eq!(self.counters.len(), self.grid.cells() * COUNTER_BYTES);
+        assert!(self.counters.len().is_multiple_of(self.grid.cells()));
+        assert!(cell_size(self.cell_bytes() as u64).is_some());
     }
 }
 
@@ -183,7 +254,7 @@ impl Saver for CountMinSaver {
     fn step(&mut self, out: &mut FieldWriter<'_>) -> bool {
         let CountMinSaver(sketch, counters) = self;
         let counters = counters.get_or_insert_with(|| {
-            (sketch.figures().iter()).for_each(|(_, figure)| out.unsigned(*figure));
+            sketch.header().for_each(|figure| out.unsigned(figure));
             BytesSaver::default()
         });
         counters.step(&sketch.counters, out)
@@ -191,21 +262,31 @@ impl Saver for CountMinSaver {
 }
 
 #[derive(Default)]
-struct CountMinLoader(CountMin, Option<BytesLoader>);
+struct CountMinLoader {
+    has_cell_size: bool,
+    sketch: CountMin,
+    /// `None` before the header.
+    counters: Option<BytesLoader>,
+}
 
 impl Loader for CountMinLoader {
     fn step(&mut self, input: &mut FieldReader<'_, '_>) -> ReadResult<bool> {
-        if let CountMinLoader(sketch, Some(counters)) = self {
-            return counters.step(&mut sketch.counters, input);
+        if let Some(counters) = &mut self.counters {
+            return counters.step(&mut self.sketch.counters, input);
         }
         let (width, depth, total) = (input.unsigned()?, input.unsigned()?, input.unsigned()?);
-        let empty = CountMin::new(width, depth).ok_or(input.damaged())?;
-        *self = CountMinLoader(CountMin { total, ..empty }, Some(BytesLoader::default()));
+        let cell_bytes = match self.has_cell_size {
+            true => cell_size(input.unsigned()?).ok_or(input.damaged())?,
+            false => DEFAULT_CELL_BYTES,
+        };
+        let empty = CountMin::new(width, depth, cell_bytes).ok_or(input.damaged())?;
+        self.sketch = CountMin { total, ..empty };
+        self.counters = Some(BytesLoader::default());
         Ok(false)
     }
 
     fn finish(self: Box<Self>) -> Box<dyn DataType> {
-        Box::new(self.0)
+        Box::new(self.sketch)
     }
 }
 

@@ -156,7 +156,7 @@ pub(crate) const WRITE_PATTERNS: &[&str] = &[
     "((CF.ADD|CF.ADDNX) @C $member|(CF.INSERT|CF.INSERTNX) @C (CAPACITY <8..20>|NOCREATE|) ITEMS [$member])",
     "(CF.RESERVE @C (<8..20>|<8..20>|40000) (BUCKETSIZE <1..4>|) (MAXITERATIONS <1..9>|) (EXPANSION <0..1>|)\
      |CF.DEL @C $member|CF.DEL @C <0..9>|CF.COMPACT @C|CF.LOADCHUNK @C <3..9> <10..99>)",
-    "(CMS.INITBYDIM @M (20|20|3000) 4|CMS.INITBYPROB @M 0.1 0.1|CMS.INCRBY @M [$member <0..99>]\
+    "(CMS.INITBYDIM @M (20|20|3000) 4|CMS.INITBYPROB @M 0.1 0.1 (CELL_SIZE (1|8)|)|CMS.INCRBY @M [$member (<0..99>|<0..99>|-1)]\
      |CMS.MERGE @M 2 @M @M (WEIGHTS <0..2> (-|)1|))",
     "(TOPK.RESERVE @K <1..5> (<1..9> <1..3> (0.9|0.5|1)|)|TOPK.ADD @K [$member]|TOPK.INCRBY @K [$member <0..30>])",
     "(TDIGEST.CREATE @D (COMPRESSION <1..30>|)|TDIGEST.ADD @D [$float]|TDIGEST.ADD @D [$float]\

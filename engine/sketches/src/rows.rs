@@ -98,12 +98,12 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "cms.info" 2 [READONLY] [READ FAST "cms"] [at(1, RO)] [] cms::info
         => "CMS.INFO" "2.0.0" "O(1)" "Describes a count-min sketch."
         "key";
-    "cms.initbydim" 4 [WRITE DENYOOM] [WRITE FAST "cms"] [at(1, RW | INSERT)] [] cms::initbydim
+    "cms.initbydim" -4 [WRITE DENYOOM] [WRITE FAST "cms"] [at(1, RW | INSERT)] [] cms::initbydim
         => "CMS.INITBYDIM" "2.0.0" "O(1)" "Creates a count-min sketch with a width and a depth."
-        "key width=integer depth=integer";
-    "cms.initbyprob" 4 [WRITE DENYOOM] [WRITE FAST "cms"] [at(1, RW | INSERT)] [] cms::initbyprob
+        "key width=integer depth=integer [CELL_SIZE bytes=integer]";
+    "cms.initbyprob" -4 [WRITE DENYOOM] [WRITE FAST "cms"] [at(1, RW | INSERT)] [] cms::initbyprob
         => "CMS.INITBYPROB" "2.0.0" "O(1)" "Creates a count-min sketch for an error and the probability of exceeding it."
-        "key error=double probability=double";
+        "key error=double probability=double [CELL_SIZE bytes=integer]";
     "cms.merge" -4 [WRITE DENYOOM] [WRITE "cms"] [at(1, RW | UPDATE), numbered(2, RO | ACCESS)] [] cms::merge
         => "CMS.MERGE" "2.0.0" "O(N·S) with N counters and S sources." "Sets a count-min sketch to the weighted sum of others."
         "destination numkeys=integer source [source ...] [WEIGHTS weight=integer [weight=integer ...]]";

@@ -12,7 +12,7 @@ use crate::executor::request::Request;
 use crate::resp::split_words;
 use crate::testing::*;
 
-fn open_engine() -> Engine {
+pub(super) fn open_engine() -> Engine {
     engine_with(Config {
         enable_debug_command: ProtectedAction::Yes,
         data: DataConfig {
@@ -24,7 +24,7 @@ fn open_engine() -> Engine {
 }
 
 /// Each line has a command, and after `=>` its reply. One that ends with `…` is only the beginning.
-fn expect(e: &mut Engine, lines: &str) {
+pub(super) fn expect(e: &mut Engine, lines: &str) {
     for line in lines.lines().map(str::trim).filter(|line| !line.is_empty()) {
         let (command, expected) = line.split_once(" => ").unwrap();
         let reply = run(e, command);
@@ -169,10 +169,17 @@ fn count_min_sketches_answer() {
         CMS.INITBYDIM b 100 5 => +OK
         CMS.INITBYDIM narrow 99 5 => +OK
         CMS.INCRBY a x 3 y 0 x 4 => *3 :3 :0 :7
-        CMS.INCRBY a x 1 y -1 => -CMS: Number cannot be negative
+        CMS.INCRBY a x 1 y -1 x -1 => *3 :8 -CMS: INCRBY underflow :7
+        CMS.INCRBY a x -9223372036854775808 => -CMS: invalid increment
+        CMS.INITBYDIM byte 100 5 CELL_SIZE 3 => -CMS: CELL_SIZE must be 1, 2, 4 or 8
+        CMS.INITBYDIM byte 100 5 SIZE 1 => -CMS: unknown argument
+        CMS.INITBYDIM byte 100 5 CELL_SIZE => -ERR wrong number…
+        CMS.INITBYDIM byte 100 5 cell_size 1 => +OK
+        CMS.INCRBY byte x 255 x 1 => *2 :255 -CMS: INCRBY overflow
+        CMS.MERGE byte 1 a => -CMS: cell size is not equal
         CMS.INCRBY a x 1 y z => -CMS: Cannot parse number
         CMS.INCRBY a x 1 y => -ERR wrong number of arguments for \'cms.incrby\' command
-        CMS.INFO a => *6 +width :100 +depth :5 +count :7
+        CMS.INFO a => *8 +width :100 +depth :5 +count :7 +cell_size :4
         CMS.INCRBY b y 2 => *1 :2
         EXPIRE b 100 => :1
         CMS.MERGE b 2 a b WEIGHTS 2 3 => +OK
@@ -188,7 +195,7 @@ fn count_min_sketches_answer() {
         CMS.MERGE b 1 text => -WRONGTYPE…
         CMS.MERGE none 1 a => -CMS: key does not exist
         CMS.INCRBY a x 5000000000 => *1 -CMS: INCRBY overflow
-        CMS.QUERY a x => *1 :4294967295
+        CMS.QUERY a x => *1 :7
         COMMAND GETKEYS CMS.MERGE b 1 a WEIGHTS 2 => *2 $1 b $1 a",
     );
 }
@@ -301,6 +308,26 @@ fn replicate(primary: &mut Engine, replica: &mut Engine, commands: &[&str]) -> S
         assert_eq!(digests[0], digests[1], "{command}");
     }
     last
+}
+
+#[test]
+fn only_the_increments_of_a_count_min_sketch_that_fit_are_journalled() {
+    let [primary, replica] = &mut [open_engine(), open_engine()];
+    let commands = [
+        "CMS.INITBYDIM m 99 2",
+        "CMS.INCRBY m a 7 a 4294967295 b -1 a -2",
+        "CMS.INCRBY m a 4294967295",
+    ];
+    assert_eq!(
+        replicate(primary, replica, &commands),
+        "*1 -CMS: INCRBY overflow"
+    );
+    assert_eq!(run(replica, "CMS.QUERY m a"), "*1 :5");
+    // The files of earlier releases, and older primaries, have increments that left their counters at the maximum.
+    let args = ["CMS.INCRBY", "m", "a", "4294967295"].map(str::as_bytes);
+    let request = Request::new(&args, replica.state.index.find(args[0]));
+    execute::process(&mut replica.state, &mut Session::trusted(NOW), NOW, request);
+    assert_eq!(run(replica, "CMS.QUERY m a"), "*1 :4294967295");
 }
 
 fn items(count: usize) -> String {

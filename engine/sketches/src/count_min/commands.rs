@@ -13,28 +13,30 @@ use reprise_keyspace::store::Collection;
 use reprise_value::number::{parse_f64, parse_i64};
 use smallvec::SmallVec;
 
-use super::CountMin;
-use crate::command::{existing, inspect, natural, reply_figures};
+use super::{CountMin, DEFAULT_CELL_BYTES, cell_size};
+use crate::command::{existing, inspect, natural, reply_figures, was_accepted};
 
 const MISSING: CommandError = CommandError::fixed("CMS: key does not exist");
+const OVERFLOW: &str = "CMS: INCRBY overflow";
+const UNDERFLOW: &str = "CMS: INCRBY underflow";
 
-/// `CMS.INITBYDIM key width depth`. <https://redis.io/commands/cms.initbydim/>
+/// `CMS.INITBYDIM key width depth [CELL_SIZE bytes]`. <https://redis.io/commands/cms.initbydim/>
 pub(crate) fn initbydim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let size = |word, error| natural(word).filter(|size| *size > 0).ok_or(error);
-    create(d, args[1], || {
+    create(d, args, || {
         let width = size(args[2], CommandError::fixed("CMS: invalid width"))?;
         let depth = size(args[3], CommandError::fixed("CMS: invalid depth"))?;
         Ok((width, depth))
     })
 }
 
-/// `CMS.INITBYPROB key error probability`. <https://redis.io/commands/cms.initbyprob/>
+/// `CMS.INITBYPROB key error probability [CELL_SIZE bytes]`. <https://redis.io/commands/cms.initbyprob/>
 pub(crate) fn initbyprob(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let share = |word, error| {
         let share = parse_f64(word).filter(|share| *share > 0.0 && *share < 1.0);
         share.ok_or(CommandError::fixed(error))
     };
-    create(d, args[1], || {
+    create(d, args, || {
         let error = share(args[2], "CMS: invalid overestimation value")?;
         let probability = share(args[3], "CMS: invalid prob value")?;
         Ok(dimensions(error, probability))
@@ -52,10 +54,13 @@ pub(super) fn dimensions(error: f64, probability: f64) -> (u64, u64) {
 
 fn create(
     d: &mut Data<'_>,
-    key: &[u8],
+    args: &[&[u8]],
     dimensions: impl FnOnce() -> Result<(u64, u64), CommandError>,
 ) -> Outcome {
-    let key = d.first_key(key);
+    if !matches!(args.len(), 4 | 6) {
+        return Err(wrong_arity(args));
+    }
+    let key = d.first_key(args[1]);
     if d.lookup_write(key).is_some() {
         return Err(CommandError::fixed("CMS: key already exists"));
     }
@@ -63,7 +68,13 @@ fn create(
     if !(1..=i64::MAX as u64).contains(&width.saturating_mul(depth)) {
         return Err(CommandError::fixed("CMS: invalid init arguments"));
     }
-    let sketch = CountMin::new(width, depth).ok_or(CommandError::fixed(
+    let cell_bytes = match args[4..] {
+        [] => DEFAULT_CELL_BYTES,
+        [word, bytes] if is(word, "CELL_SIZE") => (natural(bytes).and_then(cell_size))
+            .ok_or(CommandError::fixed("CMS: CELL_SIZE must be 1, 2, 4 or 8"))?,
+        _ => return Err(CommandError::fixed("CMS: unknown argument")),
+    };
+    let sketch = CountMin::new(width, depth, cell_bytes).ok_or(CommandError::fixed(
         "CMS: Insufficient memory to create the key",
     ))?;
     d.check_growth(sketch.memory())?;
@@ -79,20 +90,42 @@ pub(crate) fn incrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let key = d.first_key(args[1]);
     let place = find::<CountMin>(d, key)?.ok_or(MISSING)?;
-    let increment = |[_, word]: &[&[u8]; 2]| {
-        let number = parse_i64(word).ok_or(CommandError::fixed("CMS: Cannot parse number"))?;
-        u64::try_from(number).map_err(|_| CommandError::fixed("CMS: Number cannot be negative"))
+    let increment = |[_, word]: &[&[u8]; 2]| match parse_i64(word) {
+        None => Err(CommandError::fixed("CMS: Cannot parse number")),
+        Some(i64::MIN) => Err(CommandError::fixed("CMS: invalid increment")),
+        Some(number) => Ok(number),
     };
-    let increments: SmallVec<u64, 8> = pairs.iter().map(increment).collect::<Result<_, _>>()?;
+    let increments: SmallVec<i64, 8> = pairs.iter().map(increment).collect::<Result<_, _>>()?;
+    // We journal no increment that overflows. One that a file or a primary has may be from before Redis 8.12 refused it.
+    let may_saturate = was_accepted(d);
+    let mut journalled = SmallVec::<&[u8], 8>::from(&args[..2]);
     edit_and_reply(d, key, place, |sketch: &mut CountMin, out, _| {
         out.array(pairs.len());
-        for ([item, _], increment) in pairs.iter().zip(increments) {
+        for (pair @ [item, _], increment) in pairs.iter().zip(increments) {
             match sketch.add(item, increment) {
-                u32::MAX => out.error("CMS: INCRBY overflow"),
-                estimate => out.int(estimate.into()),
+                Some(estimate) => out.int(estimate as i64),
+                None if may_saturate
+                    && increment > 0
+                    && sketch.cell_bytes() == DEFAULT_CELL_BYTES =>
+                {
+                    sketch.add_saturating(item, increment as u64);
+                    out.error(OVERFLOW);
+                }
+                None => {
+                    out.error(if increment < 0 { UNDERFLOW } else { OVERFLOW });
+                    continue;
+                }
             }
+            journalled.extend(*pair);
         }
     });
+    if journalled.len() < args.len() {
+        if journalled.len() == 2 {
+            // The key counts as changed, as in Redis.
+            journalled.extend([args[2], b"0"]);
+        }
+        d.keyspace.effects.instead(d.db, &journalled);
+    }
     Ok(())
 }
 
@@ -100,7 +133,7 @@ pub(crate) fn incrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn query(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (sketch, out) = existing::<CountMin>(d, args[1], MISSING)?;
     out.array(args.len() - 2);
-    (args[2..].iter()).for_each(|item| out.int(sketch.estimate(item).into()));
+    (args[2..].iter()).for_each(|item| out.int(sketch.estimate(item) as i64));
     Ok(())
 }
 
@@ -120,20 +153,25 @@ fn source_count(args: &[&[u8]]) -> Result<usize, CommandError> {
 /// `CMS.MERGE destination numkeys source [source …] [WEIGHTS weight [weight …]]`. The old counts of the destination are
 /// lost, unless it is a source. <https://redis.io/commands/cms.merge/>
 pub(crate) fn merge(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let grid = inspect::<CountMin>(d, args[1])?.ok_or(MISSING)?.grid;
+    let destination = inspect::<CountMin>(d, args[1])?.ok_or(MISSING)?;
+    let (grid, cell_bytes) = (destination.grid, destination.cell_bytes());
     let (sources, rest) = args[3..].split_at(source_count(args)?);
     let mut weights = Vec::with_capacity(sources.len());
     for (index, source) in sources.iter().enumerate() {
         let weight = rest.get(1 + index).map_or(Some(1), |word| parse_i64(word));
         weights.push(weight.ok_or(CommandError::fixed("CMS: invalid weight value"))?);
-        if inspect::<CountMin>(d, source)?.ok_or(MISSING)?.grid != grid {
+        let source = inspect::<CountMin>(d, source)?.ok_or(MISSING)?;
+        if source.grid != grid {
             return Err(CommandError::fixed("CMS: width/depth is not equal"));
+        }
+        if source.cell_bytes() != cell_bytes {
+            return Err(CommandError::fixed("CMS: cell size is not equal"));
         }
     }
     let accepts = |value: &_| CountMin::of(value).is_some();
     let merged = long::build(d, sources, accepts, async move |values, pace| {
         let sketches = values.iter().flatten().flat_map(|it| CountMin::of(it));
-        let merged = CountMin::merged(grid, &Vec::from_iter(sketches.zip(weights)), pace).await;
+        let merged = CountMin::merged(&Vec::from_iter(sketches.zip(weights)), pace).await;
         merged.ok_or(CommandError::fixed("CMS: MERGE overflow"))
     })?;
     let Some(merged) = merged else {

@@ -5,11 +5,10 @@ use reprise_keyspace::data::pace::at_once;
 use super::commands::dimensions;
 use super::*;
 use crate::testing::Field::{Bytes, Unsigned};
-use crate::testing::{assert_refused, digest, item, random, reloaded, zipf};
+use crate::testing::{assert_refused, digest, item, payload, random, reloaded, zipf};
 
 fn merged(sources: &[(&CountMin, i64)]) -> Option<CountMin> {
-    let grid = sources[0].0.grid;
-    at_once(CountMin::merged(grid, sources, &mut Pace::endless()))
+    at_once(CountMin::merged(sources, &mut Pace::endless()))
 }
 
 #[test]
@@ -18,15 +17,18 @@ fn estimates_are_never_too_small_and_seldom_too_large() {
     let random = &mut random(1);
     for (error, probability) in [(0.01, 0.01), (0.002, 0.1), (0.05, 0.5), (0.0005, 0.05)] {
         let (width, depth) = dimensions(error, probability);
-        let (mut sketch, mut counts) = (CountMin::new(width, depth).unwrap(), vec![0; ITEMS]);
+        let (mut sketch, mut counts) = (CountMin::new(width, depth, 4).unwrap(), vec![0; ITEMS]);
         for _ in 0..10_000 {
             let (n, increment) = (zipf(random, ITEMS), random.below(20));
             counts[n] += increment;
-            assert_eq!(sketch.add(&item(n), increment), sketch.estimate(&item(n)));
+            assert_eq!(
+                sketch.add(&item(n), increment as i64),
+                Some(sketch.estimate(&item(n)))
+            );
         }
         let sketch = reloaded(&sketch);
         assert_eq!(sketch.total, counts.iter().sum());
-        let excess = |n: usize| u64::from(sketch.estimate(&item(n))).checked_sub(counts[n]);
+        let excess = |n: usize| sketch.estimate(&item(n)).checked_sub(counts[n]);
         let is_beyond = |n: &usize| excess(*n).unwrap() as f64 > error * sketch.total as f64;
         let beyond = (0..ITEMS).filter(is_beyond).count();
         assert!(beyond as f64 <= probability * ITEMS as f64, "{beyond}");
@@ -36,8 +38,8 @@ fn estimates_are_never_too_small_and_seldom_too_large() {
 #[test]
 fn a_merge_is_the_sketch_of_all_increments() {
     let random = &mut random(2);
-    for (width, count) in [(7, 100), (3001, 4), (3001, 1000)] {
-        let [mut a, mut b, mut all] = [(); 3].map(|()| CountMin::new(width, 3).unwrap());
+    for (width, count, bytes) in [(7, 100, 2), (3001, 4, 1), (3001, 1000, 4), (3001, 1000, 8)] {
+        let [mut a, mut b, mut all] = [(); 3].map(|()| CountMin::new(width, 3, bytes).unwrap());
         for _ in 0..count {
             let (one, other) = (item(random.word()), item(random.word()));
             a.add(&one, 5);
@@ -49,7 +51,7 @@ fn a_merge_is_the_sketch_of_all_increments() {
         assert!(digest(&sum) == digest(&all));
         let rest = merged(&[(&b, -3), (&sum, 1), (&a, -1)]).unwrap();
         assert!(digest(&reloaded(&rest)) == digest(&a));
-        for weight in [-1, 1 << 32, i64::MAX, i64::MIN] {
+        for weight in [-1, counter_max(bytes) as i64, i64::MAX, i64::MIN] {
             assert!(merged(&[(&a, weight), (&b, 1)]).is_none());
         }
     }
@@ -71,4 +73,36 @@ fn fields_that_contradict_each_other_are_refused() {
         (3, Bytes(&[1; 12])),
     ];
     assert_refused::<CountMin>(0, &fields, &changes);
+    let fields = [
+        Unsigned(2),
+        Unsigned(1),
+        Unsigned(0),
+        Unsigned(4),
+        Bytes(&[1; 8]),
+    ];
+    assert_refused::<CountMin>(
+        1,
+        &fields,
+        &[0, 2, 3, 260].map(|bytes| (3, Unsigned(bytes))),
+    );
+}
+
+#[test]
+fn an_increment_beyond_the_range_of_any_counter_changes_nothing() {
+    for bytes in [1, 2, 4, 8] {
+        let (mut sketch, max) = (CountMin::new(2, 9, bytes).unwrap(), counter_max(bytes));
+        assert_eq!(sketch.add(b"a", max as i64), Some(max));
+        let full = digest(&sketch);
+        // `b` shares some of the counters of `a`.
+        assert_eq!([1, -1].map(|by| sketch.add(b"b", by)), [None; 2]);
+        assert!(digest(&reloaded(&sketch)) == full);
+        assert_eq!(sketch.add(b"a", 1 - max as i64), Some(1));
+        assert_eq!((sketch.add(b"a", -2), sketch.total), (None, 1));
+    }
+}
+
+#[test]
+fn only_another_cell_size_is_written_as_version_1() {
+    let version = |bytes| payload(&CountMin::new(2, 2, bytes).unwrap())[9];
+    assert_eq!([1, 2, 4, 8].map(version), [1, 1, 0, 1]);
 }
