@@ -7,7 +7,10 @@ use reprise_base::config::SeriesEncoding;
 use reprise_base::data_type::{DataType, FieldReader, Loader, LongString, ReadResult};
 
 use super::gorilla::{Gorilla, SAMPLE_BITS_MAX};
-use super::{NO_BUCKET, POLICIES, UNCOMPRESSED, WITH_IGNORE, WITH_NAN};
+use super::{
+    NO_BUCKET, POLICIES, UNCOMPRESSED, WITH_ALIGNMENT, WITH_IGNORE, WITH_LASTING_LAST, WITH_NAN,
+    WITH_OVERFLOW, WITH_POLICY,
+};
 use crate::aggregator::{Accumulator, Aggregator, State};
 use crate::buckets::Buckets;
 use crate::labels::LabelWriter;
@@ -129,7 +132,7 @@ fn read_head(input: &mut FieldReader<'_, '_>, version: u16) -> ReadResult<(Serie
         series.encoding = SeriesEncoding::Uncompressed;
     }
     let _last_and_count = (input.unsigned()?, input.double()?, input.unsigned()?);
-    let policy = usize::try_from(input.unsigned()?).ok();
+    let policy = usize::try_from(unsigned_if(version >= WITH_POLICY, input)?).ok();
     series.duplicate_policy = *policy
         .and_then(|it| POLICIES.get(it))
         .ok_or(input.damaged())?;
@@ -150,7 +153,7 @@ fn read_rule(input: &mut FieldReader<'_, '_>, version: u16) -> ReadResult<Rule> 
     let destination = input.string()?.into();
     let buckets = Buckets {
         duration: input.unsigned()?,
-        alignment: input.unsigned()?,
+        alignment: unsigned_if(version >= WITH_ALIGNMENT, input)?,
     };
     let aggregator = Aggregator::numbered(input.unsigned()?);
     let aggregator = aggregator.filter(|_| (1..=i64::MAX as u64).contains(&buckets.duration));
@@ -158,19 +161,33 @@ fn read_rule(input: &mut FieldReader<'_, '_>, version: u16) -> ReadResult<Rule> 
     let open = Some(input.unsigned()?).filter(|start| *start != NO_BUCKET);
     let has_samples = version < WITH_NAN || input.unsigned()? != 0;
     match &mut accumulator.state {
-        State::Extremes { max, min } => (*max, *min) = (input.double()?, input.double()?),
-        State::Total(value) | State::Last(value) => *value = input.double()?,
+        State::Extremes { max, min } => {
+            let extremes = (input.double()?, input.double()?);
+            // Before, a byte said whether there are none yet.
+            if version >= WITH_ALIGNMENT || input.string()? == [0] {
+                (*max, *min) = extremes;
+            }
+        }
+        State::Total(value) | State::Last(value) => {
+            *value = input.double()?;
+            let _is_empty =
+                unsigned_if((WITH_POLICY..WITH_LASTING_LAST).contains(&version), input)?;
+        }
         State::Mean {
             value,
             count,
             has_overflowed,
         } => {
-            (*value, *count, *has_overflowed) =
-                (input.double()?, input.double()?, input.unsigned()? != 0)
+            (*value, *count) = (input.double()?, input.double()?);
+            *has_overflowed = unsigned_if(version >= WITH_OVERFLOW, input)? != 0;
         }
         State::First(first) => {
             let value = input.double()?;
-            *first = (input.unsigned()? == 0).then_some(value);
+            let is_empty = match version {
+                WITH_POLICY.. => input.unsigned()? != 0,
+                _ => open.is_none(),
+            };
+            *first = (!is_empty).then_some(value);
         }
         State::Moments {
             sum,
@@ -265,6 +282,11 @@ impl Chunk {
         self.decoded = bits.at;
         Ok(is_whole)
     }
+}
+
+/// A field that not every version has; 0 if this one does not.
+fn unsigned_if(is_present: bool, input: &mut FieldReader<'_, '_>) -> ReadResult<u64> {
+    if is_present { input.unsigned() } else { Ok(0) }
 }
 
 fn unsigned<const N: usize>(input: &mut FieldReader<'_, '_>) -> ReadResult<[u64; N]> {

@@ -1,9 +1,9 @@
 //! A series in snapshots, as Redis's module has it. Fields are unsigned (u), doubles (d) or strings (s).
 //!
 //! ```text
-//! series   s key, u retention, u chunk size, u options, u last time, d last value, u samples, u duplicate policy,
+//! series   s key, u retention, u chunk size, u options, u last time, d last value, u samples, u duplicate policy (from 3),
 //!          u has a source [s source], u d IGNORE (from encoding 8), u labels (s s)…, u rules rule…, u chunks chunk…
-//! rule     s destination, u duration, u alignment, u aggregator, u open bucket, u has samples (from encoding 9), state
+//! rule     s destination, u duration, u alignment (from 6), u aggregator, u open bucket, u has samples (from encoding 9), state
 //! chunk    u first time, u samples, u size, s pairs of time and value        with option 1
 //!          a compressed one: see `gorilla`                                   otherwise
 //! ```
@@ -38,7 +38,11 @@ pub(crate) static SERIES: TypeInfo = TypeInfo {
 };
 
 /// Versions of the encoding.
-const OLDEST: u16 = 7;
+const OLDEST: u16 = 2;
+const WITH_POLICY: u16 = 3;
+const WITH_OVERFLOW: u16 = 4;
+const WITH_ALIGNMENT: u16 = 6;
+const WITH_LASTING_LAST: u16 = 7;
 const WITH_IGNORE: u16 = 8;
 const WITH_NAN: u16 = 9;
 

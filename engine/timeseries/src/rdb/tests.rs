@@ -122,7 +122,41 @@ fn the_encodings_from_7_to_9_load() {
         assert_eq!(series.duplicate_policy, None);
         assert!(series.rules()[0].has_samples);
         assert_eq!(series.rules()[0].latest().map(|it| it.value), Some(3.5));
-        assert!(from_fields(6, &fields).is_none() && from_fields(10, &fields).is_none());
+        assert!(from_fields(1, &fields).is_none() && from_fields(10, &fields).is_none());
+    }
+}
+
+/// RedisTimeSeries 1.4 wrote version 2, and Redis Stack 6.2 began with 4 and 5.
+#[test]
+fn the_encodings_from_2_to_6_load_with_the_open_buckets_of_their_rules() {
+    for version in 2..=6 {
+        let from = |first, field| if version >= first { field } else { "" };
+        let (policy, aligned, flag) = (from(3, "2"), from(6, "0"), from(3, "0"));
+        let [has_extremes, has_none] = if version < 6 { ["x00", "x01"] } else { [""; 2] };
+        let none = if version < 6 {
+            "0.0 0.0"
+        } else {
+            "-1.7976931348623157e308 1.7976931348623157e308"
+        };
+        let rules = [
+            alloc::format!("'min 100 {aligned} 1 {NO_BUCKET} {none} {has_none}"),
+            alloc::format!("'range 100 {aligned} 8 0 1.5 1.0 {has_extremes}"),
+            alloc::format!("'sum 100 {aligned} 3 0 3.5 {flag}"),
+            alloc::format!("'avg 100 {aligned} 4 0 3.0 2.0 {}", from(4, "0")),
+            alloc::format!("'first 100 {aligned} 6 0 1.0 {flag}"),
+        ];
+        let rules = rules.join(" ");
+        let fields =
+            alloc::format!("'k 0 4096 0 30 1.5 3 {policy} 0 0 5 {rules} 1 {THREE_SAMPLES}");
+        let series = from_fields(version, &fields).unwrap();
+        assert_eq!(pairs(&series), [(10, 1.0), (20, 1.0), (30, 1.5)]);
+        let expected = (version >= 3).then_some(DuplicatePolicy::Last);
+        assert_eq!(series.duplicate_policy, expected);
+        let results = series.rules().iter().map(|rule| rule.accumulator.result());
+        assert!(
+            results.eq([Some(1.0), Some(1.5), Some(3.5), Some(0.5), None]),
+            "{version}"
+        );
     }
 }
 
