@@ -19,6 +19,7 @@ pub const MODULES: &[&Module] = &[
     &reprise_timeseries::MODULE,
     &reprise_sketches::MODULE,
     &reprise_search::MODULE,
+    &reprise_pathhash::MODULE,
     #[cfg(test)]
     &example::MODULE,
 ];

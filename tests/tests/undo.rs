@@ -415,6 +415,11 @@ fn a_change_of_any_type_is_undone() {
             "VGETATTR v a",
         ),
         ("ARSET ar 3 a", "ARSET ar 3 b", "ARGET ar 3"),
+        (
+            "PHSET ph /a FIELDS 1 f 1",
+            "PHPATHDEL ph / WITHSUBPATHS",
+            "PHGETALL ph /a",
+        ),
         ("PFADD hll a", "PFADD hll b", "PFCOUNT hll"),
         ("GEOADD geo 1 1 a", "ZREM geo a", "GEOPOS geo a"),
         (

@@ -7,6 +7,7 @@ mod field_expiry;
 mod generic;
 mod json;
 mod list;
+mod path_hash;
 mod restore;
 mod set;
 mod sketches;

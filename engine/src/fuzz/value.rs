@@ -234,10 +234,15 @@ const ZSET: &[&str] = &[
 ///
 /// Seen in Redis: `RESTORE` accepted payloads that later crashed the server or ran code.
 pub fn value(data: &[u8]) {
-    let payload = super::sealed(data, 10);
-    let Ok(value) = rdb::dump::restore(&payload, TYPES) else {
-        return;
-    };
+    // Some type numbers mean one thing to Redis and another to Valkey.
+    for payload in [10, 81].map(|version| super::sealed(data, version)) {
+        if let Ok(value) = rdb::dump::restore(&payload, TYPES) {
+            return exercise(&payload, value);
+        }
+    }
+}
+
+fn exercise(payload: &[u8], value: Value) {
     let commands = match &value {
         Value::Stream(_) => STREAM,
         Value::Set(_) | Value::SetIntset(_) | Value::SetListpack(_) => SET,
@@ -250,7 +255,7 @@ pub fn value(data: &[u8]) {
         Value::ZSet(_) | Value::ZSetListpack(_) => ZSET,
         Value::List(_) => LIST,
     };
-    run(&payload, value, commands);
+    run(payload, value, commands);
 }
 
 /// Sends a command, and waits for its last step.

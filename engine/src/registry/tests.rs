@@ -20,6 +20,7 @@ use crate::resp::write_command;
 use crate::snapshot::dataset::{AccessMeta, Writer};
 use crate::snapshot::examine::Examiner;
 use crate::snapshot::rebuild::CommandWriter;
+use crate::snapshot::version;
 use crate::store::{Object, Store};
 use crate::testing::{NOW, conn, engine_with, run};
 
@@ -161,6 +162,7 @@ fn is_dumped_and_restored_in_steps(e: &mut Engine, kind: &ModuleType) {
 /// As for a replica, and then through a file.
 fn is_saved_and_loaded_in_steps(e: &mut Engine, kind: &ModuleType) {
     let mut encoder = Encoder::new(Options::default());
+    encoder.require(version::oldest(&e.state.keyspace.store, rdb::Origin::Redis));
     encoder.begin(&Header {
         redis_version: crate::REDIS_VERSION,
         ctime_s: 0,

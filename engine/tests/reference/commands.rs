@@ -29,6 +29,7 @@ const GROUPS: &[(&str, &str, &str)] = &[
     ("hyperloglog", "HyperLogLogs", ""),
     ("geo", "Geospatial indexes", ""),
     ("array", "Arrays", "arrays.md"),
+    ("pathhash", "Path hashes", "path-hashes.md"),
     ("vector_set", "Vector sets", ""),
     ("json", "JSON", "json.md"),
     ("search", "Search", "search.md"),

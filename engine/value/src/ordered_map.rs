@@ -265,6 +265,21 @@ impl<K: Ord, V> OrderedMap<K, V> {
         self.root.is_none()
     }
 
+    /// The values that the next node of [`OrderedMap::free_step`] would drop, for those that need steps of their own.
+    pub fn freed_next(&mut self) -> impl Iterator<Item = &mut V> {
+        let mut node = self.root.as_mut().and_then(Rc::get_mut);
+        let entries = loop {
+            node = match node {
+                Some(Node::Inner(children)) => {
+                    children.last_mut().and_then(|(_, last)| Rc::get_mut(last))
+                }
+                Some(Node::Leaf(entries)) => break &mut entries[..],
+                None => break &mut [],
+            };
+        };
+        entries.iter_mut().map(|(_, value)| value)
+    }
+
     /// Moves the nodes that begin with this key, and has `move_key` see its copies and the bounds of these nodes. So a call
     /// for each key moves each node once. Returns the key's value, unless a clone shares it.
     pub fn defrag(

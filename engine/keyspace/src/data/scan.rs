@@ -37,7 +37,10 @@ pub fn cursor(arg: &[u8], hasher: &Hasher) -> Result<Cursor, CommandError> {
 }
 
 /// A number that is not plainly negative, or what C's `strtoull` makes of the text up to its first NUL byte.
-fn cursor_number(arg: &[u8]) -> Result<u64, CommandError> {
+///
+/// # Errors
+/// It is no such number.
+pub fn cursor_number(arg: &[u8]) -> Result<u64, CommandError> {
     const INVALID: CommandError = CommandError::fixed("ERR invalid cursor");
     let text = arg.split(|&b| b == 0).next().unwrap_or(arg);
     if let Some(plain) = parse_i64(text) {

@@ -181,6 +181,16 @@ export default {
     await expectTimeToLive(server);
   },
 
+  async "path hashes"(world) {
+    const { tab } = world;
+    const server = await begin(world, "pathhash", { Path: "/a", Field: "f", Value: "1" });
+    await tab.act("Add field", { Path: "/a/b", Field: "f", Value: "2" });
+    await tab.act("Edit f of /a/b", { Value: "3" });
+    await tab.act("Delete f of /a");
+    assert.deepEqual(await server.call("PHPREFIXES", "key", "/a/b/c", "FIELDS", 1, "f"), [["/a/b", ["3"]]]);
+    await expectTimeToLive(server);
+  },
+
   async "vector sets"(world) {
     const { tab } = world;
     const server = await begin(world, "vectorset", { Element: "east", Vector: "1 0" });

@@ -17,7 +17,10 @@ const TYPES: [(&str, &str, &str); 6] = [
 ];
 
 /// Like `TYPES`, for types that are reported only if they occur.
-const FURTHER_TYPES: [(&str, &str, &str); 1] = [("array", "ARCOUNT", "entries")];
+const FURTHER_TYPES: [(&str, &str, &str); 2] = [
+    ("array", "ARCOUNT", "entries"),
+    ("pathhash", "PHPATHCOUNT", "paths"),
+];
 
 fn length_of(kind: &str) -> Option<(&'static str, &'static str)> {
     let mut known = TYPES.into_iter().chain(FURTHER_TYPES);
