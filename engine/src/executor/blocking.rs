@@ -14,7 +14,7 @@ use super::request::Request;
 use super::server_state::{Conditions, ServerState};
 use super::table::Command;
 use super::{execute, gates, replies};
-use crate::client::{Blocked, Session, Until, WaitKind, Waiting, alert};
+use crate::client::{Blocked, Null, Session, Until, WaitKind, Waiting, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
 use crate::features::acl::revocation;
@@ -41,11 +41,7 @@ pub(crate) fn begin(state: &mut ServerState, session: &mut Session, number: usiz
 
 /// Executes the commands that are blocked on keys that have changed.
 pub(crate) fn serve(state: &mut ServerState, now: Now) {
-    if state.debug.stall_us > 0
-        || state.suspended.owns_data()
-        || !state.keyspace.watches.waits.any_ready()
-    {
-        // DEBUG SLEEP in the transaction that changed the keys: wait until it is over. Or a suspended script.
+    if must_wait(state) || !state.keyspace.watches.waits.any_ready() {
         return;
     }
     // (The same command may have changed the configuration.)
@@ -57,6 +53,7 @@ pub(crate) fn serve(state: &mut ServerState, now: Now) {
             &[WaitKind::List][..],
             &[WaitKind::ZSet],
             &[WaitKind::Stream, WaitKind::Group],
+            &[WaitKind::Registered],
         ] {
             tickets.start = 0;
             while let Some((ticket, conn)) = (kinds.iter())
@@ -67,10 +64,16 @@ pub(crate) fn serve(state: &mut ServerState, now: Now) {
                 .min()
             {
                 tickets.start = ticket + 1;
-                retry(state, now, conn);
+                retry(state, now, conn, false);
             }
         }
     }
+}
+
+/// Whether a DEBUG SLEEP in the transaction that changed the keys, or a suspended script, has to end first.
+#[inline]
+fn must_wait(state: &ServerState) -> bool {
+    state.debug.stall_us > 0 || state.suspended.owns_data()
 }
 
 /// Whether the key has a value that clients blocked for `kind` can use. They do not wake up for an expired one.
@@ -86,7 +89,7 @@ fn can_use(state: &ServerState, (db, key): &(usize, Vec<u8>), kind: WaitKind, no
     }
     match (kind, entry.as_ref().map(|entry| entry.value())) {
         // A deleted stream is an answer, too: XREADGROUP fails.
-        (WaitKind::Group, _) => true,
+        (WaitKind::Group | WaitKind::Registered, _) => true,
         (_, Some(ValueRef::Object(object))) => wait_kind(object) == Some(kind),
         _ => false,
     }
@@ -103,7 +106,7 @@ fn wait_kind(object: &Object) -> Option<WaitKind> {
 }
 
 /// Executes a blocked command again, if it would still be accepted.
-fn retry(state: &mut ServerState, now: Now, conn: ConnId) {
+fn retry(state: &mut ServerState, now: Now, conn: ConnId, is_overdue: bool) {
     let Some(mut session) = state.sessions.clients.take(conn) else {
         return;
     };
@@ -112,13 +115,22 @@ fn retry(state: &mut ServerState, now: Now, conn: ConnId) {
         Some(Blocked::Keys(waiting)) if !session.is(alert::CLOSING) => waiting.clone(),
         _ => return state.sessions.clients.put(session),
     };
+    let store = &state.keyspace.store;
+    let is_gone = |key: &[u8]| store.find(waiting.db, store.hasher().key(key)).is_none();
+    let words = match waiting.null {
+        Null::Partial { words, has_key } if is_overdue || has_key && is_gone(&waiting.keys[0]) => {
+            words
+        }
+        _ if is_overdue => return state.sessions.clients.put(session),
+        _ => waiting.args.len(),
+    };
     let args: smallvec::SmallVec<&[u8], 8> =
-        (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
+        (waiting.args[..words].iter().map(|a| a.of(&waiting.request))).collect();
     let number = usize::from(waiting.number);
     let command = state.index.all()[number];
     let request = Request {
         args: &args,
-        raw: Some(&waiting.request),
+        raw: (words == waiting.args.len()).then_some(&waiting.request[..]),
         command: Some((number, command)),
         first_hash: None,
     };
@@ -149,7 +161,10 @@ fn retry(state: &mut ServerState, now: Now, conn: ConnId) {
     let unused = state.keyspace.long.prepared.take();
     execute::execute(state, &mut session, now, number, command, &request);
     state.keyspace.long.prepared = unused;
-    if state.running.waiting.take().is_some() {
+    if let Some(again) = state.running.waiting.take() {
+        if let Some(Blocked::Keys(waiting)) = session.blocked.as_deref_mut() {
+            waiting.null = again.null;
+        }
         // The command still waits, but may have changed something.
         state.sessions.clients.put(session);
         return replies::after_nested(state, now);
@@ -266,6 +281,10 @@ pub(crate) fn refuse(state: &mut ServerState, conn: ConnId, now: Now, error: imp
 pub(crate) fn unblock_timed_out(state: &mut ServerState, now: Now) {
     state.keyspace.watches.waits.touch_due(now.mono_us);
     while let Some(conn) = state.keyspace.watches.waits.overdue(now.mono_us) {
+        if !must_wait(state) {
+            state.update_conditions();
+            retry(state, now, conn, true);
+        }
         give_up(state, conn, now);
     }
 }

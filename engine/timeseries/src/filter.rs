@@ -18,8 +18,8 @@ const INVALID: CommandError = CommandError::fixed("ERR TSDB: failed parsing labe
 const NO_MATCHER: CommandError =
     CommandError::fixed("ERR TSDB: please provide at least one matcher");
 
-/// Conditions that must all hold. At least one is a matcher: it asks for values, which the index can find.
-#[derive(Debug)]
+/// Conditions that must all hold. If there are any, one is a matcher: it asks for values, which the index can find.
+#[derive(Debug, Default)]
 pub(crate) struct Filter(Vec<Condition>);
 
 #[derive(Debug)]

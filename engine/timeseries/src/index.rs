@@ -140,11 +140,41 @@ impl Index for LabelIndex {
     }
 }
 
-/// Finds the keys that may satisfy all matchers of a filter, in order.
+/// Finds the keys that may satisfy all matchers of a filter, in order; without matchers, all that have labels, in any order.
 pub(crate) struct Search {
     index: LabelIndex,
     /// For each matcher, the next key of each of its values' lists.
     matchers: Vec<BinaryHeap<Reverse<(Name, u64)>>>,
+    /// Without matchers: the last posting that was looked at, and the keys that were found.
+    last: Option<Posting>,
+    found: NameSet,
+}
+
+/// Names in order, which can be freed in steps.
+#[derive(Default)]
+pub(crate) struct NameSet(OrderedMap<Name, ()>);
+
+impl NameSet {
+    /// Returns whether it is new.
+    pub(crate) async fn add(&mut self, name: &[u8], pace: &mut Pace) -> bool {
+        pace.spend_on(LOOKUP, name).await;
+        self.0.get(name).is_none() && self.0.insert(name.into(), ()).is_none()
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Shows each name, and frees them.
+    pub(crate) async fn drain(&mut self, pace: &mut Pace, mut show: impl FnMut(&[u8])) {
+        for (name, ()) in self.0.iter() {
+            show(name);
+            pace.spend_on(2, name).await;
+        }
+        while !self.0.free_step(1) {
+            pace.spend(LEAF_POSTINGS).await;
+        }
+    }
 }
 
 impl Search {
@@ -159,10 +189,18 @@ impl Search {
             }
             matchers.push(heads);
         }
-        Search { index, matchers }
+        Search {
+            index,
+            matchers,
+            last: None,
+            found: NameSet::default(),
+        }
     }
 
     pub(crate) async fn next(&mut self, pace: &mut Pace) -> Option<Name> {
+        if self.matchers.is_empty() {
+            return self.next_of_all(pace).await;
+        }
         loop {
             let mut firsts = (self.matchers.iter()).map(|heads| Some(&heads.peek()?.0.0));
             let first = firsts.next()??;
@@ -188,8 +226,23 @@ impl Search {
         }
     }
 
+    async fn next_of_all(&mut self, pace: &mut Pace) -> Option<Name> {
+        let postings = match &self.last {
+            Some(last) => self.index.postings.iter_after(last),
+            None => self.index.postings.iter(),
+        };
+        for (posting @ (_, key), ()) in postings {
+            self.last = Some(posting.clone());
+            if self.found.add(key, pace).await {
+                return Some(Rc::clone(key));
+            }
+        }
+        None
+    }
+
     /// Frees what only the search has kept of the index.
     pub(crate) async fn end(mut self, pace: &mut Pace) {
+        self.found.drain(pace, |_| {}).await;
         while !self.index.free_step(LEAF_POSTINGS) {
             pace.spend(LEAF_POSTINGS).await;
         }

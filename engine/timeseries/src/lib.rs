@@ -78,7 +78,10 @@ const WRITE_PATTERNS: &[&str] = &[
 
 const READ_PATTERNS: &[&str] = &[
     "(TS.RANGE|TS.REVRANGE) @S <0..500> <500..9999> (LATEST|) (AGGREGATION (avg|twa,last) <10..200> (EMPTY|)|)",
-    "(TS.MRANGE|TS.MREVRANGE) - + (LATEST|) (WITHLABELS|) FILTER a=<0..2> (GROUPBY a REDUCE sum|)",
+    "(TS.MRANGE|TS.MREVRANGE) - + (LATEST|) (WITHLABELS|) FILTER a=<0..2> (GROUPBY a REDUCE sum|EXCLUDEEMPTY|)",
+    "(TS.NRANGE|TS.NREVRANGE) 2 @S @S <0..500> + (COUNT <1..9>|) (AGGREGATION avg min,max <10..200>|)",
+    "TS.READ @S (<0..999>|+) (MAX_COUNT <1..9>|)",
+    "TS.QUERYLABELS (LABELS|VALUES a) (FILTER b=<0..2>|)",
     r"(TS.QUERYINDEX|TS.MGET LATEST FILTER) a=\(0,1\) b!=2",
 ];
 
@@ -93,6 +96,8 @@ const FUZZ_COMMANDS: &[&str] = &[
     "TS.RANGE k - + COUNT 1000",
     "TS.REVRANGE k - + COUNT 1000 AGGREGATION twa,std.s,last 7 EMPTY",
     "TS.MRANGE - + WITHLABELS COUNT 1000 FILTER kind=test GROUPBY kind REDUCE avg",
+    "TS.NREVRANGE 2 k k - + COUNT 1000 AGGREGATION twa min,max 7 EMPTY",
+    "TS.QUERYLABELS LABELS",
     "COPY k copy",
     "TS.ADD k 5 1.5 ON_DUPLICATE SUM",
     "TS.MADD k 1 nan k 9223372036854775000 2 k 77 1e300",

@@ -23,6 +23,8 @@ pub enum WaitKind {
     Stream,
     /// A stream, for a consumer group: if the group or stream is deleted, the client is unblocked, too.
     Group,
+    /// A value of a registered type. The command is executed again after any change of the key.
+    Registered,
 }
 
 /// The reply after a timeout.
@@ -32,6 +34,13 @@ pub enum Null {
     Bulk,
     /// A null array.
     Array,
+    /// What the command replies without its last words, which make it block; an empty array if it cannot run then.
+    Partial {
+        /// How many words are left.
+        words: usize,
+        /// The key exists, and the command ends in the same way if it is deleted.
+        has_key: bool,
+    },
 }
 
 /// A blocked command, to be executed again.

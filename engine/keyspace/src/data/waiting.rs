@@ -52,6 +52,7 @@ pub fn write_timeout_reply(out: &mut crate::resp::Output, null: Null) {
     match null {
         Null::Bulk => out.null(),
         Null::Array => out.null_array(),
+        Null::Partial { .. } => out.array(0),
     }
 }
 

@@ -5,6 +5,7 @@
 //! content  the series' entry of the client's reply; with GROUPBY, its samples, 16 bytes each
 //! ```
 //!
+//! For `TS.QUERYLABELS`, each name or value of a label stands in place of a key, without content.
 //! Groups are reduced only here, from all their members. So the result has the same digits as on a single server.
 
 use alloc::boxed::Box;
@@ -18,8 +19,9 @@ use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace};
 use reprise_keyspace::module::query::Reply;
 
 use super::groups::Groups;
-use super::query::begin_reply;
+use super::query::{begin_reply, reply_labels};
 use super::range_options::{Query, Shown};
+use crate::index::NameSet;
 use crate::rdb::{plain_bytes, plain_sample};
 use crate::samples::{Capacity, Samples};
 
@@ -84,6 +86,14 @@ pub(crate) fn merge(args: &[&[u8]], parts: Vec<Bytes>, mut out: Output, mut pace
     Box::pin(async move {
         let (query, pace) = (query?, &mut pace);
         let mut records = read_parts(&parts, pace).await.ok_or(INVALID)?;
+        if let Shown::Labels(_) = query.shown {
+            let mut labels = NameSet::default();
+            for record in records {
+                labels.add(record.key, pace).await;
+            }
+            reply_labels(&mut out, labels, pace).await;
+            return Ok(out);
+        }
         let all = 0..records.len();
         let by_key = |a: &Record<'_>, b: &Record<'_>| a.key.cmp(b.key);
         pace.sort(&mut records, all, by_key).await;

@@ -15,12 +15,12 @@ use super::links::latest_of;
 use super::merge::Part;
 use super::range_options::{Query, Shown};
 use super::reply;
-use crate::index::{LabelIndex, Name, Search};
+use crate::index::{LabelIndex, Name, NameSet, Search};
 use crate::range::{Range, Reader};
 use crate::samples::{Capacity, Sample, Samples};
 use crate::series::Series;
 
-/// `TS.QUERYINDEX`, `TS.MGET`, `TS.MRANGE` and `TS.MREVRANGE`. <https://redis.io/commands/ts.mrange/>
+/// `TS.QUERYINDEX`, `TS.QUERYLABELS`, `TS.MGET`, `TS.MRANGE` and `TS.MREVRANGE`. <https://redis.io/commands/ts.mrange/>
 pub(crate) fn query(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (scope, query) = (Scope::take(d), Query::parse(args)?);
     let rights = d.key_rights(args);
@@ -45,6 +45,12 @@ pub(crate) fn begin_reply(out: &mut Output, shown: &Shown, len: usize) {
     }
 }
 
+/// The reply of `TS.QUERYLABELS`.
+pub(crate) async fn reply_labels(out: &mut Output, mut labels: NameSet, pace: &mut Pace) {
+    out.set(labels.len());
+    labels.drain(pace, |label| out.bulk(label)).await;
+}
+
 /// What a query has found so far.
 struct Results<'a> {
     query: &'a Query,
@@ -55,6 +61,8 @@ struct Results<'a> {
     entries: Output,
     len: usize,
     groups: Groups,
+    /// The names or values of labels.
+    labels: NameSet,
     /// For another node.
     part: Part,
 }
@@ -75,6 +83,7 @@ impl<'a> Results<'a> {
             entries: out.blank(),
             len: 0,
             groups: Groups::default(),
+            labels: NameSet::default(),
             part: Part::default(),
         }
     }
@@ -142,6 +151,16 @@ impl<'a> Results<'a> {
         let start = out.position();
         match &self.query.shown {
             Shown::Key => out.bulk(&key),
+            Shown::Labels(wanted) => {
+                for (name, value) in series.labels.iter() {
+                    match wanted {
+                        None => _ = self.labels.add(name, pace).await,
+                        Some(wanted) if **wanted == *name => _ = self.labels.add(value, pace).await,
+                        Some(_) => pace.spend(1).await,
+                    }
+                }
+                return Ok(());
+            }
             Shown::LastSample => {
                 reply::entry(out, &key, 2);
                 reply::labels(out, &series.labels, &self.query.labels);
@@ -158,7 +177,12 @@ impl<'a> Results<'a> {
                         all.iter().map(|it| it.name().as_bytes()),
                     );
                 }
-                reply::range(out, &mut self.reader, retained, range, pace).await?;
+                let rows = reply::range(out, &mut self.reader, retained, range, pace).await?;
+                if rows == 0 && self.query.excludes_empty {
+                    out.truncate(start);
+                    pace.spend_on(LOOKUP, series.labels.bytes()).await;
+                    return Ok(());
+                }
             }
             Shown::Groups(range, label, _) => {
                 let Some((_, group)) = series.labels.iter().find(|(name, _)| **name == **label)
@@ -197,9 +221,13 @@ impl<'a> Results<'a> {
         Ok(())
     }
 
-    async fn reply(self, out: &mut Output, pace: &mut Pace) -> Outcome {
+    async fn reply(mut self, out: &mut Output, pace: &mut Pace) -> Outcome {
         if self.scope.is_part {
+            let add = |label: &[u8]| self.part.add_entry(label, out.blank());
+            self.labels.drain(pace, add).await;
             self.part.reply(out);
+        } else if let Shown::Labels(_) = self.query.shown {
+            reply_labels(out, self.labels, pace).await;
         } else if let Shown::Groups(..) = self.query.shown {
             self.groups.reply(self.query, out, pace).await?;
         } else {

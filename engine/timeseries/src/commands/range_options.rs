@@ -18,8 +18,7 @@ const AGGREGATORS_MAX: usize = 16;
 const SELECTED_LABELS_MAX: usize = 50;
 
 /// The keywords that end the list of `SELECTED_LABELS`.
-const AFTER_LABELS: &str =
-    "WITHLABELS AGGREGATION LIMIT GROUPBY REDUCE FILTER FILTER_BY_VALUE FILTER_BY_TS COUNT";
+const AFTER_LABELS: &str = "WITHLABELS AGGREGATION LIMIT GROUPBY REDUCE FILTER FILTER_BY_VALUE FILTER_BY_TS COUNT EXCLUDEEMPTY";
 
 /// A command that finds its series by their labels.
 #[derive(Debug)]
@@ -29,12 +28,16 @@ pub(crate) struct Query {
     pub labels: ShownLabels,
     /// Whether the open buckets of rules count as samples.
     pub latest: bool,
+    /// Whether a series is left out if its range has no rows.
+    pub excludes_empty: bool,
 }
 
 /// What a query shows of each series.
 #[derive(Debug)]
 pub(crate) enum Shown {
     Key,
+    /// The names of its labels, or the value of this label. Each is replied once for all series.
+    Labels(Option<Box<[u8]>>),
     LastSample,
     Range(Range),
     /// The series with the same value of a label are reduced to one.
@@ -49,20 +52,31 @@ pub(crate) enum ShownLabels {
 }
 
 impl Query {
-    /// From the words of `TS.QUERYINDEX`, `TS.MGET`, `TS.MRANGE` or `TS.MREVRANGE`, which has its arity.
+    /// From the words of `TS.QUERYINDEX`, `TS.QUERYLABELS`, `TS.MGET`, `TS.MRANGE` or `TS.MREVRANGE`, which has its arity.
     pub(crate) fn parse(args: &[&[u8]]) -> Result<Query, CommandError> {
+        let plain = |(filter, shown)| Query {
+            filter,
+            shown,
+            labels: ShownLabels::None,
+            latest: false,
+            excludes_empty: false,
+        };
         if is(args[0], "TS.QUERYINDEX") {
-            return Ok(Query {
-                filter: Filter::parse(&args[1..])?,
-                shown: Shown::Key,
-                labels: ShownLabels::None,
-                latest: false,
-            });
+            return Ok(plain((Filter::parse(&args[1..])?, Shown::Key)));
+        }
+        if is(args[0], "TS.QUERYLABELS") {
+            return parse_label_query(args).map(plain);
         }
         let is_mget = is(args[0], "TS.MGET");
         let mut words = Words::new(args, if is_mget { 1 } else { 3 });
-        let filter = words.after("FILTER");
+        let mut filter = words.after("FILTER");
         words.options = &words.options[..words.position("FILTER").unwrap_or(words.options.len())];
+        let mut excludes_empty = words.has("EXCLUDEEMPTY");
+        if let Some([others @ .., last]) = filter.filter(|_| !is_mget)
+            && is(last, "EXCLUDEEMPTY")
+        {
+            (filter, excludes_empty) = (Some(others), true);
+        }
         let (labels, (filter, shown)) = if is_mget {
             let filter = filter.ok_or_else(|| wrong_arity(args))?;
             (
@@ -78,13 +92,36 @@ impl Query {
             }
             (labels, parse_grouping(Words { options, ..words }, range)?)
         };
+        if excludes_empty && matches!(shown, Shown::Groups(..)) {
+            return Err(error!("EXCLUDEEMPTY is not allowed with GROUPBY"));
+        }
         Ok(Query {
             filter,
             shown,
             labels,
             latest: words.has("LATEST"),
+            excludes_empty,
         })
     }
+}
+
+/// `TS.QUERYLABELS <LABELS | VALUES label> [FILTER filter …]`.
+fn parse_label_query(args: &[&[u8]]) -> Result<(Filter, Shown), CommandError> {
+    let (label, rest) = match &args[1..] {
+        [word, rest @ ..] if is(word, "LABELS") => (None, rest),
+        [word, label, rest @ ..] if is(word, "VALUES") => (Some(Box::from(*label)), rest),
+        [word] if is(word, "VALUES") => return Err(wrong_arity(args)),
+        _ => return Err(error!("unknown subtype, must be one of LABELS|VALUES")),
+    };
+    let filter = match rest {
+        [] => Filter::default(),
+        [word, ..] if !is(word, "FILTER") => {
+            return Err(error!("unknown argument, expected FILTER"));
+        }
+        [_] => return Err(error!("FILTER given with no filter expressions")),
+        [_, filter @ ..] => Filter::parse(filter)?,
+    };
+    Ok((filter, Shown::Labels(label)))
 }
 
 /// The words behind `FILTER`.
@@ -211,6 +248,15 @@ pub(crate) fn parse_aggregators(words: &[&[u8]]) -> Result<(Vec<Aggregator>, u64
         .first_chunk()
         .and_then(|[names, duration]| Some((*names, parse_i64(duration)?)));
     let (names, duration) = parsed.ok_or(error!("Couldn't parse AGGREGATION"))?;
+    let aggregators = parse_aggregator_list(names)?;
+    match duration {
+        1.. => Ok((aggregators, duration as u64)),
+        _ => Err(error!("bucketDuration must be greater than zero")),
+    }
+}
+
+/// Names with commas between them.
+pub(crate) fn parse_aggregator_list(names: &[u8]) -> Result<Vec<Aggregator>, CommandError> {
     let mut aggregators = Vec::new();
     for name in names.split(|&byte| byte == b',') {
         if name.is_empty() && !names.is_empty() {
@@ -221,10 +267,7 @@ pub(crate) fn parse_aggregators(words: &[&[u8]]) -> Result<(Vec<Aggregator>, u64
         }
         aggregators.push(Aggregator::named(name).ok_or(error!("Unknown aggregation type"))?);
     }
-    match duration {
-        1.. => Ok((aggregators, duration as u64)),
-        _ => Err(error!("bucketDuration must be greater than zero")),
-    }
+    Ok(aggregators)
 }
 
 fn parse_aggregation(words: Words<'_>) -> Result<Option<Aggregation>, CommandError> {

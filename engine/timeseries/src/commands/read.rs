@@ -13,15 +13,15 @@ use super::links::{latest_of, live_rules, live_source};
 use super::range_options::{ShownLabels, parse_range};
 use super::words::{Words, error};
 use super::{find_to_read, peek, reply, series_at};
-use crate::range::Reader;
+use crate::range::{Range, Reader};
 use crate::samples::{Chunk, Sample};
 use crate::series::Series;
 
-/// The open bucket of the rule that leads to the command's series. It is a part of the source, which the user must be able to read.
-fn latest(d: &Data<'_>, args: &[&[u8]], place: Place) -> Option<Sample> {
+/// The open bucket of the rule that leads to the series at `key`. It is a part of the source, which the user must be able to read.
+pub(super) fn latest(d: &Data<'_>, args: &[&[u8]], key: &[u8], place: Place) -> Option<Sample> {
     let source = series_at(d, place).source();
     let source = source.filter(|name| d.key_rights(args).may_read(name))?;
-    latest_of(peek(d, source)?, args[1])
+    latest_of(peek(d, source)?, key)
 }
 
 /// `TS.GET key [LATEST]`. <https://redis.io/commands/ts.get/>
@@ -32,7 +32,7 @@ pub(crate) fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let place = find_to_read(d, d.first_key(args[1]))?;
     let latest = match args.get(2) {
         None => None,
-        Some(word) if is(word, "LATEST") => latest(d, args, place),
+        Some(word) if is(word, "LATEST") => latest(d, args, args[1], place),
         Some(_) => return Err(error!("wrong 3rd argument")),
     };
     let sample = latest.or(series_at(d, place).samples.last());
@@ -55,20 +55,32 @@ fn read_range(d: &mut Data<'_>, args: &[&[u8]], reverse: bool) -> Outcome {
     let range = parse_range([args[2], args[3]], words, reverse)?;
     let latest = words
         .has("LATEST")
-        .then(|| latest(d, args, place))
+        .then(|| latest(d, args, args[1], place))
         .flatten();
+    reply_range(d, (args[1], place), range, latest)
+}
+
+/// Replies a range of the series that was found at a key.
+pub(super) fn reply_range(
+    d: &mut Data<'_>,
+    (key, place): (&[u8], Place),
+    range: Range,
+    latest: Option<Sample>,
+) -> Outcome {
+    // Empty buckets are not bounded by the size of the series.
+    let is_bounded = !range.aggregation.as_ref().is_some_and(|it| it.shows_empty);
     let allowance = d.allowance_to_reply();
     let write = async move |series: &Series, out: &mut Output, pace: &mut Pace| {
         let reader = &mut Reader::within(allowance);
-        reply::range(out, reader, (series.retained(), latest), &range, pace).await
+        reply::range(out, reader, (series.retained(), latest), &range, pace).await?;
+        Ok(())
     };
-    // Empty buckets are not bounded by the size of the series.
-    if !words.has("EMPTY") && series_at(d, place).len() * LOOKUP <= d.read_units() {
+    if is_bounded && series_at(d, place).len() * LOOKUP <= d.read_units() {
         let value = d.keyspace.store.entry(d.db, place).object();
         let series = value.and_then(Series::of).expect("its type was checked");
         return at_once(write(series, d.out, &mut Pace::endless()));
     }
-    let view = long::view(d, args[1]);
+    let view = long::view(d, key);
     long::begin_reply(d, view, async move |values, out, pace| {
         write(
             values[0]

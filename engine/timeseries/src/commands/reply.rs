@@ -1,7 +1,7 @@
 //! The pieces of replies, in RESP2 and RESP3.
 
 use reprise_base::resp::Output;
-use reprise_keyspace::data::error::Outcome;
+use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::Pace;
 
 use super::range_options::ShownLabels;
@@ -15,14 +15,17 @@ use crate::series::Retained;
 pub(crate) fn row(out: &mut Output, time: u64, values: &[f64]) {
     out.array(1 + values.len());
     out.int(time.min(i64::MAX as u64) as i64);
-    for &value in values {
-        if out.resp3 {
-            out.double(value);
-        } else {
-            out.raw(b"+");
-            out.raw(&ValueText::new(value));
-            out.raw(b"\r\n");
-        }
+    values.iter().for_each(|it| value(out, *it));
+}
+
+#[inline]
+pub(crate) fn value(out: &mut Output, value: f64) {
+    if out.resp3 {
+        out.double(value);
+    } else {
+        out.raw(b"+");
+        out.raw(&ValueText::new(value));
+        out.raw(b"\r\n");
     }
 }
 
@@ -33,19 +36,20 @@ pub(crate) fn sample(out: &mut Output, sample: Option<Sample>) {
     }
 }
 
-/// The rows of a range. See [`Reader::read`].
+/// The rows of a range; returns their number. See [`Reader::read`].
 pub(crate) async fn range(
     out: &mut Output,
     reader: &mut Reader,
     series: (Retained<'_>, Option<Sample>),
     range: &Range,
     pace: &mut Pace,
-) -> Outcome {
+) -> Result<usize, CommandError> {
     let mut rows = out.blank();
     let show = |time, values: &[f64]| row(&mut rows, time, values);
-    out.array(reader.read(series, range, pace, show).await?);
+    let count = reader.read(series, range, pace, show).await?;
+    out.array(count);
     out.append(rows);
-    Ok(())
+    Ok(count)
 }
 
 /// The header of a map, which in RESP2 is an array with an element for each entry.

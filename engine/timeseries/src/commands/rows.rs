@@ -1,11 +1,11 @@
 //! The commands: name, arity, flags, ACL categories, keys, tips and handler; then their documentation.
 
 use reprise_keyspace::command_spec::key::{ACCESS, DELETE, INSERT, RO, RW, UPDATE};
-use reprise_keyspace::command_spec::{at, span};
+use reprise_keyspace::command_spec::{at, numbered, span};
 use reprise_keyspace::module::ModuleCommand;
 use reprise_keyspace::module_commands;
 
-use super::{add, create, delete, query, read, rules};
+use super::{add, create, delete, follow, pivot, query, read, rules};
 
 pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "ts.add" -4 [WRITE DENYOOM] [WRITE "timeseries"] [at(1, RW | INSERT | UPDATE)] [QUICK] add::add
@@ -46,16 +46,28 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
         "[LATEST] [labels: WITHLABELS | SELECTED_LABELS label [label ...]] FILTER filter [filter ...]";
     "ts.mrange" -4 [READONLY] [READ "timeseries"] [] [QUERY] query::query
         => "TS.MRANGE" "1.0.0" "O(N + M) with N matching series and M samples in the range." "Reads a range of each time series that has some labels."
-        "from-timestamp to-timestamp [LATEST] [FILTER_BY_TS timestamp=integer [timestamp=integer ...]] [filter-by-value: FILTER_BY_VALUE min=double max=double] [labels: WITHLABELS | SELECTED_LABELS label [label ...]] [COUNT count] [ALIGN align] [aggregation: AGGREGATION aggregators bucket-duration=integer [BUCKETTIMESTAMP bucket-timestamp] [EMPTY]] FILTER filter [filter ...] [groupby: GROUPBY label REDUCE reducer]";
+        "from-timestamp to-timestamp [LATEST] [FILTER_BY_TS timestamp=integer [timestamp=integer ...]] [filter-by-value: FILTER_BY_VALUE min=double max=double] [labels: WITHLABELS | SELECTED_LABELS label [label ...]] [COUNT count] [ALIGN align] [aggregation: AGGREGATION aggregators bucket-duration=integer [BUCKETTIMESTAMP bucket-timestamp] [EMPTY]] FILTER filter [filter ...] [groupby: GROUPBY label REDUCE reducer] [EXCLUDEEMPTY@8.10.0]";
     "ts.mrevrange" -4 [READONLY] [READ "timeseries"] [] [QUERY] query::query
         => "TS.MREVRANGE" "1.4.0" "O(N + M) with N matching series and M samples in the range." "Reads a range of each time series that has some labels, from its end."
-        "from-timestamp to-timestamp [LATEST] [FILTER_BY_TS timestamp=integer [timestamp=integer ...]] [filter-by-value: FILTER_BY_VALUE min=double max=double] [labels: WITHLABELS | SELECTED_LABELS label [label ...]] [COUNT count] [ALIGN align] [aggregation: AGGREGATION aggregators bucket-duration=integer [BUCKETTIMESTAMP bucket-timestamp] [EMPTY]] FILTER filter [filter ...] [groupby: GROUPBY label REDUCE reducer]";
+        "from-timestamp to-timestamp [LATEST] [FILTER_BY_TS timestamp=integer [timestamp=integer ...]] [filter-by-value: FILTER_BY_VALUE min=double max=double] [labels: WITHLABELS | SELECTED_LABELS label [label ...]] [COUNT count] [ALIGN align] [aggregation: AGGREGATION aggregators bucket-duration=integer [BUCKETTIMESTAMP bucket-timestamp] [EMPTY]] FILTER filter [filter ...] [groupby: GROUPBY label REDUCE reducer] [EXCLUDEEMPTY@8.10.0]";
+    "ts.nrange" -5 [READONLY] [READ "timeseries"] [numbered(1, RO | ACCESS)] [] pivot::nrange
+        => "TS.NRANGE" "8.10.0" "O(K × M) with K keys and M rows." "Reads a range of several time series, with a row for each time."
+        "numkeys key [key ...] from-timestamp to-timestamp [LATEST] [FILTER_BY_TS timestamp=integer [timestamp=integer ...]] [filter-by-value: FILTER_BY_VALUE min=double max=double] [COUNT count] [ALIGN align] [aggregation: AGGREGATION aggregators [aggregators ...] bucket-duration=integer [BUCKETTIMESTAMP bucket-timestamp] [EMPTY]]";
+    "ts.nrevrange" -5 [READONLY] [READ "timeseries"] [numbered(1, RO | ACCESS)] [] pivot::nrevrange
+        => "TS.NREVRANGE" "8.10.0" "O(K × M) with K keys and M rows." "Reads a range of several time series from its end, with a row for each time."
+        "numkeys key [key ...] from-timestamp to-timestamp [LATEST] [FILTER_BY_TS timestamp=integer [timestamp=integer ...]] [filter-by-value: FILTER_BY_VALUE min=double max=double] [COUNT count] [ALIGN align] [aggregation: AGGREGATION aggregators [aggregators ...] bucket-duration=integer [BUCKETTIMESTAMP bucket-timestamp] [EMPTY]]";
     "ts.queryindex" -2 [READONLY] [READ "timeseries"] [] [QUERY] query::query
         => "TS.QUERYINDEX" "1.0.0" "O(N) with N matching series." "Lists the time series that have some labels."
         "filter [filter ...]";
+    "ts.querylabels" -2 [READONLY] [READ "timeseries"] [] [QUERY] query::query
+        => "TS.QUERYLABELS" "8.10.0" "O(N) with N matching series." "Lists the names of labels, or the values of one."
+        "<subtype: LABELS | VALUES label> [FILTER filter [filter ...]]";
     "ts.range" -4 [READONLY] [READ "timeseries"] [at(1, RO | ACCESS)] [] read::range
         => "TS.RANGE" "1.0.0" "O(log N + M) with N samples in all and M in the range." "Reads the samples between two times, or aggregates them."
         "key from-timestamp to-timestamp [LATEST] [FILTER_BY_TS timestamp=integer [timestamp=integer ...]] [filter-by-value: FILTER_BY_VALUE min=double max=double] [COUNT count] [ALIGN align] [aggregation: AGGREGATION aggregators bucket-duration=integer [BUCKETTIMESTAMP bucket-timestamp] [EMPTY]]";
+    "ts.read" -3 [READONLY BLOCKING] [READ "timeseries"] [at(1, RO | ACCESS)] [] follow::read
+        => "TS.READ" "8.10.0" "O(log N + M) with N samples in all and M replied." "Reads the samples from a time on, and may wait for them."
+        "key timestamp [block: BLOCK milliseconds min-count=integer] [MAX_COUNT max-count=integer]";
     "ts.revrange" -4 [READONLY] [READ "timeseries"] [at(1, RO | ACCESS)] [] read::revrange
         => "TS.REVRANGE" "1.4.0" "O(log N + M) with N samples in all and M in the range." "Reads the samples between two times from the last one, or aggregates them."
         "key from-timestamp to-timestamp [LATEST] [FILTER_BY_TS timestamp=integer [timestamp=integer ...]] [filter-by-value: FILTER_BY_VALUE min=double max=double] [COUNT count] [ALIGN align] [aggregation: AGGREGATION aggregators bucket-duration=integer [BUCKETTIMESTAMP bucket-timestamp] [EMPTY]]";

@@ -86,6 +86,19 @@ impl Samples {
         (samples, chunks)
     }
 
+    /// Whether there are at least `wanted` samples from a time on.
+    pub(crate) fn has_from(&self, time: u64, wanted: usize) -> bool {
+        let (time, mut count) = (time.max(self.floor), 0);
+        wanted <= self.stored()
+            && self.chunks_from(time).any(|chunk| {
+                count += match chunk.first >= time {
+                    true => chunk.len(),
+                    false => chunk.samples().filter(|it| it.time >= time).count(),
+                };
+                count >= wanted
+            })
+    }
+
     /// At least the number of samples with these times, or a number above `enough`.
     pub(crate) fn estimate(&self, times: Range<u64>, enough: usize) -> usize {
         let mut count = 0;

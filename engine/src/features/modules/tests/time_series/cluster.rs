@@ -93,6 +93,12 @@ fn parts_are_merged_in_order() {
             "TS.MREVRANGE - + FILTER a=b GROUPBY a REDUCE avg",
             "a=b 10 3",
         ),
+        (
+            "TS.MRANGE - + FILTER_BY_VALUE 2 6 FILTER a=b EXCLUDEEMPTY",
+            "x 10 6 {06S}2 10 2",
+        ),
+        ("TS.QUERYLABELS LABELS", "a"),
+        ("TS.QUERYLABELS VALUES a FILTER a=b", "b"),
         ("TS.MGET FILTER a", "-ERR TSDB: failed parsing labels"),
     ] {
         let mut setup = Setup::new(query, "");

@@ -1,6 +1,7 @@
 //! Time series in a whole engine.
 
 mod cluster;
+mod following;
 mod queries;
 mod ranges;
 mod rules;

@@ -44,6 +44,62 @@ fn filters_combine_their_conditions() {
 }
 
 #[test]
+fn labels_are_listed_once_and_in_order() {
+    talk(
+        &mut rooms(),
+        "TS.QUERYLABELS LABELS => floor kind room
+         TS.QUERYLABELS labels FILTER room=(a,b) floor= => kind room
+         TS.QUERYLABELS VALUES room => a b
+         TS.QUERYLABELS VALUES kind FILTER room=b => temperature
+         TS.QUERYLABELS VALUES Room =>
+         DEL t2
+         TS.QUERYLABELS VALUES room => a
+         TS.QUERYLABELS VALUES => -ERR wrong number of arguments…
+         TS.QUERYLABELS NAMES => -ERR TSDB: unknown subtype…
+         TS.QUERYLABELS LABELS room=a => -ERR TSDB: unknown argument, expected FILTER
+         TS.QUERYLABELS LABELS FILTER => -ERR TSDB: FILTER given with no filter expressions
+         TS.QUERYLABELS LABELS FILTER room!=a => -ERR TSDB: please provide at least one matcher",
+    );
+}
+
+#[test]
+fn series_without_rows_can_be_left_out() {
+    talk(
+        &mut rooms(),
+        "TS.MRANGE 20 + FILTER room=(a,b) => h1 t1 20 21 t2 30 NaN
+         TS.MRANGE 20 + FILTER room=(a,b) EXCLUDEEMPTY => t1 20 21 t2 30 NaN
+         TS.MREVRANGE 30 + SELECTED_LABELS room EXCLUDEEMPTY FILTER room=(a,b) => t2 room b 30 NaN
+         TS.MRANGE 99 + EXCLUDEEMPTY FILTER room=a =>
+         TS.MRANGE - + FILTER room=a GROUPBY room REDUCE sum EXCLUDEEMPTY => -ERR TSDB: EXCLUDEEMPTY is not allowed with GROUPBY",
+    );
+}
+
+#[test]
+fn several_series_are_read_as_one_table() {
+    let node = &mut rooms();
+    assert_eq!(
+        node.run("TS.NRANGE 2 t1 bare - 10"),
+        "*1 *2 :10 *2 +20 +NaN"
+    );
+    talk(
+        node,
+        "TS.NRANGE 3 t1 t2 t1 - + => 10 20 24 20 20 21 NaN 21 30 NaN NaN NaN
+         TS.NREVRANGE 2 h1 t1 - + COUNT 1 => 20 NaN 21
+         TS.NRANGE 2 t1 h1 - + FILTER_BY_VALUE 21 50 => 10 NaN 50 20 21 NaN
+         TS.NRANGE 2 t1 h1 - + AGGREGATION min,max count 100 BUCKETTIMESTAMP + => 100 20 21 1
+         TS.NRANGE 1 t1 - + AGGREGATION sum,count 5 EMPTY => 10 20 1 15 0 0 20 21 1
+         TS.CREATERULE h1 bare AGGREGATION sum 100
+         TS.ADD h1 20 1
+         TS.NRANGE 2 t1 bare - 10 LATEST => 0 NaN 1 10 20 NaN
+         TS.NRANGE 2 t1 h1 - + AGGREGATION min 100 => -ERR TSDB: the number of AGGREGATION arguments…
+         TS.NRANGE 2 t1 h1 - + AGGREGATION min max avg 100 => -ERR TSDB: the number of AGGREGATION arguments…
+         TS.NRANGE 0 t1 - + => -ERR TSDB: numkeys must be a positive integer
+         TS.NRANGE 9223372036854775807 t1 - + => -ERR wrong number of arguments…
+         TS.NRANGE 2 t1 none - + => -ERR TSDB: the key does not exist",
+    );
+}
+
+#[test]
 fn groups_reduce_the_values_of_each_time() {
     talk(
         &mut rooms(),
@@ -98,6 +154,8 @@ fn a_user_sees_only_permitted_keys() {
         "ACL SETUSER heating on nopass +@all ~t* %W~h*
          AUTH heating any
          TS.QUERYINDEX room=a => t1
+         TS.QUERYLABELS VALUES kind => temperature
+         TS.NRANGE 2 t1 h1 - + => -NOPERM…
          TS.MGET FILTER kind=temperature floor=1 => t1 20 21
          TS.MGET FILTER room=a => t1 20 21
          TS.MRANGE - + FILTER room=a GROUPBY room REDUCE max => room=a 10 20 20 21
