@@ -290,6 +290,7 @@ fn protocols_and_cipher_suites_are_selected_by_name() {
         "tls-protocols SSLv3",
         "tls-ciphers NONSENSE",
         "tls-ciphersuites X",
+        "tls-groups X",
     ] {
         assert!(
             server.run(&format!("CONFIG SET {wrong}")).is_error(),

@@ -99,10 +99,9 @@ fn load(config: &Config, log: &Logger) -> Result<Tls, String> {
         );
     }
     let versions = versions(&config.tls_protocols)?;
-    let provider = Arc::new(reprise_tls::provider(
-        &config.tls_ciphers,
-        &config.tls_ciphersuites,
-    )?);
+    let mut provider = reprise_tls::provider(&config.tls_ciphers, &config.tls_ciphersuites)?;
+    reprise_tls::keep_groups(&mut provider, &config.tls_groups)?;
+    let provider = Arc::new(provider);
     let authorities = Arc::new(Authorities::load(
         &config.tls_ca_cert_file,
         &config.tls_ca_cert_dir,

@@ -4,6 +4,7 @@
 mod authorities;
 mod encrypted;
 pub mod files;
+mod groups;
 mod identity;
 mod libcrypto;
 mod p521;
@@ -14,6 +15,7 @@ mod suites;
 pub mod verify;
 
 pub use authorities::Authorities;
+pub use groups::keep_groups;
 pub use identity::identity;
 pub use libcrypto::Certificate;
 

@@ -66,6 +66,8 @@ subject! {
     tls_ciphers: String = text(""), "tls-ciphers", [APPLIED_BY_RUNTIME];
     /// The cipher suites for TLS 1.3; empty for all that are supported.
     tls_ciphersuites: String = text(""), "tls-ciphersuites", [APPLIED_BY_RUNTIME];
+    /// The groups for key exchange, such as `X25519:prime256v1`; empty for all that are supported.
+    tls_groups: String = text(""), "tls-groups", [UNLISTED | APPLIED_BY_RUNTIME];
     /// Whether the server's order of cipher suites decides, instead of the client's.
     tls_prefer_server_ciphers: bool = false, "tls-prefer-server-ciphers", [APPLIED_BY_RUNTIME];
     /// Whether clients can resume a TLS session, which makes reconnecting cheaper.
