@@ -9,7 +9,7 @@ use crate::format::Pending;
 use crate::format::cbor::Decoder;
 use crate::format::parse::{Malformed, Parser, Rounding};
 use crate::format::print::{Printer, Style};
-use crate::path::{Origin, Path, simple, spelled_out};
+use crate::path::{Origin, Path, Selection, simple, spelled_out};
 use crate::value::{DEPTH_LIMIT, Node, Value};
 use crate::work::Work;
 
@@ -70,7 +70,7 @@ fn cbor(data: &[u8]) {
 }
 
 /// A path, and after a zero byte a document. Each match is where its way says; a portable path has the same matches
-/// with Redis's meaning; and the short way of a simple path finds the same.
+/// with Redis's meaning; and the short way of a simple path finds the same. A projection gives sound values.
 fn path(data: &[u8]) {
     const DOCUMENT: &[u8] =
         br#"{"a":[1,2.5,"ab",null,true,false,[],{"a":"b"}],"b":{"a":{"c":[0]},"\"":1},"c":"x"}"#;
@@ -81,6 +81,10 @@ fn path(data: &[u8]) {
         return;
     };
     let root = document.value();
+    if let Ok(Selection::Projection(projection)) = Selection::parse(text, Origin::Client) {
+        let nodes = at_once(projection.values(root, &mut Work::small()));
+        nodes.iter().flatten().for_each(Node::invariants);
+    }
     let matches = |text: &str, origin| {
         let (path, work) = (Path::parse_from(text, origin).ok()?, &mut Work::small());
         at_once(path.matches(root, true, work)).ok()

@@ -78,7 +78,7 @@ const WRITE_PATTERNS: &[&str] = &[
 
 const READ_PATTERNS: &[&str] = &[
     r"JSON.GET @j (INDENT _ NEWLINE \||) [($|.n|$..n|$..*|$.a\[?\@>1\]|$\[?\@=~'t'\])]",
-    r"JSON.MGET [@j] ($|.s|$..b)",
+    r"JSON.MGET [@j] ($|.s|$..b|$.o~|$.a.append\($..n\)|sum\($..n\))",
     r"(JSON.RESP|JSON.TYPE|JSON.OBJKEYS|JSON.OBJLEN|JSON.ARRLEN|JSON.STRLEN) @j ($|.a|$..*)",
     r"JSON.ARRINDEX @j ($.a|$..*) $float",
 ];
@@ -87,6 +87,7 @@ const FUZZ_COMMANDS: &[&str] = &[
     "JSON.GET k",
     "JSON.GET k INDENT _ $..* .a",
     "JSON.RESP k",
+    "JSON.GET k $..*~ $.append($..*).last() '$..[?@ in $.*]'",
     "JSON.TYPE k $..[?@>1||@==$[0]]",
     "JSON.OBJKEYS k $..*",
     "DEBUG DIGEST-VALUE k",

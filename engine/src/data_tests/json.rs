@@ -26,9 +26,14 @@ fn unescaped(text: &str) -> String {
 
 /// Runs a script at once, and with every command in steps. Its journal must make the same data again.
 fn check(protocol_version: u32, script: &str) {
+    check_with(&format!("HELLO {protocol_version}"), script);
+}
+
+/// Like `check`, after a command that the replica does not get.
+fn check_with(setup: &str, script: &str) {
     for step in [0, 1] {
         let (e, replica) = (&mut engine_with_step(step), &mut engine_with_step(0));
-        protocol(e, protocol_version);
+        run(e, setup);
         for case in script.split("> JSON").skip(1) {
             let mut lines = case.trim_end().lines().map(str::trim_start);
             let command = format!("JSON{}", lines.next().unwrap());
@@ -341,6 +346,32 @@ fn what_redis_lacks_is_journalled_in_its_terms() {
         < +OK
         ! JSON.SET k $.n 3
         ! DEL k
+    "#,
+    );
+}
+
+#[test]
+fn projections_are_only_read() {
+    check(
+        2,
+        r#"
+        > JSON.SET k $ '{"a":2,"o":{"x":1,"y":[1,2]}}'
+        < +OK
+        > JSON.GET k '($.a + $.o.x) / 2'
+        < $5 [1.5]
+        > JSON.GET k $.o~ $.a
+        < $28 {"$.o~":["x","y"],"$.a":[2]}
+        > JSON.MGET k none sum($.o.y)
+        < *2 $5 [3.0] $-1
+        > JSON.RESP k -$.a
+        < *1 :-2
+        > JSON.SET k $.o~ 1
+        < -ERR computed/projection expressions are only supported by JSON.GET/JSON.MGET/JSON.RESP
+        > JSON.TYPE k $.o.length()
+        < -ERR computed/projection expressions are only supported by JSON.GET/JSON.MGET/JSON.RESP
+        > JSON.DEL k '$.o.y[?@ in [2]]'
+        < :1
+        ! JSON.DEL k $["o"]["y"][1]
     "#,
     );
 }

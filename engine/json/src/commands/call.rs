@@ -1,18 +1,21 @@
 //! What the function of a command is given.
 
+use alloc::borrow::Cow;
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::ToString;
+use alloc::vec::Vec;
 
 use reprise_base::resp::Output;
 use reprise_keyspace::data::context::{Data, Overdue};
 use reprise_keyspace::data::error::CommandError;
 use smallvec::SmallVec;
 
-use super::errors::{NO_KEY, NOT_UTF8, WRONG_KEY_TYPE};
+use super::errors::{NO_KEY, NOT_UTF8, PROJECTION, WRONG_KEY_TYPE};
 use crate::Document;
 use crate::format::parse::{Rounding, parse};
-use crate::path::{Origin, Path, simple};
-use crate::value::{Built, DEPTH_LIMIT, Value};
+use crate::path::{Origin, Path, Selection, simple};
+use crate::value::{Built, DEPTH_LIMIT, Node, Value};
 use crate::work::{LimitError, Work};
 
 pub(super) struct Call<'a> {
@@ -43,6 +46,21 @@ pub(super) struct Rules {
 }
 
 pub(super) type Values<'a> = SmallVec<Value<'a>, 2>;
+
+/// What a path or a projection has come to.
+pub(super) enum Selected<'a> {
+    Matches(Values<'a>),
+    Computed(Vec<Node>),
+}
+
+impl Selected<'_> {
+    pub(super) fn values(&self) -> Cow<'_, [Value<'_>]> {
+        match self {
+            Selected::Matches(values) => Cow::Borrowed(&values[..]),
+            Selected::Computed(nodes) => nodes.iter().map(Node::value).collect(),
+        }
+    }
+}
 
 impl Rules {
     #[inline]
@@ -114,18 +132,26 @@ impl<'a> Call<'a> {
         })
     }
 
-    pub(super) async fn path(&mut self, text: &[u8]) -> Result<Path, CommandError> {
+    async fn selection(&mut self, text: &[u8]) -> Result<Selection, CommandError> {
         self.work.pace.spend(8 + text.len() / 2).await;
-        let path = Path::parse_from(str::from_utf8(text).or(Err(NOT_UTF8))?, self.rules.origin);
-        path.map_err(|error| CommandError::text(error.to_string()))
+        let selection =
+            Selection::parse(str::from_utf8(text).or(Err(NOT_UTF8))?, self.rules.origin);
+        selection.map_err(|error| CommandError::text(error.to_string()))
     }
 
-    /// The values that a path matches.
+    pub(super) async fn path(&mut self, text: &[u8]) -> Result<Path, CommandError> {
+        match self.selection(text).await? {
+            Selection::Path(path) => Ok(path),
+            Selection::Projection(_) => Err(PROJECTION),
+        }
+    }
+
+    /// The values that a path matches, or that a projection computes.
     pub(super) async fn select<'v>(
         &mut self,
         path: &[u8],
         root: Value<'v>,
-    ) -> Result<Values<'v>, CommandError> {
+    ) -> Result<Selected<'v>, CommandError> {
         self.try_select(path, root).await?
     }
 
@@ -134,17 +160,19 @@ impl<'a> Call<'a> {
         &mut self,
         path: &[u8],
         root: Value<'v>,
-    ) -> Result<Result<Values<'v>, CommandError>, LimitError> {
+    ) -> Result<Result<Selected<'v>, CommandError>, LimitError> {
         if let Some(value) = simple::find(path, root, drop) {
             self.work.spend(4 + path.len()).await?;
-            return Ok(Ok(SmallVec::from([value])));
+            return Ok(Ok(Selected::Matches(SmallVec::from([value]))));
         }
-        Ok(match self.path(path).await {
-            Ok(path) => Ok(path
-                .matches(root, false, &mut self.work)
-                .await?
-                .values()
-                .collect()),
+        let (selection, work) = (self.selection(path).await, &mut self.work);
+        Ok(match selection {
+            Ok(Selection::Path(path)) => Ok(Selected::Matches(
+                path.matches(root, false, work).await?.values().collect(),
+            )),
+            Ok(Selection::Projection(projection)) => Ok(Selected::Computed(
+                Box::pin(projection.values(root, work)).await?,
+            )),
             Err(invalid) => Err(invalid),
         })
     }

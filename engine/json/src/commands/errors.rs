@@ -16,6 +16,9 @@ pub(super) const NO_ARRAY: CommandError =
 pub(super) const NO_OBJECT: CommandError =
     CommandError::fixed("ERR Path does not exist or not an object");
 pub(super) const NOT_UTF8: CommandError = CommandError::fixed("Couldn't parse as UTF-8 string");
+pub(super) const PROJECTION: CommandError = CommandError::fixed(
+    "ERR computed/projection expressions are only supported by JSON.GET/JSON.MGET/JSON.RESP",
+);
 pub(super) const TOO_DEEP: CommandError = CommandError::fixed("ERR recursion limit exceeded");
 pub(super) const REPLY_FORMAT: CommandError = CommandError::fixed("ERR wrong reply format");
 pub(super) const FORMAT_IN_RESP2: CommandError =

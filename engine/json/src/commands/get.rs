@@ -10,7 +10,7 @@ use reprise_keyspace::data::options::wrong_arity;
 use reprise_keyspace::store::Place;
 use smallvec::SmallVec;
 
-use super::call::{Call, Slot};
+use super::call::{Call, Selected, Slot};
 use super::errors::{FORMAT_IN_RESP2, NO_PATH, REPLY_FORMAT};
 use super::reply::{Format, Nesting, Shown};
 use super::run;
@@ -135,7 +135,8 @@ async fn get_paths(mut call: Call<'_>) -> Outcome {
     };
     match (format, &paths[..]) {
         (Format::String, [path]) => {
-            let values = call.select(path, document.root()).await?;
+            let selected = call.select(path, document.root()).await?;
+            let values = selected.values();
             call.reply_text(Shown::of(&values, is_legacy(path)).ok_or(NO_PATH)?, style)
                 .await
         }
@@ -143,13 +144,11 @@ async fn get_paths(mut call: Call<'_>) -> Outcome {
         _ => {
             call.out.array(paths.len());
             for path in paths {
-                let values = call
-                    .try_select(path, document.root())
-                    .await?
-                    .unwrap_or_default();
+                let selected = call.try_select(path, document.root()).await?;
+                let values = selected.as_ref().map(Selected::values).unwrap_or_default();
                 call.out.array(values.len());
-                for value in values {
-                    call.reply_value(value, format, style).await?;
+                for value in values.iter() {
+                    call.reply_value(*value, format, style).await?;
                 }
             }
             Ok(())
@@ -167,12 +166,17 @@ async fn get_by_path(
     let are_legacy = paths.iter().all(|path| is_legacy(path));
     let (mut seen, mut found, mut matches) = (BTreeSet::new(), Vec::new(), 0);
     for &path in paths.iter().filter(|path| seen.insert(**path)) {
-        if let Ok(values) = call.try_select(path, root).await? {
-            matches += values.len();
+        if let Ok(selected) = call.try_select(path, root).await? {
+            matches += selected.values().len();
             call.work.hold(matches)?;
-            found.push((path, values));
+            found.push((path, selected));
         }
     }
+    let found = Vec::from_iter(
+        found
+            .iter()
+            .map(|(path, selected)| (*path, selected.values())),
+    );
     let members =
         (found.iter()).map(|(path, values)| Some((*path, Shown::of(values, are_legacy)?)));
     let members: Vec<_> = members.collect::<Option<_>>().ok_or(NO_PATH)?;
@@ -217,10 +221,11 @@ async fn get_of_each(mut call: Call<'_>) -> Outcome {
     let path = call.args[call.args.len() - 1];
     call.out.array(call.slots.len());
     for slot in call.slots {
-        let values = match slot {
+        let selected = match slot {
             Slot::Document(document) => call.try_select(path, document.root()).await?.ok(),
             Slot::Missing | Slot::OtherType => None,
         };
+        let values = selected.as_ref().map(Selected::values);
         match values
             .as_ref()
             .and_then(|values| Shown::of(values, is_legacy(path)))
@@ -244,15 +249,16 @@ pub(super) fn resp(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             call.out.null();
             return Ok(());
         };
-        let values = call.select(path, document.root()).await?;
+        let selected = call.select(path, document.root()).await?;
+        let values = selected.values();
         if is_legacy(path) {
             return call
                 .reply_nested(*values.first().ok_or(NO_PATH)?, Nesting::Marked)
                 .await;
         }
         call.out.array(values.len());
-        for value in values {
-            call.reply_nested(value, Nesting::Marked).await?;
+        for value in values.iter() {
+            call.reply_nested(*value, Nesting::Marked).await?;
         }
         Ok(())
     })

@@ -9,8 +9,8 @@ use reprise_keyspace::data::keys::ParsedKeys;
 use reprise_keyspace::data::options::wrong_arity;
 use smallvec::SmallVec;
 
-use super::call::Call;
-use super::errors::{NO_ARRAY, NO_KEY, NO_OBJECT, NO_PATH, expected, integer};
+use super::call::{Call, Selected};
+use super::errors::{NO_ARRAY, NO_KEY, NO_OBJECT, NO_PATH, PROJECTION, expected, integer};
 use super::run;
 use crate::path::{Numbers, are_equal, is_legacy};
 use crate::value::{Kind, Number, Value, View};
@@ -52,7 +52,11 @@ async fn tell(
             },
         );
     };
-    let values = call.try_select(path, document.root()).await?;
+    let values = match call.try_select(path, document.root()).await? {
+        Ok(Selected::Matches(values)) => Ok(values),
+        Ok(Selected::Computed(_)) => return Err(PROJECTION),
+        Err(invalid) => Err(invalid),
+    };
     let misfit = |value: Value<'_>| cases.kind.filter(|(kind, _)| *kind != value.kind());
     if is_legacy(path) {
         let values = if cases.no_match.is_none() {

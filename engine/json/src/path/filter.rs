@@ -1,35 +1,36 @@
-//! Decides whether a value passes a filter.
+//! Decides whether a value passes a filter, and computes projections.
 
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use reprise_keyspace::data::pace::BYTES_PER_UNIT;
-use smallvec::SmallVec;
 
 use super::compare::{Numbers, are_equal};
 use super::regex::Flavor;
 use super::select::{List, Search};
-use super::{Comparison, Operand, Query, Test};
-use crate::value::{Number, Scratch, Value, View};
-use crate::work::LimitError;
+use super::terms::{Term, Terms};
+use super::{Comparison, Operand, Projection, Query, Test};
+use crate::value::{Node, Value, View};
+use crate::work::{LimitError, Work};
 
-/// A value of an operand.
-#[derive(Clone, Copy)]
-enum Term<'t> {
-    Value(Value<'t>),
-    /// The result of `length` or `count`.
-    Count(usize),
-}
-
-/// Only in Redis's forms can there be more than one.
-type Terms<'t> = SmallVec<Term<'t>, 1>;
-
-impl<'t> Term<'t> {
-    fn view(self) -> View<'t> {
-        match self {
-            Term::Value(value) => value.view(),
-            Term::Count(count) => View::Number(Number::Int(count as i64)),
+impl Projection {
+    /// The values that it computes from a document.
+    pub(crate) async fn values(
+        &self,
+        root: Value<'_>,
+        work: &mut Work,
+    ) -> Result<Vec<Node>, LimitError> {
+        let terms = Search::new(true, root, work).terms(&self.0, root).await?;
+        let mut nodes = Vec::with_capacity(terms.len());
+        for term in terms.list {
+            work.spend(term.value().lookup_units()).await?;
+            nodes.push(match term {
+                Term::Found(value) => value.into(),
+                Term::Computed(node) => node,
+            });
         }
+        Ok(nodes)
     }
 }
 
@@ -51,7 +52,16 @@ impl<'a> Search<'a, '_> {
                 Ok(!decisive)
             }
             Test::Not(test) => Ok(!Box::pin(self.holds(test, current)).await?),
-            Test::Exists(operand) => Ok(!self.terms(operand, current).await?.is_empty()),
+            Test::Exists(operand) => {
+                let terms = self.terms(operand, current).await?;
+                // A `false` of the document exists; any other is the answer.
+                Ok(match (operand, &terms.list[..]) {
+                    (Operand::Literal(_), [only]) | (_, [only @ Term::Computed(_)]) => {
+                        only.value().view() != View::Bool(false)
+                    }
+                    _ => terms.len() > 0,
+                })
+            }
             Test::Compare(left, comparison, right) => {
                 let left = self.terms(left, current).await?;
                 let right = self.terms(right, current).await?;
@@ -62,24 +72,12 @@ impl<'a> Search<'a, '_> {
                     _ => self.compare(&left, *comparison, &right).await,
                 }
             }
-            Test::Regex(texts, flavor, patterns) => {
-                // In Redis, a literal on the left never matches.
-                if matches!((texts, flavor), (Operand::Literal(_), Flavor::Redis)) {
-                    return Ok(false);
-                }
+            // In Redis 8.8, a literal on the left never matches.
+            Test::Regex(Operand::Literal(_), _) => Ok(false),
+            Test::Regex(texts, patterns) => {
                 let texts = self.terms(texts, current).await?;
                 let patterns = self.terms(patterns, current).await?;
-                for (text, pattern) in pairs(&texts, &patterns) {
-                    self.work.spend(1).await?;
-                    if let (View::String(text), View::String(pattern)) =
-                        (text.view(), pattern.view())
-                        && Box::pin(self.regexes.is_match(pattern, *flavor, text, self.work))
-                            .await?
-                    {
-                        return Ok(true);
-                    }
-                }
-                Ok(false)
+                self.any_matches(&texts, Flavor::Redis, &patterns).await
             }
         }
     }
@@ -93,24 +91,23 @@ impl<'a> Search<'a, '_> {
         'a: 't,
     {
         Ok(match operand {
-            Operand::Literal(node) => SmallVec::from([Term::Value(node.value())]),
+            Operand::Literal(node) => Terms::from_iter([Term::Found(node.value())]),
             Operand::Query(query) => self.query(query, current).await?,
-            Operand::Count(query) => {
-                SmallVec::from([Term::Count(self.query(query, current).await?.len())])
+            Operand::Nothing => Terms::default(),
+            Operand::Calls(first, calls) => {
+                let mut terms = Box::pin(self.terms(first, current)).await?;
+                for (function, operands) in calls {
+                    let (mut others, mut held) = (Vec::with_capacity(operands.len()), 0);
+                    for operand in operands {
+                        let other = Box::pin(self.terms(operand, current)).await?;
+                        held += other.len();
+                        self.work.hold(held)?;
+                        others.push(other);
+                    }
+                    terms = Box::pin(self.call(*function, terms, &others)).await?;
+                }
+                terms
             }
-            Operand::Value(query) => match self.query(query, current).await? {
-                only if only.len() == 1 => only,
-                _ => Terms::new(),
-            },
-            Operand::Length(operand) => match Box::pin(self.terms(operand, current)).await?[..] {
-                [Term::Value(value)] => self
-                    .length(value)
-                    .await?
-                    .map(Term::Count)
-                    .into_iter()
-                    .collect(),
-                _ => Terms::new(),
-            },
         })
     }
 
@@ -133,39 +130,25 @@ impl<'a> Search<'a, '_> {
             return Ok(list
                 .found
                 .iter()
-                .map(|found| Term::Value(found.value))
+                .map(|found| Term::Found(found.value))
                 .collect());
         }
         for selector in query.segments.iter().map(|segment| &segment.selectors[0]) {
             self.work.spend(selector.units(value)).await?;
             match self.one(selector, value) {
                 Some((_, item)) => value = item.value,
-                None => return Ok(Terms::new()),
+                None => return Ok(Terms::default()),
             }
         }
-        Ok(SmallVec::from([Term::Value(value)]))
-    }
-
-    /// The number of characters or items.
-    async fn length(&mut self, value: Value<'_>) -> Result<Option<usize>, LimitError> {
-        let Some(text) = value.text() else {
-            self.work.spend(value.lookup_units()).await?;
-            return Ok(value.is_container().then(|| value.len()));
-        };
-        let (scratch, mut characters) = (&mut Scratch::new(), 0);
-        for piece in text.bytes(scratch).chunks(64 * BYTES_PER_UNIT) {
-            characters += piece.iter().filter(|byte| **byte & 0xc0 != 0x80).count();
-            self.work.spend(1 + piece.len() / BYTES_PER_UNIT).await?;
-        }
-        Ok(Some(characters))
+        Ok(Terms::from_iter([Term::Found(value)]))
     }
 
     /// Whether a comparison other than `!=` holds for any pair of terms.
     async fn compare(
         &mut self,
-        left: &[Term<'_>],
+        left: &Terms<'_>,
         comparison: Comparison,
-        right: &[Term<'_>],
+        right: &Terms<'_>,
     ) -> Result<bool, LimitError> {
         let accepts = |order: Ordering| match comparison {
             Comparison::Equal | Comparison::NotEqual => order.is_eq(),
@@ -174,18 +157,18 @@ impl<'a> Search<'a, '_> {
             Comparison::Greater => order.is_gt(),
             Comparison::GreaterOrEqual => order.is_ge(),
         };
-        if left.is_empty() && right.is_empty() {
+        if left.len() + right.len() == 0 {
             return Ok(accepts(Ordering::Equal) && !self.is_as_in_redis());
         }
-        for (a, b) in pairs(left, right) {
+        for (a, b) in left.pairs(right) {
             self.work.spend(1).await?;
-            let holds = match (a.view(), b.view(), a, b) {
-                (View::Null, View::Null, ..) => accepts(Ordering::Equal),
-                (View::Bool(a), View::Bool(b), ..) => {
+            let holds = match (a.view(), b.view()) {
+                (View::Null, View::Null) => accepts(Ordering::Equal),
+                (View::Bool(a), View::Bool(b)) => {
                     accepts(a.cmp(&b)) && (a == b || self.is_as_in_redis())
                 }
-                (View::Number(a), View::Number(b), ..) => accepts(a.compare(b)),
-                (View::String(a), View::String(b), ..) => {
+                (View::Number(a), View::Number(b)) => accepts(a.compare(b)),
+                (View::String(a), View::String(b)) => {
                     self.work
                         .spend(a.size().min(b.size()) / BYTES_PER_UNIT)
                         .await?;
@@ -194,9 +177,7 @@ impl<'a> Search<'a, '_> {
                         _ => accepts(a.compare(b)),
                     }
                 }
-                (.., Term::Value(a), Term::Value(b))
-                    if a.is_container() && accepts(Ordering::Equal) =>
-                {
+                _ if a.is_container() && accepts(Ordering::Equal) => {
                     Box::pin(are_equal(a, b, Numbers::ByValue, self.work)).await?
                         && (comparison == Comparison::Equal || !self.is_as_in_redis())
                 }
@@ -208,12 +189,4 @@ impl<'a> Search<'a, '_> {
         }
         Ok(false)
     }
-}
-
-fn pairs<'l, 'r>(
-    left: &[Term<'l>],
-    right: &[Term<'r>],
-) -> impl Iterator<Item = (Term<'l>, Term<'r>)> {
-    left.iter()
-        .flat_map(move |a| right.iter().map(move |b| (*a, *b)))
 }

@@ -8,16 +8,19 @@
 //! | `==`, `<=`, `>=` where both sides match nothing | true | false |
 //! | `<=`, `>=` of equal arrays or objects | true | false |
 //! | `false < true` | false | true |
+//! | the patterns of `match` and `search` | I-Regexp | as for `=~` |
 //!
 //! A path has Redis's meaning if Redis takes it and the RFC does not, or if it comes from a primary or a file. So a write
 //! is journalled as it came only if its path is [portable](select::Matches::is_portable).
 
 mod compare;
 mod filter;
+mod functions;
 mod parse;
 mod regex;
 mod select;
 pub(crate) mod simple;
+mod terms;
 #[cfg(test)]
 mod tests;
 
@@ -33,6 +36,7 @@ pub(crate) use select::Followed;
 
 use crate::value::{DEPTH_LIMIT, Node, PathStep, Scratch, Text, TextBuf, Value};
 use crate::work::{LimitError, Work};
+use functions::Function;
 
 /// A path that has been parsed.
 #[derive(Debug)]
@@ -40,9 +44,20 @@ pub struct Path {
     segments: Vec<Segment>,
     /// Whether Redis 8.8 takes it.
     is_known_to_redis: bool,
-    /// Whether the path means the same as in Redis 8.8.
+    /// Whether the path means the same as in Redis.
     is_as_in_redis: bool,
 }
+
+/// What a read may ask of a document.
+#[derive(Debug)]
+pub(crate) enum Selection {
+    Path(Path),
+    Projection(Projection),
+}
+
+/// An expression that computes values, such as `$.a + 1`.
+#[derive(Debug)]
+pub(crate) struct Projection(Operand);
 
 /// Who has written a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,7 +95,7 @@ enum Test {
     Exists(Operand),
     Compare(Operand, Comparison, Operand),
     /// A string, and a regular expression.
-    Regex(Operand, regex::Flavor, Operand),
+    Regex(Operand, Operand),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,10 +112,10 @@ enum Comparison {
 enum Operand {
     Literal(Node),
     Query(Query),
-    /// The functions of these names.
-    Length(Box<Operand>),
-    Count(Query),
-    Value(Query),
+    /// Functions with their further arguments. The first argument of each is what comes before it.
+    Calls(Box<Operand>, Vec<(Function, Vec<Operand>)>),
+    /// A function without any argument.
+    Nothing,
 }
 
 /// A path in a filter.
@@ -129,7 +144,7 @@ impl Path {
     /// # Errors
     /// If it is neither JSONPath nor one of Redis's forms.
     pub fn parse(text: &str) -> Result<Path, PathError> {
-        parse::path(text, Origin::Client)
+        Path::parse_from(text, Origin::Client)
     }
 
     /// The values that it matches in a document, in one step.
@@ -155,7 +170,16 @@ impl Path {
     }
 
     pub(crate) fn parse_from(text: &str, origin: Origin) -> Result<Path, PathError> {
-        parse::path(text, origin)
+        match Selection::parse(text, origin)? {
+            Selection::Path(path) => Ok(path),
+            Selection::Projection(_) => Err(PathError::PROJECTION),
+        }
+    }
+}
+
+impl Selection {
+    pub(crate) fn parse(text: &str, origin: Origin) -> Result<Selection, PathError> {
+        parse::selection(text, origin)
     }
 }
 
@@ -171,8 +195,13 @@ impl Text<'_> {
 pub(crate) fn is_legacy(path: &[u8]) -> bool {
     match path {
         [b'$'] => false,
-        [b'$', rest @ ..] => !matches!(rest.trim_ascii_start(), [b'.' | b'[', ..]),
-        _ => true,
+        [b'$', rest @ ..] => !matches!(rest.trim_ascii_start(), [b'.' | b'[', ..] | [b'~']),
+        [b'(', ..] => false,
+        [b'-' | b'+', rest @ ..] => !matches!(
+            rest.trim_ascii_start(),
+            [b'$'] | [b'$', b'.' | b'[', ..] | [b'(', ..]
+        ),
+        _ => !parse::begins_call(path),
     }
 }
 

@@ -6,18 +6,20 @@
 //! $.[0]   $. a   @a            a dot before a bracket; spaces anywhere; no dot after @ or $ in a filter
 //! @.a =~ "x+"                  a regular expression
 //! @.* == 1                     a comparison that holds if it does for any match
+//! $.a.length() * 2   @ in [1]  the [expressions](expression) of Redis 8.10, in a filter or in place of a path
 //! ```
+
+mod expression;
 
 use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::regex::Flavor;
-use super::{
-    Comparison, Operand, Origin, Path, Query, Segment, Selector, Test, is_legacy, is_root,
-};
-use crate::format::parse::{leading_escape, leading_number};
-use crate::value::{Node, TextBuf};
+use super::{Operand, Origin, Path, Projection, Segment, Selection, Selector, is_legacy, is_root};
+use crate::format::parse::leading_escape;
+use crate::value::TextBuf;
+pub(super) use expression::begins_call;
+use expression::begins_operator;
 
 /// The most bytes of a client's path, which is parsed in one step.
 const LEN_MAX: usize = 256 << 10;
@@ -31,8 +33,6 @@ const EXACT_MAX: i64 = (1 << 53) - 1;
 const IN_BRACKETS: &str = "expected one of the following: '<string>[,<string>,...]', '<number>', ['start:end:steps'], '*'";
 const AFTER_DOT: &str = "expected one of the following: <string>, '*'";
 const AFTER_SEGMENT: &str = "expected one of the following: EOI, '..'";
-const A_TEST: &str = "expected one of the following: single_filter";
-const A_VALUE: &str = "expected a literal, a function or a path with at most one match";
 
 /// A text is no path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,6 +41,14 @@ pub struct PathError {
     /// Counted in the JSONPath for which a legacy path stands.
     position: usize,
     what: &'static str,
+}
+
+impl PathError {
+    /// The text is a projection, where a path is needed.
+    pub(crate) const PROJECTION: PathError = PathError {
+        position: 0,
+        what: "expected a path, not a computed value",
+    };
 }
 
 type Parsed<T> = Result<T, PathError>;
@@ -54,7 +62,7 @@ pub(super) fn is_name_byte(byte: u8) -> bool {
             bytes[byte as usize] = byte.is_ascii_alphanumeric()
                 || matches!(
                     byte,
-                    b'-' | b'_' | b'`' | b'~' | b'+' | b'#' | b'%' | b'$' | b'^' | b'/' | b':'
+                    b'-' | b'_' | b'`' | b'+' | b'#' | b'%' | b'$' | b'^' | b'/' | b':'
                 );
             byte += 1;
         }
@@ -63,7 +71,7 @@ pub(super) fn is_name_byte(byte: u8) -> bool {
     BYTES[usize::from(byte)]
 }
 
-pub(super) fn path(text: &str, origin: Origin) -> Parsed<Path> {
+pub(super) fn selection(text: &str, origin: Origin) -> Parsed<Selection> {
     let (text, is_legacy) = (text.as_bytes(), is_legacy(text.as_bytes()));
     let text = match text {
         _ if text.len() > LEN_MAX && origin == Origin::Client => {
@@ -77,47 +85,54 @@ pub(super) fn path(text: &str, origin: Origin) -> Parsed<Path> {
     };
     let mut parser = Parser {
         text,
-        at: 1,
+        origin,
+        at: 0,
         nesting: 0,
         filters: 0,
         is_standard: !is_legacy,
-        is_known_to_redis: true,
+        since: Since::Redis8_8,
         laxity: None,
     };
-    let segments = parser.segments()?;
+    let operand = parser.sum()?;
     parser.is_standard &= !parser.skip_blanks();
     if parser.at < text.len() {
         return parser.fail(AFTER_SEGMENT);
     }
-    if let Some(error) = parser.laxity.filter(|_| !parser.is_known_to_redis) {
+    if let Some(error) = parser.laxity.filter(|_| parser.since == Since::Never) {
         return Err(error);
     }
-    Ok(Path {
-        segments,
-        is_known_to_redis: parser.is_known_to_redis,
-        is_as_in_redis: parser.is_known_to_redis
-            && (!parser.is_standard || origin == Origin::Journal),
+    Ok(match operand {
+        Operand::Query(query) if query.is_absolute => Selection::Path(Path {
+            segments: query.segments,
+            is_known_to_redis: parser.since == Since::Redis8_8,
+            is_as_in_redis: parser.since < Since::Never
+                && (!parser.is_standard || origin == Origin::Journal),
+        }),
+        operand => Selection::Projection(Projection(operand)),
     })
 }
 
 struct Parser<'a> {
     text: &'a [u8],
+    origin: Origin,
     at: usize,
     nesting: usize,
     /// In how many filters it is.
     filters: usize,
     /// Whether all so far is in the RFC.
     is_standard: bool,
-    is_known_to_redis: bool,
+    /// The first version that takes all so far.
+    since: Since,
     /// The error for what is of no use, and is taken only in a path that Redis takes.
     laxity: Option<PathError>,
 }
 
-/// What may begin a test.
-enum Term {
-    Operand(Operand),
-    /// A function that is true or false.
-    Test(Test),
+/// The first version of Redis that takes a form.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Since {
+    Redis8_8,
+    Redis8_10,
+    Never,
 }
 
 impl<'a> Parser<'a> {
@@ -129,6 +144,23 @@ impl<'a> Parser<'a> {
     fn tolerate(&mut self, what: &'static str) {
         self.is_standard = false;
         self.laxity = self.laxity.or(self.fail::<()>(what).err());
+    }
+
+    fn needs(&mut self, since: Since) {
+        self.since = self.since.max(since);
+    }
+
+    /// Notes a form that Redis 8.10 has added, and that the RFC lacks.
+    fn extends(&mut self) {
+        self.is_standard = false;
+        self.needs(Since::Redis8_10);
+    }
+
+    /// Notes a form that only the RFC has, if it is one.
+    fn only_standard_if(&mut self, is_one: bool) {
+        if is_one {
+            self.needs(Since::Never);
+        }
     }
 
     fn rest(&self) -> &'a [u8] {
@@ -151,7 +183,7 @@ impl<'a> Parser<'a> {
     /// Returns whether there were any.
     fn skip_blanks(&mut self) -> bool {
         let blanks = self.take_while(|byte| matches!(byte, b' ' | b'\t' | b'\n' | b'\r'));
-        self.is_known_to_redis &= blanks.iter().all(|byte| *byte == b' ');
+        self.only_standard_if(blanks.iter().any(|byte| *byte != b' '));
         !blanks.is_empty()
     }
 
@@ -159,6 +191,11 @@ impl<'a> Parser<'a> {
     fn eat_after_blanks(&mut self, token: &str) -> bool {
         self.skip_blanks();
         self.eat(token)
+    }
+
+    /// Like `eat_after_blanks`, but the blanks stay if the token is not next.
+    fn eat_if_next(&mut self, token: &str) -> bool {
+        self.rest().trim_ascii_start().starts_with(token.as_bytes()) && self.eat_after_blanks(token)
     }
 
     fn expect(&mut self, token: &str, what: &'static str) -> Parsed<()> {
@@ -185,7 +222,19 @@ impl<'a> Parser<'a> {
         loop {
             let start = self.at;
             // To Redis, a path that begins with `$` and a space is a legacy one.
-            self.is_known_to_redis &= !self.skip_blanks() || start > 1;
+            let has_blanks = self.skip_blanks();
+            self.only_standard_if(has_blanks && start == 1);
+            let is_method = (self.rest().strip_prefix(b"."))
+                .is_some_and(|it| begins_call(it.trim_ascii_start()));
+            let is_operator = segments.is_empty() && begins_operator(self.rest());
+            if is_method || is_operator && has_blanks {
+                self.at = start;
+                return Ok(segments);
+            }
+            // `@size` was a name until Redis 8.10, which a replica may be.
+            if is_operator {
+                self.extends();
+            }
             let is_descendant = self.eat("..");
             let has_dot = is_descendant || self.eat(".");
             if has_dot && self.skip_blanks() {
@@ -217,11 +266,22 @@ impl<'a> Parser<'a> {
         if self.eat("*") {
             return Some(Selector::Wildcard);
         }
-        let name = self.take_while(|byte| is_name_byte(byte) || !byte.is_ascii());
+        let is_part = |byte: u8| is_name_byte(byte) || !byte.is_ascii();
+        let (start, may_end_name) = (self.at, self.origin == Origin::Journal && self.filters == 0);
+        self.take_while(is_part);
+        // Since Redis 8.10, `~` is an operator. It stays a part of a name where it cannot be that.
+        while let [b'~', rest @ ..] = self.rest()
+            && (may_end_name || rest.first().is_some_and(|next| is_part(*next)))
+        {
+            self.extends();
+            self.at += 1;
+            self.take_while(is_part);
+        }
+        let name = &self.text[start..self.at];
         let is_standard =
             |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'_' || !byte.is_ascii();
         self.is_standard &= !name.first()?.is_ascii_digit() && name.iter().all(is_standard);
-        self.is_known_to_redis &= name.is_ascii();
+        self.only_standard_if(!name.is_ascii());
         Some(Selector::Name(TextBuf::of(name)))
     }
 
@@ -230,10 +290,10 @@ impl<'a> Parser<'a> {
         let mut selectors = vec![self.selector()?];
         while self.eat_after_blanks(",") {
             let next = self.selector()?;
-            self.is_known_to_redis &= matches!(
+            self.only_standard_if(!matches!(
                 (&selectors[0], &next),
                 (Selector::Name(_), Selector::Name(_)) | (Selector::Index(_), Selector::Index(_))
-            );
+            ));
             selectors.push(next);
         }
         self.expect("]", "expected ']'")?;
@@ -264,7 +324,7 @@ impl<'a> Parser<'a> {
             None
         };
         let step = step.unwrap_or(1);
-        self.is_known_to_redis &= step > 0;
+        self.only_standard_if(step <= 0);
         Ok(Selector::Slice { start, end, step })
     }
 
@@ -302,7 +362,7 @@ impl<'a> Parser<'a> {
                 [first, ..] if first == quote => break,
                 [_, same, ..] if same == quote || same == b'\\' => (same.into(), 2),
                 _ => {
-                    self.is_known_to_redis = false;
+                    self.needs(Since::Never);
                     let escape = leading_escape(self.rest()).filter(|_| self.rest()[1] != b'"');
                     escape.map_or(self.fail("invalid escape"), Ok)?
                 }
@@ -313,161 +373,4 @@ impl<'a> Parser<'a> {
         self.at += 1;
         Ok(Some(text))
     }
-
-    fn any(&mut self) -> Parsed<Test> {
-        self.list("||", Test::Any, |parser| {
-            parser.list("&&", Test::All, Parser::test)
-        })
-    }
-
-    fn list(
-        &mut self,
-        operator: &str,
-        join: fn(Vec<Test>) -> Test,
-        part: fn(&mut Self) -> Parsed<Test>,
-    ) -> Parsed<Test> {
-        let mut tests = vec![part(self)?];
-        while self.eat_after_blanks(operator) {
-            tests.push(part(self)?);
-        }
-        Ok(if tests.len() == 1 {
-            tests.remove(0)
-        } else {
-            join(tests)
-        })
-    }
-
-    fn test(&mut self) -> Parsed<Test> {
-        let is_negated = self.eat_after_blanks("!");
-        self.is_known_to_redis &= !is_negated;
-        let test = if self.eat_after_blanks("(") {
-            let test = self.nested(Parser::any)?;
-            self.expect(")", "expected ')'")?;
-            test
-        } else {
-            match self.term()? {
-                Term::Test(test) => test,
-                Term::Operand(operand @ Operand::Query(_)) if is_negated => Test::Exists(operand),
-                Term::Operand(_) if is_negated => return self.fail(A_TEST),
-                Term::Operand(left) => self.comparison(left)?,
-            }
-        };
-        Ok(if is_negated {
-            Test::Not(Box::new(test))
-        } else {
-            test
-        })
-    }
-
-    /// The rest of a test that begins with an operand.
-    fn comparison(&mut self, left: Operand) -> Parsed<Test> {
-        const OPERATORS: [(&str, Option<Comparison>); 7] = [
-            ("==", Some(Comparison::Equal)),
-            ("!=", Some(Comparison::NotEqual)),
-            ("<=", Some(Comparison::LessOrEqual)),
-            ("<", Some(Comparison::Less)),
-            (">=", Some(Comparison::GreaterOrEqual)),
-            (">", Some(Comparison::Greater)),
-            ("=~", None),
-        ];
-        self.skip_blanks();
-        let Some((_, comparison)) = OPERATORS.into_iter().find(|(token, _)| self.eat(token)) else {
-            match left {
-                Operand::Query(_) => {}
-                Operand::Literal(_) => self.tolerate("expected a comparison after this literal"),
-                _ => return self.fail("expected a comparison after this function"),
-            }
-            return Ok(Test::Exists(left));
-        };
-        self.skip_blanks();
-        let start = self.at;
-        let Term::Operand(right) = self.term()? else {
-            return self.fail(A_VALUE);
-        };
-        if let (None, [b'"' | b'\'', pattern @ .., _]) = (comparison, &self.text[start..self.at]) {
-            // In Redis, such a pattern never matches.
-            self.is_known_to_redis &= !pattern.iter().any(|byte| b"\\\"'".contains(byte));
-        }
-        self.is_standard &= comparison.is_some() && is_singular(&left) && is_singular(&right);
-        Ok(match comparison {
-            Some(comparison) => Test::Compare(left, comparison, right),
-            None => Test::Regex(left, Flavor::Redis, right),
-        })
-    }
-
-    fn term(&mut self) -> Parsed<Term> {
-        self.skip_blanks();
-        if let Some(query) = self.query()? {
-            return Ok(Term::Operand(Operand::Query(query)));
-        }
-        let literal = |node| Ok(Term::Operand(Operand::Literal(node)));
-        if let Some(text) = self.string()? {
-            return literal(Node::string(text));
-        }
-        if let Some((number, len)) = leading_number(self.rest()) {
-            let has_exponent = self.rest()[..len].iter().any(u8::is_ascii_alphabetic);
-            self.is_known_to_redis &= !has_exponent;
-            self.at += len;
-            return literal(number.into());
-        }
-        let start = self.at;
-        match self.take_while(|byte| byte.is_ascii_lowercase()) {
-            b"null" => literal(Node::default()),
-            b"true" => literal(true.into()),
-            b"false" => literal(false.into()),
-            name @ (b"length" | b"count" | b"value" | b"match" | b"search") if self.eat("(") => {
-                self.is_known_to_redis = false;
-                let call = self.nested(|parser| parser.arguments(name))?;
-                self.expect(")", "expected ')'")?;
-                Ok(call)
-            }
-            _ => {
-                self.at = start;
-                self.fail(A_TEST)
-            }
-        }
-    }
-
-    fn query(&mut self) -> Parsed<Option<Query>> {
-        let is_absolute = self.eat_after_blanks("$");
-        if !is_absolute && !self.eat("@") {
-            return Ok(None);
-        }
-        // In a filter within a filter, Redis takes `$` for the value at which the outer query began.
-        self.is_known_to_redis &= !is_absolute || self.filters == 1;
-        let segments = self.segments()?;
-        Ok(Some(Query {
-            is_absolute,
-            is_singular: segments.iter().all(|segment| segment.single().is_some()),
-            segments,
-        }))
-    }
-
-    /// What is in the parentheses of a function.
-    fn arguments(&mut self, function: &[u8]) -> Parsed<Term> {
-        let nodes = |parser: &mut Self| parser.query()?.map_or(parser.fail("expected a path"), Ok);
-        let value = |parser: &mut Self| match parser.term()? {
-            Term::Operand(operand) if is_singular(&operand) => Ok(operand),
-            _ => parser.fail(A_VALUE),
-        };
-        Ok(Term::Operand(match function {
-            b"length" => Operand::Length(Box::new(value(self)?)),
-            b"count" => Operand::Count(nodes(self)?),
-            b"value" => Operand::Value(nodes(self)?),
-            _ => {
-                let flavor = if function == b"match" {
-                    Flavor::Match
-                } else {
-                    Flavor::Search
-                };
-                let text = value(self)?;
-                self.expect(",", "expected ','")?;
-                return Ok(Term::Test(Test::Regex(text, flavor, value(self)?)));
-            }
-        }))
-    }
-}
-
-fn is_singular(operand: &Operand) -> bool {
-    !matches!(operand, Operand::Query(query) if !query.is_singular)
 }

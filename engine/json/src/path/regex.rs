@@ -32,6 +32,8 @@ const KEPT: usize = 16;
 pub(super) enum Flavor {
     /// `=~`: the syntax of Rust's `regex`, anywhere in the string.
     Redis,
+    /// The same, for the whole string.
+    RedisWhole,
     /// `match`: I-Regexp (RFC 9485), for the whole string.
     Match,
     /// `search`: the same, anywhere.
@@ -81,8 +83,11 @@ impl Regex {
             return Err(LimitError::Regex);
         }
         let pattern = match (pattern.to_str(), flavor) {
-            (pattern, Flavor::Redis) if folds_too_much(&pattern) => return Err(LimitError::Regex),
+            (pattern, Flavor::Redis | Flavor::RedisWhole) if folds_too_much(&pattern) => {
+                return Err(LimitError::Regex);
+            }
             (pattern, Flavor::Redis) => Some(pattern.into_owned()),
+            (pattern, Flavor::RedisWhole) => Some(alloc::format!("^(?:{pattern})$")),
             (pattern, Flavor::Match) => translate(&pattern).map(|it| alloc::format!("^(?:{it})$")),
             (pattern, Flavor::Search) => translate(&pattern),
         };

@@ -58,7 +58,10 @@ impl Path {
         notes_ways: bool,
         work: &mut Work,
     ) -> Result<Matches<'a>, LimitError> {
-        let (mut search, mut found) = (Search::new(self, root, work), List::new(notes_ways));
+        let (mut search, mut found) = (
+            Search::new(self.is_as_in_redis, root, work),
+            List::new(notes_ways),
+        );
         search.all(&self.segments, root, &mut found).await?;
         Ok(Matches {
             found: found.found,
@@ -69,7 +72,7 @@ impl Path {
 
     /// `None` unless the path is one of single names and indexes.
     pub(crate) fn follow<'a>(&self, root: Value<'a>, work: &mut Work) -> Option<Followed<'a>> {
-        let (mut search, mut value) = (Search::new(self, root, work), root);
+        let (mut search, mut value) = (Search::new(self.is_as_in_redis, root, work), root);
         let (mut steps, mut missing) = (Vec::new(), Vec::new());
         for segment in &self.segments {
             let selector = segment.single()?;
@@ -148,12 +151,12 @@ pub(super) struct Search<'a, 'w> {
 }
 
 impl<'a, 'w> Search<'a, 'w> {
-    fn new(path: &Path, root: Value<'a>, work: &'w mut Work) -> Search<'a, 'w> {
+    pub(super) fn new(is_as_in_redis: bool, root: Value<'a>, work: &'w mut Work) -> Search<'a, 'w> {
         Search {
             root,
             work,
             regexes: Regexes::default(),
-            is_as_in_redis: path.is_as_in_redis,
+            is_as_in_redis,
             differs_from_redis: false,
         }
     }
@@ -161,6 +164,11 @@ impl<'a, 'w> Search<'a, 'w> {
     /// To be asked only where the RFC and Redis come to different results.
     pub(super) fn is_as_in_redis(&mut self) -> bool {
         self.differs_from_redis |= !self.is_as_in_redis;
+        self.is_as_in_redis
+    }
+
+    /// For a path that is not portable in any case.
+    pub(super) fn has_meaning_of_redis(&self) -> bool {
         self.is_as_in_redis
     }
 

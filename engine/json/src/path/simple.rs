@@ -17,7 +17,12 @@ pub(crate) fn find<'a>(
     if is_root(path) {
         return Some(value);
     }
-    let mut rest = (path.len() <= SIMPLE_MAX).then(|| &path[usize::from(!is_legacy(path))..])?;
+    let path = (path.len() <= SIMPLE_MAX).then_some(path)?;
+    let mut rest = if is_legacy(path) {
+        path
+    } else {
+        path.strip_prefix(b"$")?
+    };
     let mut needs_dot = rest.len() < path.len();
     let scratch = &mut Scratch::new();
     loop {

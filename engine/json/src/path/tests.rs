@@ -108,6 +108,105 @@ fn what_only_the_rfc_has_is_not_portable() {
 }
 
 #[test]
+fn what_redis_8_10_has_added_is_not_portable() {
+    expect(
+        false,
+        &[
+            ("$.list[?@ in [11,13.0,'x']]", "11,13"),
+            ("$.list[?@ nin $.list[1:]]", "10"),
+            ("$.list[?@ nin 10]", "10,11,12,13,14"),
+            ("$.list[?@ % 2 == 1 && -@ + 2 * 7 > 1]", "11"),
+            ("$.list[?(@ - 9) * 2 == 4]", "11"),
+            ("$.list[?@ / 0 == @ / 0]", ""),
+            ("$.list[?!!(@==10) || !@<14]", "10,14"),
+            ("$.pets[?@.tags subsetof ['big']].ok", "true"),
+            ("$.pets[?@.tags anyof ['loud',1]].age", "3"),
+            ("$.pets[?@.tags noneof ['big']].age", "3.0"),
+            ("$.pets[?@.tags size 2 || @.name sizeof 4.5].age", "3,3.0"),
+            ("$.pets[?@.tags empty false && @~ anyof ['ok']].ok", "true"),
+            ("$.pair[?@=={'y':2,\"x\":[1]}].y", "2,2.0"),
+            ("$.pair[?@.x==[1] && @.keys() size 1].x", "[1]"),
+            ("$.pets[?concat(@.name,'!')=~'x!'].age", "3"),
+            (r"pets[?match(@.name,'\\w+')].name", r#""Rex","Ünï""#),
+            ("$.pets[?match(@.name) || length(@.*) || false]", ""),
+            ("($.flags[0])", "true"),
+        ],
+    );
+}
+
+#[test]
+fn a_tilde_stays_in_a_name_where_it_is_no_operator() {
+    let document = r#"{"a~b":1,"a~":2}"#;
+    assert_eq!(
+        evaluated("$.a~b", Origin::Client, document),
+        Ok(("1".into(), false))
+    );
+    assert_eq!(
+        evaluated("$.a~", Origin::Journal, document),
+        Ok(("2".into(), false))
+    );
+    assert!(evaluated("$.a~", Origin::Client, document).is_err());
+}
+
+#[test]
+fn projections_compute_values() {
+    let document = loaded(DOCUMENT.as_bytes(), usize::MAX).unwrap();
+    let long = format!("$.a-b{}", " + 1".repeat(20_000));
+    for (text, expected) in [
+        ("$.list[0] + $.list[1] * 2 - 1", "31"),
+        ("($.list[0] + 2) / 2", "6.0"),
+        ("- $.list[0] % 3", "-1"),
+        (
+            "$.list[0] * 9223372036854775807 / 9223372036854775807",
+            "10.0",
+        ),
+        ("$.list[0] % 0", ""),
+        ("$.list[*] + 1", ""),
+        ("$.flags + 1", ""),
+        ("length($.pets[2].name)", "3"),
+        ("$..x.count()", "3"),
+        ("$.pair[0]~", r#""x","y""#),
+        ("$.pair[1:]~", r#""y","x","x""#),
+        ("$.list~", ""),
+        ("$.pair[2].keys().length()", "1"),
+        ("$.keys().last()", r#""pair""#),
+        ("$.list.first()", "10"),
+        ("index($.list, -2.5)", "13"),
+        ("$.list.index(5)", ""),
+        ("$.list.sum() + min($.list[1:]) + $.list.max()", "85.0"),
+        ("$.list.avg()", "12.0"),
+        ("stddev([2,4,4,4,5,5,7,9])", "2.0"),
+        ("sum([])", ""),
+        ("sum([1,'2'])", ""),
+        ("ceiling(2.1) + floor(-2.1) + abs(-5)", "5"),
+        ("floor(1e19)", ""),
+        ("abs(1, 2)", ""),
+        ("concat()", ""),
+        (
+            "$.pets[0].name.concat(' ', $.pets[0].tags[0])",
+            r#""Rex big""#,
+        ),
+        ("$.flags.append({'a':[]})", r#"true,false,{"a":[]}"#),
+        (
+            "$.list[3:].append($.flags[*]).append(1)",
+            "13,14,[true,false],1",
+        ),
+        ("$.flags.append($.none)", ""),
+        ("subsetof([], 1)", "true"),
+        (&long, "20001"),
+    ] {
+        let Ok(Selection::Projection(projection)) = Selection::parse(text, Origin::Client) else {
+            panic!("{text}");
+        };
+        assert!(!is_legacy(text.as_bytes()), "{text}");
+        let work = &mut Work::new(Pace::new(3), 0);
+        let nodes = at_once(projection.values(document.value(), work)).unwrap();
+        let texts = Vec::from_iter(nodes.iter().map(|node| saved(node.value()))).join(&b',');
+        assert_eq!(String::from_utf8(texts).unwrap(), expected, "{text}");
+    }
+}
+
+#[test]
 fn where_the_two_differ_a_journal_has_the_meaning_of_redis() {
     for (path, standard, redis) in [
         ("$.list[-9]", "", "10"),
@@ -147,19 +246,21 @@ fn what_neither_knows_is_refused() {
         "$[?]",
         "$[?@.a=1]",
         "$[?(@.a]",
-        "$[?!@.a==1]",
-        "$[?!1]",
-        "$[?length(@)]",
-        "$[?length(@.*)>1]",
-        "$[?count(1)>1]",
-        "$[?match(@,'a')==true]",
-        "$[?match(@)]",
-        "$[?length (@)>1]",
         "$[?size(@)>1]",
+        "$[?@ in]",
+        "$[?@==[1,]]",
+        "$[?@=={1:2}]",
+        "$.a +",
+        "$.a~.b",
+        "$.a~~",
+        "$.a.keys()~",
+        "$.a.length().b",
+        &format!("$[?{}@]", "!".repeat(64)),
+        &format!("$[?@=={}]", "[".repeat(9999)),
         &deep,
         &long,
     ] {
-        assert!(Path::parse(path).is_err(), "{path}");
+        assert!(Selection::parse(path, Origin::Client).is_err(), "{path}");
     }
 }
 
@@ -219,10 +320,10 @@ proptest! {
 
     #[test]
     fn any_path_passes_the_checks_of_the_fuzzer(
-        start in prop::sample::select(&["$", "$", ".", "a", ""][..]),
+        start in prop::sample::select(&["$", "$", ".", "a", "", "(", "-$"][..]),
         tokens in prop::collection::vec(prop::sample::select(&[
             ".a", ".a", ".b", "..", "*", ".*", "[0]", "[-1]", "[-9]", "[7]", "['a']", "[\"\\\"\"]", "[::-1]", "[1:]", "[?@>1]",
-            "[?@.a==@.c]", "[?@>false]", "[?@=~'b']", "[?", "@", "]", "!", " ", "&&",
+            "[?@.a==@.c]", "[?@>false]", "[?@=~'b']", "[?", "@", "]", "!", " ", "&&", "~", " + ", " in ", "(", ")", ".keys()", ".append($..*)", ".last()",
         ][..]), 0..5),
     ) {
         (crate::fuzz::TARGETS.iter()).for_each(|(_, target)| target([start, &tokens.concat()].concat().as_bytes()));
