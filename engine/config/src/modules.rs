@@ -20,7 +20,7 @@ pub struct BuiltInModule {
 const BUILT_IN: &[BuiltInModule] = &[
     BuiltInModule {
         files: &["rejson", "redisjson", "json", "valkey_json"],
-        prefixes: &["json."],
+        prefixes: &["json.", "json-"],
         arguments: &[],
     },
     BuiltInModule {

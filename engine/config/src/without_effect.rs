@@ -59,6 +59,10 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("io-threads-do-reads", "I/O threads always read, too"),
     ("jemalloc-bg-thread", "the allocator is mimalloc"),
     (
+        "json-legacy-rdb-depth-limit",
+        "loading needs no stack, and always refuses 256 levels",
+    ),
+    (
         "key-memory-histograms",
         "INFO counts keys by their number of elements only",
     ),

@@ -377,6 +377,65 @@ fn projections_are_only_read() {
 }
 
 #[test]
+fn missing_paths_are_created_if_the_directive_says_so() {
+    check_with(
+        "CONFIG SET json-auto-create-deep-paths yes",
+        r#"
+        > JSON.SET k $.a[0].b 1
+        < -ERR new objects must be created at the root
+        > JSON.NUMINCRBY k $.n 1
+        < -ERR could not perform this operation on a key that doesn't exist
+        > JSON.MSET k $.a.x 1 k $.b.n 2 k $.a.x 3
+        < +OK
+        ! JSON.SET k $ {"a":{"x":1}}
+        ! JSON.SET k $["b"] {"n":2}
+        ! JSON.SET k $["a"]["x"] 3
+        > JSON.SET k $.c.d 1 XX
+        < $-1
+        > JSON.SET k $.a.x.y 1
+        < $-1
+        > JSON.SET k $.c.d[0] 1
+        < -ERR array index out of range
+        > JSON.MERGE k $.c.d '{"e":null}'
+        < +OK
+        ! JSON.SET k $["c"] {"d":{"e":null}}
+        > JSON.NUMINCRBY k $.*.n 5
+        < $7 [5,7,5]
+        ! JSON.SET k $["a"]["n"] 0
+        ! JSON.SET k $["c"]["n"] 0
+        ! JSON.NUMINCRBY k $["a"]["n"] 5
+        ! JSON.NUMINCRBY k $["b"]["n"] 5
+        ! JSON.NUMINCRBY k $["c"]["n"] 5
+        > JSON.NUMINCRBY k $.p.q true
+        < -bad input number
+        > JSON.NUMMULTBY k $.p.q 2
+        < $2 []
+        > JSON.ARRINSERT k $.p.q 1 7
+        < *0
+        > JSON.ARRAPPEND k p.q 7 8
+        < :2
+        ! JSON.SET k $["p"] {"q":[]}
+        ! JSON.ARRAPPEND k $["p"]["q"] 7 8
+        > JSON.STRAPPEND k $.c..s '"t"'
+        < *2 :1 :1
+        ! JSON.SET k $["c"]["s"] ""
+        ! JSON.SET k $["c"]["d"]["s"] ""
+        ! JSON.STRAPPEND k $["c"]["s"] "t"
+        ! JSON.STRAPPEND k $["c"]["d"]["s"] "t"
+        > JSON.SET k '$["a","b"].x' 9
+        < +OK
+        ! JSON.SET k $["b"]["x"] 9
+        ! JSON.SET k $["a"]["x"] 9
+        > JSON.SET k '$["b","p"].x' 0 NX
+        < +OK
+        ! JSON.SET k $["p"]["x"] 0
+        > JSON.GET k $..x
+        < $7 [9,9,0]
+    "#,
+    );
+}
+
+#[test]
 fn limits_are_refused_and_change_nothing() {
     let e = &mut engine();
     run(

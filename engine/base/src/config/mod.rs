@@ -63,6 +63,7 @@ data_config! {
     array_sparse_kmax: u32 = 10,
     stream_idmp_duration: u64 = 100,
     stream_idmp_maxsize: u64 = 100,
+    json_auto_create_deep_paths: bool = false,
     json_max_document_size: u64 = 0,
     json_max_path_limit: u32 = 128,
     bf_error_rate: ErrorRate = ErrorRate(0.01),

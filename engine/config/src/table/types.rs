@@ -35,6 +35,9 @@ subject! {
     stream_idmp_maxsize, "stream-idmp-maxsize" => Rule::range(1, 10_000);
 
     ["JSON"]
+    /// Whether writes [create the objects](json.md#missing-paths) that their paths lack.
+    json_auto_create_deep_paths, "json-auto-create-deep-paths", [UNLISTED];
+    json_legacy_rdb_depth_limit: bool = false, "json-legacy-rdb-depth-limit", [UNLISTED];
     /// The most memory that one document may use; 0 for no limit.
     json_max_document_size, "json.max-document-size" => MEMORY, [UNLISTED];
     /// A document must have fewer levels of nesting than this. Above 256 it has no effect.

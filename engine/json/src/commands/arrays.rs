@@ -11,7 +11,7 @@ use super::editor::{Located, Plan};
 use super::errors::{FORMAT_IN_RESP2, NO_ARRAY, REPLY_FORMAT, TOO_DEEP, integer};
 use super::reply::{self, Format};
 use super::run;
-use super::targets::{Order, change_each};
+use super::targets::{Order, change_each, change_or_create};
 use crate::format::parse::Rounding;
 use crate::format::print::Style;
 use crate::path::{Origin, is_legacy};
@@ -72,7 +72,9 @@ async fn plan_insertion(
     } else {
         Order::OfMatches
     };
-    let (plan, answers) = change_each(&mut call, path, (is_array, order), change).await?;
+    let seed = matches!(index, None | Some(0)).then_some(&b"[]"[..]);
+    let (plan, answers) =
+        change_or_create(&mut call, (path, seed), (is_array, order), change).await?;
     call.reply_answers((path, NO_ARRAY), &answers, reply::count)
         .await?;
     Ok(plan)

@@ -12,6 +12,7 @@ use reprise_keyspace::data::error::CommandError;
 use smallvec::SmallVec;
 
 use super::errors::{NO_KEY, NOT_UTF8, PROJECTION, WRONG_KEY_TYPE};
+use super::targets::Targets;
 use crate::Document;
 use crate::format::parse::{Rounding, parse};
 use crate::path::{Origin, Path, Selection, simple};
@@ -43,6 +44,8 @@ pub(super) struct Rules {
     pub depth_limit: usize,
     /// The most memory of a document.
     pub size_limit: Option<usize>,
+    /// `json-auto-create-deep-paths`.
+    pub creates_paths: bool,
 }
 
 pub(super) type Values<'a> = SmallVec<Value<'a>, 2>;
@@ -70,13 +73,23 @@ impl Rules {
                 origin: Origin::Journal,
                 depth_limit: DEPTH_LIMIT,
                 size_limit: None,
+                creates_paths: d.config.json_auto_create_deep_paths,
             };
         }
         Rules {
             origin: Origin::Client,
             depth_limit: (d.config.json_max_path_limit as usize).clamp(1, DEPTH_LIMIT),
             size_limit: Some(d.config.json_max_document_size as usize).filter(|bytes| *bytes > 0),
+            creates_paths: d.config.json_auto_create_deep_paths,
         }
+    }
+
+    /// Whether a write creates what its path lacks, besides changing these targets.
+    ///
+    /// We journal what we create, and no write without a match. So our journal means the same whatever the directive is when it is read.
+    pub(super) fn fills_gaps_beside(self, targets: &Targets<'_>) -> bool {
+        self.creates_paths
+            && (targets.list.is_empty() || self.origin == Origin::Client && !targets.is_simple)
     }
 }
 

@@ -33,43 +33,34 @@ async fn plan_merge(mut call: Call<'_>) -> Result<Plan, CommandError> {
     let (document, path) = (call.slots[0].optional()?, call.args[2]);
     let patch = call.json(call.args[3], Rounding::None).await?;
     let destination = Destination::find(&mut call, path, document, Options::default()).await?;
-    let may_differ =
-        matches!(&destination, Destination::Existing(it) if it.may_have_number_element());
-    let mut spelling = Spelling::unless(destination.is_portable(&patch, &call) && !may_differ);
+    let targets = &destination.targets;
+    let is_portable = destination.is_portable(&patch, &call) && !targets.may_have_number_element();
+    let mut spelling = Spelling::unless(is_portable);
     let (mut editor, bytes) = (Editor::new(document, call.rules), other_bytes(call.args));
-    let mut is_merged = false;
-    match &destination {
-        Destination::Existing(targets) => {
-            let is_object = patch.node.value().kind() == Kind::Object;
-            for steps in targets.list.iter().map(|target| targets.steps(target)) {
-                let Some(is_element) = merge_at(steps, &patch, &mut editor, &mut call).await?
-                else {
-                    continue;
-                };
-                let path = steps.iter().copied();
-                if is_element {
-                    // (An object is merged into the null that takes the number's place.)
-                    let value = if is_object { b"null" } else { call.args[3] };
-                    (spelling.note_as(path.clone(), Some(value), bytes, &mut call)).await?;
-                }
-                if is_object || !is_element {
-                    spelling.note(path, bytes, &mut call).await?;
-                }
-                is_merged = true;
-            }
-        }
-        _ if document.is_some() && is_root(path) => {
-            is_merged = merge_at(&[], &patch, &mut editor, &mut call)
-                .await?
-                .is_some()
-        }
-        _ if !destination.has_room(&patch, &call) => return Err(TOO_DEEP),
+    let mut is_merged = if document.is_some() && is_root(path) {
+        (merge_at(&[], &patch, &mut editor, &mut call).await?).is_some()
+    } else if destination.has_room(&patch, &call) {
         // As in Redis, a new value keeps its members that are null.
-        _ => {
-            is_merged = destination
-                .put(&patch, &mut editor, (&mut spelling, bytes), &mut call)
-                .await?
+        let filling = (&patch, call.args[3]);
+        (destination.create(filling, &mut editor, (&mut spelling, bytes), &mut call)).await?
+    } else {
+        return Err(TOO_DEEP);
+    };
+    let is_object = patch.node.value().kind() == Kind::Object;
+    for steps in targets.list.iter().map(|target| targets.steps(target)) {
+        let Some(is_element) = merge_at(steps, &patch, &mut editor, &mut call).await? else {
+            continue;
+        };
+        let path = steps.iter().copied();
+        if is_element {
+            // (An object is merged into the null that takes the number's place.)
+            let value = if is_object { b"null" } else { call.args[3] };
+            (spelling.note_as(path.clone(), Some(value), bytes, &mut call)).await?;
         }
+        if is_object || !is_element {
+            spelling.note(path, bytes, &mut call).await?;
+        }
+        is_merged = true;
     }
     match is_merged {
         true => call.out.ok(),

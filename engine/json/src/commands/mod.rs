@@ -8,6 +8,7 @@ mod call;
 mod delete;
 mod editor;
 mod errors;
+mod gaps;
 mod get;
 mod inspect;
 mod merge;

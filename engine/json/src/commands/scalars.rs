@@ -13,7 +13,7 @@ use super::errors::expected;
 use super::get::short_text;
 use super::reply::{self, Shown};
 use super::run;
-use super::targets::{Order, change_each};
+use super::targets::{Order, change_each, change_or_create};
 use crate::Document;
 use crate::format::parse::leading_number;
 use crate::format::print::Style;
@@ -137,7 +137,9 @@ async fn plan_calculation(mut call: Call<'_>, operation: Operation) -> Result<Pl
         Ok((Some(Edit::Replace(result.into())), result))
     };
     let applies = |value: Value<'_>| value.kind() == Kind::Number;
-    let (plan, answers) = change_each(&mut call, path, (applies, Order::OfMatches), change).await?;
+    let seed = matches!(operation, Operation::Add).then_some(&b"0"[..]);
+    let (plan, answers) =
+        change_or_create(&mut call, (path, seed), (applies, Order::OfMatches), change).await?;
     let none = CommandError::fixed("ERR Path does not exist or does not contains a number");
     if call.out.resp3 {
         // The reply is a list for legacy paths, too.
@@ -199,8 +201,13 @@ pub(super) fn strappend(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             Ok((Some(Edit::Append(end.clone())), new_len))
         };
         let applies = |value: Value<'_>| value.kind() == Kind::String;
-        let (plan, answers) =
-            change_each(&mut call, path, (applies, Order::OfMatches), change).await?;
+        let (plan, answers) = change_or_create(
+            &mut call,
+            (path, Some(b"\"\"")),
+            (applies, Order::OfMatches),
+            change,
+        )
+        .await?;
         let none = CommandError::fixed("ERR Path does not exist or not a string");
         call.reply_answers((path, none), &answers, reply::count)
             .await?;

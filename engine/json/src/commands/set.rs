@@ -1,6 +1,8 @@
 //! `JSON.SET` and `JSON.MSET`, and where they and `JSON.MERGE` put a value.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::config::NotifyEvents;
@@ -15,15 +17,13 @@ use reprise_value::number::ItoaBuffer;
 use super::call::Call;
 use super::editor::{Change, Editor, Plan, Spelled, Spelling};
 use super::errors::{NOT_AT_ROOT, TOO_DEEP};
+use super::gaps::{Filling, Gap, node_within, text_within};
 use super::run;
 use super::targets::Targets;
 use crate::Document;
 use crate::format::parse::Rounding;
-use crate::format::print;
 use crate::path::{Followed, is_root};
-use crate::value::{
-    Built, Edit, Kind, Node, PathStep, Position, Precision, TextBuf, Trash, Value, View,
-};
+use crate::value::{Built, Edit, Kind, Node, Position, Precision, TextBuf, Value};
 
 /// The options of JSON.SET that concern the document.
 #[derive(Clone, Copy, Default)]
@@ -101,13 +101,10 @@ pub(super) fn set(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let place = d.lookup_write(key);
     let plan = async move |call: Call<'_>| plan_set(call, options).await;
     let planned = run::plan(d, args, (&args[1..2], &[place]), plan)?;
-    let Some((
-        Plan {
-            change: Some(change),
-            paths,
-        },
-        with_parents,
-    )) = planned
+    let Some(Plan {
+        change: Some(change),
+        paths,
+    }) = planned
     else {
         return Ok(());
     };
@@ -122,9 +119,9 @@ pub(super) fn set(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         .iter()
         .find(is_chosen)
         .map(|it| [&b"FPHA"[..], it.0.as_bytes()]);
-    let value = with_parents.as_deref().unwrap_or(args[3]);
-    let spelled = (paths.iter().flatten()).map(|spelled| &spelled.path[..]);
-    for path in spelled.chain(paths.is_none().then_some(args[2])) {
+    let spelled =
+        (paths.iter().flatten()).map(|it| (&it.path[..], it.value.as_deref().unwrap_or(args[3])));
+    for (path, value) in spelled.chain(paths.is_none().then_some((args[2], args[3]))) {
         run::journal(
             d,
             &[args[0], args[1], path, value],
@@ -169,81 +166,40 @@ fn apply_expiry(d: &mut Data<'_>, key: Key<'_>, expiry: Expiry) {
     }
 }
 
-/// If parents are made, also returns the text of the value within them, for the journal.
-async fn plan_set(
-    mut call: Call<'_>,
-    options: Options,
-) -> Result<(Plan, Option<Vec<u8>>), CommandError> {
+async fn plan_set(mut call: Call<'_>, options: Options) -> Result<Plan, CommandError> {
     let (document, [_, key, path, text, ..]) = (call.slots[0].optional()?, call.args) else {
         unreachable!("the arity is checked");
     };
     let value = call.json(text, options.rounding).await?;
     let mut destination = Destination::find(&mut call, path, document, options).await?;
-    destination.keep_outermost(&mut call).await;
-    let parents = destination.parents();
-    if !parents.is_empty() && !destination.has_room(&value, &call) {
+    destination.targets.keep_outermost(&mut call).await;
+    if destination.makes_parents() && !destination.has_room(&value, &call) {
         return Err(TOO_DEEP);
     }
-    let mut spelling =
-        Spelling::unless(destination.is_portable(&value, &call) && parents.is_empty());
+    let mut spelling = Spelling::unless(destination.is_portable(&value, &call));
     let mut editor = Editor::new(document, call.rules);
     let journal = (&mut spelling, key.len() + text.len());
     match destination
-        .put(&value, &mut editor, journal, &mut call)
+        .put((&value, text), &mut editor, journal, &mut call)
         .await?
     {
         true => call.out.ok(),
         false => call.out.null(),
     }
-    let plan = Plan {
+    Ok(Plan {
         change: editor.finish()?,
         paths: spelling.0,
-    };
-    Ok((
-        plan,
-        (!parents.is_empty()).then(|| text_within(parents, text)),
-    ))
-}
-
-/// The text of objects within each other, of which each has one member.
-fn text_within(names: &[TextBuf], value: &[u8]) -> Vec<u8> {
-    let mut text = Vec::new();
-    for name in names {
-        text.push(b'{');
-        print::scalar(&mut text, View::String(name.text()));
-        text.push(b':');
-    }
-    text.extend_from_slice(value);
-    text.extend(names.iter().map(|_| b'}'));
-    text
-}
-
-/// The value of objects within each other, of which each has one member.
-fn node_within(names: &[TextBuf], value: &Node) -> Node {
-    names.iter().rev().fold(value.clone(), |inner, name| {
-        let mut object = Node::empty(Kind::Object);
-        object.edit(
-            &[],
-            &Edit::AddMember(name.clone(), inner),
-            &mut Trash::default(),
-        );
-        object
     })
 }
 
-/// Where a value is put.
-pub(super) enum Destination<'a> {
-    Nowhere,
+/// Where a value is put; nowhere, if it has none of these.
+pub(super) struct Destination<'a> {
     /// In place of the document, within objects with these names.
-    Root(Vec<TextBuf>),
+    root: Option<Rc<[TextBuf]>>,
     /// In place of these values.
-    Existing(Targets<'a>),
-    /// Into a new member of an object, with the first of these names, and within objects with the others.
-    Member {
-        object: Vec<PathStep<'a>>,
-        names: Vec<TextBuf>,
-        is_portable: bool,
-    },
+    pub targets: Targets<'a>,
+    /// Into new members.
+    gaps: Vec<Gap<'a>>,
 }
 
 impl<'a> Destination<'a> {
@@ -253,29 +209,39 @@ impl<'a> Destination<'a> {
         document: Option<&'a Document>,
         options: Options,
     ) -> Result<Destination<'a>, CommandError> {
+        let mut to = Destination {
+            root: None,
+            targets: Targets::none(),
+            gaps: Vec::new(),
+        };
         if is_root(path) || document.is_none() && options.exists == Some(true) {
-            let is_allowed = options
-                .exists
-                .is_none_or(|exists| exists == document.is_some());
-            return Ok(if is_allowed {
-                Destination::Root(Vec::new())
-            } else {
-                Destination::Nowhere
-            });
+            let is_allowed = (options.exists).is_none_or(|exists| exists == document.is_some());
+            to.root = is_allowed.then(Rc::default);
+            return Ok(to);
         }
         let Some(root) = document.map(Document::root) else {
-            if !options.makes_parents {
+            if !options.makes_parents && !call.rules.creates_paths {
                 return Err(NOT_AT_ROOT);
             }
             let empty = Node::empty(Kind::Object);
-            let followed = follow(call, path, empty.value()).await?;
-            return Ok(Destination::Root(names(followed.missing)?));
+            let names = (follow(call, path, empty.value()).await).and_then(|it| names(it.missing));
+            to.root = Some(names.map_err(|error| {
+                if options.makes_parents {
+                    error
+                } else {
+                    NOT_AT_ROOT
+                }
+            })?);
+            return Ok(to);
         };
         if options.exists != Some(false) {
-            let targets = Targets::find(call, path, root).await?;
-            if !targets.list.is_empty() || options.exists == Some(true) {
-                return Ok(Destination::Existing(targets));
-            }
+            to.targets = Targets::find(call, path, root).await?;
+        }
+        if options.exists != Some(true) && call.rules.fills_gaps_beside(&to.targets) {
+            to.gaps = Box::pin(Gap::all(call, path, root)).await?;
+        }
+        if !to.targets.list.is_empty() || !to.gaps.is_empty() || options.exists == Some(true) {
+            return Ok(to);
         }
         let Followed {
             steps,
@@ -284,108 +250,110 @@ impl<'a> Destination<'a> {
             is_portable,
         } = follow(call, path, root).await?;
         if missing.len() > 1 && !options.makes_parents && missing[missing.len() - 1].is_some() {
-            return Ok(Destination::Nowhere);
+            return Ok(to);
         }
-        Ok(match names(missing)? {
-            names if names.is_empty() || value.kind() != Kind::Object => Destination::Nowhere,
-            names => Destination::Member {
+        let names = names(missing)?;
+        if !names.is_empty() && value.kind() == Kind::Object {
+            to.gaps.push(Gap {
                 object: steps,
+                is_plain: is_portable && names.len() == 1,
                 names,
-                is_portable,
-            },
-        })
-    }
-
-    async fn keep_outermost(&mut self, call: &mut Call<'_>) {
-        if let Destination::Existing(targets) = self {
-            targets.keep_outermost(call).await;
+                matches_before: 0,
+            });
         }
+        Ok(to)
     }
 
-    /// The names in the objects that are made around the value.
-    fn parents(&self) -> &[TextBuf] {
-        match self {
-            Destination::Root(names) => names,
-            Destination::Member { names, .. } => &names[1..],
-            Destination::Nowhere | Destination::Existing(_) => &[],
-        }
+    /// Whether it makes what Redis makes only with `json-auto-create-deep-paths`.
+    fn makes_parents(&self) -> bool {
+        self.root.as_ref().is_some_and(|names| !names.is_empty())
+            || self.gaps.iter().any(|gap| !gap.is_plain)
     }
 
-    /// Whether the value is nested too deeply in none of its places.
+    /// Whether the value is nested too deeply in none of its new places.
     pub(super) fn has_room(&self, value: &Built, call: &Call<'_>) -> bool {
-        let depth = match self {
-            Destination::Nowhere => 0,
-            Destination::Root(names) => names.len(),
-            Destination::Existing(targets) => targets.depth,
-            Destination::Member { object, names, .. } => object.len() + names.len(),
-        };
+        let depth = self.root.as_ref().map_or(0, |names| names.len());
         depth + value.depth < call.rules.depth_limit
+            && self.gaps.iter().all(|gap| gap.has_room(value, call))
     }
 
     /// Whether the command would do the same in Redis, and under another limit of nesting.
     pub(super) fn is_portable(&self, value: &Built, call: &Call<'_>) -> bool {
-        self.has_room(value, call)
-            && match self {
-                // Redis may find a place for this path, while another of a JSON.MSET puts its value.
-                Destination::Nowhere => false,
-                Destination::Root(_) => true,
-                Destination::Existing(targets) => targets.is_portable,
-                Destination::Member { is_portable, .. } => *is_portable,
-            }
+        // Redis may find a place for a path that has none here, while another of a JSON.MSET puts its value.
+        let has_place =
+            self.root.is_some() || !self.targets.list.is_empty() || !self.gaps.is_empty();
+        has_place
+            && self.has_room(value, call)
+            && self.targets.depth + value.depth < call.rules.depth_limit
+            && self.targets.is_portable
+            && !self.makes_parents()
     }
 
     /// Returns whether the value was put anywhere. As in Redis, it is not where it would be nested too deeply.
     pub(super) async fn put(
         &self,
-        value: &Built,
+        filling @ (value, _): Filling<'_>,
         editor: &mut Editor<'_>,
         (spelling, other_bytes): (&mut Spelling, usize),
         call: &mut Call<'_>,
     ) -> Result<bool, CommandError> {
-        match self {
-            Destination::Existing(targets) => {
-                let mut is_put = false;
-                for steps in targets.list.iter().map(|target| targets.steps(target)) {
-                    let at = editor.locate(steps, call).await?.map(|at| at.position);
-                    if let Some(position) =
-                        at.filter(|at| at.len() + value.depth < call.rules.depth_limit)
-                    {
-                        editor.edit(position, Edit::Replace(value.node.clone()));
-                        spelling
-                            .note(steps.iter().copied(), other_bytes, call)
-                            .await?;
-                        is_put = true;
-                    }
-                }
-                return Ok(is_put);
+        let mut is_put = self
+            .create(filling, editor, (spelling, other_bytes), call)
+            .await?;
+        for steps in self
+            .targets
+            .list
+            .iter()
+            .map(|target| self.targets.steps(target))
+        {
+            let at = editor.locate(steps, call).await?.map(|at| at.position);
+            if let Some(position) = at.filter(|at| at.len() + value.depth < call.rules.depth_limit)
+            {
+                editor.edit(position, Edit::Replace(value.node.clone()));
+                (spelling.note(steps.iter().copied(), other_bytes, call)).await?;
+                is_put = true;
             }
-            Destination::Root(names) if self.has_room(value, call) => {
-                editor.edit(
-                    Position::new(),
-                    Edit::Replace(node_within(names, &value.node)),
-                );
-                spelling.note([], other_bytes, call).await?;
-            }
-            Destination::Member { object, names, .. } if self.has_room(value, call) => {
-                let name = PathStep::Name(names[0].text());
-                let position = match editor.locate(object, call).await? {
-                    Some(at)
-                        if at.value.kind() == Kind::Object && at.value.follow(name).is_none() =>
-                    {
-                        at.position
-                    }
-                    _ => return Ok(false),
-                };
-                editor.edit(
-                    position,
-                    Edit::AddMember(names[0].clone(), node_within(&names[1..], &value.node)),
-                );
-                spelling
-                    .note(object.iter().copied().chain([name]), other_bytes, call)
-                    .await?;
-            }
-            _ => return Ok(false),
         }
+        Ok(is_put)
+    }
+
+    /// Like `put`, without the targets.
+    pub(super) async fn create(
+        &self,
+        filling @ (value, text): Filling<'_>,
+        editor: &mut Editor<'_>,
+        (spelling, other_bytes): (&mut Spelling, usize),
+        call: &mut Call<'_>,
+    ) -> Result<bool, CommandError> {
+        if !self.has_room(value, call) {
+            return Ok(false);
+        }
+        let Some(names) = &self.root else {
+            let mut is_put = false;
+            for gap in &self.gaps {
+                let journal = (&mut *spelling, other_bytes);
+                is_put |= Box::pin(gap.fill(filling, !gap.is_plain, editor, journal, call)).await?;
+            }
+            return Ok(is_put);
+        };
+        // An earlier path of a JSON.MSET may have created the document.
+        if !names.is_empty() && editor.locate(&[], call).await?.is_some() {
+            let gap = Gap {
+                object: Vec::new(),
+                names: Rc::clone(names),
+                matches_before: 0,
+                is_plain: false,
+            };
+            return Box::pin(gap.fill(filling, true, editor, (spelling, other_bytes), call)).await;
+        }
+        editor.edit(
+            Position::new(),
+            Edit::Replace(node_within(names, &value.node)),
+        );
+        let text = (!names.is_empty()).then(|| text_within(names, text));
+        spelling
+            .note_as([], text.as_deref(), other_bytes, call)
+            .await?;
         Ok(true)
     }
 }
@@ -400,7 +368,7 @@ async fn follow<'a>(
 }
 
 /// The missing end of a path. No element of an array is made.
-fn names(missing: Vec<Option<TextBuf>>) -> Result<Vec<TextBuf>, CommandError> {
+fn names(missing: Vec<Option<TextBuf>>) -> Result<Rc<[TextBuf]>, CommandError> {
     (missing.into_iter().collect::<Option<_>>())
         .ok_or(CommandError::fixed("ERR array index out of range"))
 }
@@ -437,8 +405,13 @@ pub(super) fn mset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     for (triple, paths) in plans.put {
         let [key, _, value] = triples[triple];
         run::notify(d, "json.mset", d.key(key));
-        (paths.iter().flatten())
-            .for_each(|it| run::journal(d, &[b"JSON.SET", key, &it.path, value], &[]));
+        for Spelled { path, value: own } in paths.iter().flatten() {
+            run::journal(
+                d,
+                &[b"JSON.SET", key, path, own.as_deref().unwrap_or(value)],
+                &[],
+            );
+        }
     }
     Ok(())
 }
@@ -450,12 +423,12 @@ async fn plan_sets(mut call: Call<'_>) -> Result<Plans, CommandError> {
         let document = slot.optional()?;
         let mut destination =
             Destination::find(&mut call, path, document, Options::default()).await?;
-        destination.keep_outermost(&mut call).await;
-        found.push((
-            document,
-            destination,
-            call.json(text, Rounding::None).await?,
-        ));
+        destination.targets.keep_outermost(&mut call).await;
+        let value = call.json(text, Rounding::None).await?;
+        if document.is_none() && !destination.has_room(&value, &call) {
+            return Err(TOO_DEEP);
+        }
+        found.push((document, destination, value));
     }
     let is_portable = found
         .iter()
@@ -467,7 +440,7 @@ async fn plan_sets(mut call: Call<'_>) -> Result<Plans, CommandError> {
             (editors.entry(key)).or_insert_with(|| (triple, Editor::new(*document, call.rules)));
         if destination
             .put(
-                value,
+                (value, text),
                 editor,
                 (&mut spelling, key.len() + text.len()),
                 &mut call,

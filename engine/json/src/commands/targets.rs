@@ -1,5 +1,6 @@
 //! The values that a write is to change, and the order in which it does.
 
+use alloc::boxed::Box;
 use core::cmp::Ordering;
 use core::ops::Range;
 
@@ -8,6 +9,8 @@ use smallvec::SmallVec;
 
 use super::call::Call;
 use super::editor::{Editor, Located, Plan, Spelling, other_bytes};
+use super::errors::TOO_DEEP;
+use super::gaps::Gap;
 use crate::path::simple;
 use crate::value::{Edit, PathStep, Scratch, Value};
 
@@ -17,6 +20,8 @@ pub(super) struct Targets<'a> {
     steps: SmallVec<PathStep<'a>, 4>,
     /// Whether Redis would have found the same.
     pub is_portable: bool,
+    /// Whether it is the one match of a [simple] path.
+    pub is_simple: bool,
     /// Whether one may be within another.
     may_nest: bool,
     /// The most steps of any.
@@ -33,21 +38,27 @@ pub(super) struct Target<'a> {
 }
 
 impl<'a> Targets<'a> {
+    pub(super) fn none() -> Targets<'a> {
+        Targets {
+            list: SmallVec::new(),
+            steps: SmallVec::new(),
+            is_portable: true,
+            is_simple: false,
+            may_nest: false,
+            depth: 0,
+        }
+    }
+
     /// The matches of a path, in their order.
     pub(super) async fn find(
         call: &mut Call<'_>,
         path: &[u8],
         root: Value<'a>,
     ) -> Result<Targets<'a>, CommandError> {
-        let mut targets = Targets {
-            list: SmallVec::new(),
-            steps: SmallVec::new(),
-            is_portable: true,
-            may_nest: false,
-            depth: 0,
-        };
+        let mut targets = Targets::none();
         if let Some(value) = simple::find(path, root, |step| targets.steps.push(step)) {
             targets.push(value, 0);
+            targets.is_simple = true;
             return Ok(targets);
         }
         targets.steps.clear();
@@ -177,16 +188,93 @@ pub(super) async fn change_each<A>(
     change_targets(call, targets, (applies, order), None, change).await
 }
 
+/// Like `change_each`. With `json-auto-create-deep-paths`, the value with the text `seed` is first put where the path lacks members.
+pub(super) async fn change_or_create<A>(
+    call: &mut Call<'_>,
+    (path, seed): (&[u8], Option<&[u8]>),
+    how: (fn(Value<'_>) -> bool, Order),
+    change: &mut dyn FnMut(&Located<'_>) -> Changed<A>,
+) -> Result<(Plan, Answers<A>), CommandError> {
+    let root = call.slots[0].existing()?.root();
+    let targets = Targets::find(call, path, root).await?;
+    match seed.filter(|_| call.rules.fills_gaps_beside(&targets)) {
+        Some(seed) => Box::pin(change_seeded(call, targets, (path, seed), how, change)).await,
+        None => change_targets(call, targets, how, None, change).await,
+    }
+}
+
+async fn change_seeded<A>(
+    call: &mut Call<'_>,
+    found: Targets<'_>,
+    (path, text): (&[u8], &[u8]),
+    how: (fn(Value<'_>) -> bool, Order),
+    change: &mut dyn FnMut(&Located<'_>) -> Changed<A>,
+) -> Result<(Plan, Answers<A>), CommandError> {
+    let document = call.slots[0].existing()?;
+    let (gaps, seed) = (
+        Gap::all(call, path, document.root()).await?,
+        call.operand(text).await?,
+    );
+    let (mut editor, mut created) = (
+        Editor::new(Some(document), call.rules),
+        Spelling::unless(false),
+    );
+    let mut targets = Targets {
+        is_portable: found.is_portable && gaps.is_empty(),
+        may_nest: found.may_nest,
+        ..Targets::none()
+    };
+    let (mut matches, mut rest) = (found.list.iter().peekable(), &gaps[..]);
+    loop {
+        let (start, is_next) = (targets.steps.len(), |it: &&Target<'_>| {
+            rest.first().is_none_or(|gap| it.rank < gap.matches_before)
+        });
+        if let Some(target) = matches.next_if(is_next) {
+            targets.steps.extend(found.steps(target));
+            targets.push(target.value, start);
+        } else if let Some(gap) = rest.split_off_first() {
+            if !gap.has_room(&seed, call) {
+                return Err(TOO_DEEP);
+            }
+            let journal = (&mut created, call.args[1].len());
+            gap.fill((&seed, text), false, &mut editor, journal, call)
+                .await?;
+            targets.steps.extend(gap.steps());
+            targets.push(seed.node.value(), start);
+        } else {
+            break;
+        }
+        call.work.hold(targets.steps.len() / 4)?;
+        call.work.spend(1 + targets.steps.len() - start).await?;
+    }
+    let (mut plan, answers) = edit_targets(call, editor, targets, how, None, change).await?;
+    if let Some(paths) = &mut plan.paths {
+        paths.splice(..0, created.0.unwrap_or_default());
+    }
+    Ok((plan, answers))
+}
+
 /// Like `change_each`, for matches that have been found. `element` is the text of what `change` makes of a [number in an
 /// array](is_number_element), if Redis cannot do that.
 pub(super) async fn change_targets<A>(
     call: &mut Call<'_>,
+    targets: Targets<'_>,
+    how: (fn(Value<'_>) -> bool, Order),
+    element: Option<&[u8]>,
+    change: &mut dyn FnMut(&Located<'_>) -> Changed<A>,
+) -> Result<(Plan, Answers<A>), CommandError> {
+    let editor = Editor::new(Some(call.slots[0].existing()?), call.rules);
+    edit_targets(call, editor, targets, how, element, change).await
+}
+
+async fn edit_targets<A>(
+    call: &mut Call<'_>,
+    mut editor: Editor<'_>,
     mut targets: Targets<'_>,
     (applies, order): (fn(Value<'_>) -> bool, Order),
     element: Option<&[u8]>,
     change: &mut dyn FnMut(&Located<'_>) -> Changed<A>,
 ) -> Result<(Plan, Answers<A>), CommandError> {
-    let document = call.slots[0].existing()?;
     if order == Order::Sorted {
         targets.sort(call).await;
     }
@@ -200,16 +288,14 @@ pub(super) async fn change_targets<A>(
     let may_differ = may_lose || element.is_some() && targets.may_have_number_element();
     let mut spelling = Spelling::unless(targets.is_portable && !may_differ);
     let mut is_spelled = !targets.is_portable;
-    let (mut editor, bytes) = (
-        Editor::new(Some(document), call.rules),
-        other_bytes(call.args),
-    );
+    let bytes = other_bytes(call.args);
     for target in &targets.list {
         call.work.spend(1).await?;
         if !applies(target.value) {
             continue;
         }
-        let Some(at) = editor.locate(targets.steps(target), call).await? else {
+        let at = editor.locate(targets.steps(target), call).await?;
+        let Some(at) = at.filter(|at| at.value.kind() == target.value.kind()) else {
             is_spelled = true;
             continue;
         };

@@ -175,6 +175,13 @@ impl Path {
             Selection::Projection(_) => Err(PathError::PROJECTION),
         }
     }
+
+    /// Whether it is one of single names and indexes.
+    pub(crate) fn is_singular(&self) -> bool {
+        self.segments
+            .iter()
+            .all(|segment| segment.single().is_some())
+    }
 }
 
 impl Selection {

@@ -99,6 +99,42 @@ impl Path {
         })
     }
 
+    /// The single names at its end, and the values from which they lead on. There are no such values if there are no such names.
+    pub(crate) async fn split_names<'a>(
+        &self,
+        root: Value<'a>,
+        work: &mut Work,
+    ) -> Result<(Matches<'a>, Vec<TextBuf>), LimitError> {
+        let (mut rest, mut names, mut descends) = (&self.segments[..], Vec::new(), false);
+        while let [others @ .., last] = rest
+            && let [Selector::Name(name)] = &last.selectors[..]
+            && !descends
+        {
+            names.push(name.clone());
+            (rest, descends) = (others, last.is_descendant);
+        }
+        names.reverse();
+        let (mut search, mut starts) = (
+            Search::new(self.is_as_in_redis, root, work),
+            List::new(true),
+        );
+        if !names.is_empty() {
+            search.all(rest, root, &mut starts).await?;
+        }
+        if descends {
+            for start in core::mem::take(&mut starts.found) {
+                starts.found.push(start);
+                search.select_within(&[], start, &mut starts).await?;
+            }
+        }
+        let starts = Matches {
+            found: starts.found,
+            ways: starts.ways.unwrap_or_default(),
+            is_portable: self.is_known_to_redis && !search.differs_from_redis,
+        };
+        Ok((starts, names))
+    }
+
     /// Whether a match can be within another.
     pub(crate) fn descends(&self) -> bool {
         self.segments.iter().any(|segment| segment.is_descendant)
@@ -212,7 +248,8 @@ impl<'a, 'w> Search<'a, 'w> {
         })
     }
 
-    /// Applies selectors to all arrays and objects within a value, in the order of the text.
+    /// Applies selectors to all arrays and objects within a value, in the order of the text. Without any, it selects
+    /// these arrays and objects themselves.
     async fn select_within(
         &mut self,
         selectors: &[Selector],
@@ -224,6 +261,10 @@ impl<'a, 'w> Search<'a, 'w> {
             match items.next() {
                 Some((index, item)) if item.value.is_container() => {
                     let inner = list.reach(*parent, index, item);
+                    if selectors.is_empty() {
+                        list.found.push(inner);
+                        self.work.hold(list.len())?;
+                    }
                     self.select(selectors, inner, list).await?;
                     open.push((inner, inner.value.items().enumerate()));
                 }
