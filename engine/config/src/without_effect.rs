@@ -75,6 +75,10 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "scripts never get getfenv, setfenv and newproxy",
     ),
     ("prefetch-batch-max-size", READ_AHEAD),
+    (
+        "priority-preemptive-poll-interval-us",
+        "all clients are served in turn",
+    ),
     ("rdma-bind", NO_RDMA),
     ("rdma-completion-vector", NO_RDMA),
     ("rdma-port", NO_RDMA),

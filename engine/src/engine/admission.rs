@@ -1,5 +1,7 @@
 //! Which new connections are refused, and which need a password.
 
+use alloc::string::ToString;
+
 use crate::client::limits::is_local;
 use crate::config::{Config, TlsAuthClients};
 use crate::face::{Address, Listener};
@@ -25,7 +27,13 @@ pub(crate) fn refusal(
     clients: usize,
     bus: usize,
 ) -> Option<&'static str> {
-    if clients + bus >= config.maxclients as usize {
+    let subnets = &config.priority_subnets;
+    let has_priority = || {
+        subnets.is_empty()
+            || matches!(peer, Address::Ip(it) if subnets.contains(&it.ip().to_string()))
+    };
+    let free = (config.maxclients as usize).saturating_sub(clients + bus);
+    if free == 0 || free <= config.maxclients_reserved as usize && !has_priority() {
         return Some(if config.cluster_enabled {
             "ERR max number of clients + cluster connections reached"
         } else {
@@ -96,6 +104,23 @@ mod tests {
         assert!(asks(&config, Listener::Tcp, 80) && !asks(&config, Listener::Memcached, 2));
         config.port = 6379;
         assert!(!asks(&config, Listener::Tcp, 80));
+    }
+
+    #[test]
+    fn the_last_places_are_reserved_for_priority_subnets() {
+        let mut config = Config::default();
+        (config.maxclients, config.maxclients_reserved) = (5, 2);
+        let places = |config: &Config| {
+            [10, 11].map(|net| {
+                let peer = Address::Ip(([net, 0, 0, 1], 1).into());
+                (0..9)
+                    .filter(|clients| refusal(config, false, &peer, *clients, 0).is_none())
+                    .count()
+            })
+        };
+        assert_eq!(places(&config), [5, 5]);
+        config.priority_subnets = crate::config::Networks::parse(&[b"10.0.0.0/8"]).unwrap();
+        assert_eq!(places(&config), [5, 3]);
     }
 
     #[test]

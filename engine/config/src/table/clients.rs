@@ -4,6 +4,11 @@ subject! {
     ["Clients"]
     /// The most clients that may be connected at once. Further ones get an error and are disconnected.
     maxclients: u32 = 10000, "maxclients" => Rule::range(1, u32::MAX as i128), [APPLIED_BY_RUNTIME];
+    /// How many of the last places under `maxclients` are only for clients from `priority-subnets`, if that is set.
+    maxclients_reserved: u32 = 0, "maxclients-reserved" => Rule::range(0, u32::MAX as i128), [UNLISTED];
+    /// The addresses and networks whose clients may use `maxclients-reserved`.
+    priority_subnets: Networks = Networks::default(), "priority-subnets", [MULTI | UNLISTED];
+    priority_preemptive_poll_interval_us: u32 = 2000, "priority-preemptive-poll-interval-us" => COUNT, [UNLISTED];
     // A percentage is stored as a negative number.
     /// The most memory that all clients may use together; beyond it, those that use most are disconnected. A percentage is
     /// of `maxmemory`. 0 for no limit.

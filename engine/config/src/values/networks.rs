@@ -44,7 +44,11 @@ fn network(word: &[u8]) -> Option<IpNet> {
 impl Setting for Networks {
     fn set(&mut self, args: &[&[u8]], _: &Rule, _: Origin) -> Result<(), Reason> {
         const INVALID: &str = "argument must be IP addresses or networks such as 10.0.0.0/8";
-        *self = Networks::parse(args).ok_or(INVALID)?;
+        let words = args
+            .iter()
+            .flat_map(|arg| arg.split(|byte| b" ,".contains(byte)));
+        *self = Networks::parse(&Vec::from_iter(words.filter(|word| !word.is_empty())))
+            .ok_or(INVALID)?;
         Ok(())
     }
 
