@@ -382,6 +382,30 @@ fn directives_for_the_lag_of_a_migration_are_accepted_without_effect() {
 }
 
 #[test]
+fn tuning_of_newer_servers_is_reported_and_protection_is_never_ignored() {
+    let config =
+        load("repl-compression 3\nforkless-policy prefer-forkless\nrepl-throttling-enabled no")
+            .unwrap();
+    let reported: Vec<_> = config.idle().map(|(name, _)| name).collect();
+    assert_eq!(reported, ["forkless-policy", "repl-compression"]);
+    assert!(load("repl-compression lz4").is_ok());
+    assert!(
+        load("cluster-bus-port-protected-mode yes")
+            .unwrap()
+            .cluster_require_tls
+    );
+    let config = load("priority-subnets \"10.0.0.0/8, ::1\"").unwrap();
+    assert_eq!(show(&config, "priority-subnets"), "10.0.0.0/8 ::1");
+    for line in [
+        "repl-compression 23",
+        "repl-throttling-enabled yes",
+        "tls-expected-peer-name a",
+    ] {
+        assert!(load(line).is_err(), "{line}");
+    }
+}
+
+#[test]
 fn configuration_files_are_parsed() {
     let config = load(
         "# a comment\n\n  port 7001 #port\r\nsave 10 1\nsave \"20 2 30 3\"\nrequirepass #x\nuser a on ~#1f\nbind 127.0.0.1 ::1 # both\n\

@@ -16,6 +16,10 @@ const OTHER_LAYOUT: &str = "indexes are laid out differently";
 const FIXED_TEXT_RULES: &str = "text is always indexed as with the default";
 const WHOLE_PREFIXES: &str = "a prefix of any length stands for all its words";
 const PLAIN_COMMANDS: &str = "shards are asked with plain commands";
+const NO_BACKUP: &str = "there is no BACKUP command";
+const OWN_TEMPLATES: &str = "small hashes share their field names by themselves";
+const HOTKEYS_ON_DEMAND: &str = "hot keys are tracked after HOTKEYS START";
+const PLAIN_STREAM: &str = "replication is not compressed";
 const FREED_IN_STEPS: &str = "large values and databases are always freed in small steps";
 
 /// Directives without effect, by name, with the reason.
@@ -36,6 +40,8 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("array-slice-size", NO_SLICES),
     ("array-sparse-kmax", NO_SLICES),
     ("array-sparse-kmin", NO_SLICES),
+    ("backup-sealed-ttl", NO_BACKUP),
+    ("backupdirname", NO_BACKUP),
     ("bgsave-cpulist", NO_FORK),
     (
         "cluster-shard-failover",
@@ -51,10 +57,27 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "extended-redis-compatibility",
         "the server always calls itself Redis",
     ),
+    ("forkless-infrastructure-enabled", NO_FORK),
+    ("forkless-policy", NO_FORK),
+    ("hash-max-template-entries", OWN_TEMPLATES),
+    ("hash-min-template-entries", OWN_TEMPLATES),
+    ("hash-rdb-load-max-template-entries", OWN_TEMPLATES),
+    ("hash-rdb-load-min-template-entries", OWN_TEMPLATES),
+    (
+        "hash-rdb-load-template-disassembly-threshold",
+        OWN_TEMPLATES,
+    ),
+    ("hotkeys-sampling-percentage", HOTKEYS_ON_DEMAND),
+    ("hotkeys-top-k", HOTKEYS_ON_DEMAND),
+    ("hotkeys-window-seconds", HOTKEYS_ON_DEMAND),
     ("hz", "timers do not depend on a rate"),
     (
         "ignore-warnings",
         "the system is not tested for faults that stop the start",
+    ),
+    (
+        "io-threads-client-types",
+        "the server chooses which connections I/O threads serve",
     ),
     ("io-threads-do-reads", "I/O threads always read, too"),
     ("jemalloc-bg-thread", "the allocator is mimalloc"),
@@ -74,6 +97,7 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "lua-enable-deprecated-api",
         "scripts never get getfenv, setfenv and newproxy",
     ),
+    ("off-cpu-tracking", "the slow log has no CPU times"),
     ("prefetch-batch-max-size", READ_AHEAD),
     (
         "priority-preemptive-poll-interval-us",
@@ -83,6 +107,9 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("rdma-completion-vector", NO_RDMA),
     ("rdma-port", NO_RDMA),
     ("rdma-rx-size", NO_RDMA),
+    ("repl-compression", PLAIN_STREAM),
+    ("repl-compression-max-latency", PLAIN_STREAM),
+    ("repl-throttling-enabled", "only no is accepted"),
     ("replica-lazy-flush", FREED_IN_STEPS),
     (
         "sanitize-dump-payload",
@@ -123,12 +150,14 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("search-workers", ONE_THREAD),
     ("search-workers-priority-bias-threshold", ONE_THREAD),
     ("slot-migration-max-failover-repl-bytes", WITHOUT_LAG),
+    ("stream-stats", "INFO has no section on streams"),
     (
         "tls-dh-params-file",
         "no suite with finite-field Diffie-Hellman is supported",
     ),
     ("ts-libmr-protocol", PLAIN_COMMANDS),
     ("ts-num-threads", ONE_THREAD),
+    ("ts-topology-events", PLAIN_COMMANDS),
     ("vset-force-single-threaded-execution", ONE_THREAD),
 ];
 

@@ -25,7 +25,7 @@ subject! {
     /// Whether the whole cluster stops serving while any slot has no working owner.
     cluster_require_full_coverage: bool = true, "cluster-require-full-coverage";
     /// Whether a node refuses to start without `tls-cluster yes`.
-    cluster_require_tls: bool = false, "cluster-require-tls", [IMMUTABLE | UNLISTED];
+    cluster_require_tls: bool = false, "cluster-require-tls" / "cluster-bus-port-protected-mode", [IMMUTABLE | UNLISTED];
     /// The networks and addresses that may use the cluster bus, such as `10.1.0.0/16`; empty for all.
     cluster_allowed_peers: Networks = Networks::default(), "cluster-allowed-peers", [MULTI | UNLISTED];
     /// The networks and addresses whose nodes may join without proving that they know the password, as those of Redis must.

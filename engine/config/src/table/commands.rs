@@ -33,6 +33,10 @@ subject! {
     /// array, `d` other types, `x` expired, `e` evicted, `A` all of these; `m` missed, `n` new, `o` overwritten, `c`
     /// changed type.
     notify_keyspace_events, "notify-keyspace-events";
+    off_cpu_tracking: bool = true, "off-cpu-tracking", [UNLISTED];
+    hotkeys_top_k: u32 = 0, "hotkeys-top-k" => Rule::range(0, 1000), [UNLISTED];
+    hotkeys_sampling_percentage: u32 = 1, "hotkeys-sampling-percentage" => Rule::range(1, 100), [UNLISTED];
+    hotkeys_window_seconds: u32 = 1, "hotkeys-window-seconds" => Rule::range(1, 300), [UNLISTED];
 
     ["Scripts and shutdown"]
     lua_enable_deprecated_api: bool = false, "lua-enable-deprecated-api", [IMMUTABLE | HIDDEN];

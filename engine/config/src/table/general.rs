@@ -59,6 +59,7 @@ subject! {
     io_threads: u32 = 1, "io-threads" => Rule::range(1, 128).with_unit(Unit::PlainOrAuto), [APPLIED_BY_RUNTIME];
     /// For tests: uses the I/O threads even when the load is low.
     io_threads_always_active: bool = false, "io-threads-always-active", [UNLISTED | APPLIED_BY_RUNTIME];
+    io_threads_client_types: String = text("all"), "io-threads-client-types", [IMMUTABLE | UNLISTED];
     io_threads_do_reads: bool = false, "io-threads-do-reads", [IMMUTABLE | HIDDEN];
     jemalloc_bg_thread: bool = true, "jemalloc-bg-thread";
     hz: u32 = 10, "hz" => COUNT;

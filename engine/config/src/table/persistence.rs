@@ -30,6 +30,10 @@ subject! {
     /// A server with less than this many bytes to load lets its first clients wait, instead of answering `LOADING`.
     loading_process_events_interval_bytes: u64 = 512 << 10, "loading-process-events-interval-bytes"
         => Rule::range(1024, INT_MAX), [HIDDEN];
+    forkless_infrastructure_enabled: bool = false, "forkless-infrastructure-enabled", [IMMUTABLE | UNLISTED];
+    forkless_policy: ForklessPolicy = ForklessPolicy::RequireFork, "forkless-policy", [UNLISTED];
+    backupdirname: String = text("backupdir"), "backupdirname", [IMMUTABLE | UNLISTED];
+    backup_sealed_ttl: u64 = 0, "backup-sealed-ttl" => LONG, [UNLISTED];
 
     ["Append-only file"]
     /// Whether every write is logged in the append-only file, which is loaded at the next start. It is `yes` if the

@@ -8,6 +8,9 @@ subject! {
     masterauth: Vec<u8> = vec![], "masterauth" / "primaryauth", [SENSITIVE | UNLISTED_ALIAS];
     /// The user for that; empty for `default`.
     masteruser: Vec<u8> = vec![], "masteruser" / "primaryuser", [SENSITIVE | UNLISTED_ALIAS];
+    repl_compression: String = text("no"), "repl-compression" => Rule::NONE.with_check(checks::repl_compression), [UNLISTED];
+    repl_compression_max_latency: u32 = 100, "repl-compression-max-latency" => COUNT, [UNLISTED];
+    repl_throttling_enabled: bool = false, "repl-throttling-enabled" => Rule::NONE.with_check(checks::repl_throttling), [IMMUTABLE | UNLISTED];
     /// Whether a replica answers from its old data while it has no link to its primary. With `no` it answers `MASTERDOWN`.
     replica_serve_stale_data: bool = true, "replica-serve-stale-data" / "slave-serve-stale-data";
     /// Whether a replica refuses the writes of clients.

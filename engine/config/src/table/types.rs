@@ -6,6 +6,11 @@ subject! {
     hash_max_listpack_entries, "hash-max-listpack-entries" / "hash-max-ziplist-entries" => LONG;
     /// The longest field or value of a hash in the compact encoding.
     hash_max_listpack_value, "hash-max-listpack-value" / "hash-max-ziplist-value" => MEMORY;
+    hash_min_template_entries: u64 = 0, "hash-min-template-entries" => LONG, [UNLISTED];
+    hash_max_template_entries: u64 = 0, "hash-max-template-entries" => LONG, [UNLISTED];
+    hash_rdb_load_min_template_entries: u64 = 0, "hash-rdb-load-min-template-entries" => LONG, [UNLISTED];
+    hash_rdb_load_max_template_entries: u64 = 0, "hash-rdb-load-max-template-entries" => LONG, [UNLISTED];
+    hash_rdb_load_template_disassembly_threshold: u64 = 0, "hash-rdb-load-template-disassembly-threshold" => LONG, [UNLISTED];
     /// The size of a list's nodes. A positive number counts elements; -1 to -5 mean 4, 8, 16, 32 and 64 kB.
     list_max_listpack_size, "list-max-listpack-size" / "list-max-ziplist-size" => ANY_INT;
     /// How many nodes at each end of a list stay uncompressed. 0 compresses none.
@@ -33,6 +38,7 @@ subject! {
     stream_idmp_duration, "stream-idmp-duration" => Rule::range(1, 86_400);
     /// How many such messages it remembers for each producer, unless `XCFGSET` says otherwise.
     stream_idmp_maxsize, "stream-idmp-maxsize" => Rule::range(1, 10_000);
+    stream_stats: bool = false, "stream-stats", [UNLISTED];
 
     ["JSON"]
     /// Whether writes [create the objects](json.md#missing-paths) that their paths lack.
@@ -80,6 +86,7 @@ subject! {
     ts_ignore_max_time_diff, "ts-ignore-max-time-diff" => LONG;
     /// The second value of `IGNORE` for new series: such a sample is dropped if its value differs by at most this much.
     ts_ignore_max_val_diff, "ts-ignore-max-val-diff";
+    ts_topology_events: bool = true, "ts-topology-events", [IMMUTABLE | UNLISTED];
     ts_num_threads: u32 = 3, "ts-num-threads" => Rule::range(1, 16);
     ts_libmr_protocol: LibmrProtocol = LibmrProtocol::Internal, "ts-libmr-protocol", [IMMUTABLE | UNLISTED];
 

@@ -1,11 +1,31 @@
 //! Checks of single values beyond type and bounds.
 
-use super::setting::Reason;
+use super::setting::{Reason, strict_integer};
 use core::net::{Ipv4Addr, Ipv6Addr};
 use reprise_base::resp::{is_host, is_node_address};
 
 fn is_base_name(text: &[u8]) -> bool {
     !text.contains(&b'/') && !text.contains(&b'\\')
+}
+
+/// Redis takes a level, and Valkey a codec.
+pub(crate) fn repl_compression(text: &[u8]) -> Result<(), Reason> {
+    let is_codec = |name: &&str| text.eq_ignore_ascii_case(name.as_bytes());
+    let is_level = strict_integer(text).is_some_and(|level| (0..=22).contains(&level));
+    if is_level || ["no", "yes", "lz4", "zstd"].iter().any(is_codec) {
+        Ok(())
+    } else {
+        Err("argument must be no, yes, lz4, zstd or a level from 0 to 22".into())
+    }
+}
+
+/// Valkey's default file has the directive. It protects replicas, so it may not be switched on in vain.
+pub(crate) fn repl_throttling(text: &[u8]) -> Result<(), Reason> {
+    if text.eq_ignore_ascii_case(b"no") {
+        Ok(())
+    } else {
+        Err("writes cannot be throttled for a slow replica; min-replicas-to-ack makes replies wait for replicas".into())
+    }
 }
 
 pub(crate) fn dbfilename(text: &[u8]) -> Result<(), Reason> {

@@ -83,6 +83,9 @@ choices! {
         BestEffort = "best-effort",
     }
 
+    /// Whether Valkey takes snapshots in a child process.
+    ForklessPolicy { RequireFork = "require-fork", PreferForkless = "prefer-forkless", }
+
     /// How Redis's time series ask the other shards.
     LibmrProtocol { Gears = "GEARS", Internal = "INTERNAL", }
 
