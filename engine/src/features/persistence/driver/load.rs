@@ -15,7 +15,7 @@ use crate::executor::handle::Executor;
 use crate::executor::propagated::{Divergence, Origin, is_from_primary, keep_transaction};
 use crate::executor::request::Request;
 use crate::executor::server_state::Conditions;
-use crate::face::{LogLevel, Now};
+use crate::face::Now;
 use crate::features::cluster::slot_ledger;
 use crate::features::cluster::slot_ledger::Ledger;
 use crate::features::settings::commands::apply;
