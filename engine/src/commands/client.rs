@@ -134,12 +134,18 @@ pub(crate) fn kill(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         Filter::parse(&ClientFacts!(s.state), &args[2..], true)?
     };
     let own = s.session.id;
+    // The links that hold a group together are not among "all clients".
+    let spared = match s.state.config.declares_group() && !filter.may_mean_servers() {
+        true => alert::MEMBER | alert::REPLICA,
+        false => 0,
+    };
     let condemned: Vec<(u64, ConnId)> = all_clients(s)
         .into_iter()
         .filter(|c| {
             // (A tunnel stands for clients that the filter may spare.)
             filter.matches(&ClientFacts!(s.state), c, s.now)
                 && !(filter.skip_self && c.id == own)
+                && !c.is(spared)
                 && (!c.is(alert::TUNNEL) || old_form || !filter.ids().is_empty())
         })
         .map(|c| (c.id, c.conn))

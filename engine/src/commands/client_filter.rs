@@ -207,6 +207,15 @@ impl<'a> Filter<'a> {
             && !self.lacks.compare(cx, client).any(|has| has)
     }
 
+    /// Whether the filter names clients by something that other servers have, too.
+    pub(crate) fn may_mean_servers(&self) -> bool {
+        let has = &self.has;
+        has.class == Some(Class::Replica)
+            || !has.ids.is_empty()
+            || has.user.is_some()
+            || has.addr.or(has.ip).or(has.flags).is_some()
+    }
+
     /// The IDs that were asked for, in this order; empty if any will do.
     pub(crate) fn ids(&self) -> &[i64] {
         &self.has.ids

@@ -168,6 +168,7 @@ fn process_one(
     if session.is(alert::MULTI) && !command.is(flag::UNQUEUED) {
         let flags = request::effective_flags(&state.scripts, command, request.args);
         queue(session, number, flags, &request);
+        session.out.raw(b"+QUEUED\r\n");
     } else if session.is(alert::MULTI) && begin_exec(state, session, now, &request, start) {
         return Gated::Passed;
     } else {
@@ -259,8 +260,9 @@ pub(crate) fn end_exec(
     }
 }
 
+/// Adds a request with these effective flags to the session's transaction.
 #[inline(never)]
-fn queue(session: &mut Session, number: usize, flags: u32, request: &Request<'_>) {
+pub(crate) fn queue(session: &mut Session, number: usize, flags: u32, request: &Request<'_>) {
     let multi = session
         .multi
         .get_or_insert_with(|| Box::new(Multi::default()));
@@ -281,7 +283,6 @@ fn queue(session: &mut Session, number: usize, flags: u32, request: &Request<'_>
     });
     multi.flags |= flags;
     multi.lacking |= !flags;
-    session.out.raw(b"+QUEUED\r\n");
 }
 
 /// Replies with an error instead of executing the command; in MULTI, EXEC will then fail.

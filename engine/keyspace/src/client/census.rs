@@ -21,6 +21,8 @@ pub struct Census {
     pub replica_bytes: u64,
     /// Memory of all other sessions in bytes.
     pub bytes: u64,
+    /// Number of connections of other members of a group, besides those of replication.
+    pub members: usize,
     /// Number of clients with subscriptions.
     pub subscribed: usize,
     /// Number of clients that sent a command within the last second.
@@ -43,6 +45,7 @@ impl Census {
             self.replica_bytes += session.memory() as u64;
             return;
         }
+        self.members += usize::from(session.is(alert::MEMBER));
         self.bytes += session.memory() as u64;
         self.active += usize::from(session.active_ms + 1000 > now.mono_ms());
         self.largest_query = self.largest_query.max(session.query.capacity());

@@ -54,6 +54,8 @@ pub mod alert {
     pub const LIMITED: u32 = 1 << 16;
     /// The connection is another member's tunnel: it carries the bytes of remote sessions, and no requests of its own.
     pub const TUNNEL: u32 = 1 << 17;
+    /// The connection is another member's, for its status or as its tunnel. It is no client of the group.
+    pub const MEMBER: u32 = 1 << 18;
     /// The alerts that concern only the gates.
     pub const ORDINARY: u32 = LIMITED | READONLY | FORWARDED;
 }

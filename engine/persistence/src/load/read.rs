@@ -6,7 +6,8 @@ use super::super::{Settings, aof_sum, file};
 use super::refuse::{remedies, unreadable_log, unreadable_snapshot};
 use super::tail::Tail;
 use super::{
-    Figures, File, Form, Kind, Load, LoadItem, PIECE, ParseOutcome, Reading, SIGNATURE_BYTES, Stage, Stop,
+    Figures, File, Form, Kind, Load, LoadItem, PIECE, ParseOutcome, Reading, SIGNATURE_BYTES,
+    Stage, Stop,
 };
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;

@@ -329,20 +329,14 @@ fn dispatch_rare(
         (Some(error), false) => {
             execute::reject(state, session, session.out.position(), None, error)
         }
-        (None, false) => {
-            dispatch(state, session, now, request);
-            forwarding::remote::after_request(
-                &mut state.forwarding.remotes,
-                &state.suspended,
-                session,
-            );
-        }
+        (None, false) => dispatch(state, session, now, request),
         (_, true) => {
             let executor = Executor::of(state);
             return memcached::process_forwarded(executor, session, now, request.args)
                 == Rest::Steps;
         }
     }
+    forwarding::remote::after_request(&mut state.forwarding.remotes, &state.suspended, session);
     false
 }
 

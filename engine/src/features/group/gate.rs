@@ -21,6 +21,7 @@ use crate::features::group::state::GroupState;
 use crate::features::scripting::state::Scripts;
 use crate::features::settings::gate as settings;
 use crate::replication::Replication;
+use crate::value::number::parse_f64;
 
 view! {
     /// What decides whether a member executes a command itself.
@@ -109,9 +110,9 @@ fn need_of_info(config: &Config, session: &Session, sections: &[&[u8]]) -> Need 
     }
 }
 
-/// Whether a command is a DEBUG that shows a key, or changes how commands are executed.
-pub(crate) fn debugs_leader(command: &Command, args: &[&[u8]]) -> bool {
-    const OF_LEADER: [&str; 13] = [
+/// Whether a command is a DEBUG that shows a key, or changes how commands are executed. A sleep that would depose the leader is not.
+pub(crate) fn debugs_leader(config: &Config, command: &Command, args: &[&[u8]]) -> bool {
+    const OF_LEADER: [&str; 12] = [
         "htstats-key",
         "listpack",
         "object",
@@ -124,10 +125,17 @@ pub(crate) fn debugs_leader(command: &Command, args: &[&[u8]]) -> bool {
         "set-active-expire",
         "set-disable-deny-scripts",
         "set-skip-checksum-validation",
-        "sleep",
     ];
     let is_it = |name: &&str| args[1].eq_ignore_ascii_case(name.as_bytes());
-    command.name == "debug" && OF_LEADER.iter().any(is_it)
+    let is_short = |seconds: f64| seconds * 1000.0 <= f64::from(config.group_timeout / 2);
+    let is_nap = || {
+        is_it(&"sleep")
+            && args
+                .get(2)
+                .and_then(|it| parse_f64(it))
+                .is_some_and(is_short)
+    };
+    command.name == "debug" && (OF_LEADER.iter().any(is_it) || is_nap())
 }
 
 /// Whether a session has subscribed to anything but what each member publishes for itself.
@@ -210,7 +218,9 @@ pub(crate) fn check(
         }
         Some(_) if command.is(flag::UNQUEUED) => return None,
         _ if command.name == "info" => (need_of_info(cx.config, session, &args[1..]), flags),
-        _ if debugs_leader(command, args) && may_debug(cx.config, session) => (Need::Data, flags),
+        _ if debugs_leader(cx.config, command, args) && may_debug(cx.config, session) => {
+            (Need::Data, flags)
+        }
         _ if keeps_order_with_messages(session, command) => (Need::Clients, flags),
         _ => (need(command, flags), flags),
     };
@@ -242,7 +252,9 @@ pub(crate) fn check(
         return Some(refusal(cx, session, flags));
     }
     let is_paused = (cx.pauses.pause).is_some_and(|pause| pause.all || changes(flags));
+    let asks_first = forwards(session) && cx.forwarding.relays.leader_may_refuse();
     Some(match session.is(alert::MULTI) && !command.is(flag::EXEC) {
+        true if asks_first => Verdict::Forward,
         true => Verdict::Pass,
         // (A remote session waits until this server serves, or ends its tunnel.)
         false if is_paused || session.is(alert::FORWARDED) => Verdict::Later(Until::StateChanges),

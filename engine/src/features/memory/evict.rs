@@ -68,6 +68,13 @@ view! {
 pub(crate) const FIXED_BYTES: u64 = 50_912;
 
 impl MemoryUse<'_> {
+    /// With `maxmemory`: whether the next write is likely to be refused.
+    pub(crate) fn is_full(&self) -> bool {
+        self.pool.was_exhausted
+            || self.config.maxmemory_policy == MaxmemoryPolicy::NoEviction
+                && self.used() > self.config.maxmemory
+    }
+
     /// Bytes that count against `maxmemory`: the data and all other tracked memory, except for replicas' buffers, the
     /// journal, and clients' backlogs: a large read must not evict what it has read.
     #[inline]

@@ -14,6 +14,7 @@ use crate::features::forwarding::remote::{self, output, profile};
 use crate::features::forwarding::state::frames::{self, Down, Up};
 use crate::features::forwarding::state::remotes::UNSENT_MAX;
 use crate::features::forwarding::subscribers;
+use crate::features::memory::evict::MemoryUse;
 use crate::features::memory::unread_replies;
 use crate::features::monitoring::monitor;
 use crate::features::{pubsub, tracking};
@@ -116,8 +117,10 @@ impl Engine {
                 receipts,
                 caching,
                 left_us,
+                asks_to_queue,
                 ..
             } => {
+                remote.asks_to_queue = asks_to_queue;
                 session.earlier_deadline = None;
                 session.keep_deadline(left_us.map(|us| now.mono_us.saturating_add(us)));
                 (remote.number, remote.receipts_due) = (number, receipts);
@@ -269,6 +272,15 @@ impl Engine {
             return;
         }
         let served_us = remotes.served_us;
+        let state = &mut self.state;
+        let may_refuse = state.suspended.busy().is_some()
+            || state.is(Conditions::MAXMEMORY) && MemoryUse!(state).is_full();
+        // (Before the replies: a client may know by one of them that the leader is full.)
+        for inlet in state.forwarding.remotes.tunnels.values_mut() {
+            if core::mem::replace(&mut inlet.may_refuse, may_refuse) != may_refuse {
+                frames::write(&mut inlet.unsent, &Down::MayRefuse(may_refuse), b"");
+            }
+        }
         for tunnel in self.tunnels() {
             let (state, inlet) = (&self.state, &self.state.forwarding.remotes.tunnels[&tunnel]);
             let group = state.replication.group();

@@ -12,13 +12,14 @@ use super::{command_timeout_us, info, memcached, mirror};
 use crate::client::{Queued, Session, alert};
 use crate::data::error::CommandError;
 use crate::executor::execute::{self, Request, Watching};
+use crate::executor::request::effective_flags;
 use crate::executor::server_state::ServerState;
 use crate::executor::table::{Command, Properties, flag};
 use crate::face::{ConnId, Now};
 use crate::features::forwarding::gate::not_in_transaction;
 use crate::features::forwarding::plan::{self, error};
 use crate::features::forwarding::state::frames::Up;
-use crate::features::forwarding::state::relays::{Mirror, Relay, Relayed, Stage, Watches};
+use crate::features::forwarding::state::relays::{Entry, Mirror, Relay, Relayed, Stage, Watches};
 use crate::features::group::gate::{self as leader_gate, Membership};
 use crate::features::long_commands::state::KeptRequest;
 use crate::features::settings::gate as settings;
@@ -94,7 +95,7 @@ fn words(queued: &Queued) -> Vec<&[u8]> {
 
 impl Exchange<'_> {
     fn first_is(&self, is_meant: impl Fn(&Command) -> bool) -> bool {
-        let first = self.relay.entries.front();
+        let first = self.relay.entries.front().filter(|it| !it.asks_to_queue);
         (first.and_then(|entry| command_of(&self.state.index, entry))).is_some_and(is_meant)
     }
 
@@ -125,7 +126,9 @@ impl Exchange<'_> {
 
     /// Sends all requests on the open tunnel, unless the only one can be answered at once.
     pub(super) fn send(&mut self) {
-        if let Some(CommandError(why)) = self.flaw_of_transaction() {
+        if self.is_exec()
+            && let Some(CommandError(why)) = self.flaw_of_transaction()
+        {
             return self.fail(1, &discarded(&String::from_utf8_lossy(&why)));
         }
         let state = &mut *self.state;
@@ -164,11 +167,12 @@ impl Exchange<'_> {
             number: relay.number,
             receipts: relay.receipts(),
             caching: session.tracking.as_ref().is_some_and(|mode| mode.caching),
+            asks_to_queue: relay.entries[0].asks_to_queue,
             left_us: (session.kept_deadline_us()).map(|us| us.saturating_sub(self.now.mono_us)),
         };
         tunnel.send(&batch, b"");
         for entry in &mut relay.entries {
-            let (script, bytes) = encode(&mut ScriptForwarding!(state), session, &entry.request);
+            let (script, bytes) = encode(&mut ScriptForwarding!(state), session, entry);
             entry.script = script;
             tunnel.send_requests(&mut state.calls, handle, &bytes);
         }
@@ -189,7 +193,8 @@ impl Exchange<'_> {
         let (flawed, _) = self.queued().find(|(command, queued)| {
             !means_the_same(command) && {
                 let words = words(queued);
-                !settings::concerns(command, &words) && !leader_gate::debugs_leader(command, &words)
+                !settings::concerns(command, &words)
+                    && !leader_gate::debugs_leader(&self.state.config, command, &words)
             }
         })?;
         Some(not_in_transaction(flawed))
@@ -240,7 +245,9 @@ impl Exchange<'_> {
             return;
         }
         let has_run = failure.is_none() && !(is_exec && is_null(reply.bytes()));
-        if has_run {
+        if has_run && self.relay.entries[0].asks_to_queue {
+            self.queue_here();
+        } else if has_run {
             self.note_success();
         }
         if is_exec && let Some(mirror) = self.mirror() {
@@ -249,6 +256,16 @@ impl Exchange<'_> {
         match has_run && self.is_info() {
             true => self.answer_info(reply.bytes()),
             false => self.answer(reply),
+        }
+    }
+
+    /// The leader would queue the first request.
+    fn queue_here(&mut self) {
+        if let Relayed::Command(kept) = &self.relay.entries[0].request {
+            let (words, command) = (kept.words(), self.state.index.all()[kept.number]);
+            let flags = effective_flags(&self.state.scripts, command, &words);
+            let request = Request::new(&words, Some((kept.number, command)));
+            execute::queue(self.session, kept.number, flags, &request);
         }
     }
 
@@ -359,6 +376,9 @@ impl Exchange<'_> {
         }
         let start = session.out.position();
         let is_error = RawReply(reply.bytes()).error().is_some();
+        if let Some(multi) = session.multi.as_mut().filter(|_| entry.asks_to_queue) {
+            multi.aborted |= is_error;
+        }
         reply.write(&mut session.out);
         // The confirmations of subscriptions are pushes, which CLIENT REPLY does not suppress.
         if !is_error
@@ -383,10 +403,11 @@ fn discarded(why: &str) -> String {
 fn encode(
     cx: &mut ScriptForwarding<'_>,
     session: &Session,
-    request: &Relayed,
+    entry: &Entry,
 ) -> (Option<crate::script::Sha>, Bytes) {
     let mut bytes = Vec::new();
-    let request = match request {
+    let request = match &entry.request {
+        Relayed::Command(request) if entry.asks_to_queue => return (None, request.bytes.clone()),
         Relayed::Command(request) => request,
         Relayed::Memcached(_, request) => {
             write_command(&mut bytes, &[request]);

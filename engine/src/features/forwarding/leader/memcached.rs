@@ -48,6 +48,7 @@ pub(super) fn entry(frame: Frame, bytes: &[u8]) -> Entry {
             Some(false) => Effect::None,
             Some(true) | None => Effect::Journalled,
         },
+        asks_to_queue: false,
         script: None,
     }
 }

@@ -58,6 +58,16 @@ pub(super) fn command_entry(
     number: usize,
     args: &[&[u8]],
 ) -> Entry {
+    let request = Relayed::Command(KeptRequest::new(number, args));
+    if session.is(alert::MULTI) && !index.all()[number].is(flag::EXEC) {
+        return Entry {
+            request,
+            count: 1,
+            effect: Effect::None,
+            asks_to_queue: true,
+            script: None,
+        };
+    }
     // (Not by what a script declares: the leader may have another function of that name.)
     let effect = |number: usize| match index.all()[number] {
         command if command.has(Properties::SHOWS) => Effect::None,
@@ -70,9 +80,10 @@ pub(super) fn command_entry(
     // A transaction that writes has not happened unless the log has it, whatever else it does.
     let writes = effects.clone().find(|effect| *effect == Effect::Journalled);
     Entry {
-        request: Relayed::Command(KeptRequest::new(number, args)),
+        request,
         count: (queue.count() + usize::from(session.is(alert::MULTI)) + 1) as u64,
         effect: writes.unwrap_or(effects.fold(effect(number), Effect::max)),
+        asks_to_queue: false,
         script: None,
     }
 }
@@ -105,7 +116,8 @@ fn is_last(index: &Index, entry: &Entry) -> bool {
     match &entry.request {
         Relayed::Command(request) => {
             let command = index.all()[request.number];
-            goes_alone(command)
+            entry.asks_to_queue
+                || goes_alone(command)
                 || command.is(flag::BLOCKING)
                 || command.has(Properties::CHANGES_SESSION)
         }

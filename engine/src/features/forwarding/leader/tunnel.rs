@@ -65,6 +65,7 @@ fn open(state: &mut ServerState, now: Now) {
         welcomed_at: 0,
         is_ready: false,
         progress: 0,
+        may_refuse: false,
         is_ending: false,
         heard_us: now.mono_us,
         sent_us: now.mono_us,
@@ -175,6 +176,7 @@ fn on_frame(state: &mut ServerState, now: Now, head: Down, tail: &[u8]) -> Resul
             has_lost_reply: false,
         } => return Err(End::Bye),
         Down::Bye { .. } => return Err(End::Lost(Ended::Broken("it does not serve".into()))),
+        Down::MayRefuse(may_refuse) => tunnel.may_refuse = may_refuse,
         Down::History => tunnel.history = tail.into(),
         Down::Heartbeat => {}
     }

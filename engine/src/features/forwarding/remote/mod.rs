@@ -52,6 +52,10 @@ pub(crate) fn begin_request(remotes: &mut Remotes, session: &mut Session) -> Opt
     if !(is_repeated && session.is(alert::FORWARDED_MEMCACHED)) {
         remote.running_from = Some(session.out.position());
     }
+    if remote.asks_to_queue {
+        session.multi = Some(Default::default());
+        session.set(alert::MULTI, true);
+    }
     let user = remote.unknown_user.as_deref()?;
     Some(CommandError::showing(&[
         b"NOPERM User ",
@@ -60,13 +64,18 @@ pub(crate) fn begin_request(remotes: &mut Remotes, session: &mut Session) -> Opt
     ]))
 }
 
-/// A remote session's request has been executed. The messages that a subscriber gets from now on are no part of the reply.
-pub(crate) fn after_request(remotes: &mut Remotes, suspended: &Suspended, session: &Session) {
-    if session.is(alert::SUBSCRIBED)
-        && let Some(remote) = remotes.get_mut(session.conn)
-    {
-        look_at(remote, suspended, session);
+/// A remote session's request has been executed, queued or refused.
+pub(crate) fn after_request(remotes: &mut Remotes, suspended: &Suspended, session: &mut Session) {
+    let is_special = session.is(alert::SUBSCRIBED | alert::MULTI);
+    let Some(remote) = is_special.then(|| remotes.get_mut(session.conn)).flatten() else {
+        return;
+    };
+    if remote.asks_to_queue {
+        session.multi = None;
+        session.set(alert::MULTI, false);
     }
+    // The messages that a subscriber gets from now on are no part of the reply.
+    look_at(remote, suspended, session);
 }
 
 /// Notes the end of the session's request, if that has come.

@@ -32,6 +32,8 @@ pub(crate) enum Up {
         caching: bool,
         /// The first was blocked at another leader, and times out after this many microseconds.
         left_us: Option<u64>,
+        /// The only request is a part of a transaction: the leader is to say whether it would queue it.
+        asks_to_queue: bool,
     },
     /// The tail has bytes of requests.
     Requests(u64),
@@ -83,6 +85,8 @@ pub(crate) enum Down {
     Receipts {
         known_from: u64,
     },
+    /// Whether the leader may refuse to queue commands from now on, since it is busy or out of memory.
+    MayRefuse(bool),
     /// The last frame, after which the member closes the tunnel. Unless a reply is lost, no request without one was executed.
     Bye {
         has_lost_reply: bool,

@@ -87,6 +87,8 @@ pub(crate) struct Tunnel {
     pub is_ready: bool,
     /// How often the leader has said up to where it has sent all messages.
     pub progress: u64,
+    /// See [`Down::MayRefuse`](frames::Down::MayRefuse).
+    pub may_refuse: bool,
     /// The leader was asked to end the tunnel.
     pub is_ending: bool,
     pub heard_us: u64,
@@ -194,6 +196,8 @@ pub(crate) struct Entry {
     /// How many requests the leader gets for it.
     pub count: u64,
     pub effect: Effect,
+    /// The request is a part of a transaction, and only asks whether the leader would queue it.
+    pub asks_to_queue: bool,
     /// The script that it gives to the leader.
     pub script: Option<Sha>,
 }
@@ -255,6 +259,11 @@ impl Relays {
         !self.is_refused
             && !self.route.is_here()
             && (self.tunnel.is_some() || self.route != Route::Nowhere)
+    }
+
+    /// Whether the leader has to be asked before a command is queued. Otherwise it hears of a transaction only with its EXEC.
+    pub(crate) fn leader_may_refuse(&self) -> bool {
+        (self.tunnel.as_ref()).is_some_and(|tunnel| tunnel.may_refuse && tunnel.is_open())
     }
 
     /// Whether a client waits for replies that do not depend on other clients.

@@ -50,6 +50,8 @@ pub(crate) struct Inlet {
     pub ready_at: Option<u64>,
     /// While the tunnel ends: the offset up to which its sessions get all messages; 0 if there is none such.
     pub hears_until: Option<u64>,
+    /// What the member was last told of [refusals](super::frames::Down::MayRefuse).
+    pub may_refuse: bool,
     /// The member was told that it may send requests.
     pub is_welcome: bool,
     /// The member's question, and the offset that has to be committed before it is answered.
@@ -75,6 +77,8 @@ pub(crate) struct Remote {
     /// The number of the request that is running or comes next, and how many from that on need a receipt.
     pub number: u64,
     pub receipts_due: u64,
+    /// That request is only to be checked as if it were queued.
+    pub asks_to_queue: bool,
     /// Where the reply to the running request begins.
     pub running_from: Option<u64>,
     /// The member knows that this request is blocked.
@@ -121,6 +125,7 @@ impl Remotes {
             handle,
             number: 0,
             receipts_due: 0,
+            asks_to_queue: false,
             running_from: None,
             is_known_blocked: false,
             is_known_running: false,

@@ -43,8 +43,8 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR This is not the server that you mean",
         ));
     }
-    // (A member is no client of the group.)
     s.session.forwards = Some(false);
+    s.session.set(alert::MEMBER, true);
     let group = s.state.replication.group_mut();
     let status = match meant.filter(Endpoint::is_witness) {
         Some(address) => group.answer_as_witness(s.now, &address, args[2]),
@@ -84,7 +84,7 @@ pub(crate) fn tunnel(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         s.state.sessions.clients.doom(earlier);
     }
     (session.forwards, session.no_evict) = (Some(false), true);
-    session.set(alert::TUNNEL, true);
+    session.set(alert::TUNNEL | alert::MEMBER, true);
     session.out.ok();
     Ok(())
 }

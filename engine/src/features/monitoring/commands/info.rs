@@ -312,8 +312,8 @@ fn clients(s: &Report<'_>, out: &mut Fields) {
         }
     };
     info_fields!(out;
-        "connected_clients": s.state.sessions.clients.len() + usize::from(s.state.sessions.primary.is_some())
-            - census.replicas;
+        "connected_clients": (s.state.sessions.clients.len() + usize::from(s.state.sessions.primary.is_some()))
+            .saturating_sub(census.replicas + census.members);
         "cluster_connections": s.state.cluster.as_ref().map_or(0, |c| c.connections());
         "maxclients": s.state.config.maxclients;
         "client_recent_max_input_buffer": census.largest_query;

@@ -149,6 +149,47 @@ fn a_transaction_may_change_its_connection() {
 }
 
 #[test]
+fn a_full_leader_refuses_a_write_when_it_is_queued() {
+    let mut group = Group::new();
+    let [client, other] = group.clients();
+    assert_eq!(
+        group.run(client, "SET k v|CONFIG SET maxmemory 1"),
+        "+OK +OK"
+    );
+    let replies = group.run(client, "MULTI|GET k|SET k w|EXEC");
+    assert!(replies.starts_with("+OK +QUEUED -OOM "), "{replies}");
+    assert!(
+        replies.ends_with("because of previous errors."),
+        "{replies}"
+    );
+    assert_eq!(group.run(client, "WATCH k|MULTI|GET k"), "+OK +OK +QUEUED");
+    assert_eq!(
+        group.run(other, "MULTI|GET k|DEL k|EXEC"),
+        "+OK +QUEUED +QUEUED *2 $1 v :1"
+    );
+    assert_eq!(group.run(client, "EXEC"), "*-1");
+}
+
+#[test]
+fn the_links_between_members_are_no_clients() {
+    let mut group = Group::new();
+    let [client, other] = group.clients();
+    let (stream, tunnel) = (group.stream(other.0), group.tunnel(other.0));
+    // (Each member has one more client.)
+    assert!(
+        group
+            .run(client, "INFO clients")
+            .contains(" connected_clients:5 ")
+    );
+    assert_eq!(group.run(client, "CLIENT KILL SKIPME yes"), ":4");
+    assert!(group.is_closed(other));
+    assert_eq!(
+        (group.stream(other.0), group.tunnel(other.0)),
+        (stream, tunnel)
+    );
+}
+
+#[test]
 fn a_cache_hears_exactly_what_its_mode_asks_for() {
     let mut group = Group::new();
     let [cache, writer] = group.clients();
