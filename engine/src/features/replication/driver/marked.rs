@@ -9,6 +9,9 @@ use memchr::memmem;
 /// A mark, up to the length of its text.
 const MARK: &[u8] = b"$6\r\nGETACK\r\n$1\r\n*\r\n$4\r\nMARK\r\n";
 
+/// No mark has a longer text. Without a limit, a value that begins like one would be searched again and again.
+const TEXT_BYTES_MAX: usize = 16 << 10;
+
 /// More bytes than this do not wait for their mark: applying them at once would hold up the member's heartbeats.
 const WAITING_BYTES_MAX: usize = 4 << 20;
 
@@ -39,7 +42,8 @@ impl Marked {
                     self.end = text + last + 1;
                     break;
                 }
-                None => self.searched = at,
+                None if bytes.len() - text < TEXT_BYTES_MAX => self.searched = at,
+                None => {}
             }
         }
         if bytes.len() - self.end.max(applied) > WAITING_BYTES_MAX {
@@ -84,6 +88,14 @@ mod tests {
             marked.update(&stream[turn..], 0);
             assert!(marked.allows(&stream[turn..], 0));
         }
+    }
+
+    #[test]
+    fn a_large_value_that_begins_like_a_mark_is_searched_once() {
+        let mut marked = Marked::default();
+        let bytes = [MARK, &[b'v'; TEXT_BYTES_MAX]].concat();
+        marked.update(&bytes, 0);
+        assert!(marked.searched > MARK.len());
     }
 
     #[test]
