@@ -297,16 +297,10 @@ impl Engine {
         all
     }
 
-    /// When the first field of a hash expires, in Unix milliseconds.
+    /// When the first field or member of a key expires, in Unix milliseconds.
     pub fn first_field_deadline(&self, db: usize, key: &[u8]) -> Option<u64> {
         let store = &self.state.keyspace.store;
-        match store
-            .entry(db, store.find(db, store.hasher().key(key))?)
-            .value()
-        {
-            ValueRef::Object(Object::Hash(hash)) => hash.next_time(),
-            _ => None,
-        }
+        store.find_entry(db, store.hasher().key(key))?.1.next_time()
     }
 
     /// In cluster mode: a number that grows whenever slots, roles or epochs change in its view. Cheap to get.
@@ -393,7 +387,11 @@ fn digest(value: ValueRef<'_>) -> [u8; 20] {
         ValueRef::Object(Object::Set(set)) => {
             let mut sum = of_parts(b"set", []);
             for member in set.iter() {
-                let member = of_parts(b"member", [&text(member)[..]]);
+                let name = text(member);
+                let member = match set.time(&name) {
+                    None => of_parts(b"member", [&name[..]]),
+                    Some(time) => of_parts(b"timed", [&name[..], &time.to_le_bytes()[..]]),
+                };
                 sum.iter_mut()
                     .zip(member)
                     .for_each(|(sum, byte)| *sum ^= byte);

@@ -9,7 +9,7 @@ use crate::face::Input;
 use crate::testing::{after_ms, compare, engine, engine_with, run_and_journal, run_at};
 
 /// Executes commands at `ms`, each given with its expected reply and journalled commands.
-fn check(engine: &mut Engine, ms: u64, script: &[(&str, &str, &[&str])]) {
+pub(super) fn check(engine: &mut Engine, ms: u64, script: &[(&str, &str, &[&str])]) {
     for (command, reply, effects) in script {
         let (said, journalled) = run_and_journal(engine, after_ms(ms), command);
         assert_eq!(said.trim(), *reply, "{command}");

@@ -8,6 +8,7 @@ mod generic;
 mod json;
 mod list;
 mod path_hash;
+mod member_expiry;
 mod restore;
 mod set;
 mod sketches;

@@ -1,17 +1,33 @@
-//! Deletes expired hash fields.
+//! Deletes expired fields of hashes and members of sets.
 
 use alloc::vec::Vec;
 
 use crate::changes::Cause;
 use crate::config::{Config, NotifyEvents};
+use crate::data::expiring::Expiring;
 use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
 use crate::face::Now;
-use crate::store::{Place, Signal};
+use crate::store::{Object, Place, Signal};
 use crate::value::hash::Hash;
+use crate::value::set::Set;
 
-/// Deletes up to `most` expired fields of a hash, and journals this; returns how many were deleted.
+/// Deletes up to `most` expired fields or members of a key, and journals this; returns how many were deleted.
 pub(crate) fn expire_fields(
+    keyspace: &mut Keyspace,
+    config: &Config,
+    stats: &mut Stats,
+    now: Now,
+    key: (usize, &[u8], Place),
+    most: usize,
+) -> usize {
+    match keyspace.store.entry(key.0, key.2).resident_object() {
+        Some(Object::Set(_)) => expire::<Set>(keyspace, config, stats, now, key, most),
+        _ => expire::<Hash>(keyspace, config, stats, now, key, most),
+    }
+}
+
+fn expire<C: Expiring>(
     keyspace: &mut Keyspace,
     config: &Config,
     stats: &mut Stats,
@@ -22,9 +38,9 @@ pub(crate) fn expire_fields(
     let key = keyspace.store.hasher().key(name);
     let mut due = Vec::new();
     let is_deleted = keyspace.write(Signal::ByServer, |store| {
-        let is_empty = store.modify_collection(db, key, place, |hash: &mut Hash| {
-            due = hash.take_due(now.unix_ms(), most);
-            hash.is_empty()
+        let is_empty = store.modify_collection(db, key, place, |value: &mut C| {
+            due = value.delete_due(now.unix_ms(), most);
+            value.is_empty()
         });
         if is_empty {
             store.delete(db, key, place);
@@ -34,7 +50,8 @@ pub(crate) fn expire_fields(
     keyspace.changes += due.len() as u64;
     let chosen = config.notify_keyspace_events;
     let fields = &mut due.iter().map(|field| &field[..]);
-    (keyspace.events).note_fields(chosen, (db, key.bytes), "hexpired", fields);
+    let event = (C::WORDS.class, C::WORDS.expired_event);
+    (keyspace.events).note_fields(chosen, (db, key.bytes), event, fields);
     stats.expired_fields += due.len() as u64;
     // Each is journalled separately: they need not be atomic.
     for field in &due {
@@ -42,7 +59,7 @@ pub(crate) fn expire_fields(
             &mut keyspace.journal,
             Cause::Expiry,
             db,
-            &[b"HDEL", key.bytes, field],
+            &[C::WORDS.delete, key.bytes, field],
         );
     }
     if is_deleted {

@@ -81,6 +81,10 @@ const SET: &[&str] = &[
     "SADD k a b c",
     "COPY k copy",
     "SREM k 1 a",
+    "SPTTL k MEMBERS 2 1 a",
+    "SEXPIRE k 100 GT MEMBERS 2 12 b",
+    "SADDEX copy EX 5 MEMBERS 2 12 new",
+    "SPERSIST k MEMBERS 1 b",
     "SINTER k copy",
     "SINTERCARD 2 k copy LIMIT 2",
     "SDIFF copy k",
@@ -245,7 +249,7 @@ pub fn value(data: &[u8]) {
 fn exercise(payload: &[u8], value: Value) {
     let commands = match &value {
         Value::Stream(_) => STREAM,
-        Value::Set(_) | Value::SetIntset(_) | Value::SetListpack(_) => SET,
+        Value::Set(_) | Value::SetIntset(_) | Value::SetListpack(_) | Value::SetTimed(_) => SET,
         Value::Hash(_) | Value::HashListpack(_) | Value::HashTimed(_) => HASH,
         Value::Str(_) | Value::Int(_) => STRING,
         Value::Module(value) => {

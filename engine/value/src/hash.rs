@@ -5,7 +5,6 @@
 //! [`Hash::at`].
 
 mod templates;
-mod times;
 
 use super::element::Element;
 use super::hashtable::{self, Ahead, HashTable};
@@ -13,14 +12,13 @@ use super::listpack::{Entry, Malformed};
 use super::mover::Mover;
 use super::pack::{self, Pack};
 use super::sample;
+use super::times::Times;
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
-use times::Times;
 
 pub use templates::Templates;
-pub use times::MAX_TIME_MS;
 
 /// Limits of the small encoding, and the secret key for hash tables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,8 +110,9 @@ impl Hash {
         }
     }
 
+    /// The expiry times, if a field has or once had one.
     #[inline]
-    fn times(&self) -> Option<&Times> {
+    pub fn times(&self) -> Option<&Times> {
         match &self.0 {
             Shape::Plain(_) => None,
             Shape::Timed(timed) => Some(&timed.times),
@@ -151,7 +150,7 @@ impl Hash {
         }
     }
 
-    /// Sets or removes the expiry of a field, which must exist. The maximum is [`MAX_TIME_MS`].
+    /// Sets or removes the expiry of a field, which must exist. The maximum is [`MAX_TIME_MS`](super::times::MAX_TIME_MS).
     #[inline]
     pub fn set_time(&mut self, field: &[u8], time: Option<u64>, hash_key: (u64, u64)) {
         if time.is_some() {

@@ -35,5 +35,6 @@ pub mod size_class;
 pub mod slot;
 pub mod slot_set;
 pub mod stream;
+pub mod times;
 pub mod varint;
 pub mod zset;

@@ -1,5 +1,10 @@
 //! The set type. It is an [`IntSet`] while it has few members that are all integers, a [`Pack`] while it has few short
 //! members, and otherwise a [`HashTable`] with empty values. It never converts back by itself.
+//!
+//! Members may have an expiry; such a set is no intset. The set does not know the current time, so it has its expired
+//! members until they are removed.
+
+mod expiry;
 
 use super::element::Element;
 use super::hashtable::{self, Ahead, HashTable, Position};
@@ -9,6 +14,7 @@ use super::mover::Mover;
 use super::number::{i64_text_len, parse_i64};
 use super::pack::{self, Pack};
 use super::sample;
+use super::times::Times;
 use alloc::boxed::Box;
 
 /// Limits of the small encodings, and the secret key for hash tables.
@@ -29,7 +35,20 @@ const MAX_INTEGERS: usize = 1 << 30;
 
 /// A set value.
 #[derive(Clone, Debug)]
-pub struct Set(Form);
+pub struct Set(Shape);
+
+#[derive(Clone, Debug)]
+enum Shape {
+    Plain(Form),
+    /// Some members have, or once had, an expiry.
+    Timed(Box<Timed>),
+}
+
+#[derive(Clone, Debug)]
+struct Timed {
+    form: Form,
+    times: Times,
+}
 
 #[derive(Clone, Debug)]
 enum Form {
@@ -50,17 +69,37 @@ impl Default for Set {
 impl Set {
     /// An empty set in the smallest encoding.
     pub fn new() -> Set {
-        Set(Form::IntSet(IntSet::new()))
+        Set::of(Form::IntSet(IntSet::new()))
+    }
+
+    fn of(form: Form) -> Set {
+        Set(Shape::Plain(form))
+    }
+
+    #[inline(always)]
+    fn form(&self) -> &Form {
+        match &self.0 {
+            Shape::Plain(form) => form,
+            Shape::Timed(timed) => &timed.form,
+        }
+    }
+
+    #[inline(always)]
+    fn form_mut(&mut self) -> &mut Form {
+        match &mut self.0 {
+            Shape::Plain(form) => form,
+            Shape::Timed(timed) => &mut timed.form,
+        }
     }
 
     /// An empty set as a pack.
     pub fn new_pack() -> Set {
-        Set(Form::Pack(Pack::new()))
+        Set::of(Form::Pack(Pack::new()))
     }
 
     /// An empty set as a table, for more members than the small encodings can hold.
     pub fn new_table(hash_key: (u64, u64)) -> Set {
-        Set(Form::Table(Box::new(HashTable::new(hash_key))))
+        Set::of(Form::Table(Box::new(HashTable::new(hash_key))))
     }
 
     /// An empty set in the encoding that suits `count` members, judging by the first one.
@@ -76,7 +115,7 @@ impl Set {
 
     /// Converts an intset, to a table if it exceeds the limits.
     pub fn from_intset(integers: IntSet, limits: &Limits) -> Set {
-        let mut set = Set(Form::IntSet(integers));
+        let mut set = Set::of(Form::IntSet(integers));
         if set.len() > limits.max_intset {
             set.convert(limits.hash_key);
         }
@@ -92,7 +131,7 @@ impl Set {
             return Err(Malformed);
         }
         let large = pack.len() > limits.max_listpack;
-        let mut set = Set(Form::Pack(pack));
+        let mut set = Set::of(Form::Pack(pack));
         if large {
             set.convert(limits.hash_key);
         }
@@ -101,7 +140,8 @@ impl Set {
 
     /// Converts to an intset if all members are integers and not too many.
     pub fn prefer_intset(&mut self, limits: &Limits) {
-        if self.len() > limits.max_intset.min(MAX_INTEGERS) || self.as_intset().is_some() {
+        let is_large = self.len() > limits.max_intset.min(MAX_INTEGERS);
+        if is_large || self.as_intset().is_some() || self.times().is_some() {
             return;
         }
         let mut integers = IntSet::new();
@@ -111,13 +151,14 @@ impl Set {
                 None => return,
             };
         }
-        self.0 = Form::IntSet(integers);
+        *self.form_mut() = Form::IntSet(integers);
     }
 
     /// The name of the encoding in OBJECT ENCODING.
     pub fn encoding(&self) -> &'static str {
-        match &self.0 {
+        match self.form() {
             Form::IntSet(_) => "intset",
+            Form::Pack(_) if self.times().is_some() => "listpackex",
             Form::Pack(_) => "listpack",
             Form::Table(_) => "hashtable",
         }
@@ -125,7 +166,7 @@ impl Set {
 
     /// The intset, if it has that encoding.
     pub fn as_intset(&self) -> Option<&IntSet> {
-        match &self.0 {
+        match self.form() {
             Form::IntSet(integers) => Some(integers),
             _ => None,
         }
@@ -133,7 +174,7 @@ impl Set {
 
     /// The pack, if it has that encoding.
     pub fn as_pack(&self) -> Option<&Pack> {
-        match &self.0 {
+        match self.form() {
             Form::Pack(pack) => Some(pack),
             _ => None,
         }
@@ -141,7 +182,7 @@ impl Set {
 
     /// The table, if it has that encoding.
     pub fn as_table(&self) -> Option<&HashTable> {
-        match &self.0 {
+        match self.form() {
             Form::Table(table) => Some(table),
             _ => None,
         }
@@ -150,7 +191,7 @@ impl Set {
     /// Number of members.
     #[inline(always)]
     pub fn len(&self) -> usize {
-        match &self.0 {
+        match self.form() {
             Form::IntSet(integers) => integers.len(),
             Form::Pack(pack) => pack.len(),
             Form::Table(table) => table.len(),
@@ -159,7 +200,7 @@ impl Set {
 
     /// Whether there are no members.
     pub fn is_empty(&self) -> bool {
-        match &self.0 {
+        match self.form() {
             Form::IntSet(integers) => integers.is_empty(),
             Form::Pack(pack) => pack.is_empty(),
             Form::Table(table) => table.is_empty(),
@@ -168,17 +209,18 @@ impl Set {
 
     /// Heap memory.
     pub fn memory_bytes(&self) -> usize {
-        match &self.0 {
+        let form = match self.form() {
             Form::IntSet(integers) => integers.memory_bytes(),
             Form::Pack(pack) => pack.memory_bytes(),
             Form::Table(table) => size_of::<HashTable>() + table.memory_bytes(),
-        }
+        };
+        form + (self.times()).map_or(0, |times| size_of::<Form>() + times.memory_bytes())
     }
 
     /// Prepares a prefetch for the lookup of a member, if that is worthwhile.
     #[inline]
     pub fn ahead(&self, member: &[u8]) -> Option<Ahead<'_>> {
-        match &self.0 {
+        match self.form() {
             Form::Table(table) => table.ahead(member),
             Form::IntSet(_) | Form::Pack(_) => None,
         }
@@ -187,7 +229,7 @@ impl Set {
     /// Whether a member exists.
     #[inline]
     pub fn contains(&self, member: &[u8]) -> bool {
-        match &self.0 {
+        match self.form() {
             Form::IntSet(integers) => parse_i64(member).is_some_and(|n| integers.contains(n)),
             Form::Pack(pack) => pack.find(&Element::of_text(member), 1).is_some(),
             Form::Table(table) => table.contains(member),
@@ -197,7 +239,7 @@ impl Set {
     /// Whether the set contains this member of another set.
     #[inline]
     pub fn contains_entry(&self, member: Entry<'_>) -> bool {
-        match (&self.0, member) {
+        match (self.form(), member) {
             (Form::IntSet(integers), Entry::Int(n)) => integers.contains(n),
             _ => self.contains(&member.text()),
         }
@@ -206,7 +248,7 @@ impl Set {
     /// Converts to a table if `count`, the number of members to add, exceeds the limit by itself, even if some of them
     /// exist already. This avoids intermediate encodings when many are added.
     pub fn make_room(&mut self, count: usize, limits: &Limits) {
-        let large = match &self.0 {
+        let large = match self.form() {
             Form::IntSet(_) => count > limits.max_intset,
             Form::Pack(_) => count > limits.max_listpack,
             Form::Table(_) => false,
@@ -219,7 +261,7 @@ impl Set {
     /// Adds a member; returns whether it is new.
     #[inline]
     pub fn insert(&mut self, member: &[u8], limits: &Limits) -> bool {
-        match &mut self.0 {
+        match self.form_mut() {
             Form::Table(table) => table.insert_new(member, b""),
             _ => self.insert_small(member, limits),
         }
@@ -227,7 +269,7 @@ impl Set {
 
     /// Adds a member of another set; returns whether it is new.
     pub fn insert_entry(&mut self, member: Entry<'_>, limits: &Limits) -> bool {
-        match (&mut self.0, member) {
+        match (self.form_mut(), member) {
             (Form::IntSet(integers), Entry::Int(n)) if integers.len() < limits.max_intset => {
                 integers.insert(n)
             }
@@ -236,7 +278,7 @@ impl Set {
     }
 
     fn insert_small(&mut self, member: &[u8], limits: &Limits) -> bool {
-        match &mut self.0 {
+        match self.form_mut() {
             Form::IntSet(integers) => {
                 if let Some(n) = parse_i64(member) {
                     let added = integers.insert(n);
@@ -256,7 +298,7 @@ impl Set {
                 let room = integers.len() * 9 + member.len() + 5;
                 let members = integers.iter().map(Element::of_int);
                 let all = members.chain([Element::of_text(member)]);
-                self.0 = Form::Pack(Pack::of(room, all));
+                *self.form_mut() = Form::Pack(Pack::of(room, all));
                 true
             }
             Form::Pack(pack) => {
@@ -278,7 +320,10 @@ impl Set {
     /// Removes a member; returns whether it existed.
     #[inline]
     pub fn remove(&mut self, member: &[u8]) -> bool {
-        match &mut self.0 {
+        if let Shape::Timed(timed) = &mut self.0 {
+            timed.times.set(member, None);
+        }
+        match self.form_mut() {
             Form::IntSet(integers) => parse_i64(member).is_some_and(|n| integers.remove(n)),
             Form::Pack(pack) => match pack.find(&Element::of_text(member), 1) {
                 Some((_, pos)) => {
@@ -293,7 +338,7 @@ impl Set {
 
     /// All members.
     pub fn iter(&self) -> Members<'_> {
-        match &self.0 {
+        match self.form() {
             Form::IntSet(integers) => Members::IntSet(integers.iter()),
             Form::Pack(pack) => Members::Pack(pack.iter()),
             Form::Table(table) => Members::Table(table.iter()),
@@ -302,7 +347,7 @@ impl Set {
 
     /// The `n`-th member in iteration order.
     pub fn nth(&self, n: usize) -> Option<Entry<'_>> {
-        match &self.0 {
+        match self.form() {
             Form::IntSet(integers) => integers.nth(n).map(Entry::Int),
             Form::Pack(pack) => Some(pack.get(pack.nth(n)?)),
             Form::Table(table) => table.nth(n).map(|(member, _)| Entry::Str(member)),
@@ -327,7 +372,7 @@ impl Set {
             return self.iter().for_each(emit);
         }
         let chosen = sample::distinct(len, count, random);
-        if matches!(self.0, Form::Pack(_)) || count > len / 4 {
+        if matches!(self.form(), Form::Pack(_)) || count > len / 4 {
             let mut chosen = chosen.into_iter().peekable();
             for (i, member) in self.iter().enumerate() {
                 if chosen.next_if_eq(&i).is_some() {
@@ -345,7 +390,7 @@ impl Set {
     /// Performs one step of SSCAN and returns the next cursor, 0 at the end. See `HashTable::scan`; the small
     /// encodings take only one step.
     pub fn scan(&self, cursor: u64, count: usize, mut emit: impl FnMut(Entry<'_>)) -> u64 {
-        match &self.0 {
+        match self.form() {
             Form::Table(table) => table.scan(cursor, count, |member, _| emit(Entry::Str(member))),
             _ => {
                 self.iter().for_each(emit);
@@ -356,7 +401,7 @@ impl Set {
 
     /// Moves the blocks of a part, which begins at member `from`; returns where the next begins. See [`Mover`].
     pub fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
-        match &mut self.0 {
+        match self.form_mut() {
             Form::IntSet(integers) => integers.defrag(mover),
             Form::Pack(pack) => pack.defrag(mover),
             Form::Table(table) => return table.defrag(from, mover),
@@ -366,7 +411,12 @@ impl Set {
 
     /// Empties the set and frees about `budget` chunks; returns whether everything is freed.
     pub fn free_step(&mut self, budget: usize) -> bool {
-        match &mut self.0 {
+        if let Shape::Timed(timed) = &mut self.0
+            && !timed.times.free_step(budget)
+        {
+            return false;
+        }
+        match self.form_mut() {
             Form::Table(table) => table.free_step(budget),
             _ => {
                 *self = Set::new();
@@ -377,7 +427,11 @@ impl Set {
 
     /// Checks the consistency; O(n).
     pub fn invariants(&self) {
-        match &self.0 {
+        if let Some(times) = self.times() {
+            times.invariants(|member| self.contains(member));
+            assert!(self.as_intset().is_none());
+        }
+        match self.form() {
             Form::IntSet(integers) => assert!(
                 integers.is_empty()
                     || IntSet::from_bytes(integers.bytes().to_vec()).as_ref() == Ok(integers)
@@ -404,7 +458,7 @@ impl Set {
         for member in self.iter() {
             table.insert(&member.text(), b"");
         }
-        self.0 = Form::Table(Box::new(table));
+        *self.form_mut() = Form::Table(Box::new(table));
     }
 }
 

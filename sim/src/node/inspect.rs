@@ -201,7 +201,7 @@ impl Node {
     }
 }
 
-/// An engine's keys, and its function libraries and definitions as keys of one more database. A hash counts as expiring with its first field.
+/// An engine's keys, and its function libraries and definitions as keys of one more database. A hash or set counts as expiring with its first element.
 pub(crate) fn content_of(engine: &Engine) -> Vec<DumpedKey> {
     let mut keys = engine.dump();
     for key in &mut keys {

@@ -1,10 +1,10 @@
 //! Collections that snapshots store element by element: the elements decoded so far.
 
-use super::event::{TimedPair, Value};
+use super::event::{TimedMember, TimedPair, Value};
 use super::list::{self, ListPart};
 use super::reader::{ReadResult, Reader, corrupt};
 use super::{Origin, kind, legacy};
-use crate::value::hash::MAX_TIME_MS;
+use crate::value::times::MAX_TIME_MS;
 use alloc::vec::Vec;
 use core::mem::take;
 
@@ -29,6 +29,11 @@ pub(super) enum PartialCollection {
     },
     /// A set.
     Elements(Vec<Vec<u8>>),
+    /// A set with expiring members, the first at `first`.
+    TimedElements {
+        members: Vec<TimedMember>,
+        first: u64,
+    },
     /// A sorted set.
     Members {
         members: legacy::Members,
@@ -62,13 +67,11 @@ impl PartialCollection {
             kind::HASH => PartialCollection::Pairs(Vec::new()),
             kind::HASH_TIMED_VALKEY if origin == Origin::Valkey => timed(Times::Absolute),
             kind::HASH_TIMED_PRE_GA => timed(Times::Since(1)),
-            kind::HASH_TIMED => {
-                let first = u64::from_le_bytes(reader.array()?);
-                if first > MAX_TIME_MS {
-                    return Err(corrupt("Hash read invalid minExpire value"));
-                }
-                timed(Times::Since(first))
-            }
+            kind::HASH_TIMED => timed(Times::Since(first_time(reader)?)),
+            kind::SET_TIMED => PartialCollection::TimedElements {
+                members: Vec::new(),
+                first: first_time(reader)?,
+            },
             kind if list::in_parts(kind) => PartialCollection::Parts {
                 kind,
                 parts: Vec::new(),
@@ -92,6 +95,10 @@ impl PartialCollection {
             }
             PartialCollection::Parts { kind, parts, .. } => parts.extend(part(reader, *kind)?),
             PartialCollection::Elements(elements) => elements.push(reader.string()?),
+            PartialCollection::TimedElements { members, first } => {
+                let time = time_since(reader, *first)?;
+                members.push((reader.string()?, time));
+            }
             PartialCollection::Members { members, binary } => {
                 members.push((reader.string()?, score(reader, *binary)?))
             }
@@ -106,6 +113,7 @@ impl PartialCollection {
             PartialCollection::TimedPairs { pairs, .. } => pairs.len() >= PART_ELEMENTS,
             PartialCollection::Parts { parts, .. } => parts.len() >= PART_NODES,
             PartialCollection::Elements(elements) => elements.len() >= PART_ELEMENTS,
+            PartialCollection::TimedElements { members, .. } => members.len() >= PART_ELEMENTS,
             PartialCollection::Members { members, .. } => members.len() >= PART_ELEMENTS,
         }
     }
@@ -118,7 +126,9 @@ impl PartialCollection {
             PartialCollection::Members { members, binary } => {
                 (*binary && members.is_empty()).then_some(kind::ZSET_2)
             }
-            PartialCollection::TimedPairs { .. } | PartialCollection::Parts { .. } => None,
+            PartialCollection::TimedPairs { .. }
+            | PartialCollection::TimedElements { .. }
+            | PartialCollection::Parts { .. } => None,
         }
     }
 
@@ -134,6 +144,7 @@ impl PartialCollection {
                 Value::List(take(parts))
             }
             PartialCollection::Elements(elements) => Value::Set(take(elements)),
+            PartialCollection::TimedElements { members, .. } => Value::SetTimed(take(members)),
             PartialCollection::Members { members, .. } => Value::ZSet(take(members)),
         }
     }
@@ -149,6 +160,9 @@ impl PartialCollection {
                 parts, is_begun, ..
             } => (parts.is_empty() && !is_begun, Value::List(parts)),
             PartialCollection::Elements(elements) => (elements.is_empty(), Value::Set(elements)),
+            PartialCollection::TimedElements { members, .. } => {
+                (members.is_empty(), Value::SetTimed(members))
+            }
             PartialCollection::Members { members, .. } => {
                 (members.is_empty(), Value::ZSet(members))
             }
@@ -163,9 +177,24 @@ impl PartialCollection {
                 "the fields of a hash"
             }
             PartialCollection::Parts { .. } => "the nodes of a list",
-            PartialCollection::Elements(_) => "the elements of a collection",
+            PartialCollection::Elements(_) | PartialCollection::TimedElements { .. } => {
+                "the elements of a collection"
+            }
             PartialCollection::Members { .. } => "the members of a sorted set",
         }
+    }
+}
+
+fn first_time(reader: &mut Reader<'_>) -> ReadResult<u64> {
+    let first = Some(u64::from_le_bytes(reader.array()?)).filter(|first| *first <= MAX_TIME_MS);
+    first.ok_or_else(|| corrupt("Hash or set read invalid minExpire value"))
+}
+
+/// See [`Times::Since`].
+fn time_since(reader: &mut Reader<'_>, first: u64) -> ReadResult<Option<u64>> {
+    match (reader.length()?.checked_sub(1)).map(|after| after.saturating_add(first)) {
+        Some(time) if time > MAX_TIME_MS => Err(corrupt("invalid expireAt time")),
+        time => Ok(time),
     }
 }
 
@@ -173,10 +202,7 @@ fn timed_pair(reader: &mut Reader<'_>, times: Times) -> ReadResult<TimedPair> {
     let (field, value, time);
     match times {
         Times::Since(first) => {
-            time = match reader.length()? {
-                0 => None,
-                time => Some((time - 1).saturating_add(first)),
-            };
+            time = time_since(reader, first)?;
             (field, value) = (reader.string()?, reader.string()?);
         }
         Times::Absolute => {
@@ -188,9 +214,6 @@ fn timed_pair(reader: &mut Reader<'_>, times: Times) -> ReadResult<TimedPair> {
                 time => Some((time as u64).min(MAX_TIME_MS)),
             };
         }
-    }
-    if time.is_some_and(|time| time > MAX_TIME_MS) {
-        return Err(corrupt("invalid expireAt time"));
     }
     Ok((field, value, time))
 }

@@ -16,7 +16,7 @@ pub use plain::{PLAIN_KEYS, Plain, PlainValue};
 use super::checksum::Checksum;
 use super::collection::PartialCollection;
 use super::container::Container;
-use super::event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
+use super::event::{Event, RdbError, RdbErrorKind, Value};
 use super::foreign::{self, describe_module_type};
 use super::lzf::{self, Unpacking};
 use super::module_aux::TAKEN_OVER;
@@ -26,8 +26,8 @@ use super::stream::{self, ACTIVE_TIMES};
 use super::templates::{Names, TemplatedHash, Templates};
 use super::{Decompressed, KeyMeta, Origin, kind, legacy, list, op};
 use crate::data_type::{Loading, Types};
-use crate::value::hash::MAX_TIME_MS;
 use crate::value::listpack::{Entry, Listpack};
+use crate::value::times::MAX_TIME_MS;
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -677,10 +677,18 @@ impl Decoder {
                 if kind == kind::HASH_LISTPACK_TIMED {
                     reader.array::<8>()?;
                 }
-                let pairs = timed_pairs(reader.string()?);
+                let pairs = with_times(reader.string()?, |[field, value], time| {
+                    (field, value, time)
+                });
                 let value =
                     pairs.map(|pairs| (!pairs.is_empty()).then_some(Value::HashTimed(pairs)));
                 require_valid(value, "Hash listpack integrity check failed.")?
+            }
+            kind::SET_LISTPACK_TIMED => {
+                reader.array::<8>()?;
+                let members = with_times(reader.string()?, |[member], time| (member, time));
+                let value = members.map(|all| (!all.is_empty()).then_some(Value::SetTimed(all)));
+                require_valid(value, "Set listpack integrity check failed.")?
             }
             kind::LIST_ZIPLIST => {
                 let parts = list::of_ziplist(&reader.string()?).map_err(corrupt)?;
@@ -854,21 +862,28 @@ fn require_valid(value: Option<Option<Value>>, damage: &'static str) -> ReadResu
     value.map(ValueStart::Value).ok_or_else(|| corrupt(damage))
 }
 
-/// Decodes a listpack of field, value and expiry triples.
-fn timed_pairs(blob: Vec<u8>) -> Option<Vec<TimedPair>> {
+/// Decodes a listpack in which an expiry, or 0 for none, follows each `N` texts.
+fn with_times<const N: usize, T>(
+    blob: Vec<u8>,
+    make: fn([Vec<u8>; N], Option<u64>) -> T,
+) -> Option<Vec<T>> {
     let list = Listpack::from_bytes(blob).ok()?;
-    let mut entries = list.iter();
-    let mut pairs = Vec::new();
-    while let Some(field) = entries.next() {
-        let (value, time) = (entries.next()?, entries.next()?);
-        let Entry::Int(time) = time else { return None };
+    let (mut entries, mut all) = (list.iter().peekable(), Vec::new());
+    while entries.peek().is_some() {
+        let texts = [(); N].map(|()| {
+            entries
+                .next()
+                .map_or_else(Vec::new, |it| it.text().to_vec())
+        });
+        let Entry::Int(time) = entries.next()? else {
+            return None;
+        };
         let time = u64::try_from(time)
             .ok()
             .filter(|time| *time <= MAX_TIME_MS)?;
-        let time = (time > 0).then_some(time);
-        pairs.push((field.text().to_vec(), value.text().to_vec(), time));
+        all.push(make(texts, (time > 0).then_some(time)));
     }
-    Some(pairs)
+    Some(all)
 }
 
 /// Adds the usual attributes of a key to `meta`, and returns the byte after them.

@@ -50,6 +50,7 @@ pub fn dump_for(reader: Origin, value: ValueView<'_>, compress: bool) -> Vec<u8>
     });
     encoder.require(match value {
         ValueView::HashTimed(_) => reader.version_with_times(),
+        ValueView::Set(set) if set.next_time().is_some() => super::VERSION_WITH_TIMED_SETS,
         ValueView::Stream(stream) => version_of_stream(kind_of(stream)),
         _ => super::VERSION,
     });
@@ -117,6 +118,8 @@ pub enum Shape<'a> {
     TimedHash(usize, u64, Origin),
     List(usize),
     Set(usize),
+    /// With the earliest time of its members.
+    TimedSet(usize, u64),
     ZSet(usize),
     Stream(&'a Stream),
     /// A value of a registered type.
@@ -137,16 +140,18 @@ impl Pieces {
             Shape::TimedHash(pairs, _, Origin::Valkey) => (kind::HASH_TIMED_VALKEY, Some(pairs)),
             Shape::List(nodes) => (kind::LIST_QUICKLIST_2, Some(nodes)),
             Shape::Set(members) => (kind::SET, Some(members)),
+            Shape::TimedSet(members, _) => (kind::SET_TIMED, Some(members)),
             Shape::ZSet(members) => (kind::ZSET_2, Some(members)),
             Shape::Stream(stream) => (kind_of(stream), None),
             Shape::Registered(info) => (info.rdb_type(), None),
         };
         encoder.raw(&[kind]);
-        if let Shape::TimedHash(_, first_ms, Origin::Redis) = shape {
+        if let Shape::TimedHash(_, first_ms, Origin::Redis) | Shape::TimedSet(_, first_ms) = shape {
             encoder.raw(&first_ms.to_le_bytes());
         }
         encoder.require(match shape {
             Shape::TimedHash(_, _, reader) => reader.version_with_times(),
+            Shape::TimedSet(..) => super::VERSION_WITH_TIMED_SETS,
             Shape::Stream(_) => version_of_stream(kind),
             Shape::Registered(info) => info.version(),
             _ => super::VERSION,

@@ -255,7 +255,7 @@ impl Encoder {
     /// Writes a field, value and expiry of a hash started by [`timed_hash`](Encoder::timed_hash).
     pub fn timed_pair(&mut self, field: &[u8], value: &[u8], time: Option<u64>, first_ms: u64) {
         if self.origin == Origin::Redis {
-            self.length(time.map_or(0, |time| time.saturating_sub(first_ms) + 1));
+            self.time_since(first_ms, time);
         }
         self.string(field);
         self.string(value);
@@ -271,6 +271,28 @@ impl Encoder {
         self.out.push(kind::SET);
         self.string(key);
         self.length(members);
+    }
+
+    /// Starts a key with a set whose earliest expiry of a member is `first_ms`; a call of
+    /// [`member_of`](Encoder::member_of) for each member must come next.
+    pub fn timed_set(&mut self, key: &[u8], meta: &KeyMeta, members: u64, first_ms: u64) {
+        self.meta(meta);
+        self.out.push(kind::SET_TIMED);
+        self.string(key);
+        self.out.extend_from_slice(&first_ms.to_le_bytes());
+        self.length(members);
+    }
+
+    /// Writes a member of the started set, with its expiry if the set has any.
+    pub fn member_of(&mut self, set: &Set, member: &[u8]) {
+        if let Some(first_ms) = set.next_time() {
+            self.time_since(first_ms, set.time(member));
+        }
+        self.string(member);
+    }
+
+    fn time_since(&mut self, first_ms: u64, time: Option<u64>) {
+        self.length(time.map_or(0, |time| time.saturating_sub(first_ms) + 1));
     }
 
     /// Starts a key with a sorted set of `members` members; as many calls of [`member`](Encoder::member) must come
@@ -426,8 +448,12 @@ impl Encoder {
             ValueView::Set(set) => match set.as_intset() {
                 Some(integers) => self.string(integers.bytes()),
                 None => {
+                    if let Some(first) = set.next_time() {
+                        self.out.extend_from_slice(&first.to_le_bytes());
+                    }
                     self.length(set.len() as u64);
-                    set.iter().for_each(|member| self.string(&member.text()));
+                    set.iter()
+                        .for_each(|member| self.member_of(set, &member.text()));
                 }
             },
             ValueView::Stream(stream) => {
@@ -532,6 +558,7 @@ fn value_kind(value: ValueView<'_>, origin: Origin) -> u8 {
         ValueView::HashTimed(_) => kind::HASH_TIMED,
         ValueView::List(_) => kind::LIST_QUICKLIST_2,
         ValueView::Set(set) if set.as_intset().is_some() => kind::SET_INTSET,
+        ValueView::Set(set) if set.next_time().is_some() => kind::SET_TIMED,
         ValueView::Set(_) => kind::SET,
         ValueView::Stream(stream) => kind_of(stream),
         ValueView::Module(value) => value.info().rdb_type(),

@@ -95,6 +95,8 @@ pub enum Value {
     SetListpack(Vec<u8>),
     /// The members of a set. A corrupt file may contain duplicates, which the caller must reject.
     Set(Vec<Vec<u8>>),
+    /// Like [`Value::Set`], with their expiry.
+    SetTimed(Vec<TimedMember>),
     /// A stream, fully checked.
     Stream(Box<Stream>),
     /// A value of a registered type, fully checked.
@@ -126,6 +128,9 @@ impl Value {
 
 /// A field, its value, and its expiry in Unix milliseconds.
 pub type TimedPair = (Vec<u8>, Vec<u8>, Option<u64>);
+
+/// A member, and its expiry in Unix milliseconds.
+pub type TimedMember = (Vec<u8>, Option<u64>);
 
 /// A decoding error with its position.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

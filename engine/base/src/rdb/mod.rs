@@ -30,7 +30,9 @@
 //!          0 for never, or one more than the milliseconds since `first`; 25 first:i64 LE string: the same as a
 //!          listpack of field, value and time (0 for never), by time; 22 and 23 as these without `first`, and
 //!          with whole times (only release candidates of Redis 7.4 wrote them); in files of Valkey, 22 is instead
-//!          length (string string time:i64 LE)…: the time in Unix milliseconds, -1 for never
+//!          length (string string time:i64 LE)…: the time in Unix milliseconds, -1 for never;
+//!          35 first:i64 LE length (time string)…: a set whose members expire, with times as in 24; 34 first:i64 LE string:
+//!          the same as a listpack of member and time (0 for never), which is only read
 //! length   00nnnnnn | 01nnnnnn n:8 | 0x80 n:32 BE | 0x81 n:64 BE
 //! string   length, then as many bytes; or 0xC0 i8 | 0xC1 i16 LE | 0xC2 i32 LE: a number in decimal;
 //!          or 0xC3 length length bytes: LZF, compressed and plain length first
@@ -76,7 +78,7 @@ pub use decode::{BATCH_KEYS, Batch, BatchKey, BatchValue, Elements};
 pub use decode::{Decoder, PLAIN_KEYS, Plain, PlainValue};
 pub use decompressed::Decompressed;
 pub use encode::{Encoder, Header, KeyMeta, Options, ReplicationPoint, ValueView};
-pub use event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
+pub use event::{Event, RdbError, RdbErrorKind, TimedMember, TimedPair, Value};
 pub use facts::{Facts, LoadedReplication};
 pub use list::ListPart;
 pub use module_aux::{ModuleAux, ModuleField};
@@ -101,6 +103,8 @@ pub const INDEX_AUX: &str = "reprise-index";
 pub const MODULE_AUX: &str = "module-aux";
 /// The version for hashes with expiring fields; Redis 7.4 and later read it.
 const VERSION_WITH_TIMES: u32 = 12;
+/// The version for sets with expiring members; Redis 8.12 and later read it.
+pub const VERSION_WITH_TIMED_SETS: u32 = 17;
 /// The newest version of Redis that we know.
 const MAX_VERSION: u32 = 17;
 /// The version for streams with released entries; Redis 8.8 and later read it.
@@ -224,6 +228,8 @@ pub(crate) mod kind {
     pub(crate) const HASH_TEMPLATE_PACKED: u8 = 30;
     pub(crate) const HASH_NAMES: u8 = 31;
     pub(crate) const HASH_TEMPLATE: u8 = 32;
+    pub(crate) const SET_LISTPACK_TIMED: u8 = 34;
+    pub(crate) const SET_TIMED: u8 = 35;
 }
 
 /// First bytes of specially encoded strings.

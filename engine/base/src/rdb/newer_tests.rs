@@ -305,3 +305,22 @@ fn hashes_with_templates_are_ordinary_hashes() {
         core::assert_matches!(outcome, Err(RdbErrorKind::Corrupt(_)));
     }
 }
+
+#[test]
+fn sets_with_expiring_members_are_read_in_both_forms() {
+    let set = Value::SetTimed(vec![("a".into(), Some(1004)), ("b".into(), None)]);
+    let first = 1000_u64.to_le_bytes();
+    let read = |kind: u8, rest: &[u8]| {
+        restore(&with_footer(&[&[kind][..], &first, rest].concat(), 17), &[])
+    };
+    assert_eq!(read(34, &packed(&["a", "1004", "b", "0"])), Ok(set.clone()));
+    assert_eq!(read(35, b"\x02\x05\x01a\x00\x01b"), Ok(set));
+    for damaged in [
+        &["a"][..],
+        &["a", "x"],
+        &["a", "-1"],
+        &["a", "281474976710656"],
+    ] {
+        assert_eq!(read(34, &packed(damaged)), Err(DumpError::Format));
+    }
+}

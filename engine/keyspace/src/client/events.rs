@@ -81,11 +81,11 @@ impl KeyEvents {
         &mut self,
         chosen: NotifyEvents,
         (db, key): (usize, &[u8]),
-        name: &'static str,
+        (class, name): (NotifyEvents, &'static str),
         fields: &mut dyn Iterator<Item = &[u8]>,
     ) {
         let before = self.list.len();
-        self.note(chosen, NotifyEvents::HASH, db, name, key);
+        self.note(chosen, class, db, name, key);
         if chosen.has_subkeys()
             && let Some(Publication::Event(event)) = self.list.get_mut(before)
         {

@@ -292,7 +292,7 @@ impl Data<'_> {
         }
     }
 
-    /// The time (Unix milliseconds) before which fields of hashes have expired as far as this command is concerned.
+    /// The time (Unix milliseconds) before which fields and members have expired as far as this command is concerned.
     #[inline]
     pub fn due_before(&self) -> u64 {
         match self.overdue {
@@ -301,7 +301,7 @@ impl Data<'_> {
         }
     }
 
-    /// Whether the database has expired hash fields that this command may delete.
+    /// Whether the database has expired fields or members that this command may delete.
     #[inline]
     pub(crate) fn has_due_fields(&self) -> bool {
         let next = self.keyspace.store.database(self.db).next_field_time();
@@ -354,10 +354,27 @@ impl Data<'_> {
         key: Key<'_>,
         fields: impl IntoIterator<Item = &'f &'f [u8]>,
     ) {
+        self.notify_elements(NotifyEvents::HASH, name, key, fields);
+    }
+
+    /// Like [`Data::notify`], for an event on fields or members.
+    #[inline]
+    pub(crate) fn notify_elements<'f>(
+        &mut self,
+        class: NotifyEvents,
+        name: &'static str,
+        key: Key<'_>,
+        elements: impl IntoIterator<Item = &'f &'f [u8]>,
+    ) {
         let chosen = self.config.notify_keyspace_events;
-        if chosen.contains(NotifyEvents::HASH) {
-            let fields = &mut fields.into_iter().copied();
-            (self.keyspace.events).note_fields(chosen, (self.db, key.bytes), name, fields);
+        if chosen.contains(class) {
+            let elements = &mut elements.into_iter().copied();
+            (self.keyspace.events).note_fields(
+                chosen,
+                (self.db, key.bytes),
+                (class, name),
+                elements,
+            );
         }
     }
 

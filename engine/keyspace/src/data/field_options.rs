@@ -1,22 +1,35 @@
-//! The arguments of the commands on the expiry of hash fields, which may come in any order.
+//! The arguments of the commands on the expiry of fields and members, which may come in any order. Both are called fields here.
 
 use alloc::format;
 
 use super::context::{Data, Overdue};
 use super::error::CommandError;
+use super::expiring::{Expiring, Words};
 use super::string::integer;
 use super::string_options::TimeUnit;
-use crate::value::hash::MAX_TIME_MS;
+use crate::value::hash::Hash;
 use crate::value::number::parse_i64;
+use crate::value::set::Set;
+use crate::value::times::MAX_TIME_MS;
 
 /// The latest time, in Unix milliseconds, that clients may give; as in Redis.
 const MAX_EXPIRY_MS: i64 = (MAX_TIME_MS >> 2) as i64;
 
-const NO_FIELDS: CommandError = CommandError::fixed("ERR missing FIELDS argument");
-const WRONG_COUNT: CommandError =
-    CommandError::fixed("ERR The `numfields` parameter must match the number of arguments");
-const FIELDS_TWICE: CommandError =
-    CommandError::fixed("ERR FIELDS keyword specified multiple times");
+const TOO_FEW: CommandError = CommandError::fixed("ERR wrong number of arguments");
+
+fn no_fields(Words { keyword, .. }: &Words) -> CommandError {
+    CommandError::text(format!("ERR missing {keyword} argument"))
+}
+
+fn wrong_count(Words { noun, .. }: &Words) -> CommandError {
+    CommandError::text(format!(
+        "ERR The `num{noun}s` parameter must match the number of arguments"
+    ))
+}
+
+fn fields_twice(Words { keyword, .. }: &Words) -> CommandError {
+    CommandError::text(format!("ERR {keyword} keyword specified multiple times"))
+}
 
 fn unknown_argument(word: &[u8]) -> CommandError {
     CommandError::showing(&[b"ERR unknown argument: ", word])
@@ -52,43 +65,33 @@ pub(super) fn parse_time(
 
 /// Parses `FIELDS n field …`, which must be all arguments.
 pub(super) fn parse_only_fields<'a, 'b>(
+    words: &Words,
     args: &'b [&'a [u8]],
 ) -> Result<&'b [&'a [u8]], CommandError> {
+    let Words { keyword, noun, .. } = words;
     let (count, fields) = match args {
-        [word, count, fields @ ..] if word.eq_ignore_ascii_case(b"fields") => (count, fields),
+        [word, count, fields @ ..] if word.eq_ignore_ascii_case(keyword.as_bytes()) => {
+            (count, fields)
+        }
         _ => {
-            return Err(CommandError::fixed(
-                "ERR Mandatory argument FIELDS is missing or not at the right position",
-            ));
+            return Err(CommandError::text(format!(
+                "ERR Mandatory argument {keyword} is missing or not at the right position"
+            )));
         }
     };
-    let count = parse_i64(count)
-        .filter(|count| *count > 0)
-        .ok_or(CommandError::fixed(
-            "ERR Number of fields must be a positive integer",
-        ))?;
+    let count = (parse_i64(count).filter(|count| *count > 0)).ok_or_else(|| {
+        CommandError::text(format!("ERR Number of {noun}s must be a positive integer"))
+    })?;
     if count as u64 != fields.len() as u64 {
-        return Err(WRONG_COUNT);
+        return Err(wrong_count(words));
     }
     Ok(fields)
 }
 
-/// Takes the fields that `count` announces, each with `width` arguments, off the front of `rest`.
-fn take_fields<'a, 'b>(
-    count: &[u8],
-    rest: &mut &'b [&'a [u8]],
-    width: usize,
-    invalid: &'static str,
-    too_few: CommandError,
-) -> Result<&'b [&'a [u8]], CommandError> {
-    let count = parse_i64(count)
-        .filter(|count| (1..=i64::from(i32::MAX)).contains(count))
-        .ok_or(CommandError::fixed(invalid))?;
-    let (fields, tail) = rest
-        .split_at_checked(count as usize * width)
-        .ok_or(too_few)?;
-    *rest = tail;
-    Ok(fields)
+/// The number of fields that an argument announces.
+fn parse_count(count: &[u8]) -> Option<usize> {
+    let count = parse_i64(count).filter(|count| (1..=i64::from(i32::MAX)).contains(count))?;
+    Some(count as usize)
 }
 
 /// The option under which a new time may replace a field's old one.
@@ -153,7 +156,14 @@ pub(super) struct ExpireOptions<'a, 'b> {
 
 impl<'a, 'b> ExpireOptions<'a, 'b> {
     /// Parses `[NX | [XX] [GT|LT]] FIELDS n field …`.
-    pub(crate) fn parse(args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
+    pub(crate) fn parse(words: &Words, args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
+        let &Words {
+            keyword,
+            noun,
+            capitalised,
+            is_lenient,
+            ..
+        } = words;
         let mut o = ExpireOptions {
             condition: Condition::Always,
             condition_word: None,
@@ -163,38 +173,49 @@ impl<'a, 'b> ExpireOptions<'a, 'b> {
         while let [word, tail @ ..] = rest {
             rest = tail;
             if let Some(condition) = Condition::named(word) {
-                let condition = (o.condition.and(condition)).ok_or(CommandError::fixed(
-                    "ERR Multiple condition flags specified",
-                ))?;
+                let may_follow =
+                    is_lenient || [Condition::Always, condition].contains(&o.condition);
+                let condition = (o.condition.and(condition).filter(|_| may_follow)).ok_or(
+                    CommandError::fixed("ERR Multiple condition flags specified"),
+                )?;
                 (o.condition, o.condition_word) = (condition, Some(*word));
-            } else if !word.eq_ignore_ascii_case(b"fields") {
-                return Err(if o.fields.is_empty() {
-                    unknown_argument(word)
-                } else {
-                    WRONG_COUNT
+            } else if !word.eq_ignore_ascii_case(keyword.as_bytes()) {
+                return Err(match is_lenient && !o.fields.is_empty() {
+                    true => wrong_count(words),
+                    false => unknown_argument(word),
                 });
             } else if !o.fields.is_empty() {
-                return Err(FIELDS_TWICE);
+                return Err(fields_twice(words));
             } else if let [count, tail @ ..] = rest
                 && !tail.is_empty()
             {
-                rest = tail;
-                let invalid = "ERR Parameter `numFields` should be greater than 0";
-                o.fields = take_fields(count, &mut rest, 1, invalid, WRONG_COUNT)?;
+                let count = parse_count(count).ok_or_else(|| {
+                    CommandError::text(format!(
+                        "ERR Parameter `num{capitalised}s` should be greater than 0"
+                    ))
+                })?;
+                let too_few = || {
+                    if is_lenient {
+                        wrong_count(words)
+                    } else {
+                        TOO_FEW
+                    }
+                };
+                (o.fields, rest) = tail.split_at_checked(count).ok_or_else(too_few)?;
             } else {
-                return Err(CommandError::fixed(
-                    "ERR FIELDS requires at least numfields and one field argument",
-                ));
+                return Err(CommandError::text(format!(
+                    "ERR {keyword} requires at least num{noun}s and one {noun} argument"
+                )));
             }
         }
         if o.fields.is_empty() {
-            return Err(NO_FIELDS);
+            return Err(no_fields(words));
         }
         Ok(o)
     }
 }
 
-/// What HGETEX and HSETEX do with the expiry of the fields.
+/// What HGETEX, HSETEX and SADDEX do with the expiry of the fields.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum NewExpiry {
     At(u64),
@@ -204,10 +225,10 @@ pub(super) enum NewExpiry {
     None,
 }
 
-/// The options of HGETEX and HSETEX.
+/// The options of HGETEX, HSETEX and SADDEX.
 pub(super) struct ExOptions<'a, 'b> {
     pub time: Option<NewExpiry>,
-    /// FNX: none of the fields may exist; FXX: all must.
+    /// FNX or MNX: none of the fields may exist; FXX or MXX: all must.
     pub fields_present: Option<bool>,
     /// NX: the key must not exist; XX: it must.
     pub key_present: Option<bool>,
@@ -218,7 +239,7 @@ pub(super) struct ExOptions<'a, 'b> {
 impl<'a, 'b> ExOptions<'a, 'b> {
     /// Parses `[EX s|PX ms|EXAT s|PXAT ms|PERSIST] FIELDS n field …`.
     pub(crate) fn parse_hgetex(d: &Data<'_>, args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
-        ExOptions::parse(d, args, "hgetex", 1, |o, word| {
+        ExOptions::parse(d, args, (Hash::WORDS, "hgetex"), 1, "PERSIST", |o, word| {
             if !word.eq_ignore_ascii_case(b"persist") {
                 return Err(unknown_argument(word));
             }
@@ -228,7 +249,7 @@ impl<'a, 'b> ExOptions<'a, 'b> {
 
     /// Parses `[NX|XX] [FNX|FXX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL] FIELDS n field value …`.
     pub(crate) fn parse_hsetex(d: &Data<'_>, args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
-        ExOptions::parse(d, args, "hsetex", 2, |o, word| {
+        ExOptions::parse(d, args, (Hash::WORDS, "hsetex"), 2, "KEEPTTL", |o, word| {
             let is = |name: &str| word.eq_ignore_ascii_case(name.as_bytes());
             if is("keepttl") {
                 return o.set_time(NewExpiry::Keep, "KEEPTTL");
@@ -247,12 +268,32 @@ impl<'a, 'b> ExOptions<'a, 'b> {
         })
     }
 
-    /// Parses time options and the fields, each with `width` arguments, and other words with `other`.
+    /// Parses `[MNX|MXX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL] MEMBERS n member …`.
+    pub(crate) fn parse_saddex(d: &Data<'_>, args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
+        ExOptions::parse(d, args, (Set::WORDS, "saddex"), 1, "KEEPTTL", |o, word| {
+            let is = |name: &str| word.eq_ignore_ascii_case(name.as_bytes());
+            if is("keepttl") {
+                o.set_time(NewExpiry::Keep, "KEEPTTL")
+            } else if !is("mnx") && !is("mxx") {
+                Err(unknown_argument(word))
+            } else if o.fields_present.replace(is("mxx")).is_some() {
+                Err(CommandError::fixed(
+                    "ERR Only one of MXX or MNX arguments can be specified",
+                ))
+            } else {
+                Ok(())
+            }
+        })
+    }
+
+    /// Parses time options and the fields, each with `width` arguments, and other words with `other`. `alternative` is the
+    /// option besides the four times.
     fn parse(
         d: &Data<'_>,
         args: &'b [&'a [u8]],
-        command: &str,
+        (words, command): (&Words, &str),
         width: usize,
+        alternative: &str,
         other: impl Fn(&mut Self, &[u8]) -> Result<(), CommandError>,
     ) -> Result<Self, CommandError> {
         let mut o = ExOptions {
@@ -266,33 +307,27 @@ impl<'a, 'b> ExOptions<'a, 'b> {
             rest = tail;
             if let Some(unit) = TimeUnit::named(word) {
                 // Redis reports a second option before a missing time.
-                let alternative = if width == 1 { "PERSIST" } else { "KEEPTTL" };
                 o.set_time(NewExpiry::Keep, alternative)?;
                 let [time, tail @ ..] = rest else {
                     return Err(CommandError::fixed("ERR missing expire time"));
                 };
                 rest = tail;
                 o.time = Some(NewExpiry::At(parse_time(d, time, unit, command)?));
-            } else if !word.eq_ignore_ascii_case(b"fields") {
+            } else if !word.eq_ignore_ascii_case(words.keyword.as_bytes()) {
                 other(&mut o, word)?;
             } else if !o.fields.is_empty() {
-                return Err(FIELDS_TWICE);
+                return Err(fields_twice(words));
             } else if let [count, tail @ ..] = rest {
-                rest = tail;
-                let too_few = CommandError::fixed("ERR wrong number of arguments");
-                o.fields = take_fields(
-                    count,
-                    &mut rest,
-                    width,
-                    "ERR invalid number of fields",
-                    too_few,
-                )?;
+                let invalid =
+                    || CommandError::text(format!("ERR invalid number of {}s", words.noun));
+                let count = parse_count(count).ok_or_else(invalid)?;
+                (o.fields, rest) = tail.split_at_checked(count * width).ok_or(TOO_FEW)?;
             } else {
                 return Err(CommandError::wrong_arity(command));
             }
         }
         if o.fields.is_empty() {
-            return Err(NO_FIELDS);
+            return Err(no_fields(words));
         }
         Ok(o)
     }

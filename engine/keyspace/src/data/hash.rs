@@ -8,7 +8,7 @@ use super::collection::{Reading, find, read};
 use super::context::Data;
 use super::draw::Draw;
 use super::error::{CommandError, Outcome};
-use super::field_expiry::{delete_all_expired_fields, delete_expired_fields, journal_expiry};
+use super::expiring::{MAX_UNNAMED, delete_expired, delete_expired_unnamed, journal_expiry};
 use super::limits::hash_limits;
 use super::long;
 use super::scan::{scan_collection, split_flag};
@@ -22,7 +22,7 @@ use crate::value::longdouble::LongDouble;
 use crate::value::sample;
 
 /// Looks up the command's first key, to read the fields of the hash that have not expired.
-pub(crate) fn live<'d>(
+fn live<'d>(
     d: &'d mut Data<'_>,
     key: &[u8],
 ) -> Result<(Option<Live<'d>>, &'d mut Output, &'d mut Random), CommandError> {
@@ -39,7 +39,7 @@ fn live_fields<'d>(
     if d.has_due_fields() {
         let key = d.first_key(args[1]);
         let found = d.lookup_no_stats(key);
-        delete_expired_fields(d, key, found, args[2..].iter().copied());
+        delete_expired::<Hash>(d, key, found, args[2..].iter().copied());
     }
     let (hash, out, _) = live(d, args[1])?;
     Ok((hash, out))
@@ -80,7 +80,7 @@ fn set_all(d: &mut Data<'_>, args: &[&[u8]], command: &str) -> Result<usize, Com
     let found = find::<Hash>(d, key)?;
     let pairs = &args[2..];
     let longest = pairs.iter().map(|arg| arg.len()).max().unwrap_or(0);
-    let found = delete_expired_fields(d, key, found, pairs.iter().step_by(2).copied());
+    let found = delete_expired::<Hash>(d, key, found, pairs.iter().step_by(2).copied());
     let created = edit(d, key, found, |hash, limits| {
         hash.make_room_for(pairs.len() / 2, longest, limits);
         let set = |[field, value]: &&[&[u8]; 2]| {
@@ -115,7 +115,7 @@ pub fn hsetnx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let found = find::<Hash>(d, key)?;
     let absent = field(d, found, args[2]).is_none();
     if absent {
-        let found = delete_expired_fields(d, key, found, core::iter::once(args[2]));
+        let found = delete_expired::<Hash>(d, key, found, core::iter::once(args[2]));
         edit(d, key, found, |hash, limits| {
             hash.set(args[2], args[3], limits)
         });
@@ -268,7 +268,7 @@ pub fn hincrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         "ERR increment or decrement would overflow",
     ))?;
     let text = crate::value::number::ItoaBuffer::new(new);
-    let found = delete_expired_fields(d, key, found, core::iter::once(args[2]));
+    let found = delete_expired::<Hash>(d, key, found, core::iter::once(args[2]));
     edit(d, key, found, |hash, limits| {
         hash.set(args[2], &text, limits)
     });
@@ -300,7 +300,7 @@ pub fn hincrbyfloat(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     let mut text = Vec::new();
     new.write_human(&mut text);
-    let found = delete_expired_fields(d, key, found, core::iter::once(args[2]));
+    let found = delete_expired::<Hash>(d, key, found, core::iter::once(args[2]));
     edit(d, key, found, |hash, limits| {
         hash.set(args[2], &text, limits)
     });
@@ -312,7 +312,7 @@ pub fn hincrbyfloat(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let hash = d.keyspace.store.find(d.db, key).map(|place| d.value(place));
     let time = hash.and_then(|value| collection::of::<Hash>(value).ok()?.time(args[2]));
     if let Some(time) = time {
-        journal_expiry(d, key, time, None, &[args[2]]);
+        journal_expiry::<Hash>(d, key, time, None, &[args[2]]);
     }
     d.out.bulk(&text);
     Ok(())
@@ -321,8 +321,7 @@ pub fn hincrbyfloat(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// Deletes expired fields before random ones are picked.
 fn delete_expired_before_draw(d: &mut Data<'_>, key: &[u8]) {
     if d.has_due_fields() {
-        let key = d.first_key(key);
-        delete_all_expired_fields(d, key);
+        delete_expired_unnamed::<Hash>(d, d.first_key(key), MAX_UNNAMED);
     }
 }
 

@@ -9,8 +9,10 @@ use super::context::Data;
 use super::draft::{self, Writing};
 use super::draw::{self, Draw};
 use super::error::{CommandError, Outcome};
+use super::expiring::{Expiring, MAX_UNNAMED, delete_expired, delete_expired_unnamed};
 use super::long;
-use super::pace::{BYTES_PER_UNIT, LOOKUP};
+use super::member_expiry::{delete_all_expired, find_to_add, has_due, visible};
+use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
 use super::scan::scan_collection;
 use super::texts::Texts;
 use crate::config::{DataConfig, NotifyEvents};
@@ -56,12 +58,16 @@ fn for_each_prefetched(set: &mut Set, members: &[&[u8]], mut change: impl FnMut(
 /// `SADD key member [member …]`. <https://redis.io/commands/sadd/>
 pub fn sadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = find::<Set>(d, key)?;
-    let limits = limits(d.config, &d.keyspace.store);
     let members = &args[2..];
+    let found = find_to_add(d, key, members)?;
+    let (limits, before) = (limits(d.config, &d.keyspace.store), d.due_before());
     let add = |set: &mut Set| {
         let mut added = 0;
         for_each_prefetched(set, members, |set, member| {
+            // (Only a replica still has it.)
+            if set.is_due(member, before) {
+                set.remove(member);
+            }
             added += usize::from(set.insert(member, &limits));
         });
         added
@@ -113,30 +119,53 @@ pub fn srem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// `SCARD key`. <https://redis.io/commands/scard/>
+/// `SCARD key`. As in Redis, it counts expired members until they are deleted. <https://redis.io/commands/scard/>
 pub fn scard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Reading { value, out, .. } = read::<Set>(d, args[1])?;
     out.int(value.map_or(0, Set::len) as i64);
     Ok(())
 }
 
+/// Looks up the set for a command that names members; on a primary it first deletes those of them that have expired.
+#[inline]
+fn read_named<'d>(
+    d: &'d mut Data<'_>,
+    key: &[u8],
+    members: &[&[u8]],
+) -> Result<Reading<'d, Set>, CommandError> {
+    if d.has_due_fields() {
+        let key = d.first_key(key);
+        let found = d.lookup_no_stats(key);
+        delete_expired::<Set>(d, key, found, members.iter().copied());
+    }
+    read::<Set>(d, key)
+}
+
+/// Whether a set has a member that does not expire before `before`.
+#[inline]
+fn shows(set: Option<&Set>, member: &[u8], before: u64) -> bool {
+    set.is_some_and(|set| set.contains(member) && !set.is_due(member, before))
+}
+
 /// `SISMEMBER key member`. <https://redis.io/commands/sismember/>
 pub fn sismember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let Reading { value, out, .. } = read::<Set>(d, args[1])?;
-    out.int(i64::from(value.is_some_and(|set| set.contains(args[2]))));
+    let before = d.due_before();
+    let Reading { value, out, .. } = read_named(d, args[1], &args[2..3])?;
+    out.int(i64::from(shows(value, args[2], before)));
     Ok(())
 }
 
 /// `SMISMEMBER key member [member …]`. <https://redis.io/commands/smismember/>
 pub fn smismember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let Reading { value, out, .. } = read::<Set>(d, args[1])?;
+    let before = d.due_before();
+    let Reading { value, out, .. } = read_named(d, args[1], &args[2..])?;
     out.array(args.len() - 2);
     for batch in args[2..].chunks(BATCH) {
         if let Some(set) = value {
             fetch(batch.iter().filter_map(|member| set.ahead(member)));
         }
         for member in batch {
-            out.int(i64::from(value.is_some_and(|set| set.contains(member))));
+            out.int(i64::from(shows(value, member, before)));
         }
     }
     Ok(())
@@ -144,10 +173,12 @@ pub fn smismember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SMEMBERS key`. <https://redis.io/commands/smembers/>
 pub fn smembers(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let units = d.read_units();
+    let (units, before) = (d.read_units(), d.due_before());
     let Reading { value, out, .. } = read::<Set>(d, args[1])?;
-    if value.is_some_and(|set| long::exceeds(units, set.len(), set.len(), set.memory_bytes())) {
-        return long::reply_from(d, args[1], async |set: &Set, out, pace| {
+    let is_long = |set: &Set| long::exceeds(units, set.len(), set.len(), set.memory_bytes());
+    if value.is_some_and(|set| is_long(set) || has_due(set, before)) {
+        return long::reply_from(d, args[1], async move |set: &Set, out, pace| {
+            let set = visible(set, before, pace).await;
             out.set(set.len());
             pace.reply_each(out, set.len(), set.iter(), reply).await;
         });
@@ -159,7 +190,7 @@ pub fn smembers(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// `SMOVE source destination member`. <https://redis.io/commands/smove/>
+/// `SMOVE source destination member`. The member keeps its expiry. <https://redis.io/commands/smove/>
 pub fn smove(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (source, destination, member) = (d.first_key(args[1]), d.key(args[2]), args[3]);
     let from = d.lookup_write(source);
@@ -170,36 +201,55 @@ pub fn smove(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.int(0);
         return Ok(());
     };
-    let there = collection::of::<Set>(d.value(from))?.contains(member);
+    let before = d.due_before();
+    let time = collection::of::<Set>(d.value(from))?.live_time(member, before);
     if let Some(to) = to {
         collection::of::<Set>(d.value(to))?;
     }
-    if !there || source.bytes == destination.bytes {
-        d.out.int(i64::from(there));
+    let Some(time) = time.filter(|_| source.bytes != destination.bytes) else {
+        delete_expired::<Set>(d, source, Some(from), core::iter::once(member));
+        d.out.int(i64::from(time.is_some()));
         return Ok(());
-    }
+    };
+    delete_expired::<Set>(d, destination, to, core::iter::once(member));
+    let from = (d.keyspace.store.find(d.db, source)).expect("only the destination has changed");
     collection::edit(d, source, Some(from), |set: &mut Set| set.remove(member));
     d.notify(NotifyEvents::SET, "srem", source.bytes);
     collection::delete_if_empty::<Set>(d, source, from);
     let to = to.and_then(|_| d.keyspace.store.find(d.db, destination));
-    if add_one(d, destination, to, member) {
-        d.notify(NotifyEvents::SET, "sadd", destination.bytes);
-    }
+    add_one(d, (destination, to), member, time);
     d.out.int(1);
     Ok(())
 }
 
-/// Adds a member to the set at a key, which is created if absent; returns whether it is new.
-fn add_one(d: &mut Data<'_>, key: Key<'_>, found: Option<Place>, member: &[u8]) -> bool {
+/// Adds a member with this expiry to the set at a key, which is created if absent.
+fn add_one(
+    d: &mut Data<'_>,
+    (key, found): (Key<'_>, Option<Place>),
+    member: &[u8],
+    time: Option<u64>,
+) {
     let limits = limits(d.config, &d.keyspace.store);
-    if found.is_some() {
-        let add = |set: &mut Set| set.insert(member, &limits).into();
-        return collection::edit_counted(d, key, found, add) > 0;
+    let (mut is_new, mut had_time) = (false, false);
+    collection::edit_counted(d, key, found, |set: &mut Set| {
+        if found.is_none() {
+            *set = Set::for_members(member, 1, &limits);
+        }
+        (is_new, had_time) = (set.insert(member, &limits), set.time(member).is_some());
+        set.set_time(member, time, &limits);
+        usize::from(is_new || had_time || time.is_some())
+    });
+    if is_new {
+        d.notify(NotifyEvents::SET, "sadd", key.bytes);
     }
-    let mut set = Set::for_members(member, 1, &limits);
-    set.insert(member, &limits);
-    collection::put(d, key, set);
-    true
+    if had_time || time.is_some() {
+        let event = if time.is_some() {
+            "sexpire"
+        } else {
+            "spersist"
+        };
+        d.notify(NotifyEvents::SET, event, key.bytes);
+    }
 }
 
 /// Most members in one journalled SREM.
@@ -207,6 +257,7 @@ const MAX_SREM_MEMBERS: usize = 1024;
 
 /// `SPOP key [count]`. <https://redis.io/commands/spop/>
 pub fn spop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    delete_all_expired(d, &args[1..2]);
     match args.len() {
         2 => pop_one(d, args),
         3 => pop_many(d, args),
@@ -306,7 +357,7 @@ async fn pop_some(set: &mut Set, count: usize, limits: &Limits, w: &mut Writing<
     let (mut taken, left) = (Texts::default(), set.len() - count);
     // To grow its buffers would copy them within one step.
     taken.reserve(count, count * (set.memory_bytes() / set.len()));
-    if left.saturating_mul(5) > count {
+    if left.saturating_mul(5) > count || set.times().is_some() {
         choose(set, count, w, 2, |member| taken.push(member)).await;
         for member in taken.iter() {
             set.remove(member);
@@ -346,20 +397,24 @@ async fn pop_some(set: &mut Set, count: usize, limits: &Limits, w: &mut Writing<
 /// `SRANDMEMBER key [count]`. <https://redis.io/commands/srandmember/>
 pub fn srandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let draw = match &args[2..] {
-        [] => {
-            let reading = read::<Set>(d, args[1])?;
-            match reading.value.and_then(|s| s.random(reading.random.word())) {
-                Some(member) => reply(reading.out, member),
-                None => reading.out.null(),
-            }
-            return Ok(());
-        }
-        [_] => Draw::parse(d, &args[2..], b"")?,
+        [] => None,
+        [_] => Some(Draw::parse(d, &args[2..], b"")?),
         _ => return Err(CommandError::SYNTAX),
     };
-    let (units, mut allowance) = (d.read_units(), d.allowance_to_reply());
+    delete_expired_unnamed::<Set>(d, d.first_key(args[1]), MAX_UNNAMED);
+    let (units, before) = (d.read_units(), d.due_before());
+    let allowance = draw.is_some().then(|| d.allowance_to_reply());
     let Reading { value, out, random } = read::<Set>(d, args[1])?;
-    let Some(set) = value else {
+    let shown = value.map(|set| at_once(visible(set, before, &mut Pace::endless())));
+    let set = shown.as_deref().filter(|set| !set.is_empty());
+    let Some((draw, mut allowance)) = draw.zip(allowance) else {
+        match set.and_then(|set| set.random(random.word())) {
+            Some(member) => reply(out, member),
+            None => out.null(),
+        }
+        return Ok(());
+    };
+    let Some(set) = set else {
         out.array(0);
         return Ok(());
     };
@@ -367,9 +422,10 @@ pub fn srandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     draw.take_memory(&mut allowance, (set.len(), set.memory_bytes()), lengths)?;
     out.array(draw.replied(set.len()));
     if let Some(random) = draw.long(units, (set.len(), set.memory_bytes()), random) {
+        drop(shown);
         let view = long::view(d, args[1]);
         return long::reply_from_view(d, view, async move |set: &Set, out, pace| {
-            let _in_use = allowance;
+            let (_in_use, set) = (allowance, &*visible(set, before, pace).await);
             let (all, nth) = (
                 (set.iter(), set.len()),
                 set.as_table().map(|_| |n| set.nth(n)),
@@ -395,12 +451,18 @@ pub fn srandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SSCAN key cursor [MATCH pattern] [COUNT count]`. <https://redis.io/commands/sscan/>
 pub fn sscan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    scan_collection(d, args, &args[3..], |set: &Set, cursor, count, found| {
-        set.scan(cursor, count, |member| {
-            let member = member.text();
-            if found.meets(&member) {
-                found.reply(&member);
-            }
-        })
-    })
+    let before = d.due_before();
+    scan_collection(
+        d,
+        args,
+        &args[3..],
+        move |set: &Set, cursor, count, found| {
+            set.scan(cursor, count, |member| {
+                let member = member.text();
+                if found.meets(&member) && !set.is_due(&member, before) {
+                    found.reply(&member);
+                }
+            })
+        },
+    )
 }

@@ -2,6 +2,9 @@
 //!
 //! Each lookup in a large set is likely to be a cache miss. Members are looked up in batches and prefetched, so that
 //! the misses overlap.
+//!
+//! Expired members are left out. A stored member expires with the last of its sources in a union, and with the first otherwise;
+//! sources in which it does not expire are ignored.
 
 use alloc::borrow::Cow;
 use alloc::collections::BTreeSet;
@@ -14,6 +17,7 @@ use super::collection;
 use super::context::Data;
 use super::error::{CommandError, Outcome};
 use super::long::{self, Values};
+use super::member_expiry::{delete_all_expired, visible};
 use super::pace::{LOOKUP, Pace};
 use super::set::{BATCH, limits, reply};
 use crate::config::NotifyEvents;
@@ -30,12 +34,26 @@ const MAX_UNPREFETCHED: usize = 4096;
 
 type Sets<'d> = SmallVec<Option<&'d Set>, 8>;
 
+type Visible<'d> = SmallVec<Option<Cow<'d, Set>>, 8>;
+
 fn is_set(value: &Object) -> bool {
     matches!(value, Object::Set(_))
 }
 
-fn sets_of<'a>(values: &Values<'a>) -> Sets<'a> {
-    values.iter().map(|value| value.and_then(Set::of)).collect()
+/// The sets without their members that expire before `before`.
+async fn visible_sets<'a>(values: &Values<'a>, before: u64, pace: &mut Pace) -> Visible<'a> {
+    let mut sets = Visible::new();
+    for value in values {
+        sets.push(match value.and_then(Set::of) {
+            Some(set) => Some(visible(set, before, pace).await),
+            None => None,
+        });
+    }
+    sets
+}
+
+fn sets_of<'a>(visible: &'a Visible<'_>) -> Sets<'a> {
+    visible.iter().map(Option::as_deref).collect()
 }
 
 /// The keys without those that come again, if they are many. The first is apart: a difference treats it unlike the others.
@@ -56,9 +74,10 @@ fn reply_from(
     write: impl AsyncFnOnce(&Sets<'_>, &mut Allowance, &mut Output, &mut Pace) + 'static,
 ) -> Outcome {
     long::look_up(d, keys, is_set)?;
-    let mut allowance = d.allowance_to_reply();
+    let (mut allowance, before) = (d.allowance_to_reply(), d.due_before());
     long::reply(d, &without_repeats(keys), async move |values, out, pace| {
-        write(&sets_of(values), &mut allowance, out, pace).await;
+        let visible = visible_sets(values, before, pace).await;
+        write(&sets_of(&visible), &mut allowance, out, pace).await;
         match allowance.is_exceeded() {
             true => Err(allowance.refusal()),
             false => Ok(()),
@@ -213,6 +232,26 @@ fn fits(result: &Set, allowance: &mut Allowance) -> bool {
     allowance.grow_to(result.memory_bytes()).is_ok()
 }
 
+/// Gives the members of a result the expiry that they have in these sources; `pick` chooses between two.
+async fn with_times(
+    mut result: Set,
+    sources: &[Option<&Set>],
+    pick: fn(u64, u64) -> u64,
+    limits: &Limits,
+    pace: &mut Pace,
+) -> Set {
+    for times in sources.iter().flatten().filter_map(|set| set.times()) {
+        for (member, time) in times.iter() {
+            if result.contains(member) {
+                let time = result.time(member).map_or(time, |old| pick(old, time));
+                result.set_time(member, Some(time), limits);
+            }
+            pace.spend_on(3 * LOOKUP, member).await;
+        }
+    }
+    result
+}
+
 /// Stores what `make` makes of the sets of a command with a destination, or deletes that if the result is empty. `make` may
 /// stop as soon as it exceeds its allowance.
 fn store(
@@ -222,12 +261,15 @@ fn store(
     make: impl AsyncFnOnce(&Sets<'_>, &Limits, &mut Allowance, &mut Pace) -> Set + 'static,
 ) -> Outcome {
     let (limits, mut allowance) = (limits(d.config, &d.keyspace.store), d.allowance_to_store());
+    delete_all_expired(d, &args[2..]);
+    let before = d.due_before();
     let built = long::build(
         d,
         &without_repeats(&args[2..]),
         is_set,
         async move |values, pace| {
-            let set = make(&sets_of(values), &limits, &mut allowance, pace).await;
+            let visible = visible_sets(values, before, pace).await;
+            let set = make(&sets_of(&visible), &limits, &mut allowance, pace).await;
             if allowance.is_exceeded() || !fits(&set, &mut allowance) {
                 pace.free(set.into_object()).await;
                 return Err(allowance.refusal());
@@ -420,7 +462,7 @@ pub fn sinterstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             };
             intersect(sets, pace, emit).await;
             result.prefer_intset(limits);
-            result
+            with_times(result, sets, u64::min, limits, pace).await
         },
     )
 }
@@ -452,7 +494,8 @@ pub fn sunionstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         args,
         "sunionstore",
         async |sets, limits, allowance, pace| {
-            unite(Set::new(), &existing(sets), (limits, allowance), 0, pace).await
+            let result = unite(Set::new(), &existing(sets), (limits, allowance), 0, pace).await;
+            with_times(result, sets, u64::max, limits, pace).await
         },
     )
 }
@@ -495,13 +538,16 @@ pub fn sdiffstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
                     fits(&result, allowance)
                 };
                 select(first, &others, false, pace, emit).await;
-                result
+                with_times(result, &sets[..1], u64::min, limits, pace).await
             }
             Difference::Remove(first, others) => {
                 // A small set is built anew, which gives its copy the encoding that the limits now ask for.
                 let copy = match first.len() > limits.max_intset.max(limits.max_listpack) {
                     true => first.clone(),
-                    false => unite(Set::new(), &[first], (limits, allowance), 0, pace).await,
+                    false => {
+                        let copy = unite(Set::new(), &[first], (limits, allowance), 0, pace).await;
+                        with_times(copy, &sets[..1], u64::min, limits, pace).await
+                    }
                 };
                 without(copy, &others, pace).await
             }

@@ -17,6 +17,7 @@ use super::context::Data;
 use super::error::{CommandError, Outcome};
 use super::keys::{ParsedKeys, option_positions};
 use super::limits::{list_limits, zset_limits};
+use super::member_expiry::{delete_all_expired, has_due, visible};
 use super::pace::Pace;
 use super::string::integer;
 use super::{list, long};
@@ -75,6 +76,8 @@ struct Options<'a> {
     gets: Vec<Pattern<'a>>,
     /// The index of the STORE option's key among the arguments.
     store: Option<usize>,
+    /// Members of a set that expire before this time are left out.
+    due_before: u64,
 }
 
 impl<'a> Options<'a> {
@@ -92,6 +95,7 @@ impl<'a> Options<'a> {
             by: None,
             gets: Vec::new(),
             store: None,
+            due_before: 0,
         };
         let mut args = &words[2..];
         while let [word, rest @ ..] = args {
@@ -175,6 +179,7 @@ impl<'a> Options<'a> {
             by,
             gets: self.gets.iter().map(own).collect::<Option<_>>()?,
             store: self.store,
+            due_before: self.due_before,
         })
     }
 
@@ -271,6 +276,13 @@ async fn collect_items(
     scripted: bool,
     pace: &mut Pace,
 ) -> (Items, bool) {
+    let shown = match value {
+        Some(Object::Set(set)) if has_due(set, o.due_before) => Some(Object::Set(
+            visible(set, o.due_before, pace).await.into_owned(),
+        )),
+        _ => None,
+    };
+    let value = shown.as_ref().or(value);
     let (mut items, mut sorted) = (Items::default(), !o.keeps_order());
     if !sorted && matches!(value, Some(Object::Set(_))) && (o.store.is_some() || scripted) {
         // A set has no defined order. Sort it if the result is stored or returned to a script: it must be the same on
@@ -389,6 +401,10 @@ fn execute(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
     let mut o = Options::parse(args, read_only, d.config.cluster_enabled, reads_all_keys)?;
     if o.gets.is_empty() {
         o.gets.push(Pattern::Element);
+    }
+    o.due_before = d.due_before();
+    if o.store.is_some() {
+        delete_all_expired(d, &args[1..2]);
     }
     match (o.without_other_keys(), o.store) {
         (None, _) => other_keys::sort(d, args, o),

@@ -145,7 +145,10 @@ impl LargeValue {
                 None => encoder.hash(key, meta, hash.len() as u64),
                 Some(first) => encoder.timed_hash(key, meta, hash.len() as u64, first),
             },
-            LargeValue::Set(set) => encoder.set(key, meta, set.len() as u64),
+            LargeValue::Set(set) => match set.next_time() {
+                None => encoder.set(key, meta, set.len() as u64),
+                Some(first) => encoder.timed_set(key, meta, set.len() as u64, first),
+            },
             LargeValue::ZSet(set, _) => encoder.zset(key, meta, set.len() as u64),
             LargeValue::List(list, _) => encoder.list(key, meta, list.nodes() as u64),
             LargeValue::Str(..) | LargeValue::Held(_) => encoder.text(key, meta),
@@ -174,7 +177,9 @@ impl LargeValue {
             LargeValue::Str(text, at) => (!at.step(text, encoder)).then_some(from),
             LargeValue::Held(text) => (!text.step(encoder)).then_some(from),
             LargeValue::Registered(saving) => (!saving.step(encoder, STEP_BYTES)).then_some(from),
-            LargeValue::Set(set) => set.part(from, STEP_ELEMENTS, |member| encoder.element(member)),
+            LargeValue::Set(set) => {
+                set.part(from, STEP_ELEMENTS, |member| encoder.member_of(set, member))
+            }
             LargeValue::ZSet(set, left) => {
                 let next = left.saturating_sub(STEP_ELEMENTS);
                 for (member, score) in set.slice(next..*left, true) {
@@ -482,6 +487,7 @@ pub fn decode_value(value: rdb::Value, limits: &Limits) -> Result<OwnedValue, St
         | rdb::Value::HashTimed(_)
         | rdb::Value::List(_)
         | rdb::Value::Set(_)
+        | rdb::Value::SetTimed(_)
         | rdb::Value::ZSet(_) => Building::default().finish(value, limits)?.into(),
     })
 }
@@ -565,6 +571,7 @@ impl Building {
         let elements = match value {
             rdb::Value::List(parts) => return self.add_nodes(parts, limits),
             rdb::Value::HashTimed(pairs) => return self.add_timed(&pairs, limits),
+            rdb::Value::SetTimed(members) => return self.add_timed_members(&members, left, limits),
             rdb::Value::Hash(ref pairs) => {
                 Elements::Hash(pairs.iter().map(|(f, v)| (&f[..], &v[..])).collect())
             }
@@ -608,6 +615,22 @@ impl Building {
                 return Err(DUPLICATE_FIELDS.into());
             }
             hash.set_time(field, *time, limits.hash.hash_key);
+        }
+        Ok(())
+    }
+
+    fn add_timed_members(
+        &mut self,
+        members: &[rdb::TimedMember],
+        left: u64,
+        limits: &Limits,
+    ) -> Result<(), String> {
+        let names = members.iter().map(|(member, _)| &member[..]);
+        self.add_elements(&Elements::Set(names.collect()), left, limits)?;
+        if let Some(Object::Set(set)) = &mut self.0 {
+            for (member, time) in members {
+                set.set_time(member, *time, &limits.set);
+            }
         }
         Ok(())
     }

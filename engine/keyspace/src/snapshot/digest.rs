@@ -7,7 +7,8 @@
 //! dataset  for each database that is not empty: mix its number (32 bits, big-endian), then xor each key's digest
 //! key      mix the key, then as its value
 //! value    mix its type's number (32 bits, big-endian); a string: mix it; a hash: xor, for each pair, the digest
-//!          that mixes field and value (and xors "!!hexpire!!" if the field expires); a set: xor each member; a
+//!          that mixes field and value (and xors "!!hexpire!!" if the field expires); a set: xor each member, or if it
+//!          expires the digest that mixes it and xors "!!sexpire!!"; a
 //!          sorted set: as a hash, of members and scores; a list: mix its elements in order; a stream: mix
 //!          `ms.seq`, field, value, … of each entry in turn; a registered type: xor a digest to which is xored, for each
 //!          sequence that the type gives, the one that mixes its parts, but one with an RDB type of its own (an array): mix all
@@ -153,7 +154,15 @@ fn add_contents(digest: &mut Digest, value: ValueRef<'_>, zero: Zero) {
         }
         Object::Set(set) => {
             mix(digest, &SET.to_be_bytes());
-            set.iter().for_each(|member| xor(digest, &member.text()));
+            for member in set.iter().map(|member| member.text()) {
+                if set.time(&member).is_none() {
+                    xor(digest, &member);
+                } else {
+                    let mut timed = mixed(&[&member]);
+                    xor(&mut timed, b"!!sexpire!!");
+                    xor(digest, &timed);
+                }
+            }
         }
         Object::ZSet(set) => {
             mix(digest, &ZSET.to_be_bytes());

@@ -109,7 +109,10 @@ fn shape_of<'a>(value: &'a Object, config: &DataConfig) -> Option<Shape<'a>> {
         Object::Stream(stream) => Some(Shape::Stream(stream)),
         Object::Module(value) => Some(Shape::Registered(value.info())),
         Object::List(list) => Some(Shape::List(list.nodes())),
-        Object::Set(set) if set.as_intset().is_none() => Some(Shape::Set(set.len())),
+        Object::Set(set) if set.as_intset().is_none() => Some(match set.next_time() {
+            None => Shape::Set(set.len()),
+            Some(first_ms) => Shape::TimedSet(set.len(), first_ms),
+        }),
         Object::ZSet(set) if set.as_pack().is_none() => Some(Shape::ZSet(set.len())),
         Object::Str(_) | Object::Hash(_) | Object::Set(_) | Object::ZSet(_) => None,
     }
@@ -171,7 +174,7 @@ async fn write_elements(
         }
         Some(Object::Set(set)) => {
             for member in set.iter().map(|member| member.text()) {
-                to.encoder.element(&member);
+                to.encoder.member_of(set, &member);
                 wrote(&mut to, member.len()).await;
             }
         }

@@ -5,7 +5,7 @@
 //! SELECT db, then the commands that make its definitions, such as FT.CREATE
 //! SELECT db, then for each key:
 //!   string   SET key value [APPEND key rest]… hash    HMSET key field value…  [HPEXPIREAT key ms FIELDS 1 field]…
-//!   list     RPUSH key element…               set     SADD key member…
+//!   list     RPUSH key element…               set     SADD key member…  [SPEXPIREAT key ms MEMBERS 1 member]…
 //!   zset     ZADD key score member…           stream  see `StreamJob`
 //!   a registered type   RESTORE key 0 payload
 //!   PEXPIREAT key ms                          if it expires
@@ -27,6 +27,7 @@ use core::mem;
 
 use bytes::Bytes;
 
+use crate::data::expiring::Expiring;
 use crate::data_type::{Purpose, Saving};
 use crate::module::definitions;
 use crate::rdb::dump::{Pieces, Shape};
@@ -271,19 +272,20 @@ impl JobValue {
                 *at >= list.len()
             }
             JobValue::Set(set, at) => {
-                let mut args = CommandBuilder::new(b"SADD", key);
-                if set.as_table().is_none() {
-                    for member in set.iter() {
-                        args.push(&member.text());
-                        if args.count == MAX_PER_COMMAND {
-                            args.write(out);
-                        }
+                let (mut args, mut times) = (CommandBuilder::new(b"SADD", key), Vec::new());
+                let mut add = |member: &[u8]| {
+                    args.push(member);
+                    if args.count == MAX_PER_COMMAND {
+                        args.write(out);
                     }
-                    args.write(out);
-                    return true;
+                    write_time::<Set>(&mut times, key, member, set.time(member));
+                };
+                let next = set.part(*at, MAX_PER_COMMAND, &mut add);
+                if set.as_table().is_none() {
+                    set.iter().for_each(|member| add(&member.text()));
                 }
-                let next = set.part(*at, MAX_PER_COMMAND, |member| args.push(member));
                 args.write(out);
+                out.append(&mut times);
                 *at = next.unwrap_or_default();
                 next.is_none()
             }
@@ -360,11 +362,19 @@ fn write_pairs(out: &mut Vec<u8>, key: &[u8], hash: &Hash, pairs: &[(&[u8], &[u8
         return;
     }
     for (field, _) in pairs {
-        if let Some(time) = hash.time(field) {
-            let time = format!("{time}");
-            let words: [&[u8]; 6] = [b"HPEXPIREAT", key, time.as_bytes(), b"FIELDS", b"1", field];
-            write_command(out, &words);
-        }
+        write_time::<Hash>(out, key, field, hash.time(field));
+    }
+}
+
+/// Gives a field or member its expiry, if it has one.
+fn write_time<C: Expiring>(out: &mut Vec<u8>, key: &[u8], name: &[u8], time: Option<u64>) {
+    if let Some(time) = time {
+        let (words, time) = (C::WORDS, format!("{time}"));
+        let keyword = words.keyword.as_bytes();
+        write_command(
+            out,
+            &[words.expire_at, key, time.as_bytes(), keyword, b"1", name],
+        );
     }
 }
 

@@ -10,6 +10,9 @@ pub fn oldest(store: &Store, reader: Origin) -> u32 {
         if database.timed_hashes() > 0 {
             version = version.max(reader.version_with_times());
         }
+        if database.timed_sets() > 0 {
+            version = version.max(rdb::VERSION_WITH_TIMED_SETS);
+        }
         let present = database.footprints_by_type();
         version = (store.modules().iter().flat_map(|module| module.types))
             .filter(|kind| present.iter().any(|(name, _)| *name == kind.info.name))

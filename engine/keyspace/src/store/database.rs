@@ -20,7 +20,7 @@ pub struct Database {
     pub(super) table: Table,
     /// (expiry, hash) of every key with an expiry.
     pub(super) deadlines: ExpiryIndex,
-    /// (earliest field expiry, hash) of every key whose hash has expiring fields.
+    /// (earliest field expiry, hash) of every key with expiring fields or members.
     pub(super) field_times: ExpiryIndex,
     pub(super) indexes: Indexes,
     /// Memory of the entries, their values, and all indexes.
@@ -105,10 +105,15 @@ impl Database {
 
     /// Number of hashes with expiring fields.
     pub fn timed_hashes(&self) -> usize {
-        self.field_times.len()
+        self.field_times.len() - self.timed_sets()
     }
 
-    /// The earliest expiry of any hash field.
+    /// Number of sets with expiring members.
+    pub fn timed_sets(&self) -> usize {
+        self.types.timed_sets.keys
+    }
+
+    /// The earliest expiry of any field or member.
     #[inline]
     pub(crate) fn next_field_time(&self) -> Option<u64> {
         self.field_times.first().map(|first| first.0)
@@ -198,6 +203,7 @@ impl Database {
         );
         assert_eq!(self.bytes, bytes, "bytes are accounted exactly");
         assert!(self.types.counted().eq(types.counted()), "and by type");
+        assert_eq!(self.types.timed_sets, types.timed_sets);
         assert!(self.slots.agrees_with(&slots), "so are those of slots");
         assert_eq!(self.sizes, sizes, "each value counts where its size is");
     }

@@ -61,7 +61,7 @@ impl Store {
         count
     }
 
-    /// The key of `db` whose hash fields expired first before `now_ms`, with its place.
+    /// The key of `db` whose fields or members expired first before `now_ms`, with its place.
     pub fn due_fields(&self, db: usize, now_ms: u64) -> Option<(Vec<u8>, Place)> {
         let database = &self.databases[db];
         let mut due = database.field_times.iter().take_while(|d| d.0 < now_ms);

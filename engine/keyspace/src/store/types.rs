@@ -11,6 +11,7 @@ use super::table::Table;
 
 /// The types that are neither strings nor registered, by the names that TYPE replies.
 const CORE: [&str; 5] = ["list", "set", "zset", "hash", "stream"];
+const SETS: u8 = 1;
 
 /// A number of keys, and the sum of what MEMORY USAGE replies for them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -54,6 +55,8 @@ impl core::ops::SubAssign for Footprint {
 pub(super) enum Kind {
     /// By its index in [`CORE`].
     Core(u8),
+    /// A set with expiring members, which needs a later version of snapshots.
+    TimedSet,
     Registered(&'static str),
 }
 
@@ -73,7 +76,8 @@ impl Kind {
         Some(match object {
             Object::Str(_) => return None,
             Object::List(_) => Kind::Core(0),
-            Object::Set(_) => Kind::Core(1),
+            Object::Set(set) if set.next_time().is_some() => Kind::TimedSet,
+            Object::Set(_) => Kind::Core(SETS),
             Object::ZSet(_) => Kind::Core(2),
             Object::Hash(_) => Kind::Core(3),
             Object::Stream(_) => Kind::Core(4),
@@ -86,6 +90,8 @@ impl Kind {
 #[derive(Debug, Default)]
 pub(super) struct TypeSizes {
     core: [Footprint; CORE.len()],
+    /// They are not among the sets of `core`.
+    pub(super) timed_sets: Footprint,
     /// In the order of their names.
     registered: Vec<(&'static str, Footprint)>,
 }
@@ -139,7 +145,9 @@ impl TypeSizes {
 
     /// Like `list`, without strings.
     pub(crate) fn counted(&self) -> impl Iterator<Item = (&'static str, Footprint)> {
-        let all = (CORE.into_iter().zip(self.core)).chain(self.registered.iter().copied());
+        let mut core = self.core;
+        core[usize::from(SETS)] += self.timed_sets;
+        let all = (CORE.into_iter().zip(core)).chain(self.registered.iter().copied());
         all.filter(|(_, footprint)| *footprint != Footprint::default())
     }
 
@@ -147,6 +155,7 @@ impl TypeSizes {
     fn of(&mut self, kind: Kind) -> &mut Footprint {
         match kind {
             Kind::Core(index) => &mut self.core[usize::from(index)],
+            Kind::TimedSet => &mut self.timed_sets,
             Kind::Registered(name) => self.of_registered(name),
         }
     }

@@ -1,8 +1,8 @@
 //! Rows of the command table. Hashes, sets and lists.
 
 use crate::data::{
-    field_expiry, hash, list, list_blocking, list_move, list_pop, list_search, set, set_algebra,
-    sort,
+    field_expiry, hash, list, list_blocking, list_move, list_pop, list_search, member_expiry, set,
+    set_algebra, sort,
 };
 use crate::executor::table::Handler::Data;
 use crate::executor::table::key::{ACCESS, DELETE, INSERT, OW, RO, RW, UPDATE};
@@ -109,6 +109,36 @@ pub(super) static SET: &[Command] = &commands! {
     "sscan" -3 [READONLY] [READ SET SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(set::sscan)
         => "2.8.0" "set" "O(1) a call, O(N) for a whole round over N members." "Walks over the members of a set, some at a time."
         "key cursor [MATCH pattern] [COUNT count]";
+    "sexpire" -6 [WRITE FAST] [WRITE SET FAST] [at(1, RW | UPDATE)] [] Data(member_expiry::sexpire)
+        => "8.12.0" "set" "O(N) with N members given." "Lets members of a set live for some seconds more."
+        "key seconds [condition: NX | XX | GT | LT] <members: MEMBERS nummembers=integer member [member ...]>";
+    "spexpire" -6 [WRITE FAST] [WRITE SET FAST] [at(1, RW | UPDATE)] [] Data(member_expiry::spexpire)
+        => "8.12.0" "set" "O(N) with N members given." "Lets members of a set live for some milliseconds more."
+        "key milliseconds [condition: NX | XX | GT | LT] <members: MEMBERS nummembers=integer member [member ...]>";
+    "sexpireat" -6 [WRITE FAST] [WRITE SET FAST] [at(1, RW | UPDATE)] [] Data(member_expiry::sexpireat)
+        => "8.12.0" "set" "O(N) with N members given." "Lets members of a set live until a Unix time in seconds."
+        "key unix-time-seconds [condition: NX | XX | GT | LT] <members: MEMBERS nummembers=integer member [member ...]>";
+    "spexpireat" -6 [WRITE FAST] [WRITE SET FAST] [at(1, RW | UPDATE)] [] Data(member_expiry::spexpireat)
+        => "8.12.0" "set" "O(N) with N members given." "Lets members of a set live until a Unix time in milliseconds."
+        "key unix-time-milliseconds [condition: NX | XX | GT | LT] <members: MEMBERS nummembers=integer member [member ...]>";
+    "sttl" -5 [READONLY FAST] [READ SET FAST] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(member_expiry::sttl)
+        => "8.12.0" "set" "O(N) with N members given." "Tells how many seconds members of a set have left."
+        "key <members: MEMBERS nummembers=integer member [member ...]>";
+    "spttl" -5 [READONLY FAST] [READ SET FAST] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(member_expiry::spttl)
+        => "8.12.0" "set" "O(N) with N members given." "Tells how many milliseconds members of a set have left."
+        "key <members: MEMBERS nummembers=integer member [member ...]>";
+    "sexpiretime" -5 [READONLY FAST] [READ SET FAST] [at(1, RO | ACCESS)] [] Data(member_expiry::sexpiretime)
+        => "8.12.0" "set" "O(N) with N members given." "Tells when members of a set expire, in Unix seconds."
+        "key <members: MEMBERS nummembers=integer member [member ...]>";
+    "spexpiretime" -5 [READONLY FAST] [READ SET FAST] [at(1, RO | ACCESS)] [] Data(member_expiry::spexpiretime)
+        => "8.12.0" "set" "O(N) with N members given." "Tells when members of a set expire, in Unix milliseconds."
+        "key <members: MEMBERS nummembers=integer member [member ...]>";
+    "spersist" -5 [WRITE FAST] [WRITE SET FAST] [at(1, RW | UPDATE)] [] Data(member_expiry::spersist)
+        => "8.12.0" "set" "O(N) with N members given." "Lets members of a set live for ever."
+        "key <members: MEMBERS nummembers=integer member [member ...]>";
+    "saddex" -5 [WRITE DENYOOM FAST] [WRITE SET FAST] [at(1, RW | UPDATE)] [] Data(member_expiry::saddex)
+        => "8.12.0" "set" "O(N) with N members given." "Adds members to a set, on conditions and for a time if asked to."
+        "key [condition: MNX | MXX] [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] <members: MEMBERS nummembers=integer member [member ...]>";
     "sinter" -2 [READONLY] [READ SET SLOW] [span(1, -1, 1, RO | ACCESS)] ["nondeterministic_output_order"] Data(set_algebra::sinter)
         => "1.0.0" "set" "O(N*M) with N members in the smallest of M sets." "Lists what several sets have in common." "key [key ...]";
     "sintercard" -3 [READONLY MOVABLE_KEYS] [READ SET SLOW] [numbered(1, RO | ACCESS)] [] Data(set_algebra::sintercard)

@@ -9,7 +9,7 @@ use super::track::{Track, WriteKind};
 use super::{SKEW_MS, check_rights, elements};
 use crate::failure::Result;
 use crate::select::{Choice, Selector};
-use reprise_engine::store::{EntryRef, Object, ValueRef};
+use reprise_engine::store::EntryRef;
 use reprise_engine::undo::Fingerprint;
 use reprise_engine::undo::elements::Shape;
 use reprise_record::past::{Key, Keys, Past, Point, State, Target};
@@ -82,11 +82,9 @@ fn dump(state: &State<'_>) -> Result<Vec<u8>> {
 }
 
 fn last_deadline(entry: EntryRef<'_>) -> Option<u64> {
-    let ValueRef::Object(Object::Hash(hash)) = entry.value() else {
-        return None;
-    };
-    let mut deadlines = hash.iter().map(|(field, _)| hash.time(&field.text()));
-    deadlines.try_fold(0, |last, deadline| Some(deadline?.max(last)))
+    let object = entry.resident_object()?;
+    let times = object.times().filter(|times| times.len() == object.len())?;
+    times.last()
 }
 
 /// A key after the last chosen change, and at the end.

@@ -39,6 +39,7 @@ pub(crate) const RULES: &[(&str, &str)] = &[
     ("if", "(NX|XX|GT|LT|||)"),
     ("life", "(EX $seconds|PX $ms|EXAT $atseconds|PXAT $atms)"),
     ("fields", "FIELDS (1 $member|2 $member $member|4 m<0..9> m<0..9> <0..9> <0..9>)"),
+    ("members", "MEMBERS (1 $member|2 $member $member|4 m<0..9> m<0..9> <0..9> <0..9>)"),
     ("batch", "((COUNT|EXACTLY) <1..4> (OBO|BULK)|)"),
     ("bits", "(u<1..63>|i<1..64>) (#<0..9>|<0..300>)"),
     ("place", "1<0..3>.<0..9999> 4<0..3>.<0..9999>"),
@@ -109,6 +110,8 @@ const CORE_WRITES: &[&str] = &[
     "SMOVE @t @t $member",
     "SPOP @t (<0..5>|<0..90>|)",
     "SREM @t [$member]",
+    "(SEXPIRE @t $seconds|SPEXPIRE @t $ms|SEXPIREAT @t $atseconds|SPEXPIREAT @t $atms) $if $members",
+    "(SADDEX @t (MNX|MXX||) ($life|KEEPTTL|)|SPERSIST @t) $members",
 
     "ZADD @z (NX|(XX|) (GT|LT|)|) (CH|) [$score $member]",
     "ZADD @z [$score $member]",
@@ -182,7 +185,7 @@ const CORE_READS: &[&str] = &[
     "(HGETALL @h|HLEN @h|HRANDFIELD @h (-|)<1..9>|HSCAN @h 0|HPTTL @h $fields)",
     "(KEYS @@*|SCAN 0 COUNT 20|RANDOMKEY)",
     "(LRANGE @l 0 -1|LPOS @l $member COUNT 0|SORT_RO (@l|@t) ALPHA)",
-    "((SINTER|SUNION|SDIFF) @t @t|SINTERCARD 2 @t @t|SRANDMEMBER @t (-|)<1..9>)",
+    "((SINTER|SUNION|SDIFF) @t @t|SINTERCARD 2 @t @t|SRANDMEMBER @t (-|)<1..9>|SISMEMBER @t $member|SPTTL @t $members)",
     "((ZINTER|ZUNION) $combine|ZRANGE @z 0 -1 WITHSCORES|GEOSEARCH @g FROMLONLAT $place BYRADIUS 300 km ASC)",
     "(XRANGE @x - +|XINFO STREAM @x FULL|XPENDING @x $group - + 9|XREAD BLOCK <1..400> STREAMS @x (0|$))",
 ];

@@ -125,6 +125,23 @@ impl<'a> Source<'a> {
     }
 }
 
+/// A sorted set cannot keep the expiry of a member, so Redis takes no set that has one.
+fn refuse_timed_sets(d: &mut Data<'_>, keys: &[&[u8]]) -> Outcome {
+    if d.keyspace.store.database(d.db).timed_sets() == 0 {
+        return Ok(());
+    }
+    for key in keys {
+        let entry =
+            (d.lookup_no_stats(d.key(key))).map(|place| d.keyspace.store.entry(d.db, place));
+        if entry.is_some_and(|entry| entry.next_time().is_some() && entry.type_name() == "set") {
+            return Err(CommandError::fixed(
+                "ERR operation not supported on a set with member expirations",
+            ));
+        }
+    }
+    Ok(())
+}
+
 /// The arguments of a command.
 struct Query {
     operation: Operation,
@@ -234,6 +251,7 @@ impl Query {
             long::look_up(d, &args[query.keys], Source::accepts)?;
             return Err(error);
         }
+        refuse_timed_sets(d, &args[query.keys.clone()])?;
         Ok(query)
     }
 

@@ -14,6 +14,7 @@ use crate::value::mover::Mover;
 use crate::value::pack::Pack;
 use crate::value::set::Set;
 use crate::value::stream::Stream;
+use crate::value::times::Times;
 use crate::value::zset::ZSet;
 
 /// A value stored outside of the entry, at least partly: small hashes, sets and sorted sets have one allocation of
@@ -141,6 +142,19 @@ impl Object {
         self.len() == 0
     }
 
+    /// The expiry times of its fields or members, if one has or once had one.
+    pub fn times(&self) -> Option<&Times> {
+        match self {
+            Object::Hash(hash) => hash.times(),
+            Object::Set(set) => set.times(),
+            Object::Str(_)
+            | Object::Stream(_)
+            | Object::ZSet(_)
+            | Object::List(_)
+            | Object::Module(_) => None,
+        }
+    }
+
     /// Heap memory that the object owns.
     #[inline(always)]
     pub fn memory(&self) -> usize {
@@ -177,10 +191,17 @@ impl Object {
                 let tables = a.as_table().zip(b.as_table());
                 a.timed_len() + b.timed_len() == 0 && tables.is_some_and(|(a, b)| a.is_clone_of(b))
             }
-            (Object::Set(a), Object::Set(b)) => match (a.as_table(), b.as_table()) {
-                (None, None) => a.iter().eq(b.iter()),
-                (a, b) => a.zip(b).is_some_and(|(a, b)| a.is_clone_of(b)),
-            },
+            (Object::Set(a), Object::Set(b)) => {
+                let have_same_times = match (a.times(), b.times()) {
+                    (Some(a), Some(b)) => a.is_clone_of(b),
+                    (a, b) => a.or(b).is_none(),
+                };
+                have_same_times
+                    && match (a.as_table(), b.as_table()) {
+                        (None, None) => a.iter().eq(b.iter()),
+                        (a, b) => a.zip(b).is_some_and(|(a, b)| a.is_clone_of(b)),
+                    }
+            }
             (Object::ZSet(a), Object::ZSet(b)) => a.is_clone_of(b),
             (Object::Str(a), Object::Str(b)) => {
                 core::ptr::eq(&a[..], &b[..]) || a.len() <= VALUE_BYTES_MAX && a[..] == b[..]

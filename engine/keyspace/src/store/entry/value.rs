@@ -78,11 +78,12 @@ impl ValueRef<'_> {
         }
     }
 
-    /// The earliest expiry of a hash field, in Unix milliseconds.
+    /// The earliest expiry of a field or member, in Unix milliseconds.
     #[inline]
     pub fn next_time(self) -> Option<u64> {
         match self {
             ValueRef::Object(Object::Hash(hash)) => hash.next_time(),
+            ValueRef::Object(Object::Set(set)) => set.next_time(),
             ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(_) => None,
         }
     }

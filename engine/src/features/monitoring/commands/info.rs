@@ -658,7 +658,7 @@ fn keyspace(s: &Report<'_>, out: &mut Fields) {
                 "keys": database.len();
                 "expires": database.expires();
                 "avg_ttl": database.mean_ttl_ms(s.now.unix_ms());
-                "subexpiry": database.timed_hashes();
+                "subexpiry": database.timed_hashes() + database.timed_sets();
             );
             out.add_about("db{}", db, record);
         }

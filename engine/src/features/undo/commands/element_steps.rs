@@ -3,7 +3,7 @@
 //! ```text
 //! ELEMENTS type count (operation name expected text deadline) …
 //!
-//! SET      gives the element this text, and a field this deadline; 0 for none
+//! SET      gives the element this text, and a field or member this deadline; 0 for none
 //! DEL      removes the element
 //! ADD      adds the text to the element, which must have this deadline
 //! EXPIRE   makes the text the key's deadline
@@ -82,7 +82,7 @@ impl<'a> Element<'a> {
             _ => Some(Place::plain(name)),
         };
         let (place, operation) = match &operation.to_ascii_lowercase()[..] {
-            _ if deadline_ms != 0 && shape != Shape::Hash => return None,
+            _ if deadline_ms != 0 && !matches!(shape, Shape::Hash | Shape::Set) => return None,
             b"set" => {
                 let text = text.into();
                 (
@@ -255,11 +255,15 @@ fn write(
         (Shape::Document, Some(path), None) => &[b"JSON.DEL", key, path],
     };
     call(s, words)?;
-    match (name, content.map_or(0, |it| it.deadline_ms)) {
-        (Some(field), deadline_ms @ 1..) => {
-            let time = ItoaBuffer::new(deadline_ms as i64);
-            call(s, &[b"HPEXPIREAT", key, &time, b"FIELDS", b"1", field])
-        }
+    let (Some(name), Some(&Content { deadline_ms, .. })) = (name, content) else {
+        return Ok(());
+    };
+    let time = ItoaBuffer::new(deadline_ms as i64);
+    match (shape, deadline_ms) {
+        (Shape::Hash, 1..) => call(s, &[b"HPEXPIREAT", key, &time, b"FIELDS", b"1", name]),
+        (Shape::Set, 1..) => call(s, &[b"SPEXPIREAT", key, &time, b"MEMBERS", b"1", name]),
+        // (Unlike HSET, SADD leaves an expiry alone.)
+        (Shape::Set, 0) => call(s, &[b"SPERSIST", key, b"MEMBERS", b"1", name]),
         _ => Ok(()),
     }
 }

@@ -74,15 +74,14 @@ impl Fingerprint {
     }
 }
 
-/// The value's digest only tells which fields have one.
+/// The value's digest only tells which fields or members have one.
 fn deadlines_of_fields(entry: EntryRef<'_>) -> u128 {
-    let Some(Object::Hash(hash)) = entry.resident_object() else {
+    let Some(times) = entry.resident_object().and_then(Object::times) else {
         return 0;
     };
-    let digests = hash.iter().filter_map(|(field, _)| {
-        let field = field.text();
-        Some(xxh3_128_with_seed(&field, hash.time(&field)?))
-    });
+    let digests = times
+        .iter()
+        .map(|(name, time)| xxh3_128_with_seed(name, time));
     digests.fold(0, |all, digest| all ^ digest)
 }
 

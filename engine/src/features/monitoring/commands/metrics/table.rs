@@ -175,7 +175,7 @@ pub static METRICS: &[(&str, &[Metric])] = &[
         computed("hit_ratio_estimate", Gauge, &["memory_factor"], "The estimated share of reads that would find their key with so many times the memory."),
         plain("hit_ratio_memory", "hit_ratio_estimate_memory_bytes", Gauge, "The memory that a memory_factor of 1 stands for."),
         plain("dump_payload_sanitizations", "dump_payload_sanitizations", Counter, "Always 0, although every payload is checked."),
-        plain("expired_subkeys", "expired_subkeys_total", Counter, "Fields of hashes that have expired."),
+        plain("expired_subkeys", "expired_subkeys_total", Counter, "Fields and members that have expired."),
         plain("expired_fields", "expired_fields_total", Counter, "The same, under Valkey's name."),
     ]),
     ("Memory", &[

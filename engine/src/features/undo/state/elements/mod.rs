@@ -56,7 +56,7 @@ impl Shape {
 pub struct Content {
     /// The element's value, score or JSON text.
     pub text: Vec<u8>,
-    /// When a field expires, in Unix milliseconds; 0 for never.
+    /// When a field or member expires, in Unix milliseconds; 0 for never.
     pub deadline_ms: u64,
 }
 
@@ -82,7 +82,10 @@ impl Content {
                     deadline_ms: hash.time(name).unwrap_or(0),
                 });
             }
-            ValueRef::Object(Object::Set(set)) => set.contains(name).then_some(())?,
+            ValueRef::Object(Object::Set(set)) => {
+                let deadline_ms = set.time(name).unwrap_or(0);
+                return set.contains(name).then_some(Content { text, deadline_ms });
+            }
             ValueRef::Object(Object::ZSet(zset)) => write_score(&mut text, zset.score(name)?),
             ValueRef::Object(_) => text = at_path(value, name)?.json(),
         }

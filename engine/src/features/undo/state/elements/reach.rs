@@ -120,9 +120,9 @@ fn zadd_options<'w>(words: &'w [&'w [u8]]) -> impl Iterator<Item = &'w [u8]> {
 
 /// `None` for the whole key.
 fn extent<'a>(name: &[u8], words: &[&'a [u8]], key: &[u8]) -> Option<Extent<'a>> {
-    let listed = || {
+    let listed = |keyword: &[u8]| {
         let mut options = words.iter().skip(2);
-        Some(options.position(|it| it.eq_ignore_ascii_case(b"fields"))? + 4)
+        Some(options.position(|it| it.eq_ignore_ascii_case(keyword))? + 4)
     };
     // The position of the first name, and the distance to the next.
     let (first, step) = match name {
@@ -133,9 +133,14 @@ fn extent<'a>(name: &[u8], words: &[&'a [u8]], key: &[u8]) -> Option<Extent<'a>>
         b"zremrangebyrank" | b"zremrangebyscore" | b"zremrangebylex" => return Some(Extent::Range),
         b"hdel" | b"sadd" | b"srem" | b"zrem" => (2, 1),
         b"hset" | b"hmset" | b"hsetnx" | b"hincrby" | b"hincrbyfloat" => (2, 2),
-        b"hsetex" => (listed()?, 2),
-        b"hexpire" | b"hpexpire" | b"hexpireat" | b"hpexpireat" | b"hpersist" => (listed()?, 1),
-        b"hgetdel" | b"hgetex" => (listed()?, 1),
+        b"hsetex" => (listed(b"fields")?, 2),
+        b"hexpire" | b"hpexpire" | b"hexpireat" | b"hpexpireat" | b"hpersist" => {
+            (listed(b"fields")?, 1)
+        }
+        b"hgetdel" | b"hgetex" => (listed(b"fields")?, 1),
+        b"sexpire" | b"spexpire" | b"sexpireat" | b"spexpireat" | b"spersist" | b"saddex" => {
+            (listed(b"members")?, 1)
+        }
         b"smove" | b"zincrby" => (3, 1),
         b"zadd" => (3 + zadd_options(words).count(), 2),
         _ if name.starts_with(b"json.") => return paths(name, words, key).map(Extent::Places),

@@ -1,4 +1,4 @@
-//! The expiry times of hash fields, indexed by field and by time.
+//! The expiry times of a hash's fields, or of a set's members, indexed by name and by time.
 //!
 //! Both indexes are [`HashTable`]s, so that clones are cheap for any size. The fields of the second one start with
 //! their position in the order, which that table uses instead of a hash:
@@ -15,9 +15,9 @@ use alloc::vec::Vec;
 /// The latest possible expiry, around the year 10889.
 pub const MAX_TIME_MS: u64 = (1 << 48) - 1;
 
-/// Expiry times of a hash's fields.
+/// Expiry times in Unix milliseconds. Here a member of a set counts as a field.
 #[derive(Clone, Debug)]
-pub(super) struct Times {
+pub struct Times {
     by_field: HashTable,
     by_time: HashTable,
     /// The earliest expiry.
@@ -34,12 +34,28 @@ impl Times {
     }
 
     /// Number of fields with an expiry.
-    pub(super) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.by_field.len()
     }
 
+    /// Whether no field has one.
+    pub fn is_empty(&self) -> bool {
+        self.by_field.is_empty()
+    }
+
+    /// The fields that have an expiry, with that.
+    pub fn iter(&self) -> impl Iterator<Item = (&[u8], u64)> {
+        let places = self.by_time.iter().map(|(place, _)| split(place));
+        places.map(|(time, field)| (field, time))
+    }
+
+    /// Whether one is a clone of the other, and neither has changed since.
+    pub fn is_clone_of(&self, other: &Times) -> bool {
+        self.by_field.is_clone_of(&other.by_field)
+    }
+
     /// The earliest expiry.
-    pub(super) fn next(&self) -> Option<u64> {
+    pub fn next(&self) -> Option<u64> {
         self.next
     }
 
@@ -48,7 +64,7 @@ impl Times {
     }
 
     /// A field's expiry.
-    pub(super) fn get(&self, field: &[u8]) -> Option<u64> {
+    pub fn get(&self, field: &[u8]) -> Option<u64> {
         let bytes = self.by_field.get(field)?;
         Some(u64::from_le_bytes(bytes.try_into().ok()?))
     }
@@ -93,12 +109,12 @@ impl Times {
     }
 
     /// The latest expiry.
-    pub(super) fn last(&self) -> Option<u64> {
+    pub fn last(&self) -> Option<u64> {
         self.by_time.last().map(|place| split(place).0)
     }
 
     /// Up to `limit` fields that expire before `before`, from the table's earliest leaves.
-    pub(super) fn due(&self, before: u64, limit: usize) -> Vec<Vec<u8>> {
+    pub fn due(&self, before: u64, limit: usize) -> Vec<Vec<u8>> {
         let mut due = Vec::new();
         if self.next.is_none_or(|next| next >= before) {
             return due;
@@ -133,7 +149,7 @@ impl Times {
     }
 
     /// Number of fields that expire before `before`.
-    pub(super) fn count_due(&self, before: u64) -> usize {
+    pub fn count_due(&self, before: u64) -> usize {
         if self.next.is_none_or(|next| next >= before) {
             return 0;
         }
