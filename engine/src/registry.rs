@@ -16,6 +16,7 @@ pub const MODULES: &[&Module] = &[
     &reprise_vectorset::MODULE,
     &reprise_json::MODULE,
     &reprise_array::MODULE,
+    &reprise_keyspace::data::roaring::MODULE,
     &reprise_timeseries::MODULE,
     &reprise_sketches::MODULE,
     &reprise_search::MODULE,

@@ -2,6 +2,7 @@
 
 mod allowance;
 mod array;
+mod bitmap;
 mod cursors;
 mod field_expiry;
 mod generic;

@@ -56,6 +56,7 @@ data_config! {
     set_max_listpack_value: u64 = 64,
     zset_max_listpack_entries: u64 = 128,
     zset_max_listpack_value: u64 = 64,
+    bitmap_default_roaring: bool = false,
     hll_sparse_max_bytes: u64 = 3000,
     stream_node_max_bytes: u64 = 4096,
     stream_node_max_entries: u64 = 100,

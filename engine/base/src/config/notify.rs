@@ -49,13 +49,16 @@ impl NotifyEvents {
     pub const SUBKEYSPACE_ITEM: NotifyEvents = NotifyEvents(1 << 19);
     /// `V`: with the fields, on `__subkeyspaceevent@<db>__:<event>|<key>`.
     pub const SUBKEYSPACE_EVENT: NotifyEvents = NotifyEvents(1 << 20);
-    /// `p`
-    pub const PATH_HASH: NotifyEvents = NotifyEvents(1 << 21);
-    /// `A`: `g$lshzxetdap`.
-    pub const ALL: NotifyEvents = NotifyEvents(0b101_0111_1111_1100 | Self::PATH_HASH.0);
+    /// `b`: compressed bitmaps.
+    pub const BITMAP: NotifyEvents = NotifyEvents(1 << 21);
+    /// `p`: path hashes.
+    pub const PATH_HASH: NotifyEvents = NotifyEvents(1 << 22);
+    /// `A`: `g$lshzxetdabp`.
+    pub const ALL: NotifyEvents =
+        NotifyEvents(0b101_0111_1111_1100 | Self::BITMAP.0 | Self::PATH_HASH.0);
 
     /// In the order of CONFIG GET.
-    const LETTERS: [(u8, NotifyEvents); 22] = [
+    const LETTERS: [(u8, NotifyEvents); 23] = [
         (b'g', Self::GENERIC),
         (b'$', Self::STRING),
         (b'l', Self::LIST),
@@ -67,6 +70,7 @@ impl NotifyEvents {
         (b't', Self::STREAM),
         (b'd', Self::MODULE),
         (b'a', Self::ARRAY),
+        (b'b', Self::BITMAP),
         (b'p', Self::PATH_HASH),
         (b'n', Self::NEW),
         (b'o', Self::OVERWRITTEN),

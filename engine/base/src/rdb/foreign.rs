@@ -30,6 +30,7 @@ pub(super) fn foreign_type(number: u8) -> ReadError {
     let name = match number {
         kind::MODULE_PRE_GA | kind::MODULE_2 => "module",
         kind::ARRAY => "array",
+        kind::BITMAP => "bitmap",
         kind::PATH_HASH_VALKEY => "path hash",
         op::KEY_META => "a module's metadata of a key",
         _ => return ReadError::Invalid(RdbErrorKind::UnknownType(number)),

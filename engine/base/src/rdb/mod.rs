@@ -228,6 +228,7 @@ pub(crate) mod kind {
     pub(crate) const HASH_TEMPLATE_PACKED: u8 = 30;
     pub(crate) const HASH_NAMES: u8 = 31;
     pub(crate) const HASH_TEMPLATE: u8 = 32;
+    pub(crate) const BITMAP: u8 = 33;
     pub(crate) const SET_LISTPACK_TIMED: u8 = 34;
     pub(crate) const SET_TIMED: u8 = 35;
 }

@@ -30,7 +30,7 @@ subject! {
         "latency-tracking-info-percentiles", [MULTI];
     /// Letters that choose the keyspace notifications. Channels: `K` by key, `E` by event, `S`, `T`, `I` and `V` with the
     /// fields of hashes. Events: `g` generic, `$` string, `l` list, `s` set, `h` hash, `z` sorted set, `t` stream, `a`
-    /// array, `d` other types, `x` expired, `e` evicted, `A` all of these; `m` missed, `n` new, `o` overwritten, `c`
+    /// array, `b` bitmap, `d` other types, `x` expired, `e` evicted, `A` all of these; `m` missed, `n` new, `o` overwritten, `c`
     /// changed type.
     notify_keyspace_events, "notify-keyspace-events";
     off_cpu_tracking: bool = true, "off-cpu-tracking", [UNLISTED];

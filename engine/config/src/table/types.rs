@@ -34,6 +34,8 @@ subject! {
     array_slice_size, "array-slice-size" => Rule::range(256, 65536);
     array_sparse_kmax, "array-sparse-kmax" => Rule::range(0, 256);
     array_sparse_kmin: u32 = 5, "array-sparse-kmin" => Rule::range(0, 256);
+    /// `SETBIT`, `BITFIELD` and `BITOP` make compressed values of the type `bitmap`, which only the commands on bits can read.
+    bitmap_default_roaring, "bitmap-default-roaring", [UNLISTED];
     /// Seconds for which a stream remembers a message of an idempotent `XADD`, unless `XCFGSET` says otherwise.
     stream_idmp_duration, "stream-idmp-duration" => Rule::range(1, 86_400);
     /// How many such messages it remembers for each producer, unless `XCFGSET` says otherwise.

@@ -1,16 +1,19 @@
-//! Commands on strings as bitmaps.
+//! Commands on strings as bitmaps. They also take [compressed bitmaps](super::roaring).
 
 use alloc::vec::Vec;
 
 use smallvec::SmallVec;
 
 use super::blocks::Blocks;
+use super::collection;
 use super::context::{Data, Text};
 use super::error::{CommandError, Outcome};
 use super::long;
 use super::pace::{BYTES_PER_UNIT, Pace, TO_FRESH_MEMORY};
+use super::roaring::{self, Bitmap};
 use super::string::{edit, integer};
 use crate::config::NotifyEvents;
+use crate::resp::Output;
 use crate::store::{Deadline, INLINE_MAX, Key, Object, Place, Value, ValueRef};
 use crate::value::bitmap::{self, Field, Operation, Overflow};
 use crate::value::number::parse_i64;
@@ -58,6 +61,9 @@ pub fn setbit(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let key = d.first_key(args[1]);
     let found = d.lookup_write(key);
+    if let Some(place) = roaring::target(d, key, found)? {
+        return roaring::setbit(d, key, place, offset, on);
+    }
     let (len, old) = match found {
         Some(place) => {
             let text = d.string(place)?;
@@ -82,24 +88,22 @@ pub fn setbit(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// Calls `look` with the string at a key, if the key exists.
-fn with_string<R>(
-    d: &mut Data<'_>,
-    key: &[u8],
-    look: impl FnOnce(&[u8]) -> R,
-) -> Result<Option<R>, CommandError> {
-    let key = d.first_key(key);
-    match d.lookup_read(key) {
-        Some(place) => Ok(Some(look(&d.string(place)?))),
-        None => Ok(None),
-    }
+/// The compressed bitmap at a place, if there is one.
+#[inline]
+fn compressed<'d>(d: &'d Data<'_>, found: Option<Place>) -> Option<&'d Bitmap> {
+    collection::of::<Bitmap>(d.value(found?)).ok()
 }
 
 /// `GETBIT key offset`. <https://redis.io/commands/getbit/>
 pub fn getbit(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let offset = parse_offset(d, args[2], None)?;
-    let bit = with_string(d, args[1], |bytes| bitmap::bit(bytes, offset))?;
-    d.out.int(i64::from(bit == Some(true)));
+    let found = d.lookup_read(d.first_key(args[1]));
+    let bit = match (compressed(d, found), found) {
+        (Some(bitmap), _) => bitmap.bit(offset),
+        (_, Some(place)) => bitmap::bit(&d.string(place)?, offset),
+        _ => false,
+    };
+    d.out.int(bit.into());
     Ok(())
 }
 
@@ -115,7 +119,7 @@ fn counts_bits(arg: Option<&&[u8]>) -> Result<bool, CommandError> {
 
 /// The first and last bit of a range whose ends are given in bits or bytes, negative ones from the end; `None` if it is
 /// empty.
-fn range(len: usize, start: i64, end: i64, bits: bool) -> Option<Bits> {
+fn range(len: u64, start: i64, end: i64, bits: bool) -> Option<Bits> {
     let total = len as i64 * if bits { 8 } else { 1 };
     let from_end = |i: i64| {
         if i < 0 {
@@ -136,12 +140,17 @@ fn range(len: usize, start: i64, end: i64, bits: bool) -> Option<Bits> {
     })
 }
 
+/// Like [`range`], where two ends in the wrong order give an empty range even if both lie before the beginning.
+pub(super) fn counted_range(len: u64, start: i64, end: i64, bits: bool) -> Option<Bits> {
+    range(len, start, end, bits).filter(|_| start >= 0 || end >= 0 || start <= end)
+}
+
 /// This many bytes are counted or searched in a unit of work.
 const SCANNED_BYTES: usize = 128;
 
 /// The first and the last bit that BITCOUNT or BITPOS looks at.
 #[derive(Clone, Copy)]
-struct Bits(u64, u64);
+pub(super) struct Bits(pub u64, pub u64);
 
 impl Bits {
     /// The bytes of this range, if scanning them takes more than a step.
@@ -182,10 +191,15 @@ pub fn bitcount(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         _ => return Err(CommandError::SYNTAX),
     };
     let found = d.lookup_read(d.first_key(args[1]));
+    if let Some(bitmap) = compressed(d, found) {
+        let range = counted_range(bitmap.bytes(), start, end, bits);
+        let count = range.map_or(0, |Bits(first, last)| bitmap.count(first, last));
+        d.out.int(count as i64);
+        return Ok(());
+    }
     let text = found.map(|place| d.string(place)).transpose()?;
-    let text = text.filter(|_| start >= 0 || end >= 0 || start <= end);
     let Some((bits, text)) =
-        text.and_then(|text| Some((range(text.len(), start, end, bits)?, text)))
+        text.and_then(|text| Some((counted_range(text.len() as u64, start, end, bits)?, text)))
     else {
         d.out.int(0);
         return Ok(());
@@ -226,8 +240,12 @@ pub fn bitpos(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.int(if one { -1 } else { 0 });
         return Ok(());
     };
-    let text = d.string(place)?;
-    let Some(bits) = range(text.len(), start, end.unwrap_or(-1), bits) else {
+    let bitmap = compressed(d, Some(place));
+    let len = match bitmap {
+        Some(bitmap) => bitmap.bytes(),
+        None => d.string(place)?.len() as u64,
+    };
+    let Some(bits) = range(len, start, end.unwrap_or(-1), bits) else {
         d.out.int(-1);
         return Ok(());
     };
@@ -236,6 +254,11 @@ pub fn bitpos(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         true => -1,
         false => bits.1 as i64 + 1,
     };
+    if let Some(position) = bitmap.map(|bitmap| bitmap.find(one, bits.0, bits.1)) {
+        d.out.int(position.map_or(otherwise, |at| at as i64));
+        return Ok(());
+    }
+    let text = d.string(place)?;
     let Some(mut blocks) = bits.blocks(d, &text) else {
         let position = bits.find(one, 0, &text);
         d.out.int(position.unwrap_or(otherwise));
@@ -254,8 +277,8 @@ pub fn bitpos(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     })
 }
 
-/// `BITOP operation destination key [key …]`. <https://redis.io/commands/bitop/>
-pub fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+/// The operation of BITOP, if it suits the number of keys.
+fn parse_operation(args: &[&[u8]]) -> Result<Operation, CommandError> {
     use Operation::{AndOr, Diff, Diff1, Not};
     let operation = Operation::named(args[1]).ok_or(CommandError::SYNTAX)?;
     let names = &args[3..];
@@ -268,6 +291,20 @@ pub fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     if !refused.is_empty() {
         return Err(CommandError::fixed(refused));
+    }
+    Ok(operation)
+}
+
+/// `BITROAROP operation destination key [key …]`: BITOP with a compressed result.
+pub(super) fn bitroarop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    roaring::bitop(d, args, parse_operation(args)?)
+}
+
+/// `BITOP operation destination key [key …]`. <https://redis.io/commands/bitop/>
+pub fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let (operation, names) = (parse_operation(args)?, &args[3..]);
+    if roaring::is_default(d) || roaring::is_for_bitmaps(d, names) {
+        return roaring::bitop(d, args, operation);
     }
     let mut allowance = d.allowance_to_store();
     if allowance.is_limited() && !long::is_prepared(d) {
@@ -359,9 +396,9 @@ fn put_raw(d: &mut Data<'_>, key: Key<'_>, bytes: Vec<u8>) {
 
 /// One subcommand of BITFIELD.
 #[derive(Clone, Copy)]
-struct Subcommand {
+pub(crate) struct Subcommand {
     field: Field,
-    offset: u64,
+    pub offset: u64,
     action: Action,
     overflow: Overflow,
 }
@@ -440,8 +477,14 @@ fn parse_subcommands(d: &Data<'_>, args: &[&[u8]]) -> Result<Vec<Subcommand>, Co
 }
 
 impl Subcommand {
+    /// The same for the bytes from that of its offset on.
+    pub(super) fn within_window(self) -> Subcommand {
+        let offset = self.offset % 8;
+        Subcommand { offset, ..self }
+    }
+
     /// Executes the subcommand; returns its reply, and whether it changed the string.
-    fn write(self, bytes: &mut [u8]) -> (Option<i64>, bool) {
+    pub(super) fn write(self, bytes: &mut [u8]) -> (Option<i64>, bool) {
         let old = self.field.load(bytes, self.offset);
         let (new, reply) = match self.action {
             Action::Get => return (Some(old), false),
@@ -480,15 +523,7 @@ fn execute_subcommands(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Out
         .map(|step| step.offset + u64::from(step.field.bits) - 1)
         .max();
     let (Some(first), Some(last)) = (first, last) else {
-        let replies = with_string(d, args[1], |bytes| -> Vec<i64> {
-            let get = |step: &Subcommand| step.field.load(bytes, step.offset);
-            steps.iter().map(get).collect()
-        })?;
-        d.out.array(steps.len());
-        for i in 0..steps.len() {
-            d.out.int(replies.as_ref().map_or(0, |replies| replies[i]));
-        }
-        return Ok(());
+        return get_fields(d, args[1], &steps);
     };
     if read_only {
         return Err(CommandError::fixed(
@@ -497,6 +532,9 @@ fn execute_subcommands(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Out
     }
     let key = d.first_key(args[1]);
     let found = d.lookup_write(key);
+    if let Some(place) = roaring::target(d, key, found)? {
+        return roaring::bitfield(d, (key, place), &steps, last / 8 + 1);
+    }
     let len = match found {
         Some(place) => d.string(place)?.len(),
         None => 0,
@@ -522,12 +560,37 @@ fn execute_subcommands(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Out
     if changes > 0 {
         d.notify(NotifyEvents::STRING, "setbit", key.bytes);
     }
-    d.out.array(replies.len());
+    reply_fields(d.out, &replies);
+    Ok(())
+}
+
+/// Executes subcommands that only read.
+fn get_fields(d: &mut Data<'_>, key: &[u8], steps: &[Subcommand]) -> Outcome {
+    let found = d.lookup_read(d.first_key(key));
+    let replies: Vec<_> = if let Some(bitmap) = compressed(d, found) {
+        let get = |step: &Subcommand| {
+            step.field
+                .load(&bitmap.window(step.offset), step.offset % 8)
+        };
+        steps.iter().map(get).map(Some).collect()
+    } else {
+        let text = found.map(|place| d.string(place)).transpose()?;
+        let get = |step: &Subcommand| {
+            step.field
+                .load(text.as_deref().unwrap_or_default(), step.offset)
+        };
+        steps.iter().map(get).map(Some).collect()
+    };
+    reply_fields(d.out, &replies);
+    Ok(())
+}
+
+pub(super) fn reply_fields(out: &mut Output, replies: &[Option<i64>]) {
+    out.array(replies.len());
     for reply in replies {
         match reply {
-            Some(n) => d.out.int(n),
-            None => d.out.null(),
+            Some(n) => out.int(*n),
+            None => out.null(),
         }
     }
-    Ok(())
 }

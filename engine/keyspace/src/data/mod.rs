@@ -39,6 +39,7 @@ pub mod object;
 pub mod options;
 pub mod pace;
 pub mod restart;
+pub mod roaring;
 pub mod scan;
 pub mod set;
 pub mod set_algebra;

@@ -20,6 +20,7 @@ use alloc::vec::Vec;
 
 use sha1::{Digest as _, Sha1};
 
+use crate::data::roaring::Bitmap;
 use crate::data_type::Format;
 use crate::rdb::Origin;
 use crate::store::{EntryRef, Object, Store, ValueRef};
@@ -38,6 +39,7 @@ const HASH: u32 = 4;
 const STREAM: u32 = 6;
 const MODULE: u32 = 5;
 const ARRAY: u32 = 7;
+const BITMAP: u32 = 8;
 /// Valkey's.
 const PATH_HASH: u32 = 7;
 
@@ -179,7 +181,11 @@ fn add_contents(digest: &mut Digest, value: ValueRef<'_>, zero: Zero) {
             value.digest(&mut |parts| xor(digest, &mixed(parts)));
         }
         Object::Module(value) if matches!(value.info().format, Format::Native { .. }) => {
-            mix(digest, &ARRAY.to_be_bytes());
+            let is_bitmap = value.downcast::<Bitmap>().is_some();
+            mix(
+                digest,
+                &if is_bitmap { BITMAP } else { ARRAY }.to_be_bytes(),
+            );
             value.digest(&mut |parts| parts.iter().for_each(|part| mix(digest, part)));
         }
         Object::Module(value) => {
