@@ -265,7 +265,10 @@ impl Engine {
                     keys.push(DumpedKey {
                         db,
                         key: entry.key().to_vec(),
-                        digest: with_item(entry.read(digest), entry.item()),
+                        digest: with_blessing(
+                            with_item(entry.read(digest), entry.item()),
+                            entry.is_blessed(),
+                        ),
                         expires_ms: entry.deadline(),
                     });
                 });
@@ -356,6 +359,13 @@ fn with_item(digest: [u8; 20], item: Option<ItemMeta>) -> [u8; 20] {
     // (A string of Redis gets metadata on the server that lets a client renew it, and only there.)
     let item = item.filter(|item| item.cas < HASHED_VERSION || item.stale);
     item.map_or(digest, |item| of_parts(&digest, [item.text().as_bytes()]))
+}
+
+fn with_blessing(digest: [u8; 20], is_blessed: bool) -> [u8; 20] {
+    match is_blessed {
+        true => of_parts(&digest, [&b"blessed"[..]]),
+        false => digest,
+    }
 }
 
 fn digest(value: ValueRef<'_>) -> [u8; 20] {

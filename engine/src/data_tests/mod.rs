@@ -3,6 +3,7 @@
 mod allowance;
 mod array;
 mod bitmap;
+mod bless;
 mod cursors;
 mod field_expiry;
 mod generic;

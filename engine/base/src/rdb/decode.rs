@@ -527,6 +527,7 @@ impl Decoder {
             op::EXPIRE_MS => meta.expire_ms = expiry(i64::from_le_bytes(reader.array()?)),
             op::FREQUENCY => meta.frequency = Some(reader.byte()?),
             op::IDLE => meta.idle_s = Some(reader.length()?),
+            op::NO_EVICT if !self.is_of_later_valkey() => meta.is_blessed = true,
             op::EOF if self.version < 5 => {
                 state = State::Done;
                 event = Some(Event::End { checked: false });
@@ -756,6 +757,7 @@ impl Decoder {
             expire_ms,
             idle_s,
             frequency,
+            is_blessed,
         } = mem::take(&mut self.meta);
         Event::Key {
             db: self.db,
@@ -763,6 +765,7 @@ impl Decoder {
             expire_ms,
             idle_s,
             frequency,
+            is_blessed,
             value,
         }
     }

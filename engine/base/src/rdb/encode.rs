@@ -69,6 +69,8 @@ pub struct KeyMeta {
     pub idle_s: Option<u64>,
     /// Access frequency; stored when the eviction policy is LFU.
     pub frequency: Option<u8>,
+    /// The key is never evicted.
+    pub is_blessed: bool,
 }
 
 /// A value that can be written in one call. Large hashes use [`Encoder::hash`] and [`Encoder::pair`], large sets
@@ -417,6 +419,9 @@ impl Encoder {
         }
         if let Some(frequency) = meta.frequency {
             self.out.extend_from_slice(&[op::FREQUENCY, frequency]);
+        }
+        if meta.is_blessed {
+            self.out.push(op::NO_EVICT);
         }
     }
 

@@ -43,6 +43,8 @@ pub enum Event {
         idle_s: Option<u64>,
         /// Access frequency.
         frequency: Option<u8>,
+        /// The key is never evicted.
+        is_blessed: bool,
         /// The value.
         value: Value,
     },

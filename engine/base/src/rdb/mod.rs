@@ -19,6 +19,7 @@
 //!          0xFD i32 LE                 the same in seconds (version 1 and 2)
 //!          0xF8 length                 seconds since the last access
 //!          0xF9 u8                     access frequency (LFU)
+//!          0xF1                        blessed: never evicted
 //! value    by type: 0 string; 4 length (string string)…: hash; 9, 13, 16 string: a hash as one blob
 //!          (zipmap, ziplist, listpack); 2 length string…: set; 11, 20 string: a set as one blob (intset,
 //!          listpack); 1, 10, 14, 18: a list (see `list.rs`); 15, 19, 21, 26, 27: a stream (see `stream.rs`);
@@ -103,6 +104,8 @@ pub const INDEX_AUX: &str = "reprise-index";
 pub const MODULE_AUX: &str = "module-aux";
 /// The version for hashes with expiring fields; Redis 7.4 and later read it.
 const VERSION_WITH_TIMES: u32 = 12;
+/// The version for keys that are never evicted; Redis 8.12 and later read it.
+pub const VERSION_WITH_BLESSING: u32 = 16;
 /// The version for sets with expiring members; Redis 8.12 and later read it.
 pub const VERSION_WITH_TIMED_SETS: u32 = 17;
 /// The newest version of Redis that we know.
@@ -175,6 +178,7 @@ pub(crate) fn module_name(number: u64) -> [u8; 9] {
 }
 
 mod op {
+    pub(crate) const NO_EVICT: u8 = 0xF1;
     pub(crate) const HASH_TEMPLATE: u8 = 0xF2;
     pub(crate) const SLOT_IMPORT: u8 = 0xF3;
     pub(crate) const KEY_META: u8 = 0xF3;

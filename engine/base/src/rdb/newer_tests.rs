@@ -36,6 +36,7 @@ fn key(key: &str, value: Value) -> Event {
         expire_ms: None,
         idle_s: None,
         frequency: None,
+        is_blessed: false,
         value,
     }
 }

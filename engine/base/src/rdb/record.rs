@@ -41,6 +41,7 @@ pub fn head(record: &[u8]) -> Option<Head<'_>> {
                 op::EXPIRE_MS => drop(reader.take(8)?),
                 op::FREQUENCY => drop(reader.byte()?),
                 op::IDLE => drop(reader.length()?),
+                op::NO_EVICT => {}
                 op::EOF => return Ok(None),
                 _type => break,
             }

@@ -174,6 +174,7 @@ fn redis_snapshots_are_decoded() {
             expire_ms,
             idle_s: None,
             frequency: None,
+            is_blessed: false,
             value,
             ..
         } => {
@@ -236,6 +237,7 @@ fn idle_times_and_frequencies_are_decoded() {
             Event::Key {
                 idle_s: Some(0..100),
                 frequency: None,
+                is_blessed: false,
                 ..
             }
         );
@@ -246,6 +248,7 @@ fn idle_times_and_frequencies_are_decoded() {
         Event::Key {
             idle_s: None,
             frequency: Some(1..10),
+            is_blessed: false,
             ..
         }
     );
@@ -376,6 +379,7 @@ fn old_hash_types_are_decoded() {
         expire_ms: Some(1000),
         idle_s: None,
         frequency: None,
+        is_blessed: false,
         value,
     };
     assert_eq!(
@@ -398,6 +402,7 @@ fn metadata_applies_to_one_key_only() {
             expire_ms,
             idle_s,
             frequency,
+            is_blessed: false,
             value,
         }
     };
@@ -566,6 +571,7 @@ fn write(samples: &[SampleKey], options: Options, stride: usize) -> Vec<Bytes> {
             expire_ms: *expire_ms,
             idle_s: *idle_s,
             frequency: *frequency,
+            is_blessed: false,
         };
         match value {
             Sample::Str(bytes) => encoder.key(key, &meta, ValueView::Str(bytes)),
@@ -615,7 +621,7 @@ proptest! {
                     _ => {}
                 }
             }
-            prop_assert_eq!(event, Event::Key { db: 3, key, expire_ms, idle_s, frequency, value });
+            prop_assert_eq!(event, Event::Key { db: 3, key, expire_ms, idle_s, frequency, is_blessed: false, value });
         }
         prop_assert_eq!(found.next(), None);
     }

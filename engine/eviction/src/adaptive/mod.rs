@@ -98,7 +98,9 @@ pub(super) fn weight(entry: EntryRef<'_>) -> usize {
 
 /// Whether the policy may evict this key.
 fn is_evictable(store: &Store, entry: EntryRef<'_>) -> bool {
-    (entry.deadline().is_some() || !is_volatile(store)) && !store.hides(entry.key())
+    (entry.deadline().is_some() || !is_volatile(store))
+        && !entry.is_blessed()
+        && !store.hides(entry.key())
 }
 
 fn is_volatile(store: &Store) -> bool {

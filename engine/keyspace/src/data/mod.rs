@@ -3,6 +3,7 @@
 pub mod access;
 pub mod allowance;
 pub mod bitmap;
+pub mod bless;
 mod blocks;
 pub mod collection;
 pub mod comparison;

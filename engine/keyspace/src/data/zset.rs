@@ -188,6 +188,7 @@ pub(crate) fn journal_result(d: &mut Data<'_>, key: &[u8]) {
         words.extend(texts.iter());
         effects.instead(db, &words);
     }
+    super::bless::journal_again(d, key.bytes);
 }
 
 /// The options of ZADD.

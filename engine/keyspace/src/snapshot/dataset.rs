@@ -330,6 +330,7 @@ impl Writer {
             expire_ms: item.deadline,
             idle_s,
             frequency,
+            is_blessed: item.is_blessed,
         };
         self.keys += 1;
         let mut large = |value| {

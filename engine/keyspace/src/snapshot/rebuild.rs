@@ -9,6 +9,7 @@
 //!   zset     ZADD key score member…           stream  see `StreamJob`
 //!   a registered type   RESTORE key 0 payload
 //!   PEXPIREAT key ms                          if it expires
+//!   BLESS SET key NO-EVICT                    if it is never evicted
 //!   REPLCONF GETACK * ITEM …                  if memcached's protocol wrote it: see [`ItemMeta`]
 //! ```
 //!
@@ -68,6 +69,7 @@ struct Job {
     key: Vec<u8>,
     deadline: Option<u64>,
     item: Option<ItemMeta>,
+    is_blessed: bool,
     value: JobValue,
 }
 
@@ -149,6 +151,7 @@ impl CommandWriter {
                     continue;
                 }
                 write_pexpireat(&mut self.out, &job.key, job.deadline);
+                write_blessing(&mut self.out, &job.key, job.is_blessed);
                 write_item(&mut self.out, &job.key, job.item);
                 if let Some(job) = self.jobs.pop_front() {
                     job.value.discard(store);
@@ -176,6 +179,7 @@ impl CommandWriter {
             key: item.key.to_vec(),
             deadline: item.deadline,
             item: item.item,
+            is_blessed: item.is_blessed,
             value,
         });
     }
@@ -208,6 +212,7 @@ impl CommandWriter {
         }
         write_command(&mut self.out, &[b"SET", item.key, value]);
         write_pexpireat(&mut self.out, item.key, item.deadline);
+        write_blessing(&mut self.out, item.key, item.is_blessed);
         write_item(&mut self.out, item.key, item.item);
     }
 }
@@ -418,6 +423,12 @@ pub(super) fn write_select(out: &mut Vec<u8>, db: usize) {
     let mut text = Vec::new();
     write_i64(&mut text, db as i64);
     write_command(out, &[b"SELECT", &text]);
+}
+
+pub(super) fn write_blessing(out: &mut Vec<u8>, key: &[u8], is_blessed: bool) {
+    if is_blessed {
+        write_command(out, &[b"BLESS", b"SET", key, b"NO-EVICT"]);
+    }
 }
 
 pub(super) fn write_pexpireat(out: &mut Vec<u8>, key: &[u8], deadline: Option<u64>) {

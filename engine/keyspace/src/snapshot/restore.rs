@@ -150,6 +150,7 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     // (Without REPLACE, an existing key was refused above; an expired one is replaced.)
     let replaced = d.keyspace.store.find(d.db, key);
     let old_type = replaced.map(|place| d.value(place).type_name());
+    let is_blessed = replaced.is_some_and(|place| d.keyspace.store.entry(d.db, place).is_blessed());
     if let Some(place) = replaced {
         d.keyspace.store.delete(d.db, key, place);
     }
@@ -182,6 +183,7 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let value = value.as_value();
     let deadline = at.map_or(Deadline::Clear, Deadline::At);
     let place = d.set((key, None), value, deadline, access);
+    d.keyspace.store.set_blessed(d.db, key, place, is_blessed);
     d.notify(NotifyEvents::GENERIC, "restore", key.bytes);
     if let Some(old) = old_type {
         d.notify_overwritten(d.db, key, [old, d.value(place).type_name()]);

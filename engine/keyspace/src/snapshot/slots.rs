@@ -11,7 +11,7 @@ use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use super::dump;
-use super::rebuild::{JobValue, write_pexpireat, write_select};
+use super::rebuild::{JobValue, write_blessing, write_pexpireat, write_select};
 use crate::config::DataConfig;
 use crate::resp::write_command;
 use crate::store::{EntryRef, Object, SLOT_SHIFT, Store, ValueRef};
@@ -92,6 +92,9 @@ impl Queue {
                 });
             }
         });
+        if entry.is_blessed() {
+            self.write(db, |out| write_blessing(out, key, true));
+        }
     }
 }
 

@@ -13,6 +13,9 @@ pub fn oldest(store: &Store, reader: Origin) -> u32 {
         if database.timed_sets() > 0 {
             version = version.max(rdb::VERSION_WITH_TIMED_SETS);
         }
+        if database.blessed() > 0 {
+            version = version.max(rdb::VERSION_WITH_BLESSING);
+        }
         let present = database.footprints_by_type();
         version = (store.modules().iter().flat_map(|module| module.types))
             .filter(|kind| present.iter().any(|(name, _)| *name == kind.info.name))

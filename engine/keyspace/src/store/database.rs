@@ -15,6 +15,9 @@ use super::types::{Footprint, Kind, TypeSizes};
 /// Memory of one entry in an expiry index: a pair in a B-tree that is about two thirds full.
 pub const DEADLINE_BYTES: usize = 24;
 
+/// The time of all entries in the index of blessed keys, which is thus in the order of their hashes.
+const BLESSED: u64 = 1;
+
 /// One numbered database.
 pub struct Database {
     pub(super) table: Table,
@@ -22,6 +25,8 @@ pub struct Database {
     pub(super) deadlines: ExpiryIndex,
     /// (earliest field expiry, hash) of every key with expiring fields or members.
     pub(super) field_times: ExpiryIndex,
+    /// ([`BLESSED`], hash) of every key that is never evicted.
+    pub(super) blessed: ExpiryIndex,
     pub(super) indexes: Indexes,
     /// Memory of the entries, their values, and all indexes.
     pub(super) bytes: usize,
@@ -39,6 +44,7 @@ impl Database {
             table: Table::default(),
             deadlines: ExpiryIndex::default(),
             field_times: ExpiryIndex::default(),
+            blessed: ExpiryIndex::default(),
             indexes: Indexes::default(),
             bytes: 0,
             sizes: Sizes::default(),
@@ -72,6 +78,27 @@ impl Database {
     #[inline]
     pub(super) fn move_field_time(&mut self, hash: u64, old: Option<u64>, new: Option<u64>) {
         move_in_index(&mut self.field_times, &mut self.bytes, hash, old, new);
+    }
+
+    /// Adds a key to the index of blessed keys, or removes it.
+    pub(super) fn index_blessed(&mut self, hash: u64, is_blessed: bool) {
+        let (old, new) = (
+            (!is_blessed).then_some(BLESSED),
+            is_blessed.then_some(BLESSED),
+        );
+        move_in_index(&mut self.blessed, &mut self.bytes, hash, old, new);
+    }
+
+    /// Number of keys that are never evicted.
+    pub fn blessed(&self) -> usize {
+        self.blessed.len()
+    }
+
+    /// The hashes of those keys, from this one on.
+    pub(crate) fn blessed_from(&self, hash: u64) -> impl Iterator<Item = u64> {
+        self.blessed
+            .iter_from((BLESSED, hash))
+            .map(|(_, hash)| hash)
     }
 
     /// Replaces an entry by one with the same key and value.
@@ -139,7 +166,8 @@ impl Database {
     /// The types that have keys, by the names that TYPE replies.
     pub fn footprints_by_type(&self) -> Vec<(&'static str, Footprint)> {
         let keys = self.len();
-        let of_no_key = self.indexes.bytes() + self.field_times.len() * DEADLINE_BYTES;
+        let of_no_key =
+            self.indexes.bytes() + (self.field_times.len() + self.blessed.len()) * DEADLINE_BYTES;
         let bytes = self.bytes - of_no_key + keys * Table::BYTES_PER_PLACE;
         self.types.list(Footprint { keys, bytes })
     }
@@ -155,8 +183,9 @@ impl Database {
         self.compression.invariants(&self.table, hasher);
         self.deadlines.invariants();
         self.field_times.invariants();
-        let mut bytes = self.deadlines.len() * DEADLINE_BYTES;
-        let (mut expiring, mut timed) = (0, 0);
+        self.blessed.invariants();
+        let mut bytes = (self.deadlines.len() + self.blessed.len()) * DEADLINE_BYTES;
+        let (mut expiring, mut timed, mut blessed) = (0, 0, 0);
         let (mut sizes, mut slots) = (Sizes::default(), SlotSizes::default());
         let mut types = TypeSizes::default();
         bytes += self.field_times.len() * DEADLINE_BYTES + self.indexes.invariants(&self.table);
@@ -176,6 +205,10 @@ impl Database {
                         self.deadlines.contains((deadline, hash)),
                         "a deadline is in the index"
                     );
+                }
+                if entry.is_blessed() {
+                    blessed += 1;
+                    assert!(self.blessed.contains((BLESSED, hasher.hash(entry.key()))));
                 }
                 if let Some(time) = entry.next_time() {
                     timed += 1;
@@ -201,6 +234,7 @@ impl Database {
             timed,
             "the index holds no other time"
         );
+        assert_eq!(self.blessed.len(), blessed);
         assert_eq!(self.bytes, bytes, "bytes are accounted exactly");
         assert!(self.types.counted().eq(types.counted()), "and by type");
         assert_eq!(self.types.timed_sets, types.timed_sets);

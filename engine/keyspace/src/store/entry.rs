@@ -63,6 +63,8 @@ const FLAG_ITEM_ROOM: u8 = 16;
 const FLAG_ITEM: u8 = 32;
 /// See [`EntryRef::was_used`].
 const FLAG_USED: u8 = 64;
+/// See [`EntryRef::is_blessed`].
+const FLAG_BLESSED: u8 = 128;
 
 const _: () = assert!(size_of::<ItemMeta>() == FLAG_ITEM_ROOM as usize);
 
@@ -310,6 +312,8 @@ pub struct Parts {
     pub raw: bool,
     /// See [`EntryRef::item`].
     pub item: Option<ItemMeta>,
+    /// See [`EntryRef::is_blessed`].
+    pub is_blessed: bool,
 }
 
 /// A reference to an entry that lives at least for `'a`.
@@ -506,6 +510,12 @@ impl<'a> EntryRef<'a> {
         self.header().flags & FLAG_MARK != 0
     }
 
+    /// Whether the key is never evicted (BLESS). It stays so when it gets another value.
+    #[inline]
+    pub fn is_blessed(self) -> bool {
+        self.header().flags & FLAG_BLESSED != 0
+    }
+
     /// Whether a short string has the encoding `raw`, because a command like APPEND, SETRANGE or BITOP wrote it.
     pub(crate) fn is_raw(self) -> bool {
         self.header().flags & FLAG_RAW != 0
@@ -573,6 +583,7 @@ impl<'a> EntryRef<'a> {
             access: self.access(),
             raw: self.is_raw(),
             item: self.item(),
+            is_blessed: self.is_blessed(),
         }
     }
 
@@ -602,7 +613,7 @@ impl<'a> EntryRef<'a> {
         item: Option<ItemMeta>,
     ) -> Entry {
         let room = if item.is_some() { FLAG_ITEM_ROOM } else { 0 };
-        let flags = self.header().flags & (FLAG_MARK | FLAG_RAW | FLAG_USED) | room;
+        let flags = self.header().flags & (FLAG_MARK | FLAG_RAW | FLAG_USED | FLAG_BLESSED) | room;
         let mut entry = Entry::with_flags(
             self.key(),
             content,
@@ -734,12 +745,12 @@ impl<'a> EntryMut<'a> {
         header.flags &= !FLAG_USED;
     }
 
-    /// Takes the place of `old` in the table: the snapshot's mark and the ticket stay with the key, which counts as used.
+    /// Takes the place of `old` in the table: the snapshot's mark, the blessing and the ticket stay with the key, which counts as used.
     #[inline]
     pub(super) fn succeed(&mut self, old: EntryRef<'_>) {
         let header = self.header_mut();
         header.kind_and_ticket |= old.ticket() << KIND_BITS;
-        header.flags |= old.header().flags & FLAG_MARK | FLAG_USED;
+        header.flags |= old.header().flags & (FLAG_MARK | FLAG_BLESSED) | FLAG_USED;
     }
 
     /// Drops the copy that [`EntryRef::value`] has made of a cold value; returns whether there was one.
@@ -764,6 +775,12 @@ impl<'a> EntryMut<'a> {
         } else {
             *flags & !FLAG_MARK
         };
+    }
+
+    /// See [`EntryRef::is_blessed`].
+    pub(super) fn set_blessed(&mut self, on: bool) {
+        let flags = &mut self.header_mut().flags;
+        *flags = *flags & !FLAG_BLESSED | if on { FLAG_BLESSED } else { 0 };
     }
 
     /// Marks a short string as having the encoding `raw`.

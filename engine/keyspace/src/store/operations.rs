@@ -512,6 +512,16 @@ impl Store {
         (database.indexes).after_new_deadline(key.bytes, deadline, &mut database.bytes);
     }
 
+    /// Says whether a key is never evicted.
+    pub fn set_blessed(&mut self, db: usize, key: Key<'_>, place: Place, is_blessed: bool) {
+        if self.entry(db, place).is_blessed() != is_blessed {
+            self.before_write(db, key.hash, place, Write::Set);
+            let database = &mut self.databases[db];
+            database.table.entry_mut(place).set_blessed(is_blessed);
+            database.index_blessed(key.hash, is_blessed);
+        }
+    }
+
     /// Sets what memcached keeps with a value. Values other than strings get none.
     pub fn set_item(&mut self, db: usize, key: Key<'_>, place: Place, item: ItemMeta) {
         if self.entry(db, place).type_name() != "string" {
@@ -546,6 +556,7 @@ impl Store {
 
     /// Gives an entry that was made from `parts` their encoding and metadata.
     pub fn restore_properties(&mut self, db: usize, key: Key<'_>, place: Place, parts: &Parts) {
+        self.set_blessed(db, key, place, parts.is_blessed);
         if parts.raw {
             self.set_raw(db, place);
         }
@@ -668,6 +679,9 @@ impl Store {
         database.sizes.remove(Bin::of_entry(entry.view()));
         self.databases[db].move_deadline(hash, entry.view().deadline(), None);
         self.databases[db].move_field_time(hash, entry.view().next_time(), None);
+        if entry.view().is_blessed() {
+            self.databases[db].index_blessed(hash, false);
+        }
         if entry.view().is_object() {
             self.tell_indexes(db, Some(entry.view()), None);
         }
@@ -699,6 +713,7 @@ impl Store {
         }
         self.garbage.add_times(database.deadlines);
         self.garbage.add_times(database.field_times);
+        self.garbage.add_times(database.blessed);
         self.garbage.add_indexes(database.indexes);
     }
 
@@ -755,6 +770,7 @@ impl Store {
             self.garbage.add_table(database.table, database.bytes);
             self.garbage.add_times(database.deadlines);
             self.garbage.add_times(database.field_times);
+            self.garbage.add_times(database.blessed);
             self.garbage.add_indexes(database.indexes);
         }
     }

@@ -35,6 +35,8 @@ pub struct SnapshotItem<'a> {
     pub access: u32,
     /// What memcached keeps with it.
     pub item: Option<ItemMeta>,
+    /// Whether it is never evicted.
+    pub is_blessed: bool,
 }
 
 /// A value at the time when the snapshot began.
@@ -75,6 +77,7 @@ struct Saved {
     deadline: Option<u64>,
     access: u32,
     item: Option<ItemMeta>,
+    is_blessed: bool,
 }
 
 enum SavedValue {
@@ -150,6 +153,7 @@ impl Walk {
             deadline: entry.deadline(),
             access: entry.access(),
             item: entry.item(),
+            is_blessed: entry.is_blessed(),
         });
     }
 
@@ -300,6 +304,7 @@ impl Store {
                 deadline: saved.deadline,
                 access: saved.access,
                 item: saved.item,
+                is_blessed: saved.is_blessed,
             });
         }
         if walk.is_finished() {
@@ -372,6 +377,7 @@ fn step(
                 deadline: entry.deadline(),
                 access: entry.access(),
                 item: entry.item(),
+                is_blessed: entry.is_blessed(),
             });
         });
     });

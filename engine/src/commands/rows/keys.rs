@@ -1,6 +1,6 @@
 //! Rows of the command table. Keys of any type, and their expiry.
 
-use crate::data::{expire, generic, object, scan};
+use crate::data::{bless, expire, generic, object, scan};
 use crate::executor::table::Handler::{Container, Data, Server};
 use crate::executor::table::key::{
     ACCESS, DELETE, INCOMPLETE, INSERT, OTHER_DB, OW, RM, RO, RW, SENT, UPDATE,
@@ -54,6 +54,21 @@ pub(super) static GENERIC: &[Command] = &commands! {
         => "4.0.0" "server" "O(N) with N clients that watch or wait for keys of either." "Exchanges the contents of two databases." "index1 index2";
     "object" -2 [] [SLOW] [] [] Container => OBJECT
         => "2.2.3" "generic" "O(1) or O(N), by subcommand." "Holds the commands about how values are kept." "";
+    "bless" -2 [] [SLOW] [] [] Container => BLESS
+        => "8.12.0" "generic" "O(1) or O(N), by subcommand." "Holds the commands about keys that are never evicted." "";
+};
+
+static BLESS: &[Command] = &commands! {
+    "bless|clear" 4 [WRITE FAST] [WRITE FAST DANGEROUS] [at(2, RW | UPDATE)] [] Data(bless::clear)
+        => "8.12.0" "generic" "O(1)" "Lets a key be evicted again." "key NO-EVICT";
+    "bless|get" 3 [READONLY FAST] [KEYSPACE READ FAST] [at(2, RO)] [] Data(bless::get)
+        => "8.12.0" "generic" "O(1)" "Tells whether a key is never evicted." "key";
+    "bless|help" 2 [LOADING STALE] [KEYSPACE SLOW] [] [] Data(bless::help)
+        => "8.12.0" "generic" "O(1)" "Lists the subcommands of BLESS." "";
+    "bless|scan" -4 [READONLY] [KEYSPACE READ SLOW] [] ["nondeterministic_output", "request_policy:special", "response_policy:special"] Data(bless::scan)
+        => "8.12.0" "generic" "O(N) with N keys returned." "Walks over this node's keys that are never evicted." "cursor NO-EVICT [COUNT count]";
+    "bless|set" 4 [WRITE DENYOOM FAST] [WRITE FAST DANGEROUS] [at(2, RW | UPDATE)] [] Data(bless::set)
+        => "8.12.0" "generic" "O(1)" "Keeps a key from being evicted." "key NO-EVICT";
 };
 
 static OBJECT: &[Command] = &commands! {

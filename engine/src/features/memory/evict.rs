@@ -174,6 +174,7 @@ fn evictable_bytes(store: &Store, config: &Config) -> u64 {
         VolatileLfu | VolatileLru | VolatileRandom | VolatileTtl => count(Database::expires),
         _ => keys,
     };
+    let evictable = evictable.min(keys - count(Database::blessed));
     (store.bytes() as u128 * evictable / keys.max(1)) as u64
 }
 
@@ -385,7 +386,8 @@ fn sample(
     for _ in 0..SAMPLE_TRIES {
         let place = sample_any(pool, keyspace, db, expiring, count)?;
         let store = &keyspace.store;
-        if !store.hides(store.entry(db, place).key()) {
+        let entry = store.entry(db, place);
+        if !entry.is_blessed() && !store.hides(entry.key()) {
             return Some(place);
         }
     }
@@ -460,13 +462,14 @@ fn by_score(
     None
 }
 
-/// Takes candidates from the pool until one may still be evicted: it may have been deleted or persisted since.
+/// Takes candidates from the pool until one may still be evicted: it may have been deleted, persisted or blessed since.
 fn take_best(pool: &mut Pool, store: &Store, expiring: bool) -> Option<Victim> {
     loop {
         let Candidate { db, key, place, .. } = pool.candidates.pop()?;
         let hashed @ Key { hash, .. } = store.hasher().key(&key);
         if let Some((place, entry)) = store.find_again(db, hashed, place)
             && !store.hides_hash(hash)
+            && !entry.is_blessed()
             && (!expiring || entry.deadline().is_some())
         {
             return Some(Victim {

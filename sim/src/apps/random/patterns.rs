@@ -156,6 +156,7 @@ const CORE_WRITES: &[&str] = &[
 /// Writes to keys of any type.
 #[rustfmt::skip]
 const GENERIC_WRITES: &[&str] = &[
+    "BLESS (SET|CLEAR|CLEAR) @* NO-EVICT",
     "COPY @* @* (REPLACE|)",
     "(DEL|UNLINK) @* (@*|)",
     "(EXPIRE @* $seconds|PEXPIRE @* $ms|EXPIREAT @* $atseconds|PEXPIREAT @* $atms) $if",

@@ -61,6 +61,7 @@ fn events_of(batch: Batch<'_>) -> impl Iterator<Item = Event> {
         expire_ms: key.meta.expire_ms,
         idle_s: key.meta.idle_s,
         frequency: key.meta.frequency,
+        is_blessed: key.meta.is_blessed,
         value: owned(key.value),
     });
     keys.chain(batch.part.map(|(elements, left)| Event::Part {
@@ -167,6 +168,7 @@ fn snapshot(keys: usize, with_large: bool) -> Vec<u8> {
             expire_ms: n.is_multiple_of(4).then_some(n as u64 * 1_000_000),
             idle_s: n.is_multiple_of(3).then_some(n as u64),
             frequency: n.is_multiple_of(5).then_some(7),
+            is_blessed: n.is_multiple_of(23),
         };
         match (n % 100, n % 4) {
             (40..43, _) if with_large => {

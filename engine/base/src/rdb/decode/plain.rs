@@ -43,6 +43,7 @@ impl Decoder {
         let mut keys = SmallVec::new();
         if !matches!(self.state, State::Item)
             || self.failed.is_some()
+            || self.meta.is_blessed
             || self.available() < self.wanted
         {
             return keys;

@@ -21,6 +21,7 @@ fn read(file: &[u8], step: usize, many: bool) -> (Vec<Event>, Option<RdbError>, 
                     expire_ms: key.expire_ms,
                     idle_s: key.idle_s,
                     frequency: key.frequency,
+                    is_blessed: false,
                     value: match key.value {
                         PlainValue::Str(bytes) => Value::Str(bytes.to_vec()),
                         PlainValue::Int(n) => Value::Int(n),
@@ -53,6 +54,7 @@ fn snapshot() -> Vec<u8> {
             expire_ms: n.is_multiple_of(4).then_some(n * 1_000_000),
             idle_s: n.is_multiple_of(3).then_some(n),
             frequency: None,
+            is_blessed: false,
         };
         let long = "x".repeat(70_000);
         let packed = "ab".repeat(200);

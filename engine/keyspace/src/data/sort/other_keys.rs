@@ -155,6 +155,7 @@ fn store_result(d: &mut Data<'_>, key: &[u8], list: List, is_repeatable: bool) {
             let words: Vec<&[u8]> = [b"RPUSH", key].into_iter().chain(elements.iter()).collect();
             effects.instead(d.db, &words);
         }
+        crate::data::bless::journal_again(d, key);
     }
     store(d, key, list);
 }

@@ -126,7 +126,7 @@ impl ExpiryIndex {
     }
 
     /// The expiries that are not before `from`, the earliest first.
-    fn iter_from(&self, from: Expiry) -> impl Iterator<Item = Expiry> {
+    pub(crate) fn iter_from(&self, from: Expiry) -> impl Iterator<Item = Expiry> {
         let mut next_leaf = Some(pack(from));
         let leaves = iter::from_fn(move || {
             let (root, from) = (self.root()?, next_leaf.take()?);

@@ -137,6 +137,9 @@ impl Applier {
             store.insert(db, key, value, meta.expire_ms, access)
         })
         .map_err(|why| corrupt(&format!("key '{}': {why}", user_data(key.bytes))))?;
+        if meta.is_blessed {
+            store.set_blessed(db, key, place, true);
+        }
         if let Some(item) = item {
             store.set_item(db, key, place, item);
         }
@@ -182,11 +185,13 @@ impl Applier {
                 value,
                 idle_s,
                 frequency,
+                is_blessed,
             } => {
                 let meta = KeyMeta {
                     expire_ms,
                     idle_s,
                     frequency,
+                    is_blessed,
                 };
                 let key = (db as usize, store.hasher().key(&key));
                 let limits = Limits::new(rules.config, store);

@@ -94,6 +94,7 @@ pub(crate) fn plain_events(keys: &[Plain<'_>]) -> (Vec<Event>, usize) {
         expire_ms: plain.expire_ms,
         idle_s: plain.idle_s,
         frequency: plain.frequency,
+        is_blessed: false,
         value: match plain.value {
             PlainValue::Str(bytes) => Value::Str(bytes.to_vec()),
             PlainValue::Int(number) => Value::Int(number),
