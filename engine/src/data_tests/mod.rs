@@ -11,6 +11,7 @@ mod json;
 mod list;
 mod path_hash;
 mod member_expiry;
+mod newer_commands;
 mod restore;
 mod set;
 mod sketches;

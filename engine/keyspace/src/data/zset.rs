@@ -1,6 +1,7 @@
 //! Sorted set commands: those on single members here, the others in `zset/`.
 
 mod algebra;
+mod moves;
 mod pop;
 mod random;
 mod range;
@@ -8,6 +9,7 @@ mod range;
 use alloc::vec::Vec;
 
 pub use algebra::{zdiff, zdiffstore, zinter, zintercard, zinterstore, zunion, zunionstore};
+pub use moves::{bzmove, zmove, zmovemember};
 pub use pop::{bzmpop, bzpopmax, bzpopmin, zmpop, zpopmax, zpopmin};
 pub use random::{zrandmember, zscan};
 pub use range::{

@@ -57,6 +57,15 @@ pub(super) static ZSET: &[Command] = &commands! {
         => "5.0.0" "sorted-set" "O(M log N) with N members and M taken." "Takes the lowest members." "key [count]";
     "zrandmember" -2 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(zset::zrandmember)
         => "6.2.0" "sorted-set" "O(N) with N members returned." "Draws members at random." "key [options: count [WITHSCORES]]";
+    "zmove" -4 [WRITE DENYOOM] [WRITE SORTEDSET SLOW] [at(1, RW | ACCESS | DELETE), at(2, RW | UPDATE)] [] Data(zset::zmove)
+        => "8.12.0" "sorted-set" "O(M log N) with N members in all and M moved." "Takes the lowest or highest members, or a range of scores, to another sorted set."
+        "source destination <where: MIN | MAX | BYSCORE min=double max=double> [COUNT count]";
+    "bzmove" -5 [WRITE DENYOOM BLOCKING] [WRITE SORTEDSET SLOW BLOCKING] [at(1, RW | ACCESS | DELETE), at(2, RW | UPDATE)] [] Data(zset::bzmove)
+        => "8.12.0" "sorted-set" "O(M log N) with N members in all and M moved." "Takes the lowest or highest members to another sorted set, and waits for one."
+        "source destination <where: MIN | MAX> timeout=double [COUNT count]";
+    "zmovemember" -6 [WRITE DENYOOM] [WRITE SORTEDSET SLOW] [at(1, RW | ACCESS | DELETE), at(2, RW | UPDATE)] [] Data(zset::zmovemember)
+        => "8.12.0" "sorted-set" "O(M log N) with N members in all and M given." "Takes members to another sorted set."
+        "source destination [condition: NX | XX] <members: MEMBERS nummembers=integer member [member ...]>";
     "zrange" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrange)
         => "1.2.0" "sorted-set" "O(log N + M) with N members in all and M returned." "Reads the members in a range of ranks, scores or texts."
         "key start=string stop [sortby@6.2.0: BYSCORE | BYLEX] [REV@6.2.0] [limit: LIMIT@6.2.0 offset count] [WITHSCORES]"

@@ -122,6 +122,8 @@ const CORE_WRITES: &[&str] = &[
     "(ZPOPMAX|ZPOPMIN) @z (<0..4>|)",
     "(BZPOPMAX|BZPOPMIN) @z @z $wait",
     "ZRANGESTORE @z @z ($index $index (REV|)|$score $score BYSCORE (REV|) (LIMIT <0..2> <1..9>|))",
+    "(ZMOVE @z @z (MIN|MAX|BYSCORE $score $score)|BZMOVE @z @z (MIN|MAX) $wait) (COUNT <1..5>|)",
+    "ZMOVEMEMBER @z @z (NX|XX|) $members",
     "ZREM @z [$member]",
     "(ZREMRANGEBYRANK @z $index $index|ZREMRANGEBYSCORE @z $score $score)",
     // (Ranges of names are defined only where all scores are equal.)

@@ -17,13 +17,21 @@ use crate::value::zset::ZSet;
 
 /// Which members are popped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum End {
+pub(super) enum End {
     Min,
     Max,
 }
 
 impl End {
-    fn event(self) -> &'static str {
+    pub(super) fn parse(word: &[u8]) -> Result<End, CommandError> {
+        match word {
+            _ if word.eq_ignore_ascii_case(b"min") => Ok(End::Min),
+            _ if word.eq_ignore_ascii_case(b"max") => Ok(End::Max),
+            _ => Err(CommandError::SYNTAX),
+        }
+    }
+
+    pub(super) fn event(self) -> &'static str {
         match self {
             End::Min => "zpopmin",
             End::Max => "zpopmax",
@@ -204,13 +212,7 @@ impl<'a, 'b> MpopArgs<'a, 'b> {
         let (Some(names), Some(end)) = (rest.get(..keys), rest.get(keys)) else {
             return Err(CommandError::SYNTAX);
         };
-        let end = if end.eq_ignore_ascii_case(b"min") {
-            End::Min
-        } else if end.eq_ignore_ascii_case(b"max") {
-            End::Max
-        } else {
-            return Err(CommandError::SYNTAX);
-        };
+        let end = End::parse(end)?;
         let count = match &rest[keys + 1..] {
             [] => 1,
             [word, count, more @ ..] if word.eq_ignore_ascii_case(b"count") => {
@@ -266,7 +268,7 @@ pub fn bzmpop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-fn wait(d: &mut Data<'_>, keys: &[&[u8]], until_us: Option<u64>) {
+pub(super) fn wait(d: &mut Data<'_>, keys: &[&[u8]], until_us: Option<u64>) {
     d.block(Wait {
         keys,
         kind: WaitKind::ZSet,

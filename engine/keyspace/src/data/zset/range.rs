@@ -44,16 +44,7 @@ impl<'a> Span<'a> {
     fn parse(by: By, min: &'a [u8], max: &'a [u8]) -> Result<Span<'a>, CommandError> {
         Ok(match by {
             By::Rank => Span::Ranks(integer(min)?, integer(max)?),
-            By::Score => {
-                let (min, above_min) = score_bound(min)?;
-                let (max, below_max) = score_bound(max)?;
-                Span::Scores(ScoreRange {
-                    min,
-                    max,
-                    above_min,
-                    below_max,
-                })
-            }
+            By::Score => Span::Scores(score_range(min, max)?),
             By::Member => Span::Members(LexRange {
                 min: member_bound(min)?,
                 max: member_bound(max)?,
@@ -120,6 +111,16 @@ fn resolve_range(start: i64, end: i64, len: usize) -> Range<usize> {
         return 0..0;
     }
     start as usize..end.min(len_signed - 1) as usize + 1
+}
+
+pub(super) fn score_range(min: &[u8], max: &[u8]) -> Result<ScoreRange, CommandError> {
+    let ((min, above_min), (max, below_max)) = (score_bound(min)?, score_bound(max)?);
+    Ok(ScoreRange {
+        min,
+        max,
+        above_min,
+        below_max,
+    })
 }
 
 fn score_bound(arg: &[u8]) -> Result<(f64, bool), CommandError> {
