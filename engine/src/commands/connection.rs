@@ -172,6 +172,7 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     session.reply_mode = ReplyMode::On;
     session.skip_next = false;
     session.no_touch = false;
+    session.fieldsets.discard_all();
     session.dirty_reads = false;
     session.forwards = None;
     session.imports = false;

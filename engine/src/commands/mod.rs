@@ -7,6 +7,7 @@ mod client_tests;
 mod connection;
 mod debug;
 pub mod docs;
+mod himport;
 mod introspection;
 mod lolwut;
 #[cfg(test)]

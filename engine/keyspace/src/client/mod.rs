@@ -3,6 +3,7 @@
 mod blocked;
 mod census;
 mod events;
+pub mod fieldsets;
 mod invariants;
 pub mod limits;
 mod reply_wait;

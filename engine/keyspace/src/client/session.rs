@@ -220,6 +220,8 @@ pub struct Session {
     pub muted_from: u64,
     /// CLIENT SETNAME.
     pub name: Box<[u8]>,
+    /// HIMPORT PREPARE.
+    pub fieldsets: super::fieldsets::Fieldsets,
     /// CLIENT SETINFO LIB-NAME.
     pub lib_name: Box<[u8]>,
     /// CLIENT SETINFO LIB-VER.
@@ -327,6 +329,7 @@ impl Session {
             monitor_user: UserId::DEFAULT,
             no_evict: false,
             no_touch: false,
+            fieldsets: Default::default(),
             dirty_reads: false,
             reply_wait: ReplyWait::Unknown,
             forwards: None,
@@ -518,6 +521,7 @@ impl Session {
             + self.watched_bytes
             + blocked
             + self.name.len()
+            + self.fieldsets.memory()
             + (self.subscriptions.as_ref()).map_or(0, |mine| mine.memory())
             + self.tracking.as_ref().map_or(0, |mode| mode.memory())
     }

@@ -6,7 +6,7 @@ use crate::value::hash::Limits;
 use crate::value::list as list_value;
 
 /// Limits of a hash's compact encoding.
-pub(crate) fn hash_limits(config: &DataConfig, store: &Store) -> Limits {
+pub fn hash_limits(config: &DataConfig, store: &Store) -> Limits {
     Limits {
         max_entries: config.hash_max_listpack_entries as usize,
         max_value: config.hash_max_listpack_value as usize,

@@ -1,10 +1,11 @@
 //! Rows of the command table. Hashes, sets and lists.
 
+use crate::commands::himport;
 use crate::data::{
     field_expiry, hash, list, list_blocking, list_move, list_pop, list_search, member_expiry, set,
     set_algebra, sort,
 };
-use crate::executor::table::Handler::Data;
+use crate::executor::table::Handler::{Container, Data, Server};
 use crate::executor::table::key::{ACCESS, DELETE, INSERT, OW, RO, RW, UPDATE};
 use crate::executor::table::{Command, at, commands, hidden, numbered, span, unknown};
 
@@ -81,6 +82,21 @@ pub(super) static HASH: &[Command] = &commands! {
     "hsetex" -6 [WRITE DENYOOM FAST] [WRITE HASH FAST] [at(1, RW | UPDATE)] [] Data(field_expiry::hsetex)
         => "8.0.0" "hash" "O(N) with N fields given." "Writes fields of a hash, on conditions and for a time if asked to."
         "key [key-condition: NX | XX] [condition: FNX | FXX] [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] <fields: FIELDS numfields=integer <data: field value> [data ...]>";
+    "himport" -2 [] [HASH SLOW] [] [] Container => HIMPORT
+        => "8.10.0" "hash" "O(N) with N fields." "Holds the commands that write many hashes with the same fields." "";
+};
+
+static HIMPORT: &[Command] = &commands! {
+    "himport|discard" 3 [] [HASH SLOW] [] ["request_policy:all_shards" CHANGES_SESSION] Server(himport::discard)
+        => "8.10.0" "hash" "O(N) with N fields." "Forgets a list of fields." "fieldset=string";
+    "himport|discardall" 2 [] [HASH SLOW] [] ["request_policy:all_shards" CHANGES_SESSION] Server(himport::discard_all)
+        => "8.10.0" "hash" "O(N) with N fields in all lists." "Forgets the connection's lists of fields." "";
+    "himport|help" 2 [LOADING STALE] [HASH SLOW] [] [] Server(himport::help)
+        => "8.10.0" "hash" "O(1)" "Lists the subcommands of HIMPORT." "";
+    "himport|prepare" -4 [DENYOOM] [HASH SLOW] [] ["request_policy:all_shards" CHANGES_SESSION] Server(himport::prepare)
+        => "8.10.0" "hash" "O(N log N) with N fields." "Names a list of fields, for this connection." "fieldset=string field [field ...]";
+    "himport|set" -5 [WRITE DENYOOM] [WRITE HASH SLOW] [at(2, OW | UPDATE)] [] Server(himport::set)
+        => "8.10.0" "hash" "O(N) with N fields." "Replaces a hash by values for a prepared list of fields." "key fieldset=string value [value ...]";
 };
 
 pub(super) static SET: &[Command] = &commands! {

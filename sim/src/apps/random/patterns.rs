@@ -175,6 +175,7 @@ pub(crate) const OTHER_WRITES: &[&str] = &[
     "EVAL $count 1 @p",
     "FCALL f<0..2> 1 @n",
     "FUNCTION (LOAD (REPLACE|REPLACE|) $library|LOAD REPLACE $library|DELETE lib<0..1>|FLUSH (SYNC|ASYNC))",
+    "HIMPORT (PREPARE f m1 m0|SET @h f $value $value)",
     "MOVE @* <5..6>",
     "(PUBLISH|SPUBLISH) @s $value",
     "SWAPDB 5 6",
