@@ -1,7 +1,9 @@
 //! Commands and options that Redis 8.8 lacks: their replies, and what older replicas get in their place.
 
+use alloc::format;
+
 use super::field_expiry::check;
-use crate::testing::{NOW, collect, conn, effects_of, engine, join, run, send};
+use crate::testing::{NOW, after_ms, collect, conn, effects_of, engine, join, run, run_at, send};
 
 #[test]
 fn members_move_between_sorted_sets() {
@@ -80,4 +82,32 @@ fn hashes_are_imported_with_the_fields_of_their_connection() {
     run(e, "RESET");
     assert_eq!(run(e, "HIMPORT DISCARDALL"), ":0");
     e.invariants();
+}
+
+#[test]
+fn lrm_evicts_what_was_not_changed_however_often_it_is_read() {
+    for (policy, lasting) in [("allkeys-lrm", ":0"), ("volatile-lrm", ":1")] {
+        let e = &mut engine();
+        run(
+            e,
+            &format!("CONFIG SET maxmemory 300kb maxmemory-samples 64 maxmemory-policy {policy}"),
+        );
+        for command in [
+            "SET lasting v",
+            "SET read v EX 9999",
+            "SADD changed m",
+            "EXPIRE changed 9999",
+        ] {
+            run(e, command);
+        }
+        for n in 1..600 {
+            let set = format!("SET k{n} {} EX 9999", "v".repeat(1000));
+            for command in ["GET read", "SADD changed n", "SREM changed n", &set] {
+                assert!(!run_at(e, after_ms(n * 1000), command).starts_with('-'));
+            }
+        }
+        let found = ["read", "changed", "lasting"].map(|key| run(e, &format!("EXISTS {key}")));
+        assert_eq!(found, [":0", ":1", lasting], "{policy}");
+        assert_eq!(run(e, "SISMEMBER changed m"), ":1");
+    }
 }

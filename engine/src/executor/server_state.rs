@@ -317,6 +317,8 @@ impl ServerState {
         let overdue = self.overdue(session);
         let scripted = session.is_script();
         let limited_user = session.limited_user(&self.acl);
+        self.keyspace.store.change_clock =
+            crate::data::access::is_lrm(&self.config).then(|| now.access_clock());
         Data {
             now,
             db: session.db,

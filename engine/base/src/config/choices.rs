@@ -51,6 +51,8 @@ choices! {
         ;
         AllkeysAdaptive = "allkeys-adaptive",
         VolatileAdaptive = "volatile-adaptive",
+        AllkeysLrm = "allkeys-lrm",
+        VolatileLrm = "volatile-lrm",
     }
 
     /// Which server must be able to read hashes with expiring fields in snapshots and DUMP payloads.

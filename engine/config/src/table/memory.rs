@@ -5,7 +5,7 @@ subject! {
     /// The memory limit, at which `maxmemory-policy` applies; 0 for no limit. `75%` is that share of the container's or the
     /// machine's memory.
     maxmemory, "maxmemory" => Rule::memory(0, ULONG_MAX);
-    /// Which keys are evicted at the limit. `volatile-…` evicts only keys with a time to live. With `noeviction`, or when
+    /// Which keys are evicted at the limit. `volatile-…` evicts only keys with a time to live, and `…-lrm` those changed longest ago. With `noeviction`, or when
     /// no key qualifies, commands that need memory get `OOM`. For a cache, take `allkeys-adaptive`.
     maxmemory_policy, "maxmemory-policy";
     /// For a server that is being filled from another one: leaves the expiry of keys to that server. A write of a client

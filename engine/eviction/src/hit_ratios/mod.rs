@@ -61,7 +61,7 @@ enum OfPolicy {
 fn rule(config: &DataConfig) -> Option<Rule> {
     use MaxmemoryPolicy::*;
     let (order, is_volatile) = match config.maxmemory_policy {
-        NoEviction => return None,
+        NoEviction | AllkeysLrm | VolatileLrm => return None,
         AllkeysAdaptive => (Order::Adaptive, false),
         VolatileAdaptive => (Order::Adaptive, true),
         AllkeysLru => (Order::Lru, false),

@@ -1,7 +1,7 @@
 //! The access field of an entry, 24 bits: the time of the last use or, under an LFU policy, a use counter.
 //!
 //! ```text
-//! LRU       seconds:24, modulo 2²⁴
+//! LRU, LRM  seconds:24, modulo 2²⁴; under LRM only a change counts as a use
 //! LFU       minute of the last decay:16, logarithmic counter:8
 //! adaptive  seconds + standing × 2²¹, modulo 2²⁴
 //! ```
@@ -106,6 +106,13 @@ pub fn is_lfu(config: &DataConfig) -> bool {
     matches!(config.maxmemory_policy, AllkeysLfu | VolatileLfu)
 }
 
+/// Whether `maxmemory-policy` is an LRM policy, so that entries keep the time of their last change.
+#[inline]
+pub fn is_lrm(config: &DataConfig) -> bool {
+    use MaxmemoryPolicy::{AllkeysLrm, VolatileLrm};
+    matches!(config.maxmemory_policy, AllkeysLrm | VolatileLrm)
+}
+
 fn minutes(now: Now) -> u32 {
     (now.mono_us / 60_000_000) as u32 & 0xFFFF
 }
@@ -183,7 +190,10 @@ impl Data<'_> {
         if !self.touches {
             return;
         }
-        let access = self.access_at(Some(place));
+        let access = match is_lrm(self.config) {
+            true => self.keyspace.store.entry(self.db, place).access(),
+            false => self.access_at(Some(place)),
+        };
         self.keyspace.store.touch(self.db, place, access);
     }
 }

@@ -1,6 +1,6 @@
 //! What a command on data has access to.
 
-use super::access::{after_adaptive_use, is_lfu};
+use super::access::{after_adaptive_use, is_lfu, is_lrm};
 use super::error::{CommandError, Outcome};
 use super::keyspace::{DeletionCause, Keyspace};
 use super::stats::Stats;
@@ -250,6 +250,7 @@ impl Data<'_> {
         } else {
             let access = |entry: EntryRef<'_>| match self.config.evicts_adaptively() {
                 true => after_adaptive_use(now, entry.access()),
+                false if is_lrm(self.config) => entry.access(),
                 false => now.access_clock(),
             };
             let (place, entry) = self.keyspace.store.find_and_touch(db, key, access)?;

@@ -54,7 +54,7 @@ fn lru(d: &Data<'_>) -> bool {
     matches!(
         d.config.maxmemory_policy.without_adaptation(),
         AllkeysLru | VolatileLru
-    )
+    ) || access::is_lrm(d.config)
 }
 
 /// `OBJECT ENCODING key`. <https://redis.io/commands/object-encoding/>

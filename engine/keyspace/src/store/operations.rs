@@ -49,6 +49,8 @@ pub struct Store {
     pub(super) garbage: Garbage,
     /// New keys, and the uses of a sample of keys.
     pub usage: Usage,
+    /// Under an LRM policy, the access field that a key gets when it is changed.
+    pub change_clock: Option<u32>,
     pub(super) compression: Compression,
     /// Strings of up to this many bytes are stored in their entries.
     inline_max: usize,
@@ -83,6 +85,7 @@ impl Store {
             notices: Notices::default(),
             garbage: Garbage::default(),
             usage: Usage::default(),
+            change_clock: None,
             compression: Compression::default(),
             inline_max: WHOLE_INLINE_MAX,
             hidden: None,
@@ -318,6 +321,9 @@ impl Store {
             let entry = self.databases[db].table.entry(place);
             let bytes = entry.key();
             self.listings.settle(db, Key { bytes, hash }, Some(entry));
+        }
+        if let Some(clock) = self.change_clock {
+            self.set_access(db, place, clock);
         }
     }
 

@@ -1,6 +1,6 @@
 //! Eviction: which keys are deleted when `maxmemory` is reached.
 //!
-//! For LRU, LFU and TTL policies keys are sampled, and the best candidates of all samples so far are kept in a small
+//! For LRU, LRM, LFU and TTL policies keys are sampled, and the best candidates of all samples so far are kept in a small
 //! pool, as Redis does since 3.0. The random policies take any key. The `volatile-` policies take only keys that
 //! expire. The index of deadlines would give the exact order of expiry, but that is worse: where deadlines have
 //! little to do with use, the exact order evicts every new key that would be the next to expire, however often it is
@@ -165,13 +165,17 @@ pub(crate) fn reserve_for_retry(cx: &Eviction<'_>) -> Option<Allowance> {
 
 /// About how many bytes the policy may evict. Keys that expire are taken to be as large as others.
 fn evictable_bytes(store: &Store, config: &Config) -> u64 {
-    use MaxmemoryPolicy::{NoEviction, VolatileLfu, VolatileLru, VolatileRandom, VolatileTtl};
+    use MaxmemoryPolicy::{
+        NoEviction, VolatileLfu, VolatileLrm, VolatileLru, VolatileRandom, VolatileTtl,
+    };
     let count =
         |of: fn(&Database) -> usize| store.databases().iter().map(of).sum::<usize>() as u128;
     let keys = count(Database::len);
     let evictable = match config.maxmemory_policy.without_adaptation() {
         NoEviction => 0,
-        VolatileLfu | VolatileLru | VolatileRandom | VolatileTtl => count(Database::expires),
+        VolatileLfu | VolatileLrm | VolatileLru | VolatileRandom | VolatileTtl => {
+            count(Database::expires)
+        }
         _ => keys,
     };
     let evictable = evictable.min(keys - count(Database::blessed));
@@ -342,8 +346,8 @@ fn victim(cx: &mut Eviction<'_>, now: Now) -> Option<Victim> {
     let policy = cx.config.maxmemory_policy;
     match policy {
         NoEviction => None,
-        AllkeysAdaptive | AllkeysLru | AllkeysLfu | VolatileAdaptive | VolatileLru
-        | VolatileLfu | VolatileTtl => by_score(
+        AllkeysAdaptive | AllkeysLrm | AllkeysLru | AllkeysLfu | VolatileLrm | VolatileAdaptive
+        | VolatileLru | VolatileLfu | VolatileTtl => by_score(
             cx.pool,
             cx.keyspace,
             cx.config,
@@ -426,9 +430,12 @@ fn by_score(
     now: Now,
     policy: MaxmemoryPolicy,
 ) -> Option<Victim> {
-    use MaxmemoryPolicy::{VolatileLfu, VolatileLru, VolatileTtl};
+    use MaxmemoryPolicy::{VolatileLfu, VolatileLrm, VolatileLru, VolatileTtl};
     let lfu = access::is_lfu(config);
-    let expiring = matches!(policy, VolatileLfu | VolatileLru | VolatileTtl);
+    let expiring = matches!(
+        policy,
+        VolatileLfu | VolatileLrm | VolatileLru | VolatileTtl
+    );
     let count = config.maxmemory_samples as usize;
     let idle_mask = access::idle_mask(&keyspace.store);
     if pool.policy.replace(policy) != Some(policy) {

@@ -298,9 +298,10 @@ impl Engine {
                 .for_each(|f| encoder.function(f));
         }
         let access = match config.maxmemory_policy.without_adaptation() {
-            MaxmemoryPolicy::AllkeysLru | MaxmemoryPolicy::VolatileLru => {
-                AccessMeta::Idle(now.access_clock())
-            }
+            MaxmemoryPolicy::AllkeysLru
+            | MaxmemoryPolicy::VolatileLru
+            | MaxmemoryPolicy::AllkeysLrm
+            | MaxmemoryPolicy::VolatileLrm => AccessMeta::Idle(now.access_clock()),
             MaxmemoryPolicy::AllkeysLfu | MaxmemoryPolicy::VolatileLfu => {
                 AccessMeta::Frequency(now, config.lfu_decay_time)
             }
