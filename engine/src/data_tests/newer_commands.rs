@@ -111,3 +111,22 @@ fn lrm_evicts_what_was_not_changed_however_often_it_is_read() {
         assert_eq!(run(e, "SISMEMBER changed m"), ":1");
     }
 }
+
+#[test]
+fn valkeys_options_tell_a_missing_key_and_replace_one() {
+    check(
+        &mut engine(),
+        0,
+        &[
+            ("SISMEMBER k m XX", ":-1", &[]),
+            ("ZRANGEBYLEX k - + XX", "*-1", &[]),
+            ("SADD k m", ":1", &["SADD k m"]),
+            ("SISMEMBER k other XX", ":0", &[]),
+            ("COPY k k DB 1", ":1", &["COPY k k DB 1"]),
+            ("MOVE k 1", ":0", &[]),
+            ("MOVE k 1 REPLACE", ":1", &["DEL k", "MOVE k 1"]),
+            ("ZADD k 1 m", ":1", &["ZADD k 1 m"]),
+            ("ZRANGE k 5 6 XX", "*0", &[]),
+        ],
+    );
+}

@@ -215,8 +215,13 @@ fn database(d: &Data<'_>, n: i64) -> Result<usize, CommandError> {
         .ok_or(CommandError::DB_INDEX)
 }
 
-/// `MOVE key db`. <https://redis.io/commands/move/>
+/// `MOVE key db [REPLACE]`. The option is Valkey's. <https://redis.io/commands/move/>
 pub fn move_key(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let replaces = match args[3..] {
+        [] => false,
+        [word] if word.eq_ignore_ascii_case(b"replace") => true,
+        _ => return Err(CommandError::wrong_arity("move")),
+    };
     if d.config.cluster_enabled && d.keyspace.store.databases().len() == 1 {
         return Err(CommandError::fixed(
             "ERR MOVE is not allowed in cluster mode",
@@ -227,8 +232,13 @@ pub fn move_key(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Err(SAME_OBJECT);
     }
     let key = d.first_key(args[1]);
-    let moves = d.lookup_no_stats(key).is_some() && d.lookup_no_stats_in(db, key).is_none();
+    let moves =
+        d.lookup_no_stats(key).is_some() && (d.lookup_no_stats_in(db, key).is_none() || replaces);
     if moves {
+        if replaces {
+            d.keyspace.effects.instead(db, &[b"DEL", key.bytes]);
+            d.keyspace.effects.instead(d.db, &args[..3]);
+        }
         move_entry(d, key, db, key, ["move_from", "move_to"]);
     }
     d.out.int(i64::from(moves));

@@ -147,11 +147,16 @@ fn shows(set: Option<&Set>, member: &[u8], before: u64) -> bool {
     set.is_some_and(|set| set.contains(member) && !set.is_due(member, before))
 }
 
-/// `SISMEMBER key member`. <https://redis.io/commands/sismember/>
+/// `SISMEMBER key member [XX]`. With Valkey's option, the reply is -1 without the key. <https://redis.io/commands/sismember/>
 pub fn sismember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let without_key = match args[3..] {
+        [] => 0,
+        [word] if word.eq_ignore_ascii_case(b"xx") => -1,
+        _ => return Err(CommandError::wrong_arity("sismember")),
+    };
     let before = d.due_before();
     let Reading { value, out, .. } = read_named(d, args[1], &args[2..3])?;
-    out.int(i64::from(shows(value, args[2], before)));
+    out.int(value.map_or(without_key, |_| shows(value, args[2], before).into()));
     Ok(())
 }
 

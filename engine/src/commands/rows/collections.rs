@@ -108,8 +108,8 @@ pub(super) static SET: &[Command] = &commands! {
         changed "2.4.0" "Takes several members.";
     "scard" 2 [READONLY FAST] [READ SET FAST] [at(1, RO)] [] Data(set::scard)
         => "1.0.0" "set" "O(1)" "Counts the members of a set." "key";
-    "sismember" 3 [READONLY FAST] [READ SET FAST] [at(1, RO)] [] Data(set::sismember)
-        => "1.0.0" "set" "O(1)" "Tells whether a set has a member." "key member";
+    "sismember" -3 [READONLY FAST] [READ SET FAST] [at(1, RO)] [] Data(set::sismember)
+        => "1.0.0" "set" "O(1)" "Tells whether a set has a member." "key member [XX]";
     "smismember" -3 [READONLY FAST] [READ SET FAST] [at(1, RO | ACCESS)] [] Data(set::smismember)
         => "6.2.0" "set" "O(N) with N members asked for." "Tells for each of several members whether a set has it." "key member [member ...]";
     "smembers" 2 [READONLY] [READ SET SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output_order"] Data(set::smembers)

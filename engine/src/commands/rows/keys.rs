@@ -36,8 +36,8 @@ pub(super) static GENERIC: &[Command] = &commands! {
     "copy" -3 [WRITE DENYOOM] [KEYSPACE WRITE SLOW] [at(1, RO | ACCESS | OTHER_DB), at(2, OW | UPDATE | OTHER_DB)] [DB_OPTION] Data(generic::copy)
         => "6.2.0" "generic" "O(N) with N elements in a collection, O(1) for a string." "Duplicates a value under another key."
         "source destination [DB destination-db] [REPLACE]";
-    "move" 3 [WRITE FAST] [KEYSPACE WRITE FAST] [at(1, RW | ACCESS | UPDATE | OTHER_DB)] [] Data(generic::move_key)
-        => "1.0.0" "generic" "O(1)" "Puts a key into another database." "key db";
+    "move" -3 [WRITE FAST] [KEYSPACE WRITE FAST] [at(1, RW | ACCESS | UPDATE | OTHER_DB)] [] Data(generic::move_key)
+        => "1.0.0" "generic" "O(1)" "Puts a key into another database." "key db [REPLACE]";
     "touch" -2 [READONLY FAST] [KEYSPACE READ FAST] [span(1, -1, 1, RO)] ["request_policy:multi_shard", "response_policy:agg_sum"] Data(generic::touch)
         => "3.2.1" "generic" "O(N) with N keys." "Marks keys as just used, and counts those that are there." "key [key ...]";
     "dbsize" 1 [READONLY FAST ALL_SHARDS] [KEYSPACE READ FAST] [] ["request_policy:all_shards", "response_policy:agg_sum"] Data(generic::dbsize)

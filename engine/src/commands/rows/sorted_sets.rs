@@ -68,15 +68,15 @@ pub(super) static ZSET: &[Command] = &commands! {
         "source destination [condition: NX | XX] <members: MEMBERS nummembers=integer member [member ...]>";
     "zrange" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrange)
         => "1.2.0" "sorted-set" "O(log N + M) with N members in all and M returned." "Reads the members in a range of ranks, scores or texts."
-        "key start=string stop [sortby@6.2.0: BYSCORE | BYLEX] [REV@6.2.0] [limit: LIMIT@6.2.0 offset count] [WITHSCORES]"
+        "key start=string stop [sortby@6.2.0: BYSCORE | BYLEX] [REV@6.2.0] [limit: LIMIT@6.2.0 offset count] [WITHSCORES] [XX]"
         changed "6.2.0" "New options `REV`, `BYSCORE`, `BYLEX` and `LIMIT`.";
     "zrangebylex" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrangebylex)
         => "2.8.9" "sorted-set" "O(log N + M) with N members in all and M returned." "Reads the members in a range of texts."
-        "key min max [limit: LIMIT offset count]"
+        "key min max [limit: LIMIT offset count] [XX]"
         deprecated "6.2.0" "`ZRANGE` with the `BYLEX` argument";
     "zrangebyscore" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrangebyscore)
         => "1.0.5" "sorted-set" "O(log N + M) with N members in all and M returned." "Reads the members in a range of scores."
-        "key min=double max=double [WITHSCORES@2.0.0] [limit: LIMIT offset count]"
+        "key min=double max=double [WITHSCORES@2.0.0] [limit: LIMIT offset count] [XX]"
         deprecated "6.2.0" "`ZRANGE` with the `BYSCORE` argument"
         changed "2.0.0" "New option `WITHSCORES`.";
     "zrangestore" -5 [WRITE DENYOOM] [WRITE SORTEDSET SLOW] [at(1, OW | UPDATE), at(2, RO | ACCESS)] [] Data(zset::zrangestore)
@@ -96,15 +96,15 @@ pub(super) static ZSET: &[Command] = &commands! {
         => "1.2.0" "sorted-set" "O(log N + M) with N members and M removed." "Removes the members in a range of scores." "key min=double max=double";
     "zrevrange" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrevrange)
         => "1.2.0" "sorted-set" "O(log N + M) with N members in all and M returned." "Reads the members in a range of ranks, the highest first."
-        "key start stop=integer [WITHSCORES]"
+        "key start stop=integer [WITHSCORES] [XX]"
         deprecated "6.2.0" "`ZRANGE` with the `REV` argument";
     "zrevrangebylex" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrevrangebylex)
         => "2.8.9" "sorted-set" "O(log N + M) with N members in all and M returned." "Reads the members in a range of texts, the last first."
-        "key max min [limit: LIMIT offset count]"
+        "key max min [limit: LIMIT offset count] [XX]"
         deprecated "6.2.0" "`ZRANGE` with the `REV` and `BYLEX` arguments";
     "zrevrangebyscore" -4 [READONLY] [READ SORTEDSET SLOW] [at(1, RO | ACCESS)] [] Data(zset::zrevrangebyscore)
         => "2.2.0" "sorted-set" "O(log N + M) with N members in all and M returned." "Reads the members in a range of scores, the highest first."
-        "key max=double min=double [WITHSCORES] [limit: LIMIT offset count]"
+        "key max=double min=double [WITHSCORES] [limit: LIMIT offset count] [XX]"
         deprecated "6.2.0" "`ZRANGE` with the `REV` and `BYSCORE` arguments"
         changed "2.1.6" "Ranges without their ends.";
     "zrevrank" -3 [READONLY FAST] [READ SORTEDSET FAST] [at(1, RO | ACCESS)] [ELEMENT_AFTER_KEY] Data(zset::zrevrank)

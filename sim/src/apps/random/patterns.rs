@@ -176,7 +176,7 @@ pub(crate) const OTHER_WRITES: &[&str] = &[
     "FCALL f<0..2> 1 @n",
     "FUNCTION (LOAD (REPLACE|REPLACE|) $library|LOAD REPLACE $library|DELETE lib<0..1>|FLUSH (SYNC|ASYNC))",
     "HIMPORT (PREPARE f m1 m0|SET @h f $value $value)",
-    "MOVE @* <5..6>",
+    "MOVE @* <5..6> (REPLACE|)",
     "(PUBLISH|SPUBLISH) @s $value",
     "SWAPDB 5 6",
     "XREADGROUP GROUP $group $consumer (COUNT <1..9>|) STREAMS @x (0|$id)",

@@ -147,12 +147,14 @@ struct Query<'a> {
     span: Span<'a>,
     back: bool,
     scores: bool,
+    /// Valkey's XX: the reply is null without the key.
+    needs_key: bool,
     offset: i64,
     limit: i64,
 }
 
 impl<'a> Query<'a> {
-    /// Parses `min max [BYSCORE|BYLEX] [REV] [LIMIT offset count] [WITHSCORES]`. An option is refused if the command's
+    /// Parses `min max [BYSCORE|BYLEX] [REV] [LIMIT offset count] [WITHSCORES] [XX]`. An option is refused if the command's
     /// name implies it (`by`, `back`).
     fn parse(
         args: &[&'a [u8]],
@@ -162,12 +164,14 @@ impl<'a> Query<'a> {
     ) -> Result<Query<'a>, CommandError> {
         let (fixed_by, mut by) = (by.is_some(), by);
         let (fixed_back, mut back) = (back.is_some(), back);
-        let (mut scores, mut offset, mut limit) = (false, 0, -1);
+        let (mut scores, mut needs_key, mut offset, mut limit) = (false, false, 0, -1);
         let mut rest = &args[2..];
         while let [word, tail @ ..] = rest {
             rest = tail;
             if !storing && is_keyword(word, b"withscores") {
                 scores = true;
+            } else if !storing && is_keyword(word, b"xx") {
+                needs_key = true;
             } else if is_keyword(word, b"limit") && tail.len() >= 2 {
                 (offset, limit) = (integer(tail[0])?, integer(tail[1])?);
                 rest = &tail[2..];
@@ -201,6 +205,7 @@ impl<'a> Query<'a> {
             span: Span::parse(by, min, max)?,
             back,
             scores,
+            needs_key,
             offset,
             limit,
         })
@@ -233,7 +238,10 @@ fn reply_range(d: &mut Data<'_>, args: &[&[u8]], by: Option<By>, back: Option<bo
     let units = d.read_units();
     let Reading { value, out, .. } = read::<ZSet>(d, args[1])?;
     let Some(set) = value else {
-        out.array(0);
+        match query.needs_key {
+            true => out.null_array(),
+            false => out.array(0),
+        }
         return Ok(());
     };
     let (ranks, back, scores) = (query.ranks(set), query.back, query.scores);
