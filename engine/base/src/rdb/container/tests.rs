@@ -51,7 +51,8 @@ fn zstd(plain: &[u8], has_checksums: bool) -> Vec<u8> {
     [b"VCS\x01\x02\0\x01", &frame[..len]].concat()
 }
 
-const CODECS: [fn(&[u8], bool) -> Vec<u8>; 2] = [lz4, zstd];
+type Pack = fn(&[u8], bool) -> Vec<u8>;
+const CODECS: [Pack; 2] = [lz4, zstd];
 
 /// The number of keys, which have the right values, and whether a checksum was verified.
 fn read(file: &[u8], step: usize) -> Result<(usize, bool), RdbErrorKind> {
