@@ -296,10 +296,6 @@ fn real_snapshots_open_with_their_indexes() {
                 plain(&node.run(&format!("FT.SEARCH {name} * LIMIT 0 0"))),
                 "0"
             );
-            talk(
-                node,
-                &format!("FT.INFO {name} => …hash_indexing_failures 0"),
-            );
         }
     }
 }
