@@ -92,8 +92,8 @@ pub(crate) struct Rows<'a, D> {
     view: &'a View,
     finder: &'a Finder,
     dialect: u8,
-    /// The words of the query in their order, each with the terms that it stands for.
-    words: Vec<(Value, Vec<(TermId, TextFields)>)>,
+    /// The words of the query in their order, once for each term that it stands for.
+    words: Vec<(Value, TermId, TextFields)>,
     documents: D,
     /// The next ones with the values of their keys; the first is last.
     batch: Vec<(DocumentId, Option<Object>)>,
@@ -116,8 +116,7 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
         while let Some(plan) = open.pop() {
             match &plan.step {
                 PlanOperator::Term(term) if term.tag_field.is_none() => {
-                    let terms = term.lists.iter().map(|list| (list.id, list.fields));
-                    words.push((Value::text(term.word), terms.collect()));
+                    words.push((Value::text(term.word), term.list.id, term.list.fields));
                 }
                 PlanOperator::Not(_) => {}
                 _ => open.extend(plan.children().iter().rev()),
@@ -233,12 +232,9 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
             }
         }
         let mut matched = Vec::new();
-        for (word, terms) in &self.words {
-            let has = |(term, fields): &(TermId, TextFields)| {
-                own.get(term).is_some_and(|it| it & fields != 0)
-            };
-            if matched.len() < MATCHED_TERMS_MAX && terms.iter().any(has) && !matched.contains(word)
-            {
+        for (word, term, fields) in &self.words {
+            let has_it = own.get(term).is_some_and(|it| it & fields != 0);
+            if matched.len() < MATCHED_TERMS_MAX && has_it && !matched.contains(word) {
                 matched.push(word.clone());
             }
             pace.spend(LOOKUP).await;

@@ -334,7 +334,7 @@ impl Contents {
             self.field_bytes += index.memory();
         }
         if has_other_text {
-            let text = Text::of((id, new.values()), definition, &self.text);
+            let text = Text::of((id, new.values()), definition);
             let old = (definition.fields.iter().zip(old.values()))
                 .filter_map(|(field, value)| (field.text_bit() != 0).then_some(value));
             (self.text).replace(id, terms::distinct(old).into_iter(), &text.postings);
@@ -394,7 +394,7 @@ impl Contents {
         for (id, document) in self.documents.iter() {
             assert_eq!(self.find(&document.key), Some(id));
             totals.count(document, 1);
-            let text = Text::of((id, document.values()), &self.definition, &self.text);
+            let text = Text::of((id, document.values()), &self.definition);
             assert!(text.length == document.length && text.max_frequency == document.max_frequency);
             postings += has(&self.text, &text.postings);
         }

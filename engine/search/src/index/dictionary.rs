@@ -29,8 +29,7 @@ pub(crate) struct Dictionary {
 pub(crate) struct Term {
     pub word: Word,
     pub postings: Postings,
-    /// For a stem, how many of its documents also have it as a word.
-    pub with_stem: u32,
+
     /// For a word, the term of its stem: see [`Dictionary::intern_stemmed`].
     stem: Option<TermId>,
 }
@@ -87,7 +86,7 @@ impl Dictionary {
         let id = self.terms.insert(Term {
             word: Word::from(word),
             postings: Postings::default(),
-            with_stem: 0,
+
             stem,
         });
         self.numbers.insert(Word::from(word), id);
@@ -102,10 +101,10 @@ impl Dictionary {
         new: &[(TermId, Posting)],
     ) {
         for &(id, posting) in new {
-            self.edit(id, Some(posting), |postings| postings.insert(posting));
+            self.edit(id, true, |postings| postings.insert(posting));
         }
         for id in old.filter(|id| new.binary_search_by_key(id, |it| it.0).is_err()) {
-            self.edit(id, None, |postings| Some(postings.remove(document)));
+            self.edit(id, false, |postings| Some(postings.remove(document)));
         }
     }
 
@@ -113,17 +112,15 @@ impl Dictionary {
     fn edit(
         &mut self,
         id: TermId,
-        added: Option<Posting>,
+        adds: bool,
         change: impl FnOnce(&mut Postings) -> Option<Posting>,
     ) {
         let term = self.terms.at_mut(id);
         self.bytes -= term.postings.memory();
         let gone = change(&mut term.postings);
         self.bytes += term.postings.memory();
-        self.postings = self.postings + usize::from(added.is_some()) - usize::from(gone.is_some());
-        let with_stem =
-            |posting: Option<Posting>| u32::from(posting.is_some_and(Posting::has_stem));
-        term.with_stem = term.with_stem + with_stem(added) - with_stem(gone);
+        self.postings = self.postings + usize::from(adds) - usize::from(gone.is_some());
+
         if term.postings.len() == 0 {
             let word = self.terms.remove(id).word;
             self.numbers.remove(&word);
@@ -175,8 +172,7 @@ impl Dictionary {
         for (id, term) in self.terms.iter() {
             term.postings.invariants();
             assert!(term.postings.len() > 0 && self.find(&term.word) == Some(id));
-            let with_stem = term.postings.iter().filter(|it| it.has_stem());
-            assert_eq!(with_stem.count(), term.with_stem as usize);
+
             postings += term.postings.len();
             bytes += term.postings.memory() + word_bytes(&term.word);
         }

@@ -62,8 +62,8 @@ impl<'a> Extract<'a> {
             &definition.payload_field,
         ]
         .map(|locator| source.get(locator.as_ref()?));
-        let score = (score.and_then(|text| parse_f64(&text)))
-            .filter(|score| *score >= 0.0 && (*score as f32).is_finite());
+        let score =
+            (score.and_then(|text| parse_f64(&text))).filter(|score| (*score as f32).is_finite());
         let mut extras = Extras {
             payload: payload.map(Vec::into_boxed_slice),
             ..Extras::default()

@@ -19,23 +19,17 @@ const BLOCK: usize = 256;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Posting {
     pub document: DocumentId,
-    /// From the highest bit: 20 of the frequency, as in a positive `f32`; [`Posting::has_stem`]; 11 for the fields.
+    /// From the highest bit: 20 of the frequency, as in a positive `f32`; 12 for the fields.
     bits: u32,
 }
 
 impl Posting {
     /// This many TEXT fields have a bit of their own. The others share the next.
-    pub(crate) const OWN_FIELDS: u32 = 10;
-    const HAS_STEM: u32 = 1 << 11;
+    pub(crate) const OWN_FIELDS: u32 = 11;
 
-    pub(crate) fn new(
-        document: DocumentId,
-        frequency: f32,
-        fields: TextFields,
-        has_stem: bool,
-    ) -> Posting {
+    pub(crate) fn new(document: DocumentId, frequency: f32, fields: TextFields) -> Posting {
         let frequency = ((frequency.to_bits() + (1 << 10)) << 1) & !0xfff;
-        let bits = frequency | (u32::from(has_stem) * Posting::HAS_STEM) | Posting::mask(fields);
+        let bits = frequency | Posting::mask(fields);
         Posting { document, bits }
     }
 
@@ -55,11 +49,6 @@ impl Posting {
     #[inline]
     pub(crate) fn is_in(self, mask: u32) -> bool {
         self.bits & mask != 0
-    }
-
-    /// For a stem: whether the document also has it as a word.
-    pub(crate) fn has_stem(self) -> bool {
-        self.bits & Posting::HAS_STEM != 0
     }
 }
 
@@ -336,7 +325,7 @@ mod tests {
                     _ => random.below(2000) as u32,
                 };
                 if random.below(8) < inserted_of_8 {
-                    let posting = Posting::new(document, round as f32, 1, false);
+                    let posting = Posting::new(document, round as f32, 1);
                     assert_eq!(posting.frequency(), round as f32);
                     assert_eq!(postings.insert(posting), model.insert(document, posting));
                 } else if let Some(expected) = model.remove(&document) {

@@ -104,7 +104,7 @@ pub(super) fn distinct<'a>(values: impl IntoIterator<Item = &'a Stored>) -> Vec<
 }
 
 pub(super) fn tag_postings(document: DocumentId, value: &Stored) -> Vec<(TermId, Posting)> {
-    let posting = Posting::new(document, 1.0, 1, false);
+    let posting = Posting::new(document, 1.0, 1);
     distinct([value]).iter().map(|id| (*id, posting)).collect()
 }
 
@@ -118,11 +118,7 @@ pub(super) struct Text {
 }
 
 impl Text {
-    pub(crate) fn of(
-        (document, values): (DocumentId, &[Stored]),
-        definition: &Definition,
-        dictionary: &Dictionary,
-    ) -> Text {
+    pub(crate) fn of((document, values): (DocumentId, &[Stored]), definition: &Definition) -> Text {
         let mut weights = [0.0; TextFields::BITS as usize];
         let (mut occurrences, mut length) = (Vec::new(), 0.0);
         for (field, value) in definition.fields.iter().zip(values) {
@@ -143,26 +139,13 @@ impl Text {
             }
         }
         occurrences.sort_unstable();
-        let terms = Vec::from_iter(occurrences.chunk_by(|a, b| a.0 == b.0).map(|all| {
-            let frequency: f64 = all.iter().map(|it| weights[usize::from(it.1)]).sum();
-            let fields: TextFields = all.iter().fold(0, |fields, it| fields | 1 << it.1);
-            (all[0].0, frequency, fields)
-        }));
-        // A stem's frequency includes that of the stem as a word, so a query takes the higher of the two.
-        let frequency_as_word = |id| {
-            let word = dictionary.find(dictionary.term(id).word.strip_prefix(&[DERIVED])?)?;
-            Some(terms[terms.binary_search_by_key(&word, |it| it.0).ok()?].1)
-        };
-        let postings = Vec::from_iter(terms.iter().map(|&(id, frequency, fields)| {
-            let as_word = frequency_as_word(id);
+        let postings = Vec::from_iter(occurrences.chunk_by(|a, b| a.0 == b.0).map(|all| {
             let frequency = match definition.no_frequencies {
                 true => 1.0,
-                false => (frequency + as_word.unwrap_or(0.0)) as f32,
+                false => all.iter().map(|it| weights[usize::from(it.1)]).sum(),
             };
-            (
-                id,
-                Posting::new(document, frequency, fields, as_word.is_some()),
-            )
+            let fields: TextFields = all.iter().fold(0, |fields, it| fields | 1 << it.1);
+            (all[0].0, Posting::new(document, frequency as f32, fields))
         }));
         Text {
             max_frequency: (postings.iter().map(|it| it.1.frequency())).fold(0.0, f32::max),

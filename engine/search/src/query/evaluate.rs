@@ -8,7 +8,7 @@ use reprise_value::geohash::{self, Area};
 use smallvec::SmallVec;
 
 use super::boxed;
-use super::matches::{CHUNK, Lookup, Match, Union, merge_by_max, retain};
+use super::matches::{CHUNK, Lookup, Match, Union, retain};
 use super::plan::{List, Plan, PlanOperator, Term};
 use super::positions::Positions;
 use super::score::{Scorer, Scoring, scaled};
@@ -136,7 +136,7 @@ impl Evaluator<'_> {
     async fn term(&self, term: &Term<'_>, among: Among<'_>, pace: &mut Pace) -> Vec<Match> {
         let mut matches = self.frequencies(term, among, pace).await;
         if let Some(scoring) = &self.scoring {
-            let (idf, index) = (scoring.idf(term.documents), &*self.view.index);
+            let (idf, index) = (scoring.idf(term.documents()), &*self.view.index);
             let score = |it: Match| {
                 Some(idf * scoring.of_frequency(it.score, || index.document(it.document).length))
             };
@@ -152,17 +152,13 @@ impl Evaluator<'_> {
         among: Among<'_>,
         pace: &mut Pace,
     ) -> Vec<Match> {
-        let mut matches = Vec::new();
-        for list in &term.lists {
-            let mut found = postings(list, among, pace).await;
-            let shares_bit = !matches!(list.fields >> Posting::OWN_FIELDS, 0 | ALL_OTHER_FIELDS);
-            if shares_bit || self.view.index.has_timed_fields() {
-                found =
-                    boxed(|| self.confirmed(found, list, (term.tag_field, shares_bit), pace)).await;
-            }
-            matches = merge_by_max(matches, found, pace).await;
+        let list = &term.list;
+        let found = postings(list, among, pace).await;
+        let shares_bit = !matches!(list.fields >> Posting::OWN_FIELDS, 0 | ALL_OTHER_FIELDS);
+        match shares_bit || self.view.index.has_timed_fields() {
+            true => boxed(|| self.confirmed(found, list, (term.tag_field, shares_bit), pace)).await,
+            false => found,
         }
-        matches
     }
 
     /// Asks the documents what their postings cannot tell: whether the term is in a wanted field that has not expired.

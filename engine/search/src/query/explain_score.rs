@@ -116,7 +116,7 @@ impl Evaluator<'_> {
                 let frequency = self.frequencies(term, among, pace).await.first()?.score;
                 let (word, idf) = (
                     String::from_utf8_lossy(term.word),
-                    scoring.idf(term.documents),
+                    scoring.idf(term.documents()),
                 );
                 let (length, mean) = (
                     self.view.index.document(hit.document).length,

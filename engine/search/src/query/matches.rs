@@ -49,30 +49,6 @@ pub(super) async fn retain(
     matches.truncate(kept);
 }
 
-/// The documents of both lists, with the higher of their scores.
-pub(super) async fn merge_by_max(a: Vec<Match>, b: Vec<Match>, pace: &mut Pace) -> Vec<Match> {
-    if a.is_empty() || b.is_empty() {
-        return if a.is_empty() { b } else { a };
-    }
-    let (mut merged, mut others) = (Vec::with_capacity(a.len() + b.len()), &b[..]);
-    for chunk in a.chunks(CHUNK) {
-        let before = merged.len();
-        for &(mut found) in chunk {
-            while let Some(other) = others.first().filter(|it| it.document <= found.document) {
-                match other.document == found.document {
-                    true => found.score = found.score.max(other.score),
-                    false => merged.push(*other),
-                }
-                others = &others[1..];
-            }
-            merged.push(found);
-        }
-        pace.spend((merged.len() - before) / 4).await;
-    }
-    merged.extend_from_slice(others);
-    merged
-}
-
 /// Collects the matches of a union. In either form, the scores of a document are combined in the order in which they came.
 pub(super) struct Union {
     /// While there are few: each with its place in this list.

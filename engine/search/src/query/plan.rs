@@ -6,7 +6,6 @@ use core::cell::Cell;
 
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
-use smallvec::SmallVec;
 
 use super::boxed;
 use super::tree::{Kind, Node, Proximity, Query};
@@ -40,15 +39,19 @@ pub(crate) enum PlanOperator<'a> {
     Leaf(&'a Kind),
 }
 
-/// What counts as one term for a score: a tag, a word, or all words with one stem.
+/// What counts as one term for a score: a tag, a word, or the other words with one stem.
 pub(crate) struct Term<'a> {
     pub word: &'a [u8],
-    /// At least one. A document's frequency is the highest that it has in them.
-    pub lists: SmallVec<List<'a>, 2>,
-    /// How many documents have it, in any field.
-    pub documents: usize,
+    pub list: List<'a>,
     /// `None` for text.
     pub tag_field: Option<usize>,
+}
+
+impl Term<'_> {
+    /// How many documents have it, in any field.
+    pub(super) fn documents(&self) -> usize {
+        self.list.postings.len()
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -66,15 +69,13 @@ impl<'a> Plan<'a> {
         pace: &mut Pace,
     ) -> Result<Plan<'a>, CommandError> {
         let definition = &index.definition;
-        let unstemmed = definition.unstemmed_fields();
+
         let mut planner = Planner {
             index,
             language: query.language,
-            unstemmed,
-            stemmed: definition.text_fields(|_| true) & !unstemmed,
+            stemmed: definition.text_fields(|_| true) & !definition.unstemmed_fields(),
             phonetic: definition.text_fields(|field| field.phonetic.is_some()),
-            has_one_language: definition.language_field.is_none()
-                && definition.language == query.language,
+
             expanded: 0,
         };
         planner.plan(&query.root, pace).await
@@ -93,9 +94,7 @@ impl<'a> Plan<'a> {
     /// Calls `visit` for each list of a word that is not negated.
     pub(super) fn visit_words(&self, visit: &mut impl FnMut(&List<'a>)) {
         match &self.step {
-            PlanOperator::Term(term) if term.tag_field.is_none() => {
-                term.lists.iter().for_each(visit)
-            }
+            PlanOperator::Term(term) if term.tag_field.is_none() => visit(&term.list),
             PlanOperator::Not(_) => {}
             _ => (self.children().iter()).for_each(|child| child.visit_words(visit)),
         }
@@ -111,15 +110,13 @@ impl<'a> Plan<'a> {
     }
 
     fn of_list(word: &'a [u8], list: List<'a>, tag_field: Option<usize>) -> Plan<'a> {
-        let (lists, documents) = (SmallVec::from([list]), list.postings.len());
         Plan::of(
             PlanOperator::Term(Term {
                 word,
-                lists,
-                documents,
+                list,
                 tag_field,
             }),
-            documents,
+            list.postings.len(),
         )
     }
 
@@ -142,12 +139,10 @@ impl<'a> Plan<'a> {
 struct Planner<'a> {
     index: &'a Contents,
     language: Language,
-    /// The fields with NOSTEM, those without, and those with PHONETIC.
-    unstemmed: TextFields,
+    /// The fields without NOSTEM, and those with PHONETIC.
     stemmed: TextFields,
     phonetic: TextFields,
-    /// Whether all documents were stemmed in the query's language.
-    has_one_language: bool,
+
     expanded: usize,
 }
 
@@ -166,13 +161,24 @@ impl<'a> Planner<'a> {
                 is_verbatim,
                 is_phonetic,
             } => {
-                children.extend(self.word(word, *fields, !is_verbatim));
+                children.extend(self.term(word, word, *fields));
+                if !is_verbatim && fields & self.stemmed != 0 {
+                    // As in Redis, these add to the score of the word as it is written.
+                    let stem = self.language.stem(word);
+                    children.extend(self.term(
+                        word,
+                        &stem_term(stem.as_deref().unwrap_or(word)),
+                        *fields,
+                    ));
+                    children
+                        .extend(stem.and_then(|it| self.term(word, &it, fields & self.stemmed)));
+                }
                 if *is_phonetic && fields & self.phonetic != 0 {
-                    children.extend(self.sound(word, *fields));
+                    children.extend(sound_term(word).and_then(|it| self.term(word, &it, *fields)));
                 }
                 if !is_verbatim {
                     for synonym in index.definition.synonyms.of(word) {
-                        children.extend(self.word(synonym, *fields, false));
+                        children.extend(self.term(synonym, synonym, *fields));
                         self.count_term()?;
                         pace.spend(LOOKUP).await;
                     }
@@ -227,46 +233,12 @@ impl<'a> Planner<'a> {
         Ok(plan)
     }
 
-    /// A word, or with `is_stemmed`, all words with its stem. `None` if no document has any.
-    fn word(&self, word: &'a [u8], fields: TextFields, is_stemmed: bool) -> Option<Plan<'a>> {
-        let text = &self.index.text;
-        let list = |term: &[u8], fields| Some(list_of(text, text.find(term)?, fields));
-        let len = |list: Option<List<'_>>| list.map_or(0, |it| it.postings.len());
-        let is_stemmed = is_stemmed && fields & self.stemmed != 0;
-        let stem = is_stemmed.then(|| self.language.stem(word)).flatten();
-        let derived = is_stemmed
-            .then(|| list(&stem_term(stem.as_deref().unwrap_or(word)), fields))
-            .flatten();
-        let (plain, unstemmed) = match &stem {
-            None => (list(word, fields), None),
-            Some(stem) => {
-                let is_covered = self.has_one_language
-                    && self.unstemmed == 0
-                    && word.len() >= Language::STEMMED_MIN;
-
-                (
-                    list(stem, fields & !self.unstemmed),
-                    (!is_covered).then(|| list(word, fields)).flatten(),
-                )
-            }
-        };
-        let in_both = derived.map_or(0, |it| text.term(it.id).with_stem as usize);
-        let term = Term {
-            word,
-            lists: [plain, derived, unstemmed].into_iter().flatten().collect(),
-            documents: (len(plain) + len(derived) - in_both).max(len(unstemmed)),
-            tag_field: None,
-        };
-        let estimate = term.documents;
-        (estimate > 0).then(|| Plan::of(PlanOperator::Term(term), estimate))
-    }
-
-    /// The words that sound like this one.
-    fn sound(&self, word: &'a [u8], fields: TextFields) -> Option<Plan<'a>> {
+    /// A term of the index that a word stands for. `None` if no document has it.
+    fn term(&self, word: &'a [u8], term: &[u8], fields: TextFields) -> Option<Plan<'a>> {
         let text = &self.index.text;
         Some(Plan::of_list(
             word,
-            list_of(text, text.find(&sound_term(word)?)?, fields),
+            list_of(text, text.find(term)?, fields),
             None,
         ))
     }

@@ -9,7 +9,7 @@ use super::tree::Proximity;
 use crate::index::{Document, Item, TermId};
 use crate::schema::{Definition, TextFields};
 
-/// This many positions are between two fields, and between two strings of an array.
+/// This many positions are between two fields, and from the end of one string of an array to the start of the next.
 const GAP: u64 = 100;
 
 /// Finds the positions of several parts of a query. A part is wherever any of its words is.
@@ -56,7 +56,7 @@ impl Positions {
             position += GAP;
             for item in document.live_value(at, due_before).items() {
                 position += match item {
-                    Item::Gap => GAP,
+                    Item::Gap => GAP - 1,
                     Item::Word(_) => 1,
                     Item::Derived(_) => 0,
                 };

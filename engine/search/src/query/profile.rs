@@ -57,7 +57,7 @@ impl Profile {
                 out.simple("Term");
                 out.bulk(term.word);
                 out.simple("Estimated number of matches");
-                out.int(term.documents as i64);
+                out.int(term.documents() as i64);
             }
             PlanOperator::Or(_)
                 if self.is_limited

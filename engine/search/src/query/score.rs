@@ -122,12 +122,11 @@ impl Scoring {
 
     /// What the sum of TFIDF is divided by.
     pub(crate) fn norm(&self, document: &Document) -> f64 {
-        let norm = match self.scorer {
-            Scorer::TfIdf => document.max_frequency,
-            Scorer::TfIdfDocNorm => document.length,
+        match self.scorer {
+            Scorer::TfIdf => document.max_frequency.into(),
+            Scorer::TfIdfDocNorm => document.length.into(),
             _ => 1.0,
-        };
-        if norm > 0.0 { norm.into() } else { 1.0 }
+        }
     }
 
     /// The score of a document whose terms have this sum.
@@ -139,6 +138,7 @@ impl Scoring {
             Scorer::Hamming => {
                 hamming(document.payload(), payload).map_or(0.0, |bits| 1.0 / (bits as f64 + 1.0))
             }
+            Scorer::TfIdf | Scorer::TfIdfDocNorm if self.norm(document) == 0.0 => 0.0,
             Scorer::TfIdf | Scorer::TfIdfDocNorm => {
                 scaled(sum, document.score.into()) / self.norm(document)
             }
@@ -147,16 +147,11 @@ impl Scoring {
     }
 }
 
-/// The product, which stays finite however weights are nested.
+/// The product, which stays finite however weights are nested. It is never -0, which would rank below 0.
 #[inline]
 pub(super) fn scaled(score: f64, factor: f64) -> f64 {
     const SCORE_MAX: f64 = 1e200;
-    let product = score * factor;
-    if product < SCORE_MAX {
-        product
-    } else {
-        SCORE_MAX
-    }
+    (score * factor).clamp(-SCORE_MAX, SCORE_MAX) + 0.0
 }
 
 /// The number of bits in which two payloads of one length differ.

@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::mem::discriminant;
 use core::ops::RangeInclusive;
 
 use reprise_value::geohash::Area;
@@ -39,6 +40,8 @@ pub(crate) struct Node {
     pub kind: Kind,
     /// The node's score is multiplied by this.
     pub weight: f64,
+    /// The number of levels below it.
+    pub height: usize,
 }
 
 /// Fields are given by their numbers.
@@ -110,9 +113,24 @@ impl Range {
     }
 }
 
+impl Kind {
+    fn children_mut(&mut self) -> &mut [Node] {
+        match self {
+            Kind::And(children, _) | Kind::Or(children) => children,
+            Kind::Not(child) | Kind::Optional(child) => core::slice::from_mut(child),
+            _ => &mut [],
+        }
+    }
+}
+
 impl From<Kind> for Node {
-    fn from(kind: Kind) -> Node {
-        Node { kind, weight: 1.0 }
+    fn from(mut kind: Kind) -> Node {
+        let height = (kind.children_mut().iter()).fold(0, |most, it| most.max(it.height + 1));
+        Node {
+            kind,
+            weight: 1.0,
+            height,
+        }
     }
 }
 
@@ -129,15 +147,39 @@ impl Node {
         words
     }
 
+    /// Lets tags add nothing to the score, unless they have a weight of their own.
+    pub(crate) fn unscore_tags(&mut self) {
+        match &mut self.kind {
+            Kind::Tags(..) if self.weight == 1.0 => self.weight = 0.0,
+            kind => kind.children_mut().iter_mut().for_each(Node::unscore_tags),
+        }
+    }
+
+    /// Makes `(a b) c` into `a b c`, and `(a|b)|c` into `a|b|c`, in a time that does not depend on the inner node.
+    pub(super) fn flatten_first(&mut self) {
+        let plain_operator = |node: &Node| match node.kind {
+            Kind::And(_, proximity) if proximity != Proximity::default() => None,
+            _ => Some(discriminant(&node.kind)).filter(|_| node.weight == 1.0),
+        };
+        let own = plain_operator(self);
+        if let Kind::And(children, _) | Kind::Or(children) = &mut self.kind
+            && own.is_some()
+            && plain_operator(&children[0]) == own
+        {
+            let first = children.remove(0);
+            self.height = (children.iter()).fold(first.height, |most, it| most.max(it.height + 1));
+            if let Kind::And(mut all, _) | Kind::Or(mut all) = first.kind {
+                all.append(children);
+                *children = all;
+            }
+        }
+    }
+
     /// For the attribute `$phonetic`.
     pub(super) fn set_phonetic(&mut self, wanted: bool) {
         match &mut self.kind {
             Kind::Word { is_phonetic, .. } => *is_phonetic = wanted,
-            Kind::And(children, _) | Kind::Or(children) => {
-                children.iter_mut().for_each(|it| it.set_phonetic(wanted))
-            }
-            Kind::Not(child) | Kind::Optional(child) => child.set_phonetic(wanted),
-            _ => {}
+            kind => (kind.children_mut().iter_mut()).for_each(|it| it.set_phonetic(wanted)),
         }
     }
 
@@ -159,7 +201,10 @@ impl Query {
     /// Lets only those documents match that another node matches, too.
     pub(crate) fn restrict(&mut self, kind: Kind) {
         let root = core::mem::replace(&mut self.root, Kind::Nothing.into());
-        let filter = Node { kind, weight: 0.0 };
+        let filter = Node {
+            weight: 0.0,
+            ..kind.into()
+        };
         self.root = Kind::And([root, filter].into(), Proximity::default()).into();
     }
 }

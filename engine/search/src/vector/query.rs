@@ -12,7 +12,7 @@ use super::value::Vector;
 #[derive(Clone, Debug)]
 pub(crate) struct VectorQuery {
     pub(super) vector: Vector,
-    /// EF_RUNTIME.
+    /// EF_RUNTIME; at first 0 for a FLAT field.
     pub(super) effort: usize,
     pub(super) epsilon: f64,
     /// Every candidate is compared, even if there is a graph.
@@ -40,6 +40,19 @@ impl VectorQuery {
             epsilon: options.hnsw.map_or(0.0, |hnsw| hnsw.epsilon),
             is_exact: false,
         })
+    }
+
+    /// Like [`VectorQuery::set`], but a FLAT field refuses what tunes a graph.
+    pub(crate) fn set_in_query(&mut self, name: &[u8], value: &[u8]) -> Result<(), String> {
+        let tunes_graph = ["EF_RUNTIME", "EPSILON"]
+            .into_iter()
+            .find(|it| is(name, it));
+        match tunes_graph.filter(|_| self.effort == 0) {
+            Some(name) => Err(format!(
+                "Error parsing vector similarity parameters: Invalid option ({name})"
+            )),
+            None => self.set(name, value),
+        }
     }
 
     /// Sets an option; its name has no `$`.

@@ -79,6 +79,7 @@ impl Hybrid {
             }
         }
         let mut text = text_query(&request, definition)?;
+        text.root.unscore_tags();
         text.scorer = Some(request.scorer.unwrap_or(request.default_scorer));
         let (vector, vector_options) = similarity.query(&request, definition, window)?;
         Ok(Hybrid {

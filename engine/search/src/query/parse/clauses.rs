@@ -144,12 +144,23 @@ impl<'a> Parser<'a> {
         }
         let is_suffix = self.take_here(b"*");
         let tag = match self.rest() {
-            [b'$', ..] => normalize(&unescaped(self.parameter()?)),
+            [b'$', ..] => normalize(&self.tag_parameters()?),
             [b'"', ..] => normalize(&unescaped(self.quoted()?)),
             [b'\'', ..] if !self.is_dialect_1() => normalize(&unescaped(self.quoted()?)),
             _ => normalize(&unescaped(self.bare_tag()?)),
         };
         Ok(affixed(tag, is_suffix, self.take_here(b"*")))
+    }
+
+    /// Parameters that follow each other are the words of one tag.
+    fn tag_parameters(&mut self) -> Result<Vec<u8>, CommandError> {
+        let mut tag = unescaped(self.parameter()?).into_owned();
+        while self.rest().trim_ascii_start().starts_with(b"$") {
+            self.skip_blanks();
+            tag.push(b' ');
+            tag.extend_from_slice(&unescaped(self.parameter()?));
+        }
+        Ok(tag)
     }
 
     /// Without blanks or a `*` at its end.
@@ -173,10 +184,10 @@ impl<'a> Parser<'a> {
         let sign = signs.into_iter().find(|it| self.take_here(it.as_bytes()));
         let (sign, value) = (sign.ok_or_else(|| self.syntax_error())?, self.number()?);
         let range = |min, max| or_nothing(field, |at| Kind::Numbers(at, Range { min, max }));
-        let end = (value, matches!(sign, "==" | "<=" | ">="));
+        let end = (value, !matches!(sign, "<" | ">"));
         Ok(Some(match sign {
             "==" => range(end, end),
-            "!=" => Kind::Or([range(BELOW_ALL, end), range(end, ABOVE_ALL)].into()).into(),
+            "!=" => Kind::Not(range(end, end).into()).into(),
             "<" | "<=" => range(BELOW_ALL, end),
             _ => range(end, ABOVE_ALL),
         }))
@@ -201,10 +212,8 @@ impl<'a> Parser<'a> {
             _ => self.end_of_range()?,
         };
         if self.take_here(b"]") {
-            let field = self.field_of(named, "NUMERIC")?;
-            return Ok(Some(or_nothing(field, |at| {
-                Kind::Numbers(at, Range { min, max })
-            })));
+            let (field, range) = (self.field_of(named, "NUMERIC")?, Range::new(min, max)?);
+            return Ok(Some(or_nothing(field, |at| Kind::Numbers(at, range))));
         }
         let (radius, unit) = (self.end_of_range()?.0, self.argument()?);
         self.expect(b"]")?;
@@ -231,7 +240,7 @@ impl<'a> Parser<'a> {
     fn end_of_range(&mut self) -> Result<(f64, bool), CommandError> {
         let end = (!self.take_here(b"("), self.number()?);
         self.skip_blanks();
-        self.take_here(b",");
+        _ = self.take_here(b",") || self.take_here(b"..");
         self.skip_blanks();
         Ok((end.1, end.0))
     }
@@ -242,6 +251,13 @@ fn or_nothing(field: Option<(usize, &Field)>, kind: impl FnOnce(usize) -> Kind) 
 }
 
 impl Range {
+    fn new(min: (f64, bool), max: (f64, bool)) -> Result<Range, CommandError> {
+        match min.0 > max.0 {
+            true => Err(CommandError::fixed("Invalid numeric range (min > max)")),
+            false => Ok(Range { min, max }),
+        }
+    }
+
     /// From the two words of FT.SEARCH's FILTER.
     pub(crate) fn parse(min: &[u8], max: &[u8]) -> Result<Range, CommandError> {
         let end = |word: &[u8], which: &str| {
@@ -249,10 +265,10 @@ impl Range {
             let value = parse_f64(excluded.unwrap_or(word)).ok_or_else(|| quoting(which, word, ""));
             value.map(|value| (value, excluded.is_none()))
         };
-        Ok(Range {
-            min: end(min, "Bad lower range: ")?,
-            max: end(max, "Bad upper range: ")?,
-        })
+        Range::new(
+            end(min, "Bad lower range: ")?,
+            end(max, "Bad upper range: ")?,
+        )
     }
 }
 

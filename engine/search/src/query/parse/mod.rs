@@ -38,16 +38,21 @@ use crate::text::Language;
 use crate::words::quoting;
 
 /// The longest query, in bytes.
-pub(crate) const TEXT_MAX: usize = 1 << 20;
+pub(crate) const TEXT_MAX: usize = 8 << 20;
 
 /// The most bytes that parameters may put into it, in all.
 const SUBSTITUTED_MAX: usize = 16 << 20;
 
 /// The most words, tags, ranges and brackets.
-const NODES_MAX: usize = 1 << 16;
+const NODES_MAX: usize = 1 << 18;
 
-/// The deepest nesting. Functions that call themselves for each level rely on it.
+/// The deepest nesting, apart from brackets that open together. The parser calls itself for each level.
 const DEPTH_MAX: usize = 128;
+
+/// The highest tree. Other functions call themselves for each of its levels.
+const HEIGHT_MAX: usize = 3 * DEPTH_MAX;
+
+const TOO_DEEP: CommandError = CommandError::fixed("The query is nested more than 128 deep");
 
 /// `None` stands for stop words, which are left out.
 type Parsed = Result<Option<Node>, CommandError>;
@@ -60,6 +65,8 @@ struct Parser<'a> {
     at: usize,
     /// Where words are looked for at this point.
     fields: TextFields,
+    /// The operand before this point, which has been parsed already.
+    first: Option<Option<Node>>,
     depth: usize,
     nodes: usize,
     substituted: usize,
@@ -75,7 +82,7 @@ impl Query {
         definition: &Definition,
     ) -> Result<Query, CommandError> {
         if request.text.len() > TEXT_MAX {
-            return Err(CommandError::fixed("The query is longer than 1 MiB"));
+            return Err(CommandError::fixed("The query is longer than 8 MiB"));
         }
         let mut parser = Parser {
             request,
@@ -87,6 +94,7 @@ impl Query {
                 [] => TextFields::MAX,
                 names => definition.text_fields(|field| names.contains(&&field.name[..])),
             },
+            first: None,
             depth: 0,
             nodes: 0,
             substituted: 0,
@@ -104,7 +112,9 @@ impl Query {
         let (nearest, name) = parser.nearest.take().unzip();
         name.map(|name| parser.add_yield(&name)).transpose()?;
         Ok(Query {
-            root: root.unwrap_or(Kind::Nothing.into()),
+            // A filter of nothing but stop words is none.
+            root: root
+                .unwrap_or_else(|| nearest.as_ref().map_or(Kind::Nothing, |_| Kind::All).into()),
             nearest,
             yields: parser.yields,
             dialect: request.dialect,
@@ -170,25 +180,34 @@ impl Parser<'_> {
     }
 
     fn unary(&mut self) -> Parsed {
-        self.count_node()?;
-        self.depth += 1;
-        if self.depth > DEPTH_MAX {
-            return Err(CommandError::fixed(
-                "The query is nested more than 128 deep",
-            ));
-        }
-        let mut node = match self.peek() {
-            Some(b'-') if !self.is_at_negative_number() => self.prefixed(Kind::Not, b"-~\"")?,
-            Some(b'~') => self.prefixed(Kind::Optional, b"~")?,
-            Some(b'@') => self.field_clause()?,
-            Some(b'(') => self.bracketed()?,
-            _ => self.terms()?,
+        let mut node = match self.first.take() {
+            Some(node) => node,
+            None => self.operand()?,
         };
         if self.take_attributes_start() {
             for (name, value) in self.attributes()? {
                 self.apply(node.as_mut(), name, &value)?;
             }
         }
+        match node.as_ref().is_some_and(|it| it.height > HEIGHT_MAX) {
+            true => Err(TOO_DEEP),
+            false => Ok(node),
+        }
+    }
+
+    fn operand(&mut self) -> Parsed {
+        self.count_node()?;
+        self.depth += 1;
+        if self.depth > DEPTH_MAX {
+            return Err(TOO_DEEP);
+        }
+        let node = match self.peek() {
+            Some(b'-') if !self.is_at_negative_number() => self.prefixed(Kind::Not, b"-~\"")?,
+            Some(b'~') => self.prefixed(Kind::Optional, b"~")?,
+            Some(b'@') => self.field_clause()?,
+            Some(b'(') => self.bracketed()?,
+            _ => self.terms()?,
+        };
         self.depth -= 1;
         Ok(node)
     }
@@ -203,11 +222,20 @@ impl Parser<'_> {
         Ok(operand.map(|node| kind(Box::new(node)).into()))
     }
 
+    /// Object mappers join any number of conditions as `(((a) | (b)) | (c))`, so brackets that open together take a loop.
     fn bracketed(&mut self) -> Parsed {
-        let is_first = |byte: &u8| *byte == b'(' || byte.is_ascii_whitespace();
-        let is_outermost = self.nodes == self.depth && self.text[..self.at].iter().all(is_first);
-        self.at += 1;
-        let node = self.whole(is_outermost)?;
+        let (is_outermost, mut open) = (self.nodes == 1, 0);
+        while self.take(b"(") {
+            self.count_node()?;
+            open += 1;
+        }
+        let mut node = self.whole(is_outermost)?;
+        for _ in 1..open {
+            self.expect(b")")?;
+            self.first = Some(node);
+            node = self.whole(is_outermost)?;
+            node.iter_mut().for_each(Node::flatten_first);
+        }
         self.expect(b")")?;
         Ok(node)
     }
@@ -215,7 +243,7 @@ impl Parser<'_> {
     fn count_node(&mut self) -> Result<(), CommandError> {
         self.nodes += 1;
         match self.nodes > NODES_MAX {
-            true => Err(CommandError::fixed("The query has more than 65536 terms")),
+            true => Err(CommandError::fixed("The query has more than 262144 terms")),
             false => Ok(()),
         }
     }
@@ -269,7 +297,9 @@ impl Parser<'_> {
             match vectors::names_distance(name) {
                 true if yielded.is_none() => *yielded = Some(self.add_yield(value)?),
                 true => return Err(vectors::NAMED_TWICE),
-                false => vector.set(name, value).map_err(CommandError::text)?,
+                false => vector
+                    .set_in_query(name, value)
+                    .map_err(CommandError::text)?,
             }
         } else {
             return Err(quoting("Invalid attribute ", name, ""));

@@ -119,7 +119,9 @@ impl<'a> Parser<'a> {
         }
         let (rest, mut len) = (self.rest(), 0);
         let is_part = |it: &&u8| !it.is_ascii_whitespace() && !b",;()[]{}|@=".contains(it);
-        while let Some(&byte) = rest.get(len).filter(is_part) {
+        while let Some(&byte) = rest.get(len).filter(is_part)
+            && !rest[len..].starts_with(b"..")
+        {
             len += if byte == b'\\' { 2 } else { 1 };
         }
         match len.min(rest.len()) {

@@ -64,6 +64,7 @@ impl<'a> Parser<'a> {
     /// A word or a parameter, with a `*` on either side or without.
     fn affixed(&mut self) -> Parsed {
         let is_suffix = self.take_here(b"*");
+        let is_parameter = self.rest().starts_with(b"$");
         let word = self.word_or_parameter()?;
         let is_prefix = self.take_here(b"*");
         if self.language == Language::Chinese && !word.is_ascii() {
@@ -71,6 +72,10 @@ impl<'a> Parser<'a> {
         }
         match affixed(word, is_suffix, is_prefix) {
             Pattern::Exact(word) if word.is_empty() => self.empty(),
+            // A filter must not vanish because its value is a stop word.
+            Pattern::Exact(word) if is_parameter => {
+                Ok(self.word_node(word, false).or(Some(Kind::Nothing.into())))
+            }
             Pattern::Exact(word) => Ok(self.word_node(word, false)),
             pattern => self.pattern(pattern),
         }
@@ -108,7 +113,7 @@ impl<'a> Parser<'a> {
         }
         match self.words_in_a_row(text)? {
             Some(node) if self.take_here(b"*") => self.with_last_as_prefix(node),
-            node => Ok(node),
+            node => Ok(node.or(Some(Kind::Nothing.into()))),
         }
     }
 

@@ -47,7 +47,9 @@ impl Parser<'_> {
             match is(option, "AS") || names_distance(option) {
                 true if name.is_none() => name = Some(Box::from(&*value)),
                 true => return Err(NAMED_TWICE),
-                false => vector.set(option, &value).map_err(CommandError::text)?,
+                false => vector
+                    .set_in_query(option, &value)
+                    .map_err(CommandError::text)?,
             }
         }
         let field_name = &self.definition.fields[field].name[..];

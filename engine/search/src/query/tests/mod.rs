@@ -121,7 +121,13 @@ fn each_clause_is_understood() {
         ("@n:[-$n, ($n]", "NUMERIC {-5.000000 <= @n < 5.000000}"),
         ("@n:[2]", "NUMERIC {2.000000 <= @n <= 2.000000}"),
         ("(@n>=-1.5e1)", "NUMERIC {-15.000000 <= @n <= inf}"),
-        ("@n != $n", "UNION { NUMERIC {-inf <= @n < 5.000000} NUMERIC {5.000000 < @n <= inf} }"),
+        ("@n != $n", "NOT { NUMERIC {5.000000 <= @n <= 5.000000} }"),
+        ("@n:[0..inf]", "NUMERIC {0.000000 <= @n <= inf}"),
+        ("@t:{$w $n}", "TAG:@t { dog 5 }"),
+        ("x \"the\"", "INTERSECT { x <empty> }"),
+        ("(((x)|(y z))|(-x))", "UNION { x INTERSECT { y z } NOT { x } }"),
+        ("(((x y)=>{$weight: 2} z) q)", "INTERSECT { INTERSECT { x y } => { $weight: 2; } z q }"),
+        ("(the)=>[KNN 5 @v $v]", &format!("VECTOR {KNN} `__v_score`}}")),
         ("@g:[-1.5 2 $n KM]", "GEO g:{-1.500000,2.000000 --> 5.000000 km}"),
         ("-ismissing(@m)", "NOT { ISMISSING{m} }"),
         ("(x y)=>{$weight: 2; $slop:1;$inorder: true;}", "INTERSECT { x y } => { $weight: 2; $slop: 1; $inorder: true; }"),
@@ -158,10 +164,17 @@ fn bad_queries_are_refused_with_the_reason() {
         ("*=>[KNN 1 @v $v AS n]", "already exists in schema"),
         ("*=>[KNN 1 @n $v]", "Expected a VECTOR field"),
         ("@v:[VECTOR_RANGE -1 $v]", "negative radius"),
-        (&"(".repeat(129), "nested more than 128 deep"),
+        ("@n:[2 1]", "min > max"),
+        ("*=>[KNN 1 @v $v EF_RUNTIME 5]", "Invalid option"),
+        ("@v:[VECTOR_RANGE 1 $v]=>{$EPSILON: 1}", "Invalid option"),
+        (&"(x ".repeat(129), "nested more than 128 deep"),
+        (
+            &format!("{}x{}", "(".repeat(400), " x)|x)".repeat(200)),
+            "nested more than 128 deep",
+        ),
         (&"-".repeat(100_000), "nested more than 128 deep"),
-        (&"x ".repeat(65_537), "more than 65536 terms"),
-        (&"x".repeat((1 << 20) + 1), "longer than 1 MiB"),
+        (&"x ".repeat(262_145), "more than 262144 terms"),
+        (&"x".repeat((8 << 20) + 1), "longer than 8 MiB"),
         (&format!("%{}%", "x".repeat(257)), "longer than 256 bytes"),
     ] {
         let error = tree(text, 2);
@@ -173,6 +186,37 @@ fn bad_queries_are_refused_with_the_reason() {
 fn the_deepest_query_runs() {
     let text = format!("{}x{}", "(x|x ".repeat(127), ")".repeat(127));
     assert_eq!(keys(&index_of(SCHEMA, &["a|x"]), &text, "DIALECT 2"), [0]);
+}
+
+#[test]
+fn an_object_mapper_may_nest_any_number_of_conditions() {
+    let index = index_of(SCHEMA, &["t|v7|n|7", "t|v4999|n|-1", "t|other"]);
+    let nested = |condition: fn(usize) -> String| {
+        "(".repeat(5000) + "@t:{v7}" + &String::from_iter((0..5000).map(condition))
+    };
+    for dialect in ["DIALECT 1", "DIALECT 2"] {
+        assert_eq!(
+            keys(&index, &nested(|n| format!("| (@t:{{v{n}}}))")), dialect),
+            [0, 1]
+        );
+        assert_eq!(
+            keys(&index, &nested(|n| format!(" (-@t:{{w{n}}}))")), dialect),
+            [0]
+        );
+    }
+    assert_eq!(keys(&index, "@n!=7", "DIALECT 2"), [1, 2]);
+    assert_eq!(
+        keys(&index, "@t:{v7} @a:$w", "DIALECT 2 PARAMS 2 w the"),
+        []
+    );
+}
+
+#[test]
+fn the_word_as_it_is_written_adds_to_its_stem() {
+    let index = index_of("SCORE_FIELD s SCHEMA a TEXT", &["a|cities", "a|city"]);
+    assert_eq!(scores(&index, "city", "SCORER TFIDF"), [(0, 1.0), (1, 3.0)]);
+    let index = index_of("SCORE_FIELD s SCHEMA a TEXT", &["a|x|s|-1", "b|x"]);
+    assert_eq!(scores(&index, "*", "SCORER TFIDF"), [(0, -1.0), (1, 0.0)]);
 }
 
 #[test]
@@ -337,7 +381,7 @@ fn a_hash_is_gone_when_its_last_field_has_expired() {
 #[test]
 fn scores_follow_their_formulas() {
     let schema = "SCORE_FIELD s PAYLOAD_FIELD p SCHEMA a TEXT WEIGHT 2 b TEXT";
-    let documents = ["a|cats|b|cat one two dog|s|0.5|p|a", "b|dog dog", "b|bird"];
+    let documents = ["a|cat|b|cat one two dog|s|0.5|p|a", "b|dog dog", "b|bird"];
     let index = index_of(schema, &documents);
     // The first has `cat` 3 times by weight and `dog` once, 3 positions apart, in a length of 6. The mean is 3.
     let term = |n: f64, f: f64| {

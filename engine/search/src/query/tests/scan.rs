@@ -31,7 +31,7 @@ const WORDS: [WordAndStem; 8] = [
 const TAGS: [&str; 4] = ["x", "xy", "y z", "q"];
 
 /// The last two share their bit in postings.
-const TEXT_FIELDS: [&str; 3] = ["f0", "f10", "f11"];
+const TEXT_FIELDS: [&str; 3] = ["f0", "f11", "f12"];
 
 /// What has a deadline of 1 has expired.
 const NOW: u64 = 2;
@@ -66,7 +66,7 @@ impl Dice {
     }
 
     fn document(&mut self, expires: bool) -> Document {
-        let fields = ["f0", "f11", "t", "n", "g"];
+        let fields = ["f0", "f12", "t", "n", "g"];
         Document {
             texts: [(); 3].map(|()| (0..self.below(5)).map(|_| self.word()).collect()),
             tags: (self.below(4) > 0).then(|| (0..self.below(3)).map(|_| self.below(4)).collect()),
@@ -146,7 +146,7 @@ impl Dice {
         };
         let (name, fields) = match self.below(6) {
             at @ 0..3 => (format!("@{}:", TEXT_FIELDS[at]), at..at + 1),
-            3 => ("@f0|f10:".into(), 0..2),
+            3 => ("@f0|f11:".into(), 0..2),
             _ => (String::new(), 0..3),
         };
         let test = move |it: &Document| it.texts[fields.clone()].iter().any(|words| test(words));
@@ -233,7 +233,7 @@ impl Document {
         let mut live = self.clone();
         match self.expired_field {
             Some("f0") => live.texts[0].clear(),
-            Some("f11") => live.texts[2].clear(),
+            Some("f12") => live.texts[2].clear(),
             Some("t") => live.tags = None,
             Some("n") => live.number = None,
             Some(_) => live.place = None,
@@ -245,7 +245,7 @@ impl Document {
 
 fn empty_index() -> SearchIndex {
     let texts = String::from_iter(
-        (0..12).map(|at| format!("f{at} TEXT WEIGHT {} ", 0.3 * f64::from(at + 1))),
+        (0..13).map(|at| format!("f{at} TEXT WEIGHT {} ", 0.3 * f64::from(at + 1))),
     );
     index_of(
         &format!("SCHEMA {texts} t TAG INDEXMISSING n NUMERIC g GEO"),

@@ -31,7 +31,7 @@ fn a_reply_has_what_is_asked_for() {
          FT.SEARCH i red LIMIT 5 5 => 2
          FT.SEARCH i wine RETURN 6 brand AS b none price price => 1 k11 b castle price 9
          FT.SEARCH i red NOCONTENT WITHSCORES SCORER DISMAX WITHPAYLOADS => 2 k9 1 secret k11 1 nil
-         FT.SEARCH i apple RETURN 1 name HIGHLIGHT TAGS [ ] => 2 k9 name Red [apples] k10 name green [apple]
+         FT.SEARCH i apple RETURN 1 name HIGHLIGHT TAGS [ ] => 2 k10 name green [apple] k9 name Red [apples]
          FT.SEARCH i * NOCONTENT FILTER price (2.5 +inf => 2 k10 k11
          FT.SEARCH i apple NOCONTENT GEOFILTER at 2 49 50 km => 1 k10
          FT.SEARCH i wine NOCONTENT WITHSCORES EXPLAINSCORE => …words BM25 1.20 document score 1.00 wine: (1.20 = Weight 1.00 IDF 1.20…
